@@ -2,7 +2,7 @@
 
 import { once } from 'node:events'
 import { type AgentSettings, runConfined } from '../lab/machines/confine.ts'
-import { errorSummary } from '../stack/base/sent-error.ts'
+import { errorSummary } from '../stack/base/serialized-error.ts'
 import { compiledFile } from '../stack/host/package-path.ts'
 import { shellExitCode } from '../stack/host/process/processes.ts'
 

@@ -18,7 +18,7 @@ import { Arena } from '../stack/streams/mblk/arena.ts'
 import type { Runtime, StackEvent } from '../stack/streams/runtime.ts'
 import { copyModule } from '../tools/bench/copies/copy-module.ts'
 import { DatagramProgram } from '../tools/bench/end/datagram-program.ts'
-import type { EndOptions, EndQuestion, EndUsed } from '../tools/bench/end/end-types.ts'
+import type { EndOptions, EndRequest, EndUsage } from '../tools/bench/end/end-types.ts'
 import { type MeasuredProgram, SendingProgram } from '../tools/bench/end/message-program.ts'
 import { Meter } from '../tools/bench/end/meter.ts'
 import { FRAME_PART_BYTES } from '../tools/bench/end/pattern.ts'
@@ -28,8 +28,8 @@ import { serveSockets } from '../tools/bench/end/socket-services.ts'
 import { type BenchStack, openStack } from '../tools/bench/end/stack.ts'
 import { WorkProgram } from '../tools/bench/end/work-program.ts'
 import { drain } from '../tools/bench/harness/harness.ts'
-import { flight } from '../tools/bench/harness/loads.ts'
-import { answerQuestions } from '../tools/bench/harness/questions.ts'
+import { measureThroughput } from '../tools/bench/harness/loads.ts'
+import { serveRequests } from '../tools/bench/harness/serve-requests.ts'
 import { openCalls, serveCalls } from '../tools/bench/http/calls.ts'
 import { FEATURES } from './features.ts'
 
@@ -112,7 +112,7 @@ function connect(port: number): TcpConnection {
   return connection
 }
 
-async function answer(question: EndQuestion): Promise<unknown> {
+async function answer(question: EndRequest): Promise<unknown> {
   switch (question.ask) {
     case 'watch':
       return { ...(await meter.window(question, () => 0)), packets: null, each: [] }
@@ -122,7 +122,7 @@ async function answer(question: EndQuestion): Promise<unknown> {
     }
     case 'flight': {
       const { call, end } = await openCalls(options.calls!.kind, question.address)
-      return flight(call, question.inFlight, question).finally(end)
+      return measureThroughput(call, question.inFlight, question).finally(end)
     }
   }
   if (program === null) throw new StackError('ERR_NOT_SUPPORTED', `there is no program to ${question.ask}`)
@@ -149,7 +149,7 @@ async function answer(question: EndQuestion): Promise<unknown> {
   }
 }
 
-async function sent(by: MeasuredProgram, question: EndQuestion & { readonly ask: 'send' }): Promise<EndUsed> {
+async function sent(by: MeasuredProgram, question: EndRequest & { readonly ask: 'send' }): Promise<EndUsage> {
   const { bytes, way = 'messages', connections = 1, leastBytes = 1 } = question
   const sending = await by.send(bytes, way, connections)
   const looks: { packets: number | null; each: readonly number[] }[] = []
@@ -174,4 +174,4 @@ async function sent(by: MeasuredProgram, question: EndQuestion & { readonly ask:
 
 const { calls } = options
 if (calls !== undefined && calls.address !== null) await serveCalls(calls.kind, host, calls.address)
-answerQuestions((question: EndQuestion) => Promise.race([failure, answer(question)]))
+serveRequests((question: EndRequest) => Promise.race([failure, answer(question)]))

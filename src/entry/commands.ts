@@ -1,5 +1,5 @@
 /** All commands at once, for the manual and for tests. The command itself loads fewer: see `programFor`. */
-import { wholeProgram } from '../tools/cli/core-commands.ts'
+import { loadAllCommands } from '../tools/cli/core-commands.ts'
 import { FEATURES } from './features.ts'
 
 export const {
@@ -7,4 +7,4 @@ export const {
   groups: GROUPS,
   topics: TOPICS,
   internal: INTERNAL_COMMANDS,
-} = await wholeProgram(FEATURES)
+} = await loadAllCommands(FEATURES)

@@ -2,7 +2,7 @@
 
 import type { ProductLabNode } from '../features/shared/product-types.ts'
 import type { InprocOptions as CoreOptions } from '../lab/inproc/inproc-lab.ts'
-import type { InprocPlace as CorePlace } from '../lab/inproc/node-place.ts'
+import type { InprocPlace as CorePlace } from '../lab/inproc/node-runner.ts'
 import type { LifeListener } from '../lab/lab-feature.ts'
 import type { LabNode as CoreNode, Topology as CoreTopology } from '../lab/topology/topology.ts'
 import type { CreationListener, Node } from './node-class.ts'

@@ -56,13 +56,13 @@ function noteLostOutput({ code, message }: NodeJS.ErrnoException): Interruption 
 let log: Pick<CommandHost, 'stdout' | 'stderr'> | null = null
 
 async function beginDaemon(isJson: boolean, hasProgram: boolean): Promise<MessageLog | null> {
-  const [{ keepLog, logLine }, { isatty }] = [
+  const [{ installProcessLog, logLine }, { isatty }] = [
     await import('../stack/host/process/process-log.ts'),
     await import('node:tty'),
   ]
   // Without a terminal that could be gone, SIGHUP comes from a tool such as logrotate.
   ignoresHangup = !hasProgram && ![0, 1, 2].some(isatty)
-  log ??= keepLog(isJson, noteLostOutput)
+  log ??= installProcessLog(isJson, noteLostOutput)
   reportStalls(isJson)
   Object.assign(host, log)
   return isJson ? (level, text) => host.stderr.write(logLine(level, 'command', text)) : null

@@ -8,7 +8,7 @@ import { importedFiles } from '../node/modules/error-origin.ts'
 import { mounted } from '../node/modules/module-path.ts'
 import { FreshCode } from '../tools/sweep/fresh-code.ts'
 import type { FlowReports } from '../tools/sweep/rows.ts'
-import { type SimThreadAnswer, type SimThreadRequest, STALE_EXIT_CODE } from '../tools/sweep/sim-runner.ts'
+import { type SimThreadReply, type SimThreadRequest, STALE_EXIT_CODE } from '../tools/sweep/sim-runner.ts'
 import { watchInputs } from '../tools/sweep/watch-inputs.ts'
 import { FEATURES } from './features.ts'
 
@@ -44,7 +44,7 @@ async function answer({ kind, topology }: SimThreadRequest): Promise<void> {
   const isSigned = mounted.size > 0 || topology.nodes.some(node => node.signing !== undefined)
   const isSpent = hasUnknownInputs || (isSigned && importedFiles.size > 0) || !code.reset()
   forgetInputs()
-  parentPort!.once('message', answer).postMessage({ result, isSpent } satisfies SimThreadAnswer)
+  parentPort!.once('message', answer).postMessage({ result, isSpent } satisfies SimThreadReply)
 }
 
 parentPort!.once('message', answer)

@@ -13,7 +13,7 @@ import type { NodeFeature } from '../node/node-feature.ts'
 import type { Disk } from '../stack/machine/disk.ts'
 import type { Machine } from '../stack/machine/machine.ts'
 import type { Player, RunningNodes, SimStage } from './player/player.ts'
-import type { Complain, Complaint, LabKeyPath } from './topology/complaints.ts'
+import type { LabDiagnostic, LabKeyPath, ReportDiagnostic } from './topology/diagnostics.ts'
 import type { LabInput } from './topology/schema.ts'
 import type { LabAction, LabEvent, LabMode, LabNode, Topology } from './topology/topology.ts'
 
@@ -27,11 +27,11 @@ export interface LabHooks<Input extends LabInput = LabInput> {
   /** Keys at the top level of lab files. Add their names to `LabFileInput`, so that programs can write them. */
   readonly labKeys?: KeySet
   /** Returns the feature's settings that cannot act in this mode. The lab then does not run. */
-  ignoredInLab?(input: Input, mode: LabMode): readonly Complaint[]
+  ignoredInLab?(input: Input, mode: LabMode): readonly LabDiagnostic[]
   /** Keys on the nodes of lab files. A key of node files that neither hook declares is passed on as it is written. */
   readonly labNodeKeys?: LabNodeKeys
   /** Returns the nodes with the feature's own fields, as plain JSON. Services have addresses and absolute paths by now. */
-  placeInLab?(nodes: readonly LabNode[], file: LabReading<Input>): readonly LabNode[]
+  placeInLab?(nodes: readonly LabNode[], file: LabParseContext<Input>): readonly LabNode[]
   /** Turns those fields into keys of the node's file. */
   inNodeFile?(node: LabNode): NodeKeys | undefined
   /** Returns true if a node's dry run may find a mistake that its start only logs. `lab up` then makes that dry run. */
@@ -48,7 +48,7 @@ export interface LabHooks<Input extends LabInput = LabInput> {
   /** Starts and restarts some nodes in place of the lab. The role of the feature `centre`. */
   readonly supervision?: LabSupervision
   /** Modes `inproc` and `sim`: returns the keys that name folders which end with the lab. Called before each start. */
-  inHome?(file: NodeConfigInput, home: NodeHome): NodeKeys | undefined
+  inHome?(file: NodeConfigInput, home: NodePaths): NodeKeys | undefined
   /** Mode `netns`: resolves when the feature's services on a node are ready. Called once all nodes run. */
   untilServing?(node: LabNode, control: ControlClient): Promise<unknown> | undefined
   /** Mode `sim`: services that every node has, unless its file says otherwise. */
@@ -82,13 +82,13 @@ export interface LabNodeKeys extends KeySet {
 }
 
 /** A lab file while it is read. */
-export interface LabReading<Input extends LabInput = LabInput> {
+export interface LabParseContext<Input extends LabInput = LabInput> {
   readonly features: Features
   readonly input: Input
   readonly mode: LabMode
   /** Base for the paths in the file. */
   readonly directory: string
-  readonly complain: Complain
+  readonly complain: ReportDiagnostic
   /** Replaces a node's name with its address, or complains. Leaves an address as it is. */
   addressOf(text: string, path: LabKeyPath): string
   /** Returns true if the node's filter may treat forwarded TCP differently from a user's transport. */
@@ -127,13 +127,13 @@ export interface CertifierFiles {
 
 export interface InprocCertifier {
   /** Called before each start of a node. */
-  keysOf(node: LabNode, home: NodeHome): NodeKeys
+  keysOf(node: LabNode, home: NodePaths): NodeKeys
   /** Called when a lab that other commands can find is up. */
   onUp(files: CertifierFiles): void
 }
 
 /** The paths of a node in a lab in one process. */
-export interface NodeHome {
+export interface NodePaths {
   /** Path of the node's control port, if it has one. */
   readonly control: string | undefined
   /** Returns the path for a folder that ends with the lab. */
@@ -144,7 +144,7 @@ export interface LabSupervision {
   /** The nodes whose files have this key are supervised. In mode `netns`, their own process does that. */
   readonly key: string
   /** Modes `inproc` and `sim`: called before the lab starts a node. */
-  keysOf(node: LabNode, home: NodeHome): NodeKeys | undefined
+  keysOf(node: LabNode, home: NodePaths): NodeKeys | undefined
   /** Modes `inproc` and `sim`, and a `World`: loads the class of the supervisors. Each node gets its own. */
   readonly load: LoadSupervisor
 }

@@ -18,6 +18,6 @@ export const hooksOf = <Hooks>(features: Features): readonly Hooks[] => features
 
 /** Returns a function that makes a table or a schema once for each list. */
 export function perFeatures<Made>(make: (features: Features) => Made): (features: Features) => Made {
-  const made = new WeakMap<Features, Made>()
-  return features => made.getOrInsertComputed(features, make)
+  const cache = new WeakMap<Features, Made>()
+  return features => cache.getOrInsertComputed(features, make)
 }

@@ -14,7 +14,7 @@ import type { ProcessorHooks } from './processors/program-tasks.ts'
 import type { RunningHooks } from './running/hooks.ts'
 import type { NodeSecurity } from './security.ts'
 import type { DeclarationHooks } from './services/hooks.ts'
-import type { AgentHooks, LifeHooks } from './steps.ts'
+import type { AgentHooks, LifecycleHooks } from './steps.ts'
 
 export interface NodeFeature
   extends Feature,
@@ -23,7 +23,7 @@ export interface NodeFeature
     ModuleHooks,
     RunningHooks,
     ProcessorHooks,
-    LifeHooks,
+    LifecycleHooks,
     ControlHooks,
     SharingHooks {
   /** The role of the feature `trust`. */

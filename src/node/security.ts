@@ -21,7 +21,7 @@ export interface NodeSecurity {
   /** Runs on each other processor, when it has the first one's configuration and before its services change. */
   followCredentials(node: SecuredNode): Promise<void>
   /** Returns further fields for the answer to `POST /programs`. */
-  programFacts(config: NodeOutline): object | undefined
+  programFields(config: NodeOutline): object | undefined
   /** Makes the certificate authority for the mocks of `putnext exec`. */
   makeMockIssuer(): Promise<MockIssuer>
 }

@@ -20,7 +20,7 @@ export interface StartContext extends ConfiguredParts {
   startServices(): Promise<void>
 }
 
-export interface LifeHooks {
+export interface LifecycleHooks {
   /** Runs on the first processor when filter, links and routes are there. If it fails, the node does not start. */
   beforeServices?(node: NodeHost, start: StartContext): HookWork
   /** Runs on the first processor after the services or their agent, and before programs in other processes can connect. */
@@ -50,7 +50,7 @@ export interface AgentHooks<Host> {
 }
 
 /** Begins the step of each feature in turn, and yields those for which the caller must wait before the next. */
-export function* stepsOf<Hooks>(
+export function* runHookSteps<Hooks>(
   features: readonly Hooks[],
   step: (feature: Hooks) => HookWork,
 ): Generator<Promise<void>> {

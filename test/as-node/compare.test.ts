@@ -4,7 +4,7 @@
  * `PROBES=PATTERN` runs only the probes whose titles match, and prints what they observe on the kernel.
  */
 import { describe, expect, it } from 'vitest'
-import { titled } from '../../src/stack/host/testing/requirements.ts'
+import { titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import {
   type Difference,
   differenceOf,
@@ -37,16 +37,20 @@ function expected(kernel: unknown, difference: Difference | undefined): object {
 
 describe('on the kernel', () => {
   for (const probe of chosen)
-    it.skipIf(!runsIn('kernel', probe))(titled(probe.title, reasonToSkip(probe, 'kernel')), async () => {
-      const { outcome } = await reportOf('kernel', probe.title)
-      if (pattern) process.stdout.write(`${probe.title}: ${JSON.stringify(outcome)}\n`)
-      expect(outcome).toEqual({ value: expect.anything() })
-      const { value } = outcome as { value: { with?: unknown; without?: unknown } }
-      if (value.with !== undefined) expect(value.with, 'the option has no effect').not.toEqual(value.without)
-    })
+    it.skipIf(!runsIn('kernel', probe))(
+      titleWithSkipReason(probe.title, reasonToSkip(probe, 'kernel')),
+      async () => {
+        const { outcome } = await reportOf('kernel', probe.title)
+        if (pattern) process.stdout.write(`${probe.title}: ${JSON.stringify(outcome)}\n`)
+        expect(outcome).toEqual({ value: expect.anything() })
+        const { value } = outcome as { value: { with?: unknown; without?: unknown } }
+        if (value.with !== undefined)
+          expect(value.with, 'the option has no effect').not.toEqual(value.without)
+      },
+    )
 
   it.skipIf(pattern)(
-    titled("the use of the kernel's sockets is noticed", pattern ? 'only without PROBES' : ''),
+    titleWithSkipReason("the use of the kernel's sockets is noticed", pattern ? 'only without PROBES' : ''),
     async () => {
       const reports = await Promise.all(titlesOf('kernel').map(title => reportOf('kernel', title)))
       expect(reports.flatMap(report => report.kernelCalls)).toEqual(
@@ -58,7 +62,7 @@ describe('on the kernel', () => {
 
 describe.each(WAYS)('%s', way => {
   for (const probe of chosen)
-    it.skipIf(!runsIn(way, probe))(titled(probe.title, reasonToSkip(probe, way)), async () => {
+    it.skipIf(!runsIn(way, probe))(titleWithSkipReason(probe.title, reasonToSkip(probe, way)), async () => {
       const [kernel, ours] = [await reportOf('kernel', probe.title), await reportOf(way, probe.title)]
       const difference = differenceOf(probe, way)
       expect(ours.outcome).toEqual(expected(kernel.outcome.value, difference))

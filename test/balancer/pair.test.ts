@@ -32,7 +32,7 @@ describe('a pair whose addresses change', () => {
         if (name === 'farm.serves') serving.add(node)
       },
     })
-    farm.world.onRest = () => {
+    farm.world.onIdle = () => {
       const held = [...lists].flatMap(([name, list]) => (name === 'old' || serving.has(name) ? list : []))
       for (const [i, address] of held.entries()) if (held.indexOf(address) < i) doubled.add(address)
     }

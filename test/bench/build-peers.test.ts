@@ -8,7 +8,7 @@ import { join } from 'node:path'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { PACKAGE_ROOT } from '../../src/stack/host/package-path.ts'
 import { findProgram } from '../../src/stack/host/privilege.ts'
-import { titled } from '../../src/stack/host/testing/requirements.ts'
+import { titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 
 const PROGRAMS = ['bash', 'dirname', 'find', 'mkdir', 'mktemp', 'rm', 'uname', 'false']
 const reason = process.platform === 'linux' ? '' : 'not Linux'
@@ -31,7 +31,7 @@ async function rebuild(
   return { status, stderr, isKept: existsSync(old) }
 }
 
-describe.skipIf(reason !== '')(titled('a peer whose source is newer', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('a peer whose source is newer', reason), () => {
   it('is removed if it does not compile', async () => {
     expect(await rebuild('false')).toEqual({
       status: 3,

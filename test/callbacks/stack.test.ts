@@ -15,7 +15,7 @@ import * as streams from '../../src/stack/checks/index.ts'
 import { CheckedRuntime } from '../../src/stack/checks/runtime.ts'
 import { makeTestRuntime } from '../../src/stack/checks/testing/runtime.ts'
 import { kernelHost } from '../../src/stack/kernel/host.ts'
-import { timersOf } from '../../src/stack/machine/timers.ts'
+import { createTimers } from '../../src/stack/machine/timers.ts'
 import { createSocket } from '../../src/stack/socket/dgram/dgram.ts'
 import { destination, UdpEndpoint } from '../../src/stack/socket/endpoint.ts'
 import { connect, createServer } from '../../src/stack/socket/net/net.ts'
@@ -321,7 +321,7 @@ const LOOPS: Case[] = [
       const { runtime } = await scene.start()
       const { world } = scene
       const machine = world.machine('n1')
-      const timers = timersOf(machine)
+      const timers = createTimers(machine)
       const inMs = (ms: number) => after(machine.clock.now(), milliseconds(ms))
       for (const set of [
         (ms: number, callback: () => void) => runtime.timers.arm(new Timer(callback), inMs(ms)),

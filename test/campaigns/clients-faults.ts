@@ -3,7 +3,7 @@
 import { StoreClient } from '../../src/distributed/store/index.ts'
 import type { StoreServer } from '../../src/distributed/store/server/server.ts'
 import { store } from '../../src/features/store/service/store/declaration.ts'
-import { chance, logarithmic, pick } from '../../src/lab/sim/fault-kinds.ts'
+import { chance, logUniform, pick } from '../../src/lab/sim/fault-kinds.ts'
 import type { Random } from '../../src/stack/base/prng.ts'
 import { type CallRecord, type Moment, ttlMsIn, WORK_MS } from './clients-programs.ts'
 import { BANK, type ClientSite, DOOMED, PROGRAMS, SPARE } from './clients-site.ts'
@@ -73,7 +73,7 @@ export class ClientFaults {
     if (chance(random, 0.5)) await this.reachCommit()
     const name = pick(random, [site.leader, site.leader, pick(random, site.members), BANK])
     const how = pick(random, ['kill', 'pause', 'cut off'] as const)
-    await this.interrupt(how, name, logarithmic(random, ...OUTAGE_MS))
+    await this.interrupt(how, name, logUniform(random, ...OUTAGE_MS))
   }
 
   /** Lets time pass until a commit is somewhere between its program and its last store. */

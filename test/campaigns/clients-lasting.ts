@@ -4,9 +4,9 @@ import {
   chance,
   clockStep,
   type Fault,
-  faultText,
-  lastingCut,
-  lastingDelay,
+  formatFault,
+  permanentCut,
+  permanentDelay,
   pick,
 } from '../../src/lab/sim/fault-kinds.ts'
 import type { LabLink } from '../../src/lab/topology/topology.ts'
@@ -48,8 +48,8 @@ export class LastingFaults {
   }
 
   private async play(fault: Fault): Promise<void> {
-    this.note(faultText(fault))
-    await this.site.lab.happen(faultText(fault))
+    this.note(formatFault(fault))
+    await this.site.lab.happen(formatFault(fault))
   }
 
   /** Perhaps changes all delays, and steps a clock. */
@@ -57,7 +57,7 @@ export class LastingFaults {
     const { site, random } = this
     if (site.layout.memberRoundTripMs > 0 && chance(random, 0.5))
       for (const [link, ms] of delaysOf(site.lab, site.layout))
-        await this.play(lastingDelay(random, link, ms))
+        await this.play(permanentDelay(random, link, ms))
     if (chance(random, 0.3)) await this.stepClock()
   }
 
@@ -76,7 +76,7 @@ export class LastingFaults {
     const { members, lab } = this.site
     if (!members.every(name => this.site.isUp(name))) return
     const spare = lab.topology.links.filter(({ ends }) => ends.every(({ node }) => members.includes(node)))
-    const cut = lastingCut(this.random, spare)
+    const cut = permanentCut(this.random, spare)
     this.apart = spare.find(({ name }) => name === cut.targets[0])!.ends.map(({ node }) => node)
     await this.play(cut)
   }

@@ -27,7 +27,7 @@ export const MISTAKES: readonly Found[] = [
   {
     name: 'a lease goes on when its key is removed',
     file: 'src/distributed/store/state/leases.ts',
-    right: 'from !== to) this.queues.detached(key, from, others)',
+    right: 'from !== to) this.queues.detached(key, from, formerKeys)',
     wrong: 'false) return',
     seed: 19,
     shows: /got the lease while \w+ held it/,

@@ -5,7 +5,7 @@ import { commitAmong, transactTogether } from '../../src/distributed/store/commi
 import { connectStore, type StoreClient, type Transaction } from '../../src/distributed/store/index.ts'
 import { type Lease, Leases } from '../../src/distributed/store/lease/index.ts'
 import type { Node } from '../../src/entry/node.ts'
-import { StandingWatch } from '../../src/features/store/lab/campaign/survivors.ts'
+import { LongLivedWatch } from '../../src/features/store/lab/campaign/survivors.ts'
 import { chance, pick } from '../../src/lab/sim/fault-kinds.ts'
 import { delay } from '../../src/stack/base/delay.ts'
 import { StackError } from '../../src/stack/base/errors.ts'
@@ -115,12 +115,15 @@ export class ClientProgram {
         hasEnded = lease.signal.aborted
       })
     }
-    this.standing.push(new StandingWatch(`the watch of ${name}`, Promise.resolve(store), `watched/${name}`), {
-      name: `the lease of ${name}`,
-      use,
-      // Only a lease that was never granted, or whose signal has aborted, may be replaced.
-      replacement: { isAskedBy: () => hasEnded, make: take },
-    })
+    this.standing.push(
+      new LongLivedWatch(`the watch of ${name}`, Promise.resolve(store), `watched/${name}`),
+      {
+        name: `the lease of ${name}`,
+        use,
+        // Only a lease that was never granted, or whose signal has aborted, may be replaced.
+        replacement: { isAskedBy: () => hasEnded, make: take },
+      },
+    )
   }
 
   /** Begins no more calls. @returns what must work again, through the same clients */

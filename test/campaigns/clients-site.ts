@@ -11,7 +11,7 @@ import { startLab, type World } from '../../src/entry/sim.ts'
 import type { Backup } from '../../src/features/store/backup/backup.ts'
 import { loadBackup, sourceOf } from '../../src/features/store/backup/copy.ts'
 import type { SavedKey } from '../../src/features/store/backup/keys.ts'
-import { chance, logarithmic, pick } from '../../src/lab/sim/fault-kinds.ts'
+import { chance, logUniform, pick } from '../../src/lab/sim/fault-kinds.ts'
 import { cidrAddress } from '../../src/lab/topology/addressing.ts'
 import { nodeOf } from '../../src/lab/topology/topology.ts'
 import type { Random } from '../../src/stack/base/prng.ts'
@@ -56,13 +56,13 @@ export function drawLayout(random: Random, lasting: Random): Layout {
   // TLS makes a run five times as costly. Its handshakes matter most at a distance.
   const hasTrust = chance(random, 0.06)
   const far = (): number =>
-    chance(random, 0.2) ? ROUND_TRIP_MS_MAX : logarithmic(random, hasTrust ? 150 : 20, ROUND_TRIP_MS_MAX)
+    chance(random, 0.2) ? ROUND_TRIP_MS_MAX : logUniform(random, hasTrust ? 150 : 20, ROUND_TRIP_MS_MAX)
   // Heartbeats take most of a run's CPU time, and their interval follows from this.
   const electionMs = pick(random, [1_500, 3_000, 3_000])
   return {
     hasTrust,
     electionMs,
-    roundTripMs: { anna: logarithmic(random, 16, 150), ben: far(), bank: chance(random, 0.3) ? far() : 30 },
+    roundTripMs: { anna: logUniform(random, 16, 150), ben: far(), bank: chance(random, 0.3) ? far() : 30 },
     memberRoundTripMs: chance(lasting, 0.25) ? electionMs / 5 : 0,
     hasDoomed: chance(lasting, 0.2),
   }

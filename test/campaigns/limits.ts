@@ -3,7 +3,7 @@
 import { parseLab } from '../../src/entry/lab.ts'
 import { outlineOf } from '../../src/lab/inspect/outline.ts'
 import type { ConnectionEntry, Outline, RateQueueEntry } from '../../src/node/watch/entries.ts'
-import { limitOf, type TcpLimit } from '../../src/node/watch/tcp-limit.ts'
+import { diagnoseLimit, type TcpLimit } from '../../src/node/watch/tcp-limit.ts'
 import { TcpConnection } from '../../src/stack/socket/tcp/connection.ts'
 import { TcpListener } from '../../src/stack/socket/tcp/listener.ts'
 import { type Simulation, startSimulation } from '../support/sim/simulation.ts'
@@ -140,7 +140,7 @@ const topologyOf = (lab: PlannedLab) => parseLab('limits.json', labText(lab), { 
 function explain(outline: Outline, samples: readonly Sample[], id: number): TcpLimit {
   const endAt = (node: string): ConnectionEntry[] =>
     samples.filter(one => one.type === 'connection').filter(one => one.node === node)
-  return limitOf({
+  return diagnoseLimit({
     own: endAt(`s${id}`),
     peer: endAt(`d${id}`),
     queues: samples.filter(one => one.type === 'queue'),

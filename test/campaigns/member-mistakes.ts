@@ -12,7 +12,7 @@ export const MISTAKES: readonly Found[] = [
   {
     name: 'a member counts its time from the answer, not from the question',
     file: 'src/distributed/store/lease/lease.ts',
-    right: 'this.deadline = after(askedAt, milliseconds(ttlMs * (1 - DRIFT)))',
+    right: 'this.deadline = after(sentAt, milliseconds(ttlMs * (1 - DRIFT)))',
     wrong: 'this.deadline = after(this.time.clock.now(), milliseconds(ttlMs * (1 - DRIFT)))',
     seed: 13,
   },
@@ -25,8 +25,8 @@ export const MISTAKES: readonly Found[] = [
   {
     name: 'who is silent is taken for dead',
     file: 'src/distributed/cluster/work.ts',
-    right: 'const isOwned = present.has(before.owner)',
-    wrong: 'const isOwned = takes.has(before.owner)',
+    right: 'const isOwned = registered.has(before.owner)',
+    wrong: 'const isOwned = eligible.has(before.owner)',
   },
   {
     name: 'a piece is given away before its program has returned',

@@ -21,7 +21,7 @@ export const MISTAKES: readonly Found[] = [
   {
     name: 'a member whose log has rotted votes before the others have brought it up to date',
     file: 'src/distributed/store/raft/raft-state.ts',
-    right: 'return this.log.vote.candidate === FORGOTTEN',
+    right: 'return this.log.vote.candidate === VOTE_LOST',
     wrong: 'return false',
     lab: 'replicated',
     faults: ['at 3s: kill s3 for=1500ms', 'at 4s: kill s2 for=3s', 'at 4001ms: rot s1 for=200ms'],
@@ -95,9 +95,8 @@ export const MISTAKES: readonly Found[] = [
   {
     name: 'a participant hears of a commit, and does not do its part',
     file: 'src/distributed/store/state/state.ts',
-    right:
-      'return prepared !== null && decide.isCommitted ? this.doPart(prepared.change) : this.applied(null)',
-    wrong: 'return this.applied(null)',
+    right: '? this.applyPart(prepared.change)',
+    wrong: '? this.commitRevision(null)',
     faults: [],
   },
   {
@@ -127,8 +126,8 @@ export const MISTAKES: readonly Found[] = [
   {
     name: 'a change of what was read is overlooked',
     file: 'src/distributed/store/state/execute.ts',
-    right: 'orderOf(history.lastChangeIn(compare.key, compare.end), compare.number)',
-    wrong: 'orderOf(0n, compare.number)',
+    right: 'compareBigints(history.lastChangeIn(compare.key, compare.end), compare.number)',
+    wrong: 'compareBigints(0n, compare.number)',
     faults: [],
   },
   {

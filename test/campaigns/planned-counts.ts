@@ -6,7 +6,7 @@ import {
   StepKind,
 } from '../../src/features/cluster/service/mapreduce/mapreduce-types.ts'
 import { stepsOf } from '../../src/features/cluster/service/mapreduce/task/task.ts'
-import type { Workplace } from '../../src/features/cluster/service/mapreduce/workplace.ts'
+import type { TaskBackend } from '../../src/features/cluster/service/mapreduce/task-backend.ts'
 import { pick } from '../../src/lab/sim/fault-kinds.ts'
 import type { ServiceContext } from '../../src/node/services/declaration.ts'
 import type { Random } from '../../src/stack/base/prng.ts'
@@ -34,7 +34,7 @@ export class PlannedCounts {
     this.random = random
   }
 
-  workplace({ name, host: { runtime } }: ServiceContext): Workplace {
+  workplace({ name, host: { runtime } }: ServiceContext): TaskBackend {
     const place = new FaultyPlace(this.folder, STEPS, runtime, runtime.random, TASK_MS)
     return Object.defineProperty(place, 'isFull', { get: () => this.site.full.has(name) })
   }

@@ -3,7 +3,7 @@ import { isDeepStrictEqual } from 'node:util'
 import type { ChangeAnswer } from '../../src/features/centre/service/config/part.ts'
 import { moveService } from '../../src/features/cluster/service/moving/move.ts'
 import { pick } from '../../src/lab/sim/fault-kinds.ts'
-import { spoilDisk } from '../../src/lab/sim/lab-machines.ts'
+import { setDiskFault } from '../../src/lab/sim/lab-machines.ts'
 import type { Random } from '../../src/stack/base/prng.ts'
 import { judgeChange, type ServiceChange } from './planned-changes.ts'
 import type { PlannedCounts } from './planned-counts.ts'
@@ -115,8 +115,8 @@ export class PlannedOperator {
     const machine = this.shop.site.world.machine('store')
     this.note("fill the store's disk")
     await this.withoutStore(
-      () => spoilDisk(machine, { full: 'yes' }, this.random),
-      () => spoilDisk(machine, {}, this.random),
+      () => setDiskFault(machine, { full: 'yes' }, this.random),
+      () => setDiskFault(machine, {}, this.random),
     )
   }
 

@@ -11,7 +11,7 @@ import { jobs } from '../../src/features/cluster/service/jobs/declaration.ts'
 import { JobNode, type TaskRunner } from '../../src/features/cluster/service/jobs/job-node.ts'
 import { mapreduce } from '../../src/features/cluster/service/mapreduce/declaration.ts'
 import { MapReduceService } from '../../src/features/cluster/service/mapreduce/service.ts'
-import type { Workplace } from '../../src/features/cluster/service/mapreduce/workplace.ts'
+import type { TaskBackend } from '../../src/features/cluster/service/mapreduce/task-backend.ts'
 import { member } from '../../src/features/cluster/service/member/declaration.ts'
 import { programs } from '../../src/features/cluster/service/moving/declaration.ts'
 import type { ServiceModule } from '../../src/features/cluster/service/moving/service.ts'
@@ -38,7 +38,7 @@ const OF_SUNDRY = {
 /** The users' code that the workers run. */
 export interface Imitations {
   runner(context: ServiceContext): TaskRunner
-  workplace(context: ServiceContext): Workplace
+  workplace(context: ServiceContext): TaskBackend
   readonly tickets: ServiceModule
 }
 

@@ -12,13 +12,13 @@ export const MISTAKES: readonly (Mistake & { readonly seed: number })[] = [
   {
     name: 'a node presents its new certificate at once',
     file: 'src/features/trust/service/authority/client/renewal.ts',
-    right: 'if (!this.succession.isReady(holder.chain[0]!, chain[0]!, this.clocks)) return',
+    right: 'if (!this.rotation.isReady(holder.chain[0]!, chain[0]!, this.clocks)) return',
     wrong: '',
     seed: 6,
   },
   {
     name: 'a certificate from a clock that was ahead is kept until it is due',
-    file: 'src/features/trust/service/authority/client/succession.ts',
+    file: 'src/features/trust/service/authority/client/rotation.ts',
     right: ' || authorityMs < current.fromMs',
     wrong: '',
     seed: 3,

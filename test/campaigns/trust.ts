@@ -10,7 +10,7 @@ import type { InprocLab } from '../../src/entry/lab.ts'
 import type { World } from '../../src/entry/sim.ts'
 import { startLab } from '../../src/entry/sim.ts'
 import { credentialsOf } from '../../src/features/trust/in-node.ts'
-import { chance, faultText, lastingDelay, logarithmic, pick } from '../../src/lab/sim/fault-kinds.ts'
+import { chance, formatFault, logUniform, permanentDelay, pick } from '../../src/lab/sim/fault-kinds.ts'
 import { Prng } from '../../src/stack/base/prng.ts'
 
 const MINUTE_MS = 60_000
@@ -108,7 +108,7 @@ function severeFaults(random: Prng, { topology }: InprocLab): PlannedFault[] {
     faults.push({ atMs, what: start }, { atMs: timeIn(random, atMs, SETTLED_MS), what: end })
   }
   for (const node of ['ca', pick(random, NODES)]) {
-    const minutes = logarithmic(random, 5, 30 * 1_440)
+    const minutes = logUniform(random, 5, 30 * 1_440)
     add(`clock ${node} wall=${chance(random, 0.6) ? '' : '-'}${minutes}min`, `clock ${node}`)
   }
   if (chance(random, 0.5))
@@ -119,7 +119,10 @@ function severeFaults(random: Prng, { topology }: InprocLab): PlannedFault[] {
       what: `${pick(random, ['restart', 'power-off'])} ${pick(random, ['ca', 'ca', 'server'])}`,
     })
   if (chance(random, 0.5))
-    faults.push({ atMs: anyTime(), what: faultText(lastingDelay(random, pick(random, topology.links), 300)) })
+    faults.push({
+      atMs: anyTime(),
+      what: formatFault(permanentDelay(random, pick(random, topology.links), 300)),
+    })
   return faults
 }
 

@@ -6,7 +6,7 @@ import { doIf, remove } from '../../src/distributed/cluster/steps.ts'
 import { connectStore } from '../../src/distributed/store/client/remote.ts'
 import { FEATURES } from '../../src/entry/features.ts'
 import type { CentreOverview } from '../../src/features/centre/service/protocol/overview.ts'
-import { servicesText } from '../../src/node/config/services-text.ts'
+import { formatServices } from '../../src/node/config/services-text.ts'
 import { CentreSite } from '../support/centre.ts'
 
 const STORE = '10.0.0.2'
@@ -26,7 +26,7 @@ it('a member that has left is unhealthy, at its node and at the centre', async (
   expect(node.status().unhealthyServices).toBeUndefined()
   await site.world.until(node.member!.leave())
   const { services, unhealthyServices = {} } = node.status()
-  expect(servicesText(FEATURES, services, 'tcp', Object.keys(unhealthyServices))).toBe('member (unhealthy)')
+  expect(formatServices(FEATURES, services, 'tcp', Object.keys(unhealthyServices))).toBe('member (unhealthy)')
   await site.world.run(60_000)
   expect(JSON.stringify(await site.command<CentreOverview>('centre.status'))).toContain(
     'it has left the cluster shop',

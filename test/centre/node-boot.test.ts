@@ -14,9 +14,9 @@ import {
   readNodeConfig,
 } from '../../src/entry/node.ts'
 import { World } from '../../src/entry/sim.ts'
-import { type Enrolment, enrol, mayPass } from '../../src/features/boot/enrol.ts'
+import { type Enrolment, enrol, isTransient } from '../../src/features/boot/enrol.ts'
 import { ControlClient } from '../../src/node/control/client.ts'
-import { dhcpOf } from '../../src/node/links/given-addresses.ts'
+import { dhcpOf } from '../../src/node/links/dynamic-addresses.ts'
 import { ownAddress } from '../../src/node/network/live-addresses.ts'
 import { runLine } from '../support/cli/run-line.ts'
 import { freePort } from '../support/free-port.ts'
@@ -124,7 +124,7 @@ describe('on a stack of its own', () => {
     ]
     for (const [given, offered, message, again] of cases) {
       const error = await attempt(pc, given, offered).catch(thrown => thrown)
-      expect([error.message, mayPass(error)]).toEqual([expect.stringContaining(message), again])
+      expect([error.message, isTransient(error)]).toEqual([expect.stringContaining(message), again])
     }
     expect(['node.yaml', 'node.crt'].filter(name => existsSync(join(directory, name)))).toEqual([])
   })

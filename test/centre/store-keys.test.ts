@@ -4,13 +4,13 @@ import { GrpcClient } from '../../src/distributed/grpc/client.ts'
 import type { GrpcMethod } from '../../src/distributed/grpc/exchange.ts'
 import { RpcClient } from '../../src/distributed/rpc/index.ts'
 import { StoreClient } from '../../src/distributed/store/client/client.ts'
-import { changePeople } from '../../src/distributed/store/client/people.ts'
-import { peopleCommand } from '../../src/distributed/store/people/commands.ts'
+import { changePeople } from '../../src/distributed/store/client/users.ts'
 import {
   AuthChangeKind,
   MemberAction,
   StoreV1Client,
 } from '../../src/distributed/store/protocol/store-types.ts'
+import { authCommand } from '../../src/distributed/store/users/commands.ts'
 import { enableTrust, type TlsTrust } from '../../src/distributed/trust/tls/enable.ts'
 import { checkNodeConfig } from '../../src/entry/node.ts'
 import { World } from '../../src/entry/sim.ts'
@@ -134,7 +134,7 @@ it('a node has all other keys, but no way to those of the centre', () =>
     const { identity } = world.node('router').runtime
     expect([
       await api.revoke(lease),
-      await api.changePeople(peopleCommand(identity, { kind: AuthChangeKind.ADD_USER, user })),
+      await api.changePeople(authCommand(identity, { kind: AuthChangeKind.ADD_USER, user })),
       await api.changeMembers({ wish: MemberAction.TRANSFER_LEADERSHIP, ...site }),
       await api.joint({
         id: new Uint8Array(16),

@@ -1,7 +1,7 @@
 /** A replicated store whose members get a firewall from a centre, with a client that writes all the time. */
 import { RpcClient } from '../../src/distributed/rpc/client/client.ts'
-import { askMember } from '../../src/distributed/store/client/ask-member.ts'
 import { foundGroup } from '../../src/distributed/store/client/group.ts'
+import { queryMember } from '../../src/distributed/store/client/query-member.ts'
 import { connectStore } from '../../src/distributed/store/client/remote.ts'
 import { STORE_PORT } from '../../src/distributed/store/protocol/port.ts'
 import { MemberAction } from '../../src/distributed/store/protocol/store-types.ts'
@@ -163,7 +163,7 @@ export class StoreSite {
   async change(wish: MemberAction, name: string): Promise<void> {
     const request = { wish, name, ...this.placeOf(name) }
     const ask = (at: string) =>
-      askMember(this.world.node(DESK), this.placeOf(at), api => api.changeMembers(request)).catch(String)
+      queryMember(this.world.node(DESK), this.placeOf(at), api => api.changeMembers(request)).catch(String)
     await this.until(async () => {
       for (const at of this.members) if ((await this.world.until(ask(at))) === '') return true
       return false

@@ -193,7 +193,7 @@ it('shows members and standbys that do not do their job, and no ordinary electio
   await site.until(() => ['s2', 'c1', 'c2'].every(name => unhealthy(name) !== ''))
   expect(unhealthy('s2')).toMatch(/^the store has no leader/)
   expect(unhealthy('c2')).toMatch(/^it cannot read its store/)
-  await simulation.mend()
+  await simulation.repair()
   await site.until(() => all.every(name => unhealthy(name) === ''))
   await site.end()
 })

@@ -13,7 +13,7 @@ import { delay } from '../../src/stack/base/delay.ts'
 import { StackError } from '../../src/stack/base/errors.ts'
 import { Prng } from '../../src/stack/base/prng.ts'
 import { after, milliseconds } from '../../src/stack/base/time.ts'
-import { timersOf } from '../../src/stack/machine/timers.ts'
+import { createTimers } from '../../src/stack/machine/timers.ts'
 import { Site } from '../store/site.ts'
 
 /** As a client on a network has it. */
@@ -82,8 +82,8 @@ export class MemberWorld {
     const mirror = new Mirror(site.client, site.time, cluster)
     let count = 0
     mirror.listen(() => {
-      if (cluster.present.size < count) made.onGone()
-      count = cluster.present.size
+      if (cluster.registered.size < count) made.onGone()
+      count = cluster.registered.size
       // Members recover from an old value, which would hide that one of them wrote it.
       for (const { name, owner, isStale } of cluster.pieces.values())
         if (isStale && owner !== 0n && !made.putsOldValues) made.fail(`${name} has an old number`)
@@ -108,7 +108,7 @@ export class MemberWorld {
   start(name: string, options: Partial<MemberOptions> = {}, weight = 1): Process {
     const machine = this.world.machine(`${name}-${++this.starts}`)
     const link: Link = { delayMs: 1, isCut: [false, false] }
-    const time = { clock: machine.clock, timers: timersOf(machine) }
+    const time = { clock: machine.clock, timers: createTimers(machine) }
     const store = new StoreClient(this.through(link, machine))
     const views: View[] = []
     const onView = (view: View): void => {

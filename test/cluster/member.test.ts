@@ -7,7 +7,7 @@ import { remove, unchanged } from '../../src/distributed/cluster/steps.ts'
 import { anyAborted } from '../../src/stack/base/abort.ts'
 import { delay } from '../../src/stack/base/delay.ts'
 import { StackError } from '../../src/stack/base/errors.ts'
-import { timersOf } from '../../src/stack/machine/timers.ts'
+import { createTimers } from '../../src/stack/machine/timers.ts'
 import { running } from './member-faults.ts'
 import { MemberWorld } from './member-world.ts'
 
@@ -87,7 +87,7 @@ describe('cluster', () => {
     w.processes.get(slow)!.link.delayMs = 100
     await w.run(20_000)
     expect([w.member(slow).isMaster, w.work[slow]!.length]).toEqual([false, 1])
-    expect(w.cluster.present.get(slow)!.latencyUs).toBeGreaterThan(100_000)
+    expect(w.cluster.registered.get(slow)!.latencyUs).toBeGreaterThan(100_000)
     w.processes.get(slow)!.link.delayMs = 1
     await w.run(60_000)
     expect([w.work[slow]!.length >= 3, w.problems]).toEqual([true, []])
@@ -153,7 +153,7 @@ describe('cluster', () => {
     const program =
       (name: string) =>
       async (piece: Piece): Promise<void> => {
-        const time = { clock: a.machine.clock, timers: timersOf(a.machine) }
+        const time = { clock: a.machine.clock, timers: createTimers(a.machine) }
         said.push(`${name} begins ${piece.name}`)
         if (piece.name === 'fails' && failures-- > 0) throw new Error('not yet')
         if (piece.name === 'job') return piece.finish()

@@ -6,13 +6,13 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { refused } from '../../src/distributed/rpc/outcome.ts'
-import { noStore } from '../../src/distributed/store/client/lazy-store.ts'
+import { logUnreachableStore } from '../../src/distributed/store/client/lazy-store.ts'
 import { connectStore } from '../../src/distributed/store/client/remote.ts'
 import { inStoreWording } from '../../src/distributed/store/client/unanswered.ts'
 import { FEATURES } from '../../src/entry/features.ts'
 import { InprocLab, parseLab } from '../../src/entry/lab.ts'
 import { parseNodeConfig } from '../../src/entry/node.ts'
-import { endingTurn } from '../../src/lab/file/dependencies.ts'
+import { stopOrder } from '../../src/lab/file/dependencies.ts'
 import { eventually } from '../support/eventually.ts'
 
 const servicesOf = (text: string) => parseNodeConfig(`version: 1\nname: n1\n${text}`, 'n1.yaml').services
@@ -61,7 +61,7 @@ it.each([
   [new Error('no member leads'), 'the store cannot be reached: no member leads'],
 ])('the warning for "%s" says once that the store cannot be reached', (error, text) => {
   const event = vi.fn()
-  noStore({ event } as never, 'no-store')(error)
+  logUnreachableStore({ event } as never, 'no-store')(error)
   expect(event).toHaveBeenCalledWith('warn', 'no-store', text)
 })
 
@@ -84,7 +84,7 @@ nodes:
     depends_on: { keeper: started }
     services: { member: true, names: { announce: { web: 80 } }, own: { mine: ${folder}/own.mjs } }
 links: [keeper -- a]`)
-    expect(topology.nodes.map(node => endingTurn(FEATURES, node))).toEqual([2, 0])
+    expect(topology.nodes.map(node => stopOrder(FEATURES, node))).toEqual([2, 0])
     const running = await InprocLab.start(topology)
     onTestFinished(async () => void (await running.close()))
     const a = running.node('a')

@@ -2,16 +2,16 @@
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
-import { titled } from '../../src/stack/host/testing/requirements.ts'
-import { whyNoProfiler } from '../../src/tools/copies/profiler.ts'
+import { titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
+import { profilerProblem } from '../../src/tools/copies/profiler.ts'
 import { until } from '../support/until.ts'
 import { NODE, profile, startCopies } from './command.ts'
 
-const reason = whyNoProfiler() ?? ''
+const reason = profilerProblem() ?? ''
 const COPY = 'Buffer.from(Buffer.alloc(1e7))'
 const script = (text: string): string[] => ['--', NODE, '-e', text]
 
-describe.skipIf(reason !== '')(titled('putnext copies with a program', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('putnext copies with a program', reason), () => {
   it('passes input, output and the exit code', async () => {
     const program = script(`process.stdin.pipe(process.stdout); console.error('e'); process.exitCode = 42`)
     const { child, ended, folder } = startCopies(['-q', '-o', 'p.json', ...program])

@@ -4,15 +4,15 @@ import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
 import { findProgram } from '../../src/stack/host/privilege.ts'
 import { statFields } from '../../src/stack/host/process/processes.ts'
-import { titled } from '../../src/stack/host/testing/requirements.ts'
+import { titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { type TimedRun, timedRun } from '../../src/tools/bench/programs/timed-run.ts'
-import { whyNoProfiler } from '../../src/tools/copies/profiler.ts'
+import { profilerProblem } from '../../src/tools/copies/profiler.ts'
 import { ROOT } from '../project/tree.ts'
 import { freePort } from '../support/free-port.ts'
 import { HANG_MS, until } from '../support/until.ts'
 import { NODE, startCopies } from './command.ts'
 
-const reason = whyNoProfiler() ?? ''
+const reason = profilerProblem() ?? ''
 const FASTIFY = join(ROOT, 'test/packages/node_modules/fastify/fastify.js')
 
 const run = (command: string, timeoutMs = HANG_MS): Promise<TimedRun> =>
@@ -23,7 +23,7 @@ const run = (command: string, timeoutMs = HANG_MS): Promise<TimedRun> =>
     when: 'here',
   })
 
-describe.skipIf(reason !== '')(titled('a timed run', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('a timed run', reason), () => {
   it('includes the work and the memory of a process that outlives the command', async () => {
     const work = `globalThis.kept = Buffer.alloc(1e8, 1); setInterval(() => {}, 1e6)
       while (process.cpuUsage().user + process.cpuUsage().system < 2e5); console.log()`
@@ -58,7 +58,7 @@ describe.skipIf(reason !== '')(titled('a timed run', reason), () => {
     expect(run('sleep 1000', 50)).rejects.toThrow(/did not end/))
 })
 
-describe.skipIf(reason !== '')(titled('putnext copies --compare', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('putnext copies --compare', reason), () => {
   it.skipIf(!existsSync(FASTIFY) || findProgram(['curl'], process.env['PATH']) === null)(
     "finds the copy in the guide's Fastify upload",
     async () => {

@@ -2,16 +2,16 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
-import { titled } from '../../src/stack/host/testing/requirements.ts'
-import { whyNoProfiler } from '../../src/tools/copies/profiler.ts'
+import { titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
+import { profilerProblem } from '../../src/tools/copies/profiler.ts'
 import { unseenLines } from '../../src/tools/copies/unseen.ts'
 import { ROOT } from '../project/tree.ts'
 import { NODE, profile } from './command.ts'
 
-const reason = whyNoProfiler() ?? ''
+const reason = profilerProblem() ?? ''
 const SIZE = 1_000_000
 
-describe.skipIf(reason !== '')(titled('the copy profiler', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('the copy profiler', reason), () => {
   it("gives Node's copies the line for which it makes them, and counts text once", async () => {
     const text = readFileSync(join(ROOT, 'test/copies/programs/node-copies.mjs'), 'utf8')
     const { places, unseen } = await profile(['--', NODE, 'main.mjs'], { 'main.mjs': text })

@@ -1,7 +1,7 @@
 /** The number by which the profiler divides: the bytes at the programs' sockets, counted once. */
 import { readFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
-import { whyNoProfiler } from '../../src/tools/copies/profiler.ts'
+import { profilerProblem } from '../../src/tools/copies/profiler.ts'
 import { NODE, profile, startCopies } from './command.ts'
 
 /** A client, a proxy and its origin, on the sockets of `net`. */
@@ -20,7 +20,7 @@ const ON_ATTACHED = `import { attach } from 'putnext/ipc'
 const payloadOf = async (text: string) =>
   (await profile(['--', NODE, 'main.mjs'], { 'main.mjs': text })).payload
 
-describe.skipIf(whyNoProfiler() !== null)('the payload of a profile', () => {
+describe.skipIf(profilerProblem() !== null)('the payload of a profile', () => {
   it("leaves out drivers' sockets: the kernel's, UDP, and TCP that is opened late", async () => {
     const program = readFileSync(new URL('programs/tunnelled.mjs', import.meta.url), 'utf8')
     const bytes = expect.closeTo(201_000, -3)

@@ -3,13 +3,13 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { transformSync } from 'esbuild'
 import { describe, expect, it } from 'vitest'
-import { titled } from '../../src/stack/host/testing/requirements.ts'
+import { titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import type { CopyProfile } from '../../src/tools/copies/profile.ts'
-import { whyNoProfiler } from '../../src/tools/copies/profiler.ts'
+import { profilerProblem } from '../../src/tools/copies/profiler.ts'
 import { ROOT } from '../project/tree.ts'
 import { NODE, profile, startCopies } from './command.ts'
 
-const reason = whyNoProfiler() ?? ''
+const reason = profilerProblem() ?? ''
 const COPY = 'Buffer.from(Buffer.alloc(1e7))'
 
 const ownLines = ({ places }: CopyProfile): Record<string, number> =>
@@ -17,7 +17,7 @@ const ownLines = ({ places }: CopyProfile): Record<string, number> =>
     places.filter(one => one.kind === 'program').map(one => [`${one.file}:${one.line}`, one.bytes]),
   )
 
-describe.skipIf(reason !== '')(titled('the copy profiler', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('the copy profiler', reason), () => {
   it.each([
     [16, 1 << 8],
     [4_096, 1 << 20],

@@ -15,9 +15,9 @@ import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
 import { describe, expect, it, onTestFinished } from 'vitest'
-import { titled } from '../../src/stack/host/testing/requirements.ts'
+import { titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import type { CopyProfile } from '../../src/tools/copies/profile.ts'
-import { CopyProfiler, whyNoProfiler } from '../../src/tools/copies/profiler.ts'
+import { CopyProfiler, profilerProblem } from '../../src/tools/copies/profiler.ts'
 import { gapsInTotal } from '../../src/tools/copies/unseen.ts'
 import { ROOT } from '../project/tree.ts'
 import { until } from '../support/until.ts'
@@ -69,8 +69,8 @@ function start(
   return [child, async () => (await lines.next()).value ?? expect.unreachable(said)]
 }
 
-const reason = whyNoProfiler() ?? ''
-describe.skipIf(reason !== '')(titled('copies of 16 bytes to 1 MiB', reason), () => {
+const reason = profilerProblem() ?? ''
+describe.skipIf(reason !== '')(titleWithSkipReason('copies of 16 bytes to 1 MiB', reason), () => {
   it.each([
     ['kernel', 'tcp'],
     ['node', 'tcp'],

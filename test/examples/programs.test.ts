@@ -7,7 +7,7 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { describe, expect, it } from 'vitest'
-import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
+import { missing, titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { HANG_MS, until } from '../support/until.ts'
 
 const root = fileURLToPath(new URL('../..', import.meta.url))
@@ -42,7 +42,7 @@ describe('docs/examples/programs', () => {
   })
 
   it.skipIf(missing('shim') !== '')(
-    titled(
+    titleWithSkipReason(
       'grpc-service.mjs, grpc-caller.mjs: every call that succeeded in another process did run',
       missing('shim'),
     ),
@@ -75,7 +75,7 @@ describe('docs/examples/programs', () => {
   )
 
   it.skipIf(missing('shim') !== '')(
-    titled('guard-file.mjs: programs that run at once add a line each', missing('shim')),
+    titleWithSkipReason('guard-file.mjs: programs that run at once add a line each', missing('shim')),
     async () => {
       const folder = mkdtempSync(join(tmpdir(), 'putnext-lease-'))
       const env = { ...process.env, PUTNEXT_STATE_DIR: join(folder, 'state') }
@@ -105,7 +105,10 @@ describe('docs/examples/programs', () => {
   )
 
   it.skipIf(missing('shim') !== '')(
-    titled('shared-store.mjs: uses a store through a node; the guide shows this program', missing('shim')),
+    titleWithSkipReason(
+      'shared-store.mjs: uses a store through a node; the guide shows this program',
+      missing('shim'),
+    ),
     async () => {
       const path = 'docs/examples/programs/shared-store.mjs'
       const program = readFileSync(join(root, path), 'utf8')

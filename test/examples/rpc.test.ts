@@ -9,7 +9,7 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { titled } from '../../src/stack/host/testing/requirements.ts'
+import { titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { freePort } from '../support/free-port.ts'
 import { HANG_MS } from '../support/until.ts'
 
@@ -46,7 +46,7 @@ async function end(child: ChildProcess): Promise<string> {
   return said
 }
 
-describe.skipIf(reason !== '')(titled('docs/examples/rpc', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('docs/examples/rpc', reason), () => {
   let folder: string
 
   beforeAll(() => {

@@ -4,10 +4,10 @@ import { newKey } from '../../src/distributed/trust/certificates/keys.ts'
 import { makeRequest } from '../../src/distributed/trust/certificates/request.ts'
 import { jwkOf, signJws } from '../../src/features/trust/service/authority/acme/jws.ts'
 import {
+  BufferedMessageReader,
   parseRequestHead,
   parseResponseHead,
-  WholeMessageReader,
-} from '../../src/node/services/http1/whole-message.ts'
+} from '../../src/node/services/http1/buffered-message.ts'
 import { assert } from '../../src/stack/base/assert.ts'
 import type { Random } from '../../src/stack/base/prng.ts'
 import { ACME_BASE, type AcmeAnswer, AcmeTester, BareAuthority } from '../support/authority.ts'
@@ -56,8 +56,8 @@ function http(input: Uint8Array, random: Random): string {
   const read = (step: number): unknown => {
     const reader =
       input[0] === 72
-        ? new WholeMessageReader(parseResponseHead, 256)
-        : new WholeMessageReader(parseRequestHead, 256)
+        ? new BufferedMessageReader(parseResponseHead, 256)
+        : new BufferedMessageReader(parseRequestHead, 256)
     for (let at = 0; at < input.length; at += step) {
       const message = reader.push(Buffer.from(input.subarray(at, at + step)))
       if (message !== null) return 'why' in message ? 'refused' : message

@@ -1,11 +1,11 @@
-import { fileNameOf } from '../../src/distributed/trust/audit/entry.ts'
+import { auditFileName } from '../../src/distributed/trust/audit/entry.ts'
 import { assert } from '../../src/stack/base/assert.ts'
 import { StackError } from '../../src/stack/base/errors.ts'
 import { AuditCluster, AuditMachine } from '../support/audit-log.ts'
 import type { FuzzTarget } from './target.ts'
 
 const ACTION = { action: 'store.write', detail: { writes: [{ put: 'a', bytes: 1 }] } }
-const NAME = fileNameOf(1)
+const NAME = auditFileName(1)
 const cluster = new AuditCluster()
 const machine = new AuditMachine(cluster)
 const log = await machine.open()
@@ -30,7 +30,7 @@ export const targets: readonly FuzzTarget[] = [
     seeds: [Buffer.from(cluster.sign(ACTION))],
     run(input) {
       try {
-        const { by } = cluster.check.requesterOf(Buffer.from(input).toString('latin1'), ACTION, 'content')
+        const { by } = cluster.check.verifyRequester(Buffer.from(input).toString('latin1'), ACTION, 'content')
         assert(by === 'person:alice', 'only the signer is accepted')
         return by
       } catch (error) {

@@ -3,8 +3,8 @@ import { emitServerMessage, readClientMessage } from '../../src/features/boot/se
 import { replyTo } from '../../src/features/boot/service/dhcp-replies.ts'
 import { SubnetLeases } from '../../src/features/boot/service/leases.ts'
 import { BootMachines } from '../../src/features/boot/service/machines.ts'
-import { wordOf, wordPrefixOf } from '../../src/features/boot/service/settings.ts'
-import { agreeOn, readTftp, WINDOW_BYTES_MAX } from '../../src/features/boot/service/tftp-message.ts'
+import { parseAddressWord, parseWordPrefix } from '../../src/features/boot/service/settings.ts'
+import { negotiateOptions, readTftp, WINDOW_BYTES_MAX } from '../../src/features/boot/service/tftp-message.ts'
 import { assert } from '../../src/stack/base/assert.ts'
 import type { Random } from '../../src/stack/base/prng.ts'
 import { dhcpRequest, IPXE, pxe, tftpAck, tftpRequest } from '../support/boot.ts'
@@ -13,19 +13,28 @@ import type { FuzzTarget } from './target.ts'
 const mac = '02:00:00:00:00:01'
 const SUBNET = { subnet: '10.0.0.0/24', pool: '10.0.0.1-10.0.0.3', dns: [], lease: 60_000 }
 /** Another client has 10.0.0.2, and the server has 10.0.0.1. */
-const TAKEN = { address: wordOf('10.0.0.2'), mac: 'other', state: 'bound', untilMs: 1, hostName: '' } as const
+const TAKEN = {
+  address: parseAddressWord('10.0.0.2'),
+  mac: 'other',
+  state: 'bound',
+  untilMs: 1,
+  hostName: '',
+} as const
 
 function dhcp(input: Uint8Array, random: Random): string {
   const message = readClientMessage(input)
   if (message === null) return 'malformed'
   const leases = new SubnetLeases(SUBNET, new Map(), [TAKEN])
   const machines = new BootMachines({ machines: {}, anyone: { prefix: 'm', labels: {}, groups: [] } })
-  const own = [wordPrefixOf('10.0.0.1/24')!]
+  const own = [parseWordPrefix('10.0.0.1/24')!]
   const arrival = { own, isBroadcast: random.below(2) === 0, isForProxy: random.below(2) === 0, nowMs: 0 }
   const outcomes = [[leases], []].map(subnets => {
     const reply = replyTo({ subnets, machines, port: 65_535, warn() {} }, message, arrival)
     if (typeof reply === 'string') return reply
-    assert([0, wordOf('10.0.0.3')].includes(reply.yours ?? 0), 'the address is not a free one of the pool')
+    assert(
+      [0, parseAddressWord('10.0.0.3')].includes(reply.yours ?? 0),
+      'the address is not a free one of the pool',
+    )
     assert(emitServerMessage(message, reply).length <= 1_472, 'the reply does not fit into a frame')
     return reply.type
   })
@@ -36,7 +45,7 @@ function dhcp(input: Uint8Array, random: Random): string {
 function tftp(input: Uint8Array): string {
   const message = readTftp(Buffer.from(input))
   if (message.kind !== 'read') return message.kind
-  const { blockBytes, windowBlocks, timeoutSeconds } = agreeOn(message, 1_000, 8_968)
+  const { blockBytes, windowBlocks, timeoutSeconds } = negotiateOptions(message, 1_000, 8_968)
   assert(blockBytes >= 8 && blockBytes <= 8_968, 'the block does not fit the link')
   assert(windowBlocks >= 1 && windowBlocks * blockBytes <= WINDOW_BYTES_MAX, 'the window is out of range')
   assert(timeoutSeconds >= 1 && timeoutSeconds <= 255, 'the timeout is out of range')

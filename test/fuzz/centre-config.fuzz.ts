@@ -1,6 +1,14 @@
 import { FEATURES } from '../../src/entry/features.ts'
-import { documentEdits, editedExactly, reversed } from '../../src/features/centre/service/config/changes.ts'
-import { checkDocument, checked, documentSchema } from '../../src/features/centre/service/config/document.ts'
+import {
+  applyEditsStrictly,
+  documentEdits,
+  invertEdits,
+} from '../../src/features/centre/service/config/changes.ts'
+import {
+  checkDocument,
+  documentSchema,
+  parseOrThrow,
+} from '../../src/features/centre/service/config/document.ts'
 import { nodeFileOf, OWN_KEYS, packagesIn } from '../../src/features/centre/service/config/node-file.ts'
 import { ConfigResolver } from '../../src/features/centre/service/config/resolver.ts'
 import { isSame, valueAt } from '../../src/features/centre/service/config/tree.ts'
@@ -24,22 +32,22 @@ const DOCUMENT = {
   },
   nodes: { n1: { labels: { role: 'web' }, values: { services: { own: { g: 'package:g' } } } } },
 }
-const BEFORE = checked(documentSchema, DOCUMENT, 'seed')
+const BEFORE = parseOrThrow(documentSchema, DOCUMENT, 'seed')
 const OWN = { name: 'n1', trust: { root: 'r' }, modules: { trusted: ['k'] }, links: [{ name: 'e' }] }
 
 /** Any document is refused, or can be applied and undone exactly, and leaves a node's identity alone. */
 function run(input: Uint8Array): string {
   let config: typeof BEFORE
   try {
-    config = checked(documentSchema, JSON.parse(new TextDecoder().decode(input)), 'document')
+    config = parseOrThrow(documentSchema, JSON.parse(new TextDecoder().decode(input)), 'document')
     checkDocument(config)
   } catch (error) {
     if (error instanceof StackError || error instanceof SyntaxError) return error.name
     throw error
   }
   const edits = documentEdits(BEFORE, config)
-  assert(isSame(editedExactly(BEFORE, edits), config), 'the edits give another document')
-  assert(isSame(editedExactly(config, reversed(edits)), BEFORE), 'the undo gives another document')
+  assert(isSame(applyEditsStrictly(BEFORE, edits), config), 'the edits give another document')
+  assert(isSame(applyEditsStrictly(config, invertEdits(edits)), BEFORE), 'the undo gives another document')
   const node = { name: 'n1', groups: [], report: { labels: { site: 'x' } } }
   const file = nodeFileOf(FEATURES, OWN, new ConfigResolver(config, true).valuesOf(node))
   assert(

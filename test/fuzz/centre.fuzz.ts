@@ -1,6 +1,6 @@
 import { CENTRE_CALLS } from '../../src/features/centre/service/protocol/audited.ts'
 import { parseAssignment, parseReport } from '../../src/features/centre/service/protocol/parse.ts'
-import { troublesOf } from '../../src/features/centre/service/server/troubles.ts'
+import { findNodeProblems } from '../../src/features/centre/service/server/node-problems.ts'
 import { assert } from '../../src/stack/base/assert.ts'
 import { StackError } from '../../src/stack/base/errors.ts'
 import type { FuzzTarget } from './target.ts'
@@ -47,7 +47,7 @@ export const targets: readonly FuzzTarget[] = [
     const report = parseReport(text)
     assert(!report.name.includes('/'), 'a name stays within its key of the store')
     const node = { name: report.name, groups: [], own: {}, report, reportedMs: 0, isPresent: true }
-    troublesOf(node, parseAssignment(JSON.stringify(ASSIGNMENT)), {
+    findNodeProblems(node, parseAssignment(JSON.stringify(ASSIGNMENT)), {
       usual: '1',
       hasTwin: false,
       isExpected: false,

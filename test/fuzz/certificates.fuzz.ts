@@ -7,7 +7,7 @@ import { keyPem, parseKey } from '../../src/distributed/trust/certificates/keys.
 import { makeRequest, parseRequest } from '../../src/distributed/trust/certificates/request.ts'
 import { parseRevocationList } from '../../src/distributed/trust/certificates/revocation-list.ts'
 import { tlsMessages } from '../../src/distributed/trust/explain/records.ts'
-import { handshakeStory } from '../../src/distributed/trust/explain/steps.ts'
+import { describeHandshake } from '../../src/distributed/trust/explain/steps.ts'
 import { integrityModule } from '../../src/distributed/trust/integrity/integrity.ts'
 import { assert } from '../../src/stack/base/assert.ts'
 import { StackError } from '../../src/stack/base/errors.ts'
@@ -132,7 +132,9 @@ export const targets: readonly FuzzTarget[] = [
     name: 'tls-explain',
     seeds: HANDSHAKES.map(bytes => Uint8Array.from(bytes)),
     run: input => {
-      const { steps } = handshakeStory(tlsMessages([{ from: 'server', bytes: Buffer.from(input) }], KEY_LOG))
+      const { steps } = describeHandshake(
+        tlsMessages([{ from: 'server', bytes: Buffer.from(input) }], KEY_LOG),
+      )
       assert(!steps.some(({ text }) => /\p{Cc}/u.test(text)), 'a control character would reach the terminal')
       return steps
         .slice(0, 2)

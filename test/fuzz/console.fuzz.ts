@@ -1,8 +1,8 @@
 import {
   ConsoleFrames,
+  encodeFrames,
   FRAME_DATA,
   FRAME_MESSAGE,
-  framesOf,
   messageFrame,
   parseClientMessage,
   parseServerMessage,
@@ -16,7 +16,7 @@ const size = { columns: 80, rows: 24 }
 
 const ofSide = (name: string, seeds: Buffer[], parse: (payload: Buffer) => { type: string }): FuzzTarget => ({
   name,
-  seeds: seeds.map(seed => Buffer.concat([seed, framesOf(FRAME_DATA, Buffer.from('ls\r\n\x1b[6n'))])),
+  seeds: seeds.map(seed => Buffer.concat([seed, encodeFrames(FRAME_DATA, Buffer.from('ls\r\n\x1b[6n'))])),
   run(input) {
     const bytes = Buffer.from(input)
     const whole = new ConsoleFrames().read(bytes)

@@ -6,7 +6,7 @@ import type { Instance } from '../../src/features/naming/service/instance.ts'
 import { FLAG, TYPE, UDP_BYTES } from '../../src/node/dns/constants.ts'
 import { withOpt, withoutOpt } from '../../src/node/dns/edns.ts'
 import { addressesIn } from '../../src/node/dns/queries.ts'
-import { recordsOf } from '../../src/node/dns/records.ts'
+import { parseRecords } from '../../src/node/dns/records.ts'
 import { aged, shortestTtl } from '../../src/node/dns/ttl.ts'
 import { DnsWriter } from '../../src/node/dns/writer.ts'
 import { assert } from '../../src/stack/base/assert.ts'
@@ -49,7 +49,7 @@ function query(input: Uint8Array): string {
   )
   assert(u16(answer, 0) === u16(input, 0) && (u16(answer, 2) & FLAG.QR) !== 0, 'this answers no query')
   if (u16(answer, 4) === 1) {
-    const records = recordsOf(answer)
+    const records = parseRecords(answer)
     assert(records !== null && (records.at(-1)?.end ?? length) === length, 'the answer is malformed')
   }
   return `${u16(answer, 2)} ${u16(answer, 6)} ${u16(answer, 8)} ${u16(answer, 10)}`
@@ -58,8 +58,8 @@ function query(input: Uint8Array): string {
 function answer(input: Uint8Array): string {
   const bare = withoutOpt(input)
   if (bare === null) return 'malformed'
-  assert(recordsOf(bare)?.every(({ type }) => type !== TYPE.OPT) === true, 'an OPT record is left')
-  assert(recordsOf(withOpt(bare, false))?.at(-1)?.type === TYPE.OPT, 'our own OPT record is not found')
+  assert(parseRecords(bare)?.every(({ type }) => type !== TYPE.OPT) === true, 'an OPT record is left')
+  assert(parseRecords(withOpt(bare, false))?.at(-1)?.type === TYPE.OPT, 'our own OPT record is not found')
   const seconds = shortestTtl(bare)
   assert(seconds >= 0 && seconds <= 3_600, 'an answer is cached for too long')
   assert(shortestTtl(aged(bare, 1)) <= seconds, 'an answer gets younger')

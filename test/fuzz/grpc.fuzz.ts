@@ -1,7 +1,7 @@
 /** The layers of the etcd port: HTTP/2 with calls of gRPC in both roles, HPACK, and protocol buffers with their JSON form. */
 import { isDeepStrictEqual } from 'node:util'
 import { GrpcClientCall } from '../../src/distributed/grpc/client-call.ts'
-import { exchanges } from '../../src/distributed/grpc/exchange.ts'
+import { streamingHandler } from '../../src/distributed/grpc/exchange.ts'
 import { framed } from '../../src/distributed/grpc/message-reader.ts'
 import { GrpcServerCall } from '../../src/distributed/grpc/server-call.ts'
 import type { Http2Connection } from '../../src/distributed/http2/connection.ts'
@@ -40,7 +40,7 @@ const TXN_JSON = {
 }
 const TXN = fromJson(txnRequest, TXN_JSON)
 const METHOD = { path: '/a', request: txnRequest, response: txnRequest }
-const ECHO = exchanges(METHOD, exchange => {
+const ECHO = streamingHandler(METHOD, exchange => {
   exchange.onRequest = request => exchange.send(request)
   exchange.onRequestsEnd = () => exchange.end(null)
 })
@@ -81,7 +81,7 @@ function server(input: Uint8Array, random: Random): string {
   })
   const outcome = talk(http2, input, random)
   assert(
-    calls.every(call => call.isOver),
+    calls.every(call => call.isClosed),
     'a call outlives its connection',
   )
   return outcome

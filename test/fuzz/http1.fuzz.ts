@@ -1,7 +1,7 @@
 /** The balancer's HTTP/1 against Node's parser, llhttp: whatever is passed on must be one message there, and end at the same byte. */
 import { createRequire } from 'node:module'
 import { HttpRequest } from '../../src/features/balancer/service/requests/http-request.ts'
-import { responseTo } from '../../src/features/balancer/service/requests/http-response.ts'
+import { parseResponse } from '../../src/features/balancer/service/requests/http-response.ts'
 import type { HttpBody } from '../../src/node/services/http1/http-body.ts'
 import { endToEnd, readAuthority, readTarget } from '../../src/node/services/socks/http-targets.ts'
 import { readAddressed, readGreeting } from '../../src/node/services/socks/socks-messages.ts'
@@ -33,9 +33,9 @@ function split(input: Uint8Array): readonly [head: string, rest: Uint8Array] | n
 /** @returns the bytes of a body that are passed on, when they arrive in pieces of at most `step` bytes */
 function passed(body: HttpBody, bytes: Uint8Array, step: number): Buffer {
   const parts: Uint8Array[] = []
-  for (let at = 0; at < bytes.length && !body.isOver && !body.isBroken;) {
+  for (let at = 0; at < bytes.length && !body.isComplete && !body.isMalformed;) {
     const end = body.pass(bytes, at, Math.min(bytes.length, at + step))
-    assert(end + body.dropped > at || body.isBroken, 'a body does not advance')
+    assert(end + body.dropped > at || body.isMalformed, 'a body does not advance')
     parts.push(bytes.subarray(at, end))
     at = end + body.dropped
   }
@@ -53,7 +53,7 @@ function check(
   const content = passed(body, rest, rest.length)
   assert(content.equals(passed(read().body, rest, 1 + random.below(5))), 'the body depends on how it is cut')
   assert(/^(?:[^\0\r\n]+\r\n)+\r\n$/.test(text), 'a line of the head is malformed')
-  const state = `${body.framing.kind} ${body.isOver ? 'over' : body.isBroken ? 'broken' : 'open'}`
+  const state = `${body.framing.kind} ${body.isComplete ? 'over' : body.isMalformed ? 'broken' : 'open'}`
   if (body.kind === 'decoded') return `${state}, decoded`
   const message = Buffer.concat([Buffer.from(text, 'latin1'), content])
   const parser = new HTTPParser()
@@ -65,7 +65,7 @@ function check(
   const last = first instanceof Error ? first : parser.execute(message.subarray(-1))
   parser.close()
   if (last instanceof Error) return `${state}, ${(last as NodeJS.ErrnoException).code}`
-  assert(ends === (body.isOver ? 1 : 0), 'llhttp sees another end')
+  assert(ends === (body.isComplete ? 1 : 0), 'llhttp sees another end')
   return state
 }
 
@@ -88,10 +88,10 @@ function response(input: Uint8Array, random: Random): string {
     `GET / HTTP/1.${random.below(2)}\r\nhost: a\r\n\r\n`,
     '10.0.0.1',
   ) as HttpRequest
-  const made = responseTo(asked, head)
+  const made = parseResponse(asked, head)
   if (made?.kind !== 'final') return made?.kind ?? 'refused'
   assert(!made.keepsClient || made.body.framing.kind !== 'rest', 'a body without an end keeps its connection')
-  return check(HTTPParser.RESPONSE, () => responseTo(asked, head) as typeof made, rest!, random)
+  return check(HTTPParser.RESPONSE, () => parseResponse(asked, head) as typeof made, rest!, random)
 }
 
 /** A greeting and a request of SOCKS5; or the target and the fields of a request to the HTTP proxy, a line each. */

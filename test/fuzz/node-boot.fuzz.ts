@@ -1,7 +1,7 @@
 /** The answer of a boot service, and the file with a link's lease. */
 import { ValiError } from 'valibot'
-import { parseBootAnswer } from '../../src/features/boot/boot-answer.ts'
-import { parseKeptLease } from '../../src/node/links/given-addresses.ts'
+import { parseBootReply } from '../../src/features/boot/boot-reply.ts'
+import { parseSavedLease } from '../../src/node/links/dynamic-addresses.ts'
 import { assert } from '../../src/stack/base/assert.ts'
 import { StackError } from '../../src/stack/base/errors.ts'
 import type { FuzzTarget } from './target.ts'
@@ -21,10 +21,7 @@ export const targets: readonly FuzzTarget[] = [
     seeds: [json({ ...answer, authority: '10.0.0.1', root: 'ab', code: 'cd' })],
     run(input) {
       try {
-        assert(
-          /^[a-z0-9.-]+$/.test(parseBootAnswer(Buffer.from(input).toString()).name),
-          'a name is harmless',
-        )
+        assert(/^[a-z0-9.-]+$/.test(parseBootReply(Buffer.from(input).toString()).name), 'a name is harmless')
         return 'accepted'
       } catch (error) {
         if (error instanceof StackError && error.code === 'ERR_PROTOCOL') return 'refused'
@@ -37,7 +34,7 @@ export const targets: readonly FuzzTarget[] = [
     seeds: [json({ version: 1, grantedMs: 1_000, lease })],
     run(input) {
       try {
-        const kept = parseKeptLease(Buffer.from(input).toString(), 2_000)
+        const kept = parseSavedLease(Buffer.from(input).toString(), 2_000)
         assert(kept === null || kept.leftMs <= kept.lease.leaseSeconds * 1_000, 'a lease does not grow')
         return 'accepted'
       } catch (error) {

@@ -1,6 +1,6 @@
 import { isBuiltin } from 'node:module'
 import { formatImage, parseImage } from '../../src/features/centre/managed/image-file.ts'
-import { contentsOf } from '../../src/features/centre/service/package/archive.ts'
+import { parseContents } from '../../src/features/centre/service/package/archive.ts'
 import { resolveIn } from '../../src/node/modules/resolve-import.ts'
 import { assert } from '../../src/stack/base/assert.ts'
 import { StackError } from '../../src/stack/base/errors.ts'
@@ -32,7 +32,7 @@ export const targets: readonly FuzzTarget[] = [
       outcomeOf(() => {
         const [manifest = '', name = '', ...paths] = Buffer.from(input).toString().split('\n')
         const data = Buffer.from(manifest)
-        const { files, entry } = contentsOf(
+        const { files, entry } = parseContents(
           ['package/package.json', ...paths].map(path => ({ header: { name: path, type: 'file' }, data })),
         )
         for (const path of files.keys()) assert(!/^\/|(^|\/)\.\.(\/|$)/.test(path), 'paths stay inside')
@@ -51,7 +51,7 @@ export const targets: readonly FuzzTarget[] = [
         const [name = '', key = '', target = '', ...paths] = Buffer.from(input).toString().split('\n')
         const map = { [key]: { import: target }, '.': './lib/a.js' }
         const data = Buffer.from(JSON.stringify({ name: 'a', version: '1', exports: map, imports: map }))
-        const { files, entry } = contentsOf(
+        const { files, entry } = parseContents(
           ['package.json', 'lib/a.js', ...paths].map(path => ({
             header: { name: `p/${path}`, type: 'file' },
             data,

@@ -2,14 +2,14 @@
 
 import { XdrBytes } from '../../src/distributed/rpc/xdr/bytes.ts'
 import { XdrError } from '../../src/distributed/rpc/xdr/error.ts'
-import { peopleCommand } from '../../src/distributed/store/people/commands.ts'
-import { People } from '../../src/distributed/store/people/people.ts'
 import { StoreRefusal } from '../../src/distributed/store/protocol/refusal.ts'
 import {
   type AuthChange,
   authCommandXdr,
   AuthChangeKind as Kind,
 } from '../../src/distributed/store/protocol/store-types.ts'
+import { AuthTable } from '../../src/distributed/store/users/auth-table.ts'
+import { authCommand } from '../../src/distributed/store/users/commands.ts'
 import { newKey } from '../../src/distributed/trust/certificates/keys.ts'
 import { makeRequest } from '../../src/distributed/trust/certificates/request.ts'
 import { tokenFor, userOfToken } from '../../src/features/store/service/etcd/tokens.ts'
@@ -27,7 +27,7 @@ const user = {
   password: { cost: 15, salt: new Uint8Array(16), hash: new Uint8Array(32) },
 }
 const records = { isEnforced: true, users: [user], roles: [{ name: 'shop', permissions: [] }] }
-const people = new People({ records, revision: 1n, tokenKey: new Uint8Array(32), recent: [] })
+const people = new AuthTable({ records, revision: 1n, tokenKey: new Uint8Array(32), recent: [] })
 const token = tokenFor(people, user, 0)
 const request = toPem('CERTIFICATE REQUEST', makeRequest(newKey('ed25519'), 'ticket'))
 const CHANGES: readonly AuthChange[] = [
@@ -66,10 +66,10 @@ export const targets: readonly FuzzTarget[] = [
   },
   {
     name: 'people-command',
-    seeds: CHANGES.map(change => Buffer.from(xdr.encode(authCommandXdr, peopleCommand(new Prng(1), change)))),
+    seeds: CHANGES.map(change => Buffer.from(xdr.encode(authCommandXdr, authCommand(new Prng(1), change)))),
     run(input) {
       try {
-        const next = people.after(xdr.decode(authCommandXdr, input))
+        const next = people.apply(xdr.decode(authCommandXdr, input))
         assert(!next.isEnforced || next.hasAdministrator, 'enforced permissions have an administrator')
         return 'accepted'
       } catch (error) {

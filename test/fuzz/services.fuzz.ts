@@ -92,7 +92,7 @@ function client(input: Uint8Array): string {
   for (let at = 0; at < input.length; at++) {
     session.controlIn(input.subarray(at, at + 1))
     session.connected()
-    if (session.state === 'running') session.testOver()
+    if (session.state === 'running') session.endTest()
     assert(host.begun <= 1 && host.measured <= 1, 'a test begins and ends once')
   }
   const state = session.state

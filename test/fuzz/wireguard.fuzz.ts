@@ -1,5 +1,5 @@
 import { StackError } from '../../src/stack/base/errors.ts'
-import { decodeText, notText } from '../../src/stack/base/text/decode.ts'
+import { decodeText, notTextError } from '../../src/stack/base/text/decode.ts'
 import { parseConf } from '../../src/stack/driver/wireguard/conf.ts'
 import { CookieJar } from '../../src/stack/driver/wireguard/cookies.ts'
 import { DATA, DATA_HEADER_BYTES, INITIATION, RESPONSE } from '../../src/stack/driver/wireguard/messages.ts'
@@ -42,7 +42,7 @@ const conf: FuzzTarget = {
     } catch (error) {
       if (!(error instanceof StackError)) throw error
       said = error.message
-      if (said === notText('f').message) return 'no text'
+      if (said === notTextError('f').message) return 'no text'
     }
     if (!said.split('\n').every(line => said === '' || /^f:\d+: /.test(line)))
       throw new Error(`no line in: ${said}`)
@@ -58,7 +58,7 @@ const victim = net.add(2, peerSection(1))
 sender.send(innerPacket(1, 2))
 victim.take()
 const session = [...sender.link.tunnel.peers.values()][0]!.current!
-const jar = new CookieJar(victim.link.tunnel.own.publicKey)
+const jar = new CookieJar(victim.link.tunnel.staticKeys.publicKey)
 const blocksInUse = net.time.arena.state().blocksInUse
 
 /** @returns the counters that the datagram changed, and the packets that came up */
@@ -83,7 +83,7 @@ const message: FuzzTarget = {
   ],
   run(input, random) {
     if (input.length >= 64 && (input[0] === INITIATION || input[0] === RESPONSE) && random.below(4) > 0)
-      jar.stamp(input, 0)
+      jar.addMacs(input, 0)
     // Each second, the first messages reach the handshake before the link is under load.
     if (random.below(40) === 0)
       Object.assign(Reflect.get(victim.link.tunnel, 'gate'), { arrived: 0, loadEndsAt: 0 })

@@ -2,7 +2,7 @@
 import { expect, it, onTestFinished } from 'vitest'
 import { getSysctl } from '../../src/stack/host/sysctl.ts'
 import { run } from '../../src/tools/bench/exec/exec.ts'
-import { RelayProcess, relaysIn } from '../../src/tools/bench/exec/exec-relays.ts'
+import { findRelays, RelayProcess } from '../../src/tools/bench/exec/exec-relays.ts'
 import { BenchSite } from '../../src/tools/bench/harness/site.ts'
 import { describeOutside } from '../support/gateway/outside.ts'
 
@@ -22,7 +22,7 @@ describeOutside('bench exec', ['slirp4netns', 'pasta', 'bash', 'nsenter', 'curl'
     const site = new BenchSite()
     onTestFinished(() => site.close())
     const host = site.namespace('host')
-    const relay = new RelayProcess(host, relaysIn(host, site.directory)[0]!.words)
+    const relay = new RelayProcess(host, findRelays(host, site.directory)[0]!.words)
     try {
       await relay.start()
       expect(getSysctl(host.shim, relay.inside.namespace, 'net.ipv4.tcp_max_tw_buckets')).toBe('0')

@@ -5,7 +5,7 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { createServer } from 'node:http'
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
-import { titled } from '../../src/stack/host/testing/requirements.ts'
+import { titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { mismatch, stepsOf } from '../interop/guide/text.ts'
 import { describeOutside, PUTNEXT, programsMissing, SERVER } from '../support/gateway/outside.ts'
 
@@ -79,12 +79,15 @@ describeOutside('programs under putnext exec', ['curl'], outside => {
   })
 
   for (const [name, [prepare, words, output]] of Object.entries(PROGRAMS))
-    it.skipIf(programsMissing(name)).concurrent(titled(name, programsMissing(name)), async () => {
-      const result = await shell(`${prepare}\nputnext exec ${words}`)
-      expect(result, result.stderr).toMatchObject({ code: 0, stdout: expect.stringContaining(output!) })
-    })
+    it.skipIf(programsMissing(name)).concurrent(
+      titleWithSkipReason(name, programsMissing(name)),
+      async () => {
+        const result = await shell(`${prepare}\nputnext exec ${words}`)
+        expect(result, result.stderr).toMatchObject({ code: 0, stdout: expect.stringContaining(output!) })
+      },
+    )
 
-  it.skipIf(programsMissing('iperf3'))(titled('iperf3', programsMissing('iperf3')), async () => {
+  it.skipIf(programsMissing('iperf3'))(titleWithSkipReason('iperf3', programsMissing('iperf3')), async () => {
     const server = spawn('iperf3', ['-s', '-1', '--forceflush'])
     onTestFinished(() => void server.kill())
     await once(server.stdout, 'data')

@@ -10,7 +10,7 @@ import { FEATURES } from '../../src/entry/features.ts'
 import { type GuestNodeOptions, startGuestNode } from '../../src/node/gateway/network/guest-node.ts'
 import type { InetNetwork } from '../../src/node/network/inet-network.ts'
 import { openGuest } from '../../src/stack/host/guest/guest.ts'
-import { titled } from '../../src/stack/host/testing/requirements.ts'
+import { titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { esballoc, freemsg } from '../../src/stack/streams/mblk/alloc.ts'
 import type { Mblk } from '../../src/stack/streams/mblk/mblk.ts'
 import { M_DATA } from '../../src/stack/streams/mblk/types.ts'
@@ -164,7 +164,10 @@ end.send(b'part'); end.recv(1)`
   })
 
   it.skipIf(FILES_MAX < 11_000)(
-    titled('holds 10,000 connections at once', FILES_MAX < 11_000 ? 'too few file descriptors' : ''),
+    titleWithSkipReason(
+      'holds 10,000 connections at once',
+      FILES_MAX < 11_000 ? 'too few file descriptors' : '',
+    ),
     async () => {
       const holdsAll = () => expect(relay.counters()['connections']).toBe(10_000)
       expect(await relay.play(['many', SERVER.v4, '10000'], holdsAll)).toBe(10_000)

@@ -7,7 +7,7 @@ import https from 'node:https'
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
 import { type GuestNetwork, startNetwork } from '../../src/entry/gateway.ts'
 import { makeMockIssuer } from '../../src/features/trust/mock-issuer.ts'
-import { titled } from '../../src/stack/host/testing/requirements.ts'
+import { titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { ROOT } from '../project/tree.ts'
 import { describeOutside, PUTNEXT, programsMissing, SERVER } from '../support/gateway/outside.ts'
 
@@ -77,7 +77,7 @@ describeOutside('trust in mocks', ['curl', 'git', 'openssl'], outside => {
   })
 
   for (const [name, [program, command]] of Object.entries(WITH_SYSTEM_ROOTS))
-    it.skipIf(programsMissing(program))(titled(name, programsMissing(program)), async () => {
+    it.skipIf(programsMissing(program))(titleWithSkipReason(name, programsMissing(program)), async () => {
       serveAs(known)
       await expectTrusted(command)
     })
@@ -120,7 +120,7 @@ describeOutside('trust in mocks', ['curl', 'git', 'openssl'], outside => {
   } as const
   for (const [name, [programs, command]] of Object.entries(RECIPES)) {
     const reason = programsMissing(...programs)
-    it.skipIf(reason)(titled(`the recipe for ${name}`, reason), async () => {
+    it.skipIf(reason)(titleWithSkipReason(`the recipe for ${name}`, reason), async () => {
       writeFileSync(inFolder('Get.java'), JAVA)
       const words = ['sh', `with-${name}.sh`, ...command.split(' '), 'https://api.example/']
       const result = await outside.putnext('exec', '--connect', './mock.mjs', '--', ...words)

@@ -13,7 +13,7 @@ import { send } from '../../src/stack/inet/tcp/send/send.ts'
 import type { Tcb } from '../../src/stack/inet/tcp/tcb.ts'
 import { Tcp } from '../../src/stack/inet/tcp/tcp.ts'
 import { expire } from '../../src/stack/inet/tcp/timers.ts'
-import { UnaskedDrops } from '../../src/stack/streams/health/drops.ts'
+import { UnintendedDrops } from '../../src/stack/streams/health/drops.ts'
 import { freemsg } from '../../src/stack/streams/mblk/alloc.ts'
 import { Arena } from '../../src/stack/streams/mblk/arena.ts'
 import { type Mblk, OFFLOAD_CSUM_VALID } from '../../src/stack/streams/mblk/mblk.ts'
@@ -53,7 +53,7 @@ export class End implements TcpHost {
     this.address = fromV4Word(word)
     this.echo = echo
     this.tcp = new Tcp(
-      { arena, drops: new UnaskedDrops(() => 0) },
+      { arena, drops: new UnintendedDrops(() => 0) },
       random,
       this,
       Int32Array.from({ length: 8 }, () => random.int32()),
@@ -120,7 +120,7 @@ export class End implements TcpHost {
     pathMtu: () => 1_500,
     linkMtu: () => 1_500,
     lowerPathMtu() {},
-    doubtPath() {},
+    negativeAdvice() {},
   }
   hasRoom = (): boolean => true
   unread = (): number => 0
@@ -131,7 +131,7 @@ export class End implements TcpHost {
   connected = (): void => {}
   closed = (): void => {}
   urgent = (): void => {}
-  trouble = (): void => {}
+  onSoftError = (): void => {}
   event = (): void => {}
 }
 

@@ -9,7 +9,12 @@ import { checkNodeConfig, Node } from '../../src/entry/node.ts'
 import type { InetNetwork } from '../../src/node/network/inet-network.ts'
 import { formatAddress } from '../../src/stack/base/address/address.ts'
 import { createNamespace, deleteNamespace } from '../../src/stack/host/namespace.ts'
-import { missing, missingProgram, shim, titled } from '../../src/stack/host/testing/requirements.ts'
+import {
+  missing,
+  missingProgram,
+  shim,
+  titleWithSkipReason,
+} from '../../src/stack/host/testing/requirements.ts'
 import { createSocket } from '../../src/stack/socket/dgram/dgram.ts'
 import { netOn } from '../../src/stack/socket/net/net.ts'
 import { TcpListener } from '../../src/stack/socket/tcp/listener.ts'
@@ -125,7 +130,7 @@ async function echoByStack(node: Node, host: string, port: number): Promise<stri
   return String(data)
 }
 
-describe.skipIf(reason !== '')(titled('a node with the kernel above it', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('a node with the kernel above it', reason), () => {
   const STATEFUL = `table inet f {
     chain i { type filter hook input priority 0; policy drop; ct state established,related accept
       ct state new th dport { 7, 80, 81 } accept; icmp type echo-request ip daddr ${B[0]} accept; icmpv6 type echo-request ip6 daddr ${B[1]} accept; }

@@ -14,7 +14,7 @@ import {
 import { LinkControl } from '../../src/stack/host/netlink/links.ts'
 import { loadOptionalPackage } from '../../src/stack/host/optional-package.ts'
 import type { Shim } from '../../src/stack/host/shim.ts'
-import { shim as loaded, missing, titled } from '../../src/stack/host/testing/requirements.ts'
+import { shim as loaded, missing, titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { captureModule } from '../../src/stack/module/capture/capture-file.ts'
 import type { CaptureSink } from '../../src/stack/module/capture/capture-options.ts'
 import { FLAG_INBOUND, FLAG_OUTBOUND } from '../../src/stack/module/capture/pcapng.ts'
@@ -48,7 +48,7 @@ const ofTest = (file: PcapngFile, flags?: number): string[] =>
     .filter(packet => flags === undefined || packet.flags === flags)
     .map(({ bytes }) => Buffer.from(bytes).toString('hex'))
 
-describe.skipIf(reason !== '')(titled('captures of both sides of a TUN link', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('captures of both sides of a TUN link', reason), () => {
   const shim = loaded as Shim
   const name = `pxc-${process.pid}`
   let loop: NodeLoop

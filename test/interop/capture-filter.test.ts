@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { addressBytes } from '../../src/stack/base/address/address-bytes.ts'
 import { chainOf } from '../../src/stack/checks/testing/messages.ts'
-import { titled } from '../../src/stack/host/testing/requirements.ts'
+import { titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { parseCaptureFilter } from '../../src/stack/module/capture/capture-filter.ts'
 import { freemsg } from '../../src/stack/streams/mblk/alloc.ts'
 import { Arena } from '../../src/stack/streams/mblk/arena.ts'
@@ -159,7 +159,7 @@ function packet(
 
 const reason = lacking('tcpdump')
 
-describe.skipIf(reason !== '')(titled('capture filters and tcpdump', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('capture filters and tcpdump', reason), () => {
   const arena = new Arena({ sizeBytes: 1024 * 1024 })
   const files = { packets: packets(), frames: frames() }
   let directory: string

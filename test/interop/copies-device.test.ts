@@ -2,12 +2,12 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it } from 'vitest'
-import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
+import { missing, titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import type { CopyProfile } from '../../src/tools/copies/profile.ts'
-import { whyNoProfiler } from '../../src/tools/copies/profiler.ts'
+import { profilerProblem } from '../../src/tools/copies/profiler.ts'
 import { NODE, startCopies } from '../copies/command.ts'
 
-const reason = whyNoProfiler() ?? missing('root', 'tun', 'namespaces')
+const reason = profilerProblem() ?? missing('root', 'tun', 'namespaces')
 const PROGRAM = `import { readFileSync } from 'node:fs'
   import { connect } from 'node:net'
   import { checkNodeConfig, Node } from 'putnext/node'
@@ -18,7 +18,7 @@ const PROGRAM = `import { readFileSync } from 'node:fs'
     node.close()
   })`
 
-it.skipIf(reason !== '')(titled('copies at a device and at a socket', reason), async () => {
+it.skipIf(reason !== '')(titleWithSkipReason('copies at a device and at a socket', reason), async () => {
   const words = ['-q', '-o', 'p.json', '--', 'unshare', '--net', NODE, 'main.mjs']
   const { folder, ended } = startCopies(words, { 'main.mjs': PROGRAM })
   const { code, stdout, stderr } = await ended

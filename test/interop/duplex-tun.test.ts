@@ -7,7 +7,7 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { findProgram } from '../../src/stack/host/privilege.ts'
-import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
+import { missing, titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { seededBytes } from '../support/seed.ts'
 
 const ROOT = fileURLToPath(new URL('../../', import.meta.url))
@@ -24,7 +24,7 @@ function makeProject(): string {
   return project
 }
 
-describe.skipIf(reason !== '')(titled('docs/examples/programs/tuntap2.mjs', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('docs/examples/programs/tuntap2.mjs', reason), () => {
   it("answers the kernel's ping, and echoes 3 MB over TCP", async () => {
     const node = spawn('unshare', ['--net', process.execPath, '--no-deprecation', 'program.mjs'], {
       cwd: makeProject(),

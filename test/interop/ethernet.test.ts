@@ -11,7 +11,12 @@ import { createNamespace, deleteNamespace, netnsPath } from '../../src/stack/hos
 import { LinkControl } from '../../src/stack/host/netlink/links.ts'
 import { findProgram } from '../../src/stack/host/privilege.ts'
 import type { Shim } from '../../src/stack/host/shim.ts'
-import { shim as loaded, missing, missingProgram, titled } from '../../src/stack/host/testing/requirements.ts'
+import {
+  shim as loaded,
+  missing,
+  missingProgram,
+  titleWithSkipReason,
+} from '../../src/stack/host/testing/requirements.ts'
 import { HANG_MS, until } from '../support/until.ts'
 
 const reason = missing('shim', 'namespaces', 'tun', 'ip')
@@ -21,7 +26,10 @@ const packet = missing('packet')
 const MAC = '02:00:5e:10:00:02'
 
 describe.skipIf(reason !== '')(
-  titled('nodes on an Ethernet', [reason, noTools, packet].filter(text => text !== '').join(', ')),
+  titleWithSkipReason(
+    'nodes on an Ethernet',
+    [reason, noTools, packet].filter(text => text !== '').join(', '),
+  ),
   () => {
     const shim = loaded as Shim
     const netns = `pxe-${process.pid}`
@@ -82,7 +90,7 @@ describe.skipIf(reason !== '')(
     it.skipIf(noTools !== '').each([
       ['arping', ['-c', '2', '-i', 'tap2', '10.77.1.2']],
       ['ndisc6', ['fd77:1::2', 'tap2']],
-    ] as const)(titled('%s learns the hardware address', noTools), async (tool, options) => {
+    ] as const)(titleWithSkipReason('%s learns the hardware address', noTools), async (tool, options) => {
       await start('n1', { links: [tap(2, { mac: MAC })] })
       const { code, text } = await inside(tool, ...options)
       expect([code, text.toLowerCase()]).toEqual([0, expect.stringContaining(MAC)])
@@ -91,7 +99,7 @@ describe.skipIf(reason !== '')(
     it.skipIf(noTools !== '').each([
       ['with offload', 'auto'],
       ['without', 'off'],
-    ] as const)(titled('TCP carries 64 MiB each way, %s', noTools), async (_how, offload) => {
+    ] as const)(titleWithSkipReason('TCP carries 64 MiB each way, %s', noTools), async (_how, offload) => {
       const node = await start('n1', { links: [tap(2, { offload })], services: { iperf: true } })
       for (const [address, ...direction] of [['10.77.1.2'], ['fd77:1::2', '-R']] as const) {
         const { code, text } = await inside('iperf3', '-c', address, '-n', '64M', ...direction)
@@ -129,7 +137,7 @@ describe.skipIf(reason !== '')(
       ['with offload', 'auto'],
       ['without', 'off'],
     ] as const)(
-      titled('a node is a second host on an interface of the kernel, %s', packet),
+      titleWithSkipReason('a node is a second host on an interface of the kernel, %s', packet),
       async (_how, offload) => {
         using control = new LinkControl(shim, netnsPath(netns))
         control.createVeth('v0', { name: 'v1', up: true }, { up: true })
@@ -166,16 +174,19 @@ describe.skipIf(reason !== '')(
       ['lo', 'ERR_BAD_CONFIG', 'lo is not an Ethernet interface'],
       ['br0', 'ERR_BAD_CONFIG', 'the interface br0 is down'],
       ['eth9', 'ERR_NOT_FOUND', 'there is no interface eth9'],
-    ])(titled('an interface that it cannot share is refused: %s', packet), async (device, code, text) => {
-      using control = new LinkControl(shim, netnsPath(netns))
-      control.createBridge('br0')
-      await expect(
-        start('n1', { links: [{ name: 'eth0', driver: 'ethernet', device, netns }] }),
-      ).rejects.toMatchObject({ code, message: expect.stringContaining(text) })
-    })
+    ])(
+      titleWithSkipReason('an interface that it cannot share is refused: %s', packet),
+      async (device, code, text) => {
+        using control = new LinkControl(shim, netnsPath(netns))
+        control.createBridge('br0')
+        await expect(
+          start('n1', { links: [{ name: 'eth0', driver: 'ethernet', device, netns }] }),
+        ).rejects.toMatchObject({ code, message: expect.stringContaining(text) })
+      },
+    )
 
     it.skipIf(findProgram(['radvd']) === null)(
-      titled(
+      titleWithSkipReason(
         'RFC 4862: takes address and route from radvd',
         findProgram(['radvd']) === null ? 'no radvd' : '',
       ),
@@ -221,7 +232,7 @@ describe.skipIf(reason !== '')(
     )
 
     it.skipIf(missingProgram('dnsmasq') !== '')(
-      titled('RFC 2131: takes address and routes from dnsmasq', missingProgram('dnsmasq')),
+      titleWithSkipReason('RFC 2131: takes address and routes from dnsmasq', missingProgram('dnsmasq')),
       async () => {
         using control = new LinkControl(shim, netnsPath(netns))
         control.createBridge('br0', { up: true })
@@ -263,7 +274,7 @@ describe.skipIf(reason !== '')(
       ['both with offload', 'auto', 'auto'],
       ['one without', 'auto', 'off'],
     ] as const)(
-      titled('a node is the switch between two kernels: %s', noTools),
+      titleWithSkipReason('a node is the switch between two kernels: %s', noTools),
       async (_how, here, there) => {
         const far = `${netns}-far`
         createNamespace(shim, far)

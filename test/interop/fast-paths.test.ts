@@ -9,10 +9,10 @@ import { Bundles } from '../../src/stack/driver/bundles.ts'
 import type { Bypass } from '../../src/stack/driver/bypass.ts'
 import { ReadPause } from '../../src/stack/driver/read-pause.ts'
 import { TunBatch } from '../../src/stack/driver/tun-batch.ts'
-import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
+import { missing, titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { VerdictCache } from '../../src/stack/inet/filter/verdict-cache.ts'
+import { IpFastPath } from '../../src/stack/inet/ip/fast-path.ts'
 import { Destinations } from '../../src/stack/inet/ip/routing/destinations.ts'
-import { StraightPath } from '../../src/stack/inet/ip/straight-path.ts'
 import { SendQueue } from '../../src/stack/inet/tcp/send/send-queue.ts'
 import { TcpTransport } from '../../src/stack/inet/tcp/stream/transport.ts'
 import { destination, UdpEndpoint } from '../../src/stack/socket/endpoint.ts'
@@ -200,7 +200,7 @@ const PATHS: readonly FastPath[] = [
     start: total(end => end.movedInPauses),
     // As if a long stream had come before.
     beforeBurst(receiver) {
-      receiver.tun.pause.noteRead(64 * 1024 * 1024, false)
+      receiver.tun.pause.recordRead(64 * 1024 * 1024, false)
       receiver.tun.active = true
       receiver.turn()
     },
@@ -249,12 +249,12 @@ const PATHS: readonly FastPath[] = [
     name: 'the straight path',
     isAlwaysOn: true,
     disable() {
-      vi.spyOn(StraightPath.prototype, 'takes').mockReturnValue(false)
+      vi.spyOn(IpFastPath.prototype, 'takes').mockReturnValue(false)
       vi.spyOn(TcpTransport.prototype, 'takeSegment').mockReturnValue(false)
       vi.spyOn(Destinations.prototype, 'isLastInput4').mockReturnValue(false)
     },
     start() {
-      const sent = vi.spyOn(StraightPath.prototype, 'send')
+      const sent = vi.spyOn(IpFastPath.prototype, 'send')
       const taken = trueResults(vi.spyOn(TcpTransport.prototype, 'takeSegment'))
       return () => Math.min(sent.mock.calls.length, taken())
     },
@@ -415,11 +415,11 @@ async function observe(path: FastPath, isOn: boolean, isAbove: boolean) {
 
 const reason = missing('shim', 'packet', 'namespaces', 'tun')
 
-describe.skipIf(reason !== '')(titled('a fast path changes no result', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('a fast path changes no result', reason), () => {
   afterEach(() => vi.restoreAllMocks())
 
   for (const path of PATHS)
-    it.skipIf(path.missing)(titled(path.name, path.missing ?? ''), async () => {
+    it.skipIf(path.missing)(titleWithSkipReason(path.name, path.missing ?? ''), async () => {
       let first: Awaited<ReturnType<typeof observe>>['seen'] | undefined
       for (const isOn of path.hasNoSwitch ? [true] : [false, true])
         for (const isAbove of [false, true]) {

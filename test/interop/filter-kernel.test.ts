@@ -4,7 +4,7 @@ import { execFileSync, spawnSync } from 'node:child_process'
 import { existsSync, readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { describe, expect, it } from 'vitest'
-import { titled } from '../../src/stack/host/testing/requirements.ts'
+import { titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { ruleSetText } from '../../src/stack/inet/filter/rules/print.ts'
 import { readCommands } from '../../src/stack/inet/filter/rules/read-commands.ts'
 import { type DrawnPacket, drawFragments, drawPackets, drawRules } from '../support/inet/filter/drawn.ts'
@@ -86,7 +86,7 @@ function compare(rules: string, forKernel: string, packets: readonly DrawnPacket
 }
 
 describe.skipIf(!hasNftables)(
-  titled("the filter and the kernel's nftables", !hasNftables ? 'no nftables' : ''),
+  titleWithSkipReason("the filter and the kernel's nftables", !hasNftables ? 'no nftables' : ''),
   () => {
     for (const seed of seedsOf(16)) {
       const isStateful = seed % 4 !== 1
@@ -164,7 +164,7 @@ describe.skipIf(!hasNftables)(
     })
 
     it.skipIf(!existsSync(EXAMPLES))(
-      titled(
+      titleWithSkipReason(
         "Debian's example for a workstation: the same verdicts",
         !existsSync(EXAMPLES) ? 'no examples of nftables' : '',
       ),

@@ -7,11 +7,11 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { guardedBy, isAlive, markedProcesses, signalProcess } from '../../src/lab/state/marks.ts'
+import { guardedPid, isAlive, markedProcesses, signalProcess } from '../../src/lab/state/marks.ts'
 import { createNamespace, deleteNamespace } from '../../src/stack/host/namespace.ts'
 import { compiledFile } from '../../src/stack/host/package-path.ts'
 import { findProgram } from '../../src/stack/host/privilege.ts'
-import { missing, shim, titled } from '../../src/stack/host/testing/requirements.ts'
+import { missing, shim, titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { until } from '../support/until.ts'
 
 const here = (path: string): string => fileURLToPath(new URL(path, import.meta.url))
@@ -43,7 +43,7 @@ interface Started {
   readonly result: Promise<string>
 }
 
-describe.skipIf(reason !== '')(titled('the guard of a node', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('the guard of a node', reason), () => {
   const children: ChildProcess[] = []
   let directory: string
 
@@ -52,7 +52,7 @@ describe.skipIf(reason !== '')(titled('the guard of a node', reason), () => {
     running.child.stdin!.end(lines.join('\n'))
     return running
   }
-  const guards = () => markedProcesses(NETNS).filter(record => guardedBy(record) !== null)
+  const guards = () => markedProcesses(NETNS).filter(record => guardedPid(record) !== null)
 
   function start(command: string, ...args: string[]): Started {
     const child = spawn(command, args, { env: { ...process.env, PUTNEXT_LAB: NETNS } })

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { startLab } from '../../src/entry/lab.ts'
-import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
+import { missing, titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 
 const SPLITTER = `import { definePacketModule } from 'putnext/packet'
 export default definePacketModule({ name: 'splitter', split: true, up() {}, down() {} })`
@@ -66,7 +66,7 @@ async function transfer(family: 4 | 6, link: object, a: object = linux, isBack =
 
 const reason = missing('root', 'shim', 'namespaces', 'tun', 'ip', 'ipv6')
 
-describe.skipIf(reason !== '')(titled('joined TCP segments', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('joined TCP segments', reason), () => {
   describe.each([4, 6] as const)('over IPv%i', family => {
     it('arrive intact through a Linux router', async () => {
       const { result, meanBytes, checksumErrors } = await transfer(family, {})

@@ -1,9 +1,9 @@
 /** The check of a dry run and the kernel agree on the kernel's side of a device. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { checkNodeConfig, Node } from '../../src/entry/node.ts'
-import { kernelSideMistakes } from '../../src/node/links/kernel-side.ts'
+import { kernelSideErrors } from '../../src/node/links/kernel-side.ts'
 import { createNamespace, deleteNamespace } from '../../src/stack/host/namespace.ts'
-import { missing, shim, titled } from '../../src/stack/host/testing/requirements.ts'
+import { missing, shim, titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 
 const reason = missing('shim', 'namespaces', 'tun')
 const netns = `pxk-${process.pid}`
@@ -43,10 +43,10 @@ async function verdicts(given: readonly object[], label: number): Promise<boolea
   const config = checkNodeConfig({ version: 1, name: 'n', arena: { size: '4MiB' }, links })
   const node = await Node.start(config).catch(() => null)
   await node?.close()
-  return [kernelSideMistakes(config, true).length === 0, node !== null]
+  return [kernelSideErrors(config, true).length === 0, node !== null]
 }
 
-describe.skipIf(reason !== '')(titled("the check of the kernel's side", reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason("the check of the kernel's side", reason), () => {
   beforeAll(() => void createNamespace(shim!, netns))
   afterAll(() => void deleteNamespace(shim!, netns))
 

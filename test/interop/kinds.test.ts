@@ -14,7 +14,7 @@ import { readJournal, summarize } from '../../src/lab/state/journal.ts'
 import { incarnationOf } from '../../src/lab/state/node-incarnation.ts'
 import type { LabMode } from '../../src/lab/topology/topology.ts'
 import { MEMORY_DIRECTORY } from '../../src/stack/host/shared-memory.ts'
-import { titled } from '../../src/stack/host/testing/requirements.ts'
+import { titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { eventually } from '../support/eventually.ts'
 import { type ShellResult, type TestAccount, TestCluster } from '../support/machines/cluster.ts'
 import { startSshd } from '../support/machines/sshd.ts'
@@ -269,7 +269,7 @@ function deathCases(user: () => LabUser): void {
   })
 }
 
-describe.skipIf(reason !== '')(titled('a lab', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('a lab', reason), () => {
   beforeAll(async () => {
     cluster = await TestCluster.start(2)
     await startSshd(cluster)

@@ -7,7 +7,7 @@ import { createNamespace, deleteNamespace, netnsPath } from '../../src/stack/hos
 import { LinkControl } from '../../src/stack/host/netlink/links.ts'
 import { findProgram } from '../../src/stack/host/privilege.ts'
 import type { Shim } from '../../src/stack/host/shim.ts'
-import { shim as loaded, missing, titled } from '../../src/stack/host/testing/requirements.ts'
+import { shim as loaded, missing, titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import type { Ether } from '../../src/stack/inet/ether/ether.ts'
 import { createSocket, type DatagramSocket } from '../../src/stack/socket/dgram/dgram.ts'
 import { until } from '../support/until.ts'
@@ -25,7 +25,7 @@ const SNOOPING =
   'mcast_snooping 1 mcast_querier 1 mcast_query_interval 100 mcast_startup_query_interval 100 ' +
   'mcast_query_response_interval 50 mcast_membership_interval 300 mcast_last_member_interval 20'
 
-describe.skipIf(reason !== '')(titled('multicast over a bridge with snooping', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('multicast over a bridge with snooping', reason), () => {
   const shim = loaded as Shim
   const netns = `pxg-${process.pid}`
   const children: ChildProcess[] = []

@@ -6,7 +6,7 @@ import { checkNodeConfig, Node } from '../../src/entry/node.ts'
 import { pushModule } from '../../src/node/plumbing/plumbing.ts'
 import { createNamespace, deleteNamespace } from '../../src/stack/host/namespace.ts'
 import type { Shim } from '../../src/stack/host/shim.ts'
-import { shim as loaded, missing, titled } from '../../src/stack/host/testing/requirements.ts'
+import { shim as loaded, missing, titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { TcpConnection } from '../../src/stack/socket/tcp/connection.ts'
 import { TcpListener } from '../../src/stack/socket/tcp/listener.ts'
 import { freemsg } from '../../src/stack/streams/mblk/alloc.ts'
@@ -34,7 +34,7 @@ const brittle: ModuleInfo = {
   write: { put: putnext },
 }
 
-describe.skipIf(reason !== '')(titled('a node on TUN devices', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('a node on TUN devices', reason), () => {
   const shim = loaded as Shim
   const netns = `pxn-${process.pid}`
   let node: Node | null = null

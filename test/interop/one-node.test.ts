@@ -13,7 +13,7 @@ import { changedKeys } from '../../src/features/centre/managed/live-keys.ts'
 import type { PlumbingStream, TimelineEntry } from '../../src/node/watch/entries.ts'
 import { findProgram } from '../../src/stack/host/privilege.ts'
 import type { Shim } from '../../src/stack/host/shim.ts'
-import { missing, shim, titled } from '../../src/stack/host/testing/requirements.ts'
+import { missing, shim, titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import type { FilterListing } from '../../src/stack/inet/filter/filter.ts'
 import { FLOWS, ProcessorsSite } from '../support/processors-site.ts'
 import { TestAuthority } from '../support/trust.ts'
@@ -57,7 +57,7 @@ const fieldsOf = (file: string, ...fields: string[]): string[][] =>
     .split('\n')
     .map(line => line.split('\t'))
 
-describe.skipIf(reason !== '')(titled('two processors are one node', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('two processors are one node', reason), () => {
   let site: ProcessorsSite
   let edits = 0
 
@@ -363,7 +363,7 @@ describe.skipIf(reason !== '')(titled('two processors are one node', reason), ()
 })
 
 it.skipIf(reason !== '')(
-  titled('each processor checks signatures, and the audit log has a load once', reason),
+  titleWithSkipReason('each processor checks signatures, and the audit log has a load once', reason),
   async () => {
     const site = new ProcessorsSite(shim as Shim)
     const key = newSigningKey()

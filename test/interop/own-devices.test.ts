@@ -6,7 +6,12 @@ import { checkNodeConfig, Node } from '../../src/entry/node.ts'
 import type { NodeConfigInput } from '../../src/node/config/config.ts'
 import { createNamespace, deleteNamespace, insideNamespace } from '../../src/stack/host/namespace.ts'
 import type { Shim } from '../../src/stack/host/shim.ts'
-import { shim as loaded, missing, missingProgram, titled } from '../../src/stack/host/testing/requirements.ts'
+import {
+  shim as loaded,
+  missing,
+  missingProgram,
+  titleWithSkipReason,
+} from '../../src/stack/host/testing/requirements.ts'
 import { IFF_NO_PI, IFF_TUN, OFFLOAD_CSUM } from '../../src/stack/host/tun.ts'
 import type { Ether } from '../../src/stack/inet/ether/ether.ts'
 import { ROOT } from '../project/tree.ts'
@@ -85,7 +90,7 @@ function snapshot(): string {
     .replace(/NO-CARRIER,|,LOWER_UP| linkdown| tentative| nodad| (qdisc|state) \w+/g, '')
 }
 
-describe.skipIf(reason !== '')(titled('a node in a namespace of the user', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('a node in a namespace of the user', reason), () => {
   beforeEach(() => {
     createNamespace(shim, netns)
     children = []

@@ -7,7 +7,12 @@ import type { Tun } from '../../src/stack/driver/tun.ts'
 import { createNamespace, deleteNamespace } from '../../src/stack/host/namespace.ts'
 import { PACKAGE_ROOT } from '../../src/stack/host/package-path.ts'
 import type { Shim } from '../../src/stack/host/shim.ts'
-import { missing, missingProgram, shim, titled } from '../../src/stack/host/testing/requirements.ts'
+import {
+  missing,
+  missingProgram,
+  shim,
+  titleWithSkipReason,
+} from '../../src/stack/host/testing/requirements.ts'
 import { LINK_USO } from '../../src/stack/streams/link-info.ts'
 import { HANG_MS, until } from '../support/until.ts'
 
@@ -31,7 +36,7 @@ const NETWORKS = [
   [3, 'fd00::1', 'fd00::2'],
 ] as const
 
-describe.skipIf(reason !== '')(titled("VXLAN with the kernel's", reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason("VXLAN with the kernel's", reason), () => {
   const netns = `pxvx-${process.pid}`
   const ip = (lines: string): unknown =>
     execFileSync('ip', ['-n', netns, '-batch', '-'], { input: lines, stdio: 'pipe' })

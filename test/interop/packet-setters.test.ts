@@ -12,7 +12,7 @@ import { flat } from '../../src/stack/checks/testing/messages.ts'
 import { insertBetween, makeRig } from '../../src/stack/checks/testing/probe.ts'
 import { makeTestRuntime } from '../../src/stack/checks/testing/runtime.ts'
 import { findProgram } from '../../src/stack/host/privilege.ts'
-import { titled } from '../../src/stack/host/testing/requirements.ts'
+import { titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import {
   buildFragments,
   buildMessage,
@@ -295,38 +295,41 @@ describe('10,000 drawn packets through the setters', () => {
     expect([...used].sort()).toEqual(setters.sort())
   })
 
-  it.skipIf(reason !== '')(titled('have those values and right checksums for tshark', reason), () => {
-    const folder = mkdtempSync(join(tmpdir(), 'putnext-setters-'))
-    onTestFinished(() => rmSync(folder, { recursive: true }))
-    const file = join(folder, 'all.pcap')
-    writeFileSync(
-      file,
-      pcap(
-        judged.map(({ frame }) => frame),
-        true,
-      ),
-    )
-    const names = [...new Set(judged.flatMap(({ fields }) => Object.keys(fields)))]
-    const options = [
-      ...['ip', 'tcp', 'udp'].map(name => `-o${name}.check_checksum:TRUE`),
-      ...['tcp', 'udp'].map(name => `-d${name}.port==0-65535,echo`),
-      ...names.map(name => `-e${name}`),
-    ]
-    const text = execFileSync('tshark', ['-nr', file, '-Tfields', '-Eoccurrence=f', ...options], {
-      maxBuffer: 1 << 26,
-      stdio: 'pipe',
-    })
-    const rows = String(text)
-      .split('\n')
-      .map(line => line.split('\t'))
-    const differences = judged.flatMap(({ frame, fields }, i) =>
-      Object.entries(fields).flatMap(([name, wanted]) => {
-        const read = rows[i]?.[names.indexOf(name)] || 'absent'
-        if (wanted === undefined || wanted === read || wanted === Number(read)) return []
-        return `${name} is ${read}, not ${wanted}, in ${Buffer.from(frame).toString('hex')}`
-      }),
-    )
-    expect(judged.length).toBeGreaterThan(PACKETS)
-    expect(differences.slice(0, 5)).toEqual([])
-  })
+  it.skipIf(reason !== '')(
+    titleWithSkipReason('have those values and right checksums for tshark', reason),
+    () => {
+      const folder = mkdtempSync(join(tmpdir(), 'putnext-setters-'))
+      onTestFinished(() => rmSync(folder, { recursive: true }))
+      const file = join(folder, 'all.pcap')
+      writeFileSync(
+        file,
+        pcap(
+          judged.map(({ frame }) => frame),
+          true,
+        ),
+      )
+      const names = [...new Set(judged.flatMap(({ fields }) => Object.keys(fields)))]
+      const options = [
+        ...['ip', 'tcp', 'udp'].map(name => `-o${name}.check_checksum:TRUE`),
+        ...['tcp', 'udp'].map(name => `-d${name}.port==0-65535,echo`),
+        ...names.map(name => `-e${name}`),
+      ]
+      const text = execFileSync('tshark', ['-nr', file, '-Tfields', '-Eoccurrence=f', ...options], {
+        maxBuffer: 1 << 26,
+        stdio: 'pipe',
+      })
+      const rows = String(text)
+        .split('\n')
+        .map(line => line.split('\t'))
+      const differences = judged.flatMap(({ frame, fields }, i) =>
+        Object.entries(fields).flatMap(([name, wanted]) => {
+          const read = rows[i]?.[names.indexOf(name)] || 'absent'
+          if (wanted === undefined || wanted === read || wanted === Number(read)) return []
+          return `${name} is ${read}, not ${wanted}, in ${Buffer.from(frame).toString('hex')}`
+        }),
+      )
+      expect(judged.length).toBeGreaterThan(PACKETS)
+      expect(differences.slice(0, 5)).toEqual([])
+    },
+  )
 })

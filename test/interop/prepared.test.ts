@@ -9,7 +9,7 @@ import { checkNodeConfig, Node } from '../../src/entry/node.ts'
 import { applyLive } from '../../src/features/centre/managed/apply-live.ts'
 import { isUnplugged } from '../../src/node/links/carrier.ts'
 import { createNamespace, deleteNamespace } from '../../src/stack/host/namespace.ts'
-import { missing, shim, titled } from '../../src/stack/host/testing/requirements.ts'
+import { missing, shim, titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { HANG_MS, until } from '../support/until.ts'
 
 const isBuilt = existsSync(new URL('../../dist/node/processors/thread.js', import.meta.url))
@@ -53,7 +53,7 @@ describe('the keys of a prepared device', () => {
   })
 })
 
-describe.skipIf(reason !== '')(titled('a node on a prepared device', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('a node on a prepared device', reason), () => {
   const nodes: Node[] = []
   const shell = async (line: string): Promise<string> =>
     (await promisify(execFile)('ip', ['netns', 'exec', NETNS, 'sh', '-ec', line])).stdout.trim()

@@ -7,7 +7,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { checkNodeConfig, Node } from '../../src/entry/node.ts'
 import { createNamespace, deleteNamespace } from '../../src/stack/host/namespace.ts'
 import { findProgram } from '../../src/stack/host/privilege.ts'
-import { missing, shim, titled } from '../../src/stack/host/testing/requirements.ts'
+import { missing, shim, titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { HANG_MS } from '../support/until.ts'
 
 const here = (path: string): string => fileURLToPath(new URL(path, import.meta.url))
@@ -30,7 +30,7 @@ const LINKS = {
   ethernet: { ...COMMON, driver: 'ethernet', device: 'n0' },
 }
 
-describe.skipIf(reason !== '')(titled('a node with several processors', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('a node with several processors', reason), () => {
   const nodes: Node[] = []
   const inside = async (netns: string, ...command: string[]): Promise<string> =>
     (await promisify(execFile)('ip', ['netns', 'exec', netns, ...command])).stdout.trim()

@@ -5,14 +5,14 @@ import { promisify } from 'node:util'
 import { expect, it, onTestFinished } from 'vitest'
 import { checkNodeConfig, Node } from '../../src/entry/node.ts'
 import { createNamespace, deleteNamespace } from '../../src/stack/host/namespace.ts'
-import { missing, shim, titled } from '../../src/stack/host/testing/requirements.ts'
+import { missing, shim, titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { connect, createServer, relay } from '../../src/stack/socket/net/net.ts'
 import { HANG_MS } from '../support/until.ts'
 
 const reason = missing('shim', 'namespaces', 'tun', 'ip')
 
 it.skipIf(reason !== '')(
-  titled('relay survives resets from both sides, and hardly copies', reason),
+  titleWithSkipReason('relay survives resets from both sides, and hardly copies', reason),
   async () => {
     const netns = `pxr-${process.pid}`
     createNamespace(shim!, netns)

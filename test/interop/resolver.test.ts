@@ -8,8 +8,14 @@ import { checkNodeConfig, Node } from '../../src/entry/node.ts'
 import { ControlClient } from '../../src/node/control/client.ts'
 import { ControlPort } from '../../src/node/control/control.ts'
 import { createNamespace, deleteNamespace } from '../../src/stack/host/namespace.ts'
-import { missing, missingProgram, shim, skipFor, titled } from '../../src/stack/host/testing/requirements.ts'
-import { findHost } from '../../src/tools/cli/remote/dial.ts'
+import {
+  missing,
+  missingProgram,
+  shim,
+  skipFor,
+  titleWithSkipReason,
+} from '../../src/stack/host/testing/requirements.ts'
+import { resolveHost } from '../../src/tools/cli/remote/dial.ts'
 import { CLOSED, playScenes, SCENES, SEARCH, SERVERS, serversOf } from '../support/dns/scenes.ts'
 import { BOTH, knows, serveDns } from '../support/dns/servers.ts'
 import { releaseOnly } from '../support/run-size.ts'
@@ -17,7 +23,7 @@ import { HANG_MS } from '../support/until.ts'
 
 const reason = missing('shim', 'namespaces', 'tun', 'ip', 'ipv6') || missingProgram('getent', 'mount')
 
-describe.skipIf(reason !== '')(titled('the resolver and glibc', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('the resolver and glibc', reason), () => {
   const netns = `pxr-${process.pid}`
   let folder: string
   let node: Node
@@ -78,7 +84,7 @@ describe.skipIf(reason !== '')(titled('the resolver and glibc', reason), () => {
 
   it("a command's error names the server", async () => {
     const client = new ControlClient(join(folder, 'n1.sock'), HANG_MS)
-    await expect(findHost(client, 'refused-always')).rejects.toThrow(
+    await expect(resolveHost(client, 'refused-always')).rejects.toThrow(
       'no DNS server resolves refused-always: 10.0.0.1 answers REFUSED',
     )
   })

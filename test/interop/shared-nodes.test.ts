@@ -7,11 +7,16 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { guardedBy, markedProcesses } from '../../src/lab/state/marks.ts'
+import { guardedPid, markedProcesses } from '../../src/lab/state/marks.ts'
 import type { NodeConfigInput } from '../../src/node/config/schema.ts'
 import { ControlClient } from '../../src/node/control/client.ts'
 import { createNamespace, deleteNamespace, netnsPath } from '../../src/stack/host/namespace.ts'
-import { missing, missingProgram, shim, titled } from '../../src/stack/host/testing/requirements.ts'
+import {
+  missing,
+  missingProgram,
+  shim,
+  titleWithSkipReason,
+} from '../../src/stack/host/testing/requirements.ts'
 import { until } from '../support/until.ts'
 
 const here = (path: string): string => fileURLToPath(new URL(path, import.meta.url))
@@ -98,7 +103,7 @@ function request(name: Name, head: string) {
   return seen
 }
 
-describe.skipIf(reason !== '')(titled('nodes that share a process', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('nodes that share a process', reason), () => {
   beforeAll(async () => {
     directory = mkdtempSync(join(tmpdir(), 'putnext-shared-'))
     for (const name of NAMES) createNamespace(shim!, netns(name))
@@ -120,7 +125,7 @@ describe.skipIf(reason !== '')(titled('nodes that share a process', reason), () 
     for (const one of [child, ...peers]) one.kill('SIGKILL')
     for (const name of NAMES) deleteNamespace(shim!, netns(name))
     rmSync(directory, { recursive: true, force: true })
-    await until(() => markedProcesses(MARK).every(one => guardedBy(one) === null), 'the end of the guards')
+    await until(() => markedProcesses(MARK).every(one => guardedPid(one) === null), 'the end of the guards')
   })
 
   it('each serves its own namespace, and says that it shares', async () => {

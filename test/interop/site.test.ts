@@ -8,7 +8,7 @@ import { apiPageOf, entryPoints } from '../../scripts/project/site/api.mjs'
 import { addressOf } from '../../scripts/project/site/pages.mjs'
 import { CHECKED, importTool, ROOT } from '../../scripts/project/site/places.mjs'
 import { SEARCH_OPTIONS } from '../../scripts/project/site/search.mjs'
-import { titled } from '../../src/stack/host/testing/requirements.ts'
+import { titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 
 /** Terms of the field and questions, each with the pages under docs/ that answer it. If one fails, mend the page's words. */
 const TERMS: Record<string, string[]> = {
@@ -62,7 +62,7 @@ async function loadIndex(): Promise<Index> {
 const hasTools = spawnSync(`${ROOT}scripts/site`, ['--has-tools']).status === 0
 const reason = hasTools ? '' : 'its tools are not installed (scripts/install-peers)'
 
-describe.skipIf(reason !== '')(titled('the site', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('the site', reason), () => {
   let built: SpawnSyncReturns<string>
   let index: Index
   const firstThree = (query: string): string[] =>

@@ -5,7 +5,7 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vites
 import { checkNodeConfig, Node } from '../../src/entry/node.ts'
 import { Tun } from '../../src/stack/driver/tun.ts'
 import { createNamespace, deleteNamespace } from '../../src/stack/host/namespace.ts'
-import { missing, shim, titled } from '../../src/stack/host/testing/requirements.ts'
+import { missing, shim, titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { createSocket } from '../../src/stack/socket/dgram/dgram.ts'
 import { freemsg } from '../../src/stack/streams/mblk/alloc.ts'
 import { msgdsize } from '../../src/stack/streams/mblk/message.ts'
@@ -36,7 +36,7 @@ const blackHole: ModuleInfo = {
   write: { put: putnext },
 }
 
-describe.skipIf(reason !== '')(titled('bursts of datagrams', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('bursts of datagrams', reason), () => {
   const netns = `pxj-${process.pid}`
   const inside = (...command: string[]): void => void execFileSync('ip', ['netns', 'exec', netns, ...command])
   const linkOf = (node: Node): Stream =>

@@ -12,7 +12,7 @@ import {
 } from '../../src/stack/host/namespace.ts'
 import { LinkControl } from '../../src/stack/host/netlink/links.ts'
 import type { Shim } from '../../src/stack/host/shim.ts'
-import { shim as loaded, missing, titled } from '../../src/stack/host/testing/requirements.ts'
+import { shim as loaded, missing, titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { freemsg } from '../../src/stack/streams/mblk/alloc.ts'
 import type { Mblk } from '../../src/stack/streams/mblk/mblk.ts'
 import { messageBytes } from '../../src/stack/streams/mblk/message.ts'
@@ -36,7 +36,7 @@ describe('driver/tun options', () => {
   })
 })
 
-describe.skipIf(reason !== '')(titled('tun on a device', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('tun on a device', reason), () => {
   const shim = loaded as Shim
   const name = `pxt-${process.pid}`
   const namespace = netnsPath(name)

@@ -10,7 +10,12 @@ import { turnOffFeature } from '../../src/stack/host/ethtool.ts'
 import { createNamespace, deleteNamespace, netnsPath } from '../../src/stack/host/namespace.ts'
 import { findProgram } from '../../src/stack/host/privilege.ts'
 import type { Shim } from '../../src/stack/host/shim.ts'
-import { shim as loaded, missing, missingProgram, titled } from '../../src/stack/host/testing/requirements.ts'
+import {
+  shim as loaded,
+  missing,
+  missingProgram,
+  titleWithSkipReason,
+} from '../../src/stack/host/testing/requirements.ts'
 import { freemsg } from '../../src/stack/streams/mblk/alloc.ts'
 import { putnext } from '../../src/stack/streams/putnext.ts'
 import { HANG_MS, until } from '../support/until.ts'
@@ -25,7 +30,7 @@ s = socket.socket(socket.AF_PACKET, socket.SOCK_RAW); s.bind(('eth0', 0))
 for tags in ('8100a00a', '88a800148100000a'): s.send(bytes.fromhex('ffffffffffff020000001010' + tags + '9000') + bytes(46))
 `
 
-describe.skipIf(reason !== '')(titled('tunnels and VLANs of kernel hosts', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('tunnels and VLANs of kernel hosts', reason), () => {
   const [a, b, middle] = ['a', 'b', 'm'].map(name => `pxt${name}-${process.pid}`) as [string, string, string]
   let node: Node | null = null
 
@@ -107,7 +112,10 @@ describe.skipIf(reason !== '')(titled('tunnels and VLANs of kernel hosts', reaso
   )
 
   it.skipIf(missingProgram('ethtool') !== '')(
-    titled('segmentation of SCTP can be turned off, and nothing else changes', missingProgram('ethtool')),
+    titleWithSkipReason(
+      'segmentation of SCTP can be turned off, and nothing else changes',
+      missingProgram('ethtool'),
+    ),
     async () => {
       const features = async (): Promise<string[]> => (await inside(a, 'ethtool -k eth0')).split('\n')
       const before = await features()

@@ -7,7 +7,13 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { checkNodeConfig, Node } from '../../src/entry/node.ts'
 import { getBytes, messageBytes } from '../../src/stack/checks/index.ts'
 import { createNamespace, deleteNamespace } from '../../src/stack/host/namespace.ts'
-import { missing, missingProgram, shim, skipFor, titled } from '../../src/stack/host/testing/requirements.ts'
+import {
+  missing,
+  missingProgram,
+  shim,
+  skipFor,
+  titleWithSkipReason,
+} from '../../src/stack/host/testing/requirements.ts'
 import { definePacketModule, type Packet } from '../../src/stack/packet/index.ts'
 import { createSocket } from '../../src/stack/socket/dgram/dgram.ts'
 import { B4, B6, startNetwork } from '../transport/network.ts'
@@ -24,7 +30,7 @@ const KEYS = {
 const reason = missing('shim', 'namespaces', 'tun', 'ip') || missingProgram('python3')
 const noTshark = missingProgram('tshark')
 
-describe.skipIf(reason !== '')(titled('the kernel talks to', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('the kernel talks to', reason), () => {
   const netns = `pxu-${process.pid}`
   let node: Node
   const peer = async (...words: string[]): Promise<string> =>
@@ -67,32 +73,35 @@ describe.skipIf(reason !== '')(titled('the kernel talks to', reason), () => {
   })
 })
 
-it.skipIf(noTshark !== '')(titled('tshark finds the checksums of UDP-Lite right', noTshark), async () => {
-  const { world, a } = await startNetwork({}, KEYS)
-  await a.loadModules(LITE)
-  // A pcap file of raw IP packets.
-  const file: Uint8Array[] = [new Uint8Array(Uint32Array.of(0xa1b2c3d4, 0x40002, 0, 0, 65_535, 101).buffer)]
-  const keep = ({ message }: Packet): void => {
-    const bytes = new Uint8Array(messageBytes(message!))
-    getBytes(message!, 0, bytes)
-    file.push(new Uint8Array(Uint32Array.of(0, 0, bytes.length, bytes.length).buffer), bytes)
-  }
-  ;[...a.runtime.streams]
-    .find(({ name }) => name === 'w1')!
-    .push(definePacketModule({ name: 'keep', up: keep, down: keep }))
-  for (const address of [B4, B6])
-    for (const size of [0, 5, 1_000]) {
-      const socket = createSocket(a, { type: address === B4 ? 'udp4' : 'udp6', protocol: 'udp-lite' })
-      socket.send(Buffer.alloc(size, 'lite'), 7, address)
-      await world.run(100)
+it.skipIf(noTshark !== '')(
+  titleWithSkipReason('tshark finds the checksums of UDP-Lite right', noTshark),
+  async () => {
+    const { world, a } = await startNetwork({}, KEYS)
+    await a.loadModules(LITE)
+    // A pcap file of raw IP packets.
+    const file: Uint8Array[] = [new Uint8Array(Uint32Array.of(0xa1b2c3d4, 0x40002, 0, 0, 65_535, 101).buffer)]
+    const keep = ({ message }: Packet): void => {
+      const bytes = new Uint8Array(messageBytes(message!))
+      getBytes(message!, 0, bytes)
+      file.push(new Uint8Array(Uint32Array.of(0, 0, bytes.length, bytes.length).buffer), bytes)
     }
-  const options = ['check_checksum:TRUE', 'ignore_checksum_coverage:FALSE'].flatMap(one => [
-    '-o',
-    `udplite.${one}`,
-  ])
-  const fields = ['-T', 'fields', '-e', 'udp.checksum_coverage', '-e', 'udp.checksum.status']
-  const command = ['-c', 'cat | tshark "$@"', 'sh', '-n', '-r', '-', '-Y', 'udplite', ...options, ...fields]
-  const lines = execFileSync('sh', command, { input: Buffer.concat(file), encoding: 'utf8', stdio: 'pipe' })
-  // The status 1 means "good".
-  expect(lines).toBe('8\t1\n8\t1\n13\t1\n13\t1\n1008\t1\n20\t1\n'.repeat(2))
-})
+    ;[...a.runtime.streams]
+      .find(({ name }) => name === 'w1')!
+      .push(definePacketModule({ name: 'keep', up: keep, down: keep }))
+    for (const address of [B4, B6])
+      for (const size of [0, 5, 1_000]) {
+        const socket = createSocket(a, { type: address === B4 ? 'udp4' : 'udp6', protocol: 'udp-lite' })
+        socket.send(Buffer.alloc(size, 'lite'), 7, address)
+        await world.run(100)
+      }
+    const options = ['check_checksum:TRUE', 'ignore_checksum_coverage:FALSE'].flatMap(one => [
+      '-o',
+      `udplite.${one}`,
+    ])
+    const fields = ['-T', 'fields', '-e', 'udp.checksum_coverage', '-e', 'udp.checksum.status']
+    const command = ['-c', 'cat | tshark "$@"', 'sh', '-n', '-r', '-', '-Y', 'udplite', ...options, ...fields]
+    const lines = execFileSync('sh', command, { input: Buffer.concat(file), encoding: 'utf8', stdio: 'pipe' })
+    // The status 1 means "good".
+    expect(lines).toBe('8\t1\n8\t1\n13\t1\n13\t1\n1008\t1\n20\t1\n'.repeat(2))
+  },
+)

@@ -10,7 +10,12 @@ import { checkNodeConfig, Node } from '../../src/entry/node.ts'
 import { createNamespace, deleteNamespace } from '../../src/stack/host/namespace.ts'
 import { PACKAGE_ROOT } from '../../src/stack/host/package-path.ts'
 import type { Shim } from '../../src/stack/host/shim.ts'
-import { missing, missingProgram, shim, titled } from '../../src/stack/host/testing/requirements.ts'
+import {
+  missing,
+  missingProgram,
+  shim,
+  titleWithSkipReason,
+} from '../../src/stack/host/testing/requirements.ts'
 import { HANG_MS, until } from '../support/until.ts'
 
 const reason = [missing('shim', 'namespaces', 'ip', 'packet'), missingProgram('keepalived')]
@@ -33,7 +38,7 @@ const instance = (addresses: string[], at: number): string => `vrrp_instance v${
 `
 
 it.skipIf(reason !== '')(
-  titled('VRRP: keepalived and a node hand addresses back and forth', reason),
+  titleWithSkipReason('VRRP: keepalived and a node hand addresses back and forth', reason),
   async () => {
     const netns = `pxvrrp-${process.pid}`
     const folder = mkdtempSync(join(tmpdir(), 'putnext-vrrp-'))

@@ -9,7 +9,7 @@ import { expect, it, onTestFinished } from 'vitest'
 import { checkNodeConfig, Node } from '../../src/entry/node.ts'
 import type { WireguardLink } from '../../src/stack/driver/wireguard/driver.ts'
 import { findProgram } from '../../src/stack/host/privilege.ts'
-import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
+import { missing, titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { confText, peerSection, privateKeyOf } from '../support/driver/wireguard.ts'
 import { releaseOnly } from '../support/run-size.ts'
 
@@ -46,7 +46,10 @@ done
 chmod +x init; find . | cpio --quiet --create --format newc >../initrd`
 
 it.skipIf(reason !== '')(
-  titled("WireGuard with the kernel's: both roles, both families, roaming, new sessions", reason),
+  titleWithSkipReason(
+    "WireGuard with the kernel's: both roles, both families, roaming, new sessions",
+    reason,
+  ),
   async () => {
     const directory = mkdtempSync(join(tmpdir(), 'putnext-wg-'))
     const tap = `wgk${process.pid}`

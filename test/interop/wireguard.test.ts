@@ -23,7 +23,7 @@ import { hasNativePath } from '../../src/stack/driver/wireguard/native.ts'
 import { parseKey } from '../../src/stack/driver/wireguard/primitives.ts'
 import { Tunnel } from '../../src/stack/driver/wireguard/tunnel.ts'
 import { findProgram } from '../../src/stack/host/privilege.ts'
-import { missing, shim, titled } from '../../src/stack/host/testing/requirements.ts'
+import { missing, shim, titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { endChild } from '../../src/tools/bench/harness/processes.ts'
 import {
   confText,
@@ -54,7 +54,7 @@ const AS_NOBODY = ['setpriv', `--reuid=${NOBODY}`, `--regid=${NOBODY}`, '--clear
 function junkFor(n: number): Uint8Array {
   const message = seededBytes(INITIATION_BYTES)
   message.writeUInt32LE(INITIATION)
-  new CookieJar(parseKey(publicKeyOf(n))!).stamp(message, 0)
+  new CookieJar(parseKey(publicKeyOf(n))!).addMacs(message, 0)
   return message
 }
 
@@ -67,7 +67,7 @@ function echoRequest(): Uint8Array {
   return packet
 }
 
-describe.skipIf(reason !== '')(titled('WireGuard with wireguard-go', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('WireGuard with wireguard-go', reason), () => {
   const far = `pxwg-${process.pid}`
   const device = `wgt${process.pid}`
   const veth = `wgv${process.pid}`
@@ -410,7 +410,10 @@ describe.skipIf(reason !== '')(titled('WireGuard with wireguard-go', reason), ()
       : 'other users cannot read this clone'
 
   it.skipIf(lacks !== '')(
-    titled('without root: node run FILE.conf, then run and socks with its DNS, and wg show', lacks),
+    titleWithSkipReason(
+      'without root: node run FILE.conf, then run and socks with its DNS, and wg show',
+      lacks,
+    ),
     async () => {
       await configure(PSK)
       const server = spawn('ip', [

@@ -1,7 +1,7 @@
 /** What one client can make a node hold: whatever it sends, reads or leaves behind, the others have their share. */
 import { connect, type Socket } from 'node:net'
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
-import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
+import { missing, titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import type { IpcAgent } from '../../src/stack/ipc/node/agent.ts'
 import * as P from '../../src/stack/ipc/protocol.ts'
 import { TcpConnection } from '../../src/stack/socket/tcp/connection.ts'
@@ -39,7 +39,7 @@ class Frames {
   }
 }
 
-describe.skipIf(reason !== '')(titled('ipc: what one client can hold', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('ipc: what one client can hold', reason), () => {
   let pair: Pair
   const sockets: Socket[] = []
   const held: TcpConnection[] = []
@@ -127,7 +127,7 @@ describe.skipIf(reason !== '')(titled('ipc: what one client can hold', reason), 
     expect(most).toBeLessThan(5_000)
     const frames = new Frames()
     socket.on('data', (data: Buffer) => frames.take(data))
-    await until(() => frames.kinds.get(P.REFUSAL) === requests.length)
+    await until(() => frames.kinds.get(P.ERROR_REPLY) === requests.length)
     expect(pair.near.ipc!.counters['ended-overrun']).toBe(0)
   })
 
@@ -196,13 +196,13 @@ describe.skipIf(reason !== '')(titled('ipc: what one client can hold', reason), 
       frame(3, P.REQUEST, 1, hostile),
       frame(1, P.REQUEST, 2, { command: 'x', argument: [[]] }),
     ).on('data', (data: Buffer) => frames.take(data))
-    await until(() => frames.kinds.get(P.REFUSAL) === 3)
+    await until(() => frames.kinds.get(P.ERROR_REPLY) === 3)
   })
 
   it('a client that ends while it is told of a stream leaves no stream behind', async () => {
     const socket = raw(hello)
     socket.resume()
-    await until(() => agents().length === 1 && agents()[0]!.isGreeted)
+    await until(() => agents().length === 1 && agents()[0]!.hasHello)
     const agent = agents()[0]!
     // As for want of memory.
     vi.spyOn(agent, 'sendText').mockImplementation(() => agent.end('overrun'))

@@ -3,7 +3,7 @@
 import { once } from 'node:events'
 import { afterEach, describe, expect, it } from 'vitest'
 import { tryShim } from '../../src/stack/host/shim.ts'
-import { titled } from '../../src/stack/host/testing/requirements.ts'
+import { titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import type { PortListenOptions } from '../../src/stack/ipc/protocol.ts'
 import { netOn, type Socket, TcpListener } from '../../src/stack/socket/net/net.ts'
 import type { TcpInfo } from '../../src/stack/transport/tcp-info.ts'
@@ -16,7 +16,7 @@ afterEach(() => pair.finish())
 const errorOf = async (socket: Socket): Promise<unknown> => (await once(socket, 'error'))[0].code
 
 describe.skipIf(tryShim() === null).each([false, true])(
-  titled('an attached program (mapped: %s)', tryShim() === null ? 'no native addon' : ''),
+  titleWithSkipReason('an attached program (mapped: %s)', tryShim() === null ? 'no native addon' : ''),
   mapped => {
     const start = async (): Promise<void> => {
       pair = await Pair.start(mapped ? { mapped } : {})
@@ -100,7 +100,7 @@ describe.skipIf(tryShim() === null).each([false, true])(
       // As if the process had died: the port closes without a word about the connection.
       for (const { bottom } of client.runtime.streams)
         if (bottom.info.name === 'tcp')
-          Object.assign(bottom.state as object, { reason: 'aborted', isOver: true })
+          Object.assign(bottom.state as object, { reason: 'aborted', isClosed: true })
       await client.close()
       expect(await failed).toBe('ECONNRESET')
       server.close()

@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import { setTimeout as wait } from 'node:timers/promises'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import type { StackError } from '../../src/stack/base/errors.ts'
-import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
+import { missing, titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import type { IpcClient } from '../../src/stack/ipc/index.ts'
 import { createSocket, type DatagramSocket } from '../../src/stack/socket/dgram/dgram.ts'
 import { destination, UdpEndpoint, type UdpError } from '../../src/stack/socket/endpoint.ts'
@@ -41,7 +41,7 @@ function textOf(mp: Mblk): Uint8Array {
 const data = (runtime: Runtime, bytes: Uint8Array): Mblk =>
   messageFrom(runtime.arena, bytes, 0, bytes.length, 'edge')!
 
-describe.skipIf(reason !== '').each(HOWS)(titled('ipc: datagrams, $port', reason), how => {
+describe.skipIf(reason !== '').each(HOWS)(titleWithSkipReason('ipc: datagrams, $port', reason), how => {
   let pair: Pair
   let client: IpcClient
   beforeEach(async () => {

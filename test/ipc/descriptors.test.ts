@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
+import { missing, titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { attach, type IpcClient } from '../../src/stack/ipc/index.ts'
 import { HANG_MS, until } from '../support/until.ts'
 
@@ -14,7 +14,7 @@ const root = fileURLToPath(new URL('../..', import.meta.url))
 const reason = missing('shim')
 const ATTACHED_MAX = 20
 
-describe.skipIf(reason !== '')(titled('ipc: no descriptor left', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('ipc: no descriptor left', reason), () => {
   const clients: IpcClient[] = []
   let directory: string
   let node: ChildProcess | null = null

@@ -2,7 +2,7 @@
 
 import { connect, type Socket } from 'node:net'
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
-import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
+import { missing, titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { MappedNodeSide } from '../../src/stack/ipc/mapped-node.ts'
 import {
   ABORT,
@@ -12,10 +12,10 @@ import {
   DATA,
   DATAGRAM,
   ENDPOINT,
-  FIND,
-  FOUND,
   HELLO,
   LISTEN,
+  LOOKUP,
+  LOOKUP_RESULT,
   PROTOCOL_VERSION,
   REQUEST,
   SET,
@@ -38,41 +38,48 @@ function frame(stream: number, kind: number, detail: number, body: unknown = nul
 const endpoint = frame(1, ENDPOINT, 0, {})
 const hello = frame(0, HELLO, 0, { version: PROTOCOL_VERSION, mapped: false })
 
-describe.skipIf(reason !== '')(titled('ipc: a mapped client that writes what it likes', reason), () => {
-  it.each([
-    ['more entries than there are', (words: Int32Array, ring: number) => Atomics.store(words, ring, 1 << 30)],
-    ['less than none', (words: Int32Array, ring: number) => Atomics.add(words, ring, -1)],
-    [
-      'an entry of noise',
-      (words: Int32Array, ring: number) => {
-        words.set(new Int32Array(seededBytes(2_048 * 32).buffer.slice(0)), ring + 64)
-        Atomics.add(words, ring, 1)
-      },
-    ],
-  ])('%s: it is ended, and all it held comes home', async (_name, harm) => {
-    const open = vi.spyOn(MappedNodeSide, 'open')
-    const pair = await Pair.start({ mapped: true })
-    const listener = echo(pair.far.runtime)
-    const [bad, good] = [await pair.attach({ mapped: true }), await pair.attach({ mapped: true })]
-    const ring = open.mock.results[0]!.value.text.toNode >> 2
-    const bytes = noise(300_000)
-    const make = (client: typeof bad) =>
-      TcpConnection.connect(client.runtime, { address: FAR, port: listener.local.port })
-    await exchange(make(bad), bytes)
-    // When all is quiet: what the client still writes itself would hide it.
-    await new Promise(resolve => setTimeout(resolve, 100))
-    harm(pair.near.runtime.arena.words, ring)
-    // The node looks when it has something to do there, too.
-    for (const { bottom } of pair.near.runtime.streams) if (bottom.info.name === 'ipc') qenable(bottom.other)
-    await until(() => pair.near.ipc!.counters['ended-malformed'] === 1)
-    expect((await exchange(make(good), bytes)).hash).toBe(sha(bytes))
-    listener.close()
-    open.mockRestore()
-    await pair.finish()
-  })
-})
+describe.skipIf(reason !== '')(
+  titleWithSkipReason('ipc: a mapped client that writes what it likes', reason),
+  () => {
+    it.each([
+      [
+        'more entries than there are',
+        (words: Int32Array, ring: number) => Atomics.store(words, ring, 1 << 30),
+      ],
+      ['less than none', (words: Int32Array, ring: number) => Atomics.add(words, ring, -1)],
+      [
+        'an entry of noise',
+        (words: Int32Array, ring: number) => {
+          words.set(new Int32Array(seededBytes(2_048 * 32).buffer.slice(0)), ring + 64)
+          Atomics.add(words, ring, 1)
+        },
+      ],
+    ])('%s: it is ended, and all it held comes home', async (_name, harm) => {
+      const open = vi.spyOn(MappedNodeSide, 'open')
+      const pair = await Pair.start({ mapped: true })
+      const listener = echo(pair.far.runtime)
+      const [bad, good] = [await pair.attach({ mapped: true }), await pair.attach({ mapped: true })]
+      const ring = open.mock.results[0]!.value.text.toNode >> 2
+      const bytes = noise(300_000)
+      const make = (client: typeof bad) =>
+        TcpConnection.connect(client.runtime, { address: FAR, port: listener.local.port })
+      await exchange(make(bad), bytes)
+      // When all is quiet: what the client still writes itself would hide it.
+      await new Promise(resolve => setTimeout(resolve, 100))
+      harm(pair.near.runtime.arena.words, ring)
+      // The node looks when it has something to do there, too.
+      for (const { bottom } of pair.near.runtime.streams)
+        if (bottom.info.name === 'ipc') qenable(bottom.other)
+      await until(() => pair.near.ipc!.counters['ended-malformed'] === 1)
+      expect((await exchange(make(good), bytes)).hash).toBe(sha(bytes))
+      listener.close()
+      open.mockRestore()
+      await pair.finish()
+    })
+  },
+)
 
-describe.skipIf(reason !== '')(titled('ipc: hostile clients', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('ipc: hostile clients', reason), () => {
   let pair: Pair
   const sockets: Socket[] = []
   beforeEach(async () => {
@@ -106,9 +113,9 @@ describe.skipIf(reason !== '')(titled('ipc: hostile clients', reason), () => {
     ['a hello that is not JSON', frame(0, HELLO, 0, Buffer.from('{nonsense'))],
     ['a hello that is none', frame(0, HELLO, 0, 7)],
     ['a second hello', Buffer.concat([hello, hello])],
-    ['a name before hello', frame(0, FIND, 1, { name: 'far.lan', family: 4 })],
-    ['a name that is none', Buffer.concat([hello, frame(0, FIND, 1, { name: 7, family: 4 })])],
-    ['a family that there is not', Buffer.concat([hello, frame(0, FIND, 1, { name: 'a', family: 5 })])],
+    ['a name before hello', frame(0, LOOKUP, 1, { name: 'far.lan', family: 4 })],
+    ['a name that is none', Buffer.concat([hello, frame(0, LOOKUP, 1, { name: 7, family: 4 })])],
+    ['a family that there is not', Buffer.concat([hello, frame(0, LOOKUP, 1, { name: 'a', family: 5 })])],
     ['a negative length', Buffer.concat([hello, frame(1, DATA, 0, null, -1)])],
     ['a length beyond the bound', Buffer.concat([hello, frame(1, DATA, 0, null, 0x7fffffff)])],
     ['text beyond the bound', Buffer.concat([hello, frame(1, CONNECT, 0, null, 100_000)])],
@@ -155,7 +162,7 @@ describe.skipIf(reason !== '')(titled('ipc: hostile clients', reason), () => {
   })
 
   it('more questions about names than it may have: the first ones wait, the others are answered', async () => {
-    const ask = (number: number): Buffer => frame(0, FIND, number, { name: `n${number}.lan`, family: 4 })
+    const ask = (number: number): Buffer => frame(0, LOOKUP, number, { name: `n${number}.lan`, family: 4 })
     const socket = raw(hello, ...Array.from({ length: 300 }, (_, i) => ask(i + 1)))
     const told: number[] = []
     let rest = Buffer.alloc(0)
@@ -165,7 +172,7 @@ describe.skipIf(reason !== '')(titled('ipc: hostile clients', reason), () => {
       rest = Buffer.concat([rest, isFirst ? data.subarray(1) : data])
       isFirst = false
       while (rest.length >= 16 && rest.length >= 16 + rest.readInt32LE(8)) {
-        if (rest.readInt32LE(4) === FOUND) told.push(rest.readInt32LE(12))
+        if (rest.readInt32LE(4) === LOOKUP_RESULT) told.push(rest.readInt32LE(12))
         rest = rest.subarray(16 + rest.readInt32LE(8))
       }
     })

@@ -3,7 +3,7 @@ import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { connect } from 'node:net'
 import { afterEach, describe, expect, it } from 'vitest'
-import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
+import { missing, titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import * as P from '../../src/stack/ipc/protocol.ts'
 import { createSocket } from '../../src/stack/socket/index.ts'
 import type { TcpConnection } from '../../src/stack/socket/tcp/connection.ts'
@@ -79,7 +79,7 @@ const program = (mapped: boolean, port: number, leave: string): string => `
   socket.write(Buffer.alloc(${SIZE}))
   socket.end(async () => { ${leave} })`
 
-describe.skipIf(reason !== '')(titled('ipc: a program leaves', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('ipc: a program leaves', reason), () => {
   it('frames of a client that closed with answers unread are taken to the last', async () => {
     pair = await Pair.start()
     const receiver = new Receiver()

@@ -2,7 +2,7 @@
 /** A node that ends in order: what programs have written and ended before is delivered first, their own ones and attached ones. */
 import { once } from 'node:events'
 import { afterEach, describe, expect, it } from 'vitest'
-import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
+import { missing, titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import type { SocketHost } from '../../src/stack/socket/host.ts'
 import { netOn } from '../../src/stack/socket/net/net.ts'
 import { FAR, Pair } from './programs.ts'
@@ -43,7 +43,7 @@ describe('a node ends', () => {
   })
 
   it.skipIf(missing('shim') !== '').each([false, true])(
-    titled('after attached programs have ended theirs (mapped: %s)', missing('shim')),
+    titleWithSkipReason('after attached programs have ended theirs (mapped: %s)', missing('shim')),
     async mapped => {
       pair = await Pair.start(mapped ? { mapped } : {})
       expect(await receive(() => pair.attach({ mapped }))).toBe(`${SIZE} bytes, end`)

@@ -7,7 +7,7 @@ import { setTimeout as wait } from 'node:timers/promises'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import type { StackError } from '../../src/stack/base/errors.ts'
 import { tryShim } from '../../src/stack/host/shim.ts'
-import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
+import { missing, titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { attach } from '../../src/stack/ipc/index.ts'
 import { netOn, type Socket } from '../../src/stack/socket/net/net.ts'
 import { TcpConnection } from '../../src/stack/socket/tcp/connection.ts'
@@ -26,7 +26,7 @@ const HOWS = [
   { port: 'mapped', mapped: true },
 ]
 
-describe.skipIf(reason !== '').each(HOWS)(titled('ipc, $port', reason), how => {
+describe.skipIf(reason !== '').each(HOWS)(titleWithSkipReason('ipc, $port', reason), how => {
   let pair: Pair
   beforeEach(async () => {
     pair = await Pair.start({ mapped: how.mapped })
@@ -484,7 +484,7 @@ describe.skipIf(reason !== '').each(HOWS)(titled('ipc, $port', reason), how => {
     // As if the process had died: the socket closes, and nothing is said.
     for (const stream of [...gone.runtime.streams])
       if (stream.bottom.info.name === 'tcp')
-        Object.assign(stream.bottom.state as object, { reason: 'aborted', isOver: true })
+        Object.assign(stream.bottom.state as object, { reason: 'aborted', isClosed: true })
     await gone.close()
     await until(() => ends.length === 1)
     expect(ends).toEqual([20_000])
@@ -568,7 +568,7 @@ describe.skipIf(reason !== '').each(HOWS)(titled('ipc, $port', reason), how => {
   })
 })
 
-describe.skipIf(reason !== '')(titled('ipc: the socket', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('ipc: the socket', reason), () => {
   it('its file is its owner’s, is taken over from a node that died, and goes with the node', async () => {
     const pair = await Pair.start()
     expect(statSync(pair.path).mode & 0o777).toBe(0o600)

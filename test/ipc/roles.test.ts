@@ -2,7 +2,7 @@
 import { once } from 'node:events'
 import { expect, it, onTestFinished } from 'vitest'
 import { tryShim } from '../../src/stack/host/shim.ts'
-import { titled } from '../../src/stack/host/testing/requirements.ts'
+import { titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { defineConnectionModule } from '../../src/stack/module/connection.ts'
 import { netOn } from '../../src/stack/socket/net/net.ts'
 import { NEAR, Pair } from './programs.ts'
@@ -10,7 +10,7 @@ import { NEAR, Pair } from './programs.ts'
 const reason = tryShim() === null ? 'no native addon' : ''
 
 it.skipIf(reason !== '').each(['program', 'node'])(
-  titled('a module in the %s knows its role', reason),
+  titleWithSkipReason('a module in the %s knows its role', reason),
   async place => {
     const pair = await Pair.start({})
     onTestFinished(async () => void (await pair.finish()))

@@ -1,7 +1,7 @@
 // @module-tag short
 /** An attached program goes on when the numbers on its port start over. */
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
+import { missing, titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import type { ClientPort } from '../../src/stack/ipc/client-port.ts'
 import type { IpcClient } from '../../src/stack/ipc/index.ts'
 import type { IpcAgent } from '../../src/stack/ipc/node/agent.ts'
@@ -14,7 +14,7 @@ import { echo, exchange, FAR, NEAR, noise, Pair, sha } from './programs.ts'
 
 const reason = missing('shim')
 
-describe.skipIf(reason !== '')(titled('ipc: numbers that wrap', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('ipc: numbers that wrap', reason), () => {
   let pair: Pair
   let client: IpcClient
   let port: ClientPort

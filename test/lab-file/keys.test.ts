@@ -4,7 +4,7 @@
 import { expect, it } from 'vitest'
 import { FEATURES } from '../../src/entry/features.ts'
 import { parseLab } from '../../src/entry/lab.ts'
-import { declaredNodeKeys, passedIn } from '../../src/lab/file/feature-settings.ts'
+import { declaredNodeKeys, pickPassedKeys } from '../../src/lab/file/feature-settings.ts'
 import { KEY_SUPPORT } from '../../src/lab/file/key-support.ts'
 import { labHooks } from '../../src/lab/lab-feature.ts'
 import { schemaKeys } from './schema-keys.ts'
@@ -13,7 +13,7 @@ it('the table and the features have exactly the keys of the schema', () => {
   const { lab, node, link } = schemaKeys()
   const atTop = labHooks(FEATURES).flatMap(({ labKeys }) => Object.keys(labKeys?.keys ?? {}))
   const onNodes = declaredNodeKeys(FEATURES).flatMap(({ keys = {} }) => Object.keys(keys))
-  const passedOn = labHooks(FEATURES).flatMap(({ keys }) => Object.keys(passedIn(FEATURES, keys)))
+  const passedOn = labHooks(FEATURES).flatMap(({ keys }) => Object.keys(pickPassedKeys(FEATURES, keys)))
   expect(new Set([...KEY_SUPPORT.lab.keys(), ...atTop])).toEqual(lab)
   expect(new Set([...KEY_SUPPORT.node.keys(), ...onNodes, ...passedOn])).toEqual(node)
   expect(new Set(KEY_SUPPORT.link.keys())).toEqual(link)

@@ -9,7 +9,7 @@ import type { Topology } from '../../src/entry/lab.ts'
 import { parseLab } from '../../src/entry/lab.ts'
 import { labActions } from '../../src/lab/file/events/actions.ts'
 import { canPlay } from '../../src/lab/file/events/real-time-actions.ts'
-import { planOf } from '../../src/lab/file/events/workload-plan.ts'
+import { planWorkload } from '../../src/lab/file/events/workload-plan.ts'
 import { labSchema } from '../../src/lab/file/feature-settings.ts'
 import { impairOf } from '../../src/lab/file/impairments.ts'
 import { refuseIgnored } from '../../src/lab/topology/ignored.ts'
@@ -435,7 +435,10 @@ describe('a workload', () => {
   const CASES = (['flows', 'iperf'] as const).flatMap(action =>
     Object.keys(labActions(FEATURES).get(action)!.options!).map(key => [action, key] as const),
   )
-  const planned = (lab: Topology): unknown => [planOf(lab.events![0]!, lab), lab.events![0]!.options['name']]
+  const planned = (lab: Topology): unknown => [
+    planWorkload(lab.events![0]!, lab),
+    lab.events![0]!.options['name'],
+  ]
 
   it.each(CASES)('%s with %s', (action, key) => {
     const [value, beside = 'for=1s', against] = sampleOf(OPTIONS, key)

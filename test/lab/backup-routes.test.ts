@@ -1,7 +1,7 @@
 /** A stack's backup routes and equal paths take over from a cut link, in every mode. */
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest'
 import type { LabFileInput } from '../../src/entry/lab.ts'
-import { titled } from '../../src/stack/host/testing/requirements.ts'
+import { titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { NO_STATE, temporaryState } from './host-state.ts'
 import { MODE_REASONS, type RouteBench, routeBench } from './route-bench.ts'
 
@@ -25,7 +25,7 @@ afterAll(() => {
 })
 
 for (const [mode, reason] of MODE_REASONS)
-  describe.skipIf(reason !== '')(titled(`mode ${mode}`, reason), () => {
+  describe.skipIf(reason !== '')(titleWithSkipReason(`mode ${mode}`, reason), () => {
     it("the file's routes and equal paths follow a link, also across a pause and a restart", async () => {
       const routes = [
         { to: '10.8.0.0/16', link: 'main' },

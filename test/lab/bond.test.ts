@@ -9,7 +9,7 @@ import { InprocLab, readLab } from '../../src/entry/lab.ts'
 import { ControlClient } from '../../src/node/control/client.ts'
 import type { StreamView } from '../../src/node/plumbing/plumbing.ts'
 import { PACKAGE_ROOT } from '../../src/stack/host/package-path.ts'
-import { missing, missingProgram, titled } from '../../src/stack/host/testing/requirements.ts'
+import { missing, missingProgram, titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { readPcapng } from '../../src/stack/module/capture/pcapng-reader.ts'
 import { netOn } from '../../src/stack/socket/net/net.ts'
 import { until } from '../support/until.ts'
@@ -47,7 +47,7 @@ it('in one process', async () => {
   expect(countersOf(lab.node('n1').plumbing(), 'bond0')['failovers']).toBeGreaterThan(0)
 })
 
-it.skipIf(reason !== '')(titled("in namespaces, under the kernel's TCP", reason), async () => {
+it.skipIf(reason !== '')(titleWithSkipReason("in namespaces, under the kernel's TCP", reason), async () => {
   const directory = mkdtempSync(join(tmpdir(), 'putnext-bond-'))
   const env = { ...process.env, PUTNEXT_STATE_DIR: directory }
   const putnext = (line: string, ...more: string[]): string =>

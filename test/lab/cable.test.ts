@@ -11,21 +11,21 @@ import { FEATURES } from '../../src/entry/features.ts'
 import { parseLab } from '../../src/entry/lab.ts'
 import { isHealthy } from '../../src/lab/inspect/health-problems.ts'
 import { labStatus } from '../../src/lab/inspect/status.ts'
-import { askCable, cableState } from '../../src/lab/netns/cable.ts'
+import { cableState, queryCable } from '../../src/lab/netns/cable.ts'
 import { setLink } from '../../src/lab/netns/link-faults.ts'
 import { clearImpairment, impairLink, resetImpairment } from '../../src/lab/netns/live-impairments.ts'
 import { pruneLabs } from '../../src/lab/netns/prune.ts'
 import { reconfigure } from '../../src/lab/netns/reconfigure.ts'
 import { RunningLab } from '../../src/lab/netns/running-lab.ts'
 import { bringUp } from '../../src/lab/netns/up.ts'
-import { askVerdict } from '../../src/lab/netns/verdicts.ts'
+import { queryLabVerdict } from '../../src/lab/netns/verdicts.ts'
 import { playEvents } from '../../src/lab/play/play.ts'
 import type { Topology } from '../../src/lab/topology/topology.ts'
 import { ControlClient } from '../../src/node/control/client.ts'
 import { verdictBetween } from '../../src/stack/base/verdict-span.ts'
 import { compiledFile } from '../../src/stack/host/package-path.ts'
 import { findProgram } from '../../src/stack/host/privilege.ts'
-import { missing, shim, titled } from '../../src/stack/host/testing/requirements.ts'
+import { missing, shim, titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { HANG_S, until } from '../support/until.ts'
 import { type HostState, hostState, NO_STATE, run, temporaryState } from './host-state.ts'
 
@@ -76,7 +76,7 @@ const STP = frame('0180c2000000', '0026424203')
 const LACP_AND_LLDP = [frame('0180c2000002', '8809'), frame('0180c200000e', '88cc')]
 const TAGGED = [frame('0200000000bb', '8100a00788b5', 1_518), frame('ffffffffffff', '88a800058100000788b5')]
 
-describe.skipIf(reason !== '')(titled('the cable process', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('the cable process', reason), () => {
   let state = NO_STATE
   let before: HostState
   const lab = (): RunningLab => new RunningLab(FEATURES, LAB, shim!, state.path)
@@ -136,7 +136,7 @@ describe.skipIf(reason !== '')(titled('the cable process', reason), () => {
   it("reports a stall as lateness and as the kernel's drops, also after the link's impairment has ended", async () => {
     await impairLink(lab(), 'a--b', { delay: '1ms' })
     expect(pingMs()).not.toBeNaN()
-    const before = await askVerdict(lab())
+    const before = await queryLabVerdict(lab())
     const { pid } = lab().summary().cable!
     process.kill(pid, 'SIGSTOP')
     const sent = inside('a', 'python3', '-c', BURST)
@@ -146,7 +146,7 @@ describe.skipIf(reason !== '')(titled('the cable process', reason), () => {
     expect(sent.code).toBe(0)
     await until(() => !Number.isNaN(pingMs('1')), 'the end of the backlog')
     await clearImpairment(lab(), 'a--b')
-    const { deviations, lateness } = verdictBetween(before, await askVerdict(lab()))
+    const { deviations, lateness } = verdictBetween(before, await queryLabVerdict(lab()))
     const counts = Object.fromEntries(
       deviations.filter(({ place }) => place === 'link a:eth0').map(({ kind, count }) => [kind, count]),
     )
@@ -159,8 +159,8 @@ describe.skipIf(reason !== '')(titled('the cable process', reason), () => {
     await change('endpoints: [a, b], impair: {delay: 1ms}, from: {b: {impair: {delay: 50ms}}}')
     await impairLink(lab(), 'a--b', { loss: '100%' }, 'b')
     expect(pingMs('0.1')).toBeNaN()
-    await until(async () => (await askCable(lab().directory))[1]!.lost > 0, 'the lost answer')
-    expect((await askCable(lab().directory))[0]).toMatchObject({ node: 'a', lost: 0 })
+    await until(async () => (await queryCable(lab().directory))[1]!.lost > 0, 'the lost answer')
+    expect((await queryCable(lab().directory))[0]).toMatchObject({ node: 'a', lost: 0 })
     await resetImpairment(lab(), 'a--b')
     for (const from of ['a', undefined]) {
       setLink(lab(), 'a--b', 'down', from)
@@ -223,7 +223,7 @@ describe.skipIf(reason !== '')(titled('the cable process', reason), () => {
       { up: 0, down: 5 },
       { up: 5, down: 3 },
     ])
-    expect((await askCable(lab().directory))[0]).toMatchObject({ node: 'a', lost: 2 })
+    expect((await queryCable(lab().directory))[0]).toMatchObject({ node: 'a', lost: 2 })
     const events = await new ControlClient(lab().directory.socket('fabric')).events()
     expect(events.filter(({ name }) => name === 'cable.wrapped-packet')).toMatchObject([
       { level: 'warn', text: expect.stringContaining('MPLS') },
@@ -254,7 +254,7 @@ describe.skipIf(reason !== '')(titled('the cable process', reason), () => {
     expect(inside('a', 'iperf3', '-c', B, '-C', 'reno', '-w', '32K', '-n', '256K').code).toBe(0)
     const counted = (node: string, name: string): number =>
       Number(/ (\d+) /.exec(inside(node, 'nstat', '-asz', name).text)?.[1])
-    const { counters } = (await askCable(lab().directory)).find(({ node }) => node === 'a')!
+    const { counters } = (await queryCable(lab().directory)).find(({ node }) => node === 'a')!
     expect(counters).toMatchObject({ 'out-dropped-early': 0, 'out-dropped-limit': 0 })
     expect(counters!['out-marked']).toBeGreaterThan(0)
     expect(counted('b', 'IpExtInCEPkts')).toBeGreaterThan(0)
@@ -318,7 +318,7 @@ describe.skipIf(reason !== '')(titled('the cable process', reason), () => {
     await impairLink(lab(), 'lan', { rate: '8bit', limit: '4kb' })
     // The frames of each sender alone fit the queue.
     for (const node of ['a', 'c']) inside(node, 'python3', '-c', FRAMES, 'eth0', TAGGED[0]!, TAGGED[0]!)
-    await until(async () => (await askCable(lab().directory)).some(({ lost }) => lost > 0), 'a full queue')
+    await until(async () => (await queryCable(lab().directory)).some(({ lost }) => lost > 0), 'a full queue')
   })
 
   it('leaves the end of a stack to that stack, which loads a new module while it runs', async () => {
@@ -331,7 +331,7 @@ describe.skipIf(reason !== '')(titled('the cable process', reason), () => {
     )
     expect(pingMs(`${HANG_S}`, '10.77.3.2')).toBeGreaterThanOrEqual(29)
     expect(await counters('c', 'tally')).toEqual([{ up: 0, down: 1 }])
-    expect([lab().process('c')!.pid, await askCable(lab().directory)]).toEqual([pid, []])
+    expect([lab().process('c')!.pid, await queryCable(lab().directory)]).toEqual([pid, []])
   })
 
   it('runs no unsigned module in a lab with trusted keys', async () => {

@@ -4,7 +4,7 @@ import { copyFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from '
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
-import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
+import { missing, titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { MAIN, readerEnvironment } from '../interop/guide/shell.ts'
 import { sized } from '../support/run-size.ts'
 
@@ -15,7 +15,7 @@ const NODES = 4 * AT_SITE
 const lacks = missing('shim', 'packet', 'namespaces', 'ip')
 
 it.skipIf(lacks !== '')(
-  titled(`one centre configures ${NODES} nodes in namespaces`, lacks),
+  titleWithSkipReason(`one centre configures ${NODES} nodes in namespaces`, lacks),
   { timeout: 1_200_000 },
   () => {
     const cwd = mkdtempSync(join(tmpdir(), 'putnext-campus-'))

@@ -15,7 +15,7 @@ import { runClient } from '../../src/node/services/iperf/client.ts'
 import type { EndLine, EndStream, IperfLine, StartLine } from '../../src/node/services/iperf/lines.ts'
 import { readParameters, type TestParameters } from '../../src/node/services/iperf/parameters.ts'
 import { TcpNetwork } from '../../src/node/services/iperf/tcp-network.ts'
-import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
+import { missing, titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import type { Runtime } from '../../src/stack/streams/runtime.ts'
 import { startSimulation } from '../support/sim/simulation.ts'
 import { HANG_MS } from '../support/until.ts'
@@ -171,7 +171,7 @@ it('in one process, under iperf', async () => {
   expect((counters as Record<string, number>)['sealed']).toBeGreaterThan(1)
 })
 
-describe.skipIf(reason !== '')(titled('in namespaces', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('in namespaces', reason), () => {
   let directory = ''
   const putnext = (...words: string[]): string =>
     execFileSync(process.execPath, [COMMAND, ...words], {

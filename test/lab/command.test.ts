@@ -5,7 +5,7 @@ import { existsSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { missing, shim, titled } from '../../src/stack/host/testing/requirements.ts'
+import { missing, shim, titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { HANG_S } from '../support/until.ts'
 import { type HostState, hostState, NO_STATE, run, temporaryState } from './host-state.ts'
 
@@ -41,7 +41,7 @@ beforeEach(() => {
   state = temporaryState()
 })
 
-describe.skipIf(compiled !== '')(titled('lab commands: mistakes', compiled), () => {
+describe.skipIf(compiled !== '')(titleWithSkipReason('lab commands: mistakes', compiled), () => {
   afterEach(() => state.remove())
 
   it('a file that is wrong: exit code 78, every mistake with its line', () => {
@@ -128,7 +128,7 @@ describe.skipIf(compiled !== '')(titled('lab commands: mistakes', compiled), () 
   })
 })
 
-describe.skipIf(reason !== '')(titled('lab commands: interrupted', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('lab commands: interrupted', reason), () => {
   let before: HostState
   beforeEach(() => {
     before = hostState(shim!, 'pncmd', `${state.path}/s`)

@@ -6,7 +6,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { FEATURES } from '../../src/entry/features.ts'
 import { RunningLab } from '../../src/lab/netns/running-lab.ts'
 import { kernelConnections } from '../../src/stack/host/netlink/tcp-diag.ts'
-import { missing, shim, titled } from '../../src/stack/host/testing/requirements.ts'
+import { missing, shim, titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { NamespaceFeed } from '../../src/tools/view/namespace-feed.ts'
 import { FollowedFeed } from '../support/followed-feed.ts'
 import { until } from '../support/until.ts'
@@ -26,7 +26,7 @@ const SERVER = 'net.createServer({ pauseOnConnect: true }, one => (global.kept =
 const client = (address: string): string =>
   `for (let i = 0; i < ${IDLE}; i++) net.connect(9, 'n1'); net.connect(5000, '${address}').write(Buffer.alloc(1e7))`
 
-describe.skipIf(reason !== '')(titled('connections of a lab in namespaces', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('connections of a lab in namespaces', reason), () => {
   let folder: ReturnType<typeof temporaryState>
   let lab: RunningLab
   const putnext = (...words: string[]) =>

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { findProgram } from '../../src/stack/host/privilege.ts'
-import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
+import { missing, titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { freePort } from '../support/free-port.ts'
 import { until } from '../support/until.ts'
 import { cacheOfUser } from '../support/user-cache.ts'
@@ -55,7 +55,7 @@ for (const [who, id, why] of [
   ['root', 0, reason],
   ['a user', USER, noUser],
 ] as const)
-  describe.skipIf(why !== '')(titled(`a kernel host with an image, for ${who}`, why), () => {
+  describe.skipIf(why !== '')(titleWithSkipReason(`a kernel host with an image, for ${who}`, why), () => {
     let folder = NO_STATE
     let port = 0
     const start = (...words: string[]) => {

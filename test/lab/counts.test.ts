@@ -10,7 +10,7 @@ import { RunningLab } from '../../src/lab/netns/running-lab.ts'
 import { ControlClient } from '../../src/node/control/client.ts'
 import type { EventEntry, PacketEntry } from '../../src/node/watch/entries.ts'
 import { PacketTap, type TappedFrame } from '../../src/stack/host/packet-tap.ts'
-import { missing, shim, titled } from '../../src/stack/host/testing/requirements.ts'
+import { missing, shim, titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { readPcapng } from '../../src/stack/module/capture/pcapng-reader.ts'
 import { PacketHead } from '../../src/tools/timeline/packet/head.ts'
 import { Timeline } from '../../src/tools/timeline/timeline.ts'
@@ -48,7 +48,7 @@ const sum = (numbers: readonly number[]): number => numbers.reduce((total, one) 
 const segmentsIn = (heads: readonly PacketHead[]): number =>
   sum(heads.filter(head => head.isTcp).map(head => Math.max(1, Math.ceil(head.payloadBytes / MSS))))
 
-describe.skipIf(reason !== '')(titled('counts of a lab in namespaces', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('counts of a lab in namespaces', reason), () => {
   let folder: ReturnType<typeof temporaryState>
   let lab: RunningLab
   const putnext = (...words: string[]) =>

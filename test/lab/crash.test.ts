@@ -14,7 +14,7 @@ import { readJournal, summarize } from '../../src/lab/state/journal.ts'
 import { LabDirectory } from '../../src/lab/state/lab-directory.ts'
 import { isAlive } from '../../src/lab/state/marks.ts'
 import { Prng } from '../../src/stack/base/prng.ts'
-import { missing, shim, titled } from '../../src/stack/host/testing/requirements.ts'
+import { missing, shim, titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { repeats } from '../support/run-size.ts'
 import { hostState, temporaryState } from './host-state.ts'
 
@@ -90,7 +90,7 @@ async function crashEverywhere(
 }
 
 describe.skipIf(reason !== '')(
-  titled('kill -9 of the command that brings a lab up, then prune', reason),
+  titleWithSkipReason('kill -9 of the command that brings a lab up, then prune', reason),
   () => {
     it('leaves nothing, behind whichever entry of the journal it was', async () => {
       await withLab('pncrash', 'linux', async (file, state, leavesNothing) => {
@@ -113,51 +113,54 @@ describe.skipIf(reason !== '')(
   },
 )
 
-describe.skipIf(stackReason !== '')(titled('kill -9 with nodes, then prune', stackReason), () => {
-  it('of the command, behind whichever entry of the journal', async () => {
-    await withLab('pnnodes', 'stack', async (file, state, leavesNothing) => {
-      expect(await crashEverywhere(file, state, leavesNothing)).toBeGreaterThan(10)
+describe.skipIf(stackReason !== '')(
+  titleWithSkipReason('kill -9 with nodes, then prune', stackReason),
+  () => {
+    it('of the command, behind whichever entry of the journal', async () => {
+      await withLab('pnnodes', 'stack', async (file, state, leavesNothing) => {
+        expect(await crashEverywhere(file, state, leavesNothing)).toBeGreaterThan(10)
+      })
     })
-  })
 
-  it('of the command that changes the lab, behind any entry: the next one makes it whole', async () => {
-    await withLab('pnchange', 'stack', async (file, state, leavesNothing) => {
-      const few = text('pnchange', 'stack')
-      const many = few
-        .replace('{a:', '{x: , a:')
-        .replace('[a -- b,', '[x -- a, {segment: lan, members: [a, c]},')
-      expect(await crash(file, state, 0)).toBe(null)
-      const lab = (): RunningLab => new RunningLab(FEATURES, 'pnchange', shim!, state)
-      const old = lab().process('a')!.pid
-      let entries = 1
-      for (let signal: string | null = 'SIGKILL'; signal !== null; entries += 4) {
-        writeFileSync(file, many)
-        signal = await crash(file, state, entries)
-        if (signal === null) break
-        writeFileSync(file, entries % 8 === 1 ? few : many)
+    it('of the command that changes the lab, behind any entry: the next one makes it whole', async () => {
+      await withLab('pnchange', 'stack', async (file, state, leavesNothing) => {
+        const few = text('pnchange', 'stack')
+        const many = few
+          .replace('{a:', '{x: , a:')
+          .replace('[a -- b,', '[x -- a, {segment: lan, members: [a, c]},')
         expect(await crash(file, state, 0)).toBe(null)
-        expect(isHealthy(await labStatus(lab()))).toBe(true)
-        writeFileSync(file, few)
-        expect(await crash(file, state, 0)).toBe(null)
-      }
-      expect(entries).toBeGreaterThan(10)
-      expect((await pingAllPairs(lab())).filter(({ isReached }) => !isReached)).toEqual([])
-      expect(lab().process('a')!.pid).toBe(old)
-      expect(await pruneLabs(FEATURES, { shim: shim!, state })).toMatchObject([{ condition: 'whole' }])
-      await pruneLabs(FEATURES, { shim: shim!, state, all: true })
-      await leavesNothing()
+        const lab = (): RunningLab => new RunningLab(FEATURES, 'pnchange', shim!, state)
+        const old = lab().process('a')!.pid
+        let entries = 1
+        for (let signal: string | null = 'SIGKILL'; signal !== null; entries += 4) {
+          writeFileSync(file, many)
+          signal = await crash(file, state, entries)
+          if (signal === null) break
+          writeFileSync(file, entries % 8 === 1 ? few : many)
+          expect(await crash(file, state, 0)).toBe(null)
+          expect(isHealthy(await labStatus(lab()))).toBe(true)
+          writeFileSync(file, few)
+          expect(await crash(file, state, 0)).toBe(null)
+        }
+        expect(entries).toBeGreaterThan(10)
+        expect((await pingAllPairs(lab())).filter(({ isReached }) => !isReached)).toEqual([])
+        expect(lab().process('a')!.pid).toBe(old)
+        expect(await pruneLabs(FEATURES, { shim: shim!, state })).toMatchObject([{ condition: 'whole' }])
+        await pruneLabs(FEATURES, { shim: shim!, state, all: true })
+        await leavesNothing()
+      })
     })
-  })
 
-  it('of a node, when all was well', async () => {
-    await withLab('pnkill', 'stack', async (file, state, leavesNothing) => {
-      expect(await crash(file, state, 0)).toBe(null)
-      expect(await pruneLabs(FEATURES, { shim: shim!, state })).toMatchObject([{ condition: 'whole' }])
-      const [record] = summarize(readJournal(new LabDirectory('pnkill', state).journal)).allProcesses
-      process.kill(record!.pid, 'SIGKILL')
-      // The kernel ends it when it gets to it.
-      while (isAlive(record!)) await new Promise(resolve => setTimeout(resolve, 5))
-      await leavesNothing()
+    it('of a node, when all was well', async () => {
+      await withLab('pnkill', 'stack', async (file, state, leavesNothing) => {
+        expect(await crash(file, state, 0)).toBe(null)
+        expect(await pruneLabs(FEATURES, { shim: shim!, state })).toMatchObject([{ condition: 'whole' }])
+        const [record] = summarize(readJournal(new LabDirectory('pnkill', state).journal)).allProcesses
+        process.kill(record!.pid, 'SIGKILL')
+        // The kernel ends it when it gets to it.
+        while (isAlive(record!)) await new Promise(resolve => setTimeout(resolve, 5))
+        await leavesNothing()
+      })
     })
-  })
-})
+  },
+)

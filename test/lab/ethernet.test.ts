@@ -12,7 +12,7 @@ import { labStatus } from '../../src/lab/inspect/status.ts'
 import { controlAnswers } from '../../src/lab/netns/health.ts'
 import { setLink } from '../../src/lab/netns/link-faults.ts'
 import { clearImpairment, impairLink } from '../../src/lab/netns/live-impairments.ts'
-import { killNode, startAgain } from '../../src/lab/netns/node-faults.ts'
+import { killNode, restartNode } from '../../src/lab/netns/node-faults.ts'
 import { pruneLabs } from '../../src/lab/netns/prune.ts'
 import { removeLab } from '../../src/lab/netns/remove.ts'
 import { RunningLab } from '../../src/lab/netns/running-lab.ts'
@@ -20,7 +20,7 @@ import { bringUp } from '../../src/lab/netns/up.ts'
 import { cidrAddress } from '../../src/lab/topology/addressing.ts'
 import { ControlClient } from '../../src/node/control/client.ts'
 import { findProgram } from '../../src/stack/host/privilege.ts'
-import { missing, shim, titled } from '../../src/stack/host/testing/requirements.ts'
+import { missing, shim, titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { ETHERNET_LAB } from '../support/lab/ethernet-lab.ts'
 import { seededBytes } from '../support/seed.ts'
 import { until } from '../support/until.ts'
@@ -84,7 +84,7 @@ async function captureLargeFrames(lab: RunningLab, to: string): Promise<void> {
   await until(async () => (await ping()).every((frames, i) => frames > before[i]!))
 }
 
-describe.skipIf(reason !== '')(titled('a lab on Ethernet', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('a lab on Ethernet', reason), () => {
   let state = NO_STATE
   beforeEach(() => {
     state = temporaryState()
@@ -182,7 +182,7 @@ links: [a -- host]`
     onHost('address', 'delete', 'fd05::1/64', 'dev', 'eth0')
     add()
     await until(() => !/tentative/.test(onHost('address', 'show', 'to', 'fd05::1')))
-    await startAgain(lab, 'a')
+    await restartNode(lab, 'a')
     await until(async () => (await events('ether.duplicate')).length === 2)
     expect((await events('ether.duplicate')).sort()).toEqual(
       ['10.5.0.1', 'fd05::1'].map(address =>

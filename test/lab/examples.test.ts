@@ -7,7 +7,7 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import type { StreamView } from '../../src/node/plumbing/plumbing.ts'
-import { missing, shim, titled } from '../../src/stack/host/testing/requirements.ts'
+import { missing, shim, titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { runInProcess } from '../support/cli/in-process.ts'
 import { HANG_MS, HANG_S } from '../support/until.ts'
 import { type HostState, hostState, NO_STATE, run, temporaryState } from './host-state.ts'
@@ -24,7 +24,7 @@ function inNamespace(namespace: string, ...command: string[]): { code: number; t
   return run('ip', ['netns', 'exec', namespace, ...command])
 }
 
-describe.skipIf(reason !== '')(titled('the example labs, in namespaces', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('the example labs, in namespaces', reason), () => {
   let state = NO_STATE
 
   function putnext(...args: string[]): { code: number; text: string } {
@@ -72,7 +72,7 @@ describe.skipIf(reason !== '')(titled('the example labs, in namespaces', reason)
     })
 
     it.skipIf(noPing !== '')(
-      titled("the kernel's ping is answered, both families, none lost", noPing),
+      titleWithSkipReason("the kernel's ping is answered, both families, none lost", noPing),
       () => {
         expect(pings('inetd-n1', '10.77.1.2', 500)).toBe(500)
         expect(pings('inetd-n1', 'fd77:1::2', 500)).toBe(500)
@@ -153,12 +153,15 @@ describe.skipIf(reason !== '')(titled('the example labs, in namespaces', reason)
       expect(await stackPing('pair/n2', 'fd77:1::2')).toBe(5)
     })
 
-    it.skipIf(noPing !== '')(titled('the kernel host and the nodes reach each other', noPing), async () => {
-      for (const address of ['10.77.1.2', 'fd77:1::2', '10.77.2.2', 'fd77:2::2'])
-        expect([address, pings('pair-host', address, 100)]).toEqual([address, 100])
-      expect(await stackPing('pair/n1', '10.77.3.2')).toBe(5)
-      expect(echoes('pair-host', 'fd77:1::2', 50)).toBe(50)
-    })
+    it.skipIf(noPing !== '')(
+      titleWithSkipReason('the kernel host and the nodes reach each other', noPing),
+      async () => {
+        for (const address of ['10.77.1.2', 'fd77:1::2', '10.77.2.2', 'fd77:2::2'])
+          expect([address, pings('pair-host', address, 100)]).toEqual([address, 100])
+        expect(await stackPing('pair/n1', '10.77.3.2')).toBe(5)
+        expect(echoes('pair-host', 'fd77:1::2', 50)).toBe(50)
+      },
+    )
 
     it('a link is made slow and good again while all run', async () => {
       expect(putnext('lab', 'fault', 'impair', 'n1--n2', '--delay', '15ms')).toMatchObject({ code: 0 })

@@ -15,7 +15,7 @@ import { bringUp } from '../../src/lab/netns/up.ts'
 import { ControlClient } from '../../src/node/control/client.ts'
 import type { BackendView } from '../../src/node/control/farm-messages.ts'
 import { findProgram } from '../../src/stack/host/privilege.ts'
-import { missing, shim, titled } from '../../src/stack/host/testing/requirements.ts'
+import { missing, shim, titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { until } from '../support/until.ts'
 import { NO_STATE, run, temporaryState } from './host-state.ts'
 
@@ -93,7 +93,7 @@ links: [s1 -- switch, s2 -- switch, s3 -- switch, k1 -- switch, k2 -- switch, fr
 `
 }
 
-describe.skipIf(reason !== '')(titled('a farm in namespaces', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('a farm in namespaces', reason), () => {
   let state = NO_STATE
   beforeEach(() => {
     state = temporaryState()

@@ -7,7 +7,7 @@ import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest'
 import { type LabFileInput, startLab } from '../../src/entry/lab.ts'
 import { startLab as simulate } from '../../src/entry/sim.ts'
 import { cidrAddress } from '../../src/lab/topology/addressing.ts'
-import { missing, missingProgram, titled } from '../../src/stack/host/testing/requirements.ts'
+import { missing, missingProgram, titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { connect } from '../../src/stack/socket/net/net.ts'
 import { until } from '../support/until.ts'
 import { NO_STATE, temporaryState } from './host-state.ts'
@@ -269,35 +269,41 @@ it('a pop passes over the fault of a port', async () => {
 
 const REASONS = { sim: '', inproc: '', netns: missing('shim', 'namespaces', 'tun') || missingProgram('ip') }
 for (const [mode, reason] of Object.entries(REASONS) as [keyof typeof REASONS, string][])
-  describe.skipIf(reason !== '')(titled(`mode ${mode}`, reason), { concurrent: mode !== 'sim' }, () => {
-    it.each(Object.keys(WIRINGS) as Wiring[])('on a %s', async wiring => {
-      const bench = await (mode === 'sim' ? simulatedBench(wiring) : realBench(wiring, mode))
-      // Only in namespaces do the two kinds of nodes differ.
-      const kinds = mode === 'netns' ? 2 : 1
-      try {
-        for (const [i, app] of CLIENTS.slice(0, kinds).entries())
-          for (const db of SERVERS.slice(0, kinds)) {
-            const scene = { bench, wiring, app, db, web: CLIENTS[1 - i]! }
-            const between = { ...scene, link: `${app}--${db}`, isWhole: wiring === 'link' }
-            for (const row of ROWS) await expectRow(between, row)
-            const whole = { ...scene, link: wiring === 'switch' ? `${app}--hub` : 'lan', isWhole: true }
-            const [cut, join, first] = ROWS.find(([fault]) => fault === 'cut LINK')!
-            if (wiring === 'switch')
-              for (const row of ROWS.filter(([fault]) => fault.includes('LINK'))) await expectRow(whole, row)
-            if (wiring === 'segment') await expectRow(whole, [cut, join, first!, first!, first!, 'survives'])
-          }
-        for (const db of wiring === 'switch' ? [] : SERVERS.slice(0, kinds))
-          for (const [i, [down, up]] of OUTAGES.entries()) {
-            const [app, web] = [CLIENTS[i % kinds]!, CLIENTS[1 - (i % kinds)]!]
-            if (wiring === 'link' || i === 0)
-              await expectAcross(
-                { bench, wiring, app, db, web, link: `${app}--${db}`, isWhole: false },
-                down,
-                up,
-              )
-          }
-      } finally {
-        await bench.end()
-      }
-    })
-  })
+  describe.skipIf(reason !== '')(
+    titleWithSkipReason(`mode ${mode}`, reason),
+    { concurrent: mode !== 'sim' },
+    () => {
+      it.each(Object.keys(WIRINGS) as Wiring[])('on a %s', async wiring => {
+        const bench = await (mode === 'sim' ? simulatedBench(wiring) : realBench(wiring, mode))
+        // Only in namespaces do the two kinds of nodes differ.
+        const kinds = mode === 'netns' ? 2 : 1
+        try {
+          for (const [i, app] of CLIENTS.slice(0, kinds).entries())
+            for (const db of SERVERS.slice(0, kinds)) {
+              const scene = { bench, wiring, app, db, web: CLIENTS[1 - i]! }
+              const between = { ...scene, link: `${app}--${db}`, isWhole: wiring === 'link' }
+              for (const row of ROWS) await expectRow(between, row)
+              const whole = { ...scene, link: wiring === 'switch' ? `${app}--hub` : 'lan', isWhole: true }
+              const [cut, join, first] = ROWS.find(([fault]) => fault === 'cut LINK')!
+              if (wiring === 'switch')
+                for (const row of ROWS.filter(([fault]) => fault.includes('LINK')))
+                  await expectRow(whole, row)
+              if (wiring === 'segment')
+                await expectRow(whole, [cut, join, first!, first!, first!, 'survives'])
+            }
+          for (const db of wiring === 'switch' ? [] : SERVERS.slice(0, kinds))
+            for (const [i, [down, up]] of OUTAGES.entries()) {
+              const [app, web] = [CLIENTS[i % kinds]!, CLIENTS[1 - (i % kinds)]!]
+              if (wiring === 'link' || i === 0)
+                await expectAcross(
+                  { bench, wiring, app, db, web, link: `${app}--${db}`, isWhole: false },
+                  down,
+                  up,
+                )
+            }
+        } finally {
+          await bench.end()
+        }
+      })
+    },
+  )

@@ -7,7 +7,7 @@ import { fileURLToPath } from 'node:url'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import type { Deviation } from '../../src/stack/base/verdict.ts'
 import { findProgram } from '../../src/stack/host/privilege.ts'
-import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
+import { missing, titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { until } from '../support/until.ts'
 import { NO_STATE, temporaryState } from './host-state.ts'
 
@@ -46,99 +46,102 @@ function lab(line: string, ...more: string[]): { code: number | null; text: stri
 }
 const status = () => JSON.parse(lab('status pnfault --json').text).result.labs[0]
 
-describe.skipIf(reason !== '').each(['netns', 'inproc'])(titled('faults in mode %s', reason), mode => {
-  let said = ''
-  let ended: Promise<unknown>
-  beforeAll(async () => {
-    state = temporaryState()
-    writeFileSync(`${state.path}/lab.yaml`, LAB)
-    const child = spawn('env', wordsOf(`up --play --mode ${mode} lab.yaml`))
-    for (const stream of [child.stdout, child.stderr]) stream.on('data', chunk => (said += chunk))
-    ended = once(child, 'close')
-    await (mode === 'netns' ? ended : until(() => said.includes('iperf b -> a')))
-  })
-  afterAll(async () => {
-    lab('prune --all')
-    await ended
-    state.remove()
-  })
-
-  it('--play plays what it can, and leaves the lab up', () => {
-    writeFileSync(`${state.path}/all.yaml`, LAB.replace(/^expect: .*/m, ''))
-    expect(lab(`up --play --mode ${mode} all.yaml`)).toMatchObject({
-      code: 78,
-      text: expect.stringMatching(/all.yaml:16:.*"clock" cannot be played/),
+describe.skipIf(reason !== '').each(['netns', 'inproc'])(
+  titleWithSkipReason('faults in mode %s', reason),
+  mode => {
+    let said = ''
+    let ended: Promise<unknown>
+    beforeAll(async () => {
+      state = temporaryState()
+      writeFileSync(`${state.path}/lab.yaml`, LAB)
+      const child = spawn('env', wordsOf(`up --play --mode ${mode} lab.yaml`))
+      for (const stream of [child.stdout, child.stderr]) stream.on('data', chunk => (said += chunk))
+      ended = once(child, 'close')
+      await (mode === 'netns' ? ended : until(() => said.includes('iperf b -> a')))
     })
-    expect(said).toMatch(/^(the node )?b .*runs/m)
-    expect(said).toMatch(/ping b -> c: 0 of 1 answered\nping a -> b: [1-9]/)
-    expect(said).toMatch(/iperf a -> b: +[1-9].* sent again/)
-    expect(said).toMatch(/iperf a -> b \(udp\): +[1-9].* % lost, jitter/)
-    expect(said).toMatch(/iperf b -> a \(back\): +[1-9].* sent again/)
-    expect(status().differences).toEqual([{ kind: 'cut', target: 'w', text: 'w is cut' }])
-  })
-
-  it('--play refuses a congestion control that the sender lacks, and names the known ones', () => {
-    writeFileSync(`${state.path}/typo.yaml`, LAB.replace('newreno', 'cubik'))
-    const { text } = lab(`up --play --dry-run --mode ${mode} typo.yaml`)
-    expect(text).toMatch(
-      mode === 'netns' ? /kernel has no .*"cubik"; known: .*reno/ : /typo.yaml:11:.*"cubik"; known: cubic/,
-    )
-  })
-
-  it('impair names what it removes, and --keep and --from remove nothing', () => {
-    expect(lab('fault impair w --loss 5%').text).toContain('removed delay 5ms, rate 10mbit (--keep')
-    writeFileSync(`${state.path}/a b.trace`, '1\n2\n')
-    expect(lab('fault impair w --keep --from c --queue fq_codel --no-ecn --trace', 'a b.trace')).toEqual({
-      code: 0,
-      text: 'pnfault: impair w\n',
+    afterAll(async () => {
+      lab('prune --all')
+      await ended
+      state.remove()
     })
-    const { impair, impairFrom } = status().links[1]
-    expect(impair).toEqual({ loss: '5%' })
-    expect(impairFrom).toEqual({ c: { loss: '5%', trace: 'ab.trace', queue: 'fq_codel', ecn: 'false' } })
-    expect(lab(mode === 'netns' ? 'up lab.yaml' : 'status').text).toMatch(
-      /w has loss 5%; from c: .*\(file: delay 5ms, rate 10mbit\)/,
-    )
-  })
 
-  it('a fault that misses its aim says what would work', () => {
-    lab('fault down w')
-    expect(lab('fault heal').text).toContain('no partition, but w is cut')
-    expect(lab('fault reset pnfault').text).toContain('--lab pnfault')
-    expect(lab('fault impair w --keep --gap 2').text).toContain('gap does nothing without reorder')
-  })
+    it('--play plays what it can, and leaves the lab up', () => {
+      writeFileSync(`${state.path}/all.yaml`, LAB.replace(/^expect: .*/m, ''))
+      expect(lab(`up --play --mode ${mode} all.yaml`)).toMatchObject({
+        code: 78,
+        text: expect.stringMatching(/all.yaml:16:.*"clock" cannot be played/),
+      })
+      expect(said).toMatch(/^(the node )?b .*runs/m)
+      expect(said).toMatch(/ping b -> c: 0 of 1 answered\nping a -> b: [1-9]/)
+      expect(said).toMatch(/iperf a -> b: +[1-9].* sent again/)
+      expect(said).toMatch(/iperf a -> b \(udp\): +[1-9].* % lost, jitter/)
+      expect(said).toMatch(/iperf b -> a \(back\): +[1-9].* sent again/)
+      expect(status().differences).toEqual([{ kind: 'cut', target: 'w', text: 'w is cut' }])
+    })
 
-  it('a fault refuses what it would not use', () => {
-    for (const line of ['down w --loss 1%', 'down w for=1s', 'clock b'])
-      expect(lab(`fault ${line}`).code).toBe(2)
-  })
-
-  it('reset undoes every fault', () => {
-    for (const line of ['kill c', 'pause b', 'partition a']) expect(lab(`fault ${line}`).code).toBe(0)
-    if (mode === 'netns') expect(lab('ping pnfault').code).toBe(3)
-    expect(lab('fault reset').text).toContain('undone: c does not run')
-    expect(status().differences).toEqual([])
-    expect(lab('ping pnfault').code).toBe(0)
-  })
-
-  it('misses the verdict of a process that has died, and of none that a fault has ended', async () => {
-    const unread = (): string[] =>
-      status().verdict.deviations.flatMap(({ node, place }: Deviation) =>
-        place.startsWith('verdict') ? `${node} ${place}` : [],
+    it('--play refuses a congestion control that the sender lacks, and names the known ones', () => {
+      writeFileSync(`${state.path}/typo.yaml`, LAB.replace('newreno', 'cubik'))
+      const { text } = lab(`up --play --dry-run --mode ${mode} typo.yaml`)
+      expect(text).toMatch(
+        mode === 'netns' ? /kernel has no .*"cubik"; known: .*reno/ : /typo.yaml:11:.*"cubik"; known: cubic/,
       )
-    for (const line of ['restart b', 'pause b']) expect(lab(`fault ${line}`).code).toBe(0)
-    expect(unread()).toEqual([])
-    expect(lab('fault continue b').code).toBe(0)
-    if (mode !== 'netns') return
-    process.kill(status().nodes[1].pid, 'SIGKILL')
-    await until(() => status().nodes[1].state === 'dead', 'the end of b')
-    expect(unread()).toEqual(['b verdict'])
-    expect(lab('fault start b').code).toBe(0)
-    expect(unread()).toEqual(['b verdict of an earlier process'])
-  })
+    })
 
-  it('--name runs the file a second time', () => {
-    expect(lab('up lab.yaml --name pnfault2').code).toBe(0)
-    expect(lab('down lab.yaml').text).toContain('the lab pnfault is gone')
-    expect(lab('ping pnfault2').code).toBe(0)
-  })
-})
+    it('impair names what it removes, and --keep and --from remove nothing', () => {
+      expect(lab('fault impair w --loss 5%').text).toContain('removed delay 5ms, rate 10mbit (--keep')
+      writeFileSync(`${state.path}/a b.trace`, '1\n2\n')
+      expect(lab('fault impair w --keep --from c --queue fq_codel --no-ecn --trace', 'a b.trace')).toEqual({
+        code: 0,
+        text: 'pnfault: impair w\n',
+      })
+      const { impair, impairFrom } = status().links[1]
+      expect(impair).toEqual({ loss: '5%' })
+      expect(impairFrom).toEqual({ c: { loss: '5%', trace: 'ab.trace', queue: 'fq_codel', ecn: 'false' } })
+      expect(lab(mode === 'netns' ? 'up lab.yaml' : 'status').text).toMatch(
+        /w has loss 5%; from c: .*\(file: delay 5ms, rate 10mbit\)/,
+      )
+    })
+
+    it('a fault that misses its aim says what would work', () => {
+      lab('fault down w')
+      expect(lab('fault heal').text).toContain('no partition, but w is cut')
+      expect(lab('fault reset pnfault').text).toContain('--lab pnfault')
+      expect(lab('fault impair w --keep --gap 2').text).toContain('gap does nothing without reorder')
+    })
+
+    it('a fault refuses what it would not use', () => {
+      for (const line of ['down w --loss 1%', 'down w for=1s', 'clock b'])
+        expect(lab(`fault ${line}`).code).toBe(2)
+    })
+
+    it('reset undoes every fault', () => {
+      for (const line of ['kill c', 'pause b', 'partition a']) expect(lab(`fault ${line}`).code).toBe(0)
+      if (mode === 'netns') expect(lab('ping pnfault').code).toBe(3)
+      expect(lab('fault reset').text).toContain('undone: c does not run')
+      expect(status().differences).toEqual([])
+      expect(lab('ping pnfault').code).toBe(0)
+    })
+
+    it('misses the verdict of a process that has died, and of none that a fault has ended', async () => {
+      const unread = (): string[] =>
+        status().verdict.deviations.flatMap(({ node, place }: Deviation) =>
+          place.startsWith('verdict') ? `${node} ${place}` : [],
+        )
+      for (const line of ['restart b', 'pause b']) expect(lab(`fault ${line}`).code).toBe(0)
+      expect(unread()).toEqual([])
+      expect(lab('fault continue b').code).toBe(0)
+      if (mode !== 'netns') return
+      process.kill(status().nodes[1].pid, 'SIGKILL')
+      await until(() => status().nodes[1].state === 'dead', 'the end of b')
+      expect(unread()).toEqual(['b verdict'])
+      expect(lab('fault start b').code).toBe(0)
+      expect(unread()).toEqual(['b verdict of an earlier process'])
+    })
+
+    it('--name runs the file a second time', () => {
+      expect(lab('up lab.yaml --name pnfault2').code).toBe(0)
+      expect(lab('down lab.yaml').text).toContain('the lab pnfault is gone')
+      expect(lab('ping pnfault2').code).toBe(0)
+    })
+  },
+)

@@ -8,7 +8,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { FEATURES } from '../../src/entry/features.ts'
 import { parseLab } from '../../src/entry/lab.ts'
 import { type PlayedReports, playableEvents } from '../../src/lab/play/play.ts'
-import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
+import { missing, titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { until } from '../support/until.ts'
 import { NO_STATE, temporaryState } from './host-state.ts'
 
@@ -86,7 +86,7 @@ afterAll(() => {
   state.remove()
 })
 
-describe.skipIf(reason !== '')(titled('flows in namespaces', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('flows in namespaces', reason), () => {
   let run: ReturnType<typeof putnext>
   let result: Required<PlayedReports>
   const report = (name: string) => result.flows.find(one => one.name === name)!

@@ -3,9 +3,9 @@ import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { startLab } from '../../src/entry/lab.ts'
-import { whyNoLab } from '../../src/lab/keeper/start-lab.ts'
-import type { StartedLab } from '../../src/lab/keeper/started-lab.ts'
-import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
+import { whyNoLab } from '../../src/lab/owner/start-lab.ts'
+import type { StartedLab } from '../../src/lab/owner/started-lab.ts'
+import { missing, titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { lookupIn } from '../../src/stack/socket/lookup.ts'
 import { MAIN, NOT_BUILT } from '../released/today.ts'
 
@@ -22,7 +22,7 @@ it("a stack's resolver names the edit for NODE.kernel", async () => {
   await expect(find('c.kernel')).rejects.toThrow(/^getaddrinfo ENOTFOUND c.kernel$/)
 })
 
-describe.skipIf(reason !== '')(titled('in namespaces', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('in namespaces', reason), () => {
   let lab: StartedLab
   beforeAll(async () => {
     lab = await startLab({

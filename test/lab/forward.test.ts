@@ -5,7 +5,7 @@ import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
 import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { type LabFileInput, type StartedLab, startLab } from '../../src/entry/lab.ts'
-import { missing, missingProgram, titled } from '../../src/stack/host/testing/requirements.ts'
+import { missing, missingProgram, titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { connect as connectOn } from '../../src/stack/socket/net/net.ts'
 import { until } from '../support/until.ts'
 import { NO_STATE, temporaryState } from './host-state.ts'
@@ -45,7 +45,7 @@ describe.skipIf(reason !== '').each([
   ['netns', 'stack'],
   ['netns', 'linux'],
   ['inproc', 'stack'],
-] as const)(titled('a forward in the mode %s, from a %s node', reason), (mode, kind) => {
+] as const)(titleWithSkipReason('a forward in the mode %s, from a %s node', reason), (mode, kind) => {
   let lab: StartedLab
   /** Gives a packet that should be lost the time to arrive, whatever the machine's load. */
   const roundTrips = async (): Promise<void> => {
@@ -171,7 +171,7 @@ describe.skipIf(reason !== '').each([
   })
 })
 
-describe.skipIf(reason !== '')(titled('a forward', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('a forward', reason), () => {
   it('refuses what it cannot do', async () => {
     const near = { services: { store: { directory: 'data' } } }
     await using lab = await startLab(

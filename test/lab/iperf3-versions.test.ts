@@ -6,7 +6,7 @@ import { fileURLToPath } from 'node:url'
 import { expect, it } from 'vitest'
 import type { IperfReport } from '../../src/lab/flows/iperf-plan.ts'
 import { findProgram } from '../../src/stack/host/privilege.ts'
-import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
+import { missing, titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { IPERF3_VERSIONS } from '../support/iperf/versions.ts'
 import { temporaryState } from './host-state.ts'
 
@@ -35,28 +35,31 @@ events:
 
 for (const { title, program, reason: absent } of IPERF3_VERSIONS) {
   const reason = lacks || absent
-  it.skipIf(reason !== '')(titled(`${title}: a small loss is reported, in both roles`, reason), () => {
-    const state = temporaryState()
-    const PATH = `${isAbsolute(program) ? `${dirname(program)}:` : ''}${process.env['PATH']}`
-    const env = { ...process.env, PATH, PUTNEXT_STATE_DIR: `${state.path}/s` }
-    const lab = (line: string) =>
-      spawnSync(process.execPath, [CLI, 'lab', ...line.split(' ')], {
-        cwd: state.path,
-        env,
-        encoding: 'utf8',
-      })
-    try {
-      writeFileSync(`${state.path}/rules.nft`, RULES)
-      writeFileSync(`${state.path}/lab.yaml`, labWith(`${state.path}/rules.nft`))
-      const { stdout } = lab('up --play --mode netns lab.yaml --json')
-      const reports: IperfReport[] = JSON.parse(stdout).result.iperf
-      expect(reports).toMatchObject([{ failed: null }, { failed: null }])
-      // On a busy machine, the last datagrams may be missed too.
-      for (const { lostPercent, sent } of reports)
-        expect(Math.round(((lostPercent! / 100) * sent!) / DATAGRAM_BYTES_MAX)).toBeGreaterThanOrEqual(2)
-    } finally {
-      lab('prune --all')
-      state.remove()
-    }
-  })
+  it.skipIf(reason !== '')(
+    titleWithSkipReason(`${title}: a small loss is reported, in both roles`, reason),
+    () => {
+      const state = temporaryState()
+      const PATH = `${isAbsolute(program) ? `${dirname(program)}:` : ''}${process.env['PATH']}`
+      const env = { ...process.env, PATH, PUTNEXT_STATE_DIR: `${state.path}/s` }
+      const lab = (line: string) =>
+        spawnSync(process.execPath, [CLI, 'lab', ...line.split(' ')], {
+          cwd: state.path,
+          env,
+          encoding: 'utf8',
+        })
+      try {
+        writeFileSync(`${state.path}/rules.nft`, RULES)
+        writeFileSync(`${state.path}/lab.yaml`, labWith(`${state.path}/rules.nft`))
+        const { stdout } = lab('up --play --mode netns lab.yaml --json')
+        const reports: IperfReport[] = JSON.parse(stdout).result.iperf
+        expect(reports).toMatchObject([{ failed: null }, { failed: null }])
+        // On a busy machine, the last datagrams may be missed too.
+        for (const { lostPercent, sent } of reports)
+          expect(Math.round(((lostPercent! / 100) * sent!) / DATAGRAM_BYTES_MAX)).toBeGreaterThanOrEqual(2)
+      } finally {
+        lab('prune --all')
+        state.remove()
+      }
+    },
+  )
 }

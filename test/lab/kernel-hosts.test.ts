@@ -9,12 +9,12 @@ import { fileURLToPath } from 'node:url'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { FEATURES } from '../../src/entry/features.ts'
 import { parseLab } from '../../src/entry/lab.ts'
-import { namespaceRecorder } from '../../src/lab/capture/of-namespace.ts'
+import { namespaceRecorder } from '../../src/lab/capture/namespace-recorder.ts'
 import { RunningLab } from '../../src/lab/netns/running-lab.ts'
 import { bringUp } from '../../src/lab/netns/up.ts'
 import { isAlive, isPaused, recordOf } from '../../src/lab/state/marks.ts'
 import { findProgram } from '../../src/stack/host/privilege.ts'
-import { missing, shim, titled } from '../../src/stack/host/testing/requirements.ts'
+import { missing, shim, titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { JournalFaults } from '../../src/tools/view/journal-faults.ts'
 import { NamespaceFeed } from '../../src/tools/view/namespace-feed.ts'
 import { freePort } from '../support/free-port.ts'
@@ -45,7 +45,7 @@ nodes:
 links: [pc -- router, router -- web]
 `
 
-describe.skipIf(reason !== '')(titled('kernel hosts', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('kernel hosts', reason), () => {
   let folder = NO_STATE
   let port = 0
   const command = [`PUTNEXT_STATE_DIR=${STATE}`, process.execPath, CLI]
@@ -158,7 +158,7 @@ describe.skipIf(reason !== '')(titled('kernel hosts', reason), () => {
     await controls.happen('clear pc--router')
     await controls.happen('power-off router')
     expect(answers(0.1)).toEqual([false, false])
-    const standing = new JournalFaults(lab.directory.journal, lab.topology).standing(0)
+    const standing = new JournalFaults(lab.directory.journal, lab.topology).activeFaults(0)
     expect(standing).toMatchObject([{ action: 'kill', targets: ['router'] }])
     await controls.happen('start router')
     expect(answers(60)).toEqual([true, true])

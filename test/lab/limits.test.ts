@@ -7,8 +7,8 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { FEATURES } from '../../src/entry/features.ts'
 import { RunningLab } from '../../src/lab/netns/running-lab.ts'
 import type { ConnectionEntry } from '../../src/node/watch/entries.ts'
-import { limitOf } from '../../src/node/watch/tcp-limit.ts'
-import { missing, shim, titled } from '../../src/stack/host/testing/requirements.ts'
+import { diagnoseLimit } from '../../src/node/watch/tcp-limit.ts'
+import { missing, shim, titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { NamespaceFeed } from '../../src/tools/view/namespace-feed.ts'
 import { FollowedFeed } from '../support/followed-feed.ts'
 import { until } from '../support/until.ts'
@@ -88,7 +88,7 @@ const JUDGED_BYTES = 40_000
 /** Least number of retransmissions in the span of the flow behind loss. */
 const LOSSES = 4
 
-describe.skipIf(reason !== '')(titled('limits of kernel hosts', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('limits of kernel hosts', reason), () => {
   let folder: ReturnType<typeof temporaryState>
   const putnext = (...words: string[]) =>
     run('env', [`PUTNEXT_STATE_DIR=${folder.path}/s`, process.execPath, CLI, ...words])
@@ -136,7 +136,7 @@ describe.skipIf(reason !== '')(titled('limits of kernel hosts', reason), () => {
       const samples = feed.all('connection').filter(({ us }) => us >= first.us && us <= untilUs)
       const own = samples.filter(({ remote }) => remote.endsWith(`:${port}`))
       const peer = samples.filter(({ local }) => local.endsWith(`:${port}`))
-      const limit = limitOf({ own, peer, queues: feed.all('queue'), outline: source.outline })
+      const limit = diagnoseLimit({ own, peer, queues: feed.all('queue'), outline: source.outline })
       expect(own, what).not.toHaveLength(0)
       expect.soft(limit, `${what}: ${limit.text}`).toMatchObject({ cause, links })
     }

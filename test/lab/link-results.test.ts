@@ -10,7 +10,7 @@ import { parseLab } from '../../src/entry/lab.ts'
 import { runInForeground } from '../../src/lab/inproc/inproc-foreground.ts'
 import type { InprocLab } from '../../src/lab/inproc/inproc-lab.ts'
 import { type PlayedReports, playEvents } from '../../src/lab/play/play.ts'
-import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
+import { missing, titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { until } from '../support/until.ts'
 import { NO_STATE, temporaryState } from './host-state.ts'
 
@@ -82,7 +82,7 @@ it('keeps the figures of a sender that restarts, in one process', async () => {
 })
 
 it.skipIf(reason !== '')(
-  titled('measures in the cable, and names the flows of kernel hosts', reason),
+  titleWithSkipReason('measures in the cable, and names the flows of kernel hosts', reason),
   async () => {
     const head = 'nodes: { a: { kind: linux }, b: { kind: linux } }'
     writeFileSync(`${state.path}/lab.yaml`, labOf(head))

@@ -12,7 +12,12 @@ import { LabJournal, readSummary } from '../../src/lab/state/journal.ts'
 import { LabDirectory } from '../../src/lab/state/lab-directory.ts'
 import { LOG_BYTES_MAX } from '../../src/lab/state/log-end.ts'
 import { endProcesses, isAlive, labMark, markedProcesses } from '../../src/lab/state/marks.ts'
-import { missing, missingProgram, shim, titled } from '../../src/stack/host/testing/requirements.ts'
+import {
+  missing,
+  missingProgram,
+  shim,
+  titleWithSkipReason,
+} from '../../src/stack/host/testing/requirements.ts'
 import { until } from '../support/until.ts'
 import { hostState, NO_STATE, run, temporaryState } from './host-state.ts'
 
@@ -28,7 +33,7 @@ const reason = missing('root', 'shim', 'namespaces') || missingProgram('unshare'
 const spaceOf = (path: string): number => statSync(path).blocks * 512
 const putnext = (line: string) => run(process.execPath, [CLI, ...line.split(' ')])
 
-describe.skipIf(reason !== '')(titled('a lab that lives long', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('a lab that lives long', reason), () => {
   let state = NO_STATE
   beforeAll(() => {
     state = temporaryState()

@@ -5,7 +5,7 @@ import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
-import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
+import { missing, titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { MAIN } from '../interop/guide/shell.ts'
 import { until } from '../support/until.ts'
 
@@ -39,28 +39,37 @@ function onMac(folder: string, ...words: string[]): MacCommand {
   return { child, text: () => text, ended: once(child, 'close').then(([code]) => [code, text]) }
 }
 
-it.skipIf(reason !== '')(titled('keeps a lab on macOS until lab down or its death', reason), async () => {
-  const folder = mkdtempSync(join(tmpdir(), 'putnext-mac-'))
-  onTestFinished(() => rmSync(folder, { recursive: true }))
-  mkdirSync(join(folder, 'root'))
-  writeFileSync(join(folder, 'darwin.cjs'), "Object.defineProperty(process, 'platform', { value: 'darwin' })")
-  const file = join(folder, 'first.yaml')
-  writeFileSync(file, LAB)
-  const run = (line: string): MacCommand['ended'] => onMac(folder, ...line.split(' ')).ended
-  const up = async (): Promise<MacCommand> => {
-    const lab = onMac(folder, 'lab', 'up', file)
-    await until(() => lab.text().includes('is up in') || lab.child.exitCode !== null, 'the lab')
-    expect(lab.text()).toContain('is up in')
-    return lab
-  }
+it.skipIf(reason !== '')(
+  titleWithSkipReason('keeps a lab on macOS until lab down or its death', reason),
+  async () => {
+    const folder = mkdtempSync(join(tmpdir(), 'putnext-mac-'))
+    onTestFinished(() => rmSync(folder, { recursive: true }))
+    mkdirSync(join(folder, 'root'))
+    writeFileSync(
+      join(folder, 'darwin.cjs'),
+      "Object.defineProperty(process, 'platform', { value: 'darwin' })",
+    )
+    const file = join(folder, 'first.yaml')
+    writeFileSync(file, LAB)
+    const run = (line: string): MacCommand['ended'] => onMac(folder, ...line.split(' ')).ended
+    const up = async (): Promise<MacCommand> => {
+      const lab = onMac(folder, 'lab', 'up', file)
+      await until(() => lab.text().includes('is up in') || lab.child.exitCode !== null, 'the lab')
+      expect(lab.text()).toContain('is up in')
+      return lab
+    }
 
-  const killed = await up()
-  killed.child.kill('SIGKILL')
-  await killed.ended
-  const lab = await up()
-  expect(await onMac(folder, 'lab', 'up', file).ended).toEqual([1, expect.stringContaining('already exists')])
-  expect(await run('lab prune')).toEqual([0, 'first: whole, left alone\n'])
-  expect(await run('lab ping first')).toEqual([0, expect.stringContaining('4 of 4 pings answered')])
-  expect(await run('lab down first')).toEqual([0, expect.stringContaining('is gone: 1 process')])
-  expect(await lab.ended).toEqual([0, expect.stringContaining('the lab first is gone\n')])
-})
+    const killed = await up()
+    killed.child.kill('SIGKILL')
+    await killed.ended
+    const lab = await up()
+    expect(await onMac(folder, 'lab', 'up', file).ended).toEqual([
+      1,
+      expect.stringContaining('already exists'),
+    ])
+    expect(await run('lab prune')).toEqual([0, 'first: whole, left alone\n'])
+    expect(await run('lab ping first')).toEqual([0, expect.stringContaining('4 of 4 pings answered')])
+    expect(await run('lab down first')).toEqual([0, expect.stringContaining('is gone: 1 process')])
+    expect(await lab.ended).toEqual([0, expect.stringContaining('the lab first is gone\n')])
+  },
+)

@@ -4,7 +4,7 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import type { LabStatus } from '../../src/lab/inspect/status.ts'
-import { missing, shim, titled } from '../../src/stack/host/testing/requirements.ts'
+import { missing, shim, titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { MAIN } from '../interop/guide/shell.ts'
 import { sized } from '../support/run-size.ts'
 import { hostState, NO_STATE, temporaryState } from './host-state.ts'
@@ -44,7 +44,7 @@ function labFile(more: object = {}): string {
 }
 
 describe.skipIf(lacks !== '')(
-  titled(`${NODES} stacks in shared processes`, lacks),
+  titleWithSkipReason(`${NODES} stacks in shared processes`, lacks),
   { timeout: TIMEOUT_MS },
   () => {
     let folder = NO_STATE

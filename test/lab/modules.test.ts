@@ -3,7 +3,7 @@ import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from '
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
+import { missing, titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { NO_STATE, run, temporaryState } from './host-state.ts'
 
 const CLI = fileURLToPath(new URL('../../dist/cli/main.js', import.meta.url))
@@ -16,7 +16,7 @@ function putnext(...args: string[]): { code: number; text: string } {
   return run('env', [`PUTNEXT_STATE_DIR=${state.path}/s`, process.execPath, CLI, ...args])
 }
 
-describe.skipIf(reason !== '')(titled('lab: modules of its file', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('lab: modules of its file', reason), () => {
   beforeEach(() => {
     state = temporaryState()
   })

@@ -12,7 +12,7 @@ import { RunningLab } from '../../src/lab/netns/running-lab.ts'
 import { bringUp } from '../../src/lab/netns/up.ts'
 import { ControlClient } from '../../src/node/control/client.ts'
 import { findProgram } from '../../src/stack/host/privilege.ts'
-import { missing, shim, titled } from '../../src/stack/host/testing/requirements.ts'
+import { missing, shim, titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { runInProcess } from '../support/cli/in-process.ts'
 import { until } from '../support/until.ts'
 import { NO_STATE, run, temporaryState } from './host-state.ts'
@@ -60,7 +60,7 @@ links: [names -- switch, web -- switch, program -- switch, abroad -- switch, ker
 /** Prints what a service answers that is found by name. */
 const ASK = `socket.on('connect', () => socket.end('hello')).on('error', error => console.log(error.code)).pipe(process.stdout)`
 
-describe.skipIf(reason !== '')(titled('services by name, in namespaces', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('services by name, in namespaces', reason), () => {
   let state = NO_STATE
   const children: ChildProcess[] = []
   const putnext = (...words: string[]): { code: number; text: string } =>

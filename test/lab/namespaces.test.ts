@@ -6,12 +6,12 @@ import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { FEATURES } from '../../src/entry/features.ts'
 import { parseLab } from '../../src/entry/lab.ts'
-import { timesTo } from '../../src/lab/base/reach.ts'
+import { measureRtts } from '../../src/lab/base/reach.ts'
 import { pingAllPairs } from '../../src/lab/inspect/all-pairs.ts'
 import { labStatus } from '../../src/lab/inspect/status.ts'
 import { execInNode } from '../../src/lab/netns/exec.ts'
 import { setLink, setPartition } from '../../src/lab/netns/link-faults.ts'
-import { killNode, powerOffNode, startAgain } from '../../src/lab/netns/node-faults.ts'
+import { killNode, powerOffNode, restartNode } from '../../src/lab/netns/node-faults.ts'
 import { pruneLabs } from '../../src/lab/netns/prune.ts'
 import { reconfigure } from '../../src/lab/netns/reconfigure.ts'
 import { removeLab } from '../../src/lab/netns/remove.ts'
@@ -20,7 +20,7 @@ import { bringUp } from '../../src/lab/netns/up.ts'
 import { LabJournal } from '../../src/lab/state/journal.ts'
 import { LabDirectory } from '../../src/lab/state/lab-directory.ts'
 import {
-  guardedBy,
+  guardedPid,
   isAlive,
   labMark,
   MARK_VARIABLE,
@@ -35,7 +35,7 @@ import {
   namespaceExists,
   netnsPath,
 } from '../../src/stack/host/namespace.ts'
-import { missing, shim, titled } from '../../src/stack/host/testing/requirements.ts'
+import { missing, shim, titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { connectInside } from '../support/connect-inside.ts'
 import { dropChosen } from '../support/drop-chosen.ts'
 import { freePort } from '../support/free-port.ts'
@@ -60,7 +60,7 @@ links:
   - {segment: office, members: ["a:lan", c, d], mtu: 1400}
 `
 
-describe.skipIf(reason !== '')(titled('lab in namespaces, kernel hosts only', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('lab in namespaces, kernel hosts only', reason), () => {
   let state = NO_STATE
   let before: HostState
   const topology: Topology = parseLab('pnt.yaml', TEXT)
@@ -98,7 +98,7 @@ describe.skipIf(reason !== '')(titled('lab in namespaces, kernel hosts only', re
   })
 
   it.skipIf(noPing !== '')(
-    titled('every pair of hosts talks, both families, over links and the segment', noPing),
+    titleWithSkipReason('every pair of hosts talks, both families, over links and the segment', noPing),
     async () => {
       await bringUp(FEATURES, topology, options())
       for (const from of topology.nodes)
@@ -187,7 +187,7 @@ links: [{ endpoints: [a, b], modules: [${firstPings}] }, b -- c]`
   it('a killed node resets idle connections and refuses new ones; one that lost its power says nothing', async () => {
     const text = 'version: 1\nname: pnt\nnodes: { a: { services: [echo] }, b: }\nlinks: [a -- b]'
     await bringUp(FEATURES, parseLab('pnt.yaml', text), options())
-    const guards = (): number => markedProcesses(lab().context.site.mark).filter(guardedBy).length
+    const guards = (): number => markedProcesses(lab().context.site.mark).filter(guardedPid).length
     const open = (): Socket => connectInside(shim!, 'pnt-b', '10.77.1.2', 7)
     const failure = async (socket: Socket): Promise<unknown> => (await once(socket, 'error'))[0].code
     const idle = open()
@@ -197,7 +197,7 @@ links: [{ endpoints: [a, b], modules: [${firstPings}] }, b -- c]`
     await killNode(lab(), 'a')
     expect(await reset).toBe('ECONNRESET')
     expect(await failure(open())).toBe('ECONNREFUSED')
-    await startAgain(lab(), 'a')
+    await restartNode(lab(), 'a')
     await until(() => guards() === 2)
     await powerOffNode(lab(), 'a')
     expect(guards()).toBe(1)
@@ -242,7 +242,7 @@ links: [{ endpoints: [a, b], modules: [${firstPings}] }, b -- c]`
     const hasIpv6 = missing('::1') === ''
     if (hasIpv6) expect(await ask('::1')).toBe('hello')
     await killNode(lab(), 'a')
-    await startAgain(lab(), 'a')
+    await restartNode(lab(), 'a')
     expect(await ask()).toBe('hello')
     skip(!hasIpv6, missing('::1'))
   })
@@ -262,23 +262,26 @@ links: [{ endpoints: [a, b], modules: [${firstPings}] }, b -- c]`
     }
   })
 
-  it.skipIf(noPing !== '')(titled('links are cut and joined, groups parted and healed', noPing), async () => {
-    await bringUp(FEATURES, topology, options())
-    setLink(lab(), 'a--b', 'down')
-    expect(reaches('a', '10.77.2.2', 1)).toBe(false)
-    expect((await labStatus(lab())).links[0]!.state).toBe('down')
-    setLink(lab(), 'b--a', 'up')
-    expect(reaches('a', '10.77.2.2')).toBe(true)
-    expect(reachesSoon('a', 'fd77:2::2')).toBe(true)
-    setPartition(lab(), [['a', 'b'], ['c']])
-    expect(reaches('a', '10.77.2.2')).toBe(true)
-    expect(reaches('c', '10.77.4.2', 1)).toBe(false)
-    expect(reaches('b', '10.77.3.2', 1)).toBe(false)
-    expect(() => setPartition(lab(), [['a'], ['a']])).toThrow('two groups')
-    setPartition(lab(), null)
-    for (const address of ['10.77.2.2', '10.77.3.2', 'fd77:4::2'])
-      expect(reachesSoon('a', address)).toBe(true)
-  })
+  it.skipIf(noPing !== '')(
+    titleWithSkipReason('links are cut and joined, groups parted and healed', noPing),
+    async () => {
+      await bringUp(FEATURES, topology, options())
+      setLink(lab(), 'a--b', 'down')
+      expect(reaches('a', '10.77.2.2', 1)).toBe(false)
+      expect((await labStatus(lab())).links[0]!.state).toBe('down')
+      setLink(lab(), 'b--a', 'up')
+      expect(reaches('a', '10.77.2.2')).toBe(true)
+      expect(reachesSoon('a', 'fd77:2::2')).toBe(true)
+      setPartition(lab(), [['a', 'b'], ['c']])
+      expect(reaches('a', '10.77.2.2')).toBe(true)
+      expect(reaches('c', '10.77.4.2', 1)).toBe(false)
+      expect(reaches('b', '10.77.3.2', 1)).toBe(false)
+      expect(() => setPartition(lab(), [['a'], ['a']])).toThrow('two groups')
+      setPartition(lab(), null)
+      for (const address of ['10.77.2.2', '10.77.3.2', 'fd77:4::2'])
+        expect(reachesSoon('a', address)).toBe(true)
+    },
+  )
 
   it('a command that fails takes all back, and says which and why', async () => {
     const bad = parseLab('pnt.yaml', TEXT.replace('echo hello', 'echo no such luck; exit 3; echo'))
@@ -360,28 +363,31 @@ links: [{ endpoints: [a, b], modules: [${firstPings}] }, b -- c]`
 
 const stackReason = missing('shim', 'namespaces', 'tun', 'ip')
 
-describe.skipIf(stackReason !== '')(titled('a long chain of nodes in namespaces', stackReason), () => {
-  it('comes up whatever the machine has to do, and its ends reach each other', {
-    timeout: 600_000,
-  }, async () => {
-    const state = temporaryState()
-    const names = Array.from({ length: repeats(52) }, (_, i) => `n${i}`)
-    const links = names.slice(1).map((name, i) => `${names[i]} -- ${name}`)
-    const text = `version: 1\nname: pnchain\nnodes: {${names.map(name => `${name}: `).join(', ')}}\nlinks: [${links.join(', ')}]`
-    const before = hostState(shim!, 'pnchain', state.path)
-    const said: string[] = []
-    try {
-      const options = { shim: shim!, state: state.path, say: (line: string) => said.push(line) }
-      expect(await bringUp(FEATURES, parseLab('chain.yaml', text), options)).toBe('up')
-      expect(said).toContain(`${names.length} of ${names.length} nodes answer`)
-      const lab = new RunningLab(FEATURES, 'pnchain', shim!, state.path)
-      expect((await labStatus(lab)).nodes.filter(node => !node.healthy)).toEqual([])
-      const far = [`10.77.${names.length}.2`, `fd77:${names.length.toString(16)}::2`]
-      expect(await timesTo(shim!, lab.namespacePath('n0'), far, 60_000)).not.toContain(null)
-    } finally {
-      await pruneLabs(FEATURES, { shim: shim!, state: state.path, all: true })
-      expect(hostState(shim!, 'pnchain', state.path)).toEqual(before)
-      state.remove()
-    }
-  })
-})
+describe.skipIf(stackReason !== '')(
+  titleWithSkipReason('a long chain of nodes in namespaces', stackReason),
+  () => {
+    it('comes up whatever the machine has to do, and its ends reach each other', {
+      timeout: 600_000,
+    }, async () => {
+      const state = temporaryState()
+      const names = Array.from({ length: repeats(52) }, (_, i) => `n${i}`)
+      const links = names.slice(1).map((name, i) => `${names[i]} -- ${name}`)
+      const text = `version: 1\nname: pnchain\nnodes: {${names.map(name => `${name}: `).join(', ')}}\nlinks: [${links.join(', ')}]`
+      const before = hostState(shim!, 'pnchain', state.path)
+      const said: string[] = []
+      try {
+        const options = { shim: shim!, state: state.path, say: (line: string) => said.push(line) }
+        expect(await bringUp(FEATURES, parseLab('chain.yaml', text), options)).toBe('up')
+        expect(said).toContain(`${names.length} of ${names.length} nodes answer`)
+        const lab = new RunningLab(FEATURES, 'pnchain', shim!, state.path)
+        expect((await labStatus(lab)).nodes.filter(node => !node.healthy)).toEqual([])
+        const far = [`10.77.${names.length}.2`, `fd77:${names.length.toString(16)}::2`]
+        expect(await measureRtts(shim!, lab.namespacePath('n0'), far, 60_000)).not.toContain(null)
+      } finally {
+        await pruneLabs(FEATURES, { shim: shim!, state: state.path, all: true })
+        expect(hostState(shim!, 'pnchain', state.path)).toEqual(before)
+        state.remove()
+      }
+    })
+  },
+)

@@ -7,7 +7,7 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { findProgram } from '../../src/stack/host/privilege.ts'
-import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
+import { missing, titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { until } from '../support/until.ts'
 import { NO_STATE, run, temporaryState } from './host-state.ts'
 
@@ -88,7 +88,7 @@ function traffic(router: string, family: number, ...words: string[]): string {
   )
 }
 
-describe.skipIf(reason !== '')(titled('the example NAT between kernel hosts', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('the example NAT between kernel hosts', reason), () => {
   let state = NO_STATE
   const putnext = (...words: string[]): string =>
     output(

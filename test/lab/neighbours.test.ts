@@ -4,20 +4,20 @@ import { FEATURES } from '../../src/entry/features.ts'
 import { parseLab } from '../../src/entry/lab.ts'
 import { pingAllPairs } from '../../src/lab/inspect/all-pairs.ts'
 import { setLink } from '../../src/lab/netns/link-faults.ts'
-import { killNode, startAgain } from '../../src/lab/netns/node-faults.ts'
+import { killNode, restartNode } from '../../src/lab/netns/node-faults.ts'
 import { pruneLabs } from '../../src/lab/netns/prune.ts'
 import { reconfigure } from '../../src/lab/netns/reconfigure.ts'
 import { RunningLab } from '../../src/lab/netns/running-lab.ts'
 import { bringUp } from '../../src/lab/netns/up.ts'
 import type { LabNode, Topology } from '../../src/lab/topology/topology.ts'
-import { missing, shim, titled } from '../../src/stack/host/testing/requirements.ts'
+import { missing, shim, titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { until } from '../support/until.ts'
 import { NO_STATE, run, temporaryState } from './host-state.ts'
 
 const reason = missing('shim', 'namespaces', 'ip')
 const [BY_COMMAND, BY_KEY] = ['02:00:00:00:00:0a', '02:00:00:00:00:0b']
 
-describe.skipIf(reason !== '')(titled('neighbours in a large lab', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('neighbours in a large lab', reason), () => {
   let state = NO_STATE
   const lab = (): RunningLab => new RunningLab(FEATURES, 'pnb', shim!, state.path)
   const file = (last: number, more = ''): Topology =>
@@ -62,7 +62,7 @@ describe.skipIf(reason !== '')(titled('neighbours in a large lab', reason), () =
     await until(() => lab().topology.nodes.every(isReady), 'the link-local addresses')
     for (const name of ['h1', 'h2']) {
       await killNode(lab(), name)
-      await startAgain(lab(), name)
+      await restartNode(lab(), name)
     }
     expect(await counted()).toEqual([])
   })

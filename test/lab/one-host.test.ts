@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest'
 import { type LabFileInput, type LabProgram, type StartedLab, startLab } from '../../src/entry/lab.ts'
 import { isPaused, recordOf } from '../../src/lab/state/marks.ts'
-import { missing, missingProgram, titled } from '../../src/stack/host/testing/requirements.ts'
+import { missing, missingProgram, titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { HANG_S, until } from '../support/until.ts'
 import { NO_STATE, temporaryState } from './host-state.ts'
 
@@ -41,7 +41,7 @@ afterAll(() => {
 })
 
 describe.skipIf(reason !== '').each([false, true])(
-  titled('a stack node, shared: %s', reason),
+  titleWithSkipReason('a stack node, shared: %s', reason),
   shareProcesses => {
     let lab: StartedLab
     let server: LabProgram

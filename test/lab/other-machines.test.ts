@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { PACKAGE_ROOT } from '../../src/stack/host/package-path.ts'
 import { findProgram } from '../../src/stack/host/privilege.ts'
-import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
+import { missing, titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import type { DoctorCheck } from '../../src/tools/cli/doctor/doctor.ts'
 import { run, temporaryState } from './host-state.ts'
 
@@ -78,7 +78,7 @@ const dockerLine = (page: string): string =>
 const ADVISED = optionsIn(dockerLine('install.md'))
 const DEVICE = '--device /dev/net/tun'
 
-describe.skipIf(reason !== '')(titled('labs on imitated machines', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('labs on imitated machines', reason), () => {
   beforeAll(() => {
     caches = mkdtempSync('/var/tmp/putnext-caches-')
     chmodSync(caches, 0o1777)
@@ -161,26 +161,29 @@ describe.skipIf(reason !== '')(titled('labs on imitated machines', reason), () =
   })
 
   const noSsh = lacking('ssh')
-  it.skipIf(noSsh !== '')(titled("ssh accepts root's settings in an ordinary user's lab", noSsh), () => {
-    const script = `mount -t tmpfs -o mode=755 ssh /etc/ssh; umask 022; cd /etc/ssh
+  it.skipIf(noSsh !== '')(
+    titleWithSkipReason("ssh accepts root's settings in an ordinary user's lab", noSsh),
+    () => {
+      const script = `mount -t tmpfs -o mode=755 ssh /etc/ssh; umask 022; cd /etc/ssh
       echo 'Include site.conf' >ssh_config; echo 'Port 2222' >site.conf; exec "$@"`
-    const imitate = `${PACKAGE_ROOT}scripts/project/elsewhere/imitate`
-    const lab = `echo '{ version: 1, name: h, nodes: { h: { kind: linux } } }' >/tmp/lab.yaml`
-    const steps = `${lab}; ${UP}; node dist/cli/main.js lab exec h/h -- ssh -GT x`
-    const { text } = run('unshare', [
-      '-m',
-      'sh',
-      '-c',
-      script,
-      'sh',
-      imitate,
-      'ubuntu-unrestricted',
-      'sh',
-      '-c',
-      steps,
-    ])
-    expect(text).toMatch(/^port 2222$/m)
-  })
+      const imitate = `${PACKAGE_ROOT}scripts/project/elsewhere/imitate`
+      const lab = `echo '{ version: 1, name: h, nodes: { h: { kind: linux } } }' >/tmp/lab.yaml`
+      const steps = `${lab}; ${UP}; node dist/cli/main.js lab exec h/h -- ssh -GT x`
+      const { text } = run('unshare', [
+        '-m',
+        'sh',
+        '-c',
+        script,
+        'sh',
+        imitate,
+        'ubuntu-unrestricted',
+        'sh',
+        '-c',
+        steps,
+      ])
+      expect(text).toMatch(/^port 2222$/m)
+    },
+  )
 
   it("a host's users read its names under umask 077, if resolv.conf is missing or a dangling link", () => {
     const etc = `umask 077; mount -t tmpfs etc /etc; echo 'hosts: resolve [!UNAVAIL=return] files' >/etc/nsswitch.conf`
@@ -203,29 +206,32 @@ const noPodman =
   lacking('podman', 'runc') ||
   (readdirSync('/sys/fs/cgroup').length === 0 ? 'no control groups' : '')
 
-it.skipIf(noPodman !== '')(titled("a lab works in podman with the manual's options", noPodman), () => {
-  const { path, remove } = temporaryState()
-  onTestFinished(remove)
-  const config = `[containers]\ndefault_ulimits=[]\n[network]\nnetwork_config_dir="${path}/networks"
+it.skipIf(noPodman !== '')(
+  titleWithSkipReason("a lab works in podman with the manual's options", noPodman),
+  () => {
+    const { path, remove } = temporaryState()
+    onTestFinished(remove)
+    const config = `[containers]\ndefault_ulimits=[]\n[network]\nnetwork_config_dir="${path}/networks"
 [engine]\nruntime="runc"\ncgroup_manager="cgroupfs"\nevents_logger="none"\nlock_type="file"\ntmp_dir="${path}/tmp"`
-  writeFileSync(join(path, 'containers.conf'), config)
-  mkdirSync(join(path, 'root'), { mode: 0o755 })
-  // The root file system is a folder, into which this machine's /usr, Node.js and the clone are mounted.
-  const script = `cd "$0"; mount -t tmpfs net /dev/net; mknod -m 666 /dev/net/tun c 10 200
+    writeFileSync(join(path, 'containers.conf'), config)
+    mkdirSync(join(path, 'root'), { mode: 0o755 })
+    // The root file system is a folder, into which this machine's /usr, Node.js and the clone are mounted.
+    const script = `cd "$0"; mount -t tmpfs net /dev/net; mknod -m 666 /dev/net/tun c 10 200
     mkdir -m 1777 root/tmp; mkdir root/etc; for name in bin lib lib64; do ln -s usr/$name root/$name; done
     echo "$3" >root/lab.yaml; chmod 644 root/lab.yaml
     CONTAINERS_CONF=containers.conf podman --root graph --runroot "$0/run" --storage-driver vfs run --rm \\
       --network none --user 1000 ${ADVISED} -v /usr:/usr:ro -v "$1:/node:ro" -v "$2:/clone:ro" \\
       --rootfs "$0/root" /node /clone/dist/cli/main.js lab up /lab.yaml --json`
-  const { code, text } = run('unshare', [
-    '-mn',
-    'sh',
-    '-ec',
-    script,
-    path,
-    process.execPath,
-    PACKAGE_ROOT,
-    LAB,
-  ])
-  expect({ code, text }).toMatchObject({ code: 0, text: expect.stringContaining('"result":"up"') })
-})
+    const { code, text } = run('unshare', [
+      '-mn',
+      'sh',
+      '-ec',
+      script,
+      path,
+      process.execPath,
+      PACKAGE_ROOT,
+      LAB,
+    ])
+    expect({ code, text }).toMatchObject({ code: 0, text: expect.stringContaining('"result":"up"') })
+  },
+)

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { afterAll, describe, expect, it } from 'vitest'
 import { findProgram } from '../../src/stack/host/privilege.ts'
-import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
+import { missing, titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { ROUTE_COMMAND } from '../../src/tools/cli/route/route-commands.ts'
 import { runLine } from '../support/cli/run-line.ts'
 import { HANG_S } from '../support/until.ts'
@@ -38,7 +38,7 @@ nodes:
 links: [s -- r, a -- s, r -- b]
 `
 
-describe.skipIf(reason !== '')(titled("a protocol's routes in namespaces", reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason("a protocol's routes in namespaces", reason), () => {
   const state = reason === '' ? temporaryState() : { path: '', remove: () => {} }
   const env = { ...process.env, PUTNEXT_STATE_DIR: state.path }
   const putnext = (line: string): Promise<string> =>

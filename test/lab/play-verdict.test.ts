@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest'
 import { startLab } from '../../src/entry/lab.ts'
 import type { Verdict } from '../../src/stack/base/verdict.ts'
-import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
+import { missing, titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { until } from '../support/until.ts'
 import { NO_STATE, temporaryState } from './host-state.ts'
 
@@ -86,7 +86,7 @@ it('reports a fault by hand that leaves no trace at the end', async () => {
 })
 
 const reason = missing('namespaces', 'tun')
-describe.skipIf(reason !== '')(titled('in namespaces', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('in namespaces', reason), () => {
   it('reports the node that stalls, and a program that has died on a kernel host', async () => {
     const flag = join(folder.path, 'die')
     const exec = [`sh -c "until [ -e ${flag} ]; do sleep 0.1; done; exit 7" &`]

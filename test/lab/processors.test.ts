@@ -8,12 +8,12 @@ import { pruneLabs } from '../../src/lab/netns/prune.ts'
 import { RunningLab } from '../../src/lab/netns/running-lab.ts'
 import { bringUp } from '../../src/lab/netns/up.ts'
 import { ControlClient } from '../../src/node/control/client.ts'
-import { missing, shim, titled } from '../../src/stack/host/testing/requirements.ts'
+import { missing, shim, titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { NO_STATE, temporaryState } from './host-state.ts'
 
 const reason = missing('shim', 'packet', 'namespaces', 'tun', 'ip')
 
-describe.skipIf(reason !== '')(titled('a lab with several processors in a node', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('a lab with several processors in a node', reason), () => {
   let state = NO_STATE
   beforeEach(() => {
     state = temporaryState()

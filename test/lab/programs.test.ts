@@ -9,7 +9,7 @@ import { attachToLab, type LabFileInput, type StartedLab, startLab } from '../..
 import { LabDirectory } from '../../src/lab/state/lab-directory.ts'
 import { isAlive, isPaused, recordOf } from '../../src/lab/state/marks.ts'
 import { outsidePrograms } from '../../src/lab/state/outside-programs.ts'
-import { missing, missingProgram, titled } from '../../src/stack/host/testing/requirements.ts'
+import { missing, missingProgram, titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { HANG_MS, until } from '../support/until.ts'
 import { cacheOfUser } from '../support/user-cache.ts'
 import { NO_STATE, run, temporaryState } from './host-state.ts'
@@ -57,117 +57,120 @@ describe.skipIf(reason !== '').each([
   ['netns', 'host', 'kernel'],
   ['netns', 'stack', 'stack'],
   ['inproc', 'stack', 'stack'],
-] as const)(titled('a program in %s, on a %s, with the TCP of the %s', reason), (mode, node, on) => {
-  let lab: StartedLab
-  beforeAll(async () => {
-    lab = await startLab(LAB, { mode })
-  })
-  // It rejects if a program counts as crashed.
-  afterAll(() => lab.close())
-  const serve = () => lab.spawn(node, SERVER, { on, ready: 7000, ...PATIENT })
+] as const)(
+  titleWithSkipReason('a program in %s, on a %s, with the TCP of the %s', reason),
+  (mode, node, on) => {
+    let lab: StartedLab
+    beforeAll(async () => {
+      lab = await startLab(LAB, { mode })
+    })
+    // It rejects if a program counts as crashed.
+    afterAll(() => lab.close())
+    const serve = () => lab.spawn(node, SERVER, { on, ready: 7000, ...PATIENT })
 
-  it('serves as soon as spawn, start, restart or reset has resolved', async () => {
-    await using server = await serve()
-    expect(await call(lab, node)).toBe('hello\n')
-    for (const faults of [
-      [`kill ${node}`, 'reset'],
-      [`stop ${node}`, `start ${node}`],
-      [`power-off ${node}`, 'reset'],
-      [`pause ${node}`, `restart ${node}`],
-    ]) {
-      const { pid } = server
-      for (const fault of faults) await lab.fault(fault)
-      expect(server.pid).not.toBe(pid)
+    it('serves as soon as spawn, start, restart or reset has resolved', async () => {
+      await using server = await serve()
       expect(await call(lab, node)).toBe('hello\n')
-    }
-    expect(await problems(lab)).toEqual({})
-  })
-
-  it('runs again after a fault from the command line, until it is closed', async () => {
-    const server = await serve()
-    await putnext('lab', 'fault', 'restart', `${lab.name}/${node}`)
-    expect(await call(lab, node)).toBe('hello\n')
-    await lab.fault(`kill ${node}`)
-    await server.close()
-    await lab.fault('reset')
-    await expect(call(lab, node)).rejects.toThrow('refused')
-    expect(await problems(lab)).toEqual({})
-  })
-
-  it('leaves its node unhealthy when it dies, which is a failure only if nobody asked for it', async () => {
-    const server = await serve()
-    await using bystander = await lab.spawn(node, ['sleep', '1000'], { on })
-    const { pid } = bystander
-    server.kill('SIGKILL')
-    await until(() => recordOf(server.pid) === null)
-    expect(await problems(lab)).toEqual({ [node]: expect.stringContaining('socat') })
-    await lab.fault('reset')
-    await server.close()
-
-    const victim = await serve()
-    process.kill(victim.pid, 'SIGKILL')
-    await until(() => recordOf(victim.pid) === null)
-    expect((await lab.status()).differences).toMatchObject([{ kind: 'failed', target: node }])
-    await lab.fault('reset')
-    expect(await call(lab, node)).toBe('hello\n')
-    expect([await problems(lab), bystander.pid]).toEqual([{}, pid])
-    await expect(victim.close()).rejects.toMatchObject({ signal: 'SIGKILL' })
-  })
-
-  it('has its daemons frozen and ended with the node', async () => {
-    await using program = await lab.spawn(node, DAEMON, { on, ready: 'left', ...PATIENT })
-    const daemon = daemonIn(await program.waitForOutput(/daemon \d+\n/))
-    await lab.fault(`pause ${node}`)
-    await until(() => isPaused(daemon))
-    await lab.fault(`kill ${node}`)
-    expect(isAlive(daemon)).toBe(false)
-    await lab.fault('reset')
-  })
-
-  it('cannot start on a node that is paused or has ended', async () => {
-    for (const [fault, message] of [
-      ['pause', /is paused.*lab fault continue/s],
-      ['kill', /does not run.*lab fault start/s],
-    ] as const) {
-      await lab.fault(`${fault} ${node}`)
-      for (const call of [() => lab.exec(node, ['true'], { on }), serve]) {
-        const { message: text, hint } = await call().catch(error => error)
-        expect(`${text} ${hint}`).toMatch(message)
+      for (const faults of [
+        [`kill ${node}`, 'reset'],
+        [`stop ${node}`, `start ${node}`],
+        [`power-off ${node}`, 'reset'],
+        [`pause ${node}`, `restart ${node}`],
+      ]) {
+        const { pid } = server
+        for (const fault of faults) await lab.fault(fault)
+        expect(server.pid).not.toBe(pid)
+        expect(await call(lab, node)).toBe('hello\n')
       }
-      if (on === 'kernel')
-        await expect(putnext('lab', 'exec', `${lab.name}/${node}`, '--', 'true')).rejects.toThrow(message)
-    }
-    await lab.fault('reset')
-  })
+      expect(await problems(lab)).toEqual({})
+    })
 
-  it('runs as another user', async () => {
-    const { stdout } = await lab.exec(node, ['sh', '-c', 'echo $(id -un) $USER'], { on, user: 'nobody' })
-    expect(stdout).toBe('nobody nobody\n')
-    await expect(lab.exec(node, ['id'], { on, user: 'nobdy' })).rejects.toThrow('no user nobdy')
-  })
+    it('runs again after a fault from the command line, until it is closed', async () => {
+      const server = await serve()
+      await putnext('lab', 'fault', 'restart', `${lab.name}/${node}`)
+      expect(await call(lab, node)).toBe('hello\n')
+      await lab.fault(`kill ${node}`)
+      await server.close()
+      await lab.fault('reset')
+      await expect(call(lab, node)).rejects.toThrow('refused')
+      expect(await problems(lab)).toEqual({})
+    })
 
-  const command = on === 'stack' ? ['exec', '--node'] : ['lab', 'exec']
-  it(`is hit under "putnext ${command.join(' ')}" too`, async () => {
-    const running = putnext(...command, `${lab.name}/${node}`, '--', ...DAEMON)
-    const ended = running.catch(error => error)
-    onTestFinished(() => void running.child.kill())
-    let printed = ''
-    for (const pipe of [running.child.stdout!, running.child.stderr!])
-      pipe.on('data', text => (printed += text))
-    await until(() => printed.includes('left') && /daemon \d+\n/.test(printed))
-    const daemon = daemonIn(printed)
-    // The command enrols its program just after it has started it.
-    const enrolled = () => outsidePrograms(new LabDirectory(lab.name), node)().map(({ pid }) => pid)
-    if (on === 'stack') await until(() => enrolled().includes(daemon.pid))
-    await lab.fault(`pause ${node}`)
-    await until(() => isPaused(daemon))
-    await lab.fault(`restart ${node}`)
-    expect((await ended).stderr).toContain('has ended, and the program with it')
-    expect(isAlive(daemon)).toBe(false)
-  })
-})
+    it('leaves its node unhealthy when it dies, which is a failure only if nobody asked for it', async () => {
+      const server = await serve()
+      await using bystander = await lab.spawn(node, ['sleep', '1000'], { on })
+      const { pid } = bystander
+      server.kill('SIGKILL')
+      await until(() => recordOf(server.pid) === null)
+      expect(await problems(lab)).toEqual({ [node]: expect.stringContaining('socat') })
+      await lab.fault('reset')
+      await server.close()
 
-describe.skipIf(reason !== '')(titled('spawned programs', reason), () => {
+      const victim = await serve()
+      process.kill(victim.pid, 'SIGKILL')
+      await until(() => recordOf(victim.pid) === null)
+      expect((await lab.status()).differences).toMatchObject([{ kind: 'failed', target: node }])
+      await lab.fault('reset')
+      expect(await call(lab, node)).toBe('hello\n')
+      expect([await problems(lab), bystander.pid]).toEqual([{}, pid])
+      await expect(victim.close()).rejects.toMatchObject({ signal: 'SIGKILL' })
+    })
+
+    it('has its daemons frozen and ended with the node', async () => {
+      await using program = await lab.spawn(node, DAEMON, { on, ready: 'left', ...PATIENT })
+      const daemon = daemonIn(await program.waitForOutput(/daemon \d+\n/))
+      await lab.fault(`pause ${node}`)
+      await until(() => isPaused(daemon))
+      await lab.fault(`kill ${node}`)
+      expect(isAlive(daemon)).toBe(false)
+      await lab.fault('reset')
+    })
+
+    it('cannot start on a node that is paused or has ended', async () => {
+      for (const [fault, message] of [
+        ['pause', /is paused.*lab fault continue/s],
+        ['kill', /does not run.*lab fault start/s],
+      ] as const) {
+        await lab.fault(`${fault} ${node}`)
+        for (const call of [() => lab.exec(node, ['true'], { on }), serve]) {
+          const { message: text, hint } = await call().catch(error => error)
+          expect(`${text} ${hint}`).toMatch(message)
+        }
+        if (on === 'kernel')
+          await expect(putnext('lab', 'exec', `${lab.name}/${node}`, '--', 'true')).rejects.toThrow(message)
+      }
+      await lab.fault('reset')
+    })
+
+    it('runs as another user', async () => {
+      const { stdout } = await lab.exec(node, ['sh', '-c', 'echo $(id -un) $USER'], { on, user: 'nobody' })
+      expect(stdout).toBe('nobody nobody\n')
+      await expect(lab.exec(node, ['id'], { on, user: 'nobdy' })).rejects.toThrow('no user nobdy')
+    })
+
+    const command = on === 'stack' ? ['exec', '--node'] : ['lab', 'exec']
+    it(`is hit under "putnext ${command.join(' ')}" too`, async () => {
+      const running = putnext(...command, `${lab.name}/${node}`, '--', ...DAEMON)
+      const ended = running.catch(error => error)
+      onTestFinished(() => void running.child.kill())
+      let printed = ''
+      for (const pipe of [running.child.stdout!, running.child.stderr!])
+        pipe.on('data', text => (printed += text))
+      await until(() => printed.includes('left') && /daemon \d+\n/.test(printed))
+      const daemon = daemonIn(printed)
+      // The command enrols its program just after it has started it.
+      const enrolled = () => outsidePrograms(new LabDirectory(lab.name), node)().map(({ pid }) => pid)
+      if (on === 'stack') await until(() => enrolled().includes(daemon.pid))
+      await lab.fault(`pause ${node}`)
+      await until(() => isPaused(daemon))
+      await lab.fault(`restart ${node}`)
+      expect((await ended).stderr).toContain('has ended, and the program with it')
+      expect(isAlive(daemon)).toBe(false)
+    })
+  },
+)
+
+describe.skipIf(reason !== '')(titleWithSkipReason('spawned programs', reason), () => {
   let lab: StartedLab
   beforeAll(async () => {
     lab = await startLab(LAB)
@@ -302,7 +305,7 @@ describe.skipIf(reason !== '')(titled('spawned programs', reason), () => {
   })
 })
 
-describe.skipIf(reason !== '')(titled('the key exec', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('the key exec', reason), () => {
   it.for(['stack', 'linux'] as const)('runs and watches a server on a node of kind %s', async kind => {
     const exec = ['id -un; echo $GREETING', `sh -c '${SERVE}' &`]
     await using lab = await startLab({
@@ -329,7 +332,7 @@ describe.skipIf(reason !== '')(titled('the key exec', reason), () => {
 
 const noRedis = reason || missingProgram('redis-server', 'redis-cli')
 
-describe.skipIf(noRedis !== '')(titled('Redis', noRedis), () => {
+describe.skipIf(noRedis !== '')(titleWithSkipReason('Redis', noRedis), () => {
   it('is missed after an orderly end, also as a daemon, and comes back', async () => {
     const command = ['redis-server', '--protected-mode', 'no', '--appendonly', 'no', '--save', '']
     const exec = [
@@ -360,16 +363,23 @@ const POSTGRES = ['15', '16', '17', '18']
   .find(existsSync)
 const noPostgres = reason || (POSTGRES === undefined ? 'needs PostgreSQL' : '')
 
-describe.skipIf(noPostgres !== '')(titled('PostgreSQL, which refuses to run as root', noPostgres), () => {
-  it.for(['root', 'a user'])('keeps its data through a crash, in a lab of %s', async (account, { skip }) => {
-    const isUser = account !== 'root'
-    skip(isUser && run('setpriv', [...AS_USER, 'unshare', '-Urnm', 'true']).code !== 0, 'no user namespaces')
-    const folder = join(state.path, isUser ? 'user' : 'root')
-    mkdirSync(folder)
-    chmodSync(folder, 0o777)
-    if (isUser) chownSync(folder, USER, USER)
-    // A stack needs /dev/net/tun, which a machine may keep from its users.
-    const script = `const lab = await (await import('${ENTRY}')).startLab({ nodes: { db: { kind: '${isUser ? 'linux' : 'stack'}' } } })
+describe.skipIf(noPostgres !== '')(
+  titleWithSkipReason('PostgreSQL, which refuses to run as root', noPostgres),
+  () => {
+    it.for(['root', 'a user'])(
+      'keeps its data through a crash, in a lab of %s',
+      async (account, { skip }) => {
+        const isUser = account !== 'root'
+        skip(
+          isUser && run('setpriv', [...AS_USER, 'unshare', '-Urnm', 'true']).code !== 0,
+          'no user namespaces',
+        )
+        const folder = join(state.path, isUser ? 'user' : 'root')
+        mkdirSync(folder)
+        chmodSync(folder, 0o777)
+        if (isUser) chownSync(folder, USER, USER)
+        // A stack needs /dev/net/tun, which a machine may keep from its users.
+        const script = `const lab = await (await import('${ENTRY}')).startLab({ nodes: { db: { kind: '${isUser ? 'linux' : 'stack'}' } } })
       const user = 'nobody'
       await lab.exec('db', ['${POSTGRES}/initdb', '--no-sync', '-A', 'trust', 'data'], { user })
       const command = ['${POSTGRES}/postgres', '-D', 'data', '-k', '', '-c', 'fsync=off']
@@ -380,12 +390,14 @@ describe.skipIf(noPostgres !== '')(titled('PostgreSQL, which refuses to run as r
       await lab.fault('reset')
       process.stdout.write((await sql('select * from t')).stdout)
       await lab.close()`
-    const words = [...(isUser ? AS_USER : []), process.execPath, '--input-type=module', '-e', script]
-    const env = {
-      ...process.env,
-      PUTNEXT_STATE_DIR: join(folder, 'state'),
-      ...(isUser && { NODE_COMPILE_CACHE: cacheOfUser(USER) }),
-    }
-    expect((await promisify(execFile)('setpriv', words, { cwd: folder, env })).stdout).toBe('42\n')
-  })
-})
+        const words = [...(isUser ? AS_USER : []), process.execPath, '--input-type=module', '-e', script]
+        const env = {
+          ...process.env,
+          PUTNEXT_STATE_DIR: join(folder, 'state'),
+          ...(isUser && { NODE_COMPILE_CACHE: cacheOfUser(USER) }),
+        }
+        expect((await promisify(execFile)('setpriv', words, { cwd: folder, env })).stdout).toBe('42\n')
+      },
+    )
+  },
+)

@@ -4,7 +4,7 @@ import { once } from 'node:events'
 import { connect } from 'node:net'
 import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { type StartedLab, startLab } from '../../src/entry/lab.ts'
-import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
+import { missing, titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { until } from '../support/until.ts'
 import { NO_STATE, temporaryState } from './host-state.ts'
 
@@ -31,7 +31,7 @@ describe.skipIf(reason !== '').each([
   ['netns', 'stack'],
   ['netns', 'linux'],
   ['inproc', 'stack'],
-] as const)(titled('a published port in the mode %s, of a %s node', reason), (mode, kind) => {
+] as const)(titleWithSkipReason('a published port in the mode %s, of a %s node', reason), (mode, kind) => {
   let lab: StartedLab
   /** Gives data that should be held the time to arrive, whatever the machine's load. */
   const roundTrips = async (): Promise<void> => {

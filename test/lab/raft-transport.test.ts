@@ -5,7 +5,7 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
 import { findProgram } from '../../src/stack/host/privilege.ts'
-import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
+import { missing, titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { eventually, untilPasses } from '../support/eventually.ts'
 import { until } from '../support/until.ts'
 import { run, temporaryState } from './host-state.ts'
@@ -62,7 +62,7 @@ async function story({ putnext, tried }: ReturnType<typeof prepare>): Promise<vo
 }
 
 it.skipIf(reason !== '').each([false, true])(
-  titled('a lease, a commit and a failover put no TCP segment on the links; trust: %s', reason),
+  titleWithSkipReason('a lease, a commit and a failover put no TCP segment on the links; trust: %s', reason),
   async trust => {
     const lab = prepare(`trust: ${trust}\n`)
     lab.putnext(`lab up ${lab.file}`)
@@ -83,10 +83,13 @@ it.skipIf(reason !== '').each([false, true])(
   },
 )
 
-it.skipIf(missing('shim') !== '')(titled('they work in one process', missing('shim')), async () => {
-  const lab = prepare('')
-  const child = await begin('env', [...lab.command, 'lab', 'up', lab.file, '--mode', 'inproc'], 'is up')
-  await story(lab)
-  child.kill('SIGINT')
-  expect(await once(child, 'close')).toEqual([0, null])
-})
+it.skipIf(missing('shim') !== '')(
+  titleWithSkipReason('they work in one process', missing('shim')),
+  async () => {
+    const lab = prepare('')
+    const child = await begin('env', [...lab.command, 'lab', 'up', lab.file, '--mode', 'inproc'], 'is up')
+    await story(lab)
+    child.kill('SIGINT')
+    expect(await once(child, 'close')).toEqual([0, null])
+  },
+)

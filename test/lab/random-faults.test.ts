@@ -3,7 +3,7 @@ import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest'
 import type { LabFileInput } from '../../src/entry/lab.ts'
 import type { LabMode, Topology } from '../../src/lab/topology/topology.ts'
 import { Prng, seedOf } from '../../src/stack/base/prng.ts'
-import { titled } from '../../src/stack/host/testing/requirements.ts'
+import { titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { seedsOf } from '../support/run-size.ts'
 import { NO_STATE, temporaryState } from './host-state.ts'
 import { MODE_REASONS, type RouteBench, routeBench } from './route-bench.ts'
@@ -105,20 +105,25 @@ afterAll(() => {
 })
 
 for (const [mode, reason] of MODE_REASONS)
-  describe.skipIf(reason !== '')(titled(`mode ${mode}`, reason), { concurrent: mode !== 'sim' }, () => {
-    it.each(Object.keys(ROUTINGS))('with %s routes', async routing => {
-      await using bench = await routeBench(fileOf(routing, mode), mode)
-      expect(await bench.unreached()).toEqual([])
-      if (mode === 'netns')
-        for (const node of ['a', 'e']) await bench.started!.spawn(node, PROGRAM.split(' '))
-      const fresh = await stateOf(bench)
-      if (mode === 'netns') expect(JSON.stringify(fresh).match(/"runs\\n"/g)).toHaveLength(3)
-      for (const seed of seedsOf(SEEDS[mode])) {
-        const steps = [...series(bench.topology, new Prng(seedOf(seed, routing))), 'reset']
-        const what = `seed ${seed}: ${steps.join('; ')}`
-        for (const step of steps) await expect(bench.fault(step), `${step} in ${what}`).resolves.not.toThrow()
-        expect(await stateOf(bench), what).toEqual(fresh)
-        expect(await bench.unreached(), what).toEqual([])
-      }
-    })
-  })
+  describe.skipIf(reason !== '')(
+    titleWithSkipReason(`mode ${mode}`, reason),
+    { concurrent: mode !== 'sim' },
+    () => {
+      it.each(Object.keys(ROUTINGS))('with %s routes', async routing => {
+        await using bench = await routeBench(fileOf(routing, mode), mode)
+        expect(await bench.unreached()).toEqual([])
+        if (mode === 'netns')
+          for (const node of ['a', 'e']) await bench.started!.spawn(node, PROGRAM.split(' '))
+        const fresh = await stateOf(bench)
+        if (mode === 'netns') expect(JSON.stringify(fresh).match(/"runs\\n"/g)).toHaveLength(3)
+        for (const seed of seedsOf(SEEDS[mode])) {
+          const steps = [...series(bench.topology, new Prng(seedOf(seed, routing))), 'reset']
+          const what = `seed ${seed}: ${steps.join('; ')}`
+          for (const step of steps)
+            await expect(bench.fault(step), `${step} in ${what}`).resolves.not.toThrow()
+          expect(await stateOf(bench), what).toEqual(fresh)
+          expect(await bench.unreached(), what).toEqual([])
+        }
+      })
+    },
+  )

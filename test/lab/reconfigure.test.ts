@@ -11,7 +11,7 @@ import { pingAllPairs } from '../../src/lab/inspect/all-pairs.ts'
 import { isHealthy } from '../../src/lab/inspect/health-problems.ts'
 import { labStatus } from '../../src/lab/inspect/status.ts'
 import { applyEvent } from '../../src/lab/netns/apply-event.ts'
-import { askCable } from '../../src/lab/netns/cable.ts'
+import { queryCable } from '../../src/lab/netns/cable.ts'
 import { clearImpairment, impairLink } from '../../src/lab/netns/live-impairments.ts'
 import { pauseNode } from '../../src/lab/netns/node-faults.ts'
 import { pruneLabs } from '../../src/lab/netns/prune.ts'
@@ -22,14 +22,14 @@ import { LabDirectory } from '../../src/lab/state/lab-directory.ts'
 import { cidrAddress } from '../../src/lab/topology/addressing.ts'
 import { nodeOf, type Topology } from '../../src/lab/topology/topology.ts'
 import { ControlClient } from '../../src/node/control/client.ts'
-import { missing, shim, titled } from '../../src/stack/host/testing/requirements.ts'
+import { missing, shim, titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { HANG_S, REACH_MS, until } from '../support/until.ts'
 import { type HostState, hostState, NO_STATE, run, temporaryState } from './host-state.ts'
 
 const reason = missing('shim', 'packet', 'namespaces', 'tun', 'ip')
 const LAB = 'pnr'
 
-describe.skipIf(reason !== '')(titled('a lab whose file changes while it is up', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('a lab whose file changes while it is up', reason), () => {
   let state = NO_STATE
   let before: HostState
   let socket: Duplex | null = null
@@ -145,7 +145,7 @@ describe.skipIf(reason !== '')(titled('a lab whose file changes while it is up',
   })
 
   const lostFrom = async (sender: string): Promise<number> =>
-    (await askCable(lab().directory)).find(({ node }) => node === sender)!.lost
+    (await queryCable(lab().directory)).find(({ node }) => node === sender)!.lost
 
   it('a new node with the addresses of one that is gone answers stacks and kernels', async () => {
     const change = (name: string, own = '', ofHost = ''): Topology =>

@@ -13,7 +13,7 @@ import type { StoreClient, StoreRefusal, Transaction } from '../../src/distribut
 import { STORE_PORT } from '../../src/distributed/store/index.ts'
 import type { StackError } from '../../src/stack/base/errors.ts'
 import { isTooOld } from '../../src/stack/base/too-old.ts'
-import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
+import { missing, titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { kernelHost } from '../../src/stack/kernel/index.ts'
 import { NOT_BUILT, ROOT } from '../released/today.ts'
 import { text } from '../store/site.ts'
@@ -179,7 +179,7 @@ function beside({ commit }: { readonly commit: string }): void {
   afterAll(() => Promise.all([old, today].map(({ host }) => host.close())))
 }
 
-describe.skipIf(reason !== '')(titled(`beside ${LAST_RELEASE.version}`, reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason(`beside ${LAST_RELEASE.version}`, reason), () => {
   beside(LAST_RELEASE)
 
   it('its lab in namespaces is refused, and can be taken down', expectLabRefused)
@@ -318,7 +318,7 @@ describe.skipIf(reason !== '')(titled(`beside ${LAST_RELEASE.version}`, reason),
   )
 })
 
-describe.skipIf(reason !== '')(titled(`beside ${TOO_OLD.version}`, reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason(`beside ${TOO_OLD.version}`, reason), () => {
   const refusal = (peer: string): RegExp =>
     new RegExp(`${peer} runs a release of Putnext that is too old[^]*upgrade one release at a time`)
   const untilLogged = (number: number, peer: string) =>

@@ -3,7 +3,7 @@ import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
+import { missing, titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { copyExamples } from '../released/files.mjs'
 import { scratchFolder } from '../released/today.ts'
 import { NO_STATE, run, temporaryState } from './host-state.ts'
@@ -27,7 +27,7 @@ let state = NO_STATE
 const putnext = (...args: string[]) =>
   run('env', [`PUTNEXT_STATE_DIR=${state.path}/s`, process.execPath, MAIN, ...args])
 
-describe.skipIf(reason !== '')(titled('labs of earlier releases', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('labs of earlier releases', reason), () => {
   beforeEach(() => {
     state = temporaryState()
   })

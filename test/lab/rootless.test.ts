@@ -20,8 +20,8 @@ import { fileURLToPath } from 'node:url'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { isAlive, recordOf } from '../../src/lab/state/marks.ts'
 import { findProgram } from '../../src/stack/host/privilege.ts'
-import { missing, shim, titled } from '../../src/stack/host/testing/requirements.ts'
-import { whyNoProfiler } from '../../src/tools/copies/profiler.ts'
+import { missing, shim, titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
+import { profilerProblem } from '../../src/tools/copies/profiler.ts'
 import { freePort } from '../support/free-port.ts'
 import { OTHER_USER, viaUser } from '../support/other-user.ts'
 import { HANG_S, until } from '../support/until.ts'
@@ -70,7 +70,7 @@ nodes:
 links: [n1 -- host]
 `
 
-describe.skipIf(reason !== '')(titled('lab without root', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('lab without root', reason), () => {
   let folder = NO_STATE
   let state = ''
   let before: HostState
@@ -258,7 +258,7 @@ describe.skipIf(reason !== '')(titled('lab without root', reason), () => {
   })
 
   it("bench copies gets devices too, and counts a module's copies in each direction", ({ skip }) => {
-    skip(whyNoProfiler() !== null, whyNoProfiler() ?? '')
+    skip(profilerProblem() !== null, profilerProblem() ?? '')
     const module = join(folder.path, 'copier.mjs')
     writeFileSync(module, COPIER)
     const { code, text } = putnextWithDevice(

@@ -16,7 +16,7 @@ import { RunningLab } from '../../src/lab/netns/running-lab.ts'
 import { markedProcesses } from '../../src/lab/state/marks.ts'
 import { PortCongestion } from '../../src/stack/host/netlink/port-congestion.ts'
 import { findProgram } from '../../src/stack/host/privilege.ts'
-import { missing, shim, titled } from '../../src/stack/host/testing/requirements.ts'
+import { missing, shim, titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { ROUTE_COMMAND } from '../../src/tools/cli/route/route-commands.ts'
 import { runLine } from '../support/cli/run-line.ts'
 import { HANG_S, until } from '../support/until.ts'
@@ -29,7 +29,7 @@ const reason =
 const noFrr = existsSync('/usr/lib/frr/ospfd') && findProgram(['iperf3']) ? '' : 'no frr or iperf3'
 const noBird = existsSync('/usr/sbin/bird') ? '' : 'no bird2'
 
-describe.skipIf(reason !== '').concurrent(titled('routes in namespaces', reason), () => {
+describe.skipIf(reason !== '').concurrent(titleWithSkipReason('routes in namespaces', reason), () => {
   const state = reason === '' ? temporaryState() : { path: '', remove: () => {} }
   const env = { ...process.env, PUTNEXT_STATE_DIR: state.path }
   const putnext = async (line: string, ...more: string[]): Promise<string> =>
@@ -86,24 +86,27 @@ describe.skipIf(reason !== '').concurrent(titled('routes in namespaces', reason)
     await uses('xyz')
   })
 
-  it.skipIf(noFrr !== '')(titled('FRR: a download goes on when the main link is cut', noFrr), async () => {
-    const left = (): string[] => (existsSync('/var/tmp/frr') ? readdirSync('/var/tmp/frr') : [])
-    const before = left()
-    await putnext('lab up', join(EXAMPLES, 'two-sites.yaml'))
-    await takes('two-sites/rb', 'pc', 'main')
-    const received = (link: string): number =>
-      JSON.parse(ip(`two-sites-ra -s -j link show ${link}`))[0].stats64.rx.bytes
-    const download = putnext('lab exec two-sites/pc -- iperf3 -c web -R -t 600').catch(() => {})
-    await slowly(() => received('main') > 300_000, 'the download')
-    await putnext('lab fault down two-sites/main')
-    await slowly(() => received('mobile') > 500_000, 'the download over the mobile link')
-    expect((await route('two-sites/rb get pc')).stdout).toMatch(/10.1.0.0\/24 .* mobile +20 +ospf/)
-    expect(left()).toEqual(before)
-    await putnext('lab down two-sites')
-    await download
-  })
+  it.skipIf(noFrr !== '')(
+    titleWithSkipReason('FRR: a download goes on when the main link is cut', noFrr),
+    async () => {
+      const left = (): string[] => (existsSync('/var/tmp/frr') ? readdirSync('/var/tmp/frr') : [])
+      const before = left()
+      await putnext('lab up', join(EXAMPLES, 'two-sites.yaml'))
+      await takes('two-sites/rb', 'pc', 'main')
+      const received = (link: string): number =>
+        JSON.parse(ip(`two-sites-ra -s -j link show ${link}`))[0].stats64.rx.bytes
+      const download = putnext('lab exec two-sites/pc -- iperf3 -c web -R -t 600').catch(() => {})
+      await slowly(() => received('main') > 300_000, 'the download')
+      await putnext('lab fault down two-sites/main')
+      await slowly(() => received('mobile') > 500_000, 'the download over the mobile link')
+      expect((await route('two-sites/rb get pc')).stdout).toMatch(/10.1.0.0\/24 .* mobile +20 +ospf/)
+      expect(left()).toEqual(before)
+      await putnext('lab down two-sites')
+      await download
+    },
+  )
 
-  it.skipIf(noBird !== '')(titled('BIRD finds the second way', noBird), async () => {
+  it.skipIf(noBird !== '')(titleWithSkipReason('BIRD finds the second way', noBird), async () => {
     await putnext('lab up', join(EXAMPLES, 'bird.yaml'))
     await takes('bird/ra', 'b', 'main')
     await putnext('lab fault down bird/ra:main')

@@ -5,7 +5,7 @@ import { type LabFileInput, type StartedLab, startLab } from '../../src/entry/la
 import { startLab as simulate } from '../../src/entry/sim.ts'
 import { cidrAddress } from '../../src/lab/topology/addressing.ts'
 import { Prng } from '../../src/stack/base/prng.ts'
-import { missing, missingProgram, titled } from '../../src/stack/host/testing/requirements.ts'
+import { missing, missingProgram, titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { seedsOf } from '../support/run-size.ts'
 import { HANG_S, REACH_MS } from '../support/until.ts'
 import { NO_STATE, temporaryState } from './host-state.ts'
@@ -124,7 +124,7 @@ it('the random labs have pairs that reach each other, and pairs that do not', as
 
 const REASONS = { inproc: '', netns: missing('shim', 'namespaces', 'tun') || missingProgram('ping') }
 for (const [mode, reason] of Object.entries(REASONS) as ['inproc' | 'netns', string][])
-  describe.skipIf(reason !== '')(titled(`mode ${mode} against the simulation`, reason), () => {
+  describe.skipIf(reason !== '')(titleWithSkipReason(`mode ${mode} against the simulation`, reason), () => {
     it.each(seedsOf(24))('seed %i', async seed => {
       const random = randomLab(seed)
       const reach = await reachInSimulation(random)

@@ -22,7 +22,7 @@ import { pruneLabs } from '../../src/lab/netns/prune.ts'
 import { bringUp } from '../../src/lab/netns/up.ts'
 import { LabDirectory } from '../../src/lab/state/lab-directory.ts'
 import { delay } from '../../src/stack/base/delay.ts'
-import { missing, shim, titled } from '../../src/stack/host/testing/requirements.ts'
+import { missing, shim, titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { attach } from '../../src/stack/ipc/index.ts'
 import { kernelHost } from '../../src/stack/kernel/host.ts'
 import { HostDisk } from '../../src/stack/machine/disk.ts'
@@ -122,7 +122,7 @@ describe('a service that is written once', () => {
   afterEach(() => state.remove())
 
   it.skipIf(shim === null)(
-    titled("runs on the kernel's sockets", shim === null ? 'no native addon' : ''),
+    titleWithSkipReason("runs on the kernel's sockets", shim === null ? 'no native addon' : ''),
     async () => {
       const keeper = kernelHost({})
       const directory = join(state.path, 'store')
@@ -164,7 +164,7 @@ describe('a service that is written once', () => {
   )
 
   it.skipIf(shim === null)(
-    titled('runs within one process', shim === null ? 'no native addon' : ''),
+    titleWithSkipReason('runs within one process', shim === null ? 'no native addon' : ''),
     async () => {
       const lab = await InprocLab.start(parseLab('f', labOf(join(state.path, 'store')), { mode: 'inproc' }), {
         sockets: node => ({
@@ -247,7 +247,10 @@ links: [{ segment: lan, members: [keeper, a, b] }]
   })
 
   it.skipIf(reason !== '')(
-    titled('runs on our stack in namespaces, where a command moves it; lab down saves its state', reason),
+    titleWithSkipReason(
+      'runs on our stack in namespaces, where a command moves it; lab down saves its state',
+      reason,
+    ),
     async () => {
       mkdirSync(join(state.path, 'data'))
       const up = (): Promise<unknown> =>

@@ -6,14 +6,14 @@ import type { Socket } from 'node:net'
 import { fileURLToPath } from 'node:url'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { FEATURES } from '../../src/entry/features.ts'
-import { nodeSilence } from '../../src/lab/inspect/silence.ts'
 import type { LabStatus } from '../../src/lab/inspect/status.ts'
+import { unresponsiveNodeText } from '../../src/lab/inspect/unresponsive.ts'
 import { continueNode, pauseNode } from '../../src/lab/netns/node-faults.ts'
 import { RunningLab } from '../../src/lab/netns/running-lab.ts'
 import { isAlive } from '../../src/lab/state/marks.ts'
 import { ControlClient } from '../../src/node/control/client.ts'
 import { namespaceOf } from '../../src/stack/host/namespace.ts'
-import { missing, shim, titled } from '../../src/stack/host/testing/requirements.ts'
+import { missing, shim, titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { connectInside } from '../support/connect-inside.ts'
 import { eventually } from '../support/eventually.ts'
 import { until } from '../support/until.ts'
@@ -206,7 +206,7 @@ function lifeCases(): void {
   })
 }
 
-describe.skipIf(reason !== '')(titled('shared processes', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('shared processes', reason), () => {
   beforeAll(() => {
     state = temporaryState()
     writeFileSync(`${state.path}/pass.mjs`, MODULE)
@@ -319,7 +319,7 @@ describe.skipIf(reason !== '')(titled('shared processes', reason), () => {
     await provoke('loop')
     for (const node of ['loop', 'none'])
       await eventually(() => log(node)).toMatch(/stuck at \S+faulty.mjs:6 in the node \S*loop,/)
-    expect(nodeSilence(running(), 'none')).toMatch(/stuck at \S+faulty.mjs:6 .*kill -KILL/)
+    expect(unresponsiveNodeText(running(), 'none')).toMatch(/stuck at \S+faulty.mjs:6 .*kill -KILL/)
     expect(tryLab('fault kill loop').stderr).toMatch(/takes no orders: .*faulty.mjs:6.*kill -KILL/s)
     lab(`down ${NAME}`)
     expectNothingLeft()

@@ -10,8 +10,8 @@ import { FEATURES } from '../../src/entry/features.ts'
 import { parseLab } from '../../src/entry/lab.ts'
 import { readEvent } from '../../src/lab/file/events/events.ts'
 import { applyEvent, faultState } from '../../src/lab/netns/apply-event.ts'
-import { askCable, cableState } from '../../src/lab/netns/cable.ts'
-import { conditionOf, pruneLabs } from '../../src/lab/netns/prune.ts'
+import { cableState, queryCable } from '../../src/lab/netns/cable.ts'
+import { classifyLab, pruneLabs } from '../../src/lab/netns/prune.ts'
 import { openTunnelSocket, probeTunnels, startRelay } from '../../src/lab/netns/relay.ts'
 import { RunningLab } from '../../src/lab/netns/running-lab.ts'
 import { bringUp } from '../../src/lab/netns/up.ts'
@@ -20,7 +20,7 @@ import { ControlClient } from '../../src/node/control/client.ts'
 import { listNamespaces } from '../../src/stack/host/namespace.ts'
 import { compiledFile } from '../../src/stack/host/package-path.ts'
 import { findProgram } from '../../src/stack/host/privilege.ts'
-import { missing, shim, titled } from '../../src/stack/host/testing/requirements.ts'
+import { missing, shim, titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { eventually } from '../support/eventually.ts'
 import { seededBytes } from '../support/seed.ts'
 import { HANG_S } from '../support/until.ts'
@@ -108,7 +108,7 @@ async function counted(lab: RunningLab): Promise<{ up: number; down: number }[]>
   return instances.map(({ counters }) => counters as { up: number; down: number })
 }
 
-describe.skipIf(reason !== '')(titled('shares of a routed lab', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('shares of a routed lab', reason), () => {
   beforeAll(() =>
     up(`modules: [./count.mjs], events: [{at 1s: impair b--s trace=fast.trace}],
       nodes: {a: {kind: linux, machine: 1}, b: {kind: linux, machine: 2, exec: ['true']}, c: {kind: linux, machine: 1},
@@ -125,7 +125,7 @@ describe.skipIf(reason !== '')(titled('shares of a routed lab', reason), () => {
         .sort()
         .join(' '),
     ).toBe('psh1-a psh1-c psh1-fabric psh2-b psh2-d psh2-e psh2-fabric psh2-s psh3-alone')
-    expect(labs.map(lab => conditionOf(lab.directory, lab.summary()))).toEqual(['whole', 'whole', 'whole'])
+    expect(labs.map(lab => classifyLab(lab.directory, lab.summary()))).toEqual(['whole', 'whole', 'whole'])
     expect(labs.map(cableState)).toEqual(['running', 'running', 'unused'])
     expectAnswer('d', 's')
   })
@@ -143,7 +143,7 @@ describe.skipIf(reason !== '')(titled('shares of a routed lab', reason), () => {
     await fault('impair lan delay=20ms from=d')
     expect(pingMs('a', 'b')).toBeGreaterThanOrEqual(60)
     expect(pingMs('c', 'd')).toBeGreaterThanOrEqual(20)
-    const readings = await Promise.all(labs.map(lab => askCable(lab.directory)))
+    const readings = await Promise.all(labs.map(lab => queryCable(lab.directory)))
     expect(
       readings.map(some =>
         some
@@ -212,7 +212,7 @@ describe.skipIf(reason !== '')(titled('shares of a routed lab', reason), () => {
   })
 })
 
-describe.skipIf(reason !== '')(titled('shares of an Ethernet lab', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('shares of an Ethernet lab', reason), () => {
   beforeAll(() =>
     up(`ethernet: true, nodes: {h: {kind: linux, machine: 1}, sw: {kind: switch, machine: 2}, s: {machine: 3}},
       links: [h -- sw, sw -- s]`),

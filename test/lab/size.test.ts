@@ -5,7 +5,7 @@ import { describe, expect, it } from 'vitest'
 import { FEATURES } from '../../src/entry/features.ts'
 import { parseLab } from '../../src/entry/lab.ts'
 import { simulateLab } from '../../src/lab/sim/lab.ts'
-import { titled } from '../../src/stack/host/testing/requirements.ts'
+import { titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { TestCluster } from '../support/machines/cluster.ts'
 import { startSshd, withoutSshd } from '../support/machines/sshd.ts'
 import { releaseOnly } from '../support/run-size.ts'
@@ -18,7 +18,7 @@ function tree(kind: 'stack' | 'linux'): string {
   return `version: 1\nname: big\nnodes: {n1..1000: {kind: ${kind}}}\nlinks: [${links.join(', ')}]\n`
 }
 
-describe.skipIf(releaseOnly() !== '')(titled('1,000 stacks', releaseOnly()), () => {
+describe.skipIf(releaseOnly() !== '')(titleWithSkipReason('1,000 stacks', releaseOnly()), () => {
   it('ping each other in a simulation', { timeout: TIMEOUT_MS }, async () => {
     const events = Array.from({ length: 50 }, (_, i) => `{at 1s: ping n${1 + i * 10} n${1_000 - i * 9}}`)
     const lab = parseLab('big.yaml', `${tree('stack')}events: [${events.join(', ')}]`, {
@@ -32,7 +32,7 @@ describe.skipIf(releaseOnly() !== '')(titled('1,000 stacks', releaseOnly()), () 
 
 const reason = releaseOnly() || withoutSshd()
 
-describe.skipIf(reason !== '')(titled('1,000 kernel hosts', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('1,000 kernel hosts', reason), () => {
   it('ping each other over three machines', { timeout: TIMEOUT_MS }, async () => {
     const cluster = await TestCluster.start()
     try {

@@ -12,7 +12,12 @@ import { simulateLab } from '../../src/lab/sim/lab.ts'
 import { readJournal, summarize } from '../../src/lab/state/journal.ts'
 import { LabDirectory } from '../../src/lab/state/lab-directory.ts'
 import { isAlive } from '../../src/lab/state/marks.ts'
-import { missing, missingProgram, shim, titled } from '../../src/stack/host/testing/requirements.ts'
+import {
+  missing,
+  missingProgram,
+  shim,
+  titleWithSkipReason,
+} from '../../src/stack/host/testing/requirements.ts'
 import { until } from '../support/until.ts'
 import { cacheOfUser } from '../support/user-cache.ts'
 import { hostState, NO_STATE, run, temporaryState } from './host-state.ts'
@@ -127,7 +132,7 @@ describe('startLab without namespaces', () => {
 
 const reason = missing('shim', 'namespaces', 'tun') || missingProgram('setpriv', 'unshare')
 
-describe.skipIf(reason !== '')(titled('startLab in namespaces', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('startLab in namespaces', reason), () => {
   it('starts four separate labs from one file', async () => {
     expect(await whyNoLab()).toBeNull()
     const file = written('web.yaml', JSON.stringify({ version: 1, name: 'web', ...HOSTS }))

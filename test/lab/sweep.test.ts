@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { knownLabs } from '../../src/lab/state/lab-directory.ts'
-import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
+import { missing, titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { parseCsv } from '../../src/tools/sweep/csv-rows.ts'
 import { run, temporaryState } from './host-state.ts'
 
@@ -21,7 +21,7 @@ links: [{ endpoints: [a, b] }]
 events: [at 0s: ping a b every=100ms for=$time]
 `
 
-describe.skipIf(reason !== '')(titled('a sweep in namespaces', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('a sweep in namespaces', reason), () => {
   it('keeps the finished run on Ctrl-C, and removes the lab of the other', async () => {
     const folder = temporaryState()
     onTestFinished(() => folder.remove())

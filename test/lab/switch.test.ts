@@ -7,7 +7,7 @@ import { fileURLToPath } from 'node:url'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import type { StreamView } from '../../src/node/plumbing/plumbing.ts'
 import { findProgram } from '../../src/stack/host/privilege.ts'
-import { missing, shim, titled } from '../../src/stack/host/testing/requirements.ts'
+import { missing, shim, titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { LINKTYPE_ETHERNET } from '../../src/stack/module/capture/pcapng.ts'
 import { readPcapng } from '../../src/stack/module/capture/pcapng-reader.ts'
 import { GuideShell, MAIN, readerEnvironment } from '../interop/guide/shell.ts'
@@ -36,7 +36,7 @@ const reason = [
   .filter(Boolean)
   .join(', ')
 
-describe.skipIf(reason !== '')(titled('docs/examples/labs/switch.yaml', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('docs/examples/labs/switch.yaml', reason), () => {
   let directory = NO_STATE
   let env: NodeJS.ProcessEnv
   let shell: GuideShell

@@ -6,7 +6,7 @@ import { setImmediate } from 'node:timers/promises'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { attachToLab, type LabFileInput, type StartedLab, startLab } from '../../src/entry/lab.ts'
 import { LabDirectory } from '../../src/lab/state/lab-directory.ts'
-import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
+import { missing, titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { until } from '../support/until.ts'
 import { NO_STATE, temporaryState } from './host-state.ts'
 
@@ -24,7 +24,7 @@ afterAll(() => {
 })
 
 describe.skipIf(reason !== '').each(['netns', 'inproc'] as const)(
-  titled('a lab in mode %s', reason),
+  titleWithSkipReason('a lab in mode %s', reason),
   mode => {
     it('is used by its name, stays up after that, and keeps its logs after its end', async () => {
       await using owner = await startLab(PAIR, { mode })
@@ -52,7 +52,7 @@ describe.skipIf(reason !== '').each(['netns', 'inproc'] as const)(
   },
 )
 
-describe.skipIf(reason !== '')(titled('a test that times out', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('a test that times out', reason), () => {
   it('loses its lab, and its running calls cause no unhandled rejection', async () => {
     const unhandled = vi.fn()
     process.on('unhandledRejection', unhandled)

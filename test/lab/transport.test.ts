@@ -4,14 +4,14 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
-import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
+import { missing, titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { readerEnvironment } from '../interop/guide/shell.ts'
 import { mismatch, stepsOf } from '../interop/guide/text.ts'
 import { HANG_MS } from '../support/until.ts'
 
 const reason = missing('shim', 'namespaces', 'tun', 'ip')
 
-it.skipIf(reason !== '')(titled('carries node:http and RPC between namespaces', reason), () => {
+it.skipIf(reason !== '')(titleWithSkipReason('carries node:http and RPC between namespaces', reason), () => {
   const directory = mkdtempSync(join(tmpdir(), 'putnext-transport-'))
   const env = readerEnvironment(directory)
   const run = (command: string) =>

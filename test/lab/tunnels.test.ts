@@ -26,7 +26,7 @@ import { isHere } from '../../src/lab/topology/placement.ts'
 import { createNamespace, deleteNamespace } from '../../src/stack/host/namespace.ts'
 import { LinkControl } from '../../src/stack/host/netlink/links.ts'
 import { findProgram } from '../../src/stack/host/privilege.ts'
-import { missing, shim, titled } from '../../src/stack/host/testing/requirements.ts'
+import { missing, shim, titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { eventually } from '../support/eventually.ts'
 import { passMarker } from '../support/marker.ts'
 import { RUN_SEED, seededBytes } from '../support/seed.ts'
@@ -179,7 +179,7 @@ afterEach(() => {
   onWire = PASS
 })
 
-describe.skipIf(reason !== '')(titled('tunnels of a routed lab', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('tunnels of a routed lab', reason), () => {
   const host = (machine: number): string => `{kind: linux, machine: ${machine}}`
   beforeAll(() =>
     up(`nodes: {a: ${host(1)}, b: ${host(2)}, big: ${host(2)}, huge: ${host(3)}, c: ${host(2)},
@@ -343,7 +343,7 @@ describe.skipIf(reason !== '')(titled('tunnels of a routed lab', reason), () => 
   })
 })
 
-describe.skipIf(reason !== '')(titled('tunnels of an Ethernet', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('tunnels of an Ethernet', reason), () => {
   beforeAll(() =>
     up(`ethernet: true, links: [h -- s],
         nodes: {h: {kind: linux, machine: 1}, s: {machine: 2, services: {echo: true}}}`),

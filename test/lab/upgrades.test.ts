@@ -18,7 +18,7 @@ import { formatPublicKey } from '../../src/distributed/trust/signatures/minisign
 import { formatSecretKey, newSigningKey } from '../../src/distributed/trust/signatures/secret-key.ts'
 import { PACKAGE_ROOT } from '../../src/stack/host/package-path.ts'
 import { statFields } from '../../src/stack/host/process/processes.ts'
-import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
+import { missing, titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { freePort } from '../support/free-port.ts'
 import { answerAt, ask, ENDLESS_LOOP, isRunning, MAIN, webPackage } from '../support/kept-process.ts'
 import { until } from '../support/until.ts'
@@ -78,7 +78,7 @@ beforeAll(() => {
 })
 afterAll(() => rmSync(folder, { recursive: true, force: true }))
 
-describe.skipIf(reason !== '')(titled('a managed node in a namespace', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('a managed node in a namespace', reason), () => {
   let port = 0
   beforeAll(async () => {
     port = await freePort()
@@ -162,26 +162,29 @@ describe.skipIf(reason !== '')(titled('a managed node in a namespace', reason), 
   })
 })
 
-describe.skipIf(reason !== '')(titled('a managed node in one process with its lab', reason), () => {
-  it.each(['inproc', 'sim --pace 1'])(
-    'restarts for a package in mode %s, and keeps it after a kill',
-    async mode => {
-      const name = `pn${mode.split(' ')[0]}`
-      writeLab(name, '{}')
-      const words = [MAIN, 'lab', 'up', `${name}.yaml`, '--mode', ...mode.split(' ')]
-      const lab = spawn(process.execPath, words, { env, cwd: folder, stdio: 'ignore' })
-      const ended = once(lab, 'exit')
-      onTestFinished(() => void lab.kill('SIGKILL'))
-      await until(async () => (await run('config get web')).code === 0, 'the first report')
-      writeFileSync(at('idle.mjs'), 'export default { start() {} }')
-      await done('upgrade pack idle.mjs --version 1 --key a.key')
-      await done('upgrade start idle-1.tgz')
-      await done('config set web services.own.idle=package:idle --wait')
-      await done('lab fault kill hub')
-      await done('lab fault restart web')
-      expect((await statusOf()).centre.packages).toEqual({ idle: '1' })
-      await done(`lab down ${name}`)
-      await ended
-    },
-  )
-})
+describe.skipIf(reason !== '')(
+  titleWithSkipReason('a managed node in one process with its lab', reason),
+  () => {
+    it.each(['inproc', 'sim --pace 1'])(
+      'restarts for a package in mode %s, and keeps it after a kill',
+      async mode => {
+        const name = `pn${mode.split(' ')[0]}`
+        writeLab(name, '{}')
+        const words = [MAIN, 'lab', 'up', `${name}.yaml`, '--mode', ...mode.split(' ')]
+        const lab = spawn(process.execPath, words, { env, cwd: folder, stdio: 'ignore' })
+        const ended = once(lab, 'exit')
+        onTestFinished(() => void lab.kill('SIGKILL'))
+        await until(async () => (await run('config get web')).code === 0, 'the first report')
+        writeFileSync(at('idle.mjs'), 'export default { start() {} }')
+        await done('upgrade pack idle.mjs --version 1 --key a.key')
+        await done('upgrade start idle-1.tgz')
+        await done('config set web services.own.idle=package:idle --wait')
+        await done('lab fault kill hub')
+        await done('lab fault restart web')
+        expect((await statusOf()).centre.packages).toEqual({ idle: '1' })
+        await done(`lab down ${name}`)
+        await ended
+      },
+    )
+  },
+)

@@ -7,7 +7,7 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { findProgram } from '../../src/stack/host/privilege.ts'
-import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
+import { missing, titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { HANG_S } from '../support/until.ts'
 
 const COMMAND = fileURLToPath(new URL('../../dist/cli/main.js', import.meta.url))
@@ -60,7 +60,7 @@ const reason = [
 
 const ip = (line: string): string => execFileSync('ip', line.split(' '), { encoding: 'utf8' })
 
-describe.skipIf(reason !== '')(titled('a lab with an uplink', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('a lab with an uplink', reason), () => {
   let directory: string
   const putnext = (...words: string[]): string =>
     execFileSync('nsenter', [INTO_HOST, process.execPath, COMMAND, ...words], {

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import type { LabStatus } from '../../src/lab/inspect/status.ts'
-import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
+import { missing, titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { NO_STATE, run, temporaryState } from './host-state.ts'
 
 const CLI = fileURLToPath(new URL('../../dist/cli/main.js', import.meta.url))
@@ -52,50 +52,53 @@ function file(name: string, text: string): string {
   return join(state.path, name)
 }
 
-describe.skipIf(reason !== '')(titled('a module with wrong unfinished checksums', reason), () => {
-  beforeAll(() => {
-    state = temporaryState()
-    file('narrow.mjs', MODULE)
-  })
-  afterAll(() => {
-    putnext('lab', 'prune', '--all')
-    state.remove()
-  })
+describe.skipIf(reason !== '')(
+  titleWithSkipReason('a module with wrong unfinished checksums', reason),
+  () => {
+    beforeAll(() => {
+      state = temporaryState()
+      file('narrow.mjs', MODULE)
+    })
+    afterAll(() => {
+      putnext('lab', 'prune', '--all')
+      state.remove()
+    })
 
-  it('is refused by module check, which finds the port in its source', () => {
-    const { code, text } = putnext('module', 'check', join(state.path, 'narrow.mjs'))
-    expect(text).toMatch(/FAIL packets with unfinished.*\n.*unfinished TCP checksum.*\n +before: .* > 5201/)
-    expect(code).toBe(3)
-  })
+    it('is refused by module check, which finds the port in its source', () => {
+      const { code, text } = putnext('module', 'check', join(state.path, 'narrow.mjs'))
+      expect(text).toMatch(/FAIL packets with unfinished.*\n.*unfinished TCP checksum.*\n +before: .* > 5201/)
+      expect(code).toBe(3)
+    })
 
-  it('is named in virtual time, where the run stays the same', () => {
-    const [on, off] = [LAB, LAB.replace('verify: true', 'verify: false')].map(
-      lab => putnext('lab', 'up', '--mode', 'sim', file('sim.yaml', lab)).text,
-    )
-    expect(on!.match(/\S+ \S+ wrong packet 1,.*? checksum/g), on).toEqual([
-      'a: eth0/narrow: wrong packet 1, going down: the unfinished TCP checksum',
-    ])
-    expect(off).not.toContain('wrong packet')
-    // The hash of the trace covers events too, so it differs.
-    expect(on).toContain(off!.match(/iperf a -> b: .*\n\d+ packets/)![0])
-  })
+    it('is named in virtual time, where the run stays the same', () => {
+      const [on, off] = [LAB, LAB.replace('verify: true', 'verify: false')].map(
+        lab => putnext('lab', 'up', '--mode', 'sim', file('sim.yaml', lab)).text,
+      )
+      expect(on!.match(/\S+ \S+ wrong packet 1,.*? checksum/g), on).toEqual([
+        'a: eth0/narrow: wrong packet 1, going down: the unfinished TCP checksum',
+      ])
+      expect(off).not.toContain('wrong packet')
+      // The hash of the trace covers events too, so it differs.
+      expect(on).toContain(off!.match(/iperf a -> b: .*\n\d+ packets/)![0])
+    })
 
-  it('is named by lab status, on a cable and when pushed onto a running node', () => {
-    expect(putnext('lab', 'up', file('lab.yaml', LAB.split('events')[0]!))).toMatchObject({ code: 0 })
-    const blamedAfter = (host: string): string[] => {
-      expect(
-        putnext('lab', 'exec', `pnverify/${host}`, '--', 'bash', '-c', ': </dev/tcp/10.77.2.2/5201'),
-      ).toMatchObject({ code: 0 })
-      const [json, ...warnings] = putnext('lab', 'status', 'pnverify', '--json').text.split('\n')
-      expect(warnings.join('\n')).toContain('made wrong by the module')
-      const [status]: LabStatus[] = JSON.parse(json!).result.labs
-      return status!.wrongPackets!.map(({ node, module }) => `${node} ${module}`)
-    }
-    expect(blamedAfter('a')).toEqual(['fabric a:eth0:packets/narrow'])
-    expect(putnext('plumb', 'pnverify/b', 'push', 'eth1', 'narrow')).toMatchObject({ code: 0 })
-    expect(blamedAfter('c')).toEqual(['b eth1/narrow', 'fabric a:eth0:packets/narrow'])
-    const { code, text } = putnext('lab', 'status')
-    expect(code).toBe(3)
-    expect(text).toMatch(/b: eth1\/narrow: wrong-packets \d+, going up: the unfinished TCP/)
-  })
-})
+    it('is named by lab status, on a cable and when pushed onto a running node', () => {
+      expect(putnext('lab', 'up', file('lab.yaml', LAB.split('events')[0]!))).toMatchObject({ code: 0 })
+      const blamedAfter = (host: string): string[] => {
+        expect(
+          putnext('lab', 'exec', `pnverify/${host}`, '--', 'bash', '-c', ': </dev/tcp/10.77.2.2/5201'),
+        ).toMatchObject({ code: 0 })
+        const [json, ...warnings] = putnext('lab', 'status', 'pnverify', '--json').text.split('\n')
+        expect(warnings.join('\n')).toContain('made wrong by the module')
+        const [status]: LabStatus[] = JSON.parse(json!).result.labs
+        return status!.wrongPackets!.map(({ node, module }) => `${node} ${module}`)
+      }
+      expect(blamedAfter('a')).toEqual(['fabric a:eth0:packets/narrow'])
+      expect(putnext('plumb', 'pnverify/b', 'push', 'eth1', 'narrow')).toMatchObject({ code: 0 })
+      expect(blamedAfter('c')).toEqual(['b eth1/narrow', 'fabric a:eth0:packets/narrow'])
+      const { code, text } = putnext('lab', 'status')
+      expect(code).toBe(3)
+      expect(text).toMatch(/b: eth1\/narrow: wrong-packets \d+, going up: the unfinished TCP/)
+    })
+  },
+)

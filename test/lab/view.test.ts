@@ -14,7 +14,7 @@ import { RunningLab } from '../../src/lab/netns/running-lab.ts'
 import { isPaused } from '../../src/lab/state/marks.ts'
 import { ControlClient } from '../../src/node/control/client.ts'
 import { hostNowUs } from '../../src/node/watch/host-clock.ts'
-import { missing, shim, titled } from '../../src/stack/host/testing/requirements.ts'
+import { missing, shim, titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { Timeline } from '../../src/tools/timeline/timeline.ts'
 import { NamespaceFeed } from '../../src/tools/view/namespace-feed.ts'
 import { eventually } from '../support/eventually.ts'
@@ -33,7 +33,7 @@ links: [n1 -- n2, n1 -- host]
 `
 const HOST = '10.77.3.2'
 
-describe.skipIf(reason !== '')(titled('view of a lab in namespaces', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('view of a lab in namespaces', reason), () => {
   it('has the faults of everybody, the packets of kernels, the first steps of nodes, and a new map', async () => {
     const folder = temporaryState()
     const state = join(folder.path, 's')

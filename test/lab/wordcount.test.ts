@@ -10,7 +10,7 @@ import { gzipSync } from 'node:zlib'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { partitionOf } from '../../src/features/cluster/service/mapreduce/keys.ts'
 import { Prng } from '../../src/stack/base/prng.ts'
-import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
+import { missing, titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { sized } from '../support/run-size.ts'
 import { until } from '../support/until.ts'
 import { NO_STATE, run, temporaryState } from './host-state.ts'
@@ -42,7 +42,7 @@ function writeText(path: string): Map<string, number> {
   return counts
 }
 
-describe.skipIf(reason !== '')(titled('wordcount.yaml, in namespaces', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('wordcount.yaml, in namespaces', reason), () => {
   let state = NO_STATE
   let folder = ''
   const putnext = (...args: string[]): { code: number; text: string } =>

@@ -9,7 +9,7 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { checkExercise } from '../../src/features/lecture/cli/course/check-exercise.ts'
 import { labsOf, loadMaterial, readLesson } from '../../src/features/lecture/cli/course/material.ts'
 import { PARTS, type PartName, partFile } from '../../src/features/lecture/cli/course/parts.ts'
-import { failureOf } from '../../src/features/lecture/cli/course/verdict.ts'
+import { toCheckFailure } from '../../src/features/lecture/cli/course/verdict.ts'
 import type { Topology } from '../../src/lab/topology/topology.ts'
 import { MARK_KINDS } from '../../src/stack/base/mark.ts'
 import { PACKAGE_ROOT } from '../../src/stack/host/package-path.ts'
@@ -68,7 +68,7 @@ async function firstFailure(part: PartName, text: string): Promise<string | null
     for (const check of Object.values(checks)) await check(exercise)
     return null
   } catch (error) {
-    return failureOf(error, '/').message
+    return toCheckFailure(error, '/').message
   }
 }
 

@@ -8,7 +8,7 @@
 
 import type { Model, Move } from '../../src/distributed/campaign/explore.ts'
 import * as core from '../../src/distributed/lecture/election/election.ts'
-import { ruleOf } from '../../src/distributed/lecture/election/rules.ts'
+import { createRule } from '../../src/distributed/lecture/election/rules.ts'
 import {
   allOf,
   type Envelope,
@@ -81,13 +81,13 @@ export class ElectionRuns implements Model<ElectionWorld> {
 
   constructor(count: number, limits: ElectionLimits) {
     this.limits = limits
-    const rule = ruleOf('largest', count, 1)
+    const rule = createRule('largest', count, 1)
     const members = Array.from({ length: count }, (_, self) => core.startMember(self, count, rule))
     this.first = { members: members.map(one => this.members.of(one)), sent: [] }
   }
 
   at({ members }: ElectionWorld): core.ElectionMember[] {
-    const rule = ruleOf('largest', members.length, 1)
+    const rule = createRule('largest', members.length, 1)
     return members.map(number => ({ ...this.members.all[number]!, rule }))
   }
 

@@ -5,19 +5,19 @@
 
 import * as core from '../../src/distributed/lecture/election/election.ts'
 import {
-  atRest,
-  boundOf,
-  type Paced,
+  idleMember,
+  maxElectionTime,
+  type PacedMember,
   type PacedStep,
   receivePaced,
   tick,
   wake,
 } from '../../src/distributed/lecture/election/pace.ts'
 import {
-  betterOf,
+  betterNomination,
+  createRule,
   type Nomination,
   type RuleName,
-  ruleOf,
 } from '../../src/distributed/lecture/election/rules.ts'
 import { type Envelope, has } from '../../src/distributed/store/commit/sites.ts'
 import { Prng } from '../../src/stack/base/prng.ts'
@@ -42,7 +42,7 @@ export interface RunResult {
 }
 
 interface Place {
-  paced: Paced
+  paced: PacedMember
   /** What its disk has. */
   kept: core.ElectionRecord
   /** Its disk writes until then, and nothing else happens on it. */
@@ -65,7 +65,7 @@ export class ElectionNetwork {
   /** Until a majority is connected. */
   private readonly lossPercent: number
   private readonly mistake: Mistake
-  private readonly rule: ReturnType<typeof ruleOf>
+  private readonly rule: ReturnType<typeof createRule>
   private now = 0
   private order = 0
   private crashes = 0
@@ -80,7 +80,7 @@ export class ElectionNetwork {
     this.random = new Prng(seed)
     this.lossPercent = this.random.below(90)
     this.mistake = mistake
-    this.rule = ruleOf(rule, count, 1 + this.random.below(count))
+    this.rule = createRule(rule, count, 1 + this.random.below(count))
     const order = Array.from({ length: count }, (_, at) => [this.random.int32(), at] as const).sort(
       ([a], [b]) => a - b,
     )
@@ -92,7 +92,7 @@ export class ElectionNetwork {
       const nominee = isOther ? (this.chance(2) ? null : this.random.below(count)) : self
       const member = core.startMember(self, count, this.rule, nominee)
       const kept = member.kept
-      return { paced: atRest(member, instant(0)), kept, busyUntil: 0, life: 1, seen: [] }
+      return { paced: idleMember(member, instant(0)), kept, busyUntil: 0, life: 1, seen: [] }
     })
     this.isCut = this.places.map(() => this.places.map(() => false))
   }
@@ -115,7 +115,7 @@ export class ElectionNetwork {
     for (let at = this.random.below(2_000); at < TROUBLE_MS; at += this.random.below(1_500))
       this.at(at, () => this.trouble())
     this.at(TROUBLE_MS, () => this.calm())
-    const boundMs = TROUBLE_MS + SLOW_MS + boundOf(PACE) / 1_000
+    const boundMs = TROUBLE_MS + SLOW_MS + maxElectionTime(PACE) / 1_000
     let endedMs = 0
     while (this.problem === null && this.queue.length > 0 && this.queue[0]!.at <= boundMs) {
       const { at, act } = this.queue.shift()!
@@ -152,7 +152,7 @@ export class ElectionNetwork {
   }
 
   /** Something happens on a member as soon as its disk is ready; never, if it dies before. */
-  private act(self: number, what: (paced: Paced) => PacedStep): void {
+  private act(self: number, what: (paced: PacedMember) => PacedStep): void {
     const place = this.places[self]!
     const { life } = place
     if (life < 0) return
@@ -241,7 +241,7 @@ export class ElectionNetwork {
     const all = this.places.flatMap((_, at) =>
       has(acknowledgedBy, at) ? (this.judged.get(`${round} ${at}`) ?? []) : [],
     )
-    const best = all.reduce<Nomination | null>((a, b) => betterOf(this.rule, a, b), null)
+    const best = all.reduce<Nomination | null>((a, b) => betterNomination(this.rule, a, b), null)
     if (best?.nominee !== announced)
       this.problem ??= `${announced} is announced, and ${best?.nominee} was better`
     this.announced.add(announced)
@@ -286,7 +286,7 @@ export class ElectionNetwork {
     place.seen = []
     const { crash = (member: core.ElectionMember) => member } = this.mistake
     const member = crash(core.restartMember({ ...place.paced.member, kept: place.kept }))
-    place.paced = atRest(member, this.time)
+    place.paced = idleMember(member, this.time)
     if (member.kept.round > 0 && member.kept.winner === null) this.begin(self)
   }
 

@@ -6,7 +6,7 @@ import { endOfPrefix } from '../../src/distributed/store/client/text-keys.ts'
 import { parseLab } from '../../src/entry/lab.ts'
 import type { Node } from '../../src/entry/node.ts'
 import { jobKey, sourcesKey } from '../../src/features/cluster/service/mapreduce/job/job-keys.ts'
-import { splitsOf } from '../../src/features/cluster/service/mapreduce/job/splits.ts'
+import { computeSplits } from '../../src/features/cluster/service/mapreduce/job/splits.ts'
 import {
   cancelJob,
   removeJob,
@@ -19,7 +19,7 @@ import {
   type JobState,
   StepKind,
 } from '../../src/features/cluster/service/mapreduce/mapreduce-types.ts'
-import { MemorySink } from '../../src/features/cluster/service/mapreduce/memory-workplace.ts'
+import { MemorySink } from '../../src/features/cluster/service/mapreduce/memory-task-backend.ts'
 import { MapReduceService } from '../../src/features/cluster/service/mapreduce/service.ts'
 import { MemorySource } from '../../src/features/cluster/service/mapreduce/task/bytes-source.ts'
 import type { RunPart } from '../../src/features/cluster/service/mapreduce/task/records.ts'
@@ -146,7 +146,7 @@ const FILES = TEXTS.map(({ name, bytes }, input) => ({ path: name, size: bytes.l
 /** The same steps, one after the other, in one process. */
 async function sequential(steps: JobSteps): Promise<string[]> {
   const made: { parts: readonly RunPart[]; bytes: Buffer }[] = []
-  for (const { file, start, end } of splitsOf(FILES, SPEC.maps)) {
+  for (const { file, start, end } of computeSplits(FILES, SPEC.maps)) {
     const sink = new MemorySink()
     const origin = { file: TEXTS[file]!.name, input: file }
     const input = new MemorySource(TEXTS[file]!.bytes)

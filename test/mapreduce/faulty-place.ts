@@ -1,11 +1,15 @@
 /** A simulated worker that hangs, is slow, or has trouble with its disk. */
 
 import {
-  MemoryWorkplace,
+  MemoryTaskBackend,
   SharedFolder,
-} from '../../src/features/cluster/service/mapreduce/memory-workplace.ts'
-import { WorkerTrouble } from '../../src/features/cluster/service/mapreduce/worker-trouble.ts'
-import type { DraftPart, MapMade, MapWork } from '../../src/features/cluster/service/mapreduce/workplace.ts'
+} from '../../src/features/cluster/service/mapreduce/memory-task-backend.ts'
+import type {
+  DraftPart,
+  MapOutput,
+  MapWork,
+} from '../../src/features/cluster/service/mapreduce/task-backend.ts'
+import { WorkerTrouble } from '../../src/features/cluster/service/mapreduce/worker-fault.ts'
 import { delay } from '../../src/stack/base/delay.ts'
 
 export class FaultyFolder extends SharedFolder {
@@ -14,7 +18,7 @@ export class FaultyFolder extends SharedFolder {
   beforePublish: () => Promise<unknown> = async () => {}
 }
 
-export class FaultyPlace extends MemoryWorkplace {
+export class FaultyPlace extends MemoryTaskBackend {
   /** Tasks that begin now never end. */
   hangs = false
   /** The next task takes so many times as long. */
@@ -39,7 +43,7 @@ export class FaultyPlace extends MemoryWorkplace {
     await super.work(signal, onProgress, slowness)
   }
 
-  override async map(work: MapWork): Promise<MapMade> {
+  override async map(work: MapWork): Promise<MapOutput> {
     if (this.hasNoScratch) throw new WorkerTrouble('no space left on device')
     return super.map(work)
   }

@@ -16,7 +16,7 @@ import { flat, insertBetween, makeRig, makeTestRuntime, moduleCompliance } from 
 import { withTransport } from 'putnext/transport'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { proxy } from '../../docs/examples/modules/proxy.ts'
-import { portDriverMistake } from '../../src/node/config/network.ts'
+import { portDriverProblem } from '../../src/node/config/network.ts'
 import { type TunHost, tunDriver } from '../../src/stack/driver/tun.ts'
 import { wireguardDriver } from '../../src/stack/driver/wireguard/driver.ts'
 import { loopbackDriver } from '../../src/stack/inet/ip/output/loopback.ts'
@@ -170,7 +170,7 @@ describe('a port that cannot act', () => {
       wireguardDriver({} as never, {} as never),
     ]
     for (const { name, isConnectionless = false } of drivers)
-      expect(portDriverMistake(name) !== null, name).toBe(isConnectionless)
+      expect(portDriverProblem(name) !== null, name).toBe(isConnectionless)
   })
 
   it("is refused for a user's protocol with datagram sockets, and for a user's driver", async () => {

@@ -7,7 +7,7 @@ import { afterAll, describe, expect, it, onTestFinished } from 'vitest'
 import { FEATURES } from '../../src/entry/features.ts'
 import { openOwnLink } from '../../src/node/links/own-link.ts'
 import { OwnModules } from '../../src/node/modules/own-modules.ts'
-import { failedModulesOf, uniteFailures } from '../../src/node/plumbing/failed-modules.ts'
+import { failedModulesOf, mergeFailures } from '../../src/node/plumbing/failed-modules.ts'
 import { freemsg, putnext, Stream, seconds } from '../../src/stack/checks/index.ts'
 import { KINDS, type KindName, promiseRule } from '../../src/stack/checks/kinds.ts'
 import { numberedPacket } from '../../src/stack/checks/testing/packets.ts'
@@ -226,7 +226,7 @@ it.each<[KindName, KindName]>([
 ])('keeps the failure of the kind %s when %s of the same name is mended', async (kept, mended) => {
   const { runtime, fail, mend, verdict } = begin()
   const places = [(await fail(kept, THROWS)).place, (await fail(mended, THROWS)).place]
-  expect(uniteFailures([failedModulesOf(runtime)]).map(({ place }) => place)).toEqual(places)
+  expect(mergeFailures([failedModulesOf(runtime)]).map(({ place }) => place)).toEqual(places)
   expect(verdict()).toHaveLength(2)
   await mend(mended)
   expect(runtime.failures.list()).toMatchObject([{ place: places[0], count: 1 }])

@@ -8,7 +8,7 @@ import { afterAll, expect, it, onTestFinished } from 'vitest'
 import { COMMANDS, GROUPS } from '../../src/entry/commands.ts'
 import { readJournal, summarize } from '../../src/lab/state/journal.ts'
 import { isAlive } from '../../src/lab/state/marks.ts'
-import type { CodeStatus, LabAnswer, NowAnswer, PlumbingAnswer } from '../../src/tools/timeline/answers.ts'
+import type { CodeStatus, LabReply, NowReply, PlumbingReply } from '../../src/tools/timeline/api-types.ts'
 import { runLine } from '../support/cli/run-line.ts'
 import { showPage } from '../support/cli/show-page.ts'
 import { freePort } from '../support/free-port.ts'
@@ -29,7 +29,7 @@ async function create(name: string, flags = ''): Promise<{ lab: string; file: st
 async function show(line: string) {
   const page = await showPage(PROGRAM, line, env)
   const status = async (condition: (code: CodeStatus) => boolean): Promise<CodeStatus> => {
-    let found: NowAnswer['code']
+    let found: NowReply['code']
     await page.when(({ code }) => (found = code) !== undefined && condition(found))
     return found!
   }
@@ -37,7 +37,7 @@ async function show(line: string) {
   const counts = (node: string, module: string, counter: string) =>
     until(async () => {
       await delay(50)
-      const { now } = await page.ask<PlumbingAnswer>(`plumbing?q=${JSON.stringify({ node })}`)
+      const { now } = await page.ask<PlumbingReply>(`plumbing?q=${JSON.stringify({ node })}`)
       const instances = now?.streams.flatMap(stream => stream.instances) ?? []
       return instances.some(one => one.module === module && one.counters[counter]! > 0)
     })
@@ -53,7 +53,7 @@ it('runs each save, shows each kind of mistake at its line, and recovers', async
   const page = await show(`view ${lab}`)
   const line = text.split('\n').indexOf('const EVERY = 0') + 1
   expect(await page.wrongAt('= = 0')).toMatchObject({ state: 'stopped' })
-  expect((await page.ask<LabAnswer>('lab')).opening.plumbing).toBe('client')
+  expect((await page.ask<LabReply>('lab')).opening.plumbing).toBe('client')
 
   // The helper does not exist yet, and the editor saves by a rename.
   writeFileSync(`${file}~`, text.replace('const EVERY = 0', "import { EVERY } from './helper.mjs'"))
@@ -84,7 +84,7 @@ it('runs each save, shows each kind of mistake at its line, and recovers', async
   await page.when(({ findings }) => findings.some(one => one.text.includes('1 failure of the module hop')))
   writeFileSync(file, text.replace('dropped: 0 }', 'dropped: 0, fresh: 1 }'))
   await page.counts('client', 'hop', 'fresh')
-  const { code, findings } = await page.ask<NowAnswer>('now')
+  const { code, findings } = await page.ask<NowReply>('now')
   expect(code).toMatchObject({ state: 'runs', mistake: null })
   expect(findings.filter(one => one.text.includes('failure'))).toEqual([])
 
@@ -131,7 +131,7 @@ it("runs a student's file in the simulated lab of a lesson", async () => {
   await page.wrongAt('the hole is not filled yet')
   writeFileSync(`${folder}/course/streams.mjs`, readFileSync('docs/course/streams/solution.mjs'))
   await page.when(({ code, extent }) => code?.saves === 1 && code.state === 'runs' && extent.seconds > 0.3)
-  expect(await page.ask<NowAnswer>('now')).toMatchObject({ code: { mistake: null }, abilities: { pace: 1 } })
+  expect(await page.ask<NowReply>('now')).toMatchObject({ code: { mistake: null }, abilities: { pace: 1 } })
   const other = await runLine(PROGRAM, `course start leases --mine --folder ${folder}/course`, { env })
   expect(other).toMatchObject({ code: 2, stderr: expect.stringContaining('does not run the code') })
 })

@@ -9,9 +9,9 @@ import { makeTestRuntime } from '../../src/stack/checks/testing/runtime.ts'
 import { defineConnectionModule } from '../../src/stack/module/connection.ts'
 import { defineOptions, defineQueue } from '../../src/stack/module/queue.ts'
 import { definePacketModule, type Packet, type PacketModuleOptions } from '../../src/stack/packet/index.ts'
-import { optionsOf as optionsOfControl } from '../../src/stack/transport/congestion/controls.ts'
+import { parseControlOptions as optionsOfControl } from '../../src/stack/transport/congestion/controls.ts'
 import { defineCongestionControl, newreno } from '../../src/stack/transport/congestion/index.ts'
-import { optionsOf } from '../../src/tools/cli/plumb/plumb.ts'
+import { parseOptions } from '../../src/tools/cli/plumb/plumb.ts'
 
 const read = (options: PacketModuleOptions) => ({
   label: options.text('label', 'none'),
@@ -38,7 +38,7 @@ const control = defineCongestionControl({ ...newreno, name: 'mine', options: def
 
 const SOURCES: Record<string, (key: string, word: string, yaml: string) => unknown> = {
   YAML: (key, _, yaml) => readOptions('mine', parse(`${key}: ${yaml}`), read),
-  'a command line': (key, word) => readOptions('mine', optionsOf([`${key}=${word}`]).options, read),
+  'a command line': (key, word) => readOptions('mine', parseOptions([`${key}=${word}`]).options, read),
   'a queue': (key, word) => readNamedOptions(`mine:${key}=${word}`, queue.options!, 'mine', 'ERR_BAD_CONFIG'),
   'a congestion control': (key, word) => optionsOfControl(control, `mine:${key}=${word}`),
 }
@@ -84,7 +84,7 @@ it('refuses a number for a text, since its digits may have changed', () => {
   expect(() => readOptions('mine', parse('label: 007'), read)).toThrow(
     `mine: "label" must be text; put it in quotes, which on a command line are label='"..."'`,
   )
-  expect(readOptions('mine', optionsOf(['label="7"']).options, read).label).toBe('7')
+  expect(readOptions('mine', parseOptions(['label="7"']).options, read).label).toBe('7')
 })
 
 it.each<(options: PacketModuleOptions) => unknown>([

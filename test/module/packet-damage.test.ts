@@ -19,8 +19,8 @@ import {
   setTcpOption,
   translateIp,
 } from '../../src/stack/packet/index.ts'
-import { PacketJudge } from '../../src/stack/packet/verify/judge.ts'
-import { snapshotOf } from '../../src/stack/packet/verify/snapshot.ts'
+import { PacketValidator } from '../../src/stack/packet/verify/judge.ts'
+import { takeSnapshot } from '../../src/stack/packet/verify/snapshot.ts'
 import { freemsg } from '../../src/stack/streams/mblk/alloc.ts'
 import { type Mblk, OFFLOAD_CSUM_VALID } from '../../src/stack/streams/mblk/mblk.ts'
 import { hex, packetRig } from '../support/inet/packet-rig.ts'
@@ -72,7 +72,7 @@ function isValid(mp: Mblk | null): boolean {
   if (mp === null) return false
   packet.open(mp)
   const hasChecksum = packet.checksumAt >= 0 && !packet.isFragment
-  const problem = new PacketJudge().problemOf(snapshotOf(packet.take()!, false))
+  const problem = new PacketValidator().findProblem(takeSnapshot(packet.take()!, false))
   freemsg(mp)
   return hasChecksum && problem === null
 }

@@ -6,7 +6,7 @@ import { afterEach, describe, expect, it, onTestFinished } from 'vitest'
 import { flat } from '../../src/stack/checks/testing/messages.ts'
 import { makeTestRuntime } from '../../src/stack/checks/testing/runtime.ts'
 import { findProgram } from '../../src/stack/host/privilege.ts'
-import { titled } from '../../src/stack/host/testing/requirements.ts'
+import { titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import {
   buildFragments,
   buildMessage,
@@ -211,7 +211,7 @@ describe.each([V4, V6])('fragmentPacket from $source', ends => {
 
 const reason = findProgram(['tshark']) === null ? 'no tshark' : ''
 
-it.skipIf(reason !== '')(titled('makes packets whose checksums tshark accepts', reason), () => {
+it.skipIf(reason !== '')(titleWithSkipReason('makes packets whose checksums tshark accepts', reason), () => {
   const fragmented = (spec: PacketSpec): Uint8Array[] => {
     const parts: Uint8Array[] = []
     packet.open(buildMessage(arena, spec))

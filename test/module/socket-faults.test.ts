@@ -1,7 +1,7 @@
 /** What a module's mistake does to a connection, a listener and a datagram socket, and what the status says then. */
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { replaceInstances } from '../../src/node/modules/reload.ts'
-import { answersFor, blameModules } from '../../src/node/modules/stray-faults.ts'
+import { attributeErrors, blameModules } from '../../src/node/modules/stray-faults.ts'
 import { dismissOn, failedModulesOf } from '../../src/node/plumbing/failed-modules.ts'
 import * as s from '../../src/stack/checks/index.ts'
 import { makeTestRuntime } from '../../src/stack/checks/testing/runtime.ts'
@@ -204,7 +204,7 @@ describe('an error after the last instance has closed is listed', () => {
     const module = plain()
     const error = Object.assign(new Error('late'), { stack: 'Error: late\n    at /mine.mjs:3:1' })
     const version = { url: 'file:///mine.mjs', real: '/mine.mjs', changedMs: 0, imports: new Map() }
-    answersFor(runtime, { version, modules: [module], controls: [], queues: [] })
+    attributeErrors(runtime, { version, modules: [module], controls: [], queues: [] })
     blameModules(error, false)
     expect(failures()).toEqual(['mine on no-stream: late'])
     dismissOn(runtime, {})

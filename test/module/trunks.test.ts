@@ -16,7 +16,7 @@ import { Captures } from '../../src/node/plumbing/captures.ts'
 import * as streams from '../../src/stack/checks/index.ts'
 import { defineDriver } from '../../src/stack/driver/index.ts'
 import { PACKAGE_ROOT } from '../../src/stack/host/package-path.ts'
-import { missingProgram, titled } from '../../src/stack/host/testing/requirements.ts'
+import { missingProgram, titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { startSimulation } from '../support/sim/simulation.ts'
 
 const VLAN = `${PACKAGE_ROOT}docs/examples/modules/vlan.ts`
@@ -84,7 +84,7 @@ const countersOf = (node: Node, name: string) => streamOf(node, name)!.instances
 describe('two VLANs on one trunk', () => {
   const reason = missingProgram('tshark')
   it.skipIf(reason !== '')(
-    titled('carry whole frames with their tags, as tshark sees it', reason),
+    titleWithSkipReason('carry whole frames with their tags, as tshark sees it', reason),
     async () => {
       const { a, answering } = await start(VLANS)
       const file = join(folder, 'trunk.pcapng')

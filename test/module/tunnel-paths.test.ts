@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest'
 import { FEATURES } from '../../src/entry/features.ts'
 import { parseLab } from '../../src/entry/lab.ts'
 import { simulateLab } from '../../src/lab/sim/lab.ts'
-import { usualHost } from '../../src/lab/topology/addressing.ts'
+import { canonicalHost } from '../../src/lab/topology/addressing.ts'
 import { nodeOf, type Topology } from '../../src/lab/topology/topology.ts'
 import { PACKAGE_ROOT } from '../../src/stack/host/package-path.ts'
 
@@ -42,13 +42,13 @@ describe.each([
         const addressOf = (node: string, way: string): string => {
           const link = plan.links.find(({ ends }) => ends.every(end => [node, way].includes(end.node)))
           const { addresses } = link?.ends.find(end => end.node === node) ?? nodeOf(plan, node)
-          return usualHost(addresses.find(text => text.includes(':') === (family === 6))!)
+          return canonicalHost(addresses.find(text => text.includes(':') === (family === 6))!)
         }
         const end = (remote: string): object => ({ driver: { [driver]: { ...options, remote } } })
         const at = { n1: end(addressOf('n2', two)), n2: end(addressOf('n1', one)) }
         const links = [...CABLES, { name: 'overlay', endpoints: ['n1:t', 'n2:t'], at }]
         const into = (host: string): object => ({
-          routes: [{ to: `${usualHost(nodeOf(plan, host).addresses[0]!)}/32`, link: 'overlay' }],
+          routes: [{ to: `${canonicalHost(nodeOf(plan, host).addresses[0]!)}/32`, link: 'overlay' }],
         })
         const leaves = { ...nodes, n1: into('b'), n2: into('a') }
         const ping = (second: number): string => `at ${second}s: ping a b every=100ms for=450ms`

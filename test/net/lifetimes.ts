@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { checkNodeConfig, Node } from '../../src/entry/node.ts'
-import { titled } from '../../src/stack/host/testing/requirements.ts'
+import { titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 
 const PROGRAM = fileURLToPath(new URL('lifetime-program.mjs', import.meta.url))
 /** Whoever goes on is still there then; whoever is to end is there no more, on the slowest machine. */
@@ -41,7 +41,7 @@ export function describeLifetimes(goesOn: Record<string, boolean>): void {
   describe.each(['kernel', 'node', 'kernelHost', 'ipc'])('on %s', host => {
     for (const [name, isHeld] of Object.entries(goesOn))
       it.skipIf(host === 'kernel' && name.includes('below'))(
-        titled(
+        titleWithSkipReason(
           `${name}: ${isHeld ? 'goes on' : 'ends'}`,
           host === 'kernel' && name.includes('below') ? 'needs our stack' : '',
         ),

@@ -5,8 +5,8 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { titled } from '../../src/stack/host/testing/requirements.ts'
-import { CopyProfiler, whyNoProfiler } from '../../src/tools/copies/profiler.ts'
+import { titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
+import { CopyProfiler, profilerProblem } from '../../src/tools/copies/profiler.ts'
 import { CERTIFICATE, KEY } from './certificate.ts'
 
 const MIB = 1024 * 1024
@@ -43,8 +43,8 @@ it('has totals that are the sums of their rows', () => {
   expect(totals.filter(({ total, sum }) => total !== sum)).toEqual([])
 })
 
-const reason = whyNoProfiler() ?? ''
-describe.skipIf(reason !== '')(titled('the copies that remain', reason), () => {
+const reason = profilerProblem() ?? ''
+describe.skipIf(reason !== '')(titleWithSkipReason('the copies that remain', reason), () => {
   let directory: string
   let profiler: CopyProfiler
   let program: ChildProcess

@@ -6,8 +6,8 @@ import { checkNodeConfig } from '../../src/entry/node.ts'
 import { World } from '../../src/entry/sim.ts'
 import { RCODE, TYPE } from '../../src/node/dns/constants.ts'
 import { Forwarder } from '../../src/node/dns/forwarder.ts'
-import { addressesIn, queryFor } from '../../src/node/dns/queries.ts'
-import { DnsResolver, type Known } from '../../src/node/dns/resolver.ts'
+import { addressesIn, encodeQuery } from '../../src/node/dns/queries.ts'
+import { DnsResolver, type ResolverConfig } from '../../src/node/dns/resolver.ts'
 import { NodeDns } from '../../src/node/gateway/relay/node-dns.ts'
 import { resolveName } from '../../src/stack/socket/connect-name.ts'
 import { noteNetworkChange } from '../../src/stack/transport/network-changes.ts'
@@ -30,7 +30,7 @@ const world = new World({ seed: 1, onEvent: (_, { name, text }) => events.push(`
 let node: Node
 let served: ReturnType<typeof serveDns>
 let habit: Habit
-let known: Known
+let known: ResolverConfig
 let resolver: DnsResolver
 
 beforeAll(async () => {
@@ -209,7 +209,7 @@ describe('dns: the forwarder', () => {
     let current: string[] = []
     const dns = new NodeDns(node, () => Promise.resolve(current))
     const ask = async () => {
-      const answer = await dns.ask(queryFor('a.test', TYPE.A), 512, await dns.servers())
+      const answer = await dns.query(encodeQuery('a.test', TYPE.A), 512, await dns.servers())
       return addressesIn(answer!, 'a.test', TYPE.A)
     }
     expect(await dns.servers()).toEqual([])
@@ -228,7 +228,7 @@ describe('dns: the forwarder', () => {
   ])('drops an answer that is %s when the network changes', async (state, former) => {
     const forwarder = new Forwarder(node, [{ address: FIRST, port: 53 }])
     const ask = async () =>
-      addressesIn((await forwarder.ask(queryFor('a.test', TYPE.A), 512))!, 'a.test', TYPE.A)
+      addressesIn((await forwarder.forward(encodeQuery('a.test', TYPE.A), 512))!, 'a.test', TYPE.A)
     habit = former
     const early = ask()
     await world.run(500)
@@ -247,7 +247,7 @@ describe('dns: the forwarder', () => {
     ['refused-always', RCODE.REFUSED],
   ])('%s', async (label, expected) => {
     const servers = serversOf(SCENES[label]!).map(address => ({ address, port: 53 }))
-    const answer = await world.until(new Forwarder(node, servers).ask(queryFor(label, TYPE.A), 512))
+    const answer = await world.until(new Forwarder(node, servers).forward(encodeQuery(label, TYPE.A), 512))
     expect(answer && (answer[3]! & 15 || addressesIn(answer, label, TYPE.A))).toEqual(expected)
   })
 })

@@ -6,7 +6,7 @@ import { PNG } from 'pngjs'
 import type { Browser, Page } from 'puppeteer-core'
 import { expect, onTestFinished } from 'vitest'
 import { openPage } from '../../src/tools/view/page-node.ts'
-import type { Shown } from '../../src/tools/view/service/shown.ts'
+import type { PageSource } from '../../src/tools/view/service/page-source.ts'
 import { HANG_MS } from '../support/until.ts'
 
 export { findBrowser, startBrowser } from '../../scripts/project/browsers.mjs'
@@ -27,7 +27,7 @@ export interface Visit {
  * Opens a tab that ends with the test. The test fails if the page throws.
  * @param target - a URL, or something for which a server is started
  */
-export async function visit(browser: Browser, target: string | Shown, how: Visit = {}): Promise<Page> {
+export async function visit(browser: Browser, target: string | PageSource, how: Visit = {}): Promise<Page> {
   const { width = 1_280, height = 800, isDark = false } = how
   const served = typeof target === 'string' ? { url: target, close: () => {} } : await openPage(target)
   const page = await browser.newPage()

@@ -1,21 +1,21 @@
 /** The page loses no capture, changes no stream from the past, and shows whole names. */
 import type { Browser } from 'puppeteer-core'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { titled } from '../../src/stack/host/testing/requirements.ts'
+import { titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { Timeline } from '../../src/tools/timeline/timeline.ts'
-import type { OwnControls } from '../../src/tools/view/own-controls.ts'
-import type { Shown } from '../../src/tools/view/service/shown.ts'
+import type { LocalControls } from '../../src/tools/view/local-controls.ts'
+import type { PageSource } from '../../src/tools/view/service/page-source.ts'
 import { eventually } from '../support/eventually.ts'
 import { outlineOfNodes } from '../support/timeline-entries.ts'
 import { expectAccessible, findBrowser, startBrowser, visit } from './browser.ts'
 import { open, press, runningLab, spot } from './map-user.ts'
 import { textsOf } from './view-command.ts'
 
-const started = ({ controls }: Shown): Promise<void> => (controls as OwnControls).attached
+const started = ({ controls }: PageSource): Promise<void> => (controls as LocalControls).attached
 
 const reason = findBrowser('chrome') === null ? 'no Chromium' : ''
 
-describe.skipIf(reason !== '')(titled('page/keeping in Chromium', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('page/keeping in Chromium', reason), () => {
   let browser: Browser
   beforeAll(async () => void (browser = await startBrowser()))
   afterAll(() => browser.close())

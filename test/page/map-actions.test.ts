@@ -1,11 +1,11 @@
 /** Every kind of action of the map and the plumbing, on a lab that runs. */
 import { expect, it, onTestFinished, vi } from 'vitest'
-import { titled } from '../../src/stack/host/testing/requirements.ts'
+import { titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { expectAccessible, findBrowser, startBrowser, visit } from './browser.ts'
 import { open, press, runningLab, spot, textOf } from './map-user.ts'
 
 it.skipIf(findBrowser('chrome') === null)(
-  titled(
+  titleWithSkipReason(
     'breaks and mends a lab that runs, pushes a module and captures',
     findBrowser('chrome') === null ? 'no Chromium' : '',
   ),

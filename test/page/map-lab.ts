@@ -9,7 +9,7 @@ import type {
   TimelineEntry,
 } from '../../src/node/watch/entries.ts'
 import { Timeline } from '../../src/tools/timeline/timeline.ts'
-import type { Shown } from '../../src/tools/view/service/shown.ts'
+import type { PageSource } from '../../src/tools/view/service/page-source.ts'
 
 export const ODD_NAME = '<img src=x onerror=alert(1)>'
 
@@ -80,7 +80,7 @@ const fault = (action: string, target: string, options = {}): FaultEntry => ({
   options,
 })
 
-export function recordedLab(): Shown {
+export function recordedLab(): PageSource {
   const timeline = new Timeline(OUTLINE)
   timeline.add([
     ...samplesAt(0),

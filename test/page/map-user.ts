@@ -4,7 +4,7 @@ import { expect, onTestFinished } from 'vitest'
 import { FEATURES } from '../../src/entry/features.ts'
 import { readLab } from '../../src/entry/lab.ts'
 import { Timeline } from '../../src/tools/timeline/timeline.ts'
-import type { Shown } from '../../src/tools/view/service/shown.ts'
+import type { PageSource } from '../../src/tools/view/service/page-source.ts'
 import { simFeed } from '../../src/tools/view/sim-feed.ts'
 
 /** Opens a card, by a part of its spot's name. */
@@ -18,7 +18,7 @@ export const focused = (page: Page): Promise<unknown> =>
   page.evaluate('document.activeElement.getAttribute("aria-label")')
 
 /** A lab in virtual time; by default three nodes in a row. @param error - with which its run must end */
-export function runningLab(file = 'test/page/map-lab.yaml', error?: string): Shown {
+export function runningLab(file = 'test/page/map-lab.yaml', error?: string): PageSource {
   const feed = simFeed(FEATURES, readLab(file))
   const timeline = new Timeline(feed.outline)
   const stop = new AbortController()

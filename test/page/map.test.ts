@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { Browser, Page } from 'puppeteer-core'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { titled } from '../../src/stack/host/testing/requirements.ts'
+import { titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { Film } from '../pictures/film.mjs'
 import { eventually } from '../support/eventually.ts'
 import { expectAccessible, expectPicture, findBrowser, startBrowser, visit } from './browser.ts'
@@ -29,7 +29,10 @@ async function expectDrawing(page: Page, name: string): Promise<void> {
 }
 
 describe.skipIf(findBrowser('chrome') === null)(
-  titled('the map and the plumbing in Chromium', findBrowser('chrome') === null ? 'no Chromium' : ''),
+  titleWithSkipReason(
+    'the map and the plumbing in Chromium',
+    findBrowser('chrome') === null ? 'no Chromium' : '',
+  ),
   () => {
     let browser: Browser
     beforeAll(async () => {

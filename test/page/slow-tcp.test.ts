@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { Browser, Page } from 'puppeteer-core'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
-import { titled } from '../../src/stack/host/testing/requirements.ts'
+import { titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { eventually as polled } from '../support/eventually.ts'
 import { until } from '../support/until.ts'
 import { expectAccessible, findBrowser, startBrowser, visit } from './browser.ts'
@@ -52,7 +52,7 @@ async function moveTo(page: Page, seconds: number): Promise<void> {
   await eventually(page, `+${SLIDER}.ariaValueNow`).toBeCloseTo(seconds, 1)
 }
 
-describe.skipIf(reason !== '')(titled('page/slow-tcp in Chromium', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('page/slow-tcp in Chromium', reason), () => {
   let browser: Browser
   beforeAll(async () => void (browser = await startBrowser()))
   afterAll(() => browser.close())

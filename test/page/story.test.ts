@@ -4,7 +4,7 @@
  */
 
 import { it, onTestFinished } from 'vitest'
-import { titled } from '../../src/stack/host/testing/requirements.ts'
+import { titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { Film } from '../pictures/film.mjs'
 import { findBrowser, startBrowser, visit } from './browser.ts'
 import { textsOf, UserShell } from './view-command.ts'
@@ -13,7 +13,10 @@ const FILM = process.env['PUTNEXT_FILM']
 
 for (const name of ['chrome', 'firefox'] as const)
   it.skipIf(findBrowser(name) === null)(
-    titled(`page/story in ${name}: why the leader changed`, findBrowser(name) === null ? `no ${name}` : ''),
+    titleWithSkipReason(
+      `page/story in ${name}: why the leader changed`,
+      findBrowser(name) === null ? `no ${name}` : '',
+    ),
     async () => {
       const browser = await startBrowser(name)
       onTestFinished(() => browser.close())

@@ -4,9 +4,9 @@ import type { Browser, Page } from 'puppeteer-core'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import type { MarkEntry, PacketEntry, TimelineEntry } from '../../src/node/watch/entries.ts'
 import { BEFORE_WATCH, type Mark } from '../../src/stack/base/mark.ts'
-import { titled } from '../../src/stack/host/testing/requirements.ts'
+import { titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { Timeline } from '../../src/tools/timeline/timeline.ts'
-import type { LabControls, Shown } from '../../src/tools/view/service/shown.ts'
+import type { LabControls, PageSource } from '../../src/tools/view/service/page-source.ts'
 import { eventually as polled } from '../support/eventually.ts'
 import { expectAccessible, expectPicture, findBrowser, startBrowser, visit } from './browser.ts'
 
@@ -50,7 +50,7 @@ const ELECTION: readonly TimelineEntry[] = [
   { type: 'gap', us: 3_000_000, node: 'n3', count: 12 },
 ]
 
-function shownOf(entries: readonly TimelineEntry[], nodeCount = 3): Shown {
+function shownOf(entries: readonly TimelineEntry[], nodeCount = 3): PageSource {
   const names = Array.from({ length: nodeCount }, (_, at) => `n${at + 1}`)
   const timeline = new Timeline({
     ...{ name: 'test', mode: 'sim' },
@@ -94,7 +94,7 @@ async function press(page: Page, selector: string): Promise<void> {
 }
 
 describe.skipIf(findBrowser('chrome') === null)(
-  titled('page/timeline in Chromium', findBrowser('chrome') === null ? 'no Chromium' : ''),
+  titleWithSkipReason('page/timeline in Chromium', findBrowser('chrome') === null ? 'no Chromium' : ''),
   () => {
     let browser: Browser
     beforeAll(async () => void (browser = await startBrowser()))

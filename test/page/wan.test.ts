@@ -4,8 +4,8 @@ import type { Browser, Page } from 'puppeteer-core'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { readLab } from '../../src/entry/lab.ts'
 import { outlineOf } from '../../src/lab/inspect/outline.ts'
-import { titled } from '../../src/stack/host/testing/requirements.ts'
-import { covers } from '../../src/tools/map/geometry.ts'
+import { titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
+import { overlaps } from '../../src/tools/map/geometry.ts'
 import { LabelledMap } from '../../src/tools/page/map/labelled.ts'
 import { drawLab } from '../../src/tools/view/drawing.ts'
 import { eventually } from '../support/eventually.ts'
@@ -36,7 +36,7 @@ it('keeps the labels and nodes of all examples apart on the map', () => {
       ...[...places].map(([id, at]) => ({ ...at, ...(id.startsWith('node') ? tile : segment) })),
     ]
     expect(
-      boxes.filter(a => boxes.some(b => a !== b && covers(a, b))),
+      boxes.filter(a => boxes.some(b => a !== b && overlaps(a, b))),
       lab.name,
     ).toEqual([])
   }
@@ -44,7 +44,7 @@ it('keeps the labels and nodes of all examples apart on the map', () => {
 
 const lack = findBrowser('chrome') === null ? 'no Chromium' : ''
 
-describe.skipIf(lack !== '')(titled('labels and transfers in Chromium', lack), () => {
+describe.skipIf(lack !== '')(titleWithSkipReason('labels and transfers in Chromium', lack), () => {
   let browser: Browser
   beforeAll(async () => {
     browser = await startBrowser()

@@ -2,8 +2,8 @@
 
 import type { Browser, Page } from 'puppeteer-core'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
-import { titled } from '../../src/stack/host/testing/requirements.ts'
-import type { Lesson } from '../../src/tools/timeline/answers.ts'
+import { titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
+import type { Lesson } from '../../src/tools/timeline/api-types.ts'
 import { openPage } from '../../src/tools/view/page-node.ts'
 import { eventually as polled } from '../support/eventually.ts'
 import { expectAccessible, expectPicture, findBrowser, startBrowser, visit } from './browser.ts'
@@ -23,7 +23,7 @@ const eventually = (page: Page, expression: string) => polled(() => page.evaluat
 const LESSON_TEXT = 'document.querySelector(".lesson .text").innerText'
 
 describe.skipIf(findBrowser('chrome') === null)(
-  titled('page/whole in Chromium', findBrowser('chrome') === null ? 'no Chromium' : ''),
+  titleWithSkipReason('page/whole in Chromium', findBrowser('chrome') === null ? 'no Chromium' : ''),
   () => {
     let browser: Browser
     beforeAll(async () => void (browser = await startBrowser()))

@@ -2,7 +2,7 @@
 
 import { FEATURES } from '../../src/entry/features.ts'
 import { readLab } from '../../src/entry/lab.ts'
-import type { ShownEvent } from '../../src/tools/timeline/answers.ts'
+import type { EventView } from '../../src/tools/timeline/api-types.ts'
 import { Timeline } from '../../src/tools/timeline/timeline.ts'
 import { fastSimFeed } from '../../src/tools/view/sim-feed.ts'
 import { box, path, picture, text } from './svg.mjs'
@@ -11,7 +11,7 @@ const LANES = ['anna', 'n1', 'n2', 'n3']
 const [LANE_WIDTH, STEP, MARK_WIDTH] = [230, 30, 200]
 
 /** The marks and arriving packets from a client's call to its reply. */
-async function eventsOfPut(): Promise<ShownEvent[]> {
+async function eventsOfPut(): Promise<EventView[]> {
   const feed = fastSimFeed(FEATURES, readLab('docs/examples/labs/dying-leader.yaml'), 4)
   const timeline = new Timeline(feed.outline)
   await feed.run(entries => timeline.add(entries), new AbortController().signal)

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { afterAll, describe, expect, it } from 'vitest'
-import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
+import { missing, titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { ROOT } from '../project/tree.ts'
 import { TestAuthority } from '../support/trust.ts'
 import { HANG_MS } from '../support/until.ts'
@@ -68,7 +68,7 @@ const SERVICE = file(
   }`,
 )
 
-describe.skipIf(reason !== '')(titled('programs on several processors', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('programs on several processors', reason), () => {
   it('a service runs on as many as it says, has its ports on all, and is changed there', async () => {
     const said = await run(`
       const own = (more = {}) => ({ a: { module: ${SERVICE}, port: 7000, udp: true }, b: { module: ${SERVICE}, port: 8000, on: 1 }, ...more })

@@ -18,7 +18,7 @@ import {
 } from '../../scripts/project/build/inputs.mjs'
 import { filesUnder } from '../../scripts/project/check/source-text.mjs'
 import { asScript } from '../../src/entry/start/as-script.ts'
-import { titled } from '../../src/stack/host/testing/requirements.ts'
+import { titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { ROOT } from './tree.ts'
 
 const read = (path: string): string => readFileSync(join(ROOT, path), 'utf8')
@@ -55,7 +55,7 @@ describe('the inputs of the build', () => {
   })
 })
 
-describe.skipIf(reason !== '')(titled('the compiled form', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('the compiled form', reason), () => {
   const importsOf = (path: string, pattern: RegExp): string[] =>
     [...read(path).matchAll(pattern)].map(([, to]) =>
       to!.startsWith('.') ? posix.join(posix.dirname(path), to!) : to!,

@@ -24,7 +24,7 @@ import { promisify } from 'node:util'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { bindNames } from '../../scripts/project/build/bind.mjs'
 import { passOn } from '../../src/entry/start/cache-folder.ts'
-import { titled } from '../../src/stack/host/testing/requirements.ts'
+import { titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { HANG_MS } from '../support/until.ts'
 import { ROOT } from './tree.ts'
 
@@ -328,14 +328,14 @@ describe('the compile cache', () => {
       expect(isUsed()).toBe(false)
     })
 
-    it.skipIf(notRoot !== '')(titled('is not used by another user', notRoot), () => {
+    it.skipIf(notRoot !== '')(titleWithSkipReason('is not used by another user', notRoot), () => {
       const variables = passedOn()
       chownSync(at(CACHE), NOBODY, NOBODY)
       expect(start(variables).isScript).toBe(false)
     })
   })
 
-  describe.skipIf(notRoot !== '')(titled('of root', notRoot), () => {
+  describe.skipIf(notRoot !== '')(titleWithSkipReason('of root', notRoot), () => {
     it.each(FOLDERS)('is not used if %s belongs to another user', folder => {
       mkdirSync(at('users/anne/.cache/putnext'), { recursive: true, mode: 0o700 })
       chownSync(at(folder), NOBODY, NOBODY)

@@ -3,7 +3,7 @@
 import { existsSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { describe, expect, it } from 'vitest'
-import { titled } from '../../src/stack/host/testing/requirements.ts'
+import { titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { HERE, readData, storedFiles } from './files.mjs'
 import { NOT_BUILT } from './today.ts'
 
@@ -46,7 +46,7 @@ it('only the sets that recordings.test.ts and formats.test.ts open lack a read.m
   ])
 })
 
-describe.skipIf(NOT_BUILT !== '')(titled('released data', NOT_BUILT), () => {
+describe.skipIf(NOT_BUILT !== '')(titleWithSkipReason('released data', NOT_BUILT), () => {
   it.for(SETS)('%s opens whole', async (set, { signal }) => {
     const printed = await readData(join(HERE, set, 'written.tar.gz'), signal, READERS[set])
     const released = readFileSync(join(HERE, set, 'read.txt'), 'utf8')

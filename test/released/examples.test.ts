@@ -5,7 +5,7 @@ import { basename, join } from 'node:path'
 import { transformSync } from 'esbuild'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { filesUnder } from '../../scripts/project/check/source-text.mjs'
-import { titled } from '../../src/stack/host/testing/requirements.ts'
+import { titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { currentExamples, type EntryPointExample, entryPointExamples } from '../support/entry-points.ts'
 import { copyExamples, HERE, LAST, storedFiles, unpack, VERSIONS } from './files.mjs'
 import { MAIN, NOT_BUILT, ROOT, run, scratchFolder } from './today.ts'
@@ -49,7 +49,7 @@ async function installModules(): Promise<void> {
   await unpack(join(HERE, '0.3.0/data/modules/written.tar.gz'), packages)
 }
 
-describe.skipIf(NOT_BUILT !== '')(titled('released examples', NOT_BUILT), () => {
+describe.skipIf(NOT_BUILT !== '')(titleWithSkipReason('released examples', NOT_BUILT), () => {
   beforeAll(async () => {
     for (const version of VERSIONS) copyExamples(version, join(WHOLE, version, 'examples'))
     await installModules()

@@ -7,9 +7,9 @@ import { COMMANDS, GROUPS } from '../../src/entry/commands.ts'
 import { FEATURES } from '../../src/entry/features.ts'
 import { isAllowed, parseRule } from '../../src/node/gateway/rules/rules.ts'
 import { openRulesFile, readAllowed } from '../../src/node/gateway/rules/rules-file.ts'
-import { titled } from '../../src/stack/host/testing/requirements.ts'
+import { titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { HostMachine } from '../../src/stack/machine/host.ts'
-import { timersOf } from '../../src/stack/machine/timers.ts'
+import { createTimers } from '../../src/stack/machine/timers.ts'
 import { loadArms } from '../../src/tools/bench/copies/arm-file.ts'
 import { runLine } from '../support/cli/run-line.ts'
 import { HERE, inTemporaryFolder, unpack } from './files.mjs'
@@ -58,32 +58,35 @@ describe.each([
     }))
 })
 
-it.skipIf(NOT_BUILT !== '')(titled('the files of arms describe the same arms', NOT_BUILT), async () => {
-  const folder = scratchFolder('arms')
-  mkdirSync(folder, { recursive: true })
-  onTestFinished(() => rmSync(folder, { recursive: true }))
-  await unpack(archiveOf('arms'), folder)
-  const modules = (...names: string[]) => names.map(name => ({ info: { name } }))
-  expect(await loadArms(FEATURES, [join(folder, 'arm.ts'), join(folder, 'all-keys.mjs')])).toMatchObject([
-    {
-      name: 'private',
-      read: 'messages',
-      write: 'messages',
-      steps: { mtu: 1_500, offload: 'segmentation' },
-      connection: modules('private-copy'),
-      link: [],
-    },
-    {
-      name: 'all-keys',
-      against: 'private',
-      read: 'copy',
-      write: 'owned',
-      steps: { mtu: 9_000, offload: 'checksum' },
-      connection: modules('pass'),
-      link: [...modules('impair'), { info: { name: 'pass' }, options: { unused: 1 } }],
-    },
-  ])
-})
+it.skipIf(NOT_BUILT !== '')(
+  titleWithSkipReason('the files of arms describe the same arms', NOT_BUILT),
+  async () => {
+    const folder = scratchFolder('arms')
+    mkdirSync(folder, { recursive: true })
+    onTestFinished(() => rmSync(folder, { recursive: true }))
+    await unpack(archiveOf('arms'), folder)
+    const modules = (...names: string[]) => names.map(name => ({ info: { name } }))
+    expect(await loadArms(FEATURES, [join(folder, 'arm.ts'), join(folder, 'all-keys.mjs')])).toMatchObject([
+      {
+        name: 'private',
+        read: 'messages',
+        write: 'messages',
+        steps: { mtu: 1_500, offload: 'segmentation' },
+        connection: modules('private-copy'),
+        link: [],
+      },
+      {
+        name: 'all-keys',
+        against: 'private',
+        read: 'copy',
+        write: 'owned',
+        steps: { mtu: 9_000, offload: 'checksum' },
+        connection: modules('pass'),
+        link: [...modules('impair'), { info: { name: 'pass' }, options: { unused: 1 } }],
+      },
+    ])
+  },
+)
 
 it('a result with those arms can be compared, arm by arm', () =>
   withSet('arms', async folder => {
@@ -107,11 +110,11 @@ it("a store of 0.5.0 knows the addresses of another store's members", () =>
     await unpack(join(HERE, '0.5.0/data/stores/written.tar.gz'), folder)
     const machine = new HostMachine()
     const { disk, identity: random } = machine.beginLife()
-    const time = { clock: machine.clock, timers: timersOf(machine) }
+    const time = { clock: machine.clock, timers: createTimers(machine) }
     const place = { disk, folder: join(folder, 'stores/other'), name: 'other' }
     const store = await Store.open({ ...place, found: true, random, ...time })
     const { knownStores, committed } = store.joint
-    const addresses = knownStores.map(id => store.joint.placesOf(id).map(({ address }) => address))
+    const addresses = knownStores.map(id => store.joint.addressesOf(id).map(({ address }) => address))
     await store.close()
     // The client knew that store by the name n1.
     expect(addresses.map(some => some.sort())).toEqual([['10.77.1.2', '10.77.2.2', 'n1']])

@@ -4,7 +4,7 @@ import { once } from 'node:events'
 import { cpSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { titled } from '../../src/stack/host/testing/requirements.ts'
+import { titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { freePort } from '../support/free-port.ts'
 import { generateAgain, RPC_EXAMPLES } from './stubs.ts'
 import { NOT_BUILT, ROOT, run, scratchFolder } from './today.ts'
@@ -27,7 +27,7 @@ async function compileAll(): Promise<string> {
   )
 }
 
-describe.skipIf(NOT_BUILT !== '')(titled('released stubs', NOT_BUILT), () => {
+describe.skipIf(NOT_BUILT !== '')(titleWithSkipReason('released stubs', NOT_BUILT), () => {
   let errors: string
   const clean = (): void => rmSync(FOLDER, { recursive: true, force: true })
   beforeAll(async () => {

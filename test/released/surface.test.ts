@@ -13,7 +13,7 @@ import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { beforeAll, describe, expect, it } from 'vitest'
 import { RELEASES } from '../../scripts/project/figures/releases.mjs'
-import { titled } from '../../src/stack/host/testing/requirements.ts'
+import { titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { THRIFTY_COMPILER } from '../support/compiler.ts'
 import { HERE, inTemporaryFolder, LAST, VERSIONS } from './files.mjs'
 import { generateAgain } from './stubs.ts'
@@ -142,7 +142,7 @@ it('a break passes only if it is real, listed, and has a step for the next relea
     expect(disagreements(losses, breaks, wrong)).toEqual(['the changelog lacks the step: Call g'])
 })
 
-describe.skipIf(NOT_BUILT !== '')(titled("today's build", NOT_BUILT), () => {
+describe.skipIf(NOT_BUILT !== '')(titleWithSkipReason("today's build", NOT_BUILT), () => {
   let types: Declarations
   beforeAll(async () => {
     types = await describeTodaysTypes()

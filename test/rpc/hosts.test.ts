@@ -16,7 +16,7 @@ import {
 } from '../../src/distributed/rpc/index.ts'
 import { XdrOpaque, xdrInt, xdrOpaqueView, xdrVoid } from '../../src/distributed/rpc/xdr/index.ts'
 import { tryShim } from '../../src/stack/host/shim.ts'
-import { missing, skipFor, titled } from '../../src/stack/host/testing/requirements.ts'
+import { missing, skipFor, titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { kernelHost } from '../../src/stack/kernel/index.ts'
 import { Pair } from '../ipc/programs.ts'
 import { makeNetHost } from '../support/socket/host.ts'
@@ -109,7 +109,7 @@ async function serve(make: () => Promise<TestedHost>): Promise<void> {
 
 for (const [name, make] of HOSTS) {
   const reason = reasonOf(name)
-  describe.skipIf(reason !== '')(titled(`rpc over ${name}`, reason), () => {
+  describe.skipIf(reason !== '')(titleWithSkipReason(`rpc over ${name}`, reason), () => {
     describe.each(WAYS)('%s, %s', (transport, address) => {
       if (name === "the kernel's sockets" && address === '::1')
         beforeEach(context => skipFor(context, missing('::1')))

@@ -9,7 +9,7 @@ import type { NodeConfig } from '../../src/entry/node.ts'
 import { checkNodeConfig, Node } from '../../src/entry/node.ts'
 import { Wires } from '../../src/node/links/wires.ts'
 import { tryShim } from '../../src/stack/host/shim.ts'
-import { titled } from '../../src/stack/host/testing/requirements.ts'
+import { titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { kernelHost } from '../../src/stack/kernel/index.ts'
 import type { SocketHost } from '../../src/stack/socket/host.ts'
 import { Arena } from '../../src/stack/streams/mblk/arena.ts'
@@ -90,7 +90,7 @@ describe.each(['tcp', 'udp'] as const)('rpc: who a client is, over %s', transpor
   })
 
   it.skipIf(tryShim() === null)(
-    titled(
+    titleWithSkipReason(
       'programs that attach to one node are clients of their own',
       tryShim() === null ? 'no native addon' : '',
     ),

@@ -12,7 +12,7 @@ import { XdrOpaque, xdrOpaqueView, xdrString, xdrVoid } from '../../src/distribu
 import { NodeGate } from '../../src/distributed/trust/gate/node-gate.ts'
 import { enableTrust } from '../../src/distributed/trust/index.ts'
 import { tryShim } from '../../src/stack/host/shim.ts'
-import { titled } from '../../src/stack/host/testing/requirements.ts'
+import { titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { kernelHost } from '../../src/stack/kernel/index.ts'
 import { UdpEndpoint } from '../../src/stack/socket/endpoint.ts'
 import { TcpConnection } from '../../src/stack/socket/tcp/connection.ts'
@@ -119,7 +119,7 @@ describe.each(ENGINES)('TLS with the engine %s', engine => {
   it("carries large calls over the kernel's sockets", () => mirrorsLargeCalls(onKernel(engine).host))
 
   const noShim = tryShim() === null ? 'no native addon' : ''
-  it.skipIf(noShim)(titled('carries large calls of an attached program', noShim), async () => {
+  it.skipIf(noShim)(titleWithSkipReason('carries large calls of an attached program', noShim), async () => {
     const pair = await Pair.start()
     ends.push(() => pair.finish())
     // The gate seals the undeclared ports of a user's service, but not those of programs.
@@ -179,7 +179,7 @@ describe.each(ENGINES)('TLS with the engine %s', engine => {
     ['-tls1_3', 'K', 'KEYUPDATE'],
     ['-tls1_2', 'R', 'no renegotiation'],
   ])(
-    titled('serves openssl s_client %s, which then sends %s', noOpenssl),
+    titleWithSkipReason('serves openssl s_client %s, which then sends %s', noOpenssl),
     async (version, command, reaction) => {
       const { host, trust } = onKernel(engine)
       const listener = TcpListener.open(host.runtime, { ...LOCAL, port: 0 })
@@ -213,7 +213,7 @@ describe.each(ENGINES)('TLS with the engine %s', engine => {
   )
 
   it.skipIf(noOpenssl).each(['-tls1_3', '-tls1_2'])(
-    titled('calls openssl s_server %s', noOpenssl),
+    titleWithSkipReason('calls openssl s_server %s', noOpenssl),
     async version => {
       const { host, trust } = onKernel(engine)
       const { output } = openssl('s_server', '-accept', '127.0.0.1:0', version, '-Verify', '2', '-rev')

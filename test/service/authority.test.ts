@@ -18,10 +18,10 @@ import {
   RemoteAuthority,
 } from '../../src/features/trust/service/authority/client/remote-authority.ts'
 import { type CertificateSource, Renewal } from '../../src/features/trust/service/authority/client/renewal.ts'
+import { BufferedMessageReader, parseRequestHead } from '../../src/node/services/http1/buffered-message.ts'
 import { webCall } from '../../src/node/services/http1/client.ts'
 import { HttpExchange } from '../../src/node/services/http1/exchange.ts'
 import { textReply } from '../../src/node/services/http1/server.ts'
-import { parseRequestHead, WholeMessageReader } from '../../src/node/services/http1/whole-message.ts'
 import { TcpConnection } from '../../src/stack/socket/tcp/connection.ts'
 import { TcpListener } from '../../src/stack/socket/tcp/listener.ts'
 import { trustOf } from '../../src/stack/transport/trust.ts'
@@ -239,7 +239,7 @@ describe('an authority in virtual time', () => {
     await world.start(pair.config('n2'))
     const machine = world.machine('n2')
     const credentials = new HeldCredentials({ roots: pair.ca.roots, wallMs: () => machine.wallMs() })
-    const trust = undatedTrust(world.node('n2'), credentials, () => remote.doubt())
+    const trust = undatedTrust(world.node('n2'), credentials, () => remote.markStale())
     const remote: RemoteAuthority = new RemoteAuthority(world.node('n2'), authorityUrl('10.0.0.1'), trust)
     const pauses: number[] = []
     for (const days of [400, 0]) {
@@ -408,7 +408,7 @@ describe('an authority in virtual time', () => {
       for (let tcp = listener.accept(); tcp !== null; tcp = listener.accept()) serve(tcp)
     }
     const serve = (tcp: TcpConnection): void => {
-      const exchange = new HttpExchange(tcp, new WholeMessageReader(parseRequestHead, 0), 60_000)
+      const exchange = new HttpExchange(tcp, new BufferedMessageReader(parseRequestHead, 0), 60_000)
       exchange.onMessage = request => {
         const page = 'target' in request ? pages[request.target.split('/').at(-1)!] : undefined
         if (page !== undefined) exchange.send(Buffer.from(`HTTP/1.1 ${page}`), true)

@@ -1,13 +1,13 @@
 /** The service `boot` on whole nodes in virtual time. The node `head` is 10.0.0.1. */
 
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { replaceWhole } from '../../src/distributed/base/whole-file.ts'
+import { replaceFile } from '../../src/distributed/base/whole-file.ts'
 import { certifiedKeyOf } from '../../src/distributed/trust/certificates/issue.ts'
 import { checkNodeConfig } from '../../src/entry/node.ts'
 import { World } from '../../src/entry/sim.ts'
-import type { BootAnswer } from '../../src/features/boot/service/contract.ts'
+import type { BootReply } from '../../src/features/boot/service/contract.ts'
 import { DatagramPort } from '../../src/features/boot/service/datagrams.ts'
-import { wordOf } from '../../src/features/boot/service/settings.ts'
+import { parseAddressWord } from '../../src/features/boot/service/settings.ts'
 import { describeAccess } from '../../src/features/trust/access.ts'
 import { joinAuthority } from '../../src/features/trust/service/authority/client/join.ts'
 import type { NodeConfigInput } from '../../src/node/config/config.ts'
@@ -49,8 +49,8 @@ const counters = () => world.node('head').counters()['boot']!
 
 async function startPair(options: object = {}): Promise<void> {
   const { disk } = await startHead(options)
-  await world.until(replaceWhole(disk, '/boot/kernel', KERNEL))
-  await world.until(replaceWhole(disk, '/boot/a', Buffer.of(7)))
+  await world.until(replaceFile(disk, '/boot/kernel', KERNEL))
+  await world.until(replaceFile(disk, '/boot/a', Buffer.of(7)))
   await start('pc', [link({ addresses: ['10.0.0.2/24'] })])
 }
 
@@ -66,7 +66,7 @@ function talker(ownPort: number) {
     last = from.port
   })
   const send = (bytes: Buffer, to = last): void =>
-    port.send(bytes, { remote: wordOf('10.0.0.1'), port: to, local: 0, link: 0 })
+    port.send(bytes, { remote: parseAddressWord('10.0.0.1'), port: to, local: 0, link: 0 })
   const talk = async (bytes: Buffer | null, to = last, ms = 100): Promise<Buffer[]> => {
     if (bytes !== null) send(bytes, to)
     await world.run(ms)
@@ -288,8 +288,8 @@ describe('boot: HTTP', () => {
     const startPc = (more = {}) => start('pc', [link({ addresses: ['10.0.0.2/24'] })], more)
     const pc = await startPc()
     const ask = async (more = '') =>
-      JSON.parse(`${(await get(`/boot/node.json?mac=${MAC}${more}`)).body}`) as BootAnswer
-    const join = ({ authority, root, code }: BootAnswer) =>
+      JSON.parse(`${(await get(`/boot/node.json?mac=${MAC}${more}`)).body}`) as BootReply
+    const join = ({ authority, root, code }: BootReply) =>
       world.until(joinAuthority(pc, { authority: authority!, root: root!, code: code! }))
     const states = () =>
       head

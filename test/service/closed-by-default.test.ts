@@ -11,9 +11,9 @@ import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
 import { RpcClient, type RpcTransport } from '../../src/distributed/rpc/index.ts'
 import { xdrVoid } from '../../src/distributed/rpc/xdr/codec.ts'
 import { StoreClient } from '../../src/distributed/store/client/client.ts'
-import { lazyStore, noStore } from '../../src/distributed/store/client/lazy-store.ts'
-import { changePeople } from '../../src/distributed/store/client/people.ts'
+import { lazyStore, logUnreachableStore } from '../../src/distributed/store/client/lazy-store.ts'
 import { connectStore } from '../../src/distributed/store/client/remote.ts'
+import { changePeople } from '../../src/distributed/store/client/users.ts'
 import { AuthChangeKind as Kind, StoreV1Client } from '../../src/distributed/store/protocol/store-types.ts'
 import { FEATURES } from '../../src/entry/features.ts'
 import { checkNodeConfig, Node } from '../../src/entry/node.ts'
@@ -178,7 +178,7 @@ describe('a store', () => {
     const [, stranger] = await startPair({ services: STORE })
     const failure = Promise.withResolvers<unknown>()
     const client = lazyStore(stranger, { address: '10.0.0.1' }, failure.resolve)
-    noStore(stranger.runtime, 'names.no-store')(await failure.promise)
+    logUnreachableStore(stranger.runtime, 'names.no-store')(await failure.promise)
     await client.close()
     expect(stranger.events.since().at(-1)!.text).toContain('add "from: [10.0.0.2]" to services.store')
   })

@@ -3,7 +3,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest'
 import { RpcClient } from '../../src/distributed/rpc/index.ts'
 import { StoreClient } from '../../src/distributed/store/client/client.ts'
 import { foundGroup, Group } from '../../src/distributed/store/client/group.ts'
-import { changePeople, peopleOf } from '../../src/distributed/store/client/people.ts'
+import { changePeople, readAuthRecords } from '../../src/distributed/store/client/users.ts'
 import { connectStore } from '../../src/distributed/store/index.ts'
 import {
   AuthChangeKind as Kind,
@@ -51,7 +51,7 @@ it('another host gets no key, lease, user or change of members, and cannot switc
     api => new StoreClient(api).get('salary'),
     api => new StoreClient(api).remove('salary'),
     api => new StoreClient(api).grant({ ttlMs: 1_000, savepoint: false }),
-    api => peopleOf(api),
+    api => readAuthRecords(api),
     api => changePeople(api, { kind: Kind.ENFORCE, isEnforced: false }),
   ]
   for (const call of calls) await expect(from('router', 1, call)).rejects.toMatchObject(REFUSED)

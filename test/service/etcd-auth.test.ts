@@ -3,8 +3,8 @@ import { afterAll, beforeAll, expect, it, vi } from 'vitest'
 import { GrpcClient } from '../../src/distributed/grpc/client.ts'
 import type { GrpcMethod } from '../../src/distributed/grpc/exchange.ts'
 import { foundGroup, Group } from '../../src/distributed/store/client/group.ts'
-import { People } from '../../src/distributed/store/people/people.ts'
 import { Follower } from '../../src/distributed/store/raft/follower.ts'
+import { AuthTable } from '../../src/distributed/store/users/auth-table.ts'
 import { World } from '../../src/entry/sim.ts'
 import { ETCD_DEFAULTS } from '../../src/features/store/service/etcd/declaration.ts'
 import { authMethods } from '../../src/features/store/service/etcd/messages/auth.ts'
@@ -225,7 +225,7 @@ it('a token is refused after an hour, or if any character is changed', () => {
   const password = { cost: 1, salt: new Uint8Array(16), hash: new Uint8Array(32) }
   const users = ['alice', 'alicf'].map(name => ({ name, password, roles: [] }))
   const records = { isEnforced: true, users, roles: [] }
-  const people = new People({ records, revision: 1n, tokenKey: new Uint8Array(32), recent: [] })
+  const people = new AuthTable({ records, revision: 1n, tokenKey: new Uint8Array(32), recent: [] })
   const token = tokenFor(people, users[0]!, 0)
   expect([TOKEN_MS - 1, TOKEN_MS].map(nowMs => userOfToken(people, token, nowMs))).toEqual(['alice', null])
   for (let at = 0; at < token.length; at++) {

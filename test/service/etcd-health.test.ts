@@ -2,7 +2,7 @@
 /** The interface of etcd on a member that does not do its job. All times are virtual. */
 import { afterEach, beforeEach, expect, it } from 'vitest'
 import { StoreRefusal } from '../../src/distributed/store/protocol/refusal.ts'
-import { CatchingUp } from '../../src/features/store/service/etcd/catching-up.ts'
+import { CatchUpWaiters } from '../../src/features/store/service/etcd/catch-up-waiters.ts'
 import { SingleStore } from '../../src/features/store/service/etcd/etcd-store.ts'
 import { statusPage } from '../../src/features/store/service/etcd/status-pages.ts'
 import { Site } from '../store/site.ts'
@@ -27,14 +27,14 @@ it("/health and /readyz fail with the member's trouble, although a read works", 
     return `${status} ${body}`
   }
   expect(await get('/health')).toMatch(/^200 /)
-  store.memberTrouble = () => 'it has not caught up'
+  store.memberFault = () => 'it has not caught up'
   for (const target of ['/health', '/readyz'])
     expect(await get(target)).toMatch(/^503 .*it has not caught up/s)
   for (const target of ['/health?serializable=true', '/livez']) expect(await get(target)).toMatch(/^200 /)
 })
 
 it('a wait for a change goes on while the store is being reopened', async () => {
-  const catchingUp = new CatchingUp(site.time, () => {})
+  const catchingUp = new CatchUpWaiters(site.time, () => {})
   let isOpen = false
   const waited = catchingUp.until(() => {
     if (!isOpen) throw new StoreRefusal('reopening')

@@ -14,7 +14,7 @@ import {
 import { putOperation } from '../../src/features/store/service/etcd/requests.ts'
 import { EtcdServer } from '../../src/features/store/service/etcd/server.ts'
 import { ETCD_PORT } from '../../src/features/store/service/etcd/settings.ts'
-import { atOnce } from '../../src/stack/base/steps.ts'
+import { runStepsSync } from '../../src/stack/base/steps.ts'
 import { routerConfig, Site } from '../store/site.ts'
 
 const KEYS = 10_000
@@ -57,7 +57,7 @@ async function fill(prefix: string, count: number, bytes = 1): Promise<bigint> {
 function disturb(prefix: string): void {
   const { history } = site.store
   // A compaction in steps could be slower than the reader.
-  history.run = atOnce
+  history.run = runStepsSync
   history.hold = () => {
     Reflect.deleteProperty(history, 'hold')
     queueMicrotask(() => {

@@ -3,8 +3,8 @@
 import { expect, it } from 'vitest'
 import type { RpcContext } from '../../src/distributed/rpc/stub-types.ts'
 import { lockFile } from '../../src/features/nfs/client/lock-file.ts'
-import type { Exported } from '../../src/features/nfs/service/exported.ts'
 import { FileLocks } from '../../src/features/nfs/service/file/locks.ts'
+import type { NfsExport } from '../../src/features/nfs/service/nfs-export.ts'
 import { Site } from '../store/site.ts'
 
 const KEY = 'nfs-lock/data/a'
@@ -12,7 +12,7 @@ const KEY = 'nfs-lock/data/a'
 function admits(locks: FileLocks, machineName: string): boolean {
   const context = { principal: { sys: { machineName } } } as RpcContext
   try {
-    locks.admit({ name: 'data' } as Exported, ['a'], false, context)
+    locks.admit({ name: 'data' } as NfsExport, ['a'], false, context)
     return true
   } catch {
     return false

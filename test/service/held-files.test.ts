@@ -3,8 +3,8 @@
 import { expect, it } from 'vitest'
 import type { RpcCaller } from '../../src/distributed/rpc/stub-types.ts'
 import { World } from '../../src/entry/sim.ts'
-import { HeldFiles } from '../../src/features/nfs/client/held-files.ts'
-import { timersOf } from '../../src/stack/machine/timers.ts'
+import { FileLeases } from '../../src/features/nfs/client/file-leases.ts'
+import { createTimers } from '../../src/stack/machine/timers.ts'
 import type { Runtime } from '../../src/stack/streams/runtime.ts'
 
 const TERM_MS = 6_000
@@ -31,12 +31,12 @@ it.each([
       await world.delay(LATE_MS)
       return answer
     }
-    const time = { clock: machine.clock, timers: timersOf(machine) }
-    const held = new HeldFiles({ call } as unknown as RpcCaller, time as unknown as Runtime)
+    const time = { clock: machine.clock, timers: createTimers(machine) }
+    const held = new FileLeases({ call } as unknown as RpcCaller, time as unknown as Runtime)
     await world.until(held.begin())
     await world.run(endsInServerMs - world.nowMs - 1_000)
-    expect(held.isGood([])).toBe(true)
+    expect(held.isValid([])).toBe(true)
     await world.run(999)
-    expect(held.isGood([])).toBe(false)
+    expect(held.isValid([])).toBe(false)
   },
 )

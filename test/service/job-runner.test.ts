@@ -21,14 +21,14 @@ import { Outputs } from '../../src/features/cluster/service/jobs/outputs.ts'
 import { MissingFile } from '../../src/features/cluster/service/jobs/peers.ts'
 import { JobRunner } from '../../src/features/cluster/service/jobs/runner.ts'
 import { sendSignal, statFields } from '../../src/stack/host/process/processes.ts'
-import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
+import { missing, titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { until } from '../support/until.ts'
 import { order } from './job-world.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'putnext-runner-'))
 const runnerIn = (directory: string): JobRunner =>
   new JobRunner({
-    need: async ({ name }) => Promise.reject(new MissingFile(name)),
+    ensureFile: async ({ name }) => Promise.reject(new MissingFile(name)),
     outputs: new Outputs(join(folder, directory)),
     earlyMs: 100,
     node: 'n1',
@@ -71,7 +71,7 @@ function reaperOf({ notes }: Started): number {
 }
 
 const reason = missing('shim')
-describe.skipIf(reason !== '')(titled('the whole process tree of a task ends', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('the whole process tree of a task ends', reason), () => {
   it.each<[string, (task: Started) => unknown, object]>([
     [
       'its program exits',
@@ -154,7 +154,7 @@ it('makes room by shortening an output that has filled the disk, and no other', 
     'stderr.0': SEGMENT_BYTES,
   }
   for (const [name, size] of Object.entries(sizes)) writeFileSync(join(output, name), Buffer.alloc(size))
-  outputs.cut(join(output, 'stdout'), 'ENOSPC')
+  outputs.markTruncated(join(output, 'stdout'), 'ENOSPC')
   await outputs.end(task)
   const left = readdirSync(output).map(name => [name, statSync(join(output, name)).size])
   expect(Object.fromEntries(left)).toEqual({
@@ -165,7 +165,7 @@ it('makes room by shortening an output that has filled the disk, and no other', 
 })
 
 const noNamespaces = missing('shim', 'namespaces')
-describe.skipIf(noNamespaces !== '')(titled('a task on the stack', noNamespaces), () => {
+describe.skipIf(noNamespaces !== '')(titleWithSkipReason('a task on the stack', noNamespaces), () => {
   const HOST_NETWORK = [{ name: 'PUTNEXT_HOST_NETWORK', value: '1' }]
 
   it.each<[Partial<Order>, boolean]>([

@@ -15,7 +15,7 @@ import { delay } from '../../src/stack/base/delay.ts'
 import type { Mark } from '../../src/stack/base/mark.ts'
 import { after, milliseconds } from '../../src/stack/base/time.ts'
 import { Timer } from '../../src/stack/base/timers.ts'
-import { timersOf } from '../../src/stack/machine/timers.ts'
+import { createTimers } from '../../src/stack/machine/timers.ts'
 import { MemberWorld, type Process } from '../cluster/member-world.ts'
 
 /** As the guard of real programs: it ends them before others may begin. */
@@ -74,7 +74,7 @@ export class JobWorld {
     const { machine, member, store } = process
     const time = {
       clock: machine.clock,
-      timers: timersOf(machine),
+      timers: createTimers(machine),
       wallMs: () => this.members.world.nowMs + 1,
       watcher: { mark: ({ text }: Mark) => void this.marks.push(`${name} ${text}`) },
     }
@@ -111,7 +111,7 @@ export class JobWorld {
   ): Promise<TaskEnd> {
     const { world } = this.members
     const { machine } = on
-    const time = { clock: machine.clock, timers: timersOf(machine) }
+    const time = { clock: machine.clock, timers: createTimers(machine) }
     const told = (): number => world.nowMs + remainingMs() / machine.clockSpeed - EARLY_MS
     const { ms, exitCode } = this.behave(launch)
     const program: Program = { ...launch, on, endMs: world.nowMs + ms, untilMs: told(), end: null }

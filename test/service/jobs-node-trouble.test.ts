@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest'
 import { stateOf } from '../../src/features/cluster/service/jobs/job.ts'
 import { JobView } from '../../src/features/cluster/service/jobs/view.ts'
-import { timersOf } from '../../src/stack/machine/timers.ts'
+import { createTimers } from '../../src/stack/machine/timers.ts'
 import { JobWorld } from './job-world.ts'
 
 async function running(...names: string[]): Promise<JobWorld> {
@@ -17,7 +17,7 @@ const reasonOf = (w: JobWorld, id: number): string | undefined => w.board.pasts.
 
 function viewOf(w: JobWorld, name: string): JobView {
   const { machine, member } = w.members.processes.get(name)!
-  return new JobView({ clock: machine.clock, timers: timersOf(machine) }, 'c', member, w.nodes.get(name)!)
+  return new JobView({ clock: machine.clock, timers: createTimers(machine) }, 'c', member, w.nodes.get(name)!)
 }
 
 it('a pause of any length fails no job', async () => {

@@ -11,7 +11,7 @@ import { RpcClient, type RpcTransport } from '../../src/distributed/rpc/index.ts
 import { xdrVoid } from '../../src/distributed/rpc/xdr/codec.ts'
 import { startStateMachine } from '../../src/distributed/state-machine/index.ts'
 import { StoreClient } from '../../src/distributed/store/client/client.ts'
-import { changePeople } from '../../src/distributed/store/client/people.ts'
+import { changePeople } from '../../src/distributed/store/client/users.ts'
 import { AuthChangeKind as Kind, StoreV1Client } from '../../src/distributed/store/protocol/store-types.ts'
 import { FEATURES } from '../../src/entry/features.ts'
 import { checkNodeConfig, Node } from '../../src/entry/node.ts'
@@ -19,11 +19,11 @@ import { Files } from '../../src/features/nfs/client/index.ts'
 import { describeAccess } from '../../src/features/trust/access.ts'
 import { nodeLines } from '../../src/features/trust/cli/open-ports.ts'
 import { declaredServices } from '../../src/node/config/services.ts'
-import { servicesText } from '../../src/node/config/services-text.ts'
+import { formatServices } from '../../src/node/config/services-text.ts'
 import { Wires } from '../../src/node/links/wires.ts'
 import { forwardConnections } from '../../src/node/process/publish.ts'
 import { isGuarded } from '../../src/node/services/declaration.ts'
-import { missing, skipFor, titled } from '../../src/stack/host/testing/requirements.ts'
+import { missing, skipFor, titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { attach } from '../../src/stack/ipc/index.ts'
 import { kernelHost } from '../../src/stack/kernel/host.ts'
 import { hostAddresses } from '../../src/stack/kernel/host-addresses.ts'
@@ -165,7 +165,7 @@ describe('doctor names the callers', () => {
 
 const notRoot = missing('root')
 
-describe.skipIf(notRoot !== '')(titled('another user of the machine', notRoot), () => {
+describe.skipIf(notRoot !== '')(titleWithSkipReason('another user of the machine', notRoot), () => {
   it.each(Object.keys(GUARDED))("is refused by %s on the kernel's loopback", async service => {
     const port = await freePort()
     const { listening } = (await start(GUARDED[service]!({ kernel: true, port }))).status()
@@ -389,7 +389,7 @@ describe('an address binds', () => {
       expect(() => configOf(services, { links: LINKS })).toThrow('leave this out')
     const port = await freePort()
     const running = await start(GUARDED['store']!({ kernel: true, replicated: true, port }), { links: LINKS })
-    expect(servicesText(FEATURES, running.config.services, 'tcp', [], running.status().listening)).toBe(
+    expect(formatServices(FEATURES, running.config.services, 'tcp', [], running.status().listening)).toBe(
       `store ${port}/tcp+udp, store on the kernel's 127.0.0.1 port ${port}/tcp+udp`,
     )
   })
@@ -397,7 +397,7 @@ describe('an address binds', () => {
   it("the status lists the web UI's port of the machine", async () => {
     const port = await freePort()
     const running = await start({ view: { port } })
-    expect(servicesText(FEATURES, running.config.services, 'tcp', [], running.status().listening)).toBe(
+    expect(formatServices(FEATURES, running.config.services, 'tcp', [], running.status().listening)).toBe(
       `view on the node's 127.0.0.1 port ${port}/tcp, view on the kernel's 127.0.0.1 port ${port}/tcp`,
     )
   })

@@ -20,7 +20,7 @@ import type {
   StartedService,
 } from '../../src/features/cluster/service/moving/service.ts'
 import { readEvent } from '../../src/lab/file/events/events.ts'
-import { clockStep, type Fault, faultText, lastingDelay } from '../../src/lab/sim/fault-kinds.ts'
+import { clockStep, type Fault, formatFault, permanentDelay } from '../../src/lab/sim/fault-kinds.ts'
 import { currentAddresses } from '../../src/node/network/live-addresses.ts'
 import { Prng } from '../../src/stack/base/prng.ts'
 import { lateLink } from '../store/lease/late-link.ts'
@@ -553,7 +553,7 @@ describe('services that move, and their health', () => {
       }
       const callers = [caller(), caller(), caller()]
       const play = (fault: Fault) =>
-        lab.playPlain(readEvent(FEATURES, 'at 0s', faultText(fault), lab.topology))
+        lab.playPlain(readEvent(FEATURES, 'at 0s', formatFault(fault), lab.topology))
       for (let step = 0; step < 16; step++) {
         const calmMs = random.below(8_000)
         faultAtMs = lab.world.nowMs + calmMs
@@ -564,7 +564,7 @@ describe('services that move, and their health', () => {
         else if (what === 4) setLink(name, random.below(4) === 0 ? 'up' : 'down')
         else if (what === 5) {
           const link = lab.lab.impairment(`${name}--${oneOf(['front', 'back'])}`)
-          await play(lastingDelay(random, link, 300))
+          await play(permanentDelay(random, link, 300))
         } else if (what === 6)
           await play(clockStep(random, oneOf([name, 'keeper', 'caller']), 86_400_000).step)
         else if (what === 2 && hosted.has(name)) {

@@ -6,7 +6,7 @@ import { World } from '../../src/entry/sim.ts'
 import { FLAG, HEADER_BYTES, RCODE, TYPE } from '../../src/node/dns/constants.ts'
 import { readName } from '../../src/node/dns/names-text.ts'
 import { DnsQuestion } from '../../src/node/dns/question.ts'
-import { recordsOf } from '../../src/node/dns/records.ts'
+import { parseRecords } from '../../src/node/dns/records.ts'
 import { shortestTtl } from '../../src/node/dns/ttl.ts'
 import { DnsWriter } from '../../src/node/dns/writer.ts'
 import { u16 } from '../../src/stack/base/bytes.ts'
@@ -143,7 +143,7 @@ describe('naming/dns: the server', () => {
     const answers = [await dig('good.x', 1), await dig('GOOD.x', 2), await dig('good.x')]
     expect(asked).toEqual([{ name: 'good.x', hasEdns: true, bytes: 11 }])
     const optBytes = (answer: Uint8Array): number[] =>
-      recordsOf(answer)!.flatMap(({ type, start, end }) => (type === TYPE.OPT ? [end - start] : []))
+      parseRecords(answer)!.flatMap(({ type, start, end }) => (type === TYPE.OPT ? [end - start] : []))
     expect(answers.map(optBytes)).toEqual([[11], [11], []])
   })
 

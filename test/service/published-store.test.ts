@@ -5,8 +5,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { describe, expect, it, onTestFinished } from 'vitest'
-import { closedNetworkWords } from '../../src/stack/host/closed-network.ts'
-import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
+import { closedNetworkArgv } from '../../src/stack/host/closed-network.ts'
+import { missing, titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { MAIN, readerEnvironment } from '../interop/guide/shell.ts'
 
 const STORE = 'services: { store: { directory: data, replicated: true, electionMs: 5000 } }'
@@ -29,13 +29,13 @@ putnext kv get 127.0.0.1:7003 colour`
 
 const reason = missing('shim', 'namespaces') || (existsSync(MAIN) ? '' : 'dist is not built')
 
-describe.skipIf(reason !== '')(titled("a follower's published port", reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason("a follower's published port", reason), () => {
   it("leads to the leader's port if that is listed, and otherwise names the cause", async () => {
     const cwd = mkdtempSync(join(tmpdir(), 'putnext-published-'))
     onTestFinished(() => rmSync(cwd, { recursive: true }))
     writeFileSync(join(cwd, 'lab.yaml'), LAB)
     // The command tries the leader's address in the lab, which must not leave the test.
-    const [program, ...words] = [...closedNetworkWords(), 'sh', '-c', SCRIPT]
+    const [program, ...words] = [...closedNetworkArgv(), 'sh', '-c', SCRIPT]
     const { stdout } = await promisify(execFile)(program!, words, { cwd, env: readerEnvironment(cwd) })
     expect(stdout.replaceAll(/\s+/g, ' ')).toMatch(
       /^red .*port 7001 is a follower of the store.* does not reach its leader n3 at .*published ports of all members.* exit code 1 red $/,

@@ -10,7 +10,7 @@ import { InprocLab, parseLab } from '../../src/entry/lab.ts'
 import { checkNodeConfig } from '../../src/entry/node.ts'
 import { hostsText } from '../../src/lab/file/hosts.ts'
 import { unlinkedConfigOf } from '../../src/lab/file/namespace-wiring.ts'
-import { servicesText } from '../../src/node/config/services-text.ts'
+import { formatServices } from '../../src/node/config/services-text.ts'
 import { reasonForOwnProcess } from '../../src/node/process/sharing.ts'
 import type { SocketHost } from '../../src/stack/socket/host.ts'
 import { dryRunFolder, serving } from '../support/cli/dry-run.ts'
@@ -63,7 +63,7 @@ describe('a node file', () => {
     })
     expect(await run(['node', 'run', write(keys), '--dry-run'])).toMatchObject({ code: 0 })
     const { services, hosts } = checkNodeConfig({ version: 1, name: 'n', ...keys })
-    expect(servicesText(FEATURES, services)).toBe("tickets on the kernel's 127.0.0.1 port 7386/tcp")
+    expect(formatServices(FEATURES, services)).toBe("tickets on the kernel's 127.0.0.1 port 7386/tcp")
     expect(hosts).toEqual({ far: ['10.1.0.2'] })
   })
 })

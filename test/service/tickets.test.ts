@@ -1,9 +1,8 @@
 /** Tickets in virtual time: the authority is on one node, and the users are in the store of another. */
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { RpcClient } from '../../src/distributed/rpc/index.ts'
-import { peopleCommand } from '../../src/distributed/store/people/commands.ts'
-import { EVERYTHING } from '../../src/distributed/store/protocol/requests.ts'
-import { writeSeveral } from '../../src/distributed/store/protocol/several.ts'
+import { encodeChangeBatch } from '../../src/distributed/store/protocol/change-batch.ts'
+import { FULL_RANGE } from '../../src/distributed/store/protocol/requests.ts'
 import {
   type AuthChange,
   AuthChangeKind as Kind,
@@ -13,6 +12,7 @@ import {
   type Request,
   StoreV1Client,
 } from '../../src/distributed/store/protocol/store-types.ts'
+import { authCommand } from '../../src/distributed/store/users/commands.ts'
 import { HeldCredentials } from '../../src/distributed/trust/certificates/held-credentials.ts'
 import { certifiedKeyOf } from '../../src/distributed/trust/certificates/issue.ts'
 import type { CertifiedKey } from '../../src/distributed/trust/credentials.ts'
@@ -22,7 +22,7 @@ import { checkNodeConfig } from '../../src/entry/node.ts'
 import { World } from '../../src/entry/sim.ts'
 import { logIn, loginServer } from '../../src/features/trust/service/authority/client/login.ts'
 import { authorityUrl } from '../../src/features/trust/service/authority/client/remote-authority.ts'
-import { hashPassword, scryptOnThread } from '../../src/features/trust/service/people/passwords.ts'
+import { hashPassword, scryptOnThread } from '../../src/features/trust/service/users/passwords.ts'
 import { Prng } from '../../src/stack/base/prng.ts'
 import { routerConfig } from '../store/site.ts'
 import { TestAuthority } from '../support/trust.ts'
@@ -64,7 +64,7 @@ async function call<T>(
   return world.until(act(new StoreV1Client(client))).finally(() => client.close())
 }
 const change = async (wanted: AuthChange) =>
-  expect(await call('node', api => api.changePeople(peopleCommand(random, wanted)))).toBe('')
+  expect(await call('node', api => api.changePeople(authCommand(random, wanted)))).toBe('')
 const add = (name: string, ...roles: string[]) =>
   change({ kind: Kind.ADD_USER, user: { name, password, roles } })
 
@@ -111,11 +111,11 @@ it("the store's own interface applies a person's permissions to each kind of cal
   const request = { session: lease, number: 1, settled: 1 }
   await call('node', api => api.txn(changeOf(put('secret', lease))))
   await call('node', api => api.txn(changeOf(put('secret', lease, true), request)))
-  const read: Operation = { kind: OperationKind.RANGE, range: { ...EVERYTHING, key: 'stock/a' } }
+  const read: Operation = { kind: OperationKind.RANGE, range: { ...FULL_RANGE, key: 'stock/a' } }
   expect(await call(null, api => api.txn(changeOf(read)))).toEqual(DENIED)
   await call(bob, async api => {
     const batch = [put('stock/a'), put('secret'), put('stock/b', lease)].map(one => changeOf(one))
-    expect(await api.changeAll(writeSeveral(batch))).toMatchObject([{ isDone: true }, DENIED, DENIED])
+    expect(await api.changeAll(encodeChangeBatch(batch))).toMatchObject([{ isDone: true }, DENIED, DENIED])
     // The stored reply to this request number has the earlier value of another key.
     expect(await api.txn(changeOf(put('stock/c'), request))).toEqual(DENIED)
     expect(await api.revoke(lease)).toBe('denied')
@@ -197,7 +197,7 @@ it("an authority uses its own node's store, if it has one", async () => {
   await world.until(api.found())
   await world.run(2_000)
   const user = { name: 'carol', password, roles: [] }
-  expect(await world.until(api.changePeople(peopleCommand(random, { kind: Kind.ADD_USER, user })))).toBe('')
+  expect(await world.until(api.changePeople(authCommand(random, { kind: Kind.ADD_USER, user })))).toBe('')
   client.close()
   await login('carol')
   await expect(login('alice')).rejects.toThrow('wrong name or password')

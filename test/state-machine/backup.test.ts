@@ -1,6 +1,6 @@
 import { crc32 } from 'node:zlib'
 import { describe, expect, test } from 'vitest'
-import { readWhole, replaceWhole } from '../../src/distributed/base/whole-file.ts'
+import { readWholeFile, replaceFile } from '../../src/distributed/base/whole-file.ts'
 import type { StateMachine } from '../../src/distributed/state-machine/definition.ts'
 import {
   defineStateMachine,
@@ -124,7 +124,8 @@ describe('two of three disks are lost', () => {
     const n3 = group.lab.node('n3')
     const files = async () => {
       const names = await n3.disk.list('/data')
-      const read = async (name: string) => [name, crc32(await readWhole(n3.disk, `/data/${name}`))] as const
+      const read = async (name: string) =>
+        [name, crc32(await readWholeFile(n3.disk, `/data/${name}`))] as const
       return new Map(await Promise.all(names.map(read)))
     }
     const before = await group.world.until(files())
@@ -227,7 +228,7 @@ describe('a transfer', () => {
       await group.start(leader, blobs, options)
     }
     const { disk } = group.lab.node('desk')
-    const written = () => readWhole(disk, `${file}.tmp`, 1_000).catch(() => [])
+    const written = () => readWholeFile(disk, `${file}.tmp`, 1_000).catch(() => [])
     await despiteKill(
       saving(group, blobs),
       async () => (await group.world.until<{ length: number }>(written())).length === 1_000,
@@ -280,9 +281,9 @@ describe('refusals', () => {
     await add(group, [0])
     await save(group, ledger)
     const { disk } = group.lab.node('desk')
-    const whole = await group.world.until(readWhole(disk, file))
+    const whole = await group.world.until(readWholeFile(disk, file))
     for (const bytes of [whole.subarray(0, -40), whole.with(-80, whole.at(-80)! ^ 1)]) {
-      await group.world.until(replaceWhole(disk, file, bytes))
+      await group.world.until(replaceFile(disk, file, bytes))
       expect(await group.failure(loading(group, ledger, true))).toMatchObject({ code: 'ERR_DAMAGED' })
     }
     await loseAll(group, blobs)

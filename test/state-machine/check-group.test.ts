@@ -11,7 +11,7 @@ import { Schedule } from '../../src/distributed/state-machine/schedule.ts'
 import { Sessions } from '../../src/distributed/state-machine/sessions.ts'
 import { Group } from '../../src/distributed/store/client/group.ts'
 import { StoreRefusal } from '../../src/distributed/store/protocol/refusal.ts'
-import { SnapshotIntake } from '../../src/distributed/store/raft/snapshot-transfer.ts'
+import { SnapshotReceiver } from '../../src/distributed/store/raft/snapshot-transfer.ts'
 import { PlainReplica } from '../../src/distributed/store/replication/plain-replica.ts'
 import { FEATURES } from '../../src/entry/features.ts'
 import { checkStateMachine } from '../../src/entry/testing.ts'
@@ -82,9 +82,9 @@ it('catches a leader that answers queries without confirming that it still leads
 })
 
 it('a member recovers if its disk fails after the last piece of a snapshot from the leader', async () => {
-  const { parts } = SnapshotIntake.prototype
-  const spy = vi.spyOn(SnapshotIntake.prototype, 'parts')
-  spy.mockImplementationOnce(async function* (this: SnapshotIntake) {
+  const { parts } = SnapshotReceiver.prototype
+  const spy = vi.spyOn(SnapshotReceiver.prototype, 'parts')
+  spy.mockImplementationOnce(async function* (this: SnapshotReceiver) {
     yield* parts.call(this)
     throw new Error('EIO')
   })

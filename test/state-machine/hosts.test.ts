@@ -2,7 +2,7 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { expect, it, onTestFinished, vi } from 'vitest'
-import { readWhole, replaceWhole } from '../../src/distributed/base/whole-file.ts'
+import { readWholeFile, replaceFile } from '../../src/distributed/base/whole-file.ts'
 import { RpcClient } from '../../src/distributed/rpc/index.ts'
 import { Applier } from '../../src/distributed/state-machine/applier.ts'
 import {
@@ -99,7 +99,7 @@ it('under trust, admitted users call, and only nodes and root do more', async ()
   const backup = { address: members[0]!, file: '/backup' }
   report.mockRestore()
   await world.until(saveStateMachine(boss, ledger, backup))
-  await world.until(replaceWhole(ann.disk, '/copy', await world.until(readWhole(boss.disk, backup.file))))
+  await world.until(replaceFile(ann.disk, '/copy', await world.until(readWholeFile(boss.disk, backup.file))))
   for (const act of [
     () => saveStateMachine(ann, ledger, backup),
     () => loadStateMachine(ann, ledger, { ...backup, file: '/copy', replace: true }),

@@ -3,7 +3,7 @@ import { expect, it } from 'vitest'
 import { RpcClient } from '../../src/distributed/rpc/client/client.ts'
 import { connectStore } from '../../src/distributed/store/client/remote.ts'
 import { Journal } from '../../src/distributed/store/journal/journal.ts'
-import { writeSeveral } from '../../src/distributed/store/protocol/several.ts'
+import { encodeChangeBatch } from '../../src/distributed/store/protocol/change-batch.ts'
 import { OperationKind, StoreV1Client } from '../../src/distributed/store/protocol/store-types.ts'
 import { openStore } from '../../src/distributed/store/server/open.ts'
 import { StoreService } from '../../src/distributed/store/server/service.ts'
@@ -80,7 +80,7 @@ it('if the store stops leading before they are decided, each is told that it may
   const service = new StoreService(() => site.store, 's1', site.time)
   const put = { value: new Uint8Array(1), lease: 0n, previous: false, keepValue: false, keepLease: false }
   const replies = service.changeAll(
-    writeSeveral(
+    encodeChangeBatch(
       ['a', 'b'].map(key => ({
         txn: { compares: [], success: [{ kind: OperationKind.PUT, put: { key, ...put } }], failure: [] },
         ...{ holder: null, request: null },

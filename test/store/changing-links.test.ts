@@ -7,9 +7,9 @@ import { Member } from '../../src/distributed/cluster/index.ts'
 import { Mirror } from '../../src/distributed/cluster/mirror.ts'
 import { clusterKeys } from '../../src/distributed/cluster/names.ts'
 import { XdrBytes } from '../../src/distributed/rpc/xdr/bytes.ts'
-import { askMember } from '../../src/distributed/store/client/ask-member.ts'
 import type { StoreClient } from '../../src/distributed/store/client/client.ts'
 import { foundGroup, Group } from '../../src/distributed/store/client/group.ts'
+import { queryMember } from '../../src/distributed/store/client/query-member.ts'
 import { connectStore } from '../../src/distributed/store/client/remote.ts'
 import { commitTogether } from '../../src/distributed/store/commit/together.ts'
 import { Leases } from '../../src/distributed/store/lease/leases.ts'
@@ -115,7 +115,7 @@ describe('members', () => {
     expect(logged('n1 store.no-leader')).toEqual([expect.stringMatching(advice)])
 
     const silent = async (): Promise<string[]> =>
-      (await world.until(askMember(lab.node('n1'), at(1), api => api.members()))).members
+      (await world.until(queryMember(lab.node('n1'), at(1), api => api.members()))).members
         .filter(one => one.silent)
         .map(({ name }) => name)
     expect(await silent()).toEqual([])

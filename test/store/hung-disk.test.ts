@@ -1,7 +1,7 @@
 /** A member whose disk hangs says so, holds up nobody, and returns with its disk. */
 import { expect, it } from 'vitest'
-import { askMember } from '../../src/distributed/store/client/ask-member.ts'
 import { foundGroup, Group } from '../../src/distributed/store/client/group.ts'
+import { queryMember } from '../../src/distributed/store/client/query-member.ts'
 import { connectStore } from '../../src/distributed/store/client/remote.ts'
 import { World } from '../../src/entry/sim.ts'
 import { memberConfig, place, routerConfig, text } from './site.ts'
@@ -58,7 +58,7 @@ it.each([
     const { members } = await world.until(group.members())
     expect(members.find(({ name }) => name === sick)).toMatchObject({ leads: false, silent: true })
     // It still sends clients to the leader.
-    const told = await world.until(askMember(router, place(Number(sick.slice(1))), api => api.leader()))
+    const told = await world.until(queryMember(router, place(Number(sick.slice(1))), api => api.leader()))
     expect(told.address).toBe(members.find(one => one.leads)!.address)
     disk.resume()
     await world.run(5_000)

@@ -4,7 +4,7 @@ import { GrpcClient } from '../../src/distributed/grpc/client.ts'
 import { RpcClient } from '../../src/distributed/rpc/index.ts'
 import { foundGroup, Group } from '../../src/distributed/store/client/group.ts'
 import { connectStore } from '../../src/distributed/store/client/remote.ts'
-import { memberIdText } from '../../src/distributed/store/protocol/member-names.ts'
+import { formatMemberId } from '../../src/distributed/store/protocol/member-names.ts'
 import { StoreRefusal } from '../../src/distributed/store/protocol/refusal.ts'
 import {
   MemberAction,
@@ -31,7 +31,7 @@ function start(number: number, more = {}): Promise<Node> {
 }
 
 const members = async (): Promise<readonly MemberInfo[]> =>
-  (await world.until(group.leadersMembers())).members
+  (await world.until(group.membersFromLeader())).members
 /** The members' names; a learner's is in brackets. */
 const roll = async (): Promise<string> =>
   (await members())
@@ -99,7 +99,7 @@ describe('a store of three', () => {
 
   it('an add that waits for a dead node says so, and ends with what to do', async () => {
     const learner = await deadLearner(4)
-    const id = memberIdText(learner.id)
+    const id = formatMemberId(learner.id)
     const began = world.nowMs
     await expect(world.until(group.untilJoined(learner))).rejects.toMatchObject({
       code: 'ERR_TIMED_OUT',
@@ -200,22 +200,22 @@ describe('a store of three', () => {
   it('a name that fits two members is refused, and an ID removes that member', async () => {
     const [voter, learner] = await namesakes()
     await expect(world.until(group.remove('n3'))).rejects.toThrow(
-      new RegExp(`${memberIdText(voter)} .*has a vote.*${memberIdText(learner)} .*has no vote`),
+      new RegExp(`${formatMemberId(voter)} .*has a vote.*${formatMemberId(learner)} .*has no vote`),
     )
     const rpc = await world.until(RpcClient.connect(router, { ...place(1), transport: 'tcp' }))
     const byName = { wish: MemberAction.REMOVE_MEMBER, name: 'n3', address: '', port: 0 }
     expect(await world.until(new StoreV1Client(rpc).changeMembers(byName))).toBe('member-ambiguous')
     rpc.close()
-    await world.until(group.remove(memberIdText(learner)))
+    await world.until(group.remove(formatMemberId(learner)))
     expect(await roll()).toBe('n1 n2 n3')
   })
 
   it('a leader that knows only names is too old, and a member whose ID is a name is asked for by its own', async () => {
     const [, learner] = await namesakes()
     const second = (await members())[1]!.id
-    await start(4, { name: memberIdText(second) })
+    await start(4, { name: formatMemberId(second) })
     await world.until(group.addLearner(place(4)))
-    await expect(world.until(group.remove(memberIdText(second)))).rejects.toThrow('fits 2 members')
+    await expect(world.until(group.remove(formatMemberId(second)))).rejects.toThrow('fits 2 members')
     const { change } = ReplicaMembership.prototype
     // As 0.6.0: the first member of that name.
     vi.spyOn(ReplicaMembership.prototype, 'change').mockImplementation(async function (

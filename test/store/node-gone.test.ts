@@ -6,14 +6,14 @@ import { join } from 'node:path'
 import { expect, it } from 'vitest'
 import { RpcClient } from '../../src/distributed/rpc/index.ts'
 import { connectStore } from '../../src/distributed/store/index.ts'
-import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
+import { missing, titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { FAR, NEAR, Pair } from '../ipc/programs.ts'
 
 /** Longer than a test may take: whoever waits for it fails. */
 const timeoutMs = 600_000
 
 it.skipIf(missing('shim') !== '').each([false, true])(
-  titled('what is under way fails, and so does what comes later (mapped: %s)', missing('shim')),
+  titleWithSkipReason('what is under way fails, and so does what comes later (mapped: %s)', missing('shim')),
   async mapped => {
     const directory = mkdtempSync(join(tmpdir(), 'putnext-gone-'))
     const store = { directory: join(directory, 'store'), from: [NEAR] }

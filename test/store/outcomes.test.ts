@@ -7,8 +7,8 @@ import { RpcError } from '../../src/distributed/rpc/outcome.ts'
 import type { StoreClient } from '../../src/distributed/store/client/client.ts'
 import { foundGroup, Group } from '../../src/distributed/store/client/group.ts'
 import { lazyStore } from '../../src/distributed/store/client/lazy-store.ts'
-import { changePeople, peopleOf } from '../../src/distributed/store/client/people.ts'
 import { connectStore } from '../../src/distributed/store/client/remote.ts'
+import { changePeople, readAuthRecords } from '../../src/distributed/store/client/users.ts'
 import { AuthChangeKind, StoreV1Client } from '../../src/distributed/store/protocol/store-types.ts'
 import { ClientQuotas } from '../../src/distributed/store/server/client-quotas.ts'
 import { openStore } from '../../src/distributed/store/server/open.ts'
@@ -164,7 +164,7 @@ const CALLS: [string, Procedure, () => unknown, () => Promise<unknown>, unknown]
     'a change of users',
     'changePeople',
     addGroup,
-    async () => (await world.until(peopleOf(other.api))).roles.length,
+    async () => (await world.until(readAuthRecords(other.api))).roles.length,
     1,
   ],
 ]
@@ -297,7 +297,7 @@ describe('a call that cannot have changed anything', () => {
       store.list(''),
       store.watch('').next(),
       store.api.status(),
-      peopleOf(store.api),
+      readAuthRecords(store.api),
     ]
     const calls = [...reads, count(store), store.begin(holder).commit(), fresh.put('a', '1')]
     for (const call of calls) Promise.resolve(call).catch(() => {})
@@ -363,7 +363,7 @@ describe('members', () => {
     await members(2, 0)
     const group = await groupAt(1)
     loseReply('found')
-    expect(await outcomeOf(group.found())).toBe('done')
+    expect(await outcomeOf(group.bootstrap())).toBe('done')
     loseReply('changeMembers')
     expect([await outcomeOf(group.add(place(2))), await namesIn(group)]).toEqual(['done', ['n1', 'n2']])
     loseReply('changeMembers')
@@ -375,7 +375,7 @@ describe('members', () => {
     await members(1)
     const group = await groupAt(1)
     await world.stop('n1')
-    const found = group.found()
+    const found = group.bootstrap()
     found.catch(() => {})
     await world.run(15_000)
     await world.start(memberConfig(1))

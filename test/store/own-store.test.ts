@@ -6,7 +6,7 @@ import { LeaderLink } from '../../src/distributed/store/client/leader-link.ts'
 import { connectStore, connectToStore } from '../../src/distributed/store/client/remote.ts'
 import { isUnavailable } from '../../src/distributed/store/client/unavailable.ts'
 import { Leases } from '../../src/distributed/store/lease/leases.ts'
-import { LOADING_KEY } from '../../src/distributed/store/people/centre-keys.ts'
+import { LOADING_KEY } from '../../src/distributed/store/users/centre-keys.ts'
 import type { Node } from '../../src/entry/node.ts'
 import { World } from '../../src/entry/sim.ts'
 import { memberConfig, place, routerConfig, storeConfig, text } from './site.ts'
@@ -45,7 +45,7 @@ async function three(): Promise<Group> {
 
 /** Does to a store what a load does besides copying keys. @param loadMs - how long the copying takes */
 async function load(number: number, predecessor: bigint, loadMs = 0): Promise<StoreClient> {
-  const { client, ask } = await world.until(connectToStore(router, place(number)))
+  const { client, callLeader: ask } = await world.until(connectToStore(router, place(number)))
   expect(await world.until(ask(api => api.jump(BigInt(++folders) * 1_000_000_000n)))).toBe('')
   await world.until(client.put(LOADING_KEY, ''))
   await world.run(loadMs)

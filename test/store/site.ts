@@ -8,7 +8,7 @@ import { World } from '../../src/entry/sim.ts'
 import { Prng } from '../../src/stack/base/prng.ts'
 import type { Clock } from '../../src/stack/base/time.ts'
 import type { Timers } from '../../src/stack/base/timers.ts'
-import { timersOf } from '../../src/stack/machine/timers.ts'
+import { createTimers } from '../../src/stack/machine/timers.ts'
 
 /** A machine with a store on it. */
 export class Site {
@@ -30,7 +30,7 @@ export class Site {
     const { world, random } = this
     const machine = world.machine('n1')
     const { clock } = machine
-    const timers = timersOf(machine)
+    const timers = createTimers(machine)
     const disk = more.disk ?? this.disk.mount()
     const place = { disk, folder: '/s', name: 's1', found: true, segmentBytes: 16_384 }
     this.store = await world.until(Store.open({ ...place, random, clock, timers, ...more }))

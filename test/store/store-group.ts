@@ -11,7 +11,7 @@ import { StoreService } from '../../src/distributed/store/server/service.ts'
 import { Store } from '../../src/distributed/store/server/store.ts'
 import { World } from '../../src/entry/sim.ts'
 import { Prng } from '../../src/stack/base/prng.ts'
-import { timersOf } from '../../src/stack/machine/timers.ts'
+import { createTimers } from '../../src/stack/machine/timers.ts'
 
 export interface Member {
   readonly store: Store
@@ -41,7 +41,7 @@ export class StoreGroup {
     const { world } = this
     const machine = world.machine(name)
     const { clock } = machine
-    const timers = timersOf(machine)
+    const timers = createTimers(machine)
     const random = new Prng(name.charCodeAt(name.length - 1) + this.members.size)
     const wallMs = () => machine.wallMs()
     const place = { disk: machine.disk.mount(), folder: '/s', name, found: true, segmentBytes: 16_384 }

@@ -8,7 +8,7 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { findProgram } from '../../src/stack/host/privilege.ts'
-import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
+import { missing, titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 
 const ROOT = fileURLToPath(new URL('../../', import.meta.url))
 /** Counts the holders that the store has had, says whether the native part is loaded, and holds until its input ends. */
@@ -76,7 +76,7 @@ async function takeTurns(first: boolean, second: boolean, around: readonly strin
 }
 
 const noFlock = process.platform === 'linux' && findProgram(['flock']) === null ? 'no flock' : ''
-describe.skipIf(noFlock !== '')(titled('a store without the native part', noFlock), () => {
+describe.skipIf(noFlock !== '')(titleWithSkipReason('a store without the native part', noFlock), () => {
   it('has one holder, until that is killed', () => takeTurns(false, false))
 
   it('has one holder of four that start at once', async () => {
@@ -90,7 +90,7 @@ describe.skipIf(noFlock !== '')(titled('a store without the native part', noFloc
 
 const noShim = missing('shim') || noFlock
 describe.skipIf(noShim !== '')(
-  titled('a store of processes with and without the native part', noShim),
+  titleWithSkipReason('a store of processes with and without the native part', noShim),
   () => {
     it('is refused to the one without', () => takeTurns(true, false))
     it('is refused to the one with', () => takeTurns(false, true))
@@ -98,34 +98,37 @@ describe.skipIf(noShim !== '')(
 )
 
 const noRoot = missing('namespaces') || noFlock
-describe.skipIf(noRoot !== '')(titled('a store without the native part, in namespaces', noRoot), () => {
-  const after = (command: string): string[] => [
-    'unshare',
-    '--mount',
-    'sh',
-    '-ec',
-    `${command}; exec "$@"`,
-    'sh',
-  ]
-  const withFlock = (program: string): string[] =>
-    after(`for flock in /usr/bin/flock /bin/flock $(command -v flock); do
+describe.skipIf(noRoot !== '')(
+  titleWithSkipReason('a store without the native part, in namespaces', noRoot),
+  () => {
+    const after = (command: string): string[] => [
+      'unshare',
+      '--mount',
+      'sh',
+      '-ec',
+      `${command}; exec "$@"`,
+      'sh',
+    ]
+    const withFlock = (program: string): string[] =>
+      after(`for flock in /usr/bin/flock /bin/flock $(command -v flock); do
       [ ! -e $flock ] || mount --bind ${program} $flock; done`)
 
-  it('has one holder, though each has its own network and is process 1', () =>
-    takeTurns(false, false, ['unshare', '--net', '--pid', '--fork', '--kill-child', '--mount-proc']))
+    it('has one holder, though each has its own network and is process 1', () =>
+      takeTurns(false, false, ['unshare', '--net', '--pid', '--fork', '--kill-child', '--mount-proc']))
 
-  it('keeps what it wrote where there is no /proc', () =>
-    takeTurns(false, false, after('mount -t tmpfs none /proc')))
+    it('keeps what it wrote where there is no /proc', () =>
+      takeTurns(false, false, after('mount -t tmpfs none /proc')))
 
-  it.each([
-    ['/dev/null', 'there is no program flock'],
-    ['/bin/true', 'does not keep others out'],
-    ['/bin/ls', 'flock failed'],
-  ])('is refused if %s stands in the place of flock: %s', async (program, why) => {
-    expect((await open(false, withFlock(program))).said).toEqual({
-      code: 'ERR_SHIM_MISSING',
-      message: expect.stringContaining(why),
-      hint: expect.stringContaining('install flock'),
+    it.each([
+      ['/dev/null', 'there is no program flock'],
+      ['/bin/true', 'does not keep others out'],
+      ['/bin/ls', 'flock failed'],
+    ])('is refused if %s stands in the place of flock: %s', async (program, why) => {
+      expect((await open(false, withFlock(program))).said).toEqual({
+        code: 'ERR_SHIM_MISSING',
+        message: expect.stringContaining(why),
+        hint: expect.stringContaining('install flock'),
+      })
     })
-  })
-})
+  },
+)

@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest'
 import { ifUnchanged, put, unchanged } from '../../src/distributed/cluster/steps.ts'
 import { endOfPrefix, KEY_BYTES, OperationKind, type StoreClient } from '../../src/distributed/store/index.ts'
-import { EVERYTHING } from '../../src/distributed/store/protocol/requests.ts'
+import { FULL_RANGE } from '../../src/distributed/store/protocol/requests.ts'
 import { allKeys } from '../../src/features/store/backup/keys.ts'
 import { StoreGroup } from './store-group.ts'
 
@@ -52,7 +52,7 @@ describe.each([
       }
       const done = [
         await txn(
-          ifUnchanged(text, revision, { kind: OperationKind.RANGE, range: { ...EVERYTHING, key: text } }),
+          ifUnchanged(text, revision, { kind: OperationKind.RANGE, range: { ...FULL_RANGE, key: text } }),
         ),
         await txn({ kind: OperationKind.PUT, put: change }),
         await txn({ kind: OperationKind.REMOVE, remove: { key: text, end: '', previous: true } }),
@@ -78,7 +78,7 @@ describe.each([
   it('is stored as its bytes', () =>
     withStore(async store => {
       await store.put(text, VALUE)
-      const success = [{ kind: OperationKind.RANGE, range: { ...EVERYTHING, key: '\0', end: '\0' } } as const]
+      const success = [{ kind: OperationKind.RANGE, range: { ...FULL_RANGE, key: '\0', end: '\0' } } as const]
       const reply = await store.api.txn({
         txn: { compares: [], success, failure: [] },
         holder: null,

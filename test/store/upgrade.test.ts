@@ -5,14 +5,13 @@ import { XdrBytes } from '../../src/distributed/rpc/xdr/bytes.ts'
 import type { StoreClient } from '../../src/distributed/store/client/client.ts'
 import { foundGroup, Group } from '../../src/distributed/store/client/group.ts'
 import { connectStore } from '../../src/distributed/store/client/remote.ts'
-import { readRemains } from '../../src/distributed/store/journal/reset.ts'
-import { peopleCommand } from '../../src/distributed/store/people/commands.ts'
+import { salvage } from '../../src/distributed/store/journal/reset.ts'
 import {
+  AUTH_LEVEL,
+  BATCH_LEVEL,
   JUMP_LEVEL,
   LEVEL,
-  PEOPLE_LEVEL,
-  SEVERAL_LEVEL,
-  SUCCEED_LEVEL,
+  PREDECESSORS_LEVEL,
 } from '../../src/distributed/store/protocol/levels.ts'
 import {
   AuthChangeKind,
@@ -22,6 +21,7 @@ import {
 } from '../../src/distributed/store/protocol/store-types.ts'
 import { isCommand } from '../../src/distributed/store/raft/members.ts'
 import { StoreServer } from '../../src/distributed/store/server/server.ts'
+import { authCommand } from '../../src/distributed/store/users/commands.ts'
 import type { Node } from '../../src/entry/node.ts'
 import { World } from '../../src/entry/sim.ts'
 import { Prng } from '../../src/stack/base/prng.ts'
@@ -29,7 +29,7 @@ import { memberConfig, place, routerConfig } from './site.ts'
 
 const MEMBERS = [1, 2, 3]
 /** Before there was a command for several changes. */
-const OLD = SEVERAL_LEVEL - 1
+const OLD = BATCH_LEVEL - 1
 
 let world: World
 let router: Node
@@ -82,7 +82,7 @@ async function kindsOn(member: number): Promise<Set<CommandKind>> {
   const xdr = new XdrBytes()
   const disk = world.machine(`n${member}`).disk.share()
   await world.until(
-    readRemains(disk, '/store', `n${member}`, (kind, data) => {
+    salvage(disk, '/store', `n${member}`, (kind, data) => {
       if (kind === 'entry' && isCommand(data)) kinds.add(xdr.decode(commandXdr, data).kind)
     }),
   )
@@ -201,13 +201,13 @@ it('long values and jumps wait for the last member, and then survive snapshots a
 })
 
 it('users are refused until all members support them', async () => {
-  await found(member => (member === 1 ? PEOPLE_LEVEL - 1 : LEVEL))
-  await restart(1, PEOPLE_LEVEL - 1)
+  await found(member => (member === 1 ? AUTH_LEVEL - 1 : LEVEL))
+  await restart(1, AUTH_LEVEL - 1)
   const add = () =>
     [...servers.values()]
       .find(server => server.own().isLeading)!
       .current()
-      .changePeople(peopleCommand(new Prng(1), { kind: AuthChangeKind.ADD_ROLE, addedRole: 'shop' }))
+      .changePeople(authCommand(new Prng(1), { kind: AuthChangeKind.ADD_ROLE, addedRole: 'shop' }))
   await write()
   await expect(world.until(add())).rejects.toMatchObject({ reason: 'people-upgrade' })
   await restart(1, LEVEL)
@@ -218,7 +218,7 @@ it('users are refused until all members support them', async () => {
 })
 
 it('predecessors wait for the last member, and then survive snapshots, restarts and fail-overs', async () => {
-  await found(member => (member === 1 ? SUCCEED_LEVEL - 1 : LEVEL))
+  await found(member => (member === 1 ? PREDECESSORS_LEVEL - 1 : LEVEL))
   const leader = () => [...servers.values()].find(server => server.own().isLeading)!
   await expect(world.until(leader().current().succeed([7n]))).rejects.toMatchObject({
     reason: 'successor-upgrade',

@@ -1,7 +1,7 @@
 /** An audit log on a virtual disk, with the means to sign requests and to verify a copy. */
 
 import { readIfExists } from '../../src/distributed/base/whole-file.ts'
-import { firstEntryOf } from '../../src/distributed/trust/audit/entry.ts'
+import { parseAuditFileName } from '../../src/distributed/trust/audit/entry.ts'
 import { AuditLog, type AuditLogOptions } from '../../src/distributed/trust/audit/log.ts'
 import { RequestCheck } from '../../src/distributed/trust/audit/request-check.ts'
 import {
@@ -33,7 +33,7 @@ export class AuditCluster {
   }
 
   asker(action: AuditAction): AuditAsker {
-    return this.check.requesterOf(this.sign(action), action, 'content')
+    return this.check.verifyRequester(this.sign(action), action, 'content')
   }
 
   verify(copy: AuditCopy, options: Partial<AuditVerifyOptions> = {}): AuditReport {
@@ -69,7 +69,7 @@ export class AuditMachine {
     const disk = this.disk.share()
     const copy: AuditCopy = {}
     for (const name of await disk.list('/audit'))
-      if (firstEntryOf(name) !== null)
+      if (parseAuditFileName(name) !== null)
         copy[name] = (await readIfExists(disk, `/audit/${name}`, 2 ** 24))!.toString('latin1')
     return copy
   }

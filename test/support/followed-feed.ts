@@ -2,7 +2,7 @@
 import { onTestFinished } from 'vitest'
 import type { Outline, TimelineEntry } from '../../src/node/watch/entries.ts'
 import type { Feed } from '../../src/tools/view/feed.ts'
-import type { LabControls } from '../../src/tools/view/service/shown.ts'
+import type { LabControls } from '../../src/tools/view/service/page-source.ts'
 import { until } from './until.ts'
 
 type EntryOf<Type> = Extract<TimelineEntry, { type: Type }>

@@ -8,7 +8,7 @@ import type {
   TimelineEntry,
 } from '../../src/node/watch/entries.ts'
 import { ACK, IPPROTO_TCP } from '../../src/stack/base/wire.ts'
-import type { PlacedEvent } from '../../src/tools/timeline/answers.ts'
+import type { PlacedEvent } from '../../src/tools/timeline/api-types.ts'
 import { Timeline } from '../../src/tools/timeline/timeline.ts'
 
 /** @param links - pairs, as "n1--n2" */

@@ -189,7 +189,7 @@ const STORIES: Readonly<Record<string, Story>> = {
     aged.set({ cork: true })
     uncorkOnce(aged.pair.a.tcp, aged.client)
     stay()
-    expect(aged.client.flight!.corkWaits).toBe(true)
+    expect(aged.client.flight!.isCorkHeld).toBe(true)
     return aged.goOn(0)
   },
   'at a zero window, with both ends shut down'(aged, stay) {

@@ -39,7 +39,7 @@ it('is known to one stack, is chosen on a live connection, and shows its name an
   write(client)
   const shown = { congestion: 'mine', pacingRate: 1e6 }
   expect(client.info()).toMatchObject(shown)
-  expect(TcpSampler.of(runtime)!.read().samples).toMatchObject([shown])
+  expect(TcpSampler.forRuntime(runtime)!.read().samples).toMatchObject([shown])
   client.set({ congestion: 'reno' })
   expect(client.info()).toMatchObject({ congestion: 'newreno', pacingRate: 0 })
 })

@@ -4,7 +4,7 @@
 import { once } from 'node:events'
 import { describe, expect, it } from 'vitest'
 import { tryShim } from '../../src/stack/host/shim.ts'
-import { titled } from '../../src/stack/host/testing/requirements.ts'
+import { titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { netOn, type Socket } from '../../src/stack/socket/net/net.ts'
 import { NEAR, Pair } from '../ipc/programs.ts'
 import { TcpStacks } from './stacks.ts'
@@ -72,44 +72,47 @@ describe('last words', () => {
     t.finish()
   })
 
-  describe.skipIf(tryShim() === null)(titled('node:net', tryShim() === null ? 'no native addon' : ''), () => {
-    it.each(['node', 'plain', 'mapped'])(
-      '%s: a server ends its answer and destroys the socket with data unread',
-      async how => {
-        const pair = await Pair.start({ mapped: how === 'mapped' })
-        const near = netOn(how === 'node' ? pair.near : await pair.attach({ mapped: how === 'mapped' }))
-        const far = netOn(pair.far)
-        let waiting: Socket | null = null
-        const server = near.createServer({ pauseOnConnect: true }, socket => {
-          socket.on('error', () => {})
-          // The second connection comes behind the data of the first, which nobody reads.
-          if (waiting === null) {
-            waiting = socket
-            return
+  describe.skipIf(tryShim() === null)(
+    titleWithSkipReason('node:net', tryShim() === null ? 'no native addon' : ''),
+    () => {
+      it.each(['node', 'plain', 'mapped'])(
+        '%s: a server ends its answer and destroys the socket with data unread',
+        async how => {
+          const pair = await Pair.start({ mapped: how === 'mapped' })
+          const near = netOn(how === 'node' ? pair.near : await pair.attach({ mapped: how === 'mapped' }))
+          const far = netOn(pair.far)
+          let waiting: Socket | null = null
+          const server = near.createServer({ pauseOnConnect: true }, socket => {
+            socket.on('error', () => {})
+            // The second connection comes behind the data of the first, which nobody reads.
+            if (waiting === null) {
+              waiting = socket
+              return
+            }
+            const first = waiting
+            waiting = null
+            first.end(ANSWER)
+            first.on('finish', () => first.destroy())
+            socket.destroy()
+          })
+          server.listen(0, NEAR)
+          await once(server, 'listening')
+          const { port } = server.address() as { port: number }
+          for (let i = 0; i < 3; i++) {
+            const client = far.connect(port, NEAR)
+            const answer = heard(client)
+            await once(client, 'connect')
+            far
+              .connect(port, NEAR)
+              .on('error', () => {})
+              .resume()
+            expect(await answer).toBe(ANSWER)
           }
-          const first = waiting
-          waiting = null
-          first.end(ANSWER)
-          first.on('finish', () => first.destroy())
-          socket.destroy()
-        })
-        server.listen(0, NEAR)
-        await once(server, 'listening')
-        const { port } = server.address() as { port: number }
-        for (let i = 0; i < 3; i++) {
-          const client = far.connect(port, NEAR)
-          const answer = heard(client)
-          await once(client, 'connect')
-          far
-            .connect(port, NEAR)
-            .on('error', () => {})
-            .resume()
-          expect(await answer).toBe(ANSWER)
-        }
-        server.close()
-        await once(server, 'close')
-        await pair.finish()
-      },
-    )
-  })
+          server.close()
+          await once(server, 'close')
+          await pair.finish()
+        },
+      )
+    },
+  )
 })

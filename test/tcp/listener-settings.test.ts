@@ -2,7 +2,7 @@
 
 import { describe, expect, it } from 'vitest'
 import { tryShim } from '../../src/stack/host/shim.ts'
-import { titled } from '../../src/stack/host/testing/requirements.ts'
+import { titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { TcpConnection } from '../../src/stack/socket/tcp/connection.ts'
 import { TcpListener } from '../../src/stack/socket/tcp/listener.ts'
 import type { Runtime } from '../../src/stack/streams/runtime.ts'
@@ -39,7 +39,7 @@ async function acceptedWith(listening: Runtime, connecting: Runtime): Promise<un
 }
 
 describe.skipIf(tryShim() === null)(
-  titled('tcp: settings of a listener', tryShim() === null ? 'no native addon' : ''),
+  titleWithSkipReason('tcp: settings of a listener', tryShim() === null ? 'no native addon' : ''),
   () => {
     it.each(['node', 'plain', 'mapped'])('%s', async how => {
       const pair = await Pair.start({ mapped: how === 'mapped' })

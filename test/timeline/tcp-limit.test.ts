@@ -7,7 +7,7 @@ import { withTrace } from '../../src/node/config/trace-file.ts'
 import { REPORTED_MAX } from '../../src/node/watch/connection-reports.ts'
 import type { ConnectionEntry, Outline, RateQueueEntry } from '../../src/node/watch/entries.ts'
 import { NodeWatch } from '../../src/node/watch/node-watch.ts'
-import { type LimitCause, limitOf } from '../../src/node/watch/tcp-limit.ts'
+import { diagnoseLimit, type LimitCause } from '../../src/node/watch/tcp-limit.ts'
 import { milliseconds } from '../../src/stack/base/time.ts'
 import { impairModule } from '../../src/stack/driver/index.ts'
 import { FOLLOWED_MAX } from '../../src/stack/inet/tcp/sampler.ts'
@@ -130,13 +130,13 @@ describe.each([
     const { run, evidence } = begin({ ...transfer, delay, sender: { ...transfer.sender, congestion } })
     run(10)
     for (const span of [0, 5, 8].map(evidence)) {
-      const limit = limitOf(span)
+      const limit = diagnoseLimit(span)
       expect(limit.cause, `${span.own[0]!.us}: ${limit.text}`).toBe(cause)
-      expect(limitOf({ ...span, own: span.peer, peer: span.own })).toEqual(limit)
+      expect(diagnoseLimit({ ...span, own: span.peer, peer: span.own })).toEqual(limit)
       if (cause === 'rate') expect(limit.text).toContain('a--b')
       // One end alone.
-      expect(limitOf({ ...span, peer: [] }).cause).toBe(cause)
-      expect([cause, 'unknown']).toContain(limitOf({ own: span.peer }).cause)
+      expect(diagnoseLimit({ ...span, peer: [] }).cause).toBe(cause)
+      expect([cause, 'unknown']).toContain(diagnoseLimit({ own: span.peer }).cause)
     }
   })
 })
@@ -162,20 +162,20 @@ describe('the limit on several machines', () => {
 
   it('is a loss of the lab only if no tunnel on a possible way loses frames', () => {
     const span = after({ link: { loss: '3%' } })
-    expect(limitOf({ ...span, outline }).cause).toBe('loss')
-    expect(limitOf({ ...span, outline, tunnels })).toMatchObject({
+    expect(diagnoseLimit({ ...span, outline }).cause).toBe('loss')
+    expect(diagnoseLimit({ ...span, outline, tunnels })).toMatchObject({
       cause: 'unknown',
       text: expect.stringContaining('A tunnel between the machines loses frames'),
     })
     const causeWith = (...links: string[]) =>
-      limitOf({ ...span, tunnels, outline: onMachines(['m1', 'm1', 'm2'], ...links) }).cause
+      diagnoseLimit({ ...span, tunnels, outline: onMachines(['m1', 'm1', 'm2'], ...links) }).cause
     expect([causeWith('a--b', 'b--r'), causeWith('a--r', 'b--r')]).toEqual(['loss', 'unknown'])
   })
 
   it.each<Transfer>([{}, { window: 131_072 }])('is unknown behind a queue that no link has: %j', transfer => {
     const span = after({ ...transfer, link: { limit: 1_000 } })
-    expect(limitOf({ ...span, outline, tunnels }).cause).toBe('rate')
-    expect(limitOf({ ...span, outline, queues: [] })).toMatchObject({
+    expect(diagnoseLimit({ ...span, outline, tunnels }).cause).toBe('rate')
+    expect(diagnoseLimit({ ...span, outline, queues: [] })).toMatchObject({
       cause: 'unknown',
       text: expect.stringContaining('A tunnel between the machines may limit it'),
     })
@@ -185,7 +185,7 @@ describe('the limit on several machines', () => {
     ['window', { window: 16_384 }],
     ['program', { writes: 1_000 }],
   ])('is still %s', (cause, transfer) => {
-    expect(limitOf({ ...after(transfer), outline, tunnels }).cause).toBe(cause)
+    expect(diagnoseLimit({ ...after(transfer), outline, tunnels }).cause).toBe(cause)
   })
 })
 
@@ -205,7 +205,9 @@ describe('the limit behind a queue of tc, which has no samples', () => {
     const faults = changed
       ? [{ type: 'fault', us: 1e6, action: 'impair', targets: ['a--b'], options: changed } as const]
       : []
-    return new Set([2, 4, 6].map(from => limitOf({ ...evidence(from), queues: [], faults, outline }).cause))
+    return new Set(
+      [2, 4, 6].map(from => diagnoseLimit({ ...evidence(from), queues: [], faults, outline }).cause),
+    )
   }
 
   it.each<[string, Transfer, Record<string, string>]>([
@@ -233,7 +235,7 @@ describe('the limit', () => {
   it('is not the rate of a link that is hardly used, if its queue holds two packets', () => {
     const { run, evidence } = begin({ link: { rate: '100mbit', limit: 2 } })
     run(5)
-    expect(limitOf(evidence(2))).toMatchObject({
+    expect(diagnoseLimit(evidence(2))).toMatchObject({
       cause: 'unknown',
       links: [],
       text: expect.stringContaining('a longer queue'),
@@ -244,7 +246,8 @@ describe('the limit', () => {
     const { run, evidence } = begin({ window: 16_384 })
     run(2)
     const own = evidence(1).own.map(one => ({ ...one, peerWindow: 1e6, cwnd: 1e6, isBufferFull: false }))
-    const textOf = (mode: Outline['mode']) => limitOf({ own, outline: { ...outlineOf('a--b'), mode } }).text
+    const textOf = (mode: Outline['mode']) =>
+      diagnoseLimit({ own, outline: { ...outlineOf('a--b'), mode } }).text
     expect(textOf('inproc')).toMatch(/^No link, loss or window .* the CPU/)
     expect(textOf('sim')).toMatch(/^No link, loss or window [^:]*$/)
   })
@@ -256,13 +259,13 @@ describe('the limit', () => {
   ])('is %s', (cause, transfer, from) => {
     const { run, evidence } = begin(transfer)
     run(3)
-    expect(limitOf(evidence(from))).toMatchObject({ cause })
+    expect(diagnoseLimit(evidence(from))).toMatchObject({ cause })
   })
 
   it.each([30, 1_000])('is the way back, if ACKs fill it and its queue of %i', limit => {
     const { run, evidence } = begin({ back: { rate: '20kbit', limit } })
     run(8)
-    expect(limitOf(evidence(5))).toMatchObject({
+    expect(diagnoseLimit(evidence(5))).toMatchObject({
       cause: 'rate',
       text: expect.stringMatching(/way back .* a--b from b is full/),
       bottleneck: { node: 'b' },
@@ -272,14 +275,16 @@ describe('the limit', () => {
   it('is none once the connection has closed, even with bytes left', () => {
     const { run, evidence } = begin({})
     run(1)
-    expect(limitOf({ own: [{ ...evidence().own.at(-1)!, state: 'CLOSED' }] }).text).toBe('It has ended.')
+    expect(diagnoseLimit({ own: [{ ...evidence().own.at(-1)!, state: 'CLOSED' }] }).text).toBe(
+      'It has ended.',
+    )
   })
 
   it('is unknown, and has no rate, after a single sample', () => {
     const { run, evidence } = begin({})
     run(1)
     const { own, peer } = evidence()
-    expect(limitOf({ own: peer.slice(-1), peer: own.slice(-1) })).toMatchObject({
+    expect(diagnoseLimit({ own: peer.slice(-1), peer: own.slice(-1) })).toMatchObject({
       cause: 'unknown',
       rate: null,
     })
@@ -290,13 +295,13 @@ describe('the limit', () => {
     run(1)
     stacks.client.link!.push(impairModule, { loss: '100%' })
     run(3)
-    for (const from of [0, 2]) expect(limitOf(evidence(from))).toMatchObject({ cause: 'path' })
+    for (const from of [0, 2]) expect(diagnoseLimit(evidence(from))).toMatchObject({ cause: 'path' })
   })
 
   it('is a rate whose queue is not watched, if the round trip has grown', () => {
     const { run, evidence } = begin({})
     run(5)
-    const { text, rate } = limitOf({ own: evidence(2).own })
+    const { text, rate } = diagnoseLimit({ own: evidence(2).own })
     expect(text).toMatch(/^A link's rate probably limits it/)
     expect(rate! / 8e6).toBeCloseTo(1_448 / 1_500, 1)
   })
@@ -311,7 +316,9 @@ describe('the limit', () => {
       ...one,
       flows: one.flows!.map((value, at) => (at % 3 === 0 && !hasPassed ? value + 1 : value)),
     }))
-    expect(limitOf({ ...lossy!.evidence(), queues, outline: outlineOf('a--b', 'a--b') }).cause).toBe(cause)
+    expect(diagnoseLimit({ ...lossy!.evidence(), queues, outline: outlineOf('a--b', 'a--b') }).cause).toBe(
+      cause,
+    )
   })
 
   it.each([
@@ -323,7 +330,7 @@ describe('the limit', () => {
     const span = evidence(1)
     const links = span.outline.links.map(link => ({ ...link, impair: { queue } }))
     const queues = span.queues.map(one => ({ ...one, queued, bytes: one.us }))
-    expect(limitOf({ ...span, queues, outline: { ...span.outline, links } }).cause).toBe('window')
+    expect(diagnoseLimit({ ...span, queues, outline: { ...span.outline, links } }).cause).toBe('window')
   })
 
   it('is no full queue that leads elsewhere, or back', () => {
@@ -331,7 +338,7 @@ describe('the limit', () => {
     for (const one of [full, lossy]) one!.run(3)
     const causeWith = (node: string, link: string): LimitCause => {
       const queues = full!.evidence().queues.map(one => ({ ...one, node, link }))
-      return limitOf({ ...lossy!.evidence(), queues, outline: outlineOf('a--r', 'r--b', 'r--c') }).cause
+      return diagnoseLimit({ ...lossy!.evidence(), queues, outline: outlineOf('a--r', 'r--b', 'r--c') }).cause
     }
     expect(causeWith('r', 'wire1')).toBe('rate')
     for (const queue of ['r wire0', 'b wire1', 'r wire2', 'c wire2'])

@@ -12,7 +12,7 @@ import { FEATURES } from '../../src/entry/features.ts'
 import { checkNodeConfig, Node, type NodeOptions, Wires } from '../../src/entry/node.ts'
 import { withTransport } from '../../src/entry/transport.ts'
 import { checkNodeFiles } from '../../src/node/process/dry-run.ts'
-import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
+import { missing, titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { attach } from '../../src/stack/ipc/index.ts'
 import { kernelHost } from '../../src/stack/kernel/index.ts'
 import {
@@ -147,7 +147,7 @@ it("is refused on the kernel's sockets", () => {
   expect(() => TcpConnection.connect(kernelHost().runtime, options)).toThrow('"transport"')
 })
 
-describe.skipIf(missing('shim') !== '')(titled('with the native part', missing('shim')), () => {
+describe.skipIf(missing('shim') !== '')(titleWithSkipReason('with the native part', missing('shim')), () => {
   it('serves attached programs, and refuses their unsupported settings', async () => {
     const ipc = `${tmpdir()}/putnext-transport-${process.pid}.ipc`
     const node = await start({ ipc })

@@ -6,10 +6,10 @@ import { callSigners } from '../../src/distributed/rpc/call-audit.ts'
 import { RpcClient } from '../../src/distributed/rpc/index.ts'
 import { foundGroup } from '../../src/distributed/store/client/group.ts'
 import { connectStore } from '../../src/distributed/store/index.ts'
-import { peopleCommand } from '../../src/distributed/store/people/commands.ts'
 import { AuthChangeKind, StoreV1Client } from '../../src/distributed/store/protocol/store-types.ts'
+import { authCommand } from '../../src/distributed/store/users/commands.ts'
 import { signCalls } from '../../src/distributed/trust/audit/call-signer.ts'
-import { fileNameOf, linesIn, parseEntry } from '../../src/distributed/trust/audit/entry.ts'
+import { auditFileName, linesIn, parseEntry } from '../../src/distributed/trust/audit/entry.ts'
 import { AuditFiles } from '../../src/distributed/trust/audit/files.ts'
 import { verifyAudit } from '../../src/distributed/trust/audit/verify.ts'
 import { certifiedKeyOf } from '../../src/distributed/trust/certificates/issue.ts'
@@ -18,7 +18,7 @@ import { checkNodeConfig } from '../../src/entry/node.ts'
 import { World } from '../../src/entry/sim.ts'
 import { logIn, loginServer } from '../../src/features/trust/service/authority/client/login.ts'
 import { authorityUrl } from '../../src/features/trust/service/authority/client/remote-authority.ts'
-import { hashPassword, scryptOnThread } from '../../src/features/trust/service/people/passwords.ts'
+import { hashPassword, scryptOnThread } from '../../src/features/trust/service/users/passwords.ts'
 import { StackError } from '../../src/stack/base/errors.ts'
 import { Prng } from '../../src/stack/base/prng.ts'
 import { routerConfig } from '../store/site.ts'
@@ -45,7 +45,7 @@ function start(number: number, more: object) {
 
 /** Verifies a node's log. @returns a line for each entry */
 async function logOf(number: number): Promise<string> {
-  const name = fileNameOf(1)
+  const name = auditFileName(1)
   const bytes = (await world.until(readIfExists(world.node(`n${number}`).disk, `/audit/${name}`, 2 ** 24)))!
   expect(verifyAudit([{ name, read: () => bytes }], { roots: ca.root.chain, isWhole: true }).fault).toBeNull()
   return [...linesIn(bytes)]
@@ -111,7 +111,7 @@ it('records a login with its person, and gives no ticket that it cannot record',
   const random = new Prng(1)
   const user = { name: 'bob', password: await hashPassword(scryptOnThread, random, 'hunter2'), roles: [] }
   const client = await world.until(RpcClient.connect(desk(), { ...placeOf(1), transport: 'tcp' }))
-  const command = peopleCommand(random, { kind: AuthChangeKind.ADD_USER, user })
+  const command = authCommand(random, { kind: AuthChangeKind.ADD_USER, user })
   expect(await world.until(new StoreV1Client(client).changePeople(command))).toBe('')
   client.close()
   const server = loginServer(desk(), authorityUrl(addressOf(4)), ca.credentials(null))

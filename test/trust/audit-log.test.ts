@@ -1,5 +1,5 @@
 import { beforeAll, describe, expect, it } from 'vitest'
-import { fileNameOf } from '../../src/distributed/trust/audit/entry.ts'
+import { auditFileName } from '../../src/distributed/trust/audit/entry.ts'
 import type { AuditLogOptions } from '../../src/distributed/trust/audit/log.ts'
 import { parseCertificate } from '../../src/distributed/trust/certificates/certificate.ts'
 import {
@@ -15,7 +15,7 @@ import { TestAuthority } from '../support/trust.ts'
 
 const cluster = new AuditCluster()
 const put = (key: string): AuditAction => ({ action: 'store.write', detail: { key } })
-const FIRST = fileNameOf(1)
+const FIRST = auditFileName(1)
 
 /** The lines of a log: `audit.opened`, then one entry for each action. */
 async function linesOf(
@@ -116,7 +116,7 @@ describe('audit log: signed requests', () => {
     const ask =
       (header: string, key = 'a', content = 'content') =>
       () =>
-        own.check.requesterOf(header, put(key), content)
+        own.check.verifyRequester(header, put(key), content)
     const [header, late] = [own.sign(put('a')), own.sign(put('a'))]
     expect(ask(header, 'b')).toThrow('does not fit its signature')
     expect(ask(header, 'a', 'other content')).toThrow('does not fit its signature')

@@ -15,7 +15,7 @@ import { FEATURES } from '../../src/entry/features.ts'
 import { ControlClient } from '../../src/entry/node.ts'
 import { controlRoutes } from '../../src/node/control/routes.ts'
 import { StackError } from '../../src/stack/base/errors.ts'
-import { titled } from '../../src/stack/host/testing/requirements.ts'
+import { titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { runLine } from '../support/cli/run-line.ts'
 import { untilPasses } from '../support/eventually.ts'
 import { freePort } from '../support/free-port.ts'
@@ -197,7 +197,7 @@ describe('audit log of a node', () => {
 
   const lacks = spawnSync('etcdctl', ['version']).error === undefined ? '' : 'no etcdctl'
   it.skipIf(lacks !== '')(
-    titled('vouches for the certificate or the password of etcdctl', lacks),
+    titleWithSkipReason('vouches for the certificate or the password of etcdctl', lacks),
     async () => {
       const port = await freePort()
       await start('etcd', '', `, etcd: {kernel: true, port: ${port}}`)

@@ -3,7 +3,7 @@
 import { expect, it } from 'vitest'
 import { readIfExists } from '../../src/distributed/base/whole-file.ts'
 import { connectStore } from '../../src/distributed/store/index.ts'
-import { fileNameOf } from '../../src/distributed/trust/audit/entry.ts'
+import { auditFileName } from '../../src/distributed/trust/audit/entry.ts'
 import { verifyAudit } from '../../src/distributed/trust/audit/verify.ts'
 import { checkNodeConfig } from '../../src/entry/node.ts'
 import { World } from '../../src/entry/sim.ts'
@@ -41,7 +41,7 @@ it('has an entry for every key in the store, after a kill and a loss of power in
     await world.until(Promise.all(writers))
   }
   await world.until(store.close())
-  const name = fileNameOf(1)
+  const name = auditFileName(1)
   const bytes = (await world.until(readIfExists(world.node('n1').disk, `/audit/${name}`, 2 ** 24)))!
   expect(
     verifyAudit([{ name, read: () => bytes }], { roots: authority.root.chain, isWhole: true }).fault,

@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it, vi } from 'vitest'
 import { COMMANDS, GROUPS } from '../../src/entry/commands.ts'
 import { checkNodeConfig, Node } from '../../src/entry/node.ts'
-import { askNodes, nodeLines } from '../../src/features/trust/cli/open-ports.ts'
+import { nodeLines, queryNodes } from '../../src/features/trust/cli/open-ports.ts'
 import { runLine, type Said } from '../support/cli/run-line.ts'
 import { TestAuthority } from '../support/trust.ts'
 import { until } from '../support/until.ts'
@@ -29,7 +29,7 @@ links: [a -- b, b -- c]
 
 const run = (line: string, signal = new AbortController().signal): Promise<Said> =>
   runLine({ commands: COMMANDS, groups: GROUPS }, line, { env, signal })
-const doctor = async (): Promise<string> => nodeLines(await askNodes(env), String).join('\n')
+const doctor = async (): Promise<string> => nodeLines(await queryNodes(env), String).join('\n')
 
 beforeAll(async () => {
   vi.stubEnv('PUTNEXT_STATE_DIR', directory)
@@ -60,7 +60,7 @@ it('permissions need no switch, and doctor names the ways around a rule', async 
   expect((await run('group allow t/a shop stock/')).stderr).not.toContain('enforce')
   expect((await run('user enforce t/a off')).stderr).toContain('permissions on keys always apply')
   const text = await doctor()
-  const withJobs = (await askNodes(env)).map(one =>
+  const withJobs = (await queryNodes(env)).map(one =>
     'error' in one
       ? one
       : {

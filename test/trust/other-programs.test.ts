@@ -10,7 +10,7 @@ import { COMMANDS, GROUPS } from '../../src/entry/commands.ts'
 import { kvMethods } from '../../src/features/store/service/etcd/messages/kv.ts'
 import { connectEtcd } from '../../src/features/store/service/etcd-client/connect.ts'
 import { findProgram } from '../../src/stack/host/privilege.ts'
-import { titled } from '../../src/stack/host/testing/requirements.ts'
+import { titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { kernelHost } from '../../src/stack/kernel/host.ts'
 import { runLine, type Said } from '../support/cli/run-line.ts'
 import { Etcd } from '../support/etcd.ts'
@@ -51,7 +51,7 @@ const filesOf = ({ root, certificate, key }: TestTrust) => [
 
 function withProgram(program: string, title: string, test: () => Promise<void>): void {
   const reason = findProgram([program]) === null ? `no ${program}` : ''
-  it.skipIf(reason !== '')(titled(title, reason), test)
+  it.skipIf(reason !== '')(titleWithSkipReason(title, reason), test)
 }
 
 async function start(name: string, config: object): Promise<void> {

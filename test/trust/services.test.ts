@@ -10,13 +10,13 @@ import { StoreClient } from '../../src/distributed/store/client/client.ts'
 import { foundGroup } from '../../src/distributed/store/client/group.ts'
 import { WITNESS_PORT } from '../../src/distributed/store/device/port.ts'
 import { connectStore } from '../../src/distributed/store/index.ts'
-import { CENTRE_MARK } from '../../src/distributed/store/people/centre-keys.ts'
 import {
   MemberAction,
   StoreV1Client,
   storeV1Procedures,
 } from '../../src/distributed/store/protocol/store-types.ts'
 import { RaftV1Client } from '../../src/distributed/store/raft/raft-types.ts'
+import { CENTRE_MARK } from '../../src/distributed/store/users/centre-keys.ts'
 import type { HeldCredentials } from '../../src/distributed/trust/certificates/held-credentials.ts'
 import { coversName } from '../../src/distributed/trust/certificates/names.ts'
 import { parseRevocationList } from '../../src/distributed/trust/certificates/revocation-list.ts'

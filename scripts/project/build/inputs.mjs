@@ -25,7 +25,7 @@ export const PROGRAMS = {
   'lab/forward': 'src/entry/lab-forward.ts',
   'lab/port-proxy': 'src/lab/netns/hosts/port-proxy.ts',
   'lab/agent': 'src/entry/agent.ts',
-  'lab/keeper': 'src/entry/lab-keeper.ts',
+  'lab/owner': 'src/entry/lab-owner.ts',
   'lab/launcher': 'src/entry/launcher.ts',
   'lab/cable': 'src/entry/cable.ts',
   'lab/kernel-flows': 'src/lab/netns/flows/main.ts',
@@ -46,7 +46,7 @@ export const CACHED_PROGRAMS = [
   'lab/agent',
   'lab/cable',
   'lab/forward',
-  'lab/keeper',
+  'lab/owner',
   'lab/kernel-flows',
   'lab/launcher',
   'lab/relay',
@@ -66,7 +66,7 @@ export const WITH_EFFECTS = [
   'src/node/process/thread.ts',
   'src/stack/host/shared-clock.ts',
   'src/stack/host/testing/requirements.ts',
-  'src/stack/ipc/program/answers.ts',
+  'src/stack/ipc/program/replies.ts',
 ]
 
 /** Commands and programs that start often, or by the hundred. They load hardly any code that they do not use. */

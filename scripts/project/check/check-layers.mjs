@@ -36,7 +36,7 @@ const NODE_WITHOUT_SERVICES = NODE.filter(folder => folder !== 'node/services')
 /** From the bottom up, without `simulate`, which only entry points import. */
 const LAB = on(
   'lab',
-  'base topology player lab-feature.ts flows/plan.ts file state inproc netns cable tunnel machines capture inspect forward flows sim play kinds keeper',
+  'base topology player lab-feature.ts flows/plan.ts file state inproc netns cable tunnel machines capture inspect forward flows sim play kinds owner',
 )
 const CORE = [...STACK, ...NODE, ...LAB]
 const LIBRARIES = on(

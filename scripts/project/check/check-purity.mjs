@@ -145,12 +145,12 @@ export const EXCEPTIONS = [
     reason: 'the clock of services on streams of the host; those on a stack give its own',
   },
   {
-    path: 'src/stack/ipc/leaving.ts',
+    path: 'src/stack/ipc/exit-flush.ts',
     name: 'performance',
     reason: 'the clock of clients in other processes; a node gives that of its machine',
   },
   {
-    path: 'src/stack/ipc/leaving.ts',
+    path: 'src/stack/ipc/exit-flush.ts',
     name: 'process',
     reason: 'clients in other processes are seen off when these exit',
   },

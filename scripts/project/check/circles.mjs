@@ -30,7 +30,7 @@ export const EXCEPTIONS = [
       'src/stack/streams/putnext.ts',
       'src/stack/streams/queue.ts',
       'src/stack/streams/registry.ts',
-      'src/stack/streams/resting.ts',
+      'src/stack/streams/idle-streams.ts',
       'src/stack/streams/runtime.ts',
       'src/stack/streams/scheduler.ts',
       'src/stack/streams/stream-head.ts',

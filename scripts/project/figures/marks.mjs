@@ -73,7 +73,7 @@ function blockOf(bench, saved, name) {
   const own = saved.filter(({ run }) => run.kind === kind)
   const { report } = own[0] ?? {}
   if (report !== undefined && bench.isCopies(report)) {
-    if (id === 'opening') return bench.openingOf(report).join(' ')
+    if (id === 'opening') return bench.openingSentences(report).join(' ')
     const { tables = [] } = bench.copiesFigures(report).find(figure => figure.id === id) ?? {}
     return tables.map(table => bench.markdownTable(table)).join('\n\n') || null
   }

@@ -8,11 +8,11 @@ export interface CheckedJsonFormat {
   readonly version: number
 }
 
-const sumOf = (text: string): string => (crc32c(Buffer.from(text)) >>> 0).toString(16)
+const checksum = (text: string): string => (crc32c(Buffer.from(text)) >>> 0).toString(16)
 
 export function writeCheckedJson({ title, version }: CheckedJsonFormat, value: object): Uint8Array {
   const body = JSON.stringify(value)
-  return Buffer.from(`${title} ${version} ${sumOf(body)}\n${body}\n`)
+  return Buffer.from(`${title} ${version} ${checksum(body)}\n${body}\n`)
 }
 
 /** @returns null if the text is damaged @throws StackError `ERR_NOT_SUPPORTED` for a later version */
@@ -25,5 +25,5 @@ export function parseCheckedJson(format: CheckedJsonFormat, text: string, path: 
       `${path} has format ${version}, newer than this program knows`,
       { hint: 'use the version of putnext that wrote it, or a later one' },
     )
-  return title === format.title && sum === sumOf(body) ? JSON.parse(body) : null
+  return title === format.title && sum === checksum(body) ? JSON.parse(body) : null
 }

@@ -6,10 +6,10 @@ import { Timer } from '../../stack/base/timers.ts'
 export class SerialTask {
   private readonly time: TimeSource
   private readonly action: () => Promise<void>
-  private readonly later = new Timer(() => this.now())
+  private readonly timer = new Timer(() => this.trigger())
   private isRunning = false
-  private isAsked = false
-  private isOver = false
+  private isRequested = false
+  private isClosed = false
 
   /** @param action - must not throw */
   constructor(time: TimeSource, action: () => Promise<void>) {
@@ -17,26 +17,26 @@ export class SerialTask {
     this.action = action
   }
 
-  now(): void {
-    this.isAsked = true
+  trigger(): void {
+    this.isRequested = true
     if (!this.isRunning) void this.run()
   }
 
   /** Schedules a run in `ms` milliseconds, unless one is triggered sooner. */
   in(ms: number): void {
-    if (!this.isOver) this.time.timers.arm(this.later, after(this.time.clock.now(), milliseconds(ms)))
+    if (!this.isClosed) this.time.timers.arm(this.timer, after(this.time.clock.now(), milliseconds(ms)))
   }
 
   end(): void {
-    this.isOver = true
-    this.time.timers.cancel(this.later)
+    this.isClosed = true
+    this.time.timers.cancel(this.timer)
   }
 
   private async run(): Promise<void> {
     this.isRunning = true
-    while (this.isAsked && !this.isOver) {
-      this.isAsked = false
-      this.time.timers.cancel(this.later)
+    while (this.isRequested && !this.isClosed) {
+      this.isRequested = false
+      this.time.timers.cancel(this.timer)
       await this.action()
     }
     this.isRunning = false

@@ -8,13 +8,13 @@ const TEMPORARY = '.tmp'
 export const temporaryName = (name: string): string => `${name}${TEMPORARY}`
 export const isTemporaryFile = (name: string): boolean => name.endsWith(TEMPORARY)
 
-function unlessMissing(error: unknown): null {
+function nullIfMissing(error: unknown): null {
   if (error instanceof StackError && error.code === 'ERR_NOT_FOUND') return null
   throw error
 }
 
 /** @returns the first `bytesMax` bytes */
-export async function readWhole(disk: Disk, path: string, bytesMax = Infinity): Promise<Uint8Array> {
+export async function readWholeFile(disk: Disk, path: string, bytesMax = Infinity): Promise<Uint8Array> {
   const file = await disk.open(path, 'read')
   try {
     const bytes = new Uint8Array(Math.min(await file.size(), bytesMax))
@@ -24,15 +24,15 @@ export async function readWhole(disk: Disk, path: string, bytesMax = Infinity): 
   }
 }
 
-/** As {@link readWhole}. @returns null if there is no such file */
+/** As {@link readWholeFile}. @returns null if there is no such file */
 export const readIfExists = (disk: Disk, path: string, bytesMax: number): Promise<Buffer | null> =>
-  readWhole(disk, path, bytesMax).then(bytes => Buffer.from(bytes.buffer, 0, bytes.length), unlessMissing)
+  readWholeFile(disk, path, bytesMax).then(bytes => Buffer.from(bytes.buffer, 0, bytes.length), nullIfMissing)
 
 /**
  * Removes the leftovers of a failure, which would waste space on a full disk. If this fails too, the next attempt
  * removes them.
  */
-export const removeRest = (disk: Disk, temporary: string): Promise<void> =>
+export const removeTemporary = (disk: Disk, temporary: string): Promise<void> =>
   disk.remove(temporary).catch(() => {})
 
 /**
@@ -40,7 +40,7 @@ export const removeRest = (disk: Disk, temporary: string): Promise<void> =>
  * writer at a time.
  * @param content - or a function that writes it
  */
-export async function replaceWhole(
+export async function replaceFile(
   disk: Disk,
   path: string,
   content: string | Uint8Array | ((file: DiskFile) => Promise<void>),
@@ -62,7 +62,7 @@ export async function replaceWhole(
     }
     await disk.rename(temporary, path)
   } catch (error) {
-    await removeRest(disk, temporary)
+    await removeTemporary(disk, temporary)
     throw error
   }
   await disk.syncFolder(dirname(path))

@@ -39,7 +39,7 @@ export function explore<S>(
   const origins: number[] = [-1]
   const choices: number[] = [0]
   const pathTo = (at: number): number[] => (at === 0 ? [] : [...pathTo(origins[at]!), choices[at]!])
-  const ended = (problem: string | null, path: readonly number[], isComplete = false): Exploration => ({
+  const toResult = (problem: string | null, path: readonly number[], isComplete = false): Exploration => ({
     states: seen.size,
     isComplete,
     problem,
@@ -49,7 +49,7 @@ export function explore<S>(
     const state = states[at]!
     states[at] = null
     const found = checkState(state)
-    if (found !== null) return ended(found, pathTo(at))
+    if (found !== null) return toResult(found, pathTo(at))
     let choice = -1
     for (const [, next] of model.moves(state)) {
       choice++
@@ -57,21 +57,21 @@ export function explore<S>(
       if (seen.has(key)) continue
       seen.add(key)
       const problem = model.problemOf(next, state)
-      if (problem !== null) return ended(problem, [...pathTo(at), choice])
-      if (seen.size > statesMax) return ended(null, [])
+      if (problem !== null) return toResult(problem, [...pathTo(at), choice])
+      if (seen.size > statesMax) return toResult(null, [])
       states.push(next)
       origins.push(at)
       choices.push(choice)
     }
   }
-  return ended(null, [], true)
+  return toResult(null, [], true)
 }
 
 function replay<S>(model: Model<S>, path: readonly number[]): string[] {
   let state = model.first
   return path.map(choice => {
-    const [what, next] = [...model.moves(state)][choice]!
+    const [describe, next] = [...model.moves(state)][choice]!
     state = next
-    return what()
+    return describe()
   })
 }

@@ -69,8 +69,8 @@ export function findNoOrder<S>(
   operations: readonly Operation[],
   model: SequentialModel<S>,
 ): { readonly order: readonly Operation[]; readonly next: readonly Operation[] } | null {
-  const tried = new Set<string>()
-  const placed = new Array<boolean>(operations.length).fill(false)
+  const visited = new Set<string>()
+  const linearized = new Array<boolean>(operations.length).fill(false)
   const needed = operations.filter(({ result }) => result !== undefined).length
   const order: { at: number; state: S }[] = []
   let best: number[] = []
@@ -78,13 +78,13 @@ export function findNoOrder<S>(
   let state = model.start
   let from = 0
   while (done < needed) {
-    const at = nextOf(operations, placed, from)
+    const at = nextCandidate(operations, linearized, from)
     if (at === -1) {
       // Dead end: backtrack, and try the last operation in a later position.
       const last = order.pop()
       if (last === undefined)
         return { order: best.map(i => operations[i]!), next: candidates(operations, best) }
-      placed[last.at] = false
+      linearized[last.at] = false
       if (operations[last.at]!.result !== undefined) done--
       state = last.state
       from = last.at + 1
@@ -93,13 +93,13 @@ export function findNoOrder<S>(
     from = at + 1
     const next = model.step(state, operations[at]!)
     if (next === undefined) continue
-    placed[at] = true
-    const name = `${placed.map(is => (is ? 1 : 0)).join('')} ${model.name(next)}`
-    if (tried.has(name)) {
-      placed[at] = false
+    linearized[at] = true
+    const name = `${linearized.map(is => (is ? 1 : 0)).join('')} ${model.name(next)}`
+    if (visited.has(name)) {
+      linearized[at] = false
       continue
     }
-    tried.add(name)
+    visited.add(name)
     order.push({ at, state })
     if (operations[at]!.result !== undefined) done++
     if (order.length > best.length) best = order.map(one => one.at)
@@ -110,10 +110,14 @@ export function findNoOrder<S>(
 }
 
 /** Finds the next candidate at or after `from`: an operation that began before any unplaced one ended. */
-function nextOf(operations: readonly Operation[], placed: readonly boolean[], from: number): number {
+function nextCandidate(
+  operations: readonly Operation[],
+  linearized: readonly boolean[],
+  from: number,
+): number {
   let end = Number.POSITIVE_INFINITY
   for (let i = 0; i < operations.length && operations[i]!.start < end; i++) {
-    if (placed[i]) continue
+    if (linearized[i]) continue
     if (i >= from) return i
     end = Math.min(end, operations[i]!.end)
   }
@@ -121,9 +125,13 @@ function nextOf(operations: readonly Operation[], placed: readonly boolean[], fr
 }
 
 function candidates(operations: readonly Operation[], order: readonly number[]): Operation[] {
-  const placed = operations.map((_, i) => order.includes(i))
+  const linearized = operations.map((_, i) => order.includes(i))
   const found: Operation[] = []
-  for (let at = nextOf(operations, placed, 0); at !== -1; at = nextOf(operations, placed, at + 1))
+  for (
+    let at = nextCandidate(operations, linearized, 0);
+    at !== -1;
+    at = nextCandidate(operations, linearized, at + 1)
+  )
     found.push(operations[at]!)
   return found
 }

@@ -42,12 +42,12 @@ interface List {
 export function findDisorder(operations: readonly Operation[]): Disorder | null {
   const txns = operations.map(operation => ({ operation, after: new Map<Txn, string>() }))
   for (const txn of txns) {
-    const disorder = disorderWithin(txn)
+    const disorder = internalAnomaly(txn)
     if (disorder !== null) return disorder
   }
   const lists = new Map<string, List>()
   for (const key of new Set(txns.flatMap(txn => stepsOf(txn).map(([, name]) => name)))) {
-    const list = listOf(key, txns)
+    const list = inferList(key, txns)
     if ('text' in list) return list
     lists.set(key, list)
   }
@@ -55,10 +55,10 @@ export function findDisorder(operations: readonly Operation[]): Disorder | null 
   const done = new Set(txns.filter(({ operation }) => operation.result !== undefined))
   for (const { elements, writers } of lists.values())
     for (const element of elements) done.add(writers.get(element)!)
-  for (const list of lists.values()) joinAppends(list, done)
-  for (const txn of txns) joinReads(txn, lists, done)
-  joinByTime(txns)
-  return shortestCircle(txns)
+  for (const list of lists.values()) addAppendEdges(list, done)
+  for (const txn of txns) addReadEdges(txn, lists, done)
+  addRealTimeEdges(txns)
+  return shortestCycle(txns)
 }
 
 /** The steps that a transaction performed; its intended steps if the outcome is unknown. */
@@ -70,7 +70,7 @@ const appendsTo = (key: string, steps: readonly Step[]): unknown[] =>
   steps.flatMap(([f, name, value]) => (f === 'append' && name === key ? [value] : []))
 
 /** A read must end with exactly the appends that its transaction has made so far, and contain none of its later ones. */
-function disorderWithin(txn: Txn): Disorder | null {
+function internalAnomaly(txn: Txn): Disorder | null {
   if (txn.operation.result === undefined) return null
   const steps = stepsOf(txn)
   for (const [at, [f, key, value]] of steps.entries()) {
@@ -89,7 +89,7 @@ function disorderWithin(txn: Txn): Disorder | null {
 }
 
 /** A transaction's reads, without the elements that it had appended itself. */
-function readsOf(txn: Txn): { key: string; elements: readonly unknown[] }[] {
+function externalReads(txn: Txn): { key: string; elements: readonly unknown[] }[] {
   const own = new Map<string, number>()
   return stepsOf(txn).flatMap(([f, key, value]) => {
     if (f === 'append') own.set(key, (own.get(key) ?? 0) + 1)
@@ -99,7 +99,7 @@ function readsOf(txn: Txn): { key: string; elements: readonly unknown[] }[] {
   })
 }
 
-function listOf(key: string, txns: readonly Txn[]): List | Disorder {
+function inferList(key: string, txns: readonly Txn[]): List | Disorder {
   const writers = new Map<unknown, Txn>()
   let elements: readonly unknown[] = []
   let longest: Txn | null = null
@@ -135,28 +135,28 @@ function listOf(key: string, txns: readonly Txn[]): List | Disorder {
 }
 
 /** Committed transactions with an appended element that no read shows. Those appends must have come last. */
-const unread = ({ elements, writers }: List, done: ReadonlySet<Txn>): Txn[] =>
+const unobservedWriters = ({ elements, writers }: List, done: ReadonlySet<Txn>): Txn[] =>
   [...writers].flatMap(([element, txn]) => (done.has(txn) && !elements.includes(element) ? [txn] : []))
 
-function join(from: Txn | undefined, to: Txn | undefined, reason: string): void {
+function addEdge(from: Txn | undefined, to: Txn | undefined, reason: string): void {
   if (from !== undefined && to !== undefined && from !== to && !from.after.has(to)) from.after.set(to, reason)
 }
 
-function joinAppends(list: List, done: ReadonlySet<Txn>): void {
+function addAppendEdges(list: List, done: ReadonlySet<Txn>): void {
   const { key, elements, writers } = list
   const order = elements.map(element => writers.get(element)!)
-  for (const [at, writer] of order.entries()) join(order[at - 1], writer, `appended to ${key} before`)
-  for (const txn of unread(list, done)) join(order.at(-1), txn, `appended to ${key} before`)
+  for (const [at, writer] of order.entries()) addEdge(order[at - 1], writer, `appended to ${key} before`)
+  for (const txn of unobservedWriters(list, done)) addEdge(order.at(-1), txn, `appended to ${key} before`)
 }
 
-function joinReads(txn: Txn, lists: ReadonlyMap<string, List>, done: ReadonlySet<Txn>): void {
-  for (const { key, elements } of readsOf(txn)) {
+function addReadEdges(txn: Txn, lists: ReadonlyMap<string, List>, done: ReadonlySet<Txn>): void {
+  for (const { key, elements } of externalReads(txn)) {
     const list = lists.get(key)!
     const { writers } = list
-    join(writers.get(elements.at(-1)), txn, `appended to ${key} what was read by`)
+    addEdge(writers.get(elements.at(-1)), txn, `appended to ${key} what was read by`)
     const next = list.elements[elements.length]
-    const later = next === undefined ? unread(list, done) : [writers.get(next)]
-    for (const writer of later) join(txn, writer, `did not read in ${key} what was appended by`)
+    const laterWriters = next === undefined ? unobservedWriters(list, done) : [writers.get(next)]
+    for (const writer of laterWriters) addEdge(txn, writer, `did not read in ${key} what was appended by`)
   }
 }
 
@@ -164,7 +164,7 @@ function joinReads(txn: Txn, lists: ReadonlyMap<string, List>, done: ReadonlySet
  * Adds real-time ordering edges. Only edges from the most recently ended transactions are needed; the rest follow by
  * transitivity.
  */
-function joinByTime(txns: readonly Txn[]): void {
+function addRealTimeEdges(txns: readonly Txn[]): void {
   const moments = txns.flatMap(txn => {
     const { start, end } = txn.operation
     return [{ at: start, txn, isStart: true }, ...(end < Infinity ? [{ at: end, txn, isStart: false }] : [])]
@@ -173,17 +173,17 @@ function joinByTime(txns: readonly Txn[]): void {
   let last: ReadonlySet<Txn> = new Set()
   for (const { txn, isStart } of moments.sort((a, b) => a.at - b.at)) {
     if (isStart) {
-      for (const one of last) join(one, txn, 'ended before the start of')
+      for (const one of last) addEdge(one, txn, 'ended before the start of')
       before.set(txn, last)
     } else last = new Set([...[...last].filter(one => !before.get(txn)!.has(one)), txn])
   }
 }
 
-function shortestCircle(txns: readonly Txn[]): Disorder | null {
+function shortestCycle(txns: readonly Txn[]): Disorder | null {
   let shortest: readonly Txn[] | null = null
-  for (const txn of inCircles(txns)) {
-    const circle = circleFrom(txn)
-    if (circle !== null && (shortest === null || circle.length < shortest.length)) shortest = circle
+  for (const txn of cycleCandidates(txns)) {
+    const cycle = cycleFrom(txn)
+    if (cycle !== null && (shortest === null || cycle.length < shortest.length)) shortest = cycle
   }
   if (shortest === null) return null
   const reported = shortest.map((txn, at) => {
@@ -197,7 +197,7 @@ function shortestCircle(txns: readonly Txn[]): Disorder | null {
 }
 
 /** The transactions that remain after repeatedly removing those without a predecessor. */
-function inCircles(txns: readonly Txn[]): ReadonlySet<Txn> {
+function cycleCandidates(txns: readonly Txn[]): ReadonlySet<Txn> {
   const left = new Set(txns)
   const counts = new Map(txns.map(txn => [txn, 0]))
   for (const { after } of txns) for (const txn of after.keys()) counts.set(txn, counts.get(txn)! + 1)
@@ -213,15 +213,15 @@ function inCircles(txns: readonly Txn[]): ReadonlySet<Txn> {
   return left
 }
 
-function circleFrom(start: Txn): readonly Txn[] | null {
+function cycleFrom(start: Txn): readonly Txn[] | null {
   const from = new Map<Txn, Txn>()
   const seen: Txn[] = [start]
   for (const txn of seen)
     for (const next of txn.after.keys()) {
       if (next === start) {
-        const circle = [txn]
-        while (circle[0] !== start) circle.unshift(from.get(circle[0]!)!)
-        return circle
+        const cycle = [txn]
+        while (cycle[0] !== start) cycle.unshift(from.get(cycle[0]!)!)
+        return cycle
       }
       if (from.has(next)) continue
       from.set(next, txn)

@@ -29,7 +29,7 @@ export type AssignmentRule = (
 export const balanced: AssignmentRule = (pieces, takers) => {
   const held = new Map<bigint, number>(takers.map(({ incarnation }) => [incarnation, 0]))
   for (const { owner } of pieces) if (owner !== null) held.set(owner, (held.get(owner) ?? 0) + 1)
-  const quotas = quotasOf(pieces.length, takers, held)
+  const quotas = computeQuotas(pieces.length, takers, held)
   const result = new Map<string, bigint>()
   const homeless: string[] = []
   for (const { name, owner } of pieces) {
@@ -57,7 +57,7 @@ export const balanced: AssignmentRule = (pieces, takers) => {
  * Pieces per member by weight. The remainder goes to the members furthest below their share; in a tie, to those that
  * already hold more pieces.
  */
-function quotasOf(
+function computeQuotas(
   count: number,
   assignees: readonly Taker[],
   held: ReadonlyMap<bigint, number>,

@@ -23,7 +23,7 @@ export interface Present extends Presence {
 }
 
 /** A piece of work, as it was at a revision. */
-export interface KnownPiece extends PieceAssignment {
+export interface PieceRecord extends PieceAssignment {
   readonly group: string
   readonly name: string
   readonly revision: bigint
@@ -32,7 +32,7 @@ export interface KnownPiece extends PieceAssignment {
 }
 
 /** Maximum number of dropouts kept in `gone` while they wait to be counted in the store. */
-const GONE_MAX = 1_024
+const DROPOUTS_MAX = 1_024
 
 export class Cluster {
   readonly keys: ClusterKeys
@@ -45,12 +45,12 @@ export class Cluster {
   /** Whether the store no longer has {@link view}, so that its master must write it again. */
   isViewOverwritten = false
   /** Registered members by name. */
-  readonly present = new Map<string, Present>()
+  readonly registered = new Map<string, Present>()
   /** Pieces of work by GROUP/NAME. */
-  readonly pieces = new Map<string, KnownPiece>()
+  readonly pieces = new Map<string, PieceRecord>()
   readonly drops = new Map<string, DropCount & { readonly revision: bigint }>()
   /** Incarnations that dropped out, by member name. Excludes members that left cleanly. */
-  readonly gone = new BoundedMap<string, bigint>(GONE_MAX)
+  readonly gone = new BoundedMap<string, bigint>(DROPOUTS_MAX)
   /** Reasons why members cannot do a kind of work now, by MEMBER/KIND. */
   readonly troubles = new Map<string, { readonly incarnation: string; readonly text: string }>()
   private readonly pulses = new Set<string>()
@@ -73,7 +73,7 @@ export class Cluster {
 
   /** @returns null if this incarnation is gone */
   find(incarnation: bigint): Present | null {
-    for (const present of this.present.values()) if (present.incarnation === incarnation) return present
+    for (const member of this.registered.values()) if (member.incarnation === incarnation) return member
     return null
   }
 
@@ -81,7 +81,8 @@ export class Cluster {
   load(values: readonly KeyValue[], revision: bigint): void {
     if (revision < this.revision) return
     const found = new Set(values.map(({ key }) => key))
-    for (const { name } of [...this.present.values()]) if (!found.has(this.keys.here(name))) this.leave(name)
+    for (const { name } of [...this.registered.values()])
+      if (!found.has(this.keys.here(name))) this.leave(name)
     for (const known of [this.pulses, this.pieces, this.drops, this.troubles]) known.clear()
     for (const value of values) this.set(value)
     if (!found.has(this.keys.view)) this.setView(null, 0n)
@@ -106,7 +107,7 @@ export class Cluster {
     } else if (folder === 'here') {
       const presence = this.read(presenceXdr, value)
       if (presence === null || value.lease === 0n) this.leave(name)
-      else this.present.set(name, { ...presence, name, incarnation })
+      else this.registered.set(name, { ...presence, name, incarnation })
     } else if (folder === 'drops') {
       const drops = this.read(dropCountXdr, value)
       if (drops !== null) this.drops.set(name, { ...drops, revision })
@@ -150,10 +151,10 @@ export class Cluster {
   }
 
   private leave(name: string): void {
-    const present = this.present.get(name)
-    this.present.delete(name)
-    if (present === undefined || present.isLeaving) return
-    this.gone.set(name, present.incarnation)
+    const member = this.registered.get(name)
+    this.registered.delete(name)
+    if (member === undefined || member.isLeaving) return
+    this.gone.set(name, member.incarnation)
   }
 
   /** Splits a key into folder and name: `member/CLUSTER/here/n1` gives [`here`, `n1`]. */

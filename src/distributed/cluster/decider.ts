@@ -16,8 +16,8 @@ import { assignmentMark, proposalMark } from './marks.ts'
 import type { MemberSession } from './member-session.ts'
 import { dropCountXdr, pieceAssignmentXdr, type View, viewXdr } from './member-types.ts'
 import { doIf, ifUnchanged, put, remove, unchanged } from './steps.ts'
-import { delegated, hasMaster, nextView, successors } from './views.ts'
-import { changesOfWork, type PieceChange } from './work.ts'
+import { hasMaster, nextView, successors, withDelegate } from './views.ts'
+import { type PieceChange, planWorkChanges } from './work.ts'
 
 /** Number of successors that get their own turn to take over. If none does, all remaining successors try at once. */
 const TURNS_MAX = 2
@@ -38,7 +38,7 @@ export class Decider {
   private readonly options: DeciderOptions
   private readonly session: MemberSession
   private readonly task: SerialTask
-  private readonly counting: SerialTask
+  private readonly countTask: SerialTask
   /** When the master's position became vacant. Null while there is a master. */
   private vacantSince: Instant | null = null
   /** Revision of the view at which this member resigned as master. */
@@ -48,17 +48,17 @@ export class Decider {
     this.options = options
     this.session = session
     this.task = new SerialTask(options.time, () => this.decide())
-    this.counting = new SerialTask(options.time, () => this.countDrops().catch(() => {}))
+    this.countTask = new SerialTask(options.time, () => this.countDrops().catch(() => {}))
   }
 
   /** Re-evaluates after a change. */
   reconcile(): void {
-    this.task.now()
+    this.task.trigger()
   }
 
   end(): void {
     this.task.end()
-    this.counting.end()
+    this.countTask.end()
   }
 
   /** Whether this member may act as master now. */
@@ -72,24 +72,24 @@ export class Decider {
     const { cluster, heartbeatMs } = this.options
     const { incarnation } = this.session
     if (this.session.signal.aborted || cluster.find(incarnation) === null) return
-    const isMaster = this.isTurn()
+    const isMaster = this.canWriteView()
     const next = isMaster ? this.nextView() : null
     const view = next ?? cluster.view
     if (view === null) return
-    const changes = this.changesOfWork(view)
+    const changes = this.planWorkChanges(view)
     if (next !== null || changes.length > 0) {
       // Whether or not the write succeeds, check again after a heartbeat, unless a change arrives first.
       this.task.in(heartbeatMs)
       await this.write(next, changes).catch(() => {})
     }
-    if (isMaster) this.counting.now()
+    if (isMaster) this.countTask.trigger()
   }
 
   /** If the program's rule throws, the work stays where it is until the next heartbeat. */
-  private changesOfWork(view: View): PieceChange[] {
+  private planWorkChanges(view: View): PieceChange[] {
     const { cluster, rule, heartbeatMs } = this.options
     try {
-      return changesOfWork(cluster, view, this.session.incarnation, rule)
+      return planWorkChanges(cluster, view, this.session.incarnation, rule)
     } catch (error) {
       rethrow(error)
       this.task.in(heartbeatMs)
@@ -110,7 +110,7 @@ export class Decider {
    * Whether this member may write the next view. If there is no master, the first successor may write at once, and each
    * further successor one heartbeat after the previous.
    */
-  private isTurn(): boolean {
+  private canWriteView(): boolean {
     const { cluster, time, heartbeatMs } = this.options
     if (hasMaster(cluster)) {
       this.vacantSince = null
@@ -168,6 +168,6 @@ export class Decider {
   delegate(group: string, member: bigint | null): Promise<boolean> {
     const { view } = this.options.cluster
     if (view === null || !this.isMaster) return Promise.resolve(false)
-    return this.write(delegated(view, group, member), [])
+    return this.write(withDelegate(view, group, member), [])
   }
 }

@@ -1,6 +1,6 @@
 /** Describes a cluster for display and JSON output. */
 import type { Cluster, Present } from './cluster.ts'
-import { slowOnes } from './health.ts'
+import { slowMembers } from './health.ts'
 
 export interface MemberReport {
   readonly name: string
@@ -31,8 +31,8 @@ export interface ClusterReport {
 }
 
 export function describeCluster(cluster: Cluster): ClusterReport {
-  const { view, present, pieces, drops } = cluster
-  const slow = slowOnes(cluster)
+  const { view, registered: present, pieces, drops } = cluster
+  const slow = slowMembers(cluster)
   const inside = new Set(view?.members.map(({ incarnation }) => incarnation))
   const work = new Map<bigint, string[]>()
   const waiting: string[] = []
@@ -40,22 +40,22 @@ export function describeCluster(cluster: Cluster): ClusterReport {
   for (const [name, { owner }] of [...pieces].sort(([a], [b]) => (a < b ? -1 : 1)))
     if (!names.has(owner)) waiting.push(name)
     else if (!work.get(owner)?.push(name)) work.set(owner, [name])
-  const troublesOf = ({ incarnation }: Present): string[] =>
+  const memberFaults = ({ incarnation }: Present): string[] =>
     [...cluster.troubles.values()].filter(one => one.incarnation === `${incarnation}`).map(({ text }) => text)
-  const marksOf = (member: Present): string[] => [
+  const memberFlags = (member: Present): string[] => [
     ...(member.incarnation === view?.master ? ['master'] : []),
     ...(inside.has(member.incarnation) ? [] : ['outside']),
     ...(cluster.isSuspect(member) ? ['silent'] : []),
     ...(slow.has(member.incarnation) ? ['slow'] : []),
     ...(member.isLeaving ? ['leaving'] : []),
-    ...(troublesOf(member).length > 0 ? ['unhealthy'] : []),
+    ...(memberFaults(member).length > 0 ? ['unhealthy'] : []),
   ]
   const members = Array.from(present.values(), member => ({
     name: member.name,
     address: member.address,
     incarnation: `${member.incarnation}`,
-    is: marksOf(member),
-    ...(troublesOf(member).length > 0 && { troubles: troublesOf(member) }),
+    is: memberFlags(member),
+    ...(memberFaults(member).length > 0 && { troubles: memberFaults(member) }),
     latencyMs: member.latencyUs === 0 ? null : member.latencyUs / 1_000,
     heartbeatMs: member.heartbeatMs,
     drops: drops.get(member.name)?.count ?? 0,

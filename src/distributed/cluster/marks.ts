@@ -7,7 +7,7 @@ import type { PieceChange } from './work.ts'
 const PART = 'cluster'
 
 const viewName = ({ keys }: Cluster, { number, master }: View): string => `${keys.view} ${number} ${master}`
-const givenName = (key: string, number: bigint): string => `piece ${key} ${number}`
+const assignmentName = (key: string, number: bigint): string => `piece ${key} ${number}`
 
 export function proposalMark(cluster: Cluster, next: View, writer: bigint): Mark {
   const { view } = cluster
@@ -19,9 +19,9 @@ export function proposalMark(cluster: Cluster, next: View, writer: bigint): Mark
   const reason = isVacant ? `finds that the master ${former.name} no longer renews its lease, and ` : ''
   const text = `${reason}proposes view ${next.number}: ${names.join(', ')}`
   // The store's mark for the end of a member's lease has this key too.
-  const gone = isVacant ? former : view?.members.find(({ name }) => !cluster.present.has(name))
+  const departed = isVacant ? former : view?.members.find(({ name }) => !cluster.registered.has(name))
   return {
-    ...(gone && { key: cluster.keys.here(gone.name) }),
+    ...(departed && { key: cluster.keys.here(departed.name) }),
     kind: next.master === view?.master ? 'member' : 'election',
     text,
     name: viewName(cluster, next),
@@ -30,13 +30,13 @@ export function proposalMark(cluster: Cluster, next: View, writer: bigint): Mark
 
 /** @param role - null if the view does not list the member */
 export function viewRoleMark(cluster: Cluster, view: View, role: 'master' | 'member' | null) {
-  const what = role === null ? 'is not' : role === 'master' ? 'is the master' : 'is a member'
-  const text = `${what} in view ${view.number}`
+  const roleText = role === null ? 'is not' : role === 'master' ? 'is the master' : 'is a member'
+  const text = `${roleText} in view ${view.number}`
   const kind = role === 'master' ? 'election' : 'member'
   return { kind, text, because: [viewName(cluster, view)], role: [PART, role] } as const
 }
 
-export const outMark = (reason: string) =>
+export const dropoutMark = (reason: string) =>
   ({ kind: 'member', text: `is out of its cluster: ${reason}`, role: [PART, null] }) as const
 
 export function assignmentMark(cluster: Cluster, { before, now }: PieceChange, view: View): Mark {
@@ -51,7 +51,7 @@ export function assignmentMark(cluster: Cluster, { before, now }: PieceChange, v
   const isOrphan = before.owner !== 0n && nameOf(before.owner) === undefined
   return {
     ...mark(`gives the piece ${key} to ${nameOf(now.owner)}${isOrphan ? ': its owner is gone' : ''}`),
-    name: givenName(key, now.number),
+    name: assignmentName(key, now.number),
     because: isOrphan ? [viewName(cluster, view)] : [],
   }
 }
@@ -61,5 +61,5 @@ export const startMark = (key: string, number: bigint): Mark => ({
   kind: 'job',
   text: `starts the piece ${key}`,
   key,
-  because: [givenName(key, number)],
+  because: [assignmentName(key, number)],
 })

@@ -10,11 +10,11 @@ import { between } from '../../stack/base/time.ts'
 import type { XdrBytes } from '../rpc/xdr/bytes.ts'
 import type { StoreClient } from '../store/client/client.ts'
 import { type LeaseTime, RenewedLease } from '../store/lease/lease.ts'
-import { type Latency, measured, UNKNOWN } from './health.ts'
+import { type Latency, UNKNOWN, updateLatency } from './health.ts'
 import { type Presence, presenceXdr } from './member-types.ts'
 import type { ClusterKeys } from './names.ts'
 import { Pulse } from './pulse.ts'
-import { doIf, madeAt, put, remove, unchanged, unleased } from './steps.ts'
+import { createdAt, doIf, put, remove, unchanged, unleased } from './steps.ts'
 
 /** Missed heartbeats until other members suspect a member. */
 const PULSE_HEARTBEATS = 3
@@ -60,18 +60,18 @@ export class MemberSession {
   }
 
   /** @returns null if the name is taken @throws StackError if the store does not answer */
-  static async take(options: MemberSessionOptions, presence: Presence): Promise<MemberSession | null> {
+  static async acquire(options: MemberSessionOptions, presence: Presence): Promise<MemberSession | null> {
     const { store, time, keys, xdr, name } = options
-    const askedAt = time.clock.now()
+    const sentAt = time.clock.now()
     const grant = await store.grant({ ttlMs: presence.heartbeatMs * TTL_HEARTBEATS, savepoint: false })
-    const lease = new RenewedLease(store, time, grant, askedAt, { everyMs: presence.heartbeatMs })
+    const lease = new RenewedLease(store, time, grant, sentAt, { everyMs: presence.heartbeatMs })
     try {
       const key = keys.here(name)
       const written = put(key, xdr.encode(presenceXdr, presence), grant.lease)
       const { revision, result } = await doIf(store.under(grant), [unchanged(key, 0n)], [written])
       if (result.succeeded) {
         const session = new MemberSession(options, lease, revision, presence)
-        void session.beat()
+        void session.runHeartbeats()
         return session
       }
       // A key that was overwritten without its lease would block the name forever.
@@ -89,15 +89,15 @@ export class MemberSession {
   }
 
   /** Renews the short (pulse) lease until this incarnation ends, and reacquires the lease if it is lost. */
-  private async beat(): Promise<void> {
+  private async runHeartbeats(): Promise<void> {
     const { time, keys, name, store } = this.options
     const { heartbeatMs } = this.presence
     while (!this.signal.aborted)
       try {
-        const askedAt = time.clock.now()
+        const sentAt = time.clock.now()
         const grant = await store.grant({ ttlMs: heartbeatMs * PULSE_HEARTBEATS, savepoint: false })
-        const took = between(askedAt, time.clock.now())
-        const pulse = new Pulse(this.options, grant, heartbeatMs, took, us => this.measure(us))
+        const elapsed = between(sentAt, time.clock.now())
+        const pulse = new Pulse(this.options, grant, heartbeatMs, elapsed, us => this.measure(us))
         try {
           await doIf(this.store, [], [put(keys.pulse(name), new Uint8Array(0), grant.lease)])
           await anyAborted(pulse.signal, this.signal)
@@ -110,7 +110,7 @@ export class MemberSession {
   }
 
   private measure(us: number): void {
-    this.latency = measured(this.latency, us, this.presence.heartbeatMs)
+    this.latency = updateLatency(this.latency, us, this.presence.heartbeatMs)
     const { reportedUs: latencyUs } = this.latency
     if (latencyUs !== this.presence.latencyUs) void this.publish({ latencyUs }).catch(() => {})
   }
@@ -122,7 +122,7 @@ export class MemberSession {
     const { keys, xdr, name } = this.options
     const published = this.publishing.then(async () => {
       const written = put(keys.here(name), xdr.encode(presenceXdr, this.presence), this.lease.grant.lease)
-      await doIf(this.store, [madeAt(keys.here(name), this.incarnation)], [written])
+      await doIf(this.store, [createdAt(keys.here(name), this.incarnation)], [written])
     })
     this.publishing = published.catch(() => {
       this.isUnpublished = true

@@ -6,14 +6,14 @@ import { StackError } from '../../stack/base/errors.ts'
 import { callGuarded, rethrow, warnOfException } from '../../stack/base/rethrow.ts'
 import { after, milliseconds } from '../../stack/base/time.ts'
 import { XdrBytes } from '../rpc/xdr/bytes.ts'
-import { checkOptions, need } from '../store/client/arguments.ts'
+import { checkOptions, requireArgument } from '../store/client/arguments.ts'
 import type { StoreClient } from '../store/client/client.ts'
 import type { LeaseTime } from '../store/lease/lease.ts'
 import { type AssignmentRule, balanced } from './assign.ts'
 import { Cluster } from './cluster.ts'
 import { Decider } from './decider.ts'
 import { HEARTBEAT_MS, HEARTBEAT_MS_MAX, HEARTBEAT_MS_MIN } from './limits.ts'
-import { outMark, viewRoleMark } from './marks.ts'
+import { dropoutMark, viewRoleMark } from './marks.ts'
 import { MemberSession, TTL_HEARTBEATS } from './member-session.ts'
 import type { ServedGroup, View } from './member-types.ts'
 import { Mirror } from './mirror.ts'
@@ -50,7 +50,7 @@ const WEIGHT_MAX = 1_000_000
 /** Maximum attempts by a master to update a view that others are also changing. */
 const ATTEMPTS_MAX = 10
 /** Interval in ms at which `add` looks whether a finished piece is gone. */
-const FINISHING_MS = 10
+const FINISH_POLL_MS = 10
 
 /** @returns GROUP/NAME for each name, once @throws StackError `ERR_BAD_ARGUMENT` */
 function pieceKeys(group: string, names: readonly string[]): string[] {
@@ -132,12 +132,16 @@ export class Member {
 
   /** @param time - a node's `runtime` */
   constructor(store: StoreClient, time: LeaseTime, options: MemberOptions) {
-    need(time?.timers !== undefined, 'a member needs a clock', 'new Member(store, node.runtime, { ... })')
+    requireArgument(
+      time?.timers !== undefined,
+      'a member needs a clock',
+      'new Member(store, node.runtime, { ... })',
+    )
     checkOptions('new Member()', options, OPTIONS)
     checkName(options.cluster, 'cluster')
     checkName(options.name, 'member')
     const { heartbeatMs = HEARTBEAT_MS } = options
-    need(
+    requireArgument(
       Number.isInteger(heartbeatMs) && heartbeatMs >= HEARTBEAT_MS_MIN && heartbeatMs <= HEARTBEAT_MS_MAX,
       `heartbeatMs is a whole number from ${HEARTBEAT_MS_MIN} to ${HEARTBEAT_MS_MAX}`,
       'leave it out for 500',
@@ -148,12 +152,12 @@ export class Member {
     this.name = options.name
     this.heartbeatMs = heartbeatMs
     this.cluster = new Cluster(clusterKeys(options.cluster), this.xdr, key =>
-      this.event('error', 'member.unreadable', `no member has written the value of ${key}`),
+      this.logEvent('error', 'member.unreadable', `no member has written the value of ${key}`),
     )
     this.mirror = new Mirror(store, time, this.cluster)
     this.mirror.listen(() => this.reconcile())
     void this.mirror.run()
-    void this.live()
+    void this.runMembership()
   }
 
   /** The latest view. Null before the first. */
@@ -181,7 +185,7 @@ export class Member {
    * @throws StackError `ERR_NOT_CONNECTED` if the member has dropped out
    */
   get signal(): AbortSignal {
-    return this.seat().signal
+    return this.session().signal
   }
 
   /**
@@ -190,10 +194,10 @@ export class Member {
    * @throws StackError `ERR_TIMED_OUT`, `ERR_NOT_CONNECTED`
    */
   check(): void {
-    this.seat().lease.check()
+    this.session().lease.check()
   }
 
-  private seat(): MemberSession {
+  private session(): MemberSession {
     if (this.parts !== null) return this.parts.seat
     throw new StackError('ERR_NOT_CONNECTED', `${this.name} is not a member now`, {
       hint: 'it joins by itself as soon as the store answers; onView reports when',
@@ -209,11 +213,19 @@ export class Member {
    */
   async work(group: string, program: Program, options: { readonly weight?: number } = {}): Promise<void> {
     checkName(group, 'group of work')
-    need(typeof program === 'function', 'work() needs a function', 'work("shards", async piece => { ... })')
+    requireArgument(
+      typeof program === 'function',
+      'work() needs a function',
+      'work("shards", async piece => { ... })',
+    )
     checkOptions('work()', options, ['weight'])
     const { weight = 1 } = options
     const isWeight = Number.isInteger(weight) && weight >= 0 && weight <= WEIGHT_MAX
-    need(isWeight, `a weight is a whole number from 0 to ${WEIGHT_MAX}`, '2 gets twice as much as 1')
+    requireArgument(
+      isWeight,
+      `a weight is a whole number from 0 to ${WEIGHT_MAX}`,
+      '2 gets twice as much as 1',
+    )
     this.programs.set(group, program)
     this.serves = [...this.serves.filter(served => served.group !== group), { group, weight }]
     await this.parts?.seat.publish({ serves: this.serves })
@@ -234,7 +246,7 @@ export class Member {
     for (const { piece } of runs) piece.stop(reason)
     const deadline = after(this.time.clock.now(), milliseconds(this.heartbeatMs * TTL_HEARTBEATS))
     while (runs.some(({ hasStopped }) => !hasStopped) && this.time.clock.now() < deadline)
-      await this.changed()
+      await this.waitForChange()
   }
 
   /**
@@ -244,7 +256,7 @@ export class Member {
    * @throws StackError `ERR_NOT_CONNECTED` or `ERR_TIMED_OUT` if the member has dropped out; any error of `program`
    */
   async act<T>(name: string, program: (act: Piece) => Promise<T>): Promise<T> {
-    const session = this.seat()
+    const session = this.session()
     session.lease.check()
     const act = new Piece(session, '', name, session.incarnation)
     const stop = (): void => act.stop(session.signal.reason)
@@ -271,7 +283,7 @@ export class Member {
         hint: 'make larger pieces',
       })
     // The store still has a piece that has just finished here, so adding it now would do nothing.
-    while (added.some(key => this.isFinishing(key))) await delay(this.time, FINISHING_MS)
+    while (added.some(key => this.isFinishing(key))) await delay(this.time, FINISH_POLL_MS)
     await addPieces(this.store, this.xdr, added.map(keys.work))
   }
 
@@ -315,10 +327,10 @@ export class Member {
   }
 
   private reconcile(): void {
-    const { view, present } = this.cluster
+    const { view, registered: present } = this.cluster
     // Skip the view of a backup, whose members are gone. Its successor may have a lower number than the last one.
-    const isLater = (view?.number ?? 0) > (this.reportedView?.number ?? 0)
-    if (view !== null && view !== this.reportedView && (isLater || hasMaster(this.cluster)))
+    const isNewer = (view?.number ?? 0) > (this.reportedView?.number ?? 0)
+    if (view !== null && view !== this.reportedView && (isNewer || hasMaster(this.cluster)))
       this.reportView(view)
     const { parts } = this
     // This member's presence key was removed. Others take over once its lease has ended.
@@ -343,30 +355,34 @@ export class Member {
     const names = view.members.map(
       ({ name, incarnation }) => `${name}${incarnation === view.master ? ' (master)' : ''}`,
     )
-    this.event('info', 'member.view', `view ${view.number} of ${this.options.cluster}: ${names.join(', ')}`)
+    this.logEvent(
+      'info',
+      'member.view',
+      `view ${view.number} of ${this.options.cluster}: ${names.join(', ')}`,
+    )
     try {
       this.options.onView?.(view)
     } catch (error) {
       if (this.options.onEvent === undefined) rethrow(error)
-      else this.event('error', 'member.failed', `onView: ${(error as Error)?.message ?? error}`)
+      else this.logEvent('error', 'member.failed', `onView: ${(error as Error)?.message ?? error}`)
     }
   }
 
-  private event(level: 'info' | 'warn' | 'error', name: string, text: string): void {
+  private logEvent(level: 'info' | 'warn' | 'error', name: string, text: string): void {
     if (this.options.onEvent === undefined && name === 'member.work-failed') warnOfException(name, text)
     callGuarded(() => this.options.onEvent?.(level, name, text))
   }
 
   /** Joins the cluster, and rejoins whenever this member drops out. */
-  private async live(): Promise<void> {
+  private async runMembership(): Promise<void> {
     while (this.leaving === null) {
-      const session = await this.sit().catch(() => null)
+      const session = await this.openSession().catch(() => null)
       if (session === null) {
-        await this.changed()
+        await this.waitForChange()
         continue
       }
       if (this.leaving !== null) return void (await session.release().catch(() => {}))
-      const { decider, worker } = (this.parts = this.partsOf(session))
+      const { decider, worker } = (this.parts = this.createParts(session))
       // Publish again if `work()` was called while this member was still joining.
       if (session.presence.serves !== this.serves)
         void session.publish({ serves: this.serves }).catch(() => {})
@@ -375,23 +391,23 @@ export class Member {
       decider.end()
       this.parts = this.role = null
       this.time.markRole?.(
-        outMark(this.leaving === null ? (session.signal.reason as Error).message : 'it leaves'),
+        dropoutMark(this.leaving === null ? (session.signal.reason as Error).message : 'it leaves'),
       )
       if (this.leaving !== null) return
-      this.event(
+      this.logEvent(
         'warn',
         'member.out',
         `${this.name} dropped out: ${(session.signal.reason as Error).message}`,
       )
       // Release the lease once our programs have returned, so that other members need not wait for it to expire.
-      while ((worker.isBusy || this.acts.size > 0) && this.cluster.present.has(this.name))
-        await this.changed()
+      while ((worker.isBusy || this.acts.size > 0) && this.cluster.registered.has(this.name))
+        await this.waitForChange()
       await session.release().catch(() => {})
     }
   }
 
-  private async sit(): Promise<MemberSession | null> {
-    if (!this.mirror.isKnown || this.cluster.present.has(this.name)) return null
+  private async openSession(): Promise<MemberSession | null> {
+    if (!this.mirror.isKnown || this.cluster.registered.has(this.name)) return null
     const { store, time, cluster, xdr, name, heartbeatMs } = this
     const { address = '' } = this.options
     const presence = {
@@ -401,10 +417,10 @@ export class Member {
       isLeaving: false,
       serves: [...this.serves.values()],
     }
-    return MemberSession.take({ store, time, keys: cluster.keys, xdr, name }, presence)
+    return MemberSession.acquire({ store, time, keys: cluster.keys, xdr, name }, presence)
   }
 
-  private partsOf(session: MemberSession): MemberParts {
+  private createParts(session: MemberSession): MemberParts {
     const { cluster, store, time, xdr, heartbeatMs, programs, running } = this
     const common = { cluster, store, time, xdr, heartbeatMs }
     const decider = new Decider({ ...common, rule: this.options.assign ?? balanced }, session)
@@ -415,7 +431,7 @@ export class Member {
         running,
         onStopped: () => this.reconcile(),
         onFailed: ({ group, name }, error) =>
-          this.event(
+          this.logEvent(
             'error',
             'member.work-failed',
             `${group}/${name}: ${(error as Error)?.message ?? error}`,
@@ -427,7 +443,7 @@ export class Member {
   }
 
   /** Resolves when the cluster has changed, or a heartbeat later. */
-  private async changed(): Promise<void> {
+  private async waitForChange(): Promise<void> {
     await Promise.race([
       delay(this.time, this.heartbeatMs),
       new Promise<void>(resolve => {
@@ -441,23 +457,23 @@ export class Member {
     const { parts, time, heartbeatMs } = this
     // Bound the wait: if the store is unreachable, the membership expires anyway.
     if (parts !== null)
-      await Promise.race([this.giveUp(parts).catch(() => {}), delay(time, heartbeatMs * TTL_HEARTBEATS)])
+      await Promise.race([this.handOver(parts).catch(() => {}), delay(time, heartbeatMs * TTL_HEARTBEATS)])
     parts?.seat.lease.lose()
     this.mirror.end()
   }
 
-  private async giveUp({ seat: session, worker }: MemberParts): Promise<void> {
+  private async handOver({ seat: session, worker }: MemberParts): Promise<void> {
     await session.publish({ isLeaving: true })
     const hasOthers = (): boolean =>
-      [...this.cluster.present.values()].some(({ name, isLeaving }) => name !== this.name && !isLeaving)
+      [...this.cluster.registered.values()].some(({ name, isLeaving }) => name !== this.name && !isLeaving)
     const hasWork = (): boolean =>
       [...this.cluster.pieces.values()].some(({ owner }) => owner === session.incarnation)
-    while (!session.signal.aborted && hasWork() && hasOthers()) await this.changed()
+    while (!session.signal.aborted && hasWork() && hasOthers()) await this.waitForChange()
     // Work that no other member took over stops here.
     const reason = new StackError('ERR_STREAM_CLOSED', `${this.name} leaves its cluster`)
     worker.close(reason)
     for (const act of this.acts) act.stop(reason)
-    while (worker.isBusy || this.acts.size > 0) await this.changed()
+    while (worker.isBusy || this.acts.size > 0) await this.waitForChange()
     await session.release()
   }
 }

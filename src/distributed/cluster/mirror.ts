@@ -9,7 +9,7 @@ import { StoreRefusal } from '../store/protocol/refusal.ts'
 import type { ChangeOfKey, ChangesOfRevision, KeyValue } from '../store/protocol/store-types.ts'
 
 /** State stored under one key prefix, such as a cluster. */
-export interface Mirrored {
+export interface MirroredState {
   readonly keys: { readonly prefix: string }
   load(values: readonly KeyValue[], revision: bigint): void
   /** Called with all changes of one revision. A revision without changes only advances the revision number. */
@@ -31,17 +31,17 @@ const WAIT_MS = 5_000
 const RETRY_MS = 200
 
 export class Mirror {
-  private readonly mirrored: Mirrored
+  private readonly mirrored: MirroredState
   private readonly store: StoreClient
   private readonly time: LeaseTime
   private readonly listeners = new Set<() => void>()
-  private isOver = false
+  private isClosed = false
   /** Where the next changes begin; null if everything has to be read first. */
   private next: { readonly since: bigint; readonly skip: number } | null = null
   /** Changes received so far of a revision that arrives in several parts. */
-  private begun: readonly ChangeOfKey[] = []
+  private partialChanges: readonly ChangeOfKey[] = []
 
-  constructor(store: StoreClient, time: LeaseTime, mirrored: Mirrored) {
+  constructor(store: StoreClient, time: LeaseTime, mirrored: MirroredState) {
     this.store = store
     this.time = time
     this.mirrored = mirrored
@@ -60,16 +60,16 @@ export class Mirror {
 
   /** Follows the store until {@link end} is called. */
   async run(): Promise<void> {
-    while (!this.isOver)
+    while (!this.isClosed)
       try {
-        const askedAt = this.time.clock.now()
+        const sentAt = this.time.clock.now()
         const hasChanged = this.next === null ? await this.read() : await this.follow(this.next)
-        if (!this.isOver) await this.mirrored.onAnswer?.(askedAt, hasChanged)
+        if (!this.isClosed) await this.mirrored.onAnswer?.(sentAt, hasChanged)
       } catch (error) {
         // If the missed changes were compacted, read everything again. Otherwise resume at the last revision, so that
         // none is skipped.
         if (error instanceof StoreRefusal && error.reason === 'compacted') this.next = null
-        if (!this.isOver) await delay(this.time, RETRY_MS)
+        if (!this.isClosed) await delay(this.time, RETRY_MS)
       }
   }
 
@@ -77,7 +77,7 @@ export class Mirror {
     const { prefix } = this.mirrored.keys
     const { revision, range } = await this.store.look({ key: prefix, end: endOfPrefix(prefix) })
     this.mirrored.load(range.values, revision)
-    this.reach(revision)
+    this.advanceTo(revision)
     this.notifyListeners()
     return false
   }
@@ -93,31 +93,31 @@ export class Mirror {
     })
     const parts = revisions.length > 0 ? revisions : [{ revision: next - 1n, changes: [], more: skip > 0 }]
     for (const part of parts) {
-      if (this.isOver) return false
-      const changes = this.begun.concat(part.changes)
+      if (this.isClosed) return false
+      const changes = this.partialChanges.concat(part.changes)
       if (part.more) {
-        this.begun = changes
+        this.partialChanges = changes
         continue
       }
       this.mirrored.apply({ ...part, changes })
-      this.reach(part.revision)
+      this.advanceTo(part.revision)
       if (changes.length > 0) this.notifyListeners()
     }
     this.next = { since: next, skip }
     return revisions.length > 0 && skip === 0
   }
 
-  private reach(revision: bigint): void {
+  private advanceTo(revision: bigint): void {
     this.next = { since: revision + 1n, skip: 0 }
-    this.begun = []
+    this.partialChanges = []
   }
 
   private notifyListeners(): void {
-    for (const listener of [...this.listeners]) if (!this.isOver) listener()
+    for (const listener of [...this.listeners]) if (!this.isClosed) listener()
   }
 
   end(): void {
-    this.isOver = true
+    this.isClosed = true
     this.listeners.clear()
   }
 }

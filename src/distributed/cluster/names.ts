@@ -26,18 +26,18 @@ export const CLUSTERS = 'member/'
 
 export function clusterKeys(cluster: string): ClusterKeys {
   const prefix = `${CLUSTERS}${cluster}/`
-  const under =
+  const keyIn =
     (folder: string) =>
     (name: string): string =>
       prefix + folder + name
   return {
     prefix,
     view: `${prefix}view`,
-    here: under('here/'),
-    pulse: under('pulse/'),
-    drops: under('drops/'),
-    trouble: under('trouble/'),
-    work: under('work/'),
+    here: keyIn('here/'),
+    pulse: keyIn('pulse/'),
+    drops: keyIn('drops/'),
+    trouble: keyIn('trouble/'),
+    work: keyIn('work/'),
   }
 }
 

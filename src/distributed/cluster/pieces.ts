@@ -2,8 +2,8 @@
 import { StackError } from '../../stack/base/errors.ts'
 import type { XdrBytes } from '../rpc/xdr/bytes.ts'
 import type { StoreClient } from '../store/client/client.ts'
-import { maybeDone } from '../store/client/unanswered.ts'
-import { EVERYTHING } from '../store/protocol/requests.ts'
+import { asMayHaveRun } from '../store/client/unanswered.ts'
+import { FULL_RANGE } from '../store/protocol/requests.ts'
 import { type Operation, OperationKind } from '../store/protocol/store-types.ts'
 import { type PieceAssignment, pieceAssignmentXdr } from './member-types.ts'
 import { doIf, ifUnchanged, put } from './steps.ts'
@@ -27,10 +27,10 @@ export async function addPieces(store: StoreClient, xdr: XdrBytes, keys: readonl
     for (let attempt = 1; left.length > 0; attempt++) {
       if (attempt > ATTEMPTS_MAX)
         throw new StackError('ERR_CONFLICT', `${left[0]} changes all the time`, { hint: 'add it again' })
-      left = await write(store, xdr, await stillToAdd(store, xdr, left))
+      left = await write(store, xdr, await pendingAdditions(store, xdr, left))
     }
   } catch (error) {
-    throw maybeDone(error)
+    throw asMayHaveRun(error)
   }
 }
 
@@ -46,8 +46,12 @@ async function write(store: StoreClient, xdr: XdrBytes, additions: readonly Addi
   )
 }
 
-async function stillToAdd(store: StoreClient, xdr: XdrBytes, keys: readonly string[]): Promise<Addition[]> {
-  const reads = keys.map((key): Operation => ({ kind: OperationKind.RANGE, range: { ...EVERYTHING, key } }))
+async function pendingAdditions(
+  store: StoreClient,
+  xdr: XdrBytes,
+  keys: readonly string[],
+): Promise<Addition[]> {
+  const reads = keys.map((key): Operation => ({ kind: OperationKind.RANGE, range: { ...FULL_RANGE, key } }))
   const { result } = await doIf(store, [], reads)
   return result.results.flatMap((read, at) => {
     const key = keys[at]!

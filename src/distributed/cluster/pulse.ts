@@ -17,31 +17,34 @@ export class Pulse {
   private readonly time: LeaseTime
   private readonly grant: Grant
   private readonly heartbeat: Duration
-  private readonly onAnswer: (took: Duration) => void
+  private readonly onReply: (took: Duration) => void
   private readonly controller = new AbortController()
   private readonly timer = new Timer(() => void this.beat())
   private unanswered = 0
   private roundTrip: number
 
   /**
-   * @param grantTook - the first measure of the round trip
-   * @param onAnswer - called with each heartbeat's latency, measured from when it was due. So it reflects a slow machine
+   * @param grantLatency - the first measure of the round trip
+   * @param onReply - called with each heartbeat's latency, measured from when it was due. So it reflects a slow machine
    * as well as a slow network
    */
   constructor(
     { store, time }: { readonly store: StoreClient; readonly time: LeaseTime },
     grant: Grant,
     heartbeatMs: number,
-    grantTook: Duration,
-    onAnswer: (took: Duration) => void,
+    grantLatency: Duration,
+    onReply: (took: Duration) => void,
   ) {
     this.store = store
     this.time = time
     this.grant = grant
     this.heartbeat = milliseconds(heartbeatMs)
-    this.roundTrip = grantTook
-    this.onAnswer = onAnswer
-    time.timers.arm(this.timer, after(time.clock.now(), Math.max(0, this.heartbeat - grantTook) as Duration))
+    this.roundTrip = grantLatency
+    this.onReply = onReply
+    time.timers.arm(
+      this.timer,
+      after(time.clock.now(), Math.max(0, this.heartbeat - grantLatency) as Duration),
+    )
   }
 
   /** Aborted when the store has ended the lease. */
@@ -52,16 +55,16 @@ export class Pulse {
   private async beat(): Promise<void> {
     const { clock, timers } = this.time
     const dueAt = this.timer.at
-    const askedAt = clock.now()
-    timers.arm(this.timer, after(askedAt, this.heartbeat))
+    const sentAt = clock.now()
+    timers.arm(this.timer, after(sentAt, this.heartbeat))
     if (this.unanswered >= OVERDUE_MAX + Math.floor(this.roundTrip / this.heartbeat)) return
     this.unanswered++
     const isRenewed = await this.renew()
     this.unanswered--
     if (isRenewed === null || this.signal.aborted) return
     if (!isRenewed) return this.stop()
-    this.roundTrip = between(askedAt, clock.now())
-    this.onAnswer(between(dueAt, clock.now()))
+    this.roundTrip = between(sentAt, clock.now())
+    this.onReply(between(dueAt, clock.now()))
   }
 
   /** @returns null if the store could not be asked */

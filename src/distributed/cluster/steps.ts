@@ -9,7 +9,7 @@ import {
   type TxnDone,
 } from '../store/protocol/store-types.ts'
 
-const NOTHING = new Uint8Array(0)
+const EMPTY = new Uint8Array(0)
 
 /** Condition that a key is unchanged since a revision. @param revision - 0: the key does not exist */
 export const unchanged = (key: string, revision: bigint): Compare => ({
@@ -18,11 +18,11 @@ export const unchanged = (key: string, revision: bigint): Compare => ({
   target: CompareTarget.COMPARE_MOD,
   result: Comparison.EQUAL,
   number: revision,
-  value: NOTHING,
+  value: EMPTY,
 })
 
 /** True if the key was created at `revision` and not removed since. */
-export const madeAt = (key: string, revision: bigint): Compare => ({
+export const createdAt = (key: string, revision: bigint): Compare => ({
   ...unchanged(key, revision),
   target: CompareTarget.COMPARE_CREATE,
 })

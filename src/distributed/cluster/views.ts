@@ -1,22 +1,24 @@
 /** Computes the next view (member list and master) from the store's data. */
 import type { Cluster, Present } from './cluster.ts'
-import { slowOnes } from './health.ts'
+import { slowMembers } from './health.ts'
 import { type Delegate, MEMBERS, type Seat, type View } from './member-types.ts'
 
 /** A member that dropped out this often stays outside until it has been healthy for a while. */
 export const DROPS_MAX = 3
 
 /** Present members that may take part: those already admitted, and newcomers that are not flapping. */
-function admitted(cluster: Cluster): Present[] {
+function admittedMembers(cluster: Cluster): Present[] {
   const before = new Set(cluster.view?.members.map(({ incarnation }) => incarnation))
-  const present = [...cluster.present.values()].sort(byIncarnation)
-  const inside = present.filter(({ incarnation }) => before.has(incarnation))
-  const steady = present.filter(
+  const registered = [...cluster.registered.values()].sort(byIncarnation)
+  const inside = registered.filter(({ incarnation }) => before.has(incarnation))
+  const steady = registered.filter(
     ({ incarnation, name }) => !before.has(incarnation) && (cluster.drops.get(name)?.count ?? 0) < DROPS_MAX,
   )
   const retained = [...inside, ...steady]
   // If most members are flapping, the fault lies with the store or the path to it, so exclude none.
-  return (retained.length * 2 >= present.length ? retained : present).slice(0, MEMBERS).sort(byIncarnation)
+  return (retained.length * 2 >= registered.length ? retained : registered)
+    .slice(0, MEMBERS)
+    .sort(byIncarnation)
 }
 
 /** Whether there is a master that can act, or hand over to another. */
@@ -25,10 +27,10 @@ export const hasMaster = (cluster: Cluster): boolean =>
 
 /** Candidates for master, the best first. The same on all members that see the same state. */
 export function successors(cluster: Cluster): readonly Present[] {
-  const slow = slowOnes(cluster)
-  const flaws = (member: Present): number =>
+  const slow = slowMembers(cluster)
+  const penalty = (member: Present): number =>
     (member.isLeaving ? 4 : 0) + (cluster.isSuspect(member) ? 2 : 0) + (slow.has(member.incarnation) ? 1 : 0)
-  return admitted(cluster).sort((a, b) => flaws(a) - flaws(b) || byIncarnation(a, b))
+  return admittedMembers(cluster).sort((a, b) => penalty(a) - penalty(b) || byIncarnation(a, b))
 }
 
 /**
@@ -37,8 +39,8 @@ export function successors(cluster: Cluster): readonly Present[] {
  */
 export function nextView(cluster: Cluster, self: bigint): View | null {
   const { view } = cluster
-  const members = admitted(cluster)
-  const master = hasMaster(cluster) ? masterAfter(cluster, cluster.find(view!.master)!) : self
+  const members = admittedMembers(cluster)
+  const master = hasMaster(cluster) ? nextMaster(cluster, cluster.find(view!.master)!) : self
   const exists = (delegate: Delegate): boolean =>
     members.some(({ incarnation }) => incarnation === delegate.member)
   const delegates = (view?.delegates ?? []).filter(exists)
@@ -50,8 +52,8 @@ export function nextView(cluster: Cluster, self: bigint): View | null {
 }
 
 /** A master that is leaving or slow hands over to a better candidate. */
-function masterAfter(cluster: Cluster, master: Present): bigint {
-  const isPoor = master.isLeaving || slowOnes(cluster).has(master.incarnation)
+function nextMaster(cluster: Cluster, master: Present): bigint {
+  const isPoor = master.isLeaving || slowMembers(cluster).has(master.incarnation)
   const [best] = successors(cluster)
   return isPoor && best !== undefined && !best.isLeaving && !cluster.isSuspect(best)
     ? best.incarnation
@@ -59,7 +61,7 @@ function masterAfter(cluster: Cluster, master: Present): bigint {
 }
 
 /** The same view, but `member` assigns the work of a group; null: the master does. */
-export function delegated(view: View, group: string, member: bigint | null): View {
+export function withDelegate(view: View, group: string, member: bigint | null): View {
   const others = view.delegates.filter(delegate => delegate.group !== group)
   const delegates = member === null ? others : [...others, { group, member }]
   return { ...view, number: view.number + 1, delegates }

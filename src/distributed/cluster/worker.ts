@@ -7,7 +7,7 @@ import type { XdrBytes } from '../rpc/xdr/bytes.ts'
 import { StoreClient } from '../store/client/client.ts'
 import type { LeaseTime } from '../store/lease/lease.ts'
 import type { Operation } from '../store/protocol/store-types.ts'
-import type { Cluster, KnownPiece } from './cluster.ts'
+import type { Cluster, PieceRecord } from './cluster.ts'
 import { startMark } from './marks.ts'
 import type { MemberSession } from './member-session.ts'
 import { pieceAssignmentXdr } from './member-types.ts'
@@ -42,8 +42,8 @@ export interface PieceRun {
 }
 
 /** Initial backoff before restarting a failed program, in heartbeats. Doubles after each failure. */
-const FAILED_HEARTBEATS = 2
-const FAILED_HEARTBEATS_MAX = 256
+const BACKOFF_HEARTBEATS = 2
+const BACKOFF_HEARTBEATS_MAX = 256
 const OWNER_AND_NUMBER_BYTES = 16
 
 export class PieceWorker {
@@ -77,7 +77,7 @@ export class PieceWorker {
       if (run.seat === this.session && !this.isOurs(key)) run.piece.stop()
       if (run.hasStopped && cluster.pieces.get(key)?.owner !== run.seat.incarnation) running.delete(key)
     }
-    this.releases.now()
+    this.releases.trigger()
   }
 
   /** Whether this member should keep working on a piece. */
@@ -86,7 +86,7 @@ export class PieceWorker {
     return piece?.owner === this.session.incarnation && piece.next === 0n && !piece.isOver
   }
 
-  private begin(key: string, { group, name, number }: KnownPiece): void {
+  private begin(key: string, { group, name, number }: PieceRecord): void {
     const { running, programs, onStopped } = this.context
     const before = running.get(key)
     if (before !== undefined && (!before.hasStopped || !before.piece.signal.aborted)) return
@@ -94,7 +94,7 @@ export class PieceWorker {
     if (before?.seat === this.session && before.piece.isFinished) return
     const program = programs.get(group)
     if (program === undefined) return
-    const store = this.storeOf(key, number, () => run.hasStopped && run.piece.signal.aborted)
+    const store = this.fencedStore(key, number, () => run.hasStopped && run.piece.signal.aborted)
     const run: PieceRun = {
       piece: new Piece(this.session, group, name, number, store),
       seat: this.session,
@@ -115,7 +115,7 @@ export class PieceWorker {
   }
 
   /** Returns a client that may write for as long as the piece has this owner and number, also while it is stopping. */
-  private storeOf(key: string, number: bigint, hasEnded: () => boolean): StoreClient {
+  private fencedStore(key: string, number: bigint, hasEnded: () => boolean): StoreClient {
     const { cluster, xdr } = this.context
     const { store, lease, incarnation: owner } = this.session
     // A stored piece begins with its owner and number, so these two values enclose it whatever the rest is.
@@ -138,7 +138,7 @@ export class PieceWorker {
         const { aborted } = piece.signal
         if (!aborted || !followsFromAbort(error)) onFailed(piece, error)
         if (aborted) return
-        await delay(time, heartbeatMs * backoff(FAILED_HEARTBEATS, FAILED_HEARTBEATS_MAX, failures))
+        await delay(time, heartbeatMs * backoff(BACKOFF_HEARTBEATS, BACKOFF_HEARTBEATS_MAX, failures))
       }
   }
 

@@ -6,7 +6,7 @@ import type { GrpcMethod } from './exchange.ts'
 import { framed, MessageReader } from './message-reader.ts'
 import { decodeStatusText, GRPC_STATUSES, GrpcError } from './status.ts'
 
-export interface ClientProgram<A> {
+export interface ClientCallHandlers<A> {
   onAnswer(answer: A): void
   /** Called once, when the call ends. @param error - null on success */
   onEnd(error: GrpcError | null): void
@@ -15,17 +15,22 @@ export interface ClientProgram<A> {
 export class GrpcClientCall<Q, A extends object> {
   private readonly stream: Http2Stream
   private readonly method: GrpcMethod<Q, A>
-  private readonly program: ClientProgram<A>
+  private readonly handlers: ClientCallHandlers<A>
   private readonly reader: MessageReader
-  private isOver = false
+  private isClosed = false
 
-  constructor(stream: Http2Stream, method: GrpcMethod<Q, A>, program: ClientProgram<A>, maxBytes: number) {
+  constructor(
+    stream: Http2Stream,
+    method: GrpcMethod<Q, A>,
+    program: ClientCallHandlers<A>,
+    maxBytes: number,
+  ) {
     this.stream = stream
     this.method = method
-    this.program = program
+    this.handlers = program
     this.reader = new MessageReader(maxBytes)
-    stream.onHeaders = (fields, isEnd) => this.headers(fields, isEnd)
-    stream.onData = (bytes, isEnd) => this.data(bytes, isEnd)
+    stream.onHeaders = (fields, isEnd) => this.onHeaders(fields, isEnd)
+    stream.onData = (bytes, isEnd) => this.onData(bytes, isEnd)
     stream.onReset = reason =>
       this.end(new GrpcError(reason === 'CANCEL' ? 'CANCELLED' : 'UNAVAILABLE', reason))
   }
@@ -42,11 +47,11 @@ export class GrpcClientCall<Q, A extends object> {
 
   /** Cancels the call; no more callbacks follow. */
   cancel(): void {
-    this.isOver = true
+    this.isClosed = true
     this.stream.reset('CANCEL')
   }
 
-  private headers(fields: readonly HeaderField[], isEnd: boolean): void {
+  private onHeaders(fields: readonly HeaderField[], isEnd: boolean): void {
     const header = new Map(fields)
     const status = header.get('grpc-status')
     if (status !== undefined) {
@@ -56,10 +61,10 @@ export class GrpcClientCall<Q, A extends object> {
       this.end(new GrpcError('UNAVAILABLE', `the server answers with HTTP status ${header.get(':status')}`))
   }
 
-  private data(bytes: Buffer, isEnd: boolean): void {
-    if (this.isOver) return
+  private onData(bytes: Buffer, isEnd: boolean): void {
+    if (this.isClosed) return
     try {
-      this.reader.read(bytes, message => this.answer(message))
+      this.reader.read(bytes, message => this.onMessage(message))
     } catch (error) {
       if (!(error instanceof GrpcError)) throw error
       return this.end(error)
@@ -67,18 +72,19 @@ export class GrpcClientCall<Q, A extends object> {
     if (isEnd) this.end(new GrpcError('INTERNAL', 'the answer ends without a status'))
   }
 
-  private answer(message: Buffer): void {
-    if (this.isOver) return
-    const answer = decode(this.method.response, message)
-    if (typeof answer === 'string') throw new GrpcError('INTERNAL', `the answer is not a message: ${answer}`)
-    this.program.onAnswer(answer)
+  private onMessage(message: Buffer): void {
+    if (this.isClosed) return
+    const response = decode(this.method.response, message)
+    if (typeof response === 'string')
+      throw new GrpcError('INTERNAL', `the answer is not a message: ${response}`)
+    this.handlers.onAnswer(response)
   }
 
   private end(error: GrpcError | null): void {
-    if (this.isOver) return
-    this.isOver = true
+    if (this.isClosed) return
+    this.isClosed = true
     // Reset a half-open stream, or it would count against the server's stream limit forever.
     if (!this.stream.ended || !this.stream.peerEnded) this.stream.reset('CANCEL')
-    this.program.onEnd(error)
+    this.handlers.onEnd(error)
   }
 }

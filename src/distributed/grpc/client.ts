@@ -5,7 +5,7 @@ import type { TcpConnection } from '../../stack/socket/tcp/connection.ts'
 import { connectTrusted, trustFor } from '../../stack/socket/trusted.ts'
 import { encodeHeaders } from '../http2/header-encoder.ts'
 import { Http2OverTcp } from '../http2/over-tcp.ts'
-import { type ClientProgram, GrpcClientCall } from './client-call.ts'
+import { type ClientCallHandlers, GrpcClientCall } from './client-call.ts'
 import type { GrpcMethod } from './exchange.ts'
 import { GrpcError } from './status.ts'
 
@@ -19,7 +19,7 @@ export interface GrpcClientOptions {
   readonly maxBytes?: number
 }
 
-const ANSWER_BYTES_MAX = 64 * 1024 * 1024
+const RESPONSE_BYTES_MAX = 64 * 1024 * 1024
 /** Maximum number of methods whose headers are cached. */
 const METHODS_MAX = 1_000
 
@@ -42,7 +42,7 @@ export class GrpcClient {
   private constructor(
     tcp: TcpConnection,
     dial: () => TcpConnection,
-    { address, port, maxBytes = ANSWER_BYTES_MAX, metadata = {} }: GrpcClientOptions,
+    { address, port, maxBytes = RESPONSE_BYTES_MAX, metadata = {} }: GrpcClientOptions,
   ) {
     this.metadata = Object.entries(metadata)
     this.maxBytes = maxBytes
@@ -68,7 +68,7 @@ export class GrpcClient {
    * Replaces the connection. Calls need not wait: TCP queues their bytes until the new one is established.
    * @throws GrpcError
    */
-  private renew(): void {
+  private reconnect(): void {
     const old = this.connection
     try {
       this.connection = this.begin(this.dial())
@@ -96,15 +96,15 @@ export class GrpcClient {
   /** @throws GrpcError */
   call<Q, A extends object>(method: GrpcMethod<Q, A>, request: Partial<Q>): Promise<A> {
     return new Promise((resolve, reject) => {
-      let answer: A | null = null
+      let response: A | null = null
       const call = this.open(method, {
         onAnswer: given => {
-          answer = given
+          response = given
         },
         onEnd: error => {
           if (error !== null) reject(error)
-          else if (answer === null) reject(new GrpcError('INTERNAL', 'the server gave no answer'))
-          else resolve(answer)
+          else if (response === null) reject(new GrpcError('INTERNAL', 'the server gave no answer'))
+          else resolve(response)
         },
       })
       call.send(request, true)
@@ -112,17 +112,18 @@ export class GrpcClient {
   }
 
   /** Starts a streaming call. @throws GrpcError `UNAVAILABLE` */
-  open<Q, A extends object>(method: GrpcMethod<Q, A>, program: ClientProgram<A>): GrpcClientCall<Q, A> {
-    if (this.connection.http2.isShortOfIds && this.ended === null) this.renew()
+  open<Q, A extends object>(method: GrpcMethod<Q, A>, program: ClientCallHandlers<A>): GrpcClientCall<Q, A> {
+    if (this.connection.http2.isShortOfIds && this.ended === null) this.reconnect()
     const { http2 } = this.connection
-    if (!http2.hasRoom) throw new GrpcError('UNAVAILABLE', this.ended ?? 'the server takes no more calls now')
-    return new GrpcClientCall(http2.open(this.headersOf(method.path)), method, program, this.maxBytes)
+    if (!http2.canOpenStream)
+      throw new GrpcError('UNAVAILABLE', this.ended ?? 'the server takes no more calls now')
+    return new GrpcClientCall(http2.open(this.requestHeaders(method.path)), method, program, this.maxBytes)
   }
 
-  private headersOf(path: string): Buffer {
+  private requestHeaders(path: string): Buffer {
     const known = this.headers.get(path)
     if (known !== undefined) return known
-    const made = encodeHeaders([
+    const encoded = encodeHeaders([
       [':method', 'POST'],
       [':scheme', this.scheme],
       [':path', path],
@@ -131,8 +132,8 @@ export class GrpcClient {
       ['te', 'trailers'],
       ...this.metadata,
     ])
-    if (this.headers.size < METHODS_MAX) this.headers.set(path, made)
-    return made
+    if (this.headers.size < METHODS_MAX) this.headers.set(path, encoded)
+    return encoded
   }
 
   close(): void {

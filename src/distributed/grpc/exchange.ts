@@ -27,7 +27,7 @@ export interface Exchange<Q, A> extends CallHeaders {
   /** Whether answers are queued for the client. If so, pause sending. */
   readonly isBehind: boolean
   /** Whether the call has ended or its client is gone. */
-  readonly isOver: boolean
+  readonly isClosed: boolean
   send(answer: Partial<A>): void
   /** @param error - null on success */
   end(error: GrpcError | null): void
@@ -53,7 +53,7 @@ export interface GrpcMethod<Q, A> {
 }
 
 /** The handler for calls of one method. */
-export type Served =
+export type MethodHandler =
   | {
       readonly kind: 'one'
       readonly method: GrpcMethod<unknown, unknown>
@@ -66,14 +66,14 @@ export type Served =
       readonly begin: (exchange: Exchange<unknown, unknown>) => void
     }
 
-type Answer<A> = Partial<A> | Promise<Partial<A>>
+type HandlerResult<A> = Partial<A> | Promise<Partial<A>>
 
 export const answers = <Q, A>(
   method: GrpcMethod<Q, A>,
-  answer: (request: Q, context: CallContext) => Answer<A>,
-): Served => ({ kind: 'one', method, answer }) as Served
+  answer: (request: Q, context: CallContext) => HandlerResult<A>,
+): MethodHandler => ({ kind: 'one', method, answer }) as MethodHandler
 
-export const exchanges = <Q, A>(
+export const streamingHandler = <Q, A>(
   method: GrpcMethod<Q, A>,
   begin: (exchange: Exchange<Q, A>) => void,
-): Served => ({ kind: 'many', method, begin }) as Served
+): MethodHandler => ({ kind: 'many', method, begin }) as MethodHandler

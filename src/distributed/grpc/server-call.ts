@@ -7,21 +7,21 @@ import { http2Field } from '../http2/malformed.ts'
 import type { Http2Stream } from '../http2/stream.ts'
 import { decode } from '../protobuf/decode.ts'
 import { encodeInSteps } from '../protobuf/in-steps.ts'
-import { AnswerQueue, type AnswerSink } from './answer-queue.ts'
-import type { CallContext, Exchange, Served } from './exchange.ts'
+import type { CallContext, Exchange, MethodHandler } from './exchange.ts'
 import { framed, frameHead, MessageReader } from './message-reader.ts'
+import { ResponseQueue, type ResponseSink } from './response-queue.ts'
 import { encodeStatusText, GrpcError, statusNumber } from './status.ts'
 
-const ANSWER: readonly HeaderField[] = [
+const RESPONSE_FIELDS: readonly HeaderField[] = [
   [':status', '200'],
   ['content-type', 'application/grpc'],
 ]
-const ANSWER_HEADERS = encodeHeaders(ANSWER)
-const DONE = encodeHeaders([['grpc-status', '0']])
+const RESPONSE_HEADERS = encodeHeaders(RESPONSE_FIELDS)
+const OK_TRAILERS = encodeHeaders([['grpc-status', '0']])
 /** With more bytes than this queued, a call that sends many responses is asked to pause. */
-const BEHIND_BYTES = 64 * 1024
+const HIGH_WATER_BYTES = 64 * 1024
 
-export class GrpcServerCall implements Exchange<unknown, unknown>, CallContext, AnswerSink {
+export class GrpcServerCall implements Exchange<unknown, unknown>, CallContext, ResponseSink {
   onRequest: (request: unknown) => void = () => {}
   onRequestsEnd: () => void = () => {}
   onGone: () => void = () => {}
@@ -30,17 +30,17 @@ export class GrpcServerCall implements Exchange<unknown, unknown>, CallContext, 
   readonly peer: PeerIdentity | null
   readonly address: string
   private readonly stream: Http2Stream
-  private readonly served: Served
+  private readonly handler: MethodHandler
   private readonly reader: MessageReader
-  private readonly answers: AnswerQueue
+  private readonly responses: ResponseQueue
   private hasRequest = false
   private hasHeaders = false
   private readonly headers: readonly HeaderField[]
-  isOver = false
+  isClosed = false
 
   constructor(
     stream: Http2Stream,
-    served: Served,
+    served: MethodHandler,
     headers: readonly HeaderField[],
     maxBytes: number,
     pacer: Pacer,
@@ -49,15 +49,15 @@ export class GrpcServerCall implements Exchange<unknown, unknown>, CallContext, 
   ) {
     this.address = address
     this.peer = peer
-    this.answers = new AnswerQueue(served.method.response, this, pacer)
+    this.responses = new ResponseQueue(served.method.response, this, pacer)
     this.stream = stream
-    this.served = served
+    this.handler = served
     this.headers = headers
     this.reader = new MessageReader(maxBytes)
-    stream.onData = (bytes, isEnd) => this.data(bytes, isEnd)
+    stream.onData = (bytes, isEnd) => this.onData(bytes, isEnd)
     stream.onHeaders = () => this.requestsEnd()
     stream.onReset = () => {
-      this.isOver = true
+      this.isClosed = true
       this.onGone()
     }
     stream.onDrain = () => this.onDrain()
@@ -69,17 +69,17 @@ export class GrpcServerCall implements Exchange<unknown, unknown>, CallContext, 
   }
 
   get isBehind(): boolean {
-    return this.answers.isBusy || this.stream.waitingBytes > BEHIND_BYTES
+    return this.responses.isBusy || this.stream.queuedBytes > HIGH_WATER_BYTES
   }
 
   get isGone(): boolean {
-    return this.stream.isOver
+    return this.stream.isClosed
   }
 
-  private data(bytes: Buffer, isEnd: boolean): void {
-    if (this.isOver) return
+  private onData(bytes: Buffer, isEnd: boolean): void {
+    if (this.isClosed) return
     try {
-      this.reader.read(bytes, message => this.request(message))
+      this.reader.read(bytes, message => this.onMessage(message))
     } catch (error) {
       return this.end(asGrpcError(error))
     }
@@ -88,15 +88,15 @@ export class GrpcServerCall implements Exchange<unknown, unknown>, CallContext, 
 
   /** Called when the client has sent its last request. */
   requestsEnd(): void {
-    if (this.isOver) return
+    if (this.isClosed) return
     if (!this.reader.isWhole) return this.end(new GrpcError('INTERNAL', 'unexpected EOF'))
-    if (this.served.kind === 'many') this.onRequestsEnd()
+    if (this.handler.kind === 'many') this.onRequestsEnd()
     else if (!this.hasRequest) this.end(new GrpcError('INTERNAL', 'EOF'))
   }
 
-  private request(message: Buffer): void {
-    if (this.isOver) return
-    const { served } = this
+  private onMessage(message: Buffer): void {
+    if (this.isClosed) return
+    const { handler: served } = this
     const request = decode(served.method.request as never, message)
     if (typeof request === 'string')
       throw new GrpcError('INTERNAL', `grpc: error unmarshalling request: ${request}`)
@@ -104,32 +104,32 @@ export class GrpcServerCall implements Exchange<unknown, unknown>, CallContext, 
     if (this.hasRequest) throw new GrpcError('INTERNAL', 'a call has one request')
     this.hasRequest = true
     this.requestBytes = message.length
-    const answer = served.answer(request, this)
-    if (!(answer instanceof Promise)) return this.answer(answer)
-    answer.then(
-      value => this.answer(value),
+    const response = served.answer(request, this)
+    if (!(response instanceof Promise)) return this.respond(response)
+    response.then(
+      value => this.respond(value),
       error => this.end(asGrpcError(error)),
     )
   }
 
-  private answer(value: unknown): void {
+  private respond(value: unknown): void {
     this.send(value as object)
     this.end(null)
   }
 
-  send(answer: object): void {
-    if (this.isOver) return
-    if (!this.hasHeaders) this.stream.sendHeaders(ANSWER_HEADERS, false)
+  send(response: object): void {
+    if (this.isClosed) return
+    if (!this.hasHeaders) this.stream.sendHeaders(RESPONSE_HEADERS, false)
     this.hasHeaders = true
-    this.answers.send(answer)
+    this.responses.send(response)
   }
 
-  write(answer: object): void {
-    this.stream.sendData(framed(this.served.method.response, answer), false)
+  write(response: object): void {
+    this.stream.sendData(framed(this.handler.method.response, response), false)
   }
 
-  *writeInSteps(answer: object): Steps<void> {
-    const { chunks, size } = yield* encodeInSteps(this.served.method.response, answer)
+  *writeInSteps(response: object): Steps<void> {
+    const { chunks, size } = yield* encodeInSteps(this.handler.method.response, response)
     this.stream.sendData(frameHead(size), false)
     for (const chunk of chunks) this.stream.sendData(chunk, false)
   }
@@ -139,19 +139,19 @@ export class GrpcServerCall implements Exchange<unknown, unknown>, CallContext, 
   }
 
   end(error: GrpcError | null): void {
-    if (this.isOver) return
-    this.isOver = true
-    this.answers.end(error)
+    if (this.isClosed) return
+    this.isClosed = true
+    this.responses.end(error)
   }
 }
 
 /** @param hasHeaders - whether the response headers were already sent */
 export function endCall(stream: Http2Stream, error: GrpcError | null, hasHeaders = false): void {
-  if (error === null && hasHeaders) stream.sendHeaders(DONE, true)
+  if (error === null && hasHeaders) stream.sendHeaders(OK_TRAILERS, true)
   else
     stream.sendHeaders(
       encodeHeaders([
-        ...(hasHeaders ? [] : ANSWER),
+        ...(hasHeaders ? [] : RESPONSE_FIELDS),
         ['grpc-status', String(error === null ? 0 : statusNumber(error.status))],
         ['grpc-message', encodeStatusText(error?.message ?? '')],
       ]),

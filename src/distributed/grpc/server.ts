@@ -1,6 +1,6 @@
 /** A gRPC server over HTTP/2 connections. */
 
-import { msUntilReconnect, refusalText } from '../../node/services/admission.ts'
+import { formatRefusal, msUntilReconnect } from '../../node/services/admission.ts'
 import type { StackError } from '../../stack/base/errors.ts'
 import { Pacer } from '../../stack/base/steps.ts'
 import { after, milliseconds } from '../../stack/base/time.ts'
@@ -14,7 +14,7 @@ import type { HeaderField } from '../http2/header-table.ts'
 import { http2Field } from '../http2/malformed.ts'
 import { Http2OverTcp } from '../http2/over-tcp.ts'
 import type { Http2Stream } from '../http2/stream.ts'
-import type { Served } from './exchange.ts'
+import type { MethodHandler } from './exchange.ts'
 import { endCall, GrpcServerCall } from './server-call.ts'
 import { GrpcError } from './status.ts'
 
@@ -40,16 +40,16 @@ const WRONG_METHOD = encodeHeaders([
 ])
 
 export class GrpcServer {
-  private readonly methods = new Map<string, Served>()
+  private readonly methods = new Map<string, MethodHandler>()
   private readonly services = new Set<string>()
   private readonly connections = new Set<Http2OverTcp>()
   private readonly options: GrpcServerOptions
 
-  constructor(served: Iterable<Served>, options: GrpcServerOptions) {
+  constructor(served: Iterable<MethodHandler>, options: GrpcServerOptions) {
     this.options = options
     for (const one of served) {
       this.methods.set(one.method.path, one)
-      this.services.add(serviceOf(one.method.path))
+      this.services.add(parseServiceName(one.method.path))
     }
   }
 
@@ -63,7 +63,7 @@ export class GrpcServer {
       pacer: Pacer.of(runtime),
       refusal: null,
     }
-    const renewal = new Timer(() => connection.http2.askToReconnect('the certificate ends soon'))
+    const renewal = new Timer(() => connection.http2.requestReconnect('the certificate ends soon'))
     const connection = new Http2OverTcp(tcp, 'server', {
       onStream: (stream, fields, isEnd) => this.begin(stream, fields, isEnd, caller),
       onExtension: ({ type, payload }) => {
@@ -93,7 +93,7 @@ export class GrpcServer {
     { admission, address, pacer, refusal: ofClient }: GrpcCaller,
   ): void {
     const refusal = admission?.refusal() ?? ofClient
-    if (refusal !== null) return endCall(stream, new GrpcError('PERMISSION_DENIED', refusalText(refusal)))
+    if (refusal !== null) return endCall(stream, new GrpcError('PERMISSION_DENIED', formatRefusal(refusal)))
     const path = http2Field(fields, ':path')
     const isGrpc = /^application\/grpc($|[+;])/.test(http2Field(fields, 'content-type'))
     if (!isGrpc || http2Field(fields, ':method') !== 'POST') {
@@ -101,7 +101,7 @@ export class GrpcServer {
       return stream.reset('NO_ERROR')
     }
     const served = this.methods.get(path)
-    if (served === undefined) return endCall(stream, this.unknown(path))
+    if (served === undefined) return endCall(stream, this.unimplementedError(path))
     const encoding = http2Field(fields, 'grpc-encoding')
     if (encoding !== '' && encoding !== 'identity')
       return endCall(
@@ -120,8 +120,8 @@ export class GrpcServer {
     if (isEnd) call.requestsEnd()
   }
 
-  private unknown(path: string): GrpcError {
-    const service = serviceOf(path)
+  private unimplementedError(path: string): GrpcError {
+    const service = parseServiceName(path)
     const text = this.services.has(service)
       ? `unknown method ${path.slice(path.lastIndexOf('/') + 1)} for service ${service}`
       : `unknown service ${service}`
@@ -134,4 +134,4 @@ export class GrpcServer {
   }
 }
 
-const serviceOf = (path: string): string => path.slice(1, Math.max(1, path.lastIndexOf('/')))
+const parseServiceName = (path: string): string => path.slice(1, Math.max(1, path.lastIndexOf('/')))

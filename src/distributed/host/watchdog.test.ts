@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { setTimeout as delay } from 'node:timers/promises'
 import { describe, expect, it, onTestFinished } from 'vitest'
-import { limited, STOPPED, stoppable } from './watchdog.ts'
+import { runStoppable, STOPPED, withTimeLimit } from './watchdog.ts'
 
 const spin = (): never => {
   for (;;);
@@ -18,22 +18,25 @@ describe('the watchdog', () => {
           // It goes on.
         }
     }
-    expect([spin, stubborn].map(call => stoppable(() => limited(30, call)))).toEqual([STOPPED, STOPPED])
-    expect(stoppable(() => limited(60_000, () => 7))).toBe(7)
+    expect([spin, stubborn].map(call => runStoppable(() => withTimeLimit(30, call)))).toEqual([
+      STOPPED,
+      STOPPED,
+    ])
+    expect(runStoppable(() => withTimeLimit(60_000, () => 7))).toBe(7)
   })
 
   it('passes on what the work throws', () => {
-    expect(() => stoppable(() => limited(60_000, () => JSON.parse('{')))).toThrow(SyntaxError)
+    expect(() => runStoppable(() => withTimeLimit(60_000, () => JSON.parse('{')))).toThrow(SyntaxError)
   })
 
   it('does not count a pause of the process', async () => {
     // The call pauses its process for twice its limit, and is then still running when the watchdog looks.
     const program = `
       import { writeSync } from 'node:fs'
-      import { limited, stoppable } from '${new URL('./watchdog.ts', import.meta.url)}'
+      import { runStoppable, withTimeLimit } from '${new URL('./watchdog.ts', import.meta.url)}'
       const sleep = ms => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms)
-      stoppable(() => limited(1, () => sleep(Infinity)))
-      const result = stoppable(() => limited(1_000, () => {
+      runStoppable(() => withTimeLimit(1, () => sleep(Infinity)))
+      const result = runStoppable(() => withTimeLimit(1_000, () => {
         sleep(100)
         writeSync(1, 'pauses')
         process.kill(process.pid, 'SIGSTOP')

@@ -47,17 +47,17 @@ function start(): (() => void) | null {
 }
 
 /**
- * Runs work in which {@link limited} has effect. It costs about 10 µs, so pass a batch of calls. When one is stopped,
+ * Runs work in which {@link withTimeLimit} has effect. It costs about 10 µs, so pass a batch of calls. When one is stopped,
  * all of `work` ends there, and no `catch` or `finally` in it runs.
  */
-export function stoppable<T>(work: () => T): T | typeof STOPPED {
+export function runStoppable<T>(work: () => T): T | typeof STOPPED {
   if (evaluate === undefined) evaluate = start()
   if (evaluate === null) return work()
   let result: T | typeof STOPPED = STOPPED
   let failure = null as { readonly error: unknown } | null
-  let hasBegun = false
+  let hasStarted = false
   pending = () => {
-    hasBegun = true
+    hasStarted = true
     try {
       result = work()
     } catch (error) {
@@ -69,7 +69,7 @@ export function stoppable<T>(work: () => T): T | typeof STOPPED {
   depth--
   pending = null
   // The inspector knows only the main context, and a test runner may load this file into another.
-  if (!hasBegun) {
+  if (!hasStarted) {
     evaluate = null
     return work()
   }
@@ -79,11 +79,11 @@ export function stoppable<T>(work: () => T): T | typeof STOPPED {
 }
 
 /**
- * Makes a call within {@link stoppable}. Work is stopped only inside such a call, never before or after it.
+ * Makes a call within {@link runStoppable}. Work is stopped only inside such a call, never before or after it.
  * @param limitMs - of the time in which the thread computes or sleeps. A pause of the process does not count, nor does a
  * wait for a processor or for swapped memory
  */
-export function limited<T>(limitMs: number, call: () => T): T {
+export function withTimeLimit<T>(limitMs: number, call: () => T): T {
   if (depth === 0 || shared[CALL] !== 0) return call()
   const own = (lastCall = (lastCall % CALLS_MAX) + 1)
   shared[LIMIT_MS] = limitMs

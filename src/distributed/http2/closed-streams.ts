@@ -12,12 +12,12 @@ const GAPS_MAX = 16
  * How a stream was closed. `reset`: we reset it, and the peer may not know yet. `skipped`: it was never opened.
  * `ended`: the peer ended or reset it.
  */
-export type Closure = 'reset' | 'skipped' | 'ended'
+export type CloseCause = 'reset' | 'skipped' | 'ended'
 
 export class ClosedStreams {
   private readonly resets = new Set<number>()
   /** Highest ID evicted from `resets`. Any stream up to this ID may have been reset by us. */
-  private forgottenId = 0
+  private evictedId = 0
   private readonly gaps: (readonly [below: number, above: number])[] = []
 
   addReset(id: number): void {
@@ -25,7 +25,7 @@ export class ClosedStreams {
     if (this.resets.size <= RESETS_MAX) return
     const oldest = this.resets.values().next().value!
     this.resets.delete(oldest)
-    this.forgottenId = Math.max(this.forgottenId, oldest)
+    this.evictedId = Math.max(this.evictedId, oldest)
   }
 
   /** Records that the peer skipped the IDs between `below` and `above`. */
@@ -33,8 +33,8 @@ export class ClosedStreams {
     if (this.gaps.push([below, above]) > GAPS_MAX) this.gaps.shift()
   }
 
-  closureOf(id: number): Closure {
-    if (id <= this.forgottenId || this.resets.has(id)) return 'reset'
+  closeCause(id: number): CloseCause {
+    if (id <= this.evictedId || this.resets.has(id)) return 'reset'
     return this.gaps.some(([below, above]) => below < id && id < above) ? 'skipped' : 'ended'
   }
 }

@@ -267,6 +267,10 @@ describe('a client of HTTP/2', () => {
   it('§5.1.1: has no room after the last id', () => {
     const http2 = asking()
     http2['nextId'] = h2.STREAM_ID_MAX
-    expect([http2.hasRoom, http2.open(REQUEST).id, http2.hasRoom]).toEqual([true, h2.STREAM_ID_MAX, false])
+    expect([http2.canOpenStream, http2.open(REQUEST).id, http2.canOpenStream]).toEqual([
+      true,
+      h2.STREAM_ID_MAX,
+      false,
+    ])
   })
 })

@@ -104,9 +104,9 @@ describe('service/http2/connection', () => {
   it('a client opens no more streams than the server takes', () => {
     const { http2 } = end('client')
     http2.receive(frameOf(h2.SETTINGS, 0, 0, settingsPayload([[h2.SETTINGS_MAX_CONCURRENT_STREAMS, 1]])))
-    expect(http2.hasRoom).toBe(true)
+    expect(http2.canOpenStream).toBe(true)
     http2.open(REQUEST)
-    expect(http2.hasRoom).toBe(false)
+    expect(http2.canOpenStream).toBe(false)
   })
 
   it('§6.8: a client hears which calls the server did not look at, and ends after the others', () => {
@@ -117,7 +117,7 @@ describe('service/http2/connection', () => {
     first.onReset = () => resets.push('first')
     second.onReset = () => resets.push('second')
     client.http2.receive(frameOf(h2.GOAWAY, 0, 0, Buffer.concat([uint32(1), uint32(0)])))
-    expect([resets, client.ended, client.http2.hasRoom]).toEqual([['second'], null, false])
+    expect([resets, client.ended, client.http2.canOpenStream]).toEqual([['second'], null, false])
     client.http2.receive(frameOf(h2.HEADERS, h2.END_HEADERS | h2.END_STREAM, 1, ANSWER))
     expect([resets, client.ended]).toEqual([['second'], 'the server says goodbye'])
   })

@@ -9,7 +9,7 @@ import { dependsOnItself, type Frame, Http2FrameReader, PRIORITY_BYTES, unpadded
 import { HeaderBlock } from './header-block.ts'
 import { HeaderDecoder } from './header-decoder.ts'
 import type { HeaderField } from './header-table.ts'
-import { contentLengthOf, http2Field, isMalformed } from './malformed.ts'
+import { http2Field, isMalformed, parseContentLength } from './malformed.ts'
 import type { FrameOutput } from './output.ts'
 import * as h2 from './protocol.ts'
 import { faultIf, type Http2ErrorName, Http2Fault } from './protocol.ts'
@@ -17,7 +17,7 @@ import { Sender } from './sender.ts'
 import { readSettings, settingsPayload } from './settings.ts'
 import { Http2Stream, type StreamCarrier } from './stream.ts'
 
-export interface Http2Program {
+export interface Http2Handlers {
   /** Called when the peer opens a stream. Set the stream's callbacks before returning. */
   readonly onStream?: (stream: Http2Stream, fields: readonly HeaderField[], isEnd: boolean) => void
   /** Called for a frame of a type that RFC 9113 does not define. */
@@ -42,26 +42,26 @@ const HEADER_BYTES_MAX = 16_384
 const CLIENT_RENEWAL_ID = 0x7000_0000
 const SERVER_RENEWAL_ID = 0x7f00_0000
 /** A stream with more bytes of output queued than this gets no more receive window. */
-const WAITING_BYTES = 256 * 1024
+const HIGH_WATER_BYTES = 256 * 1024
 
 export class Http2Connection implements StreamCarrier {
   readonly output: FrameOutput
   private readonly isClient: boolean
-  private readonly program: Http2Program
-  private readonly reader = new Http2FrameReader(frame => this.frame(frame))
+  private readonly handlers: Http2Handlers
+  private readonly reader = new Http2FrameReader(frame => this.onFrame(frame))
   private readonly headers = new HeaderDecoder(HEADER_BYTES_MAX)
   private readonly streams = new Map<number, Http2Stream>()
   private readonly closedStreams = new ClosedStreams()
   private readonly flood = new FloodLimit()
   private readonly sender = new Sender(stream => {
-    this.takeMore(stream)
-    this.forgetIfEnded(stream)
+    this.replenishWindow(stream)
+    this.removeIfEnded(stream)
   })
   private prefaceBytes: number
   private hasSettings = false
   private receiveWindow = CONNECTION_WINDOW_BYTES
   /** Initial window of a stream, from the peer's settings. */
-  private streamWindow = h2.FIRST_WINDOW_BYTES
+  private streamWindow = h2.INITIAL_WINDOW_BYTES
   private peerStreamsMax = STREAMS_MAX
   private lastPeerId = 0
   private nextId = 1
@@ -69,11 +69,11 @@ export class Http2Connection implements StreamCarrier {
   private block: HeaderBlock | null = null
   /** The reason why new streams may not be opened; null if they may. */
   private draining: string | null = null
-  isOver = false
+  isClosed = false
 
-  constructor(role: 'server' | 'client', program: Http2Program) {
+  constructor(role: 'server' | 'client', program: Http2Handlers) {
     this.isClient = role === 'client'
-    this.program = program
+    this.handlers = program
     this.output = this.sender.output
     this.prefaceBytes = this.isClient ? h2.PREFACE.length : 0
     if (this.isClient) this.output.put(h2.PREFACE)
@@ -88,7 +88,7 @@ export class Http2Connection implements StreamCarrier {
         [h2.SETTINGS_MAX_HEADER_LIST_SIZE, HEADER_BYTES_MAX],
       ]),
     )
-    this.putNumber(h2.WINDOW_UPDATE, 0, CONNECTION_WINDOW_BYTES - h2.FIRST_WINDOW_BYTES)
+    this.putNumber(h2.WINDOW_UPDATE, 0, CONNECTION_WINDOW_BYTES - h2.INITIAL_WINDOW_BYTES)
   }
 
   /** Streams that are open. */
@@ -97,8 +97,8 @@ export class Http2Connection implements StreamCarrier {
   }
 
   /** Whether a client may open one more stream now. */
-  get hasRoom(): boolean {
-    if (this.draining !== null || this.isOver) return false
+  get canOpenStream(): boolean {
+    if (this.draining !== null || this.isClosed) return false
     return this.streams.size < this.peerStreamsMax && this.nextId <= h2.STREAM_ID_MAX
   }
 
@@ -107,7 +107,7 @@ export class Http2Connection implements StreamCarrier {
     return this.nextId > CLIENT_RENEWAL_ID
   }
 
-  /** Opens a stream. Requires {@link hasRoom}. @param block - headers from `encodeHeaders` */
+  /** Opens a stream. Requires {@link canOpenStream}. @param block - headers from `encodeHeaders` */
   open(block: Uint8Array, isEnd = false): Http2Stream {
     const stream = this.addStream(this.nextId)
     this.nextId += 2
@@ -117,10 +117,10 @@ export class Http2Connection implements StreamCarrier {
 
   /** Processes received bytes, in pieces of any size. @param nowMs - time on a monotonic clock */
   receive(bytes: Buffer, nowMs = 0): void {
-    if (this.isOver) return
+    if (this.isClosed) return
     this.flood.advance(nowMs, this.streams.size)
     try {
-      this.reader.read(this.prefaceBytes < h2.PREFACE.length ? this.preface(bytes) : bytes)
+      this.reader.read(this.prefaceBytes < h2.PREFACE.length ? this.readPreface(bytes) : bytes)
     } catch (error) {
       if (!(error instanceof Http2Fault)) throw error
       this.end(error.errorName, error.message)
@@ -128,7 +128,7 @@ export class Http2Connection implements StreamCarrier {
     this.afterEvent()
   }
 
-  private preface(bytes: Buffer): Buffer {
+  private readPreface(bytes: Buffer): Buffer {
     const size = Math.min(bytes.length, h2.PREFACE.length - this.prefaceBytes)
     const isSame = bytes.compare(h2.PREFACE, this.prefaceBytes, this.prefaceBytes + size, 0, size) === 0
     faultIf(!isSame, 'PROTOCOL_ERROR', 'this is not HTTP/2')
@@ -145,16 +145,16 @@ export class Http2Connection implements StreamCarrier {
 
   /** Closes the connection and all its streams. */
   end(reason: Http2ErrorName, text: string): void {
-    if (this.isOver) return
+    if (this.isClosed) return
     this.putGoAway(this.lastPeerId, reason, text)
     this.closed(text)
   }
 
   /** Sends a GOAWAY with the highest ID, which lets requests in flight still be served (§6.8). */
-  askToReconnect(reason: string): void {
-    if (this.isOver) return
+  requestReconnect(reason: string): void {
+    if (this.isClosed) return
     this.putGoAway(h2.STREAM_ID_MAX, 'NO_ERROR', reason)
-    this.program.onOutput()
+    this.handlers.onOutput()
   }
 
   /** Stops opening streams, and closes the connection when the last stream ends. */
@@ -165,19 +165,19 @@ export class Http2Connection implements StreamCarrier {
 
   /** Called when the underlying transport has closed. */
   closed(reason: string): void {
-    if (this.isOver) return
-    this.isOver = true
+    if (this.isClosed) return
+    this.isClosed = true
     for (const stream of [...this.streams.values()]) {
-      this.forget(stream)
+      this.removeStream(stream)
       stream.over(reason)
     }
-    this.program.onEnd(reason)
+    this.handlers.onEnd(reason)
   }
 
   // ---- what comes
 
-  private frame(frame: Frame): void {
-    if (this.isOver) return
+  private onFrame(frame: Frame): void {
+    if (this.isClosed) return
     const { type, flags, stream, payload } = frame
     faultIf(
       !this.hasSettings && (type !== h2.SETTINGS || (flags & h2.ACK) !== 0),
@@ -193,18 +193,18 @@ export class Http2Connection implements StreamCarrier {
       this.flood.countFrame()
     switch (type) {
       case h2.DATA:
-        return this.data(frame)
+        return this.onData(frame)
       case h2.HEADERS:
         faultIf(stream % 2 === 0, 'PROTOCOL_ERROR', 'headers of a stream that no client can open')
-        return this.headerPart(new HeaderBlock(frame))
+        return this.onHeaderFragment(new HeaderBlock(frame))
       case h2.CONTINUATION:
         faultIf(this.block === null, 'PROTOCOL_ERROR', 'a continuation without headers')
         this.block!.add(frame)
-        return this.headerPart(this.block!)
+        return this.onHeaderFragment(this.block!)
       case h2.RST_STREAM:
-        return this.resetBy(stream, payload)
+        return this.onRstStream(stream, payload)
       case h2.SETTINGS:
-        return this.settings(frame)
+        return this.onSettings(frame)
       case h2.PING:
         faultIf(payload.length !== 8, 'FRAME_SIZE_ERROR', 'a ping has 8 bytes')
         faultIf(stream !== 0, 'PROTOCOL_ERROR', 'a ping on a stream')
@@ -212,19 +212,19 @@ export class Http2Connection implements StreamCarrier {
         this.flood.countPing()
         return this.output.frame(h2.PING, h2.ACK, 0, payload)
       case h2.WINDOW_UPDATE:
-        return this.windowUpdate(stream, payload)
+        return this.onWindowUpdate(stream, payload)
       case h2.GOAWAY:
-        return this.goAway(frame)
+        return this.onGoAway(frame)
       case h2.PRIORITY:
-        return this.priority(frame)
+        return this.onPriority(frame)
       case h2.PUSH_PROMISE:
         return faultIf(true, 'PROTOCOL_ERROR', 'nothing may be pushed')
       default:
-        return this.program.onExtension?.(frame)
+        return this.handlers.onExtension?.(frame)
     }
   }
 
-  private priority({ stream: id, payload }: Frame): void {
+  private onPriority({ stream: id, payload }: Frame): void {
     faultIf(id === 0, 'PROTOCOL_ERROR', 'a priority of no stream')
     const isSized = payload.length === PRIORITY_BYTES
     if (isSized && !dependsOnItself(id, payload)) return
@@ -235,7 +235,7 @@ export class Http2Connection implements StreamCarrier {
     this.reset(stream, reason)
   }
 
-  private data({ flags, stream: id, payload }: Frame): void {
+  private onData({ flags, stream: id, payload }: Frame): void {
     faultIf(id === 0, 'PROTOCOL_ERROR', 'data on no stream')
     const data = unpadded(flags, payload)
     if (data.length === 0) this.flood.countFrame()
@@ -246,7 +246,7 @@ export class Http2Connection implements StreamCarrier {
       this.receiveWindow = CONNECTION_WINDOW_BYTES
     }
     const stream = this.streams.get(id)
-    if (stream === undefined) return this.late(h2.DATA, id)
+    if (stream === undefined) return this.onClosedStreamFrame(h2.DATA, id)
     if (stream.peerEnded) return this.refuse(stream, 'STREAM_CLOSED')
     stream.receiveWindow -= payload.length
     if (stream.receiveWindow < 0) return this.refuse(stream, 'FLOW_CONTROL_ERROR')
@@ -255,16 +255,16 @@ export class Http2Connection implements StreamCarrier {
       return this.refuse(stream, 'PROTOCOL_ERROR')
     stream.peerEnded = isEnd
     stream.onData?.(data, isEnd)
-    if (!isEnd) this.takeMore(stream)
-    this.forgetIfEnded(stream)
+    if (!isEnd) this.replenishWindow(stream)
+    this.removeIfEnded(stream)
   }
 
   /** Opens the stream's window again, unless the peer does not read our answers. */
-  private takeMore(stream: Http2Stream): void {
+  private replenishWindow(stream: Http2Stream): void {
     if (
       stream.receiveWindow > STREAM_WINDOW_BYTES / 2 ||
-      stream.waitingBytes > WAITING_BYTES ||
-      stream.isOver
+      stream.queuedBytes > HIGH_WATER_BYTES ||
+      stream.isClosed
     )
       return
     this.putNumber(h2.WINDOW_UPDATE, stream.id, STREAM_WINDOW_BYTES - stream.receiveWindow)
@@ -272,12 +272,12 @@ export class Http2Connection implements StreamCarrier {
   }
 
   /** §5.1: a frame for a stream that is not open. */
-  private late(type: number, id: number): void {
+  private onClosedStreamFrame(type: number, id: number): void {
     const isIdle = id % 2 === 0 || id > (this.isClient ? this.nextId - 1 : this.lastPeerId)
     faultIf(isIdle, 'PROTOCOL_ERROR', 'a frame of a stream that never was')
     // RST_STREAM and WINDOW_UPDATE may still be in flight when a stream closes.
     if (type !== h2.DATA && type !== h2.HEADERS) return
-    const closure = this.closedStreams.closureOf(id)
+    const closure = this.closedStreams.closeCause(id)
     if (closure === 'reset') return
     faultIf(closure === 'skipped', 'PROTOCOL_ERROR', 'the ids of streams must grow')
     faultIf(type === h2.HEADERS, 'STREAM_CLOSED', 'headers of a closed stream')
@@ -285,7 +285,7 @@ export class Http2Connection implements StreamCarrier {
     this.putReset(id, 'STREAM_CLOSED')
   }
 
-  private headerPart(block: HeaderBlock): void {
+  private onHeaderFragment(block: HeaderBlock): void {
     this.block = block.isComplete ? null : block
     if (!block.isComplete) return
     const { stream: id, endsStream } = block
@@ -293,7 +293,7 @@ export class Http2Connection implements StreamCarrier {
     const fields = this.headers.decode(block.bytes)
     const isNew = !this.isClient && id > this.lastPeerId
     const stream = isNew ? this.accept(id) : this.streams.get(id)
-    if (stream === undefined) return this.late(h2.HEADERS, id)
+    if (stream === undefined) return this.onClosedStreamFrame(h2.HEADERS, id)
     if (stream.peerEnded) return this.refuse(stream, 'STREAM_CLOSED')
     if (isNew && (this.draining !== null || this.streams.size > STREAMS_MAX))
       return this.refuse(stream, 'REFUSED_STREAM')
@@ -303,15 +303,15 @@ export class Http2Connection implements StreamCarrier {
     // An interim response.
     if (!stream.hasHead) return this.flood.countFrame()
     stream.peerEnded = endsStream
-    if (isNew) this.program.onStream?.(stream, fields, endsStream)
+    if (isNew) this.handlers.onStream?.(stream, fields, endsStream)
     else stream.onHeaders?.(fields, endsStream)
-    this.forgetIfEnded(stream)
+    this.removeIfEnded(stream)
   }
 
   private accept(id: number): Http2Stream {
     if (id > this.lastPeerId + 2) this.closedStreams.addGap(this.lastPeerId, id)
     if (id > SERVER_RENEWAL_ID && this.lastPeerId <= SERVER_RENEWAL_ID)
-      this.askToReconnect('stream ids run out')
+      this.requestReconnect('stream ids run out')
     this.lastPeerId = id
     return this.addStream(id)
   }
@@ -326,7 +326,7 @@ export class Http2Connection implements StreamCarrier {
     if (this.isClient && http2Field(fields, ':status')[0] === '1') return !isEnd
     stream.hasHead = true
     // Responses to HEAD and 304 responses have a content-length but no content.
-    if (!(this.isClient && isEnd)) stream.contentLeft = contentLengthOf(fields)
+    if (!(this.isClient && isEnd)) stream.contentLeft = parseContentLength(fields)
     return stream.countContent(0, isEnd)
   }
 
@@ -339,15 +339,15 @@ export class Http2Connection implements StreamCarrier {
     this.reset(stream, reason)
   }
 
-  private resetBy(id: number, payload: Buffer): void {
+  private onRstStream(id: number, payload: Buffer): void {
     faultIf(payload.length !== 4, 'FRAME_SIZE_ERROR', 'a reset has 4 bytes')
     const stream = this.streams.get(id)
-    if (stream === undefined) return this.late(h2.RST_STREAM, id)
+    if (stream === undefined) return this.onClosedStreamFrame(h2.RST_STREAM, id)
     this.drop(stream)
     stream.over(h2.errorName(payload.readUInt32BE(0)))
   }
 
-  private settings({ flags, stream, payload }: Frame): void {
+  private onSettings({ flags, stream, payload }: Frame): void {
     faultIf(stream !== 0, 'PROTOCOL_ERROR', 'settings of a stream')
     if ((flags & h2.ACK) !== 0)
       return faultIf(payload.length > 0, 'FRAME_SIZE_ERROR', 'settings that answer, and ask')
@@ -375,7 +375,7 @@ export class Http2Connection implements StreamCarrier {
     for (const stream of this.streams.values()) this.sender.add(stream)
   }
 
-  private windowUpdate(id: number, payload: Buffer): void {
+  private onWindowUpdate(id: number, payload: Buffer): void {
     faultIf(payload.length !== 4, 'FRAME_SIZE_ERROR', 'a window has 4 bytes')
     const more = payload.readUInt32BE(0) & 0x7fff_ffff
     if (id === 0) {
@@ -384,7 +384,7 @@ export class Http2Connection implements StreamCarrier {
       return this.sender.grow(more)
     }
     const stream = this.streams.get(id)
-    if (stream === undefined) return this.late(h2.WINDOW_UPDATE, id)
+    if (stream === undefined) return this.onClosedStreamFrame(h2.WINDOW_UPDATE, id)
     if (more === 0) return this.reset(stream, 'PROTOCOL_ERROR')
     stream.sendWindow += more
     if (stream.sendWindow > h2.WINDOW_BYTES_MAX) return this.reset(stream, 'FLOW_CONTROL_ERROR')
@@ -392,7 +392,7 @@ export class Http2Connection implements StreamCarrier {
     this.sender.add(stream)
   }
 
-  private goAway({ stream: id, payload }: Frame): void {
+  private onGoAway({ stream: id, payload }: Frame): void {
     faultIf(id !== 0, 'PROTOCOL_ERROR', 'a goodbye on a stream')
     faultIf(payload.length < 8, 'FRAME_SIZE_ERROR', 'a goodbye is cut off')
     this.draining = `the ${this.isClient ? 'server' : 'client'} says goodbye`
@@ -401,7 +401,7 @@ export class Http2Connection implements StreamCarrier {
     // §6.8: the server has not processed streams above the last one.
     for (const stream of [...this.streams.values()])
       if (this.isClient && stream.id > last) {
-        this.forget(stream)
+        this.removeStream(stream)
         this.closedStreams.addReset(stream.id)
         stream.over(reason)
       }
@@ -413,7 +413,7 @@ export class Http2Connection implements StreamCarrier {
   putHeaders(stream: Http2Stream, block: Uint8Array, isEnd: boolean): void {
     this.flood.renew(this.streams.size)
     this.sender.headers(stream.id, block, isEnd)
-    this.forgetIfEnded(stream)
+    this.removeIfEnded(stream)
     this.afterEvent()
   }
 
@@ -455,23 +455,23 @@ export class Http2Connection implements StreamCarrier {
   }
 
   /** Forgets a stream that both sides have ended. */
-  private forgetIfEnded(stream: Http2Stream): void {
-    if (!stream.ended || !stream.peerEnded || stream.isOver) return
+  private removeIfEnded(stream: Http2Stream): void {
+    if (!stream.ended || !stream.peerEnded || stream.isClosed) return
     this.drop(stream)
     stream.over(null)
   }
 
   private drop(stream: Http2Stream): void {
-    this.forget(stream)
+    this.removeStream(stream)
     if (this.draining !== null) this.drain(this.draining)
   }
 
-  private forget(stream: Http2Stream): void {
+  private removeStream(stream: Http2Stream): void {
     this.streams.delete(stream.id)
     this.sender.remove(stream)
   }
 
   private afterEvent(): void {
-    if (this.output.size > 0) this.program.onOutput()
+    if (this.output.size > 0) this.handlers.onOutput()
   }
 }

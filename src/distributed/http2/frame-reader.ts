@@ -12,8 +12,8 @@ export interface Frame {
 
 export class Http2FrameReader {
   /** Buffer for a partially received frame. */
-  private readonly held = Buffer.allocUnsafeSlow(FRAME_HEAD_BYTES + FRAME_BYTES)
-  private heldBytes = 0
+  private readonly partial = Buffer.allocUnsafeSlow(FRAME_HEAD_BYTES + FRAME_BYTES)
+  private partialBytes = 0
   private readonly onFrame: (frame: Frame) => void
 
   constructor(onFrame: (frame: Frame) => void) {
@@ -22,33 +22,33 @@ export class Http2FrameReader {
 
   /** @throws Http2Fault, and what `onFrame` throws */
   read(bytes: Buffer): void {
-    let at = this.heldBytes > 0 ? this.complete(bytes) : 0
+    let at = this.partialBytes > 0 ? this.complete(bytes) : 0
     while (bytes.length - at >= FRAME_HEAD_BYTES) {
       const end = at + FRAME_HEAD_BYTES + sizeAt(bytes, at)
       if (end > bytes.length) break
       this.emitFrame(bytes, at, end)
       at = end
     }
-    this.heldBytes += bytes.copy(this.held, this.heldBytes, at)
+    this.partialBytes += bytes.copy(this.partial, this.partialBytes, at)
   }
 
   /** Continues the partially received frame. @returns the number of bytes used */
   private complete(bytes: Buffer): number {
     let at = 0
-    if (this.heldBytes < FRAME_HEAD_BYTES) at = this.hold(bytes, 0, FRAME_HEAD_BYTES)
-    if (this.heldBytes < FRAME_HEAD_BYTES) return at
-    const end = FRAME_HEAD_BYTES + sizeAt(this.held, 0)
-    at += this.hold(bytes, at, end)
-    if (this.heldBytes === end) {
-      this.heldBytes = 0
-      this.emitFrame(this.held, 0, end)
+    if (this.partialBytes < FRAME_HEAD_BYTES) at = this.appendPartial(bytes, 0, FRAME_HEAD_BYTES)
+    if (this.partialBytes < FRAME_HEAD_BYTES) return at
+    const end = FRAME_HEAD_BYTES + sizeAt(this.partial, 0)
+    at += this.appendPartial(bytes, at, end)
+    if (this.partialBytes === end) {
+      this.partialBytes = 0
+      this.emitFrame(this.partial, 0, end)
     }
     return at
   }
 
-  private hold(bytes: Buffer, from: number, wanted: number): number {
-    const taken = bytes.copy(this.held, this.heldBytes, from, from + wanted - this.heldBytes)
-    this.heldBytes += taken
+  private appendPartial(bytes: Buffer, from: number, wanted: number): number {
+    const taken = bytes.copy(this.partial, this.partialBytes, from, from + wanted - this.partialBytes)
+    this.partialBytes += taken
     return taken
   }
 

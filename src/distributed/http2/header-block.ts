@@ -16,14 +16,14 @@ export class HeaderBlock {
 
   /** @throws Http2Fault */
   constructor({ flags, stream, payload }: Frame) {
-    const whole = unpadded(flags, payload)
+    const fragment = unpadded(flags, payload)
     const hasPriority = (flags & WITH_PRIORITY) !== 0
-    faultIf(hasPriority && whole.length < PRIORITY_BYTES, 'FRAME_SIZE_ERROR', 'a priority is cut off')
+    faultIf(hasPriority && fragment.length < PRIORITY_BYTES, 'FRAME_SIZE_ERROR', 'a priority is cut off')
     this.stream = stream
     this.endsStream = (flags & END_STREAM) !== 0
-    this.dependsOnItself = hasPriority && dependsOnItself(stream, whole)
+    this.dependsOnItself = hasPriority && dependsOnItself(stream, fragment)
     this.isComplete = (flags & END_HEADERS) !== 0
-    const bytes = hasPriority ? whole.subarray(PRIORITY_BYTES) : whole
+    const bytes = hasPriority ? fragment.subarray(PRIORITY_BYTES) : fragment
     this.bytes = this.isComplete ? bytes : Buffer.from(bytes)
   }
 

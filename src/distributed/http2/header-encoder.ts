@@ -15,9 +15,9 @@ export const EMPTY_TABLE = Buffer.of(0x20)
 export function encodeHeaders(fields: readonly HeaderField[]): Buffer {
   const bytes: number[] = []
   for (const [name, value] of fields) {
-    const whole = value === '' ? undefined : INDEXES.get(`${name}\n${value}`)
-    if (whole !== undefined) {
-      putNumber(bytes, 0x80, 7, whole)
+    const fieldIndex = value === '' ? undefined : INDEXES.get(`${name}\n${value}`)
+    if (fieldIndex !== undefined) {
+      putNumber(bytes, 0x80, 7, fieldIndex)
       continue
     }
     const index = INDEXES.get(name) ?? 0

@@ -49,8 +49,8 @@ export class HeaderTable {
   }
 
   private evict(): void {
-    let gone = 0
-    for (; this.bytes > this.maxBytes; gone++) this.bytes -= fieldSize(this.fields[gone]!)
-    if (gone > 0) this.fields.splice(0, gone)
+    let evicted = 0
+    for (; this.bytes > this.maxBytes; evicted++) this.bytes -= fieldSize(this.fields[evicted]!)
+    if (evicted > 0) this.fields.splice(0, evicted)
   }
 }

@@ -15,17 +15,19 @@ const LENGTHS = [
 const BITS_MAX = 30
 
 /** All symbols, sorted by code length and then by value. */
-const SYMBOLS = Array.from(LENGTHS, (_, symbol) => symbol).sort((a, b) => bitsOf(a) - bitsOf(b) || a - b)
+const SYMBOLS = Array.from(LENGTHS, (_, symbol) => symbol).sort(
+  (a, b) => codeLength(a) - codeLength(b) || a - b,
+)
 /** For each code length: its first code, the number of codes, and the offset of their symbols in {@link SYMBOLS}. */
 const FIRST = new Int32Array(BITS_MAX + 1)
 const COUNT = new Int32Array(BITS_MAX + 1)
 const FIRST_INDEX = new Int32Array(BITS_MAX + 1)
 
-function bitsOf(symbol: number): number {
+function codeLength(symbol: number): number {
   return Number.parseInt(LENGTHS[symbol]!, 36)
 }
 
-for (const symbol of SYMBOLS) COUNT[bitsOf(symbol)]!++
+for (const symbol of SYMBOLS) COUNT[codeLength(symbol)]!++
 for (let bits = 1; bits <= BITS_MAX; bits++) {
   FIRST[bits] = (FIRST[bits - 1]! + COUNT[bits - 1]!) << 1
   FIRST_INDEX[bits] = FIRST_INDEX[bits - 1]! + COUNT[bits - 1]!

@@ -74,7 +74,7 @@ function hasTarget(fields: readonly HeaderField[]): boolean {
 }
 
 /** @param fields - already validated @returns -1 if there is no content-length */
-export function contentLengthOf(fields: readonly HeaderField[]): number {
+export function parseContentLength(fields: readonly HeaderField[]): number {
   const length = http2Field(fields, 'content-length')
   return length === '' ? -1 : Number(length)
 }

@@ -3,12 +3,12 @@
 import { putI32, putU16 } from '../../stack/base/bytes.ts'
 import { FRAME_HEAD_BYTES } from './protocol.ts'
 
-const FIRST_BYTES = 16 * 1024
+const INITIAL_BYTES = 16 * 1024
 /** A buffer larger than this, in bytes, is released once everything is sent. */
 const RETAINED_BYTES_MAX = 256 * 1024
 
 export class FrameOutput {
-  private buffer = Buffer.allocUnsafeSlow(FIRST_BYTES)
+  private buffer = Buffer.allocUnsafeSlow(INITIAL_BYTES)
   private start = 0
   private end = 0
 
@@ -26,7 +26,7 @@ export class FrameOutput {
     this.start += bytes
     if (this.start < this.end) return
     this.start = this.end = 0
-    if (this.buffer.length > RETAINED_BYTES_MAX) this.buffer = Buffer.allocUnsafeSlow(FIRST_BYTES)
+    if (this.buffer.length > RETAINED_BYTES_MAX) this.buffer = Buffer.allocUnsafeSlow(INITIAL_BYTES)
   }
 
   put(bytes: Uint8Array): void {

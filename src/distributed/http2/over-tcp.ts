@@ -1,36 +1,36 @@
 /** Runs an HTTP/2 connection over TCP. Input is read only while the peer keeps reading our output. */
 import type { TcpConnection } from '../../stack/socket/tcp/connection.ts'
-import { Http2Connection, type Http2Program } from './connection.ts'
+import { Http2Connection, type Http2Handlers } from './connection.ts'
 
 /** Unsent output, in bytes, above which reading from the peer pauses. */
 const BACKLOG_BYTES = 1024 * 1024
 
 /** Receive buffer shared by all connections: its content is processed before the next read. */
-const came = Buffer.allocUnsafeSlow(64 * 1024)
+const receiveBuffer = Buffer.allocUnsafeSlow(64 * 1024)
 
 export class Http2OverTcp {
   readonly http2: Http2Connection
   private readonly tcp: TcpConnection
-  private isWoken = false
+  private isFlushScheduled = false
   private isReading = false
   private isClosed = false
 
   /** @param tcp - owned by this object from now on */
-  constructor(tcp: TcpConnection, role: 'server' | 'client', program: Omit<Http2Program, 'onOutput'>) {
+  constructor(tcp: TcpConnection, role: 'server' | 'client', program: Omit<Http2Handlers, 'onOutput'>) {
     this.tcp = tcp
     this.http2 = new Http2Connection(role, {
       ...program,
-      onOutput: () => this.wake(),
+      onOutput: () => this.scheduleFlush(),
       onEnd: reason => {
         program.onEnd(reason)
-        this.wake()
+        this.scheduleFlush()
       },
     })
     tcp.onReadable = () => this.read()
     tcp.onWritable = () => this.flush()
     tcp.onEnd = () => this.http2.closed('the peer closed the connection')
-    tcp.onClosed = (_, error) => this.gone(error?.message ?? 'the connection is over')
-    this.wake()
+    tcp.onClosed = (_, error) => this.onDisconnect(error?.message ?? 'the connection is over')
+    this.scheduleFlush()
   }
 
   /** Aborts the connection and all its streams. */
@@ -43,20 +43,20 @@ export class Http2OverTcp {
   private read(): void {
     this.isReading = true
     while (!this.isClosed && this.http2.output.size < BACKLOG_BYTES) {
-      const size = this.tcp.fill(came, 0, came.length)
+      const size = this.tcp.fill(receiveBuffer, 0, receiveBuffer.length)
       if (size === 0) break
-      this.http2.receive(came.subarray(0, size), this.tcp.stream.runtime.clock.now() / 1_000)
+      this.http2.receive(receiveBuffer.subarray(0, size), this.tcp.stream.runtime.clock.now() / 1_000)
     }
     this.isReading = false
     this.flush()
   }
 
   /** Flushes in a microtask, so that responses that finish together are sent together. */
-  private wake(): void {
-    if (this.isWoken || this.isReading) return
-    this.isWoken = true
+  private scheduleFlush(): void {
+    if (this.isFlushScheduled || this.isReading) return
+    this.isFlushScheduled = true
     queueMicrotask(() => {
-      this.isWoken = false
+      this.isFlushScheduled = false
       this.flush()
     })
   }
@@ -72,9 +72,9 @@ export class Http2OverTcp {
         http2.sent(size)
       }
     } catch (error) {
-      return this.gone((error as Error).message)
+      return this.onDisconnect((error as Error).message)
     }
-    if (http2.isOver && http2.output.size === 0) this.close()
+    if (http2.isClosed && http2.output.size === 0) this.close()
     else if (wasFull && http2.output.size < BACKLOG_BYTES) this.read()
   }
 
@@ -83,7 +83,7 @@ export class Http2OverTcp {
     this.tcp.close()
   }
 
-  private gone(reason: string): void {
+  private onDisconnect(reason: string): void {
     if (this.isClosed) return
     this.close()
     this.http2.closed(reason)

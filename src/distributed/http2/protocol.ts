@@ -33,7 +33,7 @@ export const SETTINGS_MAX_FRAME_SIZE = 5
 export const SETTINGS_MAX_HEADER_LIST_SIZE = 6
 
 /** Initial window of a connection, and of each stream until settings change it (§6.9.2). */
-export const FIRST_WINDOW_BYTES = 65_535
+export const INITIAL_WINDOW_BYTES = 65_535
 export const WINDOW_BYTES_MAX = 0x7fff_ffff
 export const STREAM_ID_MAX = 0x7fff_ffff
 

@@ -7,10 +7,10 @@ import {
   DATA,
   END_HEADERS,
   END_STREAM,
-  FIRST_WINDOW_BYTES,
   FRAME_BYTES,
   faultIf,
   HEADERS,
+  INITIAL_WINDOW_BYTES,
   WINDOW_BYTES_MAX,
 } from './protocol.ts'
 import type { Http2Stream } from './stream.ts'
@@ -23,7 +23,7 @@ export class Sender {
   /** Largest frame, from the peer's settings. */
   frameBytes = FRAME_BYTES
   /** The connection's send window: bytes that the peer accepts across all streams. */
-  private window = FIRST_WINDOW_BYTES
+  private window = INITIAL_WINDOW_BYTES
   /** Streams with data that is blocked by something other than their own window. */
   private readonly ready = new Set<Http2Stream>()
   /** State of our HPACK dynamic table at the peer. `shrinking`: the next header block must announce the new size. */
@@ -97,7 +97,7 @@ export class Sender {
   private sendChunk(stream: Http2Stream): boolean {
     const room = Math.max(0, Math.min(this.window, stream.sendWindow, this.frameBytes))
     // An empty frame that only ends the stream needs no window.
-    if (room === 0 && stream.waitingBytes > 0) {
+    if (room === 0 && stream.queuedBytes > 0) {
       if (stream.sendWindow <= 0) this.ready.delete(stream)
       return false
     }

@@ -32,11 +32,11 @@ export class Http2Stream {
   peerEnded = false
   /** Whether our side has ended and all its data is sent. */
   ended = false
-  isOver = false
+  isClosed = false
   /** Bytes that wait to be sent. */
-  waitingBytes = 0
+  queuedBytes = 0
   private readonly carrier: StreamCarrier
-  private readonly waiting: Uint8Array[] = []
+  private readonly queue: Uint8Array[] = []
   /** Bytes already sent from the first queued buffer. */
   private sentOfFirst = 0
   private endsWithData = false
@@ -55,8 +55,8 @@ export class Http2Stream {
 
   /** @param block - as `encodeHeaders` makes it; headers that end the stream wait until the data is sent */
   sendHeaders(block: Uint8Array, isEnd: boolean): void {
-    if (this.isOver || this.ended) return
-    if (isEnd && this.waiting.length > 0) this.trailers = block
+    if (this.isClosed || this.ended) return
+    if (isEnd && this.queue.length > 0) this.trailers = block
     else {
       this.ended = isEnd
       this.carrier.putHeaders(this, block, isEnd)
@@ -65,16 +65,16 @@ export class Http2Stream {
 
   /** @param bytes - must not be changed afterwards */
   sendData(bytes: Uint8Array, isEnd: boolean): void {
-    if (this.isOver || this.ended) return
-    this.waiting.push(bytes)
-    this.waitingBytes += bytes.length
+    if (this.isClosed || this.ended) return
+    this.queue.push(bytes)
+    this.queuedBytes += bytes.length
     this.endsWithData = isEnd
     this.carrier.pump(this)
   }
 
   /** Resets the stream; no more callbacks follow. */
   reset(reason: Http2ErrorName): void {
-    if (!this.isOver) this.carrier.reset(this, reason)
+    if (!this.isClosed) this.carrier.reset(this, reason)
   }
 
   /** For the connection: counts received data. @returns false if it contradicts the content-length (RFC 9113 §8.1.1) */
@@ -86,22 +86,22 @@ export class Http2Stream {
 
   /** For the connection: whether any data is queued. */
   get isWaiting(): boolean {
-    return this.waiting.length > 0
+    return this.queue.length > 0
   }
 
   /** For the connection: dequeues up to `max` bytes. */
   takeChunk(max: number): { readonly bytes: Uint8Array; readonly isEnd: boolean } {
-    const first = this.waiting[0]!
+    const first = this.queue[0]!
     const end = Math.min(first.length, this.sentOfFirst + max)
     const bytes =
       this.sentOfFirst === 0 && end === first.length ? first : first.subarray(this.sentOfFirst, end)
-    this.waitingBytes -= bytes.length
+    this.queuedBytes -= bytes.length
     this.sentOfFirst = end
     if (end === first.length) {
-      this.waiting.shift()
+      this.queue.shift()
       this.sentOfFirst = 0
     }
-    const isEnd = this.endsWithData && this.waiting.length === 0
+    const isEnd = this.endsWithData && this.queue.length === 0
     this.ended ||= isEnd
     return { bytes, isEnd }
   }
@@ -116,10 +116,10 @@ export class Http2Stream {
 
   /** For the connection: marks the stream as closed. `reason` is null if it ended normally. */
   over(reason: string | null): void {
-    if (this.isOver) return
-    this.isOver = true
-    this.waiting.length = 0
-    this.waitingBytes = 0
+    if (this.isClosed) return
+    this.isClosed = true
+    this.queue.length = 0
+    this.queuedBytes = 0
     if (reason !== null) this.onReset?.(reason)
   }
 }

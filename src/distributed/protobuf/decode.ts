@@ -13,7 +13,7 @@ import {
 /** Deepest nesting of messages; more is never needed, and would overflow the stack. */
 const DEPTH_MAX = 100
 const VARINT_BYTES = 10
-const NOTHING = new Uint8Array(0)
+const EMPTY_BYTES = new Uint8Array(0)
 
 export type WireFault = 'truncated' | 'malformed-number' | 'bad-tag' | 'wrong-type' | 'too-deep'
 
@@ -39,7 +39,7 @@ export function decode<T extends object>(type: MessageType<T>, given: Uint8Array
 }
 
 /** Scratch space for building a 64-bit number from its halves. */
-const HALVES = new DataView(new ArrayBuffer(8))
+const SCRATCH_64 = new DataView(new ArrayBuffer(8))
 
 class Decoder {
   private readonly buffer: Buffer
@@ -97,10 +97,10 @@ class Decoder {
     switch (field.kind) {
       case 'int64':
         this.varint(end)
-        return this.halves().getBigInt64(0)
+        return this.view64().getBigInt64(0)
       case 'uint64':
         this.varint(end)
-        return this.halves().getBigUint64(0)
+        return this.view64().getBigUint64(0)
       case 'int32':
       case 'enum':
         this.varint(end)
@@ -119,7 +119,7 @@ class Decoder {
         this.at = last
         if (field.kind === 'latin1') return this.buffer.toString('latin1', from, last)
         if (field.kind === 'string') return this.buffer.toString('utf8', from, last)
-        return from === last ? NOTHING : this.buffer.subarray(from, last)
+        return from === last ? EMPTY_BYTES : this.buffer.subarray(from, last)
       }
       case 'message':
         return this.message(field.message!(), this.length(end), depth - 1, before ?? undefined)
@@ -128,10 +128,10 @@ class Decoder {
     }
   }
 
-  private halves(): DataView {
-    HALVES.setUint32(0, this.high)
-    HALVES.setUint32(4, this.low)
-    return HALVES
+  private view64(): DataView {
+    SCRATCH_64.setUint32(0, this.high)
+    SCRATCH_64.setUint32(4, this.low)
+    return SCRATCH_64
   }
 
   /** @returns the end offset of the length-delimited part that comes next */

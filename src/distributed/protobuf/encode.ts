@@ -2,26 +2,26 @@
 import { unreachable } from '../../stack/base/assert.ts'
 import { DELIMITED, type MessageType, type NamedField, wireTypeOf } from './fields.ts'
 
-const FIRST_BYTES = 16 * 1024
+const INITIAL_BYTES = 16 * 1024
 /** A buffer larger than this, in bytes, is released after each message. */
 const RETAINED_BYTES_MAX = 1024 * 1024
 
 /** Scratch space for splitting a 64-bit number into halves. */
-const HALVES = new DataView(new ArrayBuffer(8))
+const SCRATCH_64 = new DataView(new ArrayBuffer(8))
 
 export class Encoder {
-  private buffer = Buffer.allocUnsafe(FIRST_BYTES)
+  private buffer = Buffer.allocUnsafe(INITIAL_BYTES)
   /** Start of the bytes written so far. */
-  private at = FIRST_BYTES
+  private at = INITIAL_BYTES
 
-  /** @param room - bytes left free in front, for the caller @returns a new buffer */
-  encode<T>(type: MessageType<T>, value: Partial<T>, room = 0): Buffer {
+  /** @param headroom - bytes left free in front, for the caller @returns a new buffer */
+  encode<T>(type: MessageType<T>, value: Partial<T>, headroom = 0): Buffer {
     this.at = this.buffer.length
     this.message(type, value as Readonly<Record<string, unknown>>)
     const { size } = this
-    const done = Buffer.allocUnsafeSlow(room + size)
-    this.buffer.copy(done, room, this.at)
-    if (this.buffer.length > RETAINED_BYTES_MAX) this.buffer = Buffer.allocUnsafe(FIRST_BYTES)
+    const done = Buffer.allocUnsafeSlow(headroom + size)
+    this.buffer.copy(done, headroom, this.at)
+    if (this.buffer.length > RETAINED_BYTES_MAX) this.buffer = Buffer.allocUnsafe(INITIAL_BYTES)
     return done
   }
 
@@ -105,9 +105,9 @@ export class Encoder {
 
   /** A negative number is written with all 64 bits. */
   private long(value: bigint): void {
-    HALVES.setBigUint64(0, value)
-    let high = HALVES.getUint32(0)
-    let low = HALVES.getUint32(4)
+    SCRATCH_64.setBigUint64(0, value)
+    let high = SCRATCH_64.getUint32(0)
+    let low = SCRATCH_64.getUint32(4)
     if (high === 0) return this.number(low)
     const size = Math.ceil((64 - Math.clz32(high)) / 7)
     this.reserve(size)

@@ -47,7 +47,7 @@ type ValueOf<F> = F extends ProtoField<infer T> ? T : never
 /** The TypeScript type of a message type's values. */
 export type MessageOf<M> = M extends MessageType<infer T> ? T : never
 
-const NOTHING = new Uint8Array(0)
+const EMPTY_BYTES = new Uint8Array(0)
 const EMPTY: readonly never[] = []
 
 const scalar =
@@ -69,7 +69,7 @@ export const uint32 = scalar<number>('uint32', 0)
 export const bool = scalar<boolean>('bool', false)
 export const string = scalar<string>('string', '')
 export const latin1 = scalar<string>('latin1', '')
-export const bytes = scalar<Uint8Array>('bytes', NOTHING)
+export const bytes = scalar<Uint8Array>('bytes', EMPTY_BYTES)
 
 /** @param choices - names of the enum's values, starting at 0 */
 export const enumeration = (

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { atOnce } from '../../stack/base/steps.ts'
+import { runStepsSync } from '../../stack/base/steps.ts'
 import { Encoder } from './encode.ts'
 import { bool, bytes, int64, latin1, message, messageType, repeated } from './fields.ts'
 import { encodeInSteps, isLarge, jsonInSteps } from './in-steps.ts'
@@ -28,7 +28,7 @@ const large = { none: 0n, lists: [small, { first: itemOf(1, 700_000), items, mor
 
 it('a large message is written in several steps, with the bytes of one that is written at once', () => {
   expect([isLarge(lists, large), isLarge(list, small)]).toEqual([true, false])
-  const { chunks, size } = atOnce(encodeInSteps(lists, large))
+  const { chunks, size } = runStepsSync(encodeInSteps(lists, large))
   const whole = new Encoder().encode(lists, large)
   expect(size).toBe(whole.length)
   expect(Buffer.concat(chunks).equals(whole)).toBe(true)

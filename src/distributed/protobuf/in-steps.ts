@@ -6,33 +6,33 @@ import { toJson } from './json.ts'
 
 type Message = Readonly<Record<string, unknown>>
 
-/** Largest cost (see `weigh`) of a message, or of a part of a list, that is written in one step. */
-const WHOLE_BYTES = 512 * 1024
+/** Largest cost (see `estimateCost`) of a message, or of a part of a list, that is written in one step. */
+const STEP_BYTES_MAX = 512 * 1024
 const encoder = new Encoder()
 
-/** Estimates the cost of writing a message, in {@link Budget} units. Stops counting above {@link WHOLE_BYTES}. */
-function weigh({ fields }: MessageType<unknown>, value: Message): number {
+/** Estimates the cost of writing a message, in {@link Budget} units. Stops counting above {@link STEP_BYTES_MAX}. */
+function estimateCost({ fields }: MessageType<unknown>, value: Message): number {
   let bytes = ITEM_BYTES
   for (const field of fields) {
     const given = value[field.property]
     if (given === undefined || given === null) continue
-    if (!field.isRepeated) bytes += weighItem(field, given)
+    if (!field.isRepeated) bytes += estimateItemCost(field, given)
     else
       for (const item of given as readonly unknown[]) {
-        bytes += ITEM_BYTES + weighItem(field, item)
-        if (bytes > WHOLE_BYTES) return bytes
+        bytes += ITEM_BYTES + estimateItemCost(field, item)
+        if (bytes > STEP_BYTES_MAX) return bytes
       }
   }
   return bytes
 }
 
-function weighItem({ kind, message }: NamedField, item: unknown): number {
-  if (message !== null) return weigh(message(), item as Message)
+function estimateItemCost({ kind, message }: NamedField, item: unknown): number {
+  if (message !== null) return estimateCost(message(), item as Message)
   return kind === 'bytes' || kind === 'latin1' || kind === 'string' ? (item as string | Uint8Array).length : 0
 }
 
 export const isLarge = (type: MessageType<unknown>, value: object): boolean =>
-  weigh(type, value as Message) > WHOLE_BYTES
+  estimateCost(type, value as Message) > STEP_BYTES_MAX
 
 /** Items of one field that are written in one step, or a single item that is too large for one step. */
 interface Batch {
@@ -40,12 +40,12 @@ interface Batch {
   readonly weight: number
 }
 
-function* batchesOf(field: NamedField, given: unknown): Generator<Batch> {
+function* splitIntoBatches(field: NamedField, given: unknown): Generator<Batch> {
   if (given === undefined || given === null) return
   let [items, weight]: [unknown[], number] = [[], 0]
   for (const item of field.isRepeated ? (given as readonly unknown[]) : [given]) {
-    const own = ITEM_BYTES + weighItem(field, item)
-    if (items.length > 0 && weight + own > WHOLE_BYTES) {
+    const own = ITEM_BYTES + estimateItemCost(field, item)
+    if (items.length > 0 && weight + own > STEP_BYTES_MAX) {
       yield { items, weight }
       ;[items, weight] = [[], 0]
     }
@@ -56,7 +56,7 @@ function* batchesOf(field: NamedField, given: unknown): Generator<Batch> {
 }
 
 /** A message that has nothing but these items. */
-const only = (field: NamedField, items: unknown[]): Message => ({
+const messageWithOnly = (field: NamedField, items: unknown[]): Message => ({
   [field.property]: field.isRepeated ? items : items[0],
 })
 
@@ -79,17 +79,17 @@ export function* encodeInSteps(
     size += chunk.length
   }
   for (const field of type.fields)
-    for (const { items, weight } of batchesOf(field, (value as Message)[field.property])) {
+    for (const { items, weight } of splitIntoBatches(field, (value as Message)[field.property])) {
       const [item] = items
-      if (weight > WHOLE_BYTES && field.message !== null) {
+      if (weight > STEP_BYTES_MAX && field.message !== null) {
         const inner = yield* encodeInSteps(field.message(), item as object, budget)
         add(encoder.head(field, inner.size))
         for (const chunk of inner.chunks) add(chunk)
-      } else if (weight > WHOLE_BYTES && item instanceof Uint8Array) {
+      } else if (weight > STEP_BYTES_MAX && item instanceof Uint8Array) {
         add(encoder.head(field, item.length))
         add(item)
       } else {
-        add(encoder.encode(type, only(field, items)))
+        add(encoder.encode(type, messageWithOnly(field, items)))
         if (budget.spend(weight)) yield
       }
     }
@@ -108,12 +108,12 @@ export function* jsonInSteps(
   for (const field of type.fields) {
     const opening = `${separator}"${field.jsonName}":${field.isRepeated ? '[' : ''}`
     let before = opening
-    for (const { items, weight } of batchesOf(field, (value as Message)[field.property])) {
-      if (weight > WHOLE_BYTES && field.message !== null) {
+    for (const { items, weight } of splitIntoBatches(field, (value as Message)[field.property])) {
+      if (weight > STEP_BYTES_MAX && field.message !== null) {
         write(before)
         yield* jsonInSteps(field.message(), items[0] as object, write, budget)
       } else {
-        const json = toJson(type, only(field, items))[field.jsonName]
+        const json = toJson(type, messageWithOnly(field, items))[field.jsonName]
         if (json === undefined) continue
         const text = JSON.stringify(json)
         write(before + (field.isRepeated ? text.slice(1, -1) : text))

@@ -13,17 +13,17 @@ export function toJson<T>({ fields }: MessageType<T>, value: T): Json {
     const given = (value as Json)[field.property]
     if (given === undefined || given === null) continue
     if (!field.isRepeated) {
-      if (!isNothing(field, given)) json[field.jsonName] = jsonOf(field, given)
+      if (!isDefaultValue(field, given)) json[field.jsonName] = fieldToJson(field, given)
     } else if ((given as readonly unknown[]).length > 0)
-      json[field.jsonName] = (given as readonly unknown[]).map(item => jsonOf(field, item))
+      json[field.jsonName] = (given as readonly unknown[]).map(item => fieldToJson(field, item))
   }
   return json
 }
 
-const isNothing = (field: NamedField, value: unknown): boolean =>
+const isDefaultValue = (field: NamedField, value: unknown): boolean =>
   field.kind === 'bytes' ? (value as Uint8Array).length === 0 : value === field.none
 
-function jsonOf(field: NamedField, value: unknown): unknown {
+function fieldToJson(field: NamedField, value: unknown): unknown {
   switch (field.kind) {
     case 'int64':
     case 'uint64':
@@ -64,11 +64,12 @@ const GO_TYPES = {
 
 /** Ignores unknown fields. @throws JsonFault */
 export function fromJson<T>(type: MessageType<T>, json: unknown): T {
-  if (!isObject(json)) throw wrong(json, GO_TYPES.message)
+  if (!isObject(json)) throw typeMismatch(json, GO_TYPES.message)
   const value: Record<string, unknown> = { ...(type.none as object) }
   for (const field of type.fields) {
     const given = json[field.jsonName] ?? json[camel(field.jsonName)] ?? null
-    if (given !== null) value[field.property] = field.isRepeated ? listOf(field, given) : partOf(field, given)
+    if (given !== null)
+      value[field.property] = field.isRepeated ? parseList(field, given) : parseValue(field, given)
   }
   return value as T
 }
@@ -77,38 +78,38 @@ const isObject = (json: unknown): json is Json =>
   typeof json === 'object' && json !== null && !Array.isArray(json)
 const camel = (name: string): string => name.replace(/_([a-z])/g, (_, letter: string) => letter.toUpperCase())
 
-function wrong(json: unknown, wanted: string): JsonFault {
+function typeMismatch(json: unknown, wanted: string): JsonFault {
   const kind = Array.isArray(json) ? 'array' : typeof json === 'boolean' ? 'bool' : typeof json
   return new JsonFault(`json: cannot unmarshal ${kind} into Go value of type ${wanted}`)
 }
 
-function listOf(field: NamedField, given: unknown): readonly unknown[] {
-  if (!Array.isArray(given)) throw wrong(given, '[]json.RawMessage')
-  return given.map(item => partOf(field, item))
+function parseList(field: NamedField, given: unknown): readonly unknown[] {
+  if (!Array.isArray(given)) throw typeMismatch(given, '[]json.RawMessage')
+  return given.map(item => parseValue(field, item))
 }
 
-function partOf(field: NamedField, given: unknown): unknown {
+function parseValue(field: NamedField, given: unknown): unknown {
   switch (field.kind) {
     case 'int64':
-      return longOf(field, given, -(2n ** 63n), 2n ** 63n)
+      return parseInt64(field, given, -(2n ** 63n), 2n ** 63n)
     case 'uint64':
-      return longOf(field, given, 0n, 2n ** 64n)
+      return parseInt64(field, given, 0n, 2n ** 64n)
     case 'int32':
-      return Number(longOf(field, given, -(2n ** 31n), 2n ** 31n))
+      return Number(parseInt64(field, given, -(2n ** 31n), 2n ** 31n))
     case 'uint32':
-      return Number(longOf(field, given, 0n, 2n ** 32n))
+      return Number(parseInt64(field, given, 0n, 2n ** 32n))
     case 'bool':
     case 'string': {
       const wanted = field.kind === 'bool' ? 'boolean' : 'string'
-      if (typeof given !== wanted) throw wrong(given, GO_TYPES[field.kind])
+      if (typeof given !== wanted) throw typeMismatch(given, GO_TYPES[field.kind])
       return given
     }
     case 'enum':
-      return choiceOf(field, given)
+      return parseEnum(field, given)
     case 'latin1':
-      return base64Of(given).toString('latin1')
+      return parseBase64(given).toString('latin1')
     case 'bytes':
-      return base64Of(given)
+      return parseBase64(given)
     case 'message':
       return fromJson(field.message!(), given)
     default:
@@ -117,8 +118,8 @@ function partOf(field: NamedField, given: unknown): unknown {
 }
 
 /** Parses a 64-bit integer from a number or a string. JSON numbers have only 53 bits in many languages. */
-function longOf({ kind }: NamedField, given: unknown, min: bigint, end: bigint): bigint {
-  if (typeof given !== 'number' && typeof given !== 'string') throw wrong(given, GO_TYPES[kind])
+function parseInt64({ kind }: NamedField, given: unknown, min: bigint, end: bigint): bigint {
+  if (typeof given !== 'number' && typeof given !== 'string') throw typeMismatch(given, GO_TYPES[kind])
   const text = String(given)
   const isNumber = /^-?\d{1,20}$/.test(text)
   if (!isNumber && typeof given === 'string')
@@ -129,15 +130,15 @@ function longOf({ kind }: NamedField, given: unknown, min: bigint, end: bigint):
   return number
 }
 
-function choiceOf(field: NamedField, given: unknown): number {
+function parseEnum(field: NamedField, given: unknown): number {
   if (typeof given === 'number' && Number.isInteger(given)) return given
   const number = field.choices.indexOf(String(given))
   if (number < 0) throw new JsonFault(`unknown value ${JSON.stringify(given)} for enum ${field.jsonName}`)
   return number
 }
 
-function base64Of(given: unknown): Buffer {
-  if (typeof given !== 'string') throw wrong(given, GO_TYPES.bytes)
+function parseBase64(given: unknown): Buffer {
+  if (typeof given !== 'string') throw typeMismatch(given, GO_TYPES.bytes)
   const good = /^(?:[A-Za-z0-9+/]{4})*/.exec(given)![0].length
   const rest = given.slice(good)
   if (rest !== '' && !/^(?:[A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)$/.test(rest))

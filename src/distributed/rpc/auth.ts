@@ -43,9 +43,10 @@ export function sysAuth(credentials: SysCredentials): OpaqueAuth {
   const length = utf8Bytes(machineName)
   const numbers = [uid, gid, gids.length, ...gids]
   if (length < 0 || length > MACHINE_NAME_MAX)
-    throw bad(`a machine name of at most ${MACHINE_NAME_MAX} bytes`)
-  if (gids.length > GROUPS_MAX) throw bad(`at most ${GROUPS_MAX} groups`)
-  if ([stamp, ...numbers].some(number => number >>> 0 !== number)) throw bad('numbers from 0 to 2^32-1')
+    throw badArgument(`a machine name of at most ${MACHINE_NAME_MAX} bytes`)
+  if (gids.length > GROUPS_MAX) throw badArgument(`at most ${GROUPS_MAX} groups`)
+  if ([stamp, ...numbers].some(number => number >>> 0 !== number))
+    throw badArgument('numbers from 0 to 2^32-1')
   const padded = (length + 3) & ~3
   const body = new Uint8Array(8 + padded + 4 * numbers.length)
   const view = new DataView(body.buffer)
@@ -56,7 +57,7 @@ export function sysAuth(credentials: SysCredentials): OpaqueAuth {
   return { flavor: AUTH_SYS, body }
 }
 
-function bad(wanted: string): StackError {
+function badArgument(wanted: string): StackError {
   return new StackError('ERR_BAD_ARGUMENT', `AUTH_SYS takes ${wanted}`)
 }
 
@@ -70,16 +71,16 @@ export function readSysAuth(body: Uint8Array): SysCredentials | null {
   const view = new DataView(body.buffer, body.byteOffset, body.byteLength)
   const length = view.getUint32(4)
   if (length > MACHINE_NAME_MAX) return null
-  const behind = 8 + ((length + 3) & ~3)
-  if (behind + 12 > body.length) return null
-  const count = view.getUint32(behind + 8)
-  if (count > GROUPS_MAX || behind + 12 + 4 * count !== body.length) return null
+  const nameEnd = 8 + ((length + 3) & ~3)
+  if (nameEnd + 12 > body.length) return null
+  const count = view.getUint32(nameEnd + 8)
+  if (count > GROUPS_MAX || nameEnd + 12 + 4 * count !== body.length) return null
   return {
     stamp: view.getUint32(0),
     machineName: utf8.decode(body.subarray(8, 8 + length)),
-    uid: view.getUint32(behind),
-    gid: view.getUint32(behind + 4),
-    gids: Array.from({ length: count }, (_, at) => view.getUint32(behind + 12 + 4 * at)),
+    uid: view.getUint32(nameEnd),
+    gid: view.getUint32(nameEnd + 4),
+    gids: Array.from({ length: count }, (_, at) => view.getUint32(nameEnd + 12 + 4 * at)),
   }
 }
 

@@ -43,7 +43,7 @@ export const serverAudits = sharedTable<Runtime, ServerAudit>('serverAudits')
 export const callSigners = sharedTable<Runtime, CallSigner>('callSigners')
 
 /** A copy of the arguments at the end of a call. */
-export function argumentsOf(call: BorrowedMblk, headerBytes: number): Uint8Array {
+export function copyArguments(call: BorrowedMblk, headerBytes: number): Uint8Array {
   const args = new Uint8Array(messageBytes(call) - headerBytes)
   readMessage(call, headerBytes, args, 0, args.length, 'edge')
   return args

@@ -84,7 +84,7 @@ export function markRun(watcher: MarkWatcher, procedure: Procedure, xid: number,
 }
 
 /** @param result - `ok`, a status, or the reason for shedding the call */
-export function markAnswered(watcher: MarkWatcher, procedure: Procedure, xid: number, result: string): void {
+export function markReplied(watcher: MarkWatcher, procedure: Procedure, xid: number, result: string): void {
   const text = (call: string): string => `answers ${call}${result === 'ok' ? '' : ` with ${result}`}`
   markStep(watcher, procedure, xid, { text, is: 'answer', after: 'run' })
 }

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest'
 import { StackError } from '../../stack/base/errors.ts'
 import { RECORD_FAULTS } from './channel/record-mark.ts'
 import { ReplyHeader } from './message.ts'
-import { answerError, refused, unknownOutcome } from './outcome.ts'
+import { refused, replyError, unknownOutcome } from './outcome.ts'
 import { MSG_ACCEPTED, PROG_MISMATCH } from './status.ts'
 import { XdrError } from './xdr/index.ts'
 
@@ -51,7 +51,7 @@ describe('rpc/outcome: a hint says what to do', () => {
     [1, 3, 'versions 1 to 3 are there'],
   ])('PROG_MISMATCH: %d to %d', (low, high, text) => {
     const reply = Object.assign(new ReplyHeader(), { reply: MSG_ACCEPTED, status: PROG_MISMATCH, low, high })
-    expect(answerError('SUM', reply)).toMatchObject({
+    expect(replyError('SUM', reply)).toMatchObject({
       versions: [low, high],
       message: `SUM: the server answered PROG_MISMATCH, ${text}`,
     })

@@ -35,7 +35,7 @@ export type FailureReason =
       readonly subject?: string
     }
 
-function reasonText(reason: FailureReason, server = 'the server'): string {
+function formatReason(reason: FailureReason, server = 'the server'): string {
   if (typeof reason === 'string') return reason
   return `${reason.subject ?? server} ${reason.server}${reason.detail === undefined ? '' : `: ${reason.detail}`}`
 }
@@ -79,8 +79,8 @@ export class RpcError extends StackError {
     this.status = options.status ?? null
     this.fault = options.fault ?? null
     this.versions = options.versions ?? null
-    const hasBegun = outcome === 'answered' && (this.status === 'SYSTEM_ERR' || this.status === 'SUCCESS')
-    this.mayHaveRun = options.mayHaveRun ?? (outcome === 'unknown' || hasBegun)
+    const hasStarted = outcome === 'answered' && (this.status === 'SYSTEM_ERR' || this.status === 'SUCCESS')
+    this.mayHaveRun = options.mayHaveRun ?? (outcome === 'unknown' || hasStarted)
   }
 
   /** @internal */
@@ -100,19 +100,20 @@ export class RpcError extends StackError {
 
   /** The message without the procedure, for a client that has its own name for the server. @internal */
   why(server?: string): string {
-    return reasonText(this.#reason, server)
+    return formatReason(this.#reason, server)
   }
 }
 
-const AGAIN = 'it did not run: you may call again'
-const NOBODY = 'it did not run, because nothing listens there: check address and port, or start the server'
+const RETRY_HINT = 'it did not run: you may call again'
+const NO_LISTENER_HINT =
+  'it did not run, because nothing listens there: check address and port, or start the server'
 const FIX_HINT = 'nothing was sent: correct what the message names'
-const MISFIT = 'nothing was sent: the argument does not match the interface file'
-const ASK =
+const MISMATCH_HINT = 'nothing was sent: the argument does not match the interface file'
+const MAY_HAVE_RUN_HINT =
   'it may have run: ask the server for the state before calling again, mark the procedure @idempotent, or connect with atMostOnce and a longer timeoutMs'
 
 /** Explanation and hint for each record-marking fault in a server's replies. */
-const RECORD_MEANING: Readonly<Record<RecordFault, readonly [why: string, hint: string]>> = {
+const RECORD_FAULT_TEXTS: Readonly<Record<RecordFault, readonly [why: string, hint: string]>> = {
   'record-long': [
     'the record is too long',
     'it may have run: if its result is that long, raise maxMessageBytes; else check that an RPC server is at this port',
@@ -137,31 +138,36 @@ const RECORD_MEANING: Readonly<Record<RecordFault, readonly [why: string, hint: 
  * @param cause - its hint, if any, becomes the new error's hint
  */
 export function refused(code: ErrorCode, procedure: string, why: FailureReason, cause?: unknown): RpcError {
-  const hint = (cause instanceof StackError ? cause.hint : undefined) ?? hintOf(code, cause)
-  return make('refused', code, procedure, why, { hint, ...causeOf(cause) })
+  const hint = (cause instanceof StackError ? cause.hint : undefined) ?? hintFor(code, cause)
+  return createError('refused', code, procedure, why, { hint, ...causeOptions(cause) })
 }
 
 export function unknownOutcome(
   code: ErrorCode,
   procedure: string,
-  why: FailureReason,
+  reason: FailureReason,
   cause?: unknown,
   fault: string | null = null,
 ): RpcError {
   const record = recordFault(cause)
-  if (record === null) return make('unknown', code, procedure, why, { hint: ASK, fault, ...causeOf(cause) })
-  const [meaning, hint] = RECORD_MEANING[record]
-  return make('unknown', code, procedure, `${reasonText(why)}: ${meaning}`, {
+  if (record === null)
+    return createError('unknown', code, procedure, reason, {
+      hint: MAY_HAVE_RUN_HINT,
+      fault,
+      ...causeOptions(cause),
+    })
+  const [explanation, hint] = RECORD_FAULT_TEXTS[record]
+  return createError('unknown', code, procedure, `${formatReason(reason)}: ${explanation}`, {
     hint,
     fault: record,
-    ...causeOf(cause),
+    ...causeOptions(cause),
   })
 }
 
-function hintOf(code: ErrorCode, cause: unknown): string {
-  if (cause instanceof XdrError && cause.code === 'ERR_BAD_ARGUMENT') return MISFIT
+function hintFor(code: ErrorCode, cause: unknown): string {
+  if (cause instanceof XdrError && cause.code === 'ERR_BAD_ARGUMENT') return MISMATCH_HINT
   if (code === 'ERR_BAD_ARGUMENT' || code === 'ERR_BAD_ADDRESS') return FIX_HINT
-  return cause instanceof StackError && cause.code === 'ERR_CONN_REFUSED' ? NOBODY : AGAIN
+  return cause instanceof StackError && cause.code === 'ERR_CONN_REFUSED' ? NO_LISTENER_HINT : RETRY_HINT
 }
 
 /** Returns the record fault that made rpcmod end a connection. */
@@ -171,14 +177,14 @@ function recordFault(cause: unknown): RecordFault | null {
 }
 
 /** The error that a reply's status stands for. @param reply - not a success */
-export function answerError(procedure: string, reply: ReplyHeader): RpcError {
+export function replyError(procedure: string, reply: ReplyHeader): RpcError {
   const { status, low, high } = reply
-  if (reply.reply !== MSG_ACCEPTED) return denied(procedure, reply)
+  if (reply.reply !== MSG_ACCEPTED) return deniedError(procedure, reply)
   const name = acceptName(status)
   const versions = status === PROG_MISMATCH ? ([low, high] as const) : null
-  const [code, hint] = MEANING[status] ?? OTHER
-  const detail = versions === null ? name : `${name}, ${versionsText(low, high)}`
-  return make(
+  const [code, hint] = ACCEPT_STAT_ERRORS[status] ?? SYSTEM_ERROR
+  const detail = versions === null ? name : `${name}, ${formatVersions(low, high)}`
+  return createError(
     'answered',
     code,
     procedure,
@@ -191,11 +197,11 @@ export function answerError(procedure: string, reply: ReplyHeader): RpcError {
   )
 }
 
-function versionsText(low: number, high: number): string {
+function formatVersions(low: number, high: number): string {
   return low === high ? `version ${low} is there` : `versions ${low} to ${high} are there`
 }
 
-const MEANING: Readonly<Record<number, readonly [ErrorCode, string]>> = {
+const ACCEPT_STAT_ERRORS: Readonly<Record<number, readonly [ErrorCode, string]>> = {
   [PROG_UNAVAIL]: [
     'ERR_NOT_FOUND',
     'this server does not have the program: check the port, or ask its rpcbind',
@@ -214,15 +220,15 @@ const MEANING: Readonly<Record<number, readonly [ErrorCode, string]>> = {
 /**
  * SYSTEM_ERR: RFC 5531 §9 defines it for errors such as memory allocation failure. Servers also return it to shed load.
  */
-const OTHER = [
+const SYSTEM_ERROR = [
   'ERR_HOST',
   'the server failed or is overloaded: look at its onError, or call later and less often',
 ] as const
 
-function denied(procedure: string, reply: ReplyHeader): RpcError {
+function deniedError(procedure: string, reply: ReplyHeader): RpcError {
   const { status, authStatus, low, high } = reply
   if (status === RPC_MISMATCH) {
-    return make(
+    return createError(
       'answered',
       'ERR_NOT_SUPPORTED',
       procedure,
@@ -237,7 +243,7 @@ function denied(procedure: string, reply: ReplyHeader): RpcError {
   const name = authName(authStatus)
   const isCredentials = authStatus === AUTH_BADCRED || authStatus === AUTH_REJECTEDCRED
   const { refusal } = reply
-  return make(
+  return createError(
     'answered',
     'ERR_ACCESS',
     procedure,
@@ -256,7 +262,7 @@ function denied(procedure: string, reply: ReplyHeader): RpcError {
 /** Returns the error for a call that ran but whose result cannot be decoded. @param cause - the decoder's error */
 export function undecodable(procedure: string, cause: unknown): RpcError {
   const reason = cause instanceof Error ? cause.message : String(cause)
-  return make('answered', 'ERR_PROTOCOL', procedure, `the results cannot be decoded: ${reason}`, {
+  return createError('answered', 'ERR_PROTOCOL', procedure, `the results cannot be decoded: ${reason}`, {
     status: 'SUCCESS',
     fault: cause instanceof XdrError ? cause.fault : null,
     hint: 'the call succeeded, but its results are lost: compare the interface files',
@@ -264,7 +270,7 @@ export function undecodable(procedure: string, cause: unknown): RpcError {
   })
 }
 
-function causeOf(cause: unknown): StackErrorOptions {
+function causeOptions(cause: unknown): StackErrorOptions {
   return cause === undefined || cause === null ? {} : { cause }
 }
 
@@ -275,14 +281,14 @@ const mayLimitStack = Object.getOwnPropertyDescriptor(Error, 'stackTraceLimit')?
  * Creates an error without a stack trace. The trace would show only the run queue, and is most of an error's cost when
  * a server sheds load.
  */
-function make(
+function createError(
   outcome: RpcOutcome,
   code: ErrorCode,
   procedure: string,
   reason: FailureReason,
   given: RpcErrorOptions,
 ): RpcError {
-  const message = `${procedure}: ${reasonText(reason)}`
+  const message = `${procedure}: ${formatReason(reason)}`
   const options = { ...given, reason }
   if (!mayLimitStack) return new RpcError(outcome, code, message, options)
   const limit = Error.stackTraceLimit

@@ -18,8 +18,8 @@ export interface RpcPrincipal {
 }
 
 /** The key that keeps the sessions and cached replies of callers apart. It stays the same across renewals. */
-export const ownerOf = (identity: PeerIdentity | null | undefined): string =>
+export const ownerKey = (identity: PeerIdentity | null | undefined): string =>
   identity === null || identity === undefined ? '' : `${identity.kind}:${identity.name}`
 
 /** The anonymous principal: AUTH_NONE. */
-export const NOBODY: RpcPrincipal = { flavor: 0, sys: null }
+export const ANONYMOUS_PRINCIPAL: RpcPrincipal = { flavor: 0, sys: null }

@@ -4,11 +4,11 @@ import { type Counters, makeCounters } from '../../stack/base/counters.ts'
 import type { RpcProcedure } from './stub-types.ts'
 
 /** Log2 of the number of buckets per power of two. Values read from the histogram are at most an eighth too large. */
-const PARTS_BITS = 3
-const PARTS = 1 << PARTS_BITS
+const SUB_BUCKET_BITS = 3
+const SUB_BUCKETS = 1 << SUB_BUCKET_BITS
 /** The histogram covers up to 2^32 µs, over an hour. Longer durations count in the last bucket. */
 const POWERS = 32
-const BUCKETS = (POWERS - PARTS_BITS + 1) * PARTS
+const BUCKETS = (POWERS - SUB_BUCKET_BITS + 1) * SUB_BUCKETS
 
 const NO_BUCKETS = new Float64Array(0)
 
@@ -29,7 +29,7 @@ export class LatencyHistogram {
     this.count++
     this.sumUs += us
     if (us > this.maxUs) this.maxUs = us
-    this.buckets[bucketOf(us)]!++
+    this.buckets[bucketIndex(us)]!++
   }
 
   /**
@@ -42,7 +42,8 @@ export class LatencyHistogram {
     let seen = 0
     for (let bucket = 0; bucket < BUCKETS; bucket++) {
       seen += this.buckets[bucket] ?? 0
-      if (seen >= wanted) return bucket === BUCKETS - 1 ? this.maxUs : Math.min(this.maxUs, endOf(bucket))
+      if (seen >= wanted)
+        return bucket === BUCKETS - 1 ? this.maxUs : Math.min(this.maxUs, bucketUpperBound(bucket))
     }
     return this.maxUs
   }
@@ -70,18 +71,21 @@ export interface LatencySummary {
 }
 
 /** Returns a duration's bucket. Small values have one bucket each; larger ones have eight per power of two. */
-function bucketOf(us: number): number {
-  const whole = us >= 2 ** POWERS ? 0xffff_ffff : us < 0 ? 0 : us >>> 0
-  if (whole < PARTS) return whole
-  const power = 31 - Math.clz32(whole)
-  return (power - PARTS_BITS + 1) * PARTS + ((whole >>> (power - PARTS_BITS)) & (PARTS - 1))
+function bucketIndex(us: number): number {
+  const clamped = us >= 2 ** POWERS ? 0xffff_ffff : us < 0 ? 0 : us >>> 0
+  if (clamped < SUB_BUCKETS) return clamped
+  const power = 31 - Math.clz32(clamped)
+  return (
+    (power - SUB_BUCKET_BITS + 1) * SUB_BUCKETS +
+    ((clamped >>> (power - SUB_BUCKET_BITS)) & (SUB_BUCKETS - 1))
+  )
 }
 
 /** Returns a bucket's exclusive upper bound. */
-function endOf(bucket: number): number {
-  if (bucket < PARTS) return bucket + 1
-  const shift = Math.floor(bucket / PARTS) - 1
-  return (PARTS + (bucket % PARTS) + 1) * 2 ** shift
+function bucketUpperBound(bucket: number): number {
+  if (bucket < SUB_BUCKETS) return bucket + 1
+  const shift = Math.floor(bucket / SUB_BUCKETS) - 1
+  return (SUB_BUCKETS + (bucket % SUB_BUCKETS) + 1) * 2 ** shift
 }
 
 /** The metrics of one procedure. */

@@ -25,7 +25,7 @@ export function asSentRefusal({ code, message, hint = '', mayHaveRun }: StackErr
   }
 }
 
-export function errorOfSent({ code: sent, message, hint }: SentRefusal): StackError {
+export function fromSentRefusal({ code: sent, message, hint }: SentRefusal): StackError {
   const isMarked = sent.endsWith(INDETERMINATE_MARK)
   const code = isMarked ? sent.slice(0, -1) : sent
   return new StackError(

@@ -27,10 +27,10 @@ export const AUTH_SESSION = 0x7075_7478
  */
 const REQUEST_PREFIX = 'putnext-session:'
 const CLIENT_ID_DIGITS = 32
-const NAME_AT = REQUEST_PREFIX.length + CLIENT_ID_DIGITS + 1
+const NAME_OFFSET = REQUEST_PREFIX.length + CLIENT_ID_DIGITS + 1
 const MACHINE_NAME_MAX = 255
 /** The uid of a client that would have sent AUTH_NONE: no system has such a user. */
-const NOBODY = 0xffff_ffff
+const ANONYMOUS_ID = 0xffff_ffff
 
 export interface SessionRequest {
   /** Identifies the client for its lifetime; 32 hexadecimal digits. */
@@ -46,26 +46,28 @@ export function sessionRequest(request: SessionRequest): OpaqueAuth {
   const { clientId, boot, credentials } = request
   const { machineName, uid, gid, gids } = credentials ?? {
     machineName: '',
-    uid: NOBODY,
-    gid: NOBODY,
+    uid: ANONYMOUS_ID,
+    gid: ANONYMOUS_ID,
     gids: [],
   }
-  const name = cutUtf8(machineName, MACHINE_NAME_MAX - NAME_AT)
+  const name = truncateUtf8(machineName, MACHINE_NAME_MAX - NAME_OFFSET)
   return sysAuth({ stamp: boot >>> 0, machineName: `${REQUEST_PREFIX}${clientId}:${name}`, uid, gid, gids })
 }
 
 /** @returns null if the AUTH_SYS credentials are not a session request */
 export function readSessionRequest(sys: SysCredentials): SessionRequest | null {
   const { machineName, stamp, uid, gid, gids } = sys
-  if (!machineName.startsWith(REQUEST_PREFIX) || machineName[NAME_AT - 1] !== ':') return null
-  const clientId = machineName.slice(REQUEST_PREFIX.length, NAME_AT - 1)
+  if (!machineName.startsWith(REQUEST_PREFIX) || machineName[NAME_OFFSET - 1] !== ':') return null
+  const clientId = machineName.slice(REQUEST_PREFIX.length, NAME_OFFSET - 1)
   if (!/^[0-9a-f]{32}$/.test(clientId)) return null
-  const isNobody = uid === NOBODY && gid === NOBODY && gids.length === 0
-  const credentials = isNobody ? null : { stamp, machineName: machineName.slice(NAME_AT), uid, gid, gids }
+  const isAnonymous = uid === ANONYMOUS_ID && gid === ANONYMOUS_ID && gids.length === 0
+  const credentials = isAnonymous
+    ? null
+    : { stamp, machineName: machineName.slice(NAME_OFFSET), uid, gid, gids }
   return { clientId, boot: stamp, credentials }
 }
 
-function cutUtf8(text: string, max: number): string {
+function truncateUtf8(text: string, max: number): string {
   let retained = text
   // A negative length means that the cut split a surrogate pair.
   while (utf8Bytes(retained) > max || (utf8Bytes(retained) < 0 && utf8Bytes(text) >= 0))

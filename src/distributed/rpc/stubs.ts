@@ -70,12 +70,12 @@ export function rpcService(
 ): RpcService {
   const handlers = Object.entries(procedures).map(([method, procedure]) => ({
     procedure,
-    handle: handlerOf(procedure, service as Record<string, Method | undefined>, method),
+    handle: createHandler(procedure, service as Record<string, Method | undefined>, method),
   }))
   return { name, program, version, handlers }
 }
 
-function handlerOf(
+function createHandler(
   procedure: AnyProcedure,
   service: Record<string, Method | undefined>,
   method: string,

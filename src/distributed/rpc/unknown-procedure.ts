@@ -1,14 +1,16 @@
 /** Putnext's own services have had all their procedures since the previous release, so a missing one shows an older. */
 import { hasCause } from '../../stack/base/errors.ts'
-import { TooOld } from '../../stack/base/too-old.ts'
+import { PeerTooOldError } from '../../stack/base/too-old.ts'
 
 /** The status is that of an `RpcError`, or of a call that a node has made for a command. */
-export const asTooOld = (error: unknown, peer: string): unknown =>
-  hasCause(error, cause => 'status' in cause && cause.status === 'PROC_UNAVAIL') ? new TooOld(peer) : error
+export const asOldPeerError = (error: unknown, peer: string): unknown =>
+  hasCause(error, cause => 'status' in cause && cause.status === 'PROC_UNAVAIL')
+    ? new PeerTooOldError(peer)
+    : error
 
 /** For `catch`. */
 export const refuseIfOld =
   (peer: string) =>
   (error: unknown): never => {
-    throw asTooOld(error, peer)
+    throw asOldPeerError(error, peer)
   }

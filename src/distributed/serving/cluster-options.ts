@@ -1,7 +1,7 @@
 /** The `cluster` key of a node file, and the options that point a service at a store other than the cluster's. */
 
 import * as v from 'valibot'
-import { configured, type ServicesConfig } from '../../node/config/services.ts'
+import { configuredServices, type ServicesConfig } from '../../node/config/services.ts'
 import type { Features } from '../../node/features.ts'
 import { ipAddress, portNumber, portOption } from '../../node/services/options.ts'
 import { NAME_BYTES_MAX } from '../cluster/limits.ts'
@@ -96,7 +96,7 @@ export function inCluster(
   services: ServicesConfig,
   cluster: ClusterConfig = NO_CLUSTER,
 ): ServicesConfig {
-  const completed = configured(features, services).map(({ name, info, options }) => [
+  const completed = configuredServices(features, services).map(({ name, info, options }) => [
     name,
     (info as { inCluster?(options: unknown, cluster: ClusterConfig): unknown }).inCluster?.(
       options,

@@ -1,6 +1,6 @@
 /** Declares a service that uses what the features `cluster` and `centre` add to its context. */
 
-import type { FileMistake } from '../../node/config/yaml-reader.ts'
+import type { FilelessProblem } from '../../node/config/yaml-reader.ts'
 import type {
   NodeOutline,
   OptionProblem,
@@ -29,7 +29,7 @@ export interface ClusterServiceContext extends ServiceContext {
   loadFileCheck(): Promise<{
     mistakesOf(file: unknown): readonly string[]
     /** Like `mistakesOf`, with the kind of each mistake. @internal */
-    findMistakes(file: unknown): readonly FileMistake[]
+    findMistakes(file: unknown): readonly FilelessProblem[]
     restartKeysOf(before: unknown, after: unknown): readonly string[]
     restartedServicesOf?(before: unknown, after: unknown): readonly string[]
   }>

@@ -3,9 +3,9 @@ import type { TimeSource } from '../../stack/base/delay.ts'
 import { after, milliseconds } from '../../stack/base/time.ts'
 import { Timer } from '../../stack/base/timers.ts'
 
-/** A problem is lasting once {@link FAILURES} of this many recent checks have failed, as with a flapping link. */
+/** A problem is lasting once {@link FAILURE_THRESHOLD} of this many recent checks have failed, as with a flapping link. */
 const RECENT_CHECKS = 8
-const FAILURES = 3
+const FAILURE_THRESHOLD = 3
 
 export interface HealthWatchOptions {
   /** Interval between checks, in ms. */
@@ -23,24 +23,26 @@ export class HealthWatch {
   problem: string | null = null
   private readonly time: TimeSource
   private readonly options: HealthWatchOptions
-  private readonly next = new Timer(() => this.check())
+  private readonly timer = new Timer(() => this.check())
   /** Whether each of the recent checks failed. */
   private readonly recent: boolean[] = []
 
   constructor(time: TimeSource, options: HealthWatchOptions) {
     this.time = time
     this.options = options
-    time.timers.arm(this.next, time.clock.now())
+    time.timers.arm(this.timer, time.clock.now())
   }
 
   /** The current problem, if it is a reason to give way to another node. */
-  get lastingProblem(): string | null {
-    return this.problem !== null && this.recent.filter(Boolean).length >= FAILURES ? this.problem : null
+  get persistentProblem(): string | null {
+    return this.problem !== null && this.recent.filter(Boolean).length >= FAILURE_THRESHOLD
+      ? this.problem
+      : null
   }
 
   private check(): void {
     const { time, options, problem: before } = this
-    time.timers.arm(this.next, after(time.clock.now(), milliseconds(options.everyMs)))
+    time.timers.arm(this.timer, after(time.clock.now(), milliseconds(options.everyMs)))
     this.problem = options.check()
     if (this.recent.push(this.problem !== null) > RECENT_CHECKS) this.recent.shift()
     if (this.problem !== before) options.onChange(this.problem)
@@ -48,6 +50,6 @@ export class HealthWatch {
   }
 
   end(): void {
-    this.time.timers.cancel(this.next)
+    this.time.timers.cancel(this.timer)
   }
 }

@@ -7,7 +7,7 @@ export class ServedAddress {
   readonly address: string
   private readonly links: AddressLinks
   /** The last link with the address's subnet. If that is gone, a default route on another link is no substitute. */
-  private home: string | null = null
+  private homeLink: string | null = null
 
   constructor(links: AddressLinks, address: string) {
     this.links = links
@@ -19,8 +19,9 @@ export class ServedAddress {
     const { address } = this
     const link = this.links.linkOf?.(address)
     if (link === undefined) return null
-    if (link?.isOnLink) this.home = link.name
-    else if (this.home !== null) return `the link ${this.home} of ${address} is gone, or has lost its subnet`
+    if (link?.isOnLink) this.homeLink = link.name
+    else if (this.homeLink !== null)
+      return `the link ${this.homeLink} of ${address} is gone, or has lost its subnet`
     if (link === null) return `this node has no link for ${address}`
     return isDown(link) ? `the link ${link.name} of ${address} is down` : null
   }
@@ -33,11 +34,11 @@ export class ServedAddress {
 }
 
 /** Returns the problem of the first address that has one. Each is asked, so that it learns its link. */
-export const problemOfAny = (addresses: readonly ServedAddress[]): string | null =>
+export const firstAddressProblem = (addresses: readonly ServedAddress[]): string | null =>
   addresses.map(each => each.problem()).find(problem => problem !== null) ?? null
 
 /** Leaves out the addresses whose links are down, unless that would leave none. */
-export function onLinksThatWork(links: AddressLinks, addresses: readonly string[]): readonly string[] {
+export function preferLinksUp(links: AddressLinks, addresses: readonly string[]): readonly string[] {
   const working = addresses.filter(address => {
     const link = links.linkOf?.(address) ?? null
     return link === null || !isDown(link)

@@ -11,7 +11,7 @@ import { pause } from '../../stack/base/delay.ts'
 import { after, type Instant, milliseconds } from '../../stack/base/time.ts'
 import { within } from '../base/serial-task.ts'
 import type { Lease, LeaseTime } from '../store/lease/lease.ts'
-import { takeTurns } from '../store/lease/turns.ts'
+import { runLeaseLoop } from '../store/lease/lease-loop.ts'
 import { HealthWatch } from './health-watch.ts'
 
 /** Interval between health checks, in ms. */
@@ -19,7 +19,7 @@ const CHECK_MS = 250
 /** Interval at which a standby asks whether the store still answers, in ms. */
 const PROBE_MS = 3_000
 /** Time without an answer of the store after which a standby is unhealthy, in ms. */
-const SILENCE_MS = 15_000
+const STORE_TIMEOUT_MS = 15_000
 /** Time for which a failed turn counts as a problem, in ms. It is longer than the pause before the next attempt. */
 const FAILURE_MS = 5_000
 /** Longest time for which a server that gives way keeps its lease to finish its work, in ms. */
@@ -66,8 +66,8 @@ export class Standby {
   private finished: Promise<unknown> = Promise.resolve()
   private failure: { readonly text: string; readonly until: Instant } | null = null
   /** When the store was last known to answer. */
-  private heardAt: Instant
-  private isAsking = false
+  private repliedAt: Instant
+  private isQuerying = false
   /** Whether this node had a problem already when it asked for the current turn. */
   private isLastResort = false
   private readonly ended: Promise<void>
@@ -75,18 +75,18 @@ export class Standby {
   constructor(time: LeaseTime, options: StandbyOptions) {
     this.time = time
     this.options = options
-    this.heardAt = time.clock.now()
+    this.repliedAt = time.clock.now()
     this.watch = new HealthWatch(time, {
       everyMs: CHECK_MS,
       check: () => this.problem(),
       onChange: problem => options.onHealth(problem),
       onCheck: () => this.decide(),
     })
-    this.ended = takeTurns(time, {
-      isOver: () => this.isClosing,
+    this.ended = runLeaseLoop(time, {
+      isStopped: () => this.isClosing,
       acquire: () => this.acquire(),
       serve: lease => this.serve(lease, this.turn),
-      onTrouble: error => (error === this.turn.signal.reason ? 0 : this.failed(error as Error)),
+      onTrouble: error => (error === this.turn.signal.reason ? 0 : this.recordFailure(error as Error)),
     })
   }
 
@@ -101,13 +101,13 @@ export class Standby {
   }
 
   private problem(): string | null {
-    const isSilent = this.silentMs >= SILENCE_MS
-    return this.options.problem() ?? (isSilent ? 'the store of its lease does not answer' : null)
+    const isUnresponsive = this.sinceReplyMs >= STORE_TIMEOUT_MS
+    return this.options.problem() ?? (isUnresponsive ? 'the store of its lease does not answer' : null)
   }
 
   /** The active server needs no probes, because its lease ends without the store. */
-  private get silentMs(): number {
-    return this.options.isServing() ? 0 : (this.time.clock.now() - this.heardAt) / 1_000
+  private get sinceReplyMs(): number {
+    return this.options.isServing() ? 0 : (this.time.clock.now() - this.repliedAt) / 1_000
   }
 
   private decide(): void {
@@ -115,14 +115,14 @@ export class Standby {
     if (!options.isServing()) {
       const problem = options.problem()
       if (problem !== null && !(this.isLastResort && options.lastResort?.isUseful())) turn.abort(problem)
-      if (this.silentMs >= PROBE_MS) void this.ask(() => options.probe())
+      if (this.sinceReplyMs >= PROBE_MS) void this.queryStore(() => options.probe())
       return
     }
-    this.heardAt = this.time.clock.now()
+    this.repliedAt = this.time.clock.now()
     if (turn.signal.aborted) return
     if (watch.problem === null) this.afterCheck()
-    else if (watch.lastingProblem !== null)
-      void this.ask(async () => {
+    else if (watch.persistentProblem !== null)
+      void this.queryStore(async () => {
         if ((await options.hasSuccessor()) && watch.problem !== null) turn.abort(watch.problem)
       })
   }
@@ -137,16 +137,16 @@ export class Standby {
   }
 
   /** Has at most one question to the store outstanding. A later check repeats one that fails. */
-  private async ask(question: () => Promise<unknown>): Promise<void> {
-    if (this.isAsking) return
-    this.isAsking = true
+  private async queryStore(query: () => Promise<unknown>): Promise<void> {
+    if (this.isQuerying) return
+    this.isQuerying = true
     try {
-      await question()
-      this.heardAt = this.time.clock.now()
+      await query()
+      this.repliedAt = this.time.clock.now()
     } catch {
       await pause(this.time, PROBE_MS / 3, this.closing.signal)
     }
-    this.isAsking = false
+    this.isQuerying = false
   }
 
   private async acquire(): Promise<Lease> {
@@ -184,7 +184,7 @@ export class Standby {
     return outcome
   }
 
-  private failed(error: Error): number {
+  private recordFailure(error: Error): number {
     const until = after(this.time.clock.now(), milliseconds(FAILURE_MS))
     this.failure = { text: `it failed to take over: ${error.message}`, until }
     return this.options.onTrouble(error)

@@ -3,7 +3,7 @@
 import { StackError } from '../../stack/base/errors.ts'
 import type { Disk, DiskLock } from '../../stack/machine/disk.ts'
 import { type CheckedJsonFormat, parseCheckedJson, writeCheckedJson } from '../base/checked-json.ts'
-import { readWhole, removeRest, replaceWhole, temporaryName } from '../base/whole-file.ts'
+import { readWholeFile, removeTemporary, replaceFile, temporaryName } from '../base/whole-file.ts'
 
 /** Tables that `JSON.stringify` can write. Code that changes them increments `changes`. */
 interface CountedState {
@@ -35,7 +35,7 @@ export class StateFile<State extends CountedState> {
   private readonly format: StateFormat<State>
   private readonly lock: DiskLock
   /** Value of `state.changes` that is durable. */
-  private saved = 0
+  private savedChanges = 0
   private writing: Promise<void> | null = null
   private isClosed = false
 
@@ -57,10 +57,10 @@ export class StateFile<State extends CountedState> {
     await disk.makeFolder(folder)
     const lock = await disk.lock(`${folder}/${format.lock}`)
     try {
-      await removeRest(disk, `${folder}/${temporaryName(format.name)}`)
+      await removeTemporary(disk, `${folder}/${temporaryName(format.name)}`)
       await disk.syncFolder(folder)
       const saved = (await disk.list(folder)).includes(format.name)
-        ? parseState(Buffer.from(await readWhole(disk, path)).toString(), path, format)
+        ? parseState(Buffer.from(await readWholeFile(disk, path)).toString(), path, format)
         : undefined
       return new StateFile(disk, folder, format, lock, format.read(saved))
     } catch (error) {
@@ -71,7 +71,7 @@ export class StateFile<State extends CountedState> {
 
   /** Resolves when all changes so far are durable. Callers that wait together share a write. */
   async save(): Promise<void> {
-    for (const wanted = this.state.changes; this.saved < wanted;) {
+    for (const wanted = this.state.changes; this.savedChanges < wanted;) {
       if (this.isClosed) throw new StackError('ERR_HANGUP', `${this.format.owner} has stopped`)
       this.writing ??= this.write().finally(() => {
         this.writing = null
@@ -83,8 +83,8 @@ export class StateFile<State extends CountedState> {
   private async write(): Promise<void> {
     const { changes } = this.state
     const bytes = writeCheckedJson(this.format, this.state)
-    await replaceWhole(this.disk, `${this.folder}/${this.format.name}`, bytes)
-    this.saved = changes
+    await replaceFile(this.disk, `${this.folder}/${this.format.name}`, bytes)
+    this.savedChanges = changes
   }
 
   async close(): Promise<void> {

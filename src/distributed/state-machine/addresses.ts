@@ -44,13 +44,13 @@ export function checkNames(host: SocketHost, endpoints: readonly MemberAddress[]
     })
 }
 
-function parseEndpoint(member: string, usualPort: number, bad: (problem: string) => Error): MemberAddress {
+function parseEndpoint(member: string, defaultPort: number, bad: (problem: string) => Error): MemberAddress {
   const text = typeof member === 'string' ? member : ''
-  if (parseAddress(text) !== null) return { address: text, port: usualPort }
+  if (parseAddress(text) !== null) return { address: text, port: defaultPort }
   const [, bracketed, plain, digits] = /^(?:\[([^\]]+)\]|([\w.-]+))(?::(\d+))?$/.exec(text) ?? []
   const endpoint = {
     address: bracketed ?? plain ?? '',
-    port: digits === undefined ? usualPort : Number(digits),
+    port: digits === undefined ? defaultPort : Number(digits),
   }
   if (!isAddress(endpoint.address) || !isPort(endpoint.port))
     throw bad(`has ${JSON.stringify(member)}, which is no name or address`)

@@ -51,13 +51,13 @@ import type { SavedSchedule, Schedule } from './schedule.ts'
 import { type MachineSession, type SavedSessions, Sessions } from './sessions.ts'
 import { MachineSnapshotReader, writeSnapshot } from './snapshot.ts'
 import { frozenState, initialState, StateReader, unsaveableError } from './state.ts'
-import { EndlessCall, timeLimitOf, unlessEndless } from './time-limit.ts'
+import { catchTimeout, TimedOutCall, timeLimitOf } from './time-limit.ts'
 import type { SavedUndo } from './undo.ts'
-import { lineageOf, migratedTo, trialError, tryUpgrade, type UpgradeTrial } from './upgrade.ts'
+import { migrateTo, trialError, tryUpgrade, type UpgradeTrial, versionChain } from './upgrade.ts'
 
 export type { MachineFault }
 
-export interface TakenSnapshot {
+export interface CapturedSnapshot {
   /** Each has at most 128 KiB, and is made when it is read. The first byte of each is below 255. */
   readonly parts: Iterable<Uint8Array>
   /** Whether a majority has agreed with this state, or with a later one. */
@@ -65,7 +65,7 @@ export interface TakenSnapshot {
 }
 
 /** A command that ran, for a checker. `nowMs` and `seed` give its context again. A scheduled one has session 0. */
-export interface RanCommand {
+export interface ExecutedCommand {
   readonly index: number
   readonly session: number
   readonly number: number
@@ -108,7 +108,7 @@ export class Applier {
   /** The latest time in the log. */
   nowMs = 0
   /** The scheduled commands that have failed since the member last reset this. */
-  failures: { readonly first: Pick<RanCommand, 'index' | 'name' | 'reply'>; count: number } | null = null
+  failures: { readonly first: Pick<ExecutedCommand, 'index' | 'name' | 'reply'>; count: number } | null = null
   /** The last entry that migrated the state or cleared a fault. Later code may be unable to replay the log up to it. */
   supersededUpTo = 0
   /** This member's last migration of a copy, until the version changes. */
@@ -119,7 +119,7 @@ export class Applier {
   pauseAt = Number.POSITIVE_INFINITY
   readonly machine: StateMachine
   private readonly executor: Executor
-  private readonly onCommand: ((command: RanCommand) => void) | undefined
+  private readonly onCommand: ((command: ExecutedCommand) => void) | undefined
   private readonly sessions = new Sessions()
   private comparison: StateComparison
   /** Set once this member cannot follow the log. */
@@ -133,7 +133,7 @@ export class Applier {
   /** @throws StackError `ERR_BAD_ARGUMENT` if the initial state cannot be made or saved */
   constructor(
     machine: StateMachine,
-    onCommand?: (command: RanCommand) => void,
+    onCommand?: (command: ExecutedCommand) => void,
     clock: Clock = new ManualClock(),
   ) {
     this.machine = machine
@@ -175,10 +175,10 @@ export class Applier {
 
   /** @returns null if this member lacks that version */
   definitionFor(version: number): StateMachine | null {
-    return lineageOf(this.machine).find(one => one.version === version) ?? null
+    return versionChain(this.machine).find(one => one.version === version) ?? null
   }
 
-  private agree({ format, commands }: Capabilities): void {
+  private applyCapabilities({ format, commands }: Capabilities): void {
     if (format > LOG_FORMAT) this.halt = newerFormatFault(this.machine.name)
     else this.capabilities = { format: Math.max(format, this.format), commands }
     this.schedule.allow(this.capabilities.commands)
@@ -211,8 +211,8 @@ export class Applier {
   /** @returns for a `callsEntry` that has ended, the replies of each batch, in the order of its calls; otherwise no batches */
   apply(index: number, bytes: Uint8Array): Uint8Array[][] {
     if (this.batchIndex !== null) return this.applyEntry((this.batchIndex = index), bytes)
-    const replies = unlessEndless(() => this.applyEntry(index, bytes))
-    if (!(replies instanceof EndlessCall)) return replies
+    const replies = catchTimeout(() => this.applyEntry(index, bytes))
+    if (!(replies instanceof TimedOutCall)) return replies
     this.halt = endlessFault(this.machine, replies, index)
     // Now it only refuses the calls.
     return this.applyEntry(index, bytes)
@@ -222,8 +222,8 @@ export class Applier {
   batch(work: () => void): void {
     this.batchIndex = 0
     try {
-      const stopped = unlessEndless(work)
-      if (stopped instanceof EndlessCall) this.halt = endlessFault(this.machine, stopped, this.batchIndex)
+      const stopped = catchTimeout(work)
+      if (stopped instanceof TimedOutCall) this.halt = endlessFault(this.machine, stopped, this.batchIndex)
     } finally {
       this.batchIndex = null
     }
@@ -238,14 +238,14 @@ export class Applier {
       if (entry.kind === 'lead') this.comparison.loggedEngine = entry.engine
       this.sessions.advance(this.nowMs)
       if (entry.kind === 'calls') return this.runCalls(this.applyCalls(index, entry.batches), bytes)
-      if (entry.kind === 'lead') this.lead(index, entry.name, entry.version, entry.cluster)
+      if (entry.kind === 'lead') this.applyLeadEntry(index, entry.name, entry.version, entry.cluster)
       else if (entry.kind === 'open') this.sessions.open(entry.session)
       else if (entry.kind === 'close') this.sessions.close(entry.session)
       else if (entry.kind === 'checkpoint') this.comparison.checkpoint(index, entry, this.nowMs)
-      else if (entry.kind === 'capabilities') this.agree(entry)
+      else if (entry.kind === 'capabilities') this.applyCapabilities(entry)
       else if (entry.kind === 'trial') this.tryVersion(entry.version)
       else if (entry.kind === 'upgrade') this.upgrade(index, entry)
-      else this.judge(index, entry)
+      else this.applyVerdict(index, entry)
     }
     return this.unknownReplies(entry)
   }
@@ -266,7 +266,7 @@ export class Applier {
     return entry.batches.map(({ calls }) => calls.map(() => reply))
   }
 
-  private judge(index: number, verdict: StateVerdict): void {
+  private applyVerdict(index: number, verdict: StateVerdict): void {
     const hadFault = this.fault !== null
     this.comparison.judge(verdict)
     if (hadFault && this.fault === null) this.supersededUpTo = index
@@ -284,14 +284,14 @@ export class Applier {
       const own = new Array<Uint8Array>(batch.calls.length)
       for (let at = 0; at < own.length; at++) {
         if (this.clock.now() >= this.pauseAt) yield
-        own[at] = session === null ? EXPIRED : this.answer(index, batch, session, batch.calls[at]!)
+        own[at] = session === null ? EXPIRED : this.replyTo(index, batch, session, batch.calls[at]!)
       }
       replies.push(own)
     }
     return replies
   }
 
-  private answer(index: number, batch: CallBatch, session: MachineSession, call: CommandCall): Uint8Array {
+  private replyTo(index: number, batch: CallBatch, session: MachineSession, call: CommandCall): Uint8Array {
     const known = this.sessions.replyTo(session, call.number)
     if (known !== null) return known
     // A refusal is kept too. Otherwise a delayed copy of a refused call could run after an upgrade.
@@ -323,14 +323,14 @@ export class Applier {
     const { nowMs } = this
     if (this.trial !== null) this.trial.state = undefined
     const { seed, reply, hash, writeCount } = this.executor.run(call, nowMs, this.format)
-    this.comparison.ran({ name, index }, hash, argument.length, writeCount)
+    this.comparison.recordCommand({ name, index }, hash, argument.length, writeCount)
     this.onCommand?.({ index, session, number, name, argument, nowMs, seed, reply })
     return reply
   }
 
   /**
    * @param version - of the client's definition
-   * @param limitMs - holds within `unlessEndless`
+   * @param limitMs - holds within `catchTimeout`
    * @returns a reply for `readReply`
    */
   query(
@@ -341,7 +341,7 @@ export class Applier {
   ): Uint8Array {
     const refusal = this.fault === null ? this.versionRefusal(version) : refusalReply(this.fault.error)
     if (refusal !== null) return refusal
-    if (Object.hasOwn(this.running.queries, name)) this.comparison.queried(name)
+    if (Object.hasOwn(this.running.queries, name)) this.comparison.recordQuery(name)
     return this.executor.query(name, argument, limitMs)
   }
 
@@ -360,16 +360,16 @@ export class Applier {
     )
   }
 
-  private lead(index: number, name: string, version: number, cluster: bigint): void {
+  private applyLeadEntry(index: number, name: string, version: number, cluster: bigint): void {
     this.comparison.requestCheck()
     if (version <= this.version) return
-    const target = this.definitionOf(name, version)
+    const target = this.requireDefinition(name, version)
     if (target === null) return
     const isNew = this.version === 0
-    const tried = this.trial?.version === version ? this.trial.state : undefined
+    const trialState = this.trial?.version === version ? this.trial.state : undefined
     let { state } = this
     try {
-      if (!isNew) state = tried ?? migratedTo(target, this.version, state)
+      if (!isNew) state = trialState ?? migrateTo(target, this.version, state)
       else if (target !== this.machine) state = initialState(target)
     } catch (error) {
       this.halt = upgradeFault(target, error)
@@ -377,9 +377,10 @@ export class Applier {
     }
     this.trial = this.failedUpgrade = null
     if (!isNew) this.supersededUpTo = index
-    if (!isNew && this.format > 1) this.agree({ format: this.format, commands: commandNamesOf(target) })
+    if (!isNew && this.format > 1)
+      this.applyCapabilities({ format: this.format, commands: commandNamesOf(target) })
     this.adopt(target, state, isNew ? cluster : this.cluster)
-    this.comparison.replaced({ name: isNew ? 'initial' : 'upgrade.migrate', index })
+    this.comparison.recordReplacement({ name: isNew ? 'initial' : 'upgrade.migrate', index })
   }
 
   private tryVersion(version: number): void {
@@ -392,13 +393,13 @@ export class Applier {
 
   private upgrade(index: number, { version, commandCount, commands }: TriedUpgrade): void {
     if (commandCount !== this.commandCount || version <= this.version) return
-    this.lead(index, this.running.name, version, this.cluster)
-    this.agree({ format: this.format, commands })
+    this.applyLeadEntry(index, this.running.name, version, this.cluster)
+    this.applyCapabilities({ format: this.format, commands })
   }
 
   /** Halts this member if it lacks the definition. */
-  private definitionOf(name: string, version: number): StateMachine | null {
-    const found = lineageOf(this.machine).find(one => one.name === name && one.version === version)
+  private requireDefinition(name: string, version: number): StateMachine | null {
+    const found = versionChain(this.machine).find(one => one.name === name && one.version === version)
     if (found === undefined) this.halt = versionFault(this.machine, name, version)
     return found ?? null
   }
@@ -412,7 +413,7 @@ export class Applier {
   /** @returns the entry that starts a comparison; null if none is due */
   checkpointEntry(nowMs: number, isForced = false): Uint8Array | null {
     if (this.halt !== null) return null
-    const checkpoint = isForced ? this.comparison.begin(nowMs, true) : this.comparison.due(nowMs)
+    const checkpoint = isForced ? this.comparison.begin(nowMs, true) : this.comparison.dueCheckpoint(nowMs)
     return checkpoint && encodeCheckpoint(nowMs, checkpoint)
   }
 
@@ -428,7 +429,7 @@ export class Applier {
   }
 
   /** @throws StackError `fault.error`, `unsaveable` */
-  snapshot(): TakenSnapshot {
+  snapshot(): CapturedSnapshot {
     if (this.fault !== null) throw this.fault.error
     const { version, cluster, nowMs, commandCount, running } = this
     const scheduled = this.schedule.save()
@@ -466,7 +467,9 @@ export class Applier {
   snapshotReader(): MachineSnapshotReader<SnapshotHead> {
     return new MachineSnapshotReader(
       ({ name, version }) => {
-        const definition = lineageOf(this.machine).find(one => one.name === name && one.version === version)
+        const definition = versionChain(this.machine).find(
+          one => one.name === name && one.version === version,
+        )
         return definition ? new StateReader(definition) : null
       },
       ({ schedule }, part) => schedule !== undefined && this.schedule.restore(schedule, part),
@@ -475,14 +478,14 @@ export class Applier {
 
   /** Goes on in the log of another group, whose entry `index` has loaded this state from a backup. */
   takeOver(former: Applier, index: number, skippedSeeds: number): void {
-    this.agree(former.capabilities)
+    this.applyCapabilities(former.capabilities)
     this.executor.commandCount += skippedSeeds
     this.supersededUpTo = index
     for (const { id } of this.sessions.save()) this.sessions.close(id)
     this.comparison = new StateComparison(this.machine, last => this.executor.digest(last))
     this.comparison.ownEngine = former.comparison.ownEngine
     this.comparison.loggedEngine = former.comparison.loggedEngine
-    this.comparison.replaced({ name: 'the backup', index })
+    this.comparison.recordReplacement({ name: 'the backup', index })
   }
 
   /** Call it once, before `apply`. @throws StackError `ERR_MODULE_FAULT` if the user's `snapshot.restore` fails */
@@ -495,10 +498,10 @@ export class Applier {
       return
     }
     const { head } = snapshot
-    if (head.capabilities !== undefined) this.agree(head.capabilities)
+    if (head.capabilities !== undefined) this.applyCapabilities(head.capabilities)
     if (this.halt !== null) return
     if (head.version > 0) {
-      const running = this.definitionOf(head.name, head.version)
+      const running = this.requireDefinition(head.name, head.version)
       if (running === null) return
       this.adopt(running, snapshot.state!.end(), head.cluster, head.undo)
     }

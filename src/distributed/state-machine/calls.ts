@@ -4,7 +4,7 @@ import { type ErrorCode, StackError } from '../../stack/base/errors.ts'
 import { bytesText } from '../../stack/base/text/size.ts'
 import type { StateMachine } from './definition.ts'
 import { ERROR_PROPERTIES_BYTES_MAX, VALUE_BYTES_MAX } from './limits.ts'
-import { propertiesOf, type Thrown, thrownOf } from './thrown.ts'
+import { describeThrown, extraProperties, type ThrownInfo } from './thrown.ts'
 import { decodeValue } from './values/reader.ts'
 import { CborWriter, NotPlain, TooLarge } from './values/writer.ts'
 
@@ -62,7 +62,7 @@ export function encodingError(error: unknown, subject: string, root: string): St
       hint: 'split the data over several calls',
     })
   const isNotPlain = error instanceof NotPlain
-  const reason = isNotPlain ? error.describe(root) : thrownOf(error).message
+  const reason = isNotPlain ? error.describe(root) : describeThrown(error).message
   return new StackError(
     'ERR_BAD_ARGUMENT',
     `${subject} cannot be encoded: ${reason}`,
@@ -79,44 +79,44 @@ export function encodeArgument(machine: StateMachine, name: string, argument: un
   }
 }
 
-const RETURNED_NOTHING = encode(RESULT, undefined)
+const UNDEFINED_RESULT = encode(RESULT, undefined)
 
 /** @throws an error for {@link encodingError} */
 export const resultReply = (machine: StateMachine, result: unknown): Uint8Array =>
-  result === undefined ? RETURNED_NOTHING : encode(RESULT, result, machine.codec)
+  result === undefined ? UNDEFINED_RESULT : encode(RESULT, result, machine.codec)
 
 /** An error in a reply. Each of its other properties is encoded by itself, as `[key, value]`. */
-interface SentError extends Thrown {
+interface SentError extends ThrownInfo {
   readonly properties?: readonly Uint8Array[]
 }
 
 export function thrownReply(thrown: unknown, isCommand: boolean): Uint8Array {
   const properties: Uint8Array[] = []
-  let room = ERROR_PROPERTIES_BYTES_MAX
-  for (const property of propertiesOf(thrown))
+  let bytesLeft = ERROR_PROPERTIES_BYTES_MAX
+  for (const property of extraProperties(thrown))
     try {
       const bytes = encode(null, property)
-      if (bytes.length > room) continue
-      room -= bytes.length
+      if (bytes.length > bytesLeft) continue
+      bytesLeft -= bytes.length
       properties.push(bytes)
     } catch {
       // The error arrives without what is not plain.
     }
-  const sent: SentError = { ...thrownOf(thrown), ...(properties.length > 0 && { properties }) }
+  const sent: SentError = { ...describeThrown(thrown), ...(properties.length > 0 && { properties }) }
   return encode(isCommand ? COMMAND_THREW : QUERY_THREW, sent)
 }
 
-const ownReply = (kind: number, { code, message, hint }: StackError): Uint8Array =>
+const internalErrorReply = (kind: number, { code, message, hint }: StackError): Uint8Array =>
   encode(kind, [code, message, hint])
 
 /** The call had no effect. */
-export const refusalReply = (error: StackError): Uint8Array => ownReply(REFUSED, error)
+export const refusalReply = (error: StackError): Uint8Array => internalErrorReply(REFUSED, error)
 
 /** The command is done, but its result cannot be sent. */
-export const noResultReply = (error: StackError): Uint8Array => ownReply(NO_RESULT, error)
+export const noResultReply = (error: StackError): Uint8Array => internalErrorReply(NO_RESULT, error)
 
 /** The call may have had its effect. */
-export const unknownReply = (error: StackError): Uint8Array => ownReply(FAILED, error)
+export const unknownReply = (error: StackError): Uint8Array => internalErrorReply(FAILED, error)
 
 /** Whether the command threw. All that it did outside the state must then be dropped. */
 export const hasThrown = (reply: Uint8Array): boolean => reply[0] === COMMAND_THREW
@@ -138,7 +138,7 @@ export const hasReturned = (reply: Uint8Array): boolean => reply[0] === RESULT |
 
 /** @param reply - of a command that has not returned */
 export function failureText(reply: Uint8Array): string {
-  const detail = decodeValue(reply, 1) as Thrown | [ErrorCode, string]
+  const detail = decodeValue(reply, 1) as ThrownInfo | [ErrorCode, string]
   return Array.isArray(detail) ? detail[1] : `${detail.name}: ${detail.message}`
 }
 
@@ -183,7 +183,7 @@ function decodeResult(machine: StateMachine, reply: Uint8Array): unknown {
   try {
     return decodeArgument(machine, reply, 1)
   } catch (cause) {
-    const reason = thrownOf(cause).message
+    const reason = describeThrown(cause).message
     const text = `a call of ${machine.name} is done, but its result cannot be decoded: ${reason}`
     throw withOutcome('answered', new StackError('ERR_PROTOCOL', text, { cause, mayHaveRun: true }))
   }

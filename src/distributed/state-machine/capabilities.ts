@@ -36,11 +36,11 @@ export function nextCapabilities(
   agreed: Capabilities,
   members: readonly MemberCapabilities[],
 ): Capabilities | null {
-  const answers = members.map(({ answer }) => answer).filter(answer => typeof answer === 'object')
-  const isComplete = answers.length === members.length
-  const format = Math.max(agreed.format, isComplete ? Math.min(...answers.map(one => one.format)) : 1)
-  const candidates = isComplete ? answers[0]!.commands : agreed.commands
-  const commands = commonCommands(candidates, answers)
+  const replies = members.map(({ answer }) => answer).filter(answer => typeof answer === 'object')
+  const isComplete = replies.length === members.length
+  const format = Math.max(agreed.format, isComplete ? Math.min(...replies.map(one => one.format)) : 1)
+  const candidates = isComplete ? replies[0]!.commands : agreed.commands
+  const commands = commonCommands(candidates, replies)
   const isSame =
     commands.length === agreed.commands.length && commands.every((name, at) => name === agreed.commands[at])
   return format === 1 || (format === agreed.format && isSame) ? null : { format, commands }
@@ -64,17 +64,17 @@ export function commandRefusal(
   command: string,
   members: readonly MemberCapabilities[] = [],
 ): StackError {
-  const shown = command.slice(0, NAME_LENGTH_MAX).trimEnd()
+  const shortName = command.slice(0, NAME_LENGTH_MAX).trimEnd()
   const isKnown =
-    Object.hasOwn(machine.commands, shown) ||
-    members.some(({ answer }) => typeof answer === 'object' && answer.commands.includes(shown))
+    Object.hasOwn(machine.commands, shortName) ||
+    members.some(({ answer }) => typeof answer === 'object' && answer.commands.includes(shortName))
   if (!isKnown)
     return new StackError(
       'ERR_NOT_FOUND',
-      `version ${machine.version} of the state machine ${machine.name} has no command "${shown}"`,
-      { hint: didYouMean(shown, Object.keys(machine.commands)) },
+      `version ${machine.version} of the state machine ${machine.name} has no command "${shortName}"`,
+      { hint: didYouMean(shortName, Object.keys(machine.commands)) },
     )
-  const missing = membersWithout(shown, members)
+  const missing = membersWithout(shortName, members)
   const reasons = [
     ...(missing.length > 0 ? [`it is missing on ${missing.join(', ')}`] : []),
     ...members.flatMap(({ name, answer }) =>
@@ -87,7 +87,7 @@ export function commandRefusal(
   ]
   return new StackError(
     'ERR_NOT_SUPPORTED',
-    `the state machine ${machine.name} runs "${shown}" only when all members have it${reasons.length > 0 ? `, and ${reasons.join(', and ')}` : ''}`,
+    `the state machine ${machine.name} runs "${shortName}" only when all members have it${reasons.length > 0 ? `, and ${reasons.join(', and ')}` : ''}`,
     { hint: 'start every member with code that has the command, or remove those that are gone' },
   )
 }

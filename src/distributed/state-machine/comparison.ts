@@ -12,8 +12,8 @@ import { i32, putI32 } from '../../stack/base/bytes.ts'
 import type { StateMachine } from './definition.ts'
 import type { Checkpoint, StateVerdict } from './entries.ts'
 import {
-  commandText,
   differenceFault,
+  formatCommand,
   type LoggedCommand,
   type MachineFault,
   type StateDifference,
@@ -50,37 +50,37 @@ const INDEX_BYTES = 8
 const NOTES_OFFSET = 12
 const NOTE_BYTES = 8
 
-interface Note extends LoggedCommand {
+interface CommandHashes extends LoggedCommand {
   result: number
   state: number
 }
 
 /** The last checkpoint, until its verdict. */
-interface Pending {
+interface PendingCheckpoint {
   readonly index: number
   readonly noteCount: number
   readonly state: number
 }
 
 export interface SavedComparison {
-  readonly notes: Note[]
-  readonly pending: Pending | null
+  readonly notes: CommandHashes[]
+  readonly pending: PendingCheckpoint | null
   readonly budgetBytes: number
   readonly sizeBytes: number
 }
 
-const indexOf = (report: Uint8Array): number => i32(report, 0) * 2 ** 32 + (i32(report, 4) >>> 0)
+const reportIndex = (report: Uint8Array): number => i32(report, 0) * 2 ** 32 + (i32(report, 4) >>> 0)
 const isDigest = (state: number): boolean => state !== NOT_DIGESTED && state !== SKIPPED
-const isSame = (one: Uint8Array, other: Uint8Array): boolean => Buffer.compare(one, other) === 0
+const bytesEqual = (one: Uint8Array, other: Uint8Array): boolean => Buffer.compare(one, other) === 0
 
 /** @returns null if the reports agree, but are too few */
 export function verdictOf(reports: readonly Uint8Array[], voterCount: number): StateVerdict | null {
   const [first] = reports
   if (first === undefined) return null
-  const checkpoint = indexOf(first)
-  const common = reports.find(one => 2 * reports.filter(other => isSame(one, other)).length > voterCount)
+  const checkpoint = reportIndex(first)
+  const common = reports.find(one => 2 * reports.filter(other => bytesEqual(one, other)).length > voterCount)
   if (common !== undefined) return { checkpoint, reports: [common] }
-  const other = reports.find(one => !isSame(one, first))
+  const other = reports.find(one => !bytesEqual(one, first))
   return other === undefined ? null : { checkpoint, reports: [first, other] }
 }
 
@@ -100,8 +100,8 @@ export class StateComparison {
   private readonly acceptedUpTo: number
   private readonly digest: (last: () => string) => StateDigest | null
   /** The commands that no majority has agreed on yet. */
-  private notes: Note[] = []
-  private pending: Pending | null = null
+  private notes: CommandHashes[] = []
+  private pending: PendingCheckpoint | null = null
   private budgetBytes = CHECKPOINT_BUDGET_BYTES
   private sizeBytes = 0
 
@@ -147,7 +147,7 @@ export class StateComparison {
     this.digest = digest
   }
 
-  ran(command: LoggedCommand, resultHash: number, argumentBytes: number, writeCount: number): void {
+  recordCommand(command: LoggedCommand, resultHash: number, argumentBytes: number, writeCount: number): void {
     this.commandsSinceCheckpoint++
     this.lastCommandIndex = command.index
     this.replayCost += COMMAND_COST_BYTES + writeCount * WRITE_COST_BYTES
@@ -157,11 +157,11 @@ export class StateComparison {
   }
 
   /** Notes that the state was made or migrated. */
-  replaced(command: LoggedCommand): void {
+  recordReplacement(command: LoggedCommand): void {
     this.note(command, 0, true)
   }
 
-  queried(name: string): void {
+  recordQuery(name: string): void {
     this.changedStep = ++this.step
     this.queries.set(name, this.step)
   }
@@ -199,7 +199,7 @@ export class StateComparison {
       this.isSkipping = true
       return SKIPPED
     }
-    const digest = this.digest(() => (this.last ? commandText(this.last) : 'a restart'))
+    const digest = this.digest(() => (this.last ? formatCommand(this.last) : 'a restart'))
     if (digest === null) {
       // The failed attempt has an unknown cost, so do not repeat it for each command.
       this.sizeBytes = Math.max(this.sizeBytes, CHECKPOINT_BUDGET_BYTES)
@@ -211,7 +211,7 @@ export class StateComparison {
   }
 
   /** For the leader. @returns the checkpoint to propose now, if any */
-  due(nowMs: number): Checkpoint | null {
+  dueCheckpoint(nowMs: number): Checkpoint | null {
     if (this.step === this.agreedStep && this.fault === null) return null
     const isRecent = Math.abs(nowMs - this.proposedMs) < CHECKPOINT_MS
     if (isRecent && this.commandsSinceCheckpoint < CHECKPOINT_COMMANDS) return null
@@ -276,7 +276,10 @@ export class StateComparison {
     }
   }
 
-  private firstDifference(pending: Pending, reports: readonly Uint8Array[]): StateDifference | null {
+  private firstDifference(
+    pending: PendingCheckpoint,
+    reports: readonly Uint8Array[],
+  ): StateDifference | null {
     const differs = (offset: number, hash: number): boolean => reports.some(one => i32(one, offset) !== hash)
     for (let i = 0, at = NOTES_OFFSET; i < pending.noteCount; i++, at += NOTE_BYTES) {
       const note = this.notes[i]!

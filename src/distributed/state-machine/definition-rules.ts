@@ -72,9 +72,9 @@ function* handlerProblems({ commands, queries = {} }: DefinitionMembers): Genera
 function* partProblems(name: string, keys: readonly string[], part: unknown): Generator<string | null> {
   if (part === undefined) return
   if (!isObject(part)) return yield `"${name}" must be an object: { ${keys.join(', ')} }`
-  const others = Object.keys(part).filter(key => !keys.includes(key))
+  const unknownKeys = Object.keys(part).filter(key => !keys.includes(key))
   for (const key of keys) {
-    const near = part[key] === undefined ? nearest(key, others) : null
+    const near = part[key] === undefined ? nearest(key, unknownKeys) : null
     if (near !== null) yield `unknown key "${name}.${near}"; did you mean "${key}"?`
     if (key !== 'from') yield functionProblem(`${name}.${key}`, part[key])
   }
@@ -95,7 +95,7 @@ function versionProblem({ name, version = 1, upgrade }: DefinitionMembers): stri
     : `"version" must be above that of "upgrade.from"; write version: ${former + 1}`
 }
 
-function* problemsOf(definition: DefinitionMembers): Generator<string | null> {
+function* definitionProblems(definition: DefinitionMembers): Generator<string | null> {
   if (!isRecord(definition)) yield 'it must be a plain object, not an instance of a class'
   yield* handlerProblems(definition)
   for (const [name, keys] of Object.entries(PARTS)) yield* partProblems(name, keys, definition[name])
@@ -112,6 +112,6 @@ function* problemsOf(definition: DefinitionMembers): Generator<string | null> {
 export function checkStateMachineDefinition(definition: unknown): void {
   checkDefinition(RULES, definition)
   const members = definition as DefinitionMembers
-  for (const problem of problemsOf(members))
+  for (const problem of definitionProblems(members))
     if (problem !== null) throw refusal(RULES, members['name'] as string, problem)
 }

@@ -1,5 +1,5 @@
 /** What a user writes to define a replicated state machine, and the types that follow from it. */
-import { noteSite } from '../../stack/base/user-code.ts'
+import { recordSite } from '../../stack/base/user-code.ts'
 import { checkStateMachineDefinition } from './definition-rules.ts'
 
 /** The third parameter of a command. It is the same on every member. */
@@ -160,7 +160,7 @@ export function defineStateMachine<State, Commands, Queries = Record<never, neve
     commands: Object.freeze({ ...definition.commands }),
     queries: Object.freeze({ ...definition.queries }),
   }
-  return noteSite(Object.freeze(machine), defineStateMachine) as StateMachine<State, Commands, Queries>
+  return recordSite(Object.freeze(machine), defineStateMachine) as StateMachine<State, Commands, Queries>
 }
 
 /** Whether a value came from {@link defineStateMachine}, also from that of another copy of this package. */

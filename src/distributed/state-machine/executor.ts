@@ -4,12 +4,12 @@ import type { Clock } from '../../stack/base/time.ts'
 import { hashOfReply, hasReturned } from './calls.ts'
 import { CommandContexts } from './context.ts'
 import type { StateMachine } from './definition.ts'
-import type { CommandInput } from './done-commands.ts'
 import type { CommandCall } from './entries.ts'
+import type { CommandInput } from './executed-commands.ts'
 import { runCommand, runQuery } from './run.ts'
 import { Schedule, type ScheduleRequest, scheduler, scheduleTooEarly } from './schedule.ts'
-import { digestOf, initialState, unsaveableError } from './state.ts'
-import { readingTables } from './table/transaction.ts'
+import { computeDigest, initialState, unsaveableError } from './state.ts'
+import { withReadTransaction } from './table/transaction.ts'
 import { withinLimit } from './time-limit.ts'
 import { type SavedUndo, Undo, type UndoTarget } from './undo.ts'
 import type { StateDigest } from './values/state-writers.ts'
@@ -90,9 +90,9 @@ export class Executor implements UndoTarget {
     return runCommand(this.running, this.state, name, argument, this.contexts.next(nowMs, seed))
   }
 
-  /** @param limitMs - holds within `unlessEndless` */
+  /** @param limitMs - holds within `catchTimeout` */
   query(name: string, argument: Uint8Array, limitMs: number): Uint8Array {
-    return readingTables(() =>
+    return withReadTransaction(() =>
       withinLimit(name, limitMs, () => runQuery(this.running, this.state, name, argument)),
     )
   }
@@ -100,7 +100,7 @@ export class Executor implements UndoTarget {
   /** @param last - describes the last command @returns null if the state cannot be saved */
   digest(last: () => string): StateDigest | null {
     try {
-      const digest = digestOf(this.running, this.state)
+      const digest = computeDigest(this.running, this.state)
       this.unsaveable = null
       return { ...digest, hash: digest.hash ^ this.schedule.hash }
     } catch (error) {

@@ -1,8 +1,8 @@
 /** The reasons for which a member stops serving, in words. */
 import { StackError } from '../../stack/base/errors.ts'
 import type { StateMachine } from './definition.ts'
-import { thrownOf } from './thrown.ts'
-import type { EndlessCall } from './time-limit.ts'
+import { describeThrown } from './thrown.ts'
+import type { TimedOutCall } from './time-limit.ts'
 
 export interface MachineFault {
   /**
@@ -44,21 +44,21 @@ export interface Engines {
   readonly logged: string | null
 }
 
-export const commandText = ({ name, index }: LoggedCommand): string => `"${name}" (entry ${index})`
+export const formatCommand = ({ name, index }: LoggedCommand): string => `"${name}" (entry ${index})`
 
-const listed = (names: readonly string[]): string => names.map(name => `"${name}"`).join(', ')
+const quoteNames = (names: readonly string[]): string => names.map(name => `"${name}"`).join(', ')
 
-function causesOf({ suspects, at, isResult, queries, isRestored }: StateDifference): string[] {
+function likelyCauses({ suspects, at, isResult, queries, isRestored }: StateDifference): string[] {
   const [first, ...later] = suspects
   const isFirst = at?.index === first?.index && at?.name === first?.name
-  const command = isFirst ? 'it' : at && commandText(at)
+  const command = isFirst ? 'it' : at && formatCommand(at)
   return [
     first
-      ? `The first command that may be at fault is ${commandText(first)}`
+      ? `The first command that may be at fault is ${formatCommand(first)}`
       : 'No command ran since the states were last equal',
     at && (isResult ? `The result of ${command} differs` : `The state differs after ${command}`),
-    later.length > 0 && `Later commands that may be at fault: ${listed(later.map(({ name }) => name))}`,
-    queries.length > 0 && `A query may have changed the state: this member ran ${listed(queries)}`,
+    later.length > 0 && `Later commands that may be at fault: ${quoteNames(later.map(({ name }) => name))}`,
+    queries.length > 0 && `A query may have changed the state: this member ran ${quoteNames(queries)}`,
     isRestored &&
       'This member has restored a snapshot, which lacks any data that is kept outside the state or not saved',
   ].filter(sentence => typeof sentence === 'string')
@@ -97,7 +97,7 @@ export function differenceFault(
   const engine = engineCause(difference)
   const sentences = [
     summary,
-    ...causesOf(difference),
+    ...likelyCauses(difference),
     ...(isReplay ? [REPLAYED] : []),
     ...(engine ? [engine] : []),
   ]
@@ -111,7 +111,7 @@ export function differenceFault(
   }
 }
 
-const halted = (text: string, hint: string): MachineFault => ({
+const haltFault = (text: string, hint: string): MachineFault => ({
   kind: 'version',
   error: new StackError('ERR_NOT_SUPPORTED', `${text}, so this member applies nothing`, { hint }),
 })
@@ -119,11 +119,11 @@ const halted = (text: string, hint: string): MachineFault => ({
 /** @param name - the name in the log @param version - the version in the log */
 export function versionFault(own: StateMachine, name: string, version: number): MachineFault {
   if (name !== own.name)
-    return halted(
+    return haltFault(
       `the log belongs to the state machine ${name}, not to ${own.name}`,
       'give each state machine its own directory',
     )
-  return halted(
+  return haltFault(
     `the log of the state machine ${name} needs version ${version}, and the code has version ${own.version}`,
     version > own.version
       ? `start this member with version ${version}`
@@ -132,14 +132,14 @@ export function versionFault(own: StateMachine, name: string, version: number): 
 }
 
 export const missingCommandFault = ({ name }: StateMachine, command: LoggedCommand): MachineFault =>
-  halted(
-    `the group of ${name} has run ${commandText(command)}, and the code lacks that command`,
+  haltFault(
+    `the group of ${name} has run ${formatCommand(command)}, and the code lacks that command`,
     'start this member with code that has it. To remove a command, first stop its calls, and let its scheduled runs end',
   )
 
 export const upgradeFault = ({ name, version }: StateMachine, thrown: unknown): MachineFault =>
-  halted(
-    `the state machine ${name} cannot change to version ${version} (${thrownOf(thrown).message})`,
+  haltFault(
+    `the state machine ${name} cannot change to version ${version} (${describeThrown(thrown).message})`,
     'mend "upgrade.migrate", and restart every member',
   )
 
@@ -147,18 +147,18 @@ const SLOW_HINT = 'if it is only slow, raise "timeLimitMs" in the definition'
 
 export const endlessFault = (
   machine: StateMachine,
-  { name, limitMs }: EndlessCall,
+  { name, limitMs }: TimedOutCall,
   index: number,
 ): MachineFault => ({
   kind: 'endless',
   error: new StackError(
     'ERR_MODULE_FAULT',
-    `the command ${commandText({ name, index })} of the state machine ${machine.name} did not end within ${limitMs} ms, so this member has stopped serving`,
+    `the command ${formatCommand({ name, index })} of the state machine ${machine.name} did not end within ${limitMs} ms, so this member has stopped serving`,
     { hint: `mend its loop, keep the version, and restart every member; ${SLOW_HINT}` },
   ),
 })
 
-export const endlessQueryError = (machine: StateMachine, { name, limitMs }: EndlessCall): StackError =>
+export const endlessQueryError = (machine: StateMachine, { name, limitMs }: TimedOutCall): StackError =>
   new StackError('ERR_TIMED_OUT', `the query ${machine.name}.${name} did not end within ${limitMs} ms`, {
     hint: `look for a loop; ${SLOW_HINT}`,
   })
@@ -168,7 +168,7 @@ export const isHalt = (fault: MachineFault | null): boolean =>
   fault?.kind === 'version' || fault?.kind === 'endless'
 
 export const newerFormatFault = (name: string): MachineFault =>
-  halted(
+  haltFault(
     `a later version of Putnext wrote the log of the state machine ${name}`,
     'start the version of Putnext that the other members run',
   )

@@ -12,7 +12,7 @@ const SLEW_MS_MAX = 60_000
 /** A wall clock that gains more than this between two readings was set. */
 const STEP_MS = 1_000
 /** Time for which a clock must keep a step forward before it counts. */
-const STEP_PROOF_MS = 60_000
+const STEP_CONFIRM_MS = 60_000
 
 /** A wall clock without its brief steps forward. It protects a group of one, which has no other clock to ask. */
 export class SteadyClock {
@@ -24,7 +24,7 @@ export class SteadyClock {
   read(wallMs: number, atMs: number): number {
     if (wallMs - atMs > this.offsetMs + STEP_MS) {
       this.steppedAtMs ??= atMs
-      if (atMs - this.steppedAtMs < STEP_PROOF_MS) return atMs + this.offsetMs
+      if (atMs - this.steppedAtMs < STEP_CONFIRM_MS) return atMs + this.offsetMs
     }
     this.steppedAtMs = null
     this.offsetMs = wallMs - atMs

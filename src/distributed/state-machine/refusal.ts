@@ -62,14 +62,14 @@ export async function describeMember(
   endpoint?: MemberAddress,
 ): Promise<DescribeReply> {
   const where = endpoint === undefined ? 'at the address of a member' : `at ${formatEndpoint(endpoint)}`
-  const stranger = (label: string): StackError =>
+  const wrongServerError = (label: string): StackError =>
     new StackError('ERR_BAD_CONFIG', `${label} answers ${where}`, {
       hint: `list only the addresses and ports of members of ${name}`,
     })
   const reply = await new MachineV1Client(rpc).describe().catch(error => {
     const isOtherProgram = error instanceof RpcError && error.status === 'PROG_UNAVAIL'
-    throw isOtherProgram ? stranger('a store or another service') : error
+    throw isOtherProgram ? wrongServerError('a store or another service') : error
   })
-  if (reply.machine !== name) throw stranger(`the state machine ${reply.machine}`)
+  if (reply.machine !== name) throw wrongServerError(`the state machine ${reply.machine}`)
   return reply
 }

@@ -11,7 +11,7 @@ import {
 } from './calls.ts'
 import type { StateMachine, StateMachineContext } from './definition.ts'
 import { NAME_LENGTH_MAX } from './limits.ts'
-import { dismissPromise, thrownOf } from './thrown.ts'
+import { describeThrown, dismissPromise } from './thrown.ts'
 import { timeLimitOf, withinLimit } from './time-limit.ts'
 
 type Handlers = Readonly<Record<string, (state: unknown, argument: unknown, context?: unknown) => unknown>>
@@ -46,7 +46,7 @@ function run(
   try {
     argument = decodeArgument(machine, bytes)
   } catch (error) {
-    const text = `the argument of ${machine.name}.${name} cannot be decoded: ${thrownOf(error).message}`
+    const text = `the argument of ${machine.name}.${name} cannot be decoded: ${describeThrown(error).message}`
     return refusalReply(new StackError('ERR_BAD_ARGUMENT', text))
   }
   let result: unknown
@@ -68,11 +68,11 @@ function run(
 }
 
 function notFound(machine: StateMachine, name: string, isCommand: boolean): StackError {
-  const shown = name.slice(0, NAME_LENGTH_MAX)
+  const shortName = name.slice(0, NAME_LENGTH_MAX)
   const known = Object.keys(isCommand ? machine.commands : machine.queries)
   return new StackError(
     'ERR_NOT_FOUND',
-    `version ${machine.version} of the state machine ${machine.name} has no ${isCommand ? 'command' : 'query'} "${shown}"`,
-    { hint: didYouMean(shown, known) },
+    `version ${machine.version} of the state machine ${machine.name} has no ${isCommand ? 'command' : 'query'} "${shortName}"`,
+    { hint: didYouMean(shortName, known) },
   )
 }

@@ -29,7 +29,7 @@ export interface DueCommand {
 }
 
 /** Never changes, so a snapshot needs no copy of it. */
-interface Waiting {
+interface ScheduledCommand {
   readonly dueMs: number
   readonly number: number
   readonly name: string
@@ -50,14 +50,14 @@ const AFTER_MS_MAX = 8.64e15 / 2
 const PART_BYTES = 64 * 1024
 const EXAMPLE = "as in schedule('expire', id, { afterMs: 30_000 })"
 
-const isBefore = (one: Waiting, other: Waiting): boolean =>
+const isBefore = (one: ScheduledCommand, other: ScheduledCommand): boolean =>
   one.dueMs < other.dueMs || (one.dueMs === other.dueMs && one.number < other.number)
 
 const latin1 = ({ buffer, byteOffset, length }: Uint8Array): string =>
   Buffer.from(buffer, byteOffset, length).toString('latin1')
 
 /** CRCs are linear, so the multiplications keep two changes from cancelling out. */
-function hashOf(dueMs: number, number: number, name: string, argument: Uint8Array): number {
+function hashCommand(dueMs: number, number: number, name: string, argument: Uint8Array): number {
   let hash = crc32c(argument)
   for (const word of [crc32c(Buffer.from(name)), dueMs | 0, (dueMs / 2 ** 32) | 0, number | 0])
     hash = Math.imul(hash ^ (hash >>> 15), 0x9e37_79b1) ^ word
@@ -124,8 +124,8 @@ export class Schedule {
   bytes = 0
   lastNumber = 0
   /** A binary heap. */
-  private readonly heap: Waiting[] = []
-  private readonly held: Waiting[] = []
+  private readonly heap: ScheduledCommand[] = []
+  private readonly held: ScheduledCommand[] = []
   /** The names that may run; null for all. */
   private allowed: ReadonlySet<string> | null = null
   private readonly countsByName = new Map<string, number>()
@@ -170,13 +170,13 @@ export class Schedule {
   }
 
   private add(dueMs: number, number: number, name: string, argument: Uint8Array): void {
-    const hash = hashOf(dueMs, number, name, argument)
-    const added: Waiting = { dueMs, number, name, argument: latin1(argument), hash }
+    const hash = hashCommand(dueMs, number, name, argument)
+    const added: ScheduledCommand = { dueMs, number, name, argument: latin1(argument), hash }
     this.insert(added)
     this.count(added, 1)
   }
 
-  private insert(added: Waiting): void {
+  private insert(added: ScheduledCommand): void {
     const { heap } = this
     if (!this.allows(added.name)) {
       this.held.push(added)
@@ -190,7 +190,7 @@ export class Schedule {
     heap[at] = added
   }
 
-  private count({ name, argument, hash }: Waiting, sign: 1 | -1): void {
+  private count({ name, argument, hash }: ScheduledCommand, sign: 1 | -1): void {
     this.countsByName.set(name, (this.countsByName.get(name) ?? 0) + sign)
     this.bytes += sign * argument.length
     this.hash = (this.hash + sign * hash) | 0
@@ -230,7 +230,7 @@ export class Schedule {
     const commands = this.heap.concat(this.held)
     return {
       head: { lastNumber: this.lastNumber, count: this.size },
-      parts: { [Symbol.iterator]: () => partsOf(commands) },
+      parts: { [Symbol.iterator]: () => encodeCommands(commands) },
     }
   }
 
@@ -243,7 +243,7 @@ export class Schedule {
   }
 }
 
-function* partsOf(commands: readonly Waiting[]): Generator<Uint8Array> {
+function* encodeCommands(commands: readonly ScheduledCommand[]): Generator<Uint8Array> {
   const writer = new CborWriter(Number.POSITIVE_INFINITY)
   for (const { dueMs, number, name, argument } of commands) {
     writer.value(dueMs)

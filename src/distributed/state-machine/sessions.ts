@@ -25,12 +25,12 @@ export type SavedSessions = readonly (Omit<MachineSession, 'replies' | 'numbers'
 /** The memory that a kept reply needs besides its bytes. */
 const REPLY_OVERHEAD_BYTES = 128
 
-const weightOf = (reply: Uint8Array): number => reply.length + REPLY_OVERHEAD_BYTES
+const replyCost = (reply: Uint8Array): number => reply.length + REPLY_OVERHEAD_BYTES
 
 export class Sessions {
   /** The session that was idle longest comes first. */
   private readonly byId = new Map<number, MachineSession>()
-  private keptBytes = 0
+  private cachedBytes = 0
   private nowMs = 0
 
   get count(): number {
@@ -62,7 +62,8 @@ export class Sessions {
   private dropBelow(session: MachineSession, number: number): void {
     const { replies, numbers } = session
     let count = 0
-    while (count < numbers.length && numbers[count]! < number) this.keptBytes -= weightOf(replies[count++]!)
+    while (count < numbers.length && numbers[count]! < number)
+      this.cachedBytes -= replyCost(replies[count++]!)
     if (count === 0) return
     session.replies = replies.slice(count)
     session.numbers = numbers.slice(count)
@@ -95,17 +96,17 @@ export class Sessions {
 
   /** Makes room by ending idle sessions. If that is not enough, a retry learns only that the outcome is unknown. */
   keep(session: MachineSession, number: number, reply: Uint8Array): void {
-    const room = CACHED_REPLY_BYTES_MAX - weightOf(reply)
-    if (this.keptBytes > room)
+    const limitBytes = CACHED_REPLY_BYTES_MAX - replyCost(reply)
+    if (this.cachedBytes > limitBytes)
       for (const other of this.byId.values()) {
         if (other !== session && other.replies.length > 0) this.close(other.id)
-        if (this.keptBytes <= room) break
+        if (this.cachedBytes <= limitBytes) break
       }
-    const cached = this.keptBytes > room ? EXPIRED : reply
+    const cached = this.cachedBytes > limitBytes ? EXPIRED : reply
     session.replies.push(cached)
     session.numbers.push(number)
     session.lastNumber = number
-    this.keptBytes += weightOf(cached)
+    this.cachedBytes += replyCost(cached)
   }
 
   save(): SavedSessions {
@@ -120,7 +121,7 @@ export class Sessions {
     for (const { id, usedMs, firstOpen, lastNumber, replies } of saved) {
       const numbers = [...replies.keys()]
       this.byId.set(id, { id, usedMs, firstOpen, lastNumber, replies: [...replies.values()], numbers })
-      for (const reply of replies.values()) this.keptBytes += weightOf(reply)
+      for (const reply of replies.values()) this.cachedBytes += replyCost(reply)
     }
   }
 }

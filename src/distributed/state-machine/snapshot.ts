@@ -25,7 +25,7 @@ export function writeSnapshot(
   const writer = new CborWriter(Number.POSITIVE_INFINITY)
   writer.value(head)
   return {
-    [Symbol.iterator]: () => chunksOf(withLengths([writer.written], scheduleParts, stateParts), format),
+    [Symbol.iterator]: () => rechunk(withLengths([writer.written], scheduleParts, stateParts), format),
   }
 }
 
@@ -40,7 +40,7 @@ function* withLengths(...lists: Iterable<Uint8Array>[]): Generator<Uint8Array> {
 }
 
 /** Copies each chunk before it asks for the next, which may reuse the buffer. */
-function* chunksOf(chunks: Iterable<Uint8Array>, format: number): Generator<Uint8Array> {
+function* rechunk(chunks: Iterable<Uint8Array>, format: number): Generator<Uint8Array> {
   let chunk = new Uint8Array(FIRST_CHUNK_BYTES).fill(format, 0, 1)
   let used = 1
   for (const bytes of chunks)
@@ -60,9 +60,9 @@ function* chunksOf(chunks: Iterable<Uint8Array>, format: number): Generator<Uint
 
 /** Reads a snapshot piece by piece, so that a large one does not hold up the member. */
 export class MachineSnapshotReader<Head> {
-  private readonly stateReaderOf: (head: Head) => StateReader | null
-  private readonly takesPart: (head: Head, part: Uint8Array) => boolean
-  private read: { readonly head: Head; readonly state: StateReader | null } | null = null
+  private readonly createStateReader: (head: Head) => StateReader | null
+  private readonly consumePart: (head: Head, part: Uint8Array) => boolean
+  private parsed: { readonly head: Head; readonly state: StateReader | null } | null = null
   private isNewer = false
   /** A record or its length, of which `filled` bytes have come. */
   private bytes = new Uint8Array(LENGTH_BYTES)
@@ -71,14 +71,14 @@ export class MachineSnapshotReader<Head> {
 
   /**
    * @param stateReaderOf - returns null to skip the state
-   * @param takesPart - reads a part and returns true, unless it is the state's
+   * @param consumePart - reads a part and returns true, unless it is the state's
    */
   constructor(
     stateReaderOf: (head: Head) => StateReader | null,
-    takesPart: (head: Head, part: Uint8Array) => boolean,
+    consumePart: (head: Head, part: Uint8Array) => boolean,
   ) {
-    this.takesPart = takesPart
-    this.stateReaderOf = stateReaderOf
+    this.consumePart = consumePart
+    this.createStateReader = stateReaderOf
   }
 
   /** @param chunk - is not kept */
@@ -98,17 +98,17 @@ export class MachineSnapshotReader<Head> {
   }
 
   private record(bytes: Uint8Array): void {
-    if (this.read === null) {
+    if (this.parsed === null) {
       const head = decodeValue(bytes) as Head
-      this.read = { head, state: this.stateReaderOf(head) }
-    } else if (!this.takesPart(this.read.head, bytes)) this.read.state?.add(bytes)
+      this.parsed = { head, state: this.createStateReader(head) }
+    } else if (!this.consumePart(this.parsed.head, bytes)) this.parsed.state?.add(bytes)
   }
 
   /** @returns null if a later version of Putnext wrote it @throws StackError `ERR_DAMAGED` */
   end(): { readonly head: Head; readonly state: StateReader | null } | null {
     if (this.isNewer) return null
-    if (this.read === null || !this.isLength || this.filled > 0)
+    if (this.parsed === null || !this.isLength || this.filled > 0)
       throw new StackError('ERR_DAMAGED', 'the snapshot of a state machine ends too early')
-    return this.read
+    return this.parsed
   }
 }

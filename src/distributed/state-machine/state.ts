@@ -5,8 +5,8 @@ import { bytesText } from '../../stack/base/text/size.ts'
 import type { StateMachine } from './definition.ts'
 import { OWN_SNAPSHOT_BYTES_MAX, STATE_BYTES_MAX, STATE_OBJECTS_MAX } from './limits.ts'
 import { PlainStateReader, savePlainState } from './table/saved.ts'
-import { changingTables, readingTables } from './table/transaction.ts'
-import { dismissPromise, thrownOf } from './thrown.ts'
+import { withReadTransaction, withWriteTransaction } from './table/transaction.ts'
+import { describeThrown, dismissPromise } from './thrown.ts'
 import { timeLimitOf, withinLimit } from './time-limit.ts'
 import { CborReader } from './values/reader.ts'
 import { digestState, encodeState, type StateDigest } from './values/state-writers.ts'
@@ -15,7 +15,7 @@ import { NotPlain, TooLarge } from './values/writer.ts'
 /** Producing a part takes about as long as hashing this many bytes. */
 const PART_COST_BYTES = 16
 
-function mustBeState(state: unknown, source: string): unknown {
+function checkState(state: unknown, source: string): unknown {
   if (dismissPromise(state)) throw new TypeError(`${source} returned a Promise, and Putnext cannot wait`)
   if (typeof state === 'object' && state !== null) return state
   throw new TypeError(`${source} must return an object that commands can change, such as { count: 0 }`)
@@ -25,20 +25,20 @@ function mustBeState(state: unknown, source: string): unknown {
 export function initialState(machine: StateMachine): unknown {
   let state: unknown
   try {
-    state = mustBeState(
-      changingTables(() => machine.initial()),
+    state = checkState(
+      withWriteTransaction(() => machine.initial()),
       'it',
     )
     if (machine.snapshot !== undefined && state === machine.initial())
       throw new TypeError('it must return a new object each time, or members in one process would share it')
   } catch (cause) {
-    const text = `the state machine ${machine.name}: "initial" failed: ${thrownOf(cause).message}`
+    const text = `the state machine ${machine.name}: "initial" failed: ${describeThrown(cause).message}`
     throw new StackError('ERR_BAD_ARGUMENT', text, { cause })
   }
   try {
     // A copy, because members in one process would share a constant that `initial` returns.
     if (machine.snapshot === undefined) return restoreState(machine, savePlainState(state))
-    digestOf(machine, state)
+    computeDigest(machine, state)
     return state
   } catch (error) {
     throw unsaveableError(machine, error, ' as "initial" returns it')
@@ -46,9 +46,9 @@ export function initialState(machine: StateMachine): unknown {
 }
 
 /** Converts the state of the version before `machine`. */
-export const migrated = (machine: StateMachine, former: unknown): unknown =>
-  mustBeState(
-    changingTables(() =>
+export const migrateState = (machine: StateMachine, former: unknown): unknown =>
+  checkState(
+    withWriteTransaction(() =>
       withinLimit('upgrade.migrate', timeLimitOf(machine, 'migrate'), () => machine.upgrade!.migrate(former)),
     ),
     '"upgrade.migrate"',
@@ -85,24 +85,24 @@ export class StateReader {
 
   add(part: Uint8Array): void {
     if (this.machine.snapshot) this.parts.push(part)
-    else this.explained(() => this.plain.add(part))
+    else this.withErrorContext(() => this.plain.add(part))
   }
 
   end(): unknown {
     const { snapshot } = this.machine
-    return this.explained(() =>
-      mustBeState(
-        snapshot ? changingTables(() => snapshot.restore(this.parts)) : this.plain.state,
+    return this.withErrorContext(() =>
+      checkState(
+        snapshot ? withWriteTransaction(() => snapshot.restore(this.parts)) : this.plain.state,
         '"snapshot.restore"',
       ),
     )
   }
 
-  private explained<Result>(work: () => Result): Result {
+  private withErrorContext<Result>(work: () => Result): Result {
     try {
       return work()
     } catch (cause) {
-      const text = `the state machine ${this.machine.name} cannot restore its snapshot: ${thrownOf(cause).message}`
+      const text = `the state machine ${this.machine.name} cannot restore its snapshot: ${describeThrown(cause).message}`
       const hint =
         '"snapshot.restore" must read what "snapshot.save" wrote; another format needs another version'
       throw new StackError('ERR_MODULE_FAULT', text, { cause, hint })
@@ -123,7 +123,7 @@ export function restoreState(machine: StateMachine, parts: Iterable<Uint8Array>)
  */
 export const frozenState = (machine: StateMachine, state: unknown): Iterable<Uint8Array> =>
   machine.snapshot
-    ? readingTables(() => Array.from(saveState(machine, state), copyOf))
+    ? withReadTransaction(() => Array.from(saveState(machine, state), copyOf))
     : savePlainState(state)
 
 const copyOf = (part: Uint8Array): Uint8Array => new Uint8Array(part)
@@ -139,7 +139,7 @@ export function copyOfState(
 ): () => unknown {
   if (machine.snapshot) {
     const parts: Uint8Array[] = []
-    readingTables(() => {
+    withReadTransaction(() => {
       for (const part of saveState(machine, state)) {
         bytesMax -= part.length + PART_COST_BYTES
         if (bytesMax < 0) throw new TooLarge()
@@ -156,7 +156,7 @@ export function copyOfState(
 /** @returns the size apart from tables, which is the same for equal states; null if it is larger, or cannot be saved */
 export function sizeWithin(machine: StateMachine, state: unknown, bytesMax: number): number | null {
   try {
-    const { sizeBytes } = digestOf(machine, state, bytesMax)
+    const { sizeBytes } = computeDigest(machine, state, bytesMax)
     return sizeBytes <= bytesMax ? sizeBytes : null
   } catch {
     return null
@@ -164,7 +164,7 @@ export function sizeWithin(machine: StateMachine, state: unknown, bytesMax: numb
 }
 
 /** @param costBytesMax - the work after which it gives up @throws an error for {@link unsaveableError} */
-export function digestOf(
+export function computeDigest(
   machine: StateMachine,
   state: unknown,
   costBytesMax = Number.POSITIVE_INFINITY,
@@ -172,7 +172,7 @@ export function digestOf(
   if (machine.snapshot === undefined) return digestState(state, costBytesMax)
   let hash = 0
   let sizeBytes = PART_COST_BYTES
-  readingTables(() => {
+  withReadTransaction(() => {
     for (const part of saveState(machine, state)) {
       hash = crc32c(part, 0, part.length, hash ^ part.length)
       sizeBytes += part.length + PART_COST_BYTES
@@ -189,7 +189,7 @@ export function unsaveableError({ name, snapshot }: StateMachine, cause: unknown
       ? cause.describe('state')
       : cause instanceof TooLarge
         ? `it exceeds ${bytesText(STATE_BYTES_MAX)} or ${STATE_OBJECTS_MAX} objects`
-        : thrownOf(cause).message
+        : describeThrown(cause).message
   const remedy = snapshot
     ? 'mend "snapshot.save"'
     : 'keep only plain values in the state, or define "snapshot"'

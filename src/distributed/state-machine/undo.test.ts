@@ -4,9 +4,9 @@ import { ManualClock, milliseconds } from '../../stack/base/time.ts'
 import { encodeArgument, readReply } from './calls.ts'
 import { commandContext } from './context.ts'
 import { defineStateMachine, type StateMachine } from './definition.ts'
-import type { CommandInput } from './done-commands.ts'
+import type { CommandInput } from './executed-commands.ts'
 import { runCommand } from './run.ts'
-import { digestOf, frozenState, initialState, restoreState } from './state.ts'
+import { computeDigest, frozenState, initialState, restoreState } from './state.ts'
 import { Table } from './table/table.ts'
 import { Undo } from './undo.ts'
 
@@ -25,7 +25,7 @@ class Member<State> {
   }
 
   get hash(): number {
-    return digestOf(this.machine, this.state).hash
+    return computeDigest(this.machine, this.state).hash
   }
 
   execute({ name, argument, nowMs, seed }: CommandInput): Uint8Array {

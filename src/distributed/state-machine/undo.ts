@@ -11,7 +11,7 @@
 import { type Clock, milliseconds } from '../../stack/base/time.ts'
 import { hasThrown, thrownReply } from './calls.ts'
 import type { StateMachine } from './definition.ts'
-import { type CommandInput, DoneCommands } from './done-commands.ts'
+import { type CommandInput, ExecutedCommands } from './executed-commands.ts'
 import { UNDONE_BYTES_MAX } from './limits.ts'
 import { copyOfState, sizeWithin } from './state.ts'
 import { TableTransaction } from './table/transaction.ts'
@@ -29,10 +29,10 @@ const PERIOD_BYTES_MAX = 64 * 1024 * 1024
  * A throw repeats the commands since the last copy. So a member takes a new one when they took this long, and this
  * multiple of the time that a copy takes.
  */
-const REPEATED_TIME = milliseconds(10)
-const REPEATED_COPY_TIMES = 64
+const REPLAY_TIME = milliseconds(10)
+const REPLAY_COPY_FACTOR = 64
 /** A pause of the process during a copy must not make a throw slow. */
-const REPEATED_TIME_MAX = milliseconds(40)
+const REPLAY_TIME_MAX = milliseconds(40)
 
 /** The part that is the same on all members. */
 export interface SavedUndo {
@@ -59,13 +59,13 @@ export class Undo {
   private readonly clock: Clock
   private restoreCopy: (() => unknown) | null = null
   /** The commands since the copy, and the transactions of those that touched a table. */
-  private readonly done = new DoneCommands()
+  private readonly done = new ExecutedCommands()
   private doneTransactions: TableTransaction[] = []
   /** Commands share one until it is used. */
   private unused = new TableTransaction()
   /** How long those commands took, in µs. */
   private doneTime = 0
-  private doneTimeMax: number = REPEATED_TIME
+  private doneTimeMax: number = REPLAY_TIME
 
   /**
    * Make a new one whenever the state is replaced.
@@ -85,9 +85,9 @@ export class Undo {
 
   /** Runs `work`, which makes any number of calls of {@link run}. Reading the clock for each would slow them. */
   timed<Result>(work: () => Result): Result {
-    const begunAt = this.clock.now()
+    const startedAt = this.clock.now()
     const result = work()
-    if (!this.done.isEmpty) this.doneTime += this.clock.now() - begunAt
+    if (!this.done.isEmpty) this.doneTime += this.clock.now() - startedAt
     return result
   }
 
@@ -153,12 +153,12 @@ export class Undo {
   }
 
   private takeCopy(bytesMax?: number): void {
-    const begunAt = this.clock.now()
+    const startedAt = this.clock.now()
     const restoreCopy = copyOfState(this.machine, this.target.state, bytesMax)
     this.dropCopy()
     this.restoreCopy = restoreCopy
-    const worthTime = REPEATED_COPY_TIMES * (this.clock.now() - begunAt)
-    this.doneTimeMax = Math.min(REPEATED_TIME_MAX, Math.max(REPEATED_TIME, worthTime))
+    const worthTime = REPLAY_COPY_FACTOR * (this.clock.now() - startedAt)
+    this.doneTimeMax = Math.min(REPLAY_TIME_MAX, Math.max(REPLAY_TIME, worthTime))
   }
 
   /** A state that has become too large, or cannot be saved, keeps its copy until the next measurement. */

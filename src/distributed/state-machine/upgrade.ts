@@ -1,9 +1,9 @@
 /** Takes a state from one version of a definition to a later one. */
 import { StackError } from '../../stack/base/errors.ts'
 import type { StateMachine } from './definition.ts'
-import { digestOf, frozenState, migrated, restoreState, unsaveableError } from './state.ts'
-import { thrownOf } from './thrown.ts'
-import { EndlessCall, unlessEndless } from './time-limit.ts'
+import { computeDigest, frozenState, migrateState, restoreState, unsaveableError } from './state.ts'
+import { describeThrown } from './thrown.ts'
+import { catchTimeout, TimedOutCall } from './time-limit.ts'
 
 /** A migration of a copy of the state. It holds until the next command runs. */
 export interface UpgradeTrial {
@@ -17,14 +17,14 @@ export interface UpgradeTrial {
 }
 
 /** A definition, followed by those that it upgrades from. */
-export const lineageOf = (machine: StateMachine): StateMachine[] =>
-  machine.upgrade ? [machine, ...lineageOf(machine.upgrade.from)] : [machine]
+export const versionChain = (machine: StateMachine): StateMachine[] =>
+  machine.upgrade ? [machine, ...versionChain(machine.upgrade.from)] : [machine]
 
 /** May change `state`. @throws what `upgrade.migrate` throws */
-export const migratedTo = (target: StateMachine, version: number, state: unknown): unknown =>
-  lineageOf(target)
+export const migrateTo = (target: StateMachine, version: number, state: unknown): unknown =>
+  versionChain(target)
     .filter(step => step.version > version)
-    .reduceRight((former, step) => migrated(step, former), state)
+    .reduceRight((former, step) => migrateState(step, former), state)
 
 /** Leaves `state` as it is. */
 export function tryUpgrade(
@@ -39,20 +39,20 @@ export function tryUpgrade(
     const missing = scheduledNames.find(name => !Object.hasOwn(target.commands, name))
     if (missing !== undefined)
       throw new Error(`the command ${missing} is still scheduled, so the new version must keep it`)
-    const parts = mustSave(running, '', () =>
+    const parts = saveOrThrow(running, '', () =>
       Array.from(frozenState(running, state), part => new Uint8Array(part)),
     )
     const former = restoreState(running, parts)
-    const copy = unlessEndless(() => migratedTo(target, running.version, former))
-    if (copy instanceof EndlessCall) throw new Error(`it did not end within ${copy.limitMs} ms`)
-    mustSave(target, ' as "upgrade.migrate" returns it', () => digestOf(target, copy))
+    const copy = catchTimeout(() => migrateTo(target, running.version, former))
+    if (copy instanceof TimedOutCall) throw new Error(`it did not end within ${copy.limitMs} ms`)
+    saveOrThrow(target, ' as "upgrade.migrate" returns it', () => computeDigest(target, copy))
     return { version, commandCount, failure: null, state: copy }
   } catch (error) {
-    return { version, commandCount, failure: thrownOf(error).message, state: undefined }
+    return { version, commandCount, failure: describeThrown(error).message, state: undefined }
   }
 }
 
-function mustSave<T>(machine: StateMachine, when: string, save: () => T): T {
+function saveOrThrow<T>(machine: StateMachine, when: string, save: () => T): T {
   try {
     return save()
   } catch (error) {

@@ -1,5 +1,5 @@
 /** How the messages and events of replication speak of a state machine. */
-import { type GroupWording, groupWordingOf } from '../store/protocol/group-wording.ts'
+import { type GroupWording, namedGroupWording } from '../store/protocol/group-wording.ts'
 import type { StateWording } from '../store/replication/replicated-state.ts'
 
 export const machineWording = (name: string) =>
@@ -10,4 +10,4 @@ export const machineWording = (name: string) =>
     configKey: `services.stateMachines.${name}`,
   }) satisfies StateWording
 
-export const machineGroupWording = (name: string): GroupWording => groupWordingOf(machineWording(name))
+export const machineGroupWording = (name: string): GroupWording => namedGroupWording(machineWording(name))

@@ -51,7 +51,7 @@ let canWrite: boolean | null = null
 let reused: WeakRef<Buffer> | undefined
 
 /**
- * Given a path, Node calls `fs.openSync`, which `noteReads` may have wrapped to find the files of a user's code.
+ * Given a path, Node calls `fs.openSync`, which `trackReads` may have wrapped to find the files of a user's code.
  * @returns bytes that are valid until the next call
  */
 function readUnnoticed(path: string): Buffer {

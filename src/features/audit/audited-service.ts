@@ -4,8 +4,13 @@ import type { RpcContext, RpcHandler, RpcService } from '../../distributed/rpc/s
 import { actionOfCall } from '../../distributed/trust/audit/audited-calls.ts'
 import { shortText } from '../../node/control/signing/control-actions.ts'
 import { type ErrorCode, StackError } from '../../stack/base/errors.ts'
-import { type Audit, type AuditAction, type AuditAsker, recordedAskers } from '../../stack/transport/audit.ts'
-import { knownCall } from './calls.ts'
+import {
+  type Audit,
+  type AuditAction,
+  type AuditAsker,
+  recordedRequesters,
+} from '../../stack/transport/audit.ts'
+import { findAuditedCall } from './calls.ts'
 
 interface CallResult {
   readonly refusal?: string | { readonly code: string }
@@ -13,17 +18,17 @@ interface CallResult {
 }
 
 /** @returns the code of a refusal; empty for success */
-function failureIn(result: unknown): string {
+function refusalCode(result: unknown): string {
   if (typeof result === 'string') return /^[\w-]*/.exec(result)![0]
   if (Array.isArray(result)) {
-    const failures = result.map(failureIn)
+    const failures = result.map(refusalCode)
     return shortText(
       failures.flatMap((failure, at) => (failure === '' ? [] : `change ${at + 1}: ${failure}`)).join(', '),
     )
   }
   const { refusal = '', done } = (result ?? {}) as CallResult
   if (done?.result.succeeded === false) return 'compare'
-  return typeof refusal === 'string' ? failureIn(refusal) : refusal.code
+  return typeof refusal === 'string' ? refusalCode(refusal) : refusal.code
 }
 
 export const codeOf = (error: unknown): ErrorCode => (error instanceof StackError ? error.code : 'ERR_HOST')
@@ -35,7 +40,7 @@ export function auditedService(
   service: RpcService,
 ): RpcService {
   const audited = (handler: RpcHandler): RpcHandler => {
-    const call = knownCall(handler.procedure)
+    const call = findAuditedCall(handler.procedure)
     if (call?.rule === undefined) return handler
     const { refusal, outcome } = call.rule
     const handle: RpcHandler['handle'] = (argument, context) => {
@@ -44,7 +49,7 @@ export function auditedService(
       const run = async (entry: number): Promise<unknown> => {
         try {
           const result = await handler.handle(argument, context)
-          const failure = failureIn(result)
+          const failure = refusalCode(result)
           if (failure !== '') audit.failed(entry, failure)
           else if (outcome !== undefined) audit.record(outcome(result, entry)).catch(() => {})
           return result
@@ -55,7 +60,7 @@ export function auditedService(
       }
       const requester = requesterOf(action, context)
       if (requester.request !== undefined && typeof argument === 'object')
-        recordedAskers.set(argument!, requester)
+        recordedRequesters.set(argument!, requester)
       return audit.record(action, requester).then(run, refusal && (error => refusal(error, argument)))
     }
     return { ...handler, handle }

@@ -5,4 +5,4 @@ import { STORE_CALLS } from '../../distributed/trust/audit/store-calls.ts'
 import { CENTRE_CALLS } from '../centre/service/protocol/audited.ts'
 import { JOB_CALLS } from '../cluster/service/jobs/audited.ts'
 
-export const knownCall = callFinder([...STORE_CALLS, ...JOB_CALLS, ...CENTRE_CALLS])
+export const findAuditedCall = callFinder([...STORE_CALLS, ...JOB_CALLS, ...CENTRE_CALLS])

@@ -12,9 +12,9 @@ export const auditFeature: ProductFeature = {
   ...auditInNode,
   keys: { audit: auditSchema },
   keysBefore: 'services',
-  check({ audit, trust }: ProductConfig, say) {
+  check({ audit, trust }: ProductConfig, report) {
     if (audit !== undefined && trust === undefined)
-      say(['audit'], "the log is signed with the node's certificate: add trust: {root, certificate, key}")
+      report(['audit'], "the log is signed with the node's certificate: add trust: {root, certificate, key}")
   },
   effects: { writes: ['audit.directory'] },
   routes: [

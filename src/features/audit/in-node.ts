@@ -2,7 +2,7 @@
 
 import type { NodeFeature } from '../../node/node-feature.ts'
 import type { StartContext } from '../../node/steps.ts'
-import { barInspector } from '../../stack/host/process/inspector-bar.ts'
+import { blockInspector } from '../../stack/host/process/inspector-block.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
 import type { ProductNode } from '../shared/product-types.ts'
 import { credentialsOf } from '../trust/in-node.ts'
@@ -15,7 +15,7 @@ export const auditLogOf = ({ runtime }: ProductNode): NodeAudit | null => audits
 
 async function openLog(node: ProductNode, { directory, modules }: StartContext): Promise<void> {
   if (node.config.audit!.requireSigned)
-    barInspector(`${node.name} accepts only signed changes (audit.requireSigned)`)
+    blockInspector(`${node.name} accepts only signed changes (audit.requireSigned)`)
   const { NodeAudit } = await import('./node-audit.ts')
   const { config, runtime } = node
   audits.set(runtime, await NodeAudit.start(node, config.audit!, credentialsOf(runtime)!, directory))

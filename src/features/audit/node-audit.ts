@@ -9,13 +9,13 @@ import { RequestCheck } from '../../distributed/trust/audit/request-check.ts'
 import { identityOf, parseCertificates } from '../../distributed/trust/certificates/certificate.ts'
 import { CertificateError } from '../../distributed/trust/certificates/faults.ts'
 import type { Credentials } from '../../distributed/trust/credentials.ts'
-import { contentOf, controlAction } from '../../node/control/signing/control-actions.ts'
+import { controlAction, signedContent } from '../../node/control/signing/control-actions.ts'
 import type { RequestTarget } from '../../node/control/signing/signed-request.ts'
 import { SIGNATURE_HEADER } from '../../node/control/signing/signed-request.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import type { Disk } from '../../stack/machine/disk.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
-import { type AuditAction, type AuditAsker, networkAsker, setAudit } from '../../stack/transport/audit.ts'
+import { type AuditAction, type AuditAsker, networkRequester, setAudit } from '../../stack/transport/audit.ts'
 import { auditedService, codeOf } from './audited-service.ts'
 import type { AuditConfig } from './options.ts'
 import { describeRpc } from './rpc-actions.ts'
@@ -86,7 +86,7 @@ export class NodeAudit {
     const call = { method: request.method!, target: request.url!, body }
     const action = controlAction(call, describeRpc)
     if (action === null) return await run()
-    const requester = await this.requesterOf(request, action, contentOf(call))
+    const requester = await this.requesterOf(request, action, signedContent(call))
     const entry = await this.log.record(action, requester).catch(error => {
       // A full disk must not keep a node from ending.
       if (action.action === 'control.shutdown') return 0
@@ -105,10 +105,10 @@ export class NodeAudit {
    * out, and a wrong clock or another version of Putnext must not stop its calls.
    */
   private readonly callerOf = (action: AuditAction, context: RpcContext): AuditAsker => {
-    const vouched = networkAsker(context.principal.identity ?? null, context.peer)
+    const vouched = networkRequester(context.principal.identity ?? null, context.peer)
     if (!context.signature) return vouched
     try {
-      const signed = this.check.requesterOf(context.signature.text, action, context.signature.args)
+      const signed = this.check.verifyRequester(context.signature.text, action, context.signature.args)
       if (signed.by === vouched.by) return signed
       throw new StackError('ERR_ACCESS', `it is that of ${signed.by}`)
     } catch (error) {
@@ -128,7 +128,7 @@ export class NodeAudit {
   ): Promise<AuditAsker> {
     const header = headers[SIGNATURE_HEADER]
     try {
-      if (typeof header === 'string') return this.check.requesterOf(header, action, content)
+      if (typeof header === 'string') return this.check.verifyRequester(header, action, content)
       if (!this.requiresSigned) return LOCAL_USER
       throw new StackError('ERR_ACCESS', 'this node accepts only signed changes', {
         hint: 'get a ticket first: putnext login',

@@ -3,7 +3,7 @@
 import { actionOfBytes } from '../../distributed/trust/audit/audited-calls.ts'
 import type { RpcOptions } from '../../node/control/rpc-messages.ts'
 import type { AuditAction } from '../../stack/transport/audit.ts'
-import { knownCall } from './calls.ts'
+import { findAuditedCall } from './calls.ts'
 
 /** Commands reach the store and jobs through the node, so their signature can cover the very change. */
 export function describeRpc(
@@ -11,7 +11,7 @@ export function describeRpc(
   otherwise: AuditAction,
 ): AuditAction | null {
   if (procedure === 0) return null
-  const call = knownCall({ program, version, procedure })
+  const call = findAuditedCall({ program, version, procedure })
   if (call === undefined) return otherwise
   try {
     const found = actionOfBytes(call, Buffer.from(args, 'base64'))

@@ -4,7 +4,7 @@ import { accessSync, constants, mkdirSync } from 'node:fs'
 import { setTimeout } from 'node:timers/promises'
 import { checkNodeConfig } from '../../node/config/config.ts'
 import type { Features } from '../../node/features.ts'
-import { dhcpOf } from '../../node/links/given-addresses.ts'
+import { dhcpOf } from '../../node/links/dynamic-addresses.ts'
 import { isReachable } from '../../node/network/live-addresses.ts'
 import { Node } from '../../node/node.ts'
 import { backoff } from '../../stack/base/delay.ts'
@@ -14,7 +14,7 @@ import { LinkControl } from '../../stack/host/netlink/links.ts'
 import { loadShim } from '../../stack/host/shim.ts'
 import type { SocketHost } from '../../stack/socket/host.ts'
 import { LEASE_FILE } from './boot-files.ts'
-import { type Enrolment, type EnrolmentSite, enrol, mayPass, nameOfMac } from './enrol.ts'
+import { type Enrolment, type EnrolmentContext, enrol, isTransient, nameOfMac } from './enrol.ts'
 
 const LINK = 'lan'
 /** Pauses between attempts, in ms: each is twice the one before. */
@@ -28,7 +28,7 @@ interface BareHost extends AsyncDisposable {
   offered(): string
 }
 
-interface BootAttempt extends Pick<EnrolmentSite, 'signal' | 'note'> {
+interface BootAttempt extends Pick<EnrolmentContext, 'signal' | 'note'> {
   /** The network card that the node gets; undefined to use the kernel's sockets. */
   readonly device: string | undefined
   readonly timeoutMs: number
@@ -54,22 +54,22 @@ export async function firstBoot(
   const end = performance.now() + timeoutMs
   if (device !== undefined) note(`asking for an address on ${device}, as ${given.mac}`)
   await using bare = await (device === undefined ? onMachine() : onDevice(features, given, device))
-  for (let failures = 0, shown = ''; ; failures++) {
+  for (let failures = 0, lastMessage = ''; ; failures++) {
     const pauseMs = backoff(PAUSE_FIRST_MS, PAUSE_MAX_MS, failures)
     try {
       return await enrol(features, given, { host: bare.host, offered: bare.offered(), signal, note })
     } catch (error) {
       signal.throwIfAborted()
-      if (!mayPass(error) || performance.now() + pauseMs > end) throw error
-      if (error.message !== shown) note(`${error.message}; trying again`)
-      shown = error.message
+      if (!isTransient(error) || performance.now() + pauseMs > end) throw error
+      if (error.message !== lastMessage) note(`${error.message}; trying again`)
+      lastMessage = error.message
     }
     await setTimeout(pauseMs, null, { signal }).catch(() => signal.throwIfAborted())
   }
 }
 
 /** @returns the card's own hardware address, unless the kernel uses the card too */
-export function cardMac(device: string | undefined): string | null {
+export function nicMac(device: string | undefined): string | null {
   if (device === undefined) return null
   using control = new LinkControl(loadShim())
   const { hardwareAddress } = control.get(device)

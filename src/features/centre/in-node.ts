@@ -1,6 +1,6 @@
 /** The centre in a node: the follower of a managed one, and the metrics of a centre. */
 
-import { KEEPER_VARIABLE } from '../../node/base/keeper-variable.ts'
+import { SUPERVISOR_VARIABLE } from '../../node/base/supervisor-variable.ts'
 import type { NodeFeature } from '../../node/node-feature.ts'
 import { gauge, type MetricFamily } from '../../node/status/metrics.ts'
 import type { StartContext } from '../../node/steps.ts'
@@ -10,7 +10,7 @@ import type { ProductConfig, ProductNode } from '../shared/product-types.ts'
 import type { ManagedOptions } from './managed/image.ts'
 import type { ManagedNode, NodeFollower } from './managed/node-parts.ts'
 import { centre as centreService } from './service/declaration.ts'
-import { NODE_TROUBLES } from './service/protocol/overview.ts'
+import { NODE_PROBLEMS } from './service/protocol/overview.ts'
 
 const followers = new WeakMap<Runtime, NodeFollower>()
 
@@ -28,14 +28,18 @@ async function openFollower(node: ManagedNode, start: StartContext): Promise<voi
 function gauges({ services }: ProductNode): MetricFamily[] {
   const centre = services.find(centreService)?.running
   const { nodes, upgrade } = centre?.term?.fleet() ?? {}
-  const troubled = NODE_TROUBLES.map(trouble => ({
+  const problemSamples = NODE_PROBLEMS.map(trouble => ({
     labels: { trouble },
     value: nodes?.filter(({ troubles }) => troubles.some(each => each.trouble === trouble)).length ?? 0,
   }))
   return [
     gauge('putnext_centre_active', 'Whether this centre is the active one.', centre && centre.term !== null),
     gauge('putnext_centre_nodes', 'Nodes that the centre knows.', nodes?.length),
-    gauge('putnext_centre_troubled_nodes', 'Nodes by their state in "centre status".', nodes && troubled),
+    gauge(
+      'putnext_centre_troubled_nodes',
+      'Nodes by their state in "centre status".',
+      nodes && problemSamples,
+    ),
     gauge(
       'putnext_upgrade_state',
       'The upgrade that runs, or else the last one; always 1.',
@@ -47,11 +51,11 @@ function gauges({ services }: ProductNode): MetricFamily[] {
 export const centreInNode: Partial<NodeFeature> = {
   agent: {
     joinSupervisor: async env =>
-      env[KEEPER_VARIABLE] === undefined
+      env[SUPERVISOR_VARIABLE] === undefined
         ? null
-        : (await import('./keeper/supervised-child.ts')).joinSupervisor(),
+        : (await import('./supervisor/supervised-child.ts')).joinSupervisor(),
     manages: (config: ProductConfig) => config.centre !== undefined,
-    loadSupervisor: async () => (await import('./keeper/keep-node.ts')).keepNode,
+    loadSupervisor: async () => (await import('./supervisor/supervise-node.ts')).superviseNode,
     insteadOfServices: openFollower,
     started: node => followerOf(node)?.start(),
     serving: node => followerOf(node)?.serving,

@@ -113,8 +113,8 @@ export async function rpcCalls(
       ? await RpcClient.connect(host, options)
       : checkedClient(host, { ...options, port }, expectStore(BigInt(request.store), onFound)))
   // On abort, stop waiting for a server that may never be reached.
-  const giveUp = () => client.close()
-  signal.addEventListener('abort', giveUp)
+  const abort = () => client.close()
+  signal.addEventListener('abort', abort)
   try {
     await client.ready().catch(error => {
       // A store that failed the check is reported with the call, which the closed client refuses.
@@ -125,14 +125,14 @@ export async function rpcCalls(
     const procedure = rawProcedure(request)
     for (let sequence = 1; sequence <= request.count && !signal.aborted; sequence++) {
       const startedAt = performance.now()
-      const line = await one(client, procedure, args, sequence, signal)
+      const line = await callOnce(client, procedure, args, sequence, signal)
       if (signal.aborted) return
       report({ ...line, ...found, ...(carrier === 'tcp' ? {} : { carrier }) })
       const rest = request.intervalMs - (performance.now() - startedAt)
       if (sequence < request.count && rest > 0) await delay(rest, undefined, { signal }).catch(() => {})
     }
   } finally {
-    signal.removeEventListener('abort', giveUp)
+    signal.removeEventListener('abort', abort)
     client.close()
   }
 }
@@ -147,23 +147,23 @@ function withEndpoint(
   isRegistered: boolean,
 ): unknown {
   if (!(error instanceof StackError) || error.code !== 'ERR_CONN_REFUSED') return error
-  const explained = (message: string, hint: string) =>
+  const rewrap = (message: string, hint: string) =>
     new StackError(error.code, message, { cause: error, hint })
   if (port !== undefined) {
     const hint =
       program === RPCBIND_PROGRAM
         ? 'without an rpcbind a server is reached by its own port: --port'
         : `"putnext rpc info ${address}" shows what an rpcbind there knows`
-    return explained(`nothing listens at ${address} on ${transport} port ${port}`, hint)
+    return rewrap(`nothing listens at ${address} on ${transport} port ${port}`, hint)
   }
-  if (!isRegistered) return explained(`no rpcbind listens at ${address}`, "give the server's port: --port")
-  return explained(
+  if (!isRegistered) return rewrap(`no rpcbind listens at ${address}`, "give the server's port: --port")
+  return rewrap(
     `nothing listens at ${address} where its rpcbind says that program ${program} is`,
     'the server is gone, and did not unregister from its rpcbind: start it',
   )
 }
 
-async function one(
+async function callOnce(
   client: RpcClient,
   procedure: RpcProcedure<Uint8Array, Uint8Array>,
   args: Uint8Array,

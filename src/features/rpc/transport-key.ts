@@ -10,13 +10,13 @@ export const transportKey = (text: string) =>
     v.description(text),
   )
 
-const ofNode = transportKey(
+const nodeTransportKey = transportKey(
   'Name of the transport that carries RPC, and so the store, Raft and the services that use them (tcp). ' +
     'List its file under modules',
 )
 
 export const transportHooks: Partial<NodeFeature> = {
-  keys: { transport: ofNode },
+  keys: { transport: nodeTransportKey },
   keysBefore: 'services',
   check({ kind, transport = 'tcp' }: ProductConfig, reportError) {
     if (kind === 'switch' && transport !== 'tcp') reportError(['transport'], 'a switch has no transports')

@@ -1,5 +1,5 @@
 /** Makes a node's RPC use the transport that its file names. */
-import { declaredServices, placedServices } from '../../node/config/services.ts'
+import { declaredServices, serviceInstances } from '../../node/config/services.ts'
 import type { Features } from '../../node/features.ts'
 import { loadModuleFile, trialCode } from '../../node/modules/module-loader.ts'
 import { StackError } from '../../stack/base/errors.ts'
@@ -10,11 +10,11 @@ import type { ProductNode } from '../shared/product-types.ts'
 
 /** The usual ports of the services, and those that the file names. Any other is checked when it is first called. */
 function calledPorts({ features, config }: ProductNode): Set<number> {
-  const usual = declaredServices(features).map(([, { rpcPort }]) => rpcPort)
-  const named = placedServices(features, config.services)
+  const defaultPorts = declaredServices(features).map(([, { rpcPort }]) => rpcPort)
+  const named = serviceInstances(features, config.services)
     .filter(({ info }) => info.rpcPort !== undefined)
     .map(({ entry }) => (entry as { port?: number }).port)
-  return new Set([config.cluster?.port, ...usual, ...named].filter(port => port !== undefined))
+  return new Set([config.cluster?.port, ...defaultPorts, ...named].filter(port => port !== undefined))
 }
 
 function unknownTransport(name: string, reliable: readonly { readonly name: string }[]): StackError {

@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest'
 import { FEATURES } from '../../entry/features.ts'
 import { parseNodeConfig } from '../../entry/node.ts'
-import { servicesText } from '../../node/config/services-text.ts'
+import { formatServices } from '../../node/config/services-text.ts'
 
 const HEAD = 'version: 1\nname: n1\n'
 
@@ -35,7 +35,7 @@ describe('the services of the distributed layer', () => {
       dns: { domain: 'lan', port: 53, ttl: 5, forward: [] },
       mapreduce: null,
     })
-    expect(servicesText(FEATURES, services)).toBe(
+    expect(formatServices(FEATURES, services)).toBe(
       'iperf 5201/tcp, rpcbind 111/tcp+udp, witness 7382/tcp, store 7379/tcp, etcd 2380/tcp, dns 53/tcp+udp, names, member of shop',
     )
   })
@@ -44,7 +44,9 @@ describe('the services of the distributed layer', () => {
     const list = parseNodeConfig(`${HEAD}services: [echo, iperf, rpcbind]\n`, 'n.yaml')
     const map = parseNodeConfig(`${HEAD}services: {echo: true, iperf: true, rpcbind: true}\n`, 'n.yaml')
     expect(list.services).toEqual(map.services)
-    expect(servicesText(FEATURES, list.services)).toBe('echo 7/tcp+udp, iperf 5201/tcp, rpcbind 111/tcp+udp')
+    expect(formatServices(FEATURES, list.services)).toBe(
+      'echo 7/tcp+udp, iperf 5201/tcp, rpcbind 111/tcp+udp',
+    )
     const empty = parseNodeConfig(`${HEAD}services: {echo: {}, iperf: {}, rpcbind: {}}\n`, 'n.yaml')
     expect(empty.services).toEqual(list.services)
   })

@@ -29,9 +29,9 @@ async function postCall({ node, body, signal }: RouteContext): Promise<MachineCa
   if (running === undefined) {
     const { stateMachines }: ProductServices = node.config.services
     const members = stateMachines?.[machine]?.members
-    const others = all.size === 0 ? 'name a node that runs it' : `it runs ${[...all.keys()].join(', ')}`
+    const hint = all.size === 0 ? 'name a node that runs it' : `it runs ${[...all.keys()].join(', ')}`
     throw new StackError('ERR_NOT_FOUND', `${node.name} does not run the state machine ${machine}`, {
-      hint: members === undefined ? others : `name a node that does: ${members.join(', ')}`,
+      hint: members === undefined ? hint : `name a node that does: ${members.join(', ')}`,
     })
   }
   try {

@@ -13,7 +13,7 @@ export const machineMembersOf = ({ services }: ProductNode): [name: string, memb
   [...services.hostedBy(stateMachines)].map(([name, { member }]) => [name, member])
 
 /** A node that runs a machine can ask its own member, also when all the listed ones have been replaced. */
-function placesFor({ module, members = [], port }: StateMachineEntry) {
+function addressesFor({ module, members = [], port }: StateMachineEntry) {
   const own = module === undefined || members.includes('127.0.0.1') ? [] : ['127.0.0.1']
   return parseMemberAddresses([...own, ...members], port)
 }
@@ -31,7 +31,7 @@ export const stateMachinesInNode: Partial<NodeFeature> = {
   aroundServices: ({ runtime }) => ({
     prepare({ stateMachines }: ProductServices) {
       const entries = Object.entries(stateMachines ?? {})
-      configuredMembers.set(runtime, new Map(entries.map(([name, entry]) => [name, placesFor(entry)])))
+      configuredMembers.set(runtime, new Map(entries.map(([name, entry]) => [name, addressesFor(entry)])))
       return undefined
     },
   }),
@@ -41,22 +41,30 @@ export const stateMachinesInNode: Partial<NodeFeature> = {
   },
   gauges(node) {
     const all = machineMembersOf(node).map(([, member]) => member.status())
-    const ofEach = (name: string, help: string, read: (status: StateMachineStatus) => number | boolean) =>
+    const machineGauge = (
+      name: string,
+      help: string,
+      read: (status: StateMachineStatus) => number | boolean,
+    ) =>
       gauge(
         `putnext_state_machine_${name}`,
         help,
         all.map(status => ({ labels: { machine: status.name }, value: Number(read(status)) })),
       )
     return [
-      ofEach('has_leader', 'Whether this member knows a leader.', ({ hasLeader }) => hasLeader),
-      ofEach('is_leader', 'Whether this member leads.', ({ role }) => role === 'leader'),
-      ofEach(
+      machineGauge('has_leader', 'Whether this member knows a leader.', ({ hasLeader }) => hasLeader),
+      machineGauge('is_leader', 'Whether this member leads.', ({ role }) => role === 'leader'),
+      machineGauge(
         'fault',
         'Whether its state or version keeps this member from serving.',
         one => one.fault !== null,
       ),
-      ofEach('applied', 'Index of the last entry that this member has applied.', ({ applied }) => applied),
-      ofEach('sessions', 'Number of the sessions of clients.', ({ sessions }) => sessions),
+      machineGauge(
+        'applied',
+        'Index of the last entry that this member has applied.',
+        ({ applied }) => applied,
+      ),
+      machineGauge('sessions', 'Number of the sessions of clients.', ({ sessions }) => sessions),
     ]
   },
 }

@@ -1,7 +1,7 @@
 /** GET /access: the ports of a running node, and the callers that each admits. */
 
 import type { TlsTrust } from '../../distributed/trust/tls/enable.ts'
-import { type PlacedService, placedServices, portsOf } from '../../node/config/services.ts'
+import { type PlacedService, portsOf, serviceInstances } from '../../node/config/services.ts'
 import type { Features } from '../../node/features.ts'
 import { kernelAddressOf } from '../../node/services/options.ts'
 import { ANYONE, listeningPorts, type PortAccess, tunnelPorts } from '../../node/status/port-access.ts'
@@ -51,7 +51,7 @@ export async function describeAccess(node: ProductNode): Promise<NodeAccess> {
     const isOpenToAll = config.trust === undefined && one.callers === ANYONE
     return { ...one, ...(address !== undefined && { address }), ...(isOpenToAll && { callers }) }
   })
-  const others = open
+  const undeclared = open
     .filter(one => !declared.some(other => isSamePort(one, other) && one.address === other.address))
     .map(one =>
       one.state === 'sealed' ? { ...one, callers: callersOf(node.features, config, one.service) } : one,
@@ -63,7 +63,7 @@ export async function describeAccess(node: ProductNode): Promise<NodeAccess> {
     trust: config.trust !== undefined,
     ports: [
       ...declared,
-      ...others.map(one => named(one, declared, config)),
+      ...undeclared.map(one => nameUndeclaredPort(one, declared, config)),
       ...forwardedPorts(config),
       ...tunnels,
     ],
@@ -89,7 +89,7 @@ function addressesOf({ info, options, entry }: PlacedService, { trust, transport
 
 function declaredPorts(features: Features, config: ProductConfig): PortAccess[] {
   const hasTrust = config.trust !== undefined
-  return placedServices(features, config.services).flatMap(owner =>
+  return serviceInstances(features, config.services).flatMap(owner =>
     addressesOf(owner, config).flatMap(({ plain = false, ...endpoint }): PortAccess[] => {
       const [name, info] = [owner.hosted ?? owner.name, owner.info]
       if (!hasTrust) {
@@ -99,10 +99,10 @@ function declaredPorts(features: Features, config: ProductConfig): PortAccess[] 
       const callers = info.underTrust?.hasOwnTls !== true ? callersOf(features, config, name) : ANYONE
       if (endpoint.protocol === 'tcp' && !plain) {
         const from = ownFrom(owner, config)
-        const others = Object.keys(info.underTrust?.rules ?? {}).filter(rule => rule !== name)
+        const otherRules = Object.keys(info.underTrust?.rules ?? {}).filter(rule => rule !== name)
         return [
           { service: name, ...endpoint, state: 'sealed', callers, ...(Array.isArray(from) && { from }) },
-          ...others.map(
+          ...otherRules.map(
             (service): PortAccess => ({
               service,
               ...endpoint,
@@ -120,7 +120,7 @@ function declaredPorts(features: Features, config: ProductConfig): PortAccess[] 
 }
 
 /** Names a port that a service opens without declaring it: the UDP port of an RPC server, or a balancer's. */
-function named(
+function nameUndeclaredPort(
   one: PortAccess,
   declared: readonly PortAccess[],
   { services, trust }: ProductConfig,
@@ -157,7 +157,9 @@ const forwardedPorts = ({ services }: ProductConfig): PortAccess[] =>
 async function certificatesOf({ runtime }: ProductNode): Promise<CertificateValidity[]> {
   const credentials = (trustOf(runtime) as TlsTrust | null)?.credentials
   if (credentials === undefined) return []
-  const { holderOf, parseCertificates } = await import('../../distributed/trust/certificates/certificate.ts')
+  const { quoteHolder, parseCertificates } = await import(
+    '../../distributed/trust/certificates/certificate.ts'
+  )
   const chain = credentials.own === null ? [] : parseCertificates(credentials.own.chain)
   const nowMs = runtime.wallMs()
   return [...chain, ...parseCertificates(credentials.roots)].map((certificate, at) => {
@@ -165,7 +167,7 @@ async function certificatesOf({ runtime }: ProductNode): Promise<CertificateVali
     const leftMs = untilMs - nowMs
     return {
       role: at >= chain.length ? 'root' : at === 0 ? 'own' : 'authority',
-      name: holderOf(certificate),
+      name: quoteHolder(certificate),
       untilMs,
       leftMs,
       isNearEnd: leftMs < Math.min(WARN_MS_MAX, (untilMs - fromMs) / 5),

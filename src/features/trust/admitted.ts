@@ -2,7 +2,7 @@
 
 import type { PlacedService } from '../../node/config/services.ts'
 import { isGuarded } from '../../node/services/declaration.ts'
-import { ANYONE, ownCallers } from '../../node/status/port-access.ts'
+import { ANYONE, implicitCallers } from '../../node/status/port-access.ts'
 import { type Callers, DEFAULT_CALLERS } from '../../stack/socket/caller-gate.ts'
 import type { ProductConfig } from '../shared/product-types.ts'
 
@@ -12,8 +12,10 @@ export function ownFrom({ name, info, entry }: PlacedService, config: ProductCon
   const fromOf = (options: unknown) => (options as { readonly from?: Callers } | null)?.from
   const own = fromOf(entry) ?? (name === 'etcd' ? fromOf(config.services.store) : undefined)
   if (own === 'anyone' || !own?.includes(DEFAULT_CALLERS)) return own
-  const usual = config.trust === undefined ? (config.from ?? []) : 'anyone'
-  return usual === 'anyone' ? usual : own.flatMap(one => (one === DEFAULT_CALLERS ? usual : one))
+  const defaultCallers = config.trust === undefined ? (config.from ?? []) : 'anyone'
+  return defaultCallers === 'anyone'
+    ? defaultCallers
+    : own.flatMap(one => (one === DEFAULT_CALLERS ? defaultCallers : one))
 }
 
 /** The callers of a port on a node without `trust`. */
@@ -33,5 +35,5 @@ export function admittedBy(
       : name === 'console'
         ? []
         : ['its members', ...(name === 'jobs' ? jobs!.submitters : [])]
-  return [...new Set([...ownCallers(isKernel), ...others, ...from])]
+  return [...new Set([...implicitCallers(isKernel), ...others, ...from])]
 }

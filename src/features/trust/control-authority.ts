@@ -8,12 +8,12 @@ import { StackError } from '../../stack/base/errors.ts'
 import { authorityOf } from './in-node.ts'
 import type { JoinRequest } from './service/authority/client/join.ts'
 import { canonicalSubject } from './service/authority/policy.ts'
-import { shownOf } from './service/authority/records.ts'
+import { toShownCertificate } from './service/authority/records.ts'
 import type { AuthorityService } from './service/authority/service.ts'
 import { REVOCATION_REASONS } from './service/authority/settings.ts'
 
 const CODE_MS_MAX = 7 * 86_400_000
-const BY = 'the control port'
+const REQUESTER = 'the control port'
 
 const subject = v.pipe(
   v.string(),
@@ -57,16 +57,16 @@ function requireAuthority({ node }: RouteContext): AuthorityService {
 async function postCode(context: RouteContext): Promise<unknown> {
   const { lifetimeMs, ...grant } = context.body as v.InferOutput<typeof codeRequest>
   const authority = requireAuthority(context)
-  const code = await authority.makeCode(grant, BY, lifetimeMs)
+  const code = await authority.makeCode(grant, REQUESTER, lifetimeMs)
   return { ...code, root: authority.root.fingerprint, authority: authority.address }
 }
 
 async function postRevoke(context: RouteContext): Promise<unknown> {
   const { target, reason } = context.body as v.InferOutput<typeof revokeRequest>
   const authority = requireAuthority(context)
-  const revoked = await authority.revoke(target, reason, BY)
+  const revoked = await authority.revoke(target, reason, REQUESTER)
   const { unconfirmed = [] } = authority.list()
-  return { revoked: revoked.map(shownOf), withinMs: authority.refreshMs, unconfirmed }
+  return { revoked: revoked.map(toShownCertificate), withinMs: authority.refreshMs, unconfirmed }
 }
 
 async function postJoin({ node, body, signal }: RouteContext): Promise<JoinedFiles> {

@@ -5,7 +5,7 @@ import type {
   HeldCredentials,
 } from '../../distributed/trust/certificates/held-credentials.ts'
 import { integrityModule } from '../../distributed/trust/integrity/integrity.ts'
-import { readKeyWord } from '../../distributed/trust/signatures/key-word.ts'
+import { readKeyWord } from '../../distributed/trust/signatures/encoded-key.ts'
 import type { TlsTrust } from '../../distributed/trust/tls/enable.ts'
 import type { NodeFeature } from '../../node/node-feature.ts'
 import type { NodeSecurity, SecuredNode } from '../../node/security.ts'
@@ -47,7 +47,7 @@ async function renewal(node: ProductNode, { machine, directory }: StartContext):
 
 const FOLLOW_CREDENTIALS = processorTask<CredentialState>('trust.credentials')
 /** On a further processor: the last credentials that the first has sent. */
-let followed: CredentialState | null = null
+let lastCredentials: CredentialState | null = null
 
 function gauges(node: ProductNode): MetricFamily[] {
   const untilMs = (node.config.trust && credentialsOf(node.runtime)?.ownUntilMs) ?? null
@@ -85,9 +85,10 @@ const security: NodeSecurity = {
     credentials.onChange()
   },
   async followCredentials(node: SecuredNode & { config: ProductConfig }) {
-    if (node.config.trust !== undefined) (await import('./start-trust.ts')).followTrust(node, followed!)
+    if (node.config.trust !== undefined)
+      (await import('./start-trust.ts')).followTrust(node, lastCredentials!)
   },
-  programFacts: ({ trust }: ProductConfig) => trust && { trust: { plain: trust.plain ?? [] } },
+  programFields: ({ trust }: ProductConfig) => trust && { trust: { plain: trust.plain ?? [] } },
   makeMockIssuer: async () => (await import('./mock-issuer.ts')).makeMockIssuer(),
 }
 
@@ -95,7 +96,7 @@ export const trustInNode: Partial<NodeFeature> = {
   builtinModules: [integrityModule],
   joinProcessor({ runtime, processors }) {
     processors!.handle(FOLLOW_CREDENTIALS, state => {
-      followed = state
+      lastCredentials = state
       credentialsOf(runtime)?.follow(state)
     })
   },

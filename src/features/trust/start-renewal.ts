@@ -90,10 +90,10 @@ async function remoteSource(
     isOnHost && isOutside
       ? (await import('../../node/network/machine-sockets.ts')).machineSockets(runtime)
       : node
-  const ending = new AbortController()
-  runtime.ends.add(() => ending.abort())
-  const trust = undatedTrust(host, credentials, () => remote.doubt())
-  const remote: RemoteAuthority = new RemoteAuthority(host, url, trust, ending.signal)
+  const controller = new AbortController()
+  runtime.ends.add(() => controller.abort())
+  const trust = undatedTrust(host, credentials, () => remote.markStale())
+  const remote: RemoteAuthority = new RemoteAuthority(host, url, trust, controller.signal)
   return remote
 }
 

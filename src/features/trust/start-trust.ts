@@ -20,7 +20,7 @@ import { HostMachine } from '../../stack/machine/host.ts'
 import type { Machine } from '../../stack/machine/machine.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
 import { trustOf } from '../../stack/transport/trust.ts'
-import { knownCall } from '../audit/calls.ts'
+import { findAuditedCall } from '../audit/calls.ts'
 import type { ProductConfig, ProductServices } from '../shared/product-types.ts'
 import type { TrustConfig } from './options.ts'
 import { logCertificateProblems } from './own-certificate.ts'
@@ -82,5 +82,5 @@ function useCredentials(runtime: Runtime, credentials: HeldCredentials, allow: T
     allow,
     isSelf: peer => credentials.isSelf(peer),
   })
-  signCalls(runtime, credentials, knownCall)
+  signCalls(runtime, credentials, findAuditedCall)
 }

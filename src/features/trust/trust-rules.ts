@@ -1,6 +1,6 @@
 /** The rules of a node with `trust`: those of its file, and the defaults that its services declare. */
 
-import { configured, declaredServices } from '../../node/config/services.ts'
+import { configuredServices, declaredServices } from '../../node/config/services.ts'
 import type { Features } from '../../node/features.ts'
 import type { NodeFeature } from '../../node/node-feature.ts'
 import { didYouMean } from '../../stack/base/text/did-you-mean.ts'
@@ -14,7 +14,7 @@ export const DEFAULT_CALLERS: readonly string[] = ['node:*', 'person:*', 'balanc
 
 /** The services that admit only nodes, each with the reason. */
 const nodesOnly = (features: Features, services: ProductServices): [name: string, reason: string][] =>
-  configured(features, services).flatMap(({ name, info, options }) => {
+  configuredServices(features, services).flatMap(({ name, info, options }) => {
     const reason = info.underTrust?.onlyNodes?.(options) ?? null
     return reason === null ? [] : [[name, reason]]
   })
@@ -25,7 +25,7 @@ export function withDefaultRules(features: Features, services: ProductServices, 
     return { ...underTrust?.rules, ...(inherited === undefined ? {} : { [name]: inherited }) }
   })
   // These do for a caller whatever it asks, so a certificate that was issued for another purpose is not enough.
-  const closed = configured(features, services).flatMap(({ name, info, options }) =>
+  const closed = configuredServices(features, services).flatMap(({ name, info, options }) =>
     info.underTrust?.obeysCallers === true ? (info.underTrust.hosted?.(options) ?? [name]) : [],
   )
   return Object.assign(

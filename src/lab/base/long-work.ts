@@ -1,7 +1,7 @@
 /** Synchronous work for each node of a large lab. It can be interrupted, and reports how far it has come. */
 
 /** Longest time without any output, in ms. */
-const SILENCE_MS = 2_000
+const PROGRESS_MS = 2_000
 
 export interface LongWork {
   readonly say?: ((text: string) => void) | undefined
@@ -16,13 +16,13 @@ export async function yieldToLoop(signal: AbortSignal | undefined): Promise<void
 
 /**
  * Calls `act` for each item in turn.
- * @param what - the words after "3 of 10"
+ * @param label - the words after "3 of 10"
  * @param now - returns the time in ms
  * @throws the signal's reason
  */
 export async function stepThrough<T>(
   items: readonly T[],
-  what: string,
+  label: string,
   { say, signal }: LongWork,
   act: (item: T) => void,
   now: () => number = () => performance.now(),
@@ -30,9 +30,9 @@ export async function stepThrough<T>(
   let reportedAt = now()
   for (const [done, item] of items.entries()) {
     await yieldToLoop(signal)
-    if (now() - reportedAt >= SILENCE_MS) {
+    if (now() - reportedAt >= PROGRESS_MS) {
       reportedAt = now()
-      say?.(`${done} of ${items.length} ${what}`)
+      say?.(`${done} of ${items.length} ${label}`)
     }
     act(item)
   }

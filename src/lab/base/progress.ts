@@ -8,12 +8,12 @@ const SMALL_LAB = 12
 /** Minimum interval between count updates, in ms. */
 const COUNT_EVERY_MS = 1_000
 /** Longest time without any output, in ms. */
-const SILENCE_MS = 5_000
+const PROGRESS_MS = 5_000
 const NAMED_MAX = 4
 
 export class LabProgress {
   private readonly total: number
-  private readonly say: (text: string) => void
+  private readonly log: (text: string) => void
   private readonly now: () => number
   /** Description of each node's pending step, in start order. */
   private readonly waiting = new Map<string, string>()
@@ -23,23 +23,23 @@ export class LabProgress {
   /** @param now - returns the time in milliseconds */
   constructor(total: number, report: (text: string) => void, now: () => number = () => performance.now()) {
     this.total = total
-    this.say = report
+    this.log = report
     this.now = now
     this.reportedAt = now()
   }
 
   private report(text: string): void {
     this.reportedAt = this.now()
-    this.say(text)
+    this.log(text)
   }
 
   private get count(): string {
     return `${this.done} of ${this.total} nodes answer`
   }
 
-  /** @param what - the awaited step, such as `n1 to answer` */
-  begin(node: string, what: string): void {
-    this.waiting.set(node, what)
+  /** @param step - the awaited step, such as `n1 to answer` */
+  begin(node: string, step: string): void {
+    this.waiting.set(node, step)
   }
 
   /** @param text - the line printed for this node in a small lab */
@@ -53,7 +53,7 @@ export class LabProgress {
 
   /** Reports the pending nodes after a long silence. Call it periodically. */
   tick(): void {
-    if (this.now() - this.reportedAt < SILENCE_MS || this.waiting.size === 0) return
+    if (this.now() - this.reportedAt < PROGRESS_MS || this.waiting.size === 0) return
     const named = [...this.waiting.values()].slice(0, NAMED_MAX)
     const more = this.waiting.size - named.length
     this.report(`${this.count}; waiting for ${named.join(', ')}${more > 0 ? ` and ${more} more` : ''}`)

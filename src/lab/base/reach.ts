@@ -36,17 +36,17 @@ function openProbe(address: string): Socket {
   return socket
 }
 
-interface Question {
+interface ProbeRequest {
   readonly address: string
   readonly deadlineMs: number
   readonly signal: AbortSignal | undefined
 }
 
 /** @returns milliseconds since the probe was sent, or null without an answer */
-function answerTo(socket: Socket, question: Question): Promise<number | null> {
-  const { address, deadlineMs, signal } = question
+function probeAddress(socket: Socket, probe: ProbeRequest): Promise<number | null> {
+  const { address, deadlineMs, signal } = probe
   return new Promise(resolve => {
-    let askedAt: number | null = null
+    let sentAt: number | null = null
     const finish = (milliseconds: number | null): void => {
       clearInterval(timer)
       socket.removeAllListeners()
@@ -55,33 +55,33 @@ function answerTo(socket: Socket, question: Question): Promise<number | null> {
       socket.close()
       resolve(milliseconds)
     }
-    const ask = (): void => {
+    const sendProbe = (): void => {
       const now = performance.now()
       if (now > deadlineMs || signal?.aborted === true) return finish(null)
-      if (askedAt !== null) return
-      askedAt = now
+      if (sentAt !== null) return
+      sentAt = now
       socket.send(new Uint8Array(1))
     }
-    const answered = (): void => finish(performance.now() - (askedAt ?? performance.now()))
-    const timer = setInterval(ask, CHECK_MS)
+    const onReply = (): void => finish(performance.now() - (sentAt ?? performance.now()))
+    const timer = setInterval(sendProbe, CHECK_MS)
     socket.on('error', (error: NodeJS.ErrnoException) => {
-      if (error.code === 'ECONNREFUSED') answered()
+      if (error.code === 'ECONNREFUSED') onReply()
     })
-    socket.on('message', answered)
+    socket.on('message', onReply)
     // Connecting fails at once if there is no route.
-    socket.connect(PROBE_PORT, address, (error?: Error) => (error ? finish(null) : ask()))
+    socket.connect(PROBE_PORT, address, (error?: Error) => (error ? finish(null) : sendProbe()))
   })
 }
 
 /** Opens all sockets before it sends any probe: a socket stays in the namespace that it was made in. */
-function askAll(
+function probeAll(
   shim: Shim,
   namespace: string,
   addresses: readonly string[],
-  question: Omit<Question, 'address'>,
+  probe: Omit<ProbeRequest, 'address'>,
 ): Promise<(number | null)[]> {
   const sockets = insideNamespace(shim, namespace, () => addresses.map(openProbe))
-  return Promise.all(sockets.map((socket, i) => answerTo(socket, { ...question, address: addresses[i]! })))
+  return Promise.all(sockets.map((socket, i) => probeAddress(socket, { ...probe, address: addresses[i]! })))
 }
 
 /**
@@ -89,7 +89,7 @@ function askAll(
  * @param namespace - path of the namespace
  * @returns round-trip times in milliseconds, null where no answer came
  */
-export function timesTo(
+export function measureRtts(
   shim: Shim,
   namespace: string,
   addresses: readonly string[],
@@ -97,5 +97,5 @@ export function timesTo(
   signal?: AbortSignal,
 ): Promise<(number | null)[]> {
   const deadlineMs = performance.now() + timeoutMs
-  return askAll(shim, namespace, addresses, { deadlineMs, signal })
+  return probeAll(shim, namespace, addresses, { deadlineMs, signal })
 }

@@ -3,7 +3,7 @@ import { Impair } from '../../stack/module/impair/impair.ts'
 import { parseImpairOptions } from '../../stack/module/impair/impair-options.ts'
 import type { Stream } from '../../stack/streams/stream.ts'
 
-const chosenOn = (stream: Stream): Impair[] =>
+const selectiveImpairs = (stream: Stream): Impair[] =>
   stream
     .instances()
     .flatMap(({ queue: { state } }) => (state instanceof Impair && state.options.only ? state : []))
@@ -13,7 +13,7 @@ export function setTrafficModules(
   stream: Stream,
   wanted: readonly { readonly only: { readonly name: string } }[],
 ): Impair[] {
-  const there = new Map(chosenOn(stream).map(one => [one.options.only!.name, one]))
+  const there = new Map(selectiveImpairs(stream).map(one => [one.options.only!.name, one]))
   for (const options of wanted) {
     const instance = there.get(options.only.name)
     there.delete(options.only.name)
@@ -21,5 +21,5 @@ export function setTrafficModules(
     else instance.change(parseImpairOptions(options))
   }
   for (const { q } of there.values()) stream.remove(q)
-  return chosenOn(stream)
+  return selectiveImpairs(stream)
 }

@@ -3,15 +3,15 @@
 const TIMEOUT_MS = 1_500
 
 /**
- * @param what - the awaited step, such as `n1 to answer`
+ * @param step - the awaited step, such as `n1 to answer`
  * @param work - the promise to wait for
  */
 export async function reportIfSlow<T>(
   report: ((text: string) => void) | undefined,
-  what: string,
+  step: string,
   work: Promise<T>,
 ): Promise<T> {
-  const timer = setTimeout(() => report?.(`waiting for ${what}`), TIMEOUT_MS)
+  const timer = setTimeout(() => report?.(`waiting for ${step}`), TIMEOUT_MS)
   try {
     return await work
   } finally {

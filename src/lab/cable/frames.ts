@@ -23,13 +23,13 @@ import { type BorrowedMblk, type Mblk, OFFLOAD_GSO } from '../../stack/streams/m
 import { messageBytes, prepend } from '../../stack/streams/mblk/message.ts'
 import { pullupmsg } from '../../stack/streams/mblk/pullup.ts'
 import { segment } from '../../stack/streams/mblk/segmentation.ts'
-import { FORGOTTEN, type MacPairs, SENT } from './mac-pairs.ts'
+import { EVICTED, type MacPairs, SENT } from './mac-pairs.ts'
 import type { CableStage, FrameSink } from './stage.ts'
 
 export const OFFLOADS = LINK_CSUM | LINK_TSO4 | LINK_TSO6 | LINK_USO
 const HEADER_BYTES_MAX = ETHERNET_HEADER_SIZE + TAGS_MAX * TAG_BYTES
 /** The EtherTypes behind which a readable IP packet can follow further headers. */
-const WRAPPINGS = new Map([
+const ENCAPSULATIONS = new Map([
   [0x8100, 'three VLAN tags'],
   [0x88a8, 'three VLAN tags'],
   [0x9100, 'a VLAN tag of type 0x9100'],
@@ -64,7 +64,7 @@ function payloadAt(mp: BorrowedMblk): number {
 const typeBefore = (mp: BorrowedMblk, at: number): number => (byteAt(mp, at - 2) << 8) | byteAt(mp, at - 1)
 
 /** True for ARP and neighbour discovery. */
-export function findsNeighbours(mp: BorrowedMblk): boolean {
+export function isNeighbourDiscovery(mp: BorrowedMblk): boolean {
   const at = payloadAt(mp)
   const type = typeBefore(mp, at)
   if (type !== ETHERTYPE_IPV6) return type === ETHERTYPE_ARP
@@ -74,8 +74,8 @@ export function findsNeighbours(mp: BorrowedMblk): boolean {
 }
 
 /** Drops a frame whose packet would go around the modules. The first such frame of a stage is logged. */
-function dropWrapped(stage: CableStage, mp: Mblk, wrapping: string): void {
-  stage.lose('wrapped')
+function dropEncapsulated(stage: CableStage, mp: Mblk, wrapping: string): void {
+  stage.countDrop('wrapped')
   freemsg(mp)
   if (stage.hasWarned) return
   stage.hasWarned = true
@@ -86,22 +86,22 @@ function dropWrapped(stage: CableStage, mp: Mblk, wrapping: string): void {
 
 /**
  * Takes the header off IP packets, whatever their addresses and VLAN.
- * @param way - `SENT` or `RECEIVED`
- * @param others - gets the frames that modules for packets do not see
+ * @param direction - `SENT` or `RECEIVED`
+ * @param nonIp - gets the frames that modules for packets do not see
  */
-export function unframing(macs: MacPairs, way: number, stage: CableStage, others: FrameSink): FrameSink {
-  const packets = way === SENT ? stage.down : stage.up
+export function unframing(macs: MacPairs, direction: number, stage: CableStage, nonIp: FrameSink): FrameSink {
+  const packets = direction === SENT ? stage.down : stage.up
   return mp => {
     const size = payloadAt(mp)
     const type = typeBefore(mp, size)
-    const isPacket = type === ETHERTYPE_IPV4 || (type === ETHERTYPE_IPV6 && !findsNeighbours(mp))
-    if (!isPacket && WRAPPINGS.has(type)) return dropWrapped(stage, mp, WRAPPINGS.get(type)!)
+    const isPacket = type === ETHERTYPE_IPV4 || (type === ETHERTYPE_IPV6 && !isNeighbourDiscovery(mp))
+    if (!isPacket && ENCAPSULATIONS.has(type)) return dropEncapsulated(stage, mp, ENCAPSULATIONS.get(type)!)
     // A module for frames may have left the header in a block of its own, or split it.
     const frame = mp.wptr - mp.rptr > size || mp.cont === null ? mp : pullupmsg(mp, -1)
-    if (frame === null) return stage.lose('behind')
-    if (frame.wptr - frame.rptr <= size) return others(frame)
-    const pair = macs.read(frame.bytes, frame.rptr, way, size - ETHERNET_HEADER_SIZE)
-    if (!isPacket) return others(frame)
+    if (frame === null) return stage.countDrop('behind')
+    if (frame.wptr - frame.rptr <= size) return nonIp(frame)
+    const pair = macs.read(frame.bytes, frame.rptr, direction, size - ETHERNET_HEADER_SIZE)
+    if (!isPacket) return nonIp(frame)
     frame.rptr += size
     frame.csumStart -= size
     const outer = macs.current
@@ -114,20 +114,20 @@ export function unframing(macs: MacPairs, way: number, stage: CableStage, others
 
 /** Puts the header back. @param stage - counts the packets whose addresses are forgotten */
 export const framing =
-  (macs: MacPairs, way: number, stage: CableStage, next: FrameSink): FrameSink =>
+  (macs: MacPairs, direction: number, stage: CableStage, next: FrameSink): FrameSink =>
   mp => {
     const slot = macs.find(mp.nextHop)
-    if (slot === FORGOTTEN) {
-      stage.lose('behind')
+    if (slot === EVICTED) {
+      stage.countDrop('behind')
       return freemsg(mp)
     }
     const type = byteAt(mp, 0) >> 4 === 6 ? ETHERTYPE_IPV6 : ETHERTYPE_IPV4
     const size = ETHERNET_HEADER_SIZE + macs.tagBytes(slot)
     const frame = prepend(mp, size)
-    if (frame === null) return stage.lose('behind')
+    if (frame === null) return stage.countDrop('behind')
     const { bytes } = frame.dblk
     frame.nextHop = 0
-    macs.write(bytes, frame.rptr, way, slot)
+    macs.write(bytes, frame.rptr, direction, slot)
     putU16(bytes, frame.rptr + size - 2, type)
     next(frame)
   }

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { FORGOTTEN, MacPairs, PAIRS, RECEIVED, SENT } from './mac-pairs.ts'
+import { EVICTED, MacPairs, PAIRS, RECEIVED, SENT } from './mac-pairs.ts'
 
 const hex = (text: string): Buffer => Buffer.from(text, 'hex')
 const host = (n: number): string => `02${n.toString(16).padStart(10, '0')}`
@@ -7,7 +7,7 @@ const [FAR, NEAR, GROUP] = [host(1), host(2), '01005e000005']
 
 function written(macs: MacPairs, way: number, nextHop: number): string | null {
   const slot = macs.find(nextHop)
-  if (slot === FORGOTTEN) return null
+  if (slot === EVICTED) return null
   const frame = Buffer.alloc(12 + macs.tagBytes(slot))
   macs.write(frame, 0, way, slot)
   return frame.toString('hex')

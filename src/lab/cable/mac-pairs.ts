@@ -21,7 +21,7 @@ const NUMBER_MAX = 2 ** 29
 /** Offset of the pair of the latest unicast frame, behind all others. */
 const LATEST = PAIRS * SLOT_BYTES
 
-export const FORGOTTEN = -1
+export const EVICTED = -1
 
 /** A frame's direction, as the offset of its destination in a pair. A pair has the far address first. */
 export const [SENT, RECEIVED] = [0, MAC_BYTES]
@@ -39,9 +39,9 @@ export class MacPairs {
   /** Number of the pair whose packet is entering the modules; 0 between packets. */
   current = 0
 
-  /** @param far - with `near`: the addresses for packets that modules make before any frame has come */
-  constructor(far: Uint8Array, near: Uint8Array) {
-    this.pairs.set(far, LATEST)
+  /** @param peerMac - with `near`: the addresses for packets that modules make before any frame has come */
+  constructor(peerMac: Uint8Array, near: Uint8Array) {
+    this.pairs.set(peerMac, LATEST)
     this.pairs.set(near, LATEST + MAC_BYTES)
   }
 
@@ -50,35 +50,37 @@ export class MacPairs {
    * @param tags - size of its tags, in bytes
    * @returns the number of their pair
    */
-  read(bytes: ReadonlyBytes, at: number, way: number, tags = 0): number {
+  read(bytes: ReadonlyBytes, at: number, direction: number, tags = 0): number {
     let hash = 0
-    for (let i = 0; i < PAIR_BYTES; i++) hash = (Math.imul(hash, 251) + bytes[at + turned(i, way)]!) | 0
+    for (let i = 0; i < PAIR_BYTES; i++)
+      hash = (Math.imul(hash, 251) + bytes[at + frameOffset(i, direction)]!) | 0
     for (let i = 0; i < tags; i++) hash = (Math.imul(hash, 251) + bytes[at + PAIR_BYTES + i]!) | 0
     hash = (hash ^ (hash >>> 15)) & (PAIRS - 1)
     let number = this.hashed[hash]!
-    if (!this.holds(number, bytes, at, way, tags)) {
+    if (!this.holds(number, bytes, at, direction, tags)) {
       number = this.newest = (this.newest % NUMBER_MAX) + 1
       this.hashed[hash] = number
       this.numbers[number % PAIRS] = number
-      this.store(offsetOf(number), bytes, at, way, tags)
+      this.store(offsetOf(number), bytes, at, direction, tags)
     }
-    if (!isGroup(bytes[at]!)) this.store(LATEST, bytes, at, way, tags)
+    if (!isGroup(bytes[at]!)) this.store(LATEST, bytes, at, direction, tags)
     return number
   }
 
-  private store(offset: number, bytes: ReadonlyBytes, at: number, way: number, tags: number): void {
+  private store(offset: number, bytes: ReadonlyBytes, at: number, direction: number, tags: number): void {
     const { pairs } = this
-    for (let i = 0; i < PAIR_BYTES; i++) pairs[offset + i] = bytes[at + turned(i, way)]!
+    for (let i = 0; i < PAIR_BYTES; i++) pairs[offset + i] = bytes[at + frameOffset(i, direction)]!
     pairs[offset + TAGS_SIZE] = tags
     for (let i = 0; i < tags; i++) pairs[offset + TAGS + i] = bytes[at + PAIR_BYTES + i]!
   }
 
-  private holds(number: number, bytes: ReadonlyBytes, at: number, way: number, tags: number): boolean {
+  private holds(number: number, bytes: ReadonlyBytes, at: number, direction: number, tags: number): boolean {
     const { pairs } = this
     const offset = offsetOf(number)
     if (number === 0 || this.numbers[number % PAIRS] !== number || pairs[offset + TAGS_SIZE] !== tags)
       return false
-    for (let i = 0; i < PAIR_BYTES; i++) if (pairs[offset + i] !== bytes[at + turned(i, way)]) return false
+    for (let i = 0; i < PAIR_BYTES; i++)
+      if (pairs[offset + i] !== bytes[at + frameOffset(i, direction)]) return false
     for (let i = 0; i < tags; i++) if (pairs[offset + TAGS + i] !== bytes[at + PAIR_BYTES + i]) return false
     return true
   }
@@ -86,12 +88,12 @@ export class MacPairs {
   /**
    * Finds the slot of a packet's pair. A packet that a module has made has no number: it gets the pair of the packet
    * that caused it, or else that of the latest unicast frame.
-   * @returns the slot's offset; {@link FORGOTTEN} if another pair has taken it
+   * @returns the slot's offset; {@link EVICTED} if another pair has taken it
    */
   find(nextHop: number): number {
     const number = nextHop > 0 ? nextHop : this.current
     if (number === 0) return LATEST
-    return this.numbers[number % PAIRS] === number ? offsetOf(number) : FORGOTTEN
+    return this.numbers[number % PAIRS] === number ? offsetOf(number) : EVICTED
   }
 
   /** Size of the tags in a slot, in bytes. */
@@ -100,13 +102,13 @@ export class MacPairs {
   }
 
   /** Writes the addresses and tags of a slot into the frame that begins at `at`. */
-  write(bytes: Uint8Array, at: number, way: number, offset: number): void {
+  write(bytes: Uint8Array, at: number, direction: number, offset: number): void {
     const { pairs } = this
-    const back = MAC_BYTES - way
+    const back = MAC_BYTES - direction
     // The answer to a multicast cannot come from the group's address.
     const source = (isGroup(pairs[offset + back]!) ? LATEST : offset) + back
     for (let i = 0; i < MAC_BYTES; i++) {
-      bytes[at + i] = pairs[offset + way + i]!
+      bytes[at + i] = pairs[offset + direction + i]!
       bytes[at + MAC_BYTES + i] = pairs[source + i]!
     }
     for (let i = 0; i < this.tagBytes(offset); i++) bytes[at + PAIR_BYTES + i] = pairs[offset + TAGS + i]!
@@ -114,4 +116,4 @@ export class MacPairs {
 }
 
 /** The offset in a frame of the byte that a pair has at `i`. */
-const turned = (i: number, way: number): number => (i + way) % PAIR_BYTES
+const frameOffset = (i: number, direction: number): number => (i + direction) % PAIR_BYTES

@@ -7,8 +7,8 @@
  * change succeeds.
  */
 
-import { validNodeConfig } from '../../node/config/meaning.ts'
-import { ControlPort, errorAnswer, readText, sendJson } from '../../node/control/control.ts'
+import { validNodeConfig } from '../../node/config/semantic-checks.ts'
+import { ControlPort, errorResponse, readText, sendJson } from '../../node/control/control.ts'
 import type { Features } from '../../node/features.ts'
 import { tuneCompiler } from '../../node/loop/tune-v8.ts'
 import { blameModules } from '../../node/modules/stray-faults.ts'
@@ -16,13 +16,13 @@ import { Node } from '../../node/node.ts'
 import { seedOf } from '../../stack/base/prng.ts'
 import { parseJson } from '../../stack/base/text/json.ts'
 import { createServer } from '../../stack/host/node-http.ts'
-import { grantedMemoryBytes } from '../../stack/host/process/granted.ts'
-import { Uncaught } from '../../stack/host/process/uncaught.ts'
+import { memoryLimitBytes } from '../../stack/host/process/resource-limits.ts'
+import { UncaughtListener } from '../../stack/host/process/uncaught.ts'
 import { loadShim } from '../../stack/host/shim.ts'
 import { listenOnSocket } from '../../stack/host/socket-file.ts'
 import { shortenSlice } from '../../stack/machine/precise-alarm.ts'
 import { loadLinkTiming } from '../../stack/module/impair/load-timing.ts'
-import { Turns } from '../base/turns.ts'
+import { Semaphore } from '../base/semaphore.ts'
 import { modulesConfig } from '../file/node-file.ts'
 import { type CableRequest, cableSocket, WITH_FLOWS } from '../netns/cable.ts'
 import { RunningLab } from '../netns/running-lab.ts'
@@ -31,14 +31,14 @@ import { FABRIC } from '../topology/topology.ts'
 import { Cables } from './cables.ts'
 
 /** Memory for the frames on all links, in bytes. Only the part that was ever in use is resident. */
-const ARENA_BYTES = Math.min(2 ** 30, Math.floor(grantedMemoryBytes() / 4))
+const ARENA_BYTES = Math.min(2 ** 30, Math.floor(memoryLimitBytes() / 4))
 
 export async function runCable(features: Features, name: string, state: string): Promise<void> {
   const openLab = (): RunningLab => new RunningLab(features, name, loadShim(), state, true)
   const lab = openLab()
   const { seed, code, machines } = lab.topology
 
-  new Uncaught(blameModules).others = error => {
+  new UncaughtListener(blameModules).onUnknown = error => {
     console.error(error)
     process.exit(1)
   }
@@ -59,12 +59,12 @@ export async function runCable(features: Features, name: string, state: string):
   node.loop.readsBeforeTimers = false
   const paceWatch = node.loop.paceWatch!
   paceWatch.board = { path: lab.directory.loadBoard, name: 'the cable process', onlyForwards: true }
-  paceWatch.pulseAlways()
+  paceWatch.enableConstantHeartbeat()
   shortenSlice(lab.site.shim)
   await Promise.all([loadLinkTiming(), paceWatch.loadRateWatch()])
   tuneCompiler()
   const cables = new Cables(node)
-  const turns = new Turns(1)
+  const turns = new Semaphore(1)
   const server = createServer(async (request, response) => {
     try {
       const text = await readText(request)
@@ -73,7 +73,7 @@ export async function runCable(features: Features, name: string, state: string):
       else if (asked !== null) cables.restartTrace(asked.restartTrace, asked.senders)
       sendJson(response, 200, cables.read(request.url === WITH_FLOWS))
     } catch (error) {
-      const { status, document } = errorAnswer(error)
+      const { status, document } = errorResponse(error)
       sendJson(response, status, document)
     }
   })

@@ -9,14 +9,14 @@ const CHECK_US = 50_000
 /** Share of the time spent waiting from which the machine counts as busy. */
 const WAITED_SHARE = 0.3
 /** Time without polling after that, in µs. */
-const REST_US = 2_000_000
+const BACKOFF_US = 2_000_000
 
 const last = { at: 0, waitedUs: 0, restsUntil: 0 }
 
-export function pollingPays(machine: Machine, now: number): boolean {
+export function shouldBusyPoll(machine: Machine, now: number): boolean {
   if (now - last.at >= CHECK_US) {
     const { waitedUs } = machine.threadTimes!()
-    if (waitedUs - last.waitedUs > WAITED_SHARE * (now - last.at)) last.restsUntil = now + REST_US
+    if (waitedUs - last.waitedUs > WAITED_SHARE * (now - last.at)) last.restsUntil = now + BACKOFF_US
     last.at = now
     last.waitedUs = waitedUs
   }

@@ -51,7 +51,7 @@ export class CableStage {
   capabilities = 0
   /** Number of frames that found the modules' queues full, or could not be given to them. */
   lost = 0
-  private readonly place: string
+  private readonly label: string
   /** True once a frame that the modules cannot get has been logged. */
   hasWarned = false
 
@@ -75,7 +75,7 @@ export class CableStage {
       this.stream.close()
       throw error
     }
-    this.place = `link ${this.stream.name}`
+    this.label = `link ${this.stream.name}`
     const query = makeLinkQuery(runtime.arena)
     if (query !== null) this.down(query)
   }
@@ -88,9 +88,9 @@ export class CableStage {
   }
 
   /** Counts a frame that did not get through the modules. */
-  lose(reason: (typeof LIMITS.names)[number]): void {
+  countDrop(reason: (typeof LIMITS.names)[number]): void {
     this.lost++
-    if (!this.stream.isClosed) this.stream.runtime.drops.at(LIMITS, this.place)[reason]++
+    if (!this.stream.isClosed) this.stream.runtime.drops.at(LIMITS, this.label)[reason]++
   }
 
   waitFor(outlet: CableStage): void {
@@ -104,7 +104,7 @@ export class CableStage {
 
   private enter(q: AnyQueue, mp: Mblk): void {
     if (!this.stream.isClosed && canputnext(q)) return putnext(q, mp)
-    this.lose('behind')
+    this.countDrop('behind')
     freemsg(mp)
   }
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { ARRIVALS_KEPT, SeenArrivals } from './arrivals.ts'
+import { ARRIVALS_CACHED, SeenArrivals } from './arrivals.ts'
 import { HOLD_MS, TimeOrder } from './time-order.ts'
 
 /** A TCP segment from 10.0.0.1 to 10.0.0.2. @param fragment - its offset in units of 8 bytes */
@@ -52,9 +52,9 @@ describe('capture/arrivals', () => {
         arrivals.isNew(packet, false, 0, false)
       }
     }
-    arrive(0, ARRIVALS_KEPT)
+    arrive(0, ARRIVALS_CACHED)
     expect(arrivals.isNew(segment({ ttl: 63 }), false, 1, true)).toBe(false)
-    arrive(ARRIVALS_KEPT, 2 * ARRIVALS_KEPT)
+    arrive(ARRIVALS_CACHED, 2 * ARRIVALS_CACHED)
     expect(arrivals.isNew(segment({ ttl: 63 }), false, 1, true)).toBe(true)
   })
 })

@@ -11,16 +11,16 @@ import { IPPROTO_TCP, RST } from '../../stack/base/wire.ts'
 import { PacketCursor } from '../../stack/packet/reader.ts'
 
 /** Fewest keys that are remembered. A packet that waits for longer than these take to arrive is recorded twice. */
-export const ARRIVALS_KEPT = 65_536
+export const ARRIVALS_CACHED = 65_536
 /** Bytes of a frame's two addresses. */
 const MAC_BYTES = 12
 
 export class SeenArrivals {
   private readonly cursor = new PacketCursor()
   /** The highest hop limit with which a packet of each key has arrived. */
-  private readonly hopLimits = new RecentMap<string, number>(ARRIVALS_KEPT)
+  private readonly hopLimits = new RecentMap<string, number>(ARRIVALS_CACHED)
   /** The link on which a frame with each pair of addresses has last arrived. */
-  private readonly links = new RecentMap<string, number>(ARRIVALS_KEPT)
+  private readonly links = new RecentMap<string, number>(ARRIVALS_CACHED)
   private readonly ownMacs = new Set<string>()
 
   /** Frames from this address are the node's own, even if a switch brings them back on another link. */

@@ -26,8 +26,8 @@ function addressesOfName(topology: Topology, name: string, family: 4 | 6 | null)
   }
   const addresses = addressesOf(topology, node, family)
   if (addresses.length > 0) return addresses
-  const what = family === null ? 'address' : `IPv${family} address`
-  return refuse(`the lab gives ${name} no ${what}`, 'if it got one later, write that address')
+  const label = family === null ? 'address' : `IPv${family} address`
+  return refuse(`the lab gives ${name} no ${label}`, 'if it got one later, write that address')
 }
 
 /** An IPv6 address has several spellings. */

@@ -51,7 +51,7 @@ const CHUNK_BYTES = 2 * TAPPED_BYTES_MAX
 /** Longest wait of a packet before it is written, in ms. */
 const WRITE_EVERY_MS = 20
 
-export const brokeOff = (reason: string, cause?: unknown): StackError =>
+export const captureAborted = (reason: string, cause?: unknown): StackError =>
   new StackError('ERR_HOST', `the capture was interrupted: ${reason}`, {
     cause,
     hint: 'the output is incomplete, and has no closing statistics block',
@@ -70,7 +70,7 @@ export class PcapngRecording {
   private readonly linkIds = new Map<string, number>()
   private readonly chunk = new Uint8Array(CHUNK_BYTES)
   private used = 0
-  private readonly over = new AbortController()
+  private readonly controller = new AbortController()
   private failure: unknown = null
 
   /**
@@ -122,12 +122,12 @@ export class PcapngRecording {
   }
 
   /** Counts packets that found a buffer full. */
-  lose(count: number): void {
+  countDropped(count: number): void {
     this.totals.notRecorded += count
   }
 
   end(): void {
-    this.over.abort()
+    this.controller.abort()
   }
 
   /** Ends the capture without its closing statistics. {@link run} then throws the first such error. */
@@ -140,15 +140,15 @@ export class PcapngRecording {
   async run(signal: AbortSignal, close: () => void | Promise<void>): Promise<CaptureTotals> {
     const { sink, totals, options } = this
     const end = (): void => this.end()
-    const fail = (error: Error): void => this.fail(brokeOff(error.message, error))
+    const fail = (error: Error): void => this.fail(captureAborted(error.message, error))
     sink.on('error', fail)
     signal.addEventListener('abort', end)
     if (signal.aborted) end()
     const writer = setInterval(() => this.flush(), WRITE_EVERY_MS)
     const limit = options.seconds === undefined ? undefined : setTimeout(end, options.seconds * 1_000)
     this.flush()
-    const over = this.over.signal
-    await anyAborted(over)
+    const ended = this.controller.signal
+    await anyAborted(ended)
     clearTimeout(limit)
     try {
       await close()
@@ -180,7 +180,7 @@ export class PcapngRecording {
     const { sink, used } = this
     this.used = 0
     if (used === 0 || !sink.writable) return
-    if (sink.writableLength > UNWRITTEN_MAX) this.fail(brokeOff('its reader is too slow'))
+    if (sink.writableLength > UNWRITTEN_MAX) this.fail(captureAborted('its reader is too slow'))
     else sink.write(this.chunk.slice(0, used))
   }
 }

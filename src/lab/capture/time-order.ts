@@ -38,8 +38,12 @@ export class TimeOrder<Packet extends TimedPacket> {
       ({ packet: a }, { packet: b }) =>
         a.timeUs - b.timeUs || (a.isSent === b.isSent ? 0 : a.isSent ? 1 : -1),
     )
-    const kept = this.held.findIndex(({ packet, addedMs }) => addedMs > dueMs || packet.timeUs > untilUs)
-    const due = this.held.splice(0, kept < 0 ? this.held.length : kept).map(({ packet }) => packet)
+    const firstPending = this.held.findIndex(
+      ({ packet, addedMs }) => addedMs > dueMs || packet.timeUs > untilUs,
+    )
+    const due = this.held
+      .splice(0, firstPending < 0 ? this.held.length : firstPending)
+      .map(({ packet }) => packet)
     for (const { bytes } of due) this.heldBytes -= bytes.length + OVERHEAD_BYTES
     return due
   }

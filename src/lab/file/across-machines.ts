@@ -23,7 +23,7 @@ function labReasons({ mode, routing, uplink }: Topology): string[] {
   return reasons
 }
 
-function placeReasons({ name, machine }: LabNode, names: readonly string[]): string[] {
+function placementReasons({ name, machine }: LabNode, names: readonly string[]): string[] {
   if (machine === undefined || machineIndex(machine, names) >= 0) return []
   const choice = `${counted(names.length, 'machine')} (${names.join(', ')})`
   return [
@@ -91,9 +91,9 @@ function impairedByEvents(topology: Topology): LabLink[] {
 export function refuseAcrossMachines(topology: Topology): void {
   const { machines, nodes, links } = topology
   if (machines === undefined) return
-  const misplaced = nodes.flatMap(node => placeReasons(node, machines.names))
+  const misplaced = nodes.flatMap(node => placementReasons(node, machines.names))
   // The other checks need the machine of every node.
-  const ofPlaced =
+  const otherReasons =
     misplaced.length > 0
       ? []
       : [
@@ -102,7 +102,7 @@ export function refuseAcrossMachines(topology: Topology): void {
           ...links.flatMap(link => mtuReasons(topology, link)),
           ...[...links, ...impairedByEvents(topology)].flatMap(link => sharedRateReasons(topology, link)),
         ]
-  const reasons = [...new Set([...labReasons(topology), ...misplaced, ...ofPlaced])]
+  const reasons = [...new Set([...labReasons(topology), ...misplaced, ...otherReasons])]
   if (reasons.length === 0) return
   const lines = reasons.slice(0, REASONS_MAX)
   if (reasons.length > REASONS_MAX) lines.push(`and ${reasons.length - REASONS_MAX} more`)

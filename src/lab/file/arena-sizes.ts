@@ -5,7 +5,7 @@
 import { TCP_SETTINGS } from '../../stack/transport/settings.ts'
 import type { Topology } from '../topology/topology.ts'
 import { nodesIn } from './events/workload-pairs.ts'
-import { askedMemoryBytes } from './tcp-limits.ts'
+import { tcpMemoryBytes } from './tcp-limits.ts'
 
 /** Memory for all nodes that are connected, then the minimum and maximum for one, in bytes. */
 const NETWORK_BYTES = 2 ** 31
@@ -47,13 +47,13 @@ function sharesOf(topology: Topology): Map<string, number> {
 /** For each node whose TCP needs more memory than the default, the factor. */
 function growthsOf(topology: Topology): Map<string, number> {
   const all = topology.nodes.map(
-    node => [node.name, askedMemoryBytes(topology, node) / TCP_SETTINGS.memoryBytes] as const,
+    node => [node.name, tcpMemoryBytes(topology, node) / TCP_SETTINGS.memoryBytes] as const,
   )
   return new Map(all.filter(([, factor]) => factor > 1))
 }
 
 /** Enlarges an arena of `bytes` in proportion to the memory of the node's TCP. */
-function grown(topology: Topology, node: string, bytes: number): number {
+function scaleArena(topology: Topology, node: string, bytes: number): number {
   const factors = growths.getOrInsertComputed(topology, growthsOf)
   const most = Math.min(GROWN_BYTES_MAX, GROWN_BYTES / factors.size)
   return Math.max(bytes, Math.floor(Math.min(most, bytes * (factors.get(node) ?? 1))))
@@ -61,12 +61,12 @@ function grown(topology: Topology, node: string, bytes: number): number {
 
 /** The key `arena` of a node in namespaces, if the default is too small. */
 export function arenaKey(topology: Topology, node: string): { arena?: { size: number } } {
-  const size = grown(topology, node, ARENA_BYTES_MAX)
+  const size = scaleArena(topology, node, ARENA_BYTES_MAX)
   return size > ARENA_BYTES_MAX ? { arena: { size } } : {}
 }
 
 /** In one process, a node gets as much as in namespaces, unless the network that it can reach is large. */
 export function arenaBytes(topology: Topology, node: string): number {
   const share = shares.getOrInsertComputed(topology, sharesOf).get(node) ?? NETWORK_BYTES
-  return grown(topology, node, Math.max(ARENA_BYTES_MIN, Math.min(ARENA_BYTES_MAX, share)))
+  return scaleArena(topology, node, Math.max(ARENA_BYTES_MIN, Math.min(ARENA_BYTES_MAX, share)))
 }

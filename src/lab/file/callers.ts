@@ -3,23 +3,23 @@
 import {
   contains,
   DEFAULT_POOLS,
+  formatNumberedPrefix,
   numberPrefix,
   OVERFLOW_POOLS,
-  prefixText,
   subnetOf,
 } from '../topology/addressing.ts'
 import type { Topology } from '../topology/topology.ts'
 
-export const USUAL_POOLS = [
+export const STANDARD_POOLS = [
   ...Object.values(DEFAULT_POOLS).flatMap(Object.values),
   ...Object.values(OVERFLOW_POOLS),
 ]
 
-const known = new WeakMap<Topology, string[]>()
+const prefixCache = new WeakMap<Topology, string[]>()
 
 /** The lab's subnets, which also hold the addresses of DHCP and SLAAC. A pool stands for all that are cut from it. */
 export function labPrefixes(topology: Topology): string[] {
-  return known.getOrInsertComputed(topology, prefixesOf)
+  return prefixCache.getOrInsertComputed(topology, prefixesOf)
 }
 
 function prefixesOf(topology: Topology): string[] {
@@ -32,10 +32,10 @@ function prefixesOf(topology: Topology): string[] {
 
 /** The subnets of some addresses, with a pool in place of all that are cut from it. */
 export function pooled({ aggregateWithin }: Topology, cidrs: readonly string[]): string[] {
-  const pools = (aggregateWithin ?? USUAL_POOLS).map(numberPrefix)
+  const pools = (aggregateWithin ?? STANDARD_POOLS).map(numberPrefix)
   const prefixes = cidrs.map(cidr => {
     const own = numberPrefix(subnetOf(cidr))
-    return prefixText(pools.find(pool => contains(pool, own)) ?? own)
+    return formatNumberedPrefix(pools.find(pool => contains(pool, own)) ?? own)
   })
   return [...new Set(prefixes)]
 }

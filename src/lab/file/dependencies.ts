@@ -5,22 +5,22 @@ import { labHooks } from '../lab-feature.ts'
 import type { LabNode } from '../topology/topology.ts'
 
 /** @returns the names along a cycle, the first again at the end; null if there is no cycle */
-export function dependencyCircle(nodes: readonly LabNode[]): string[] | null {
+export function dependencyCycle(nodes: readonly LabNode[]): string[] | null {
   const needs = new Map(nodes.map(node => [node.name, node.dependsOn.map(one => one.node)]))
   const done = new Set<string>()
   const visit = (name: string, trail: readonly string[]): string[] | null => {
     if (trail.includes(name)) return [...trail.slice(trail.indexOf(name)), name]
     if (done.has(name)) return null
     for (const next of needs.get(name) ?? []) {
-      const circle = visit(next, [...trail, name])
-      if (circle !== null) return circle
+      const cycle = visit(next, [...trail, name])
+      if (cycle !== null) return cycle
     }
     done.add(name)
     return null
   }
   for (const node of nodes) {
-    const circle = visit(node.name, [])
-    if (circle !== null) return circle
+    const cycle = visit(node.name, [])
+    if (cycle !== null) return cycle
   }
   return null
 }
@@ -40,10 +40,13 @@ export function startingWaves(nodes: readonly LabNode[]): LabNode[][] {
 }
 
 /** The turn in which most nodes end. */
-export const LAST_TURN = 2
+export const LAST_STOP_ORDER = 2
 
-export const endingTurn = (features: Features, node: Omit<LabNode, 'dependsOn'>): number =>
-  Math.min(LAST_TURN, ...labHooks(features).map(feature => feature.endingTurn?.(node, features) ?? LAST_TURN))
+export const stopOrder = (features: Features, node: Omit<LabNode, 'dependsOn'>): number =>
+  Math.min(
+    LAST_STOP_ORDER,
+    ...labHooks(features).map(feature => feature.endingTurn?.(node, features) ?? LAST_STOP_ORDER),
+  )
 
 /** Further time between SIGTERM and SIGKILL for a node, in ms. */
 export const graceMsOf = (features: Features, node: Omit<LabNode, 'dependsOn'>): number =>

@@ -1,7 +1,7 @@
 /** The MAC address at a node's end of a link. */
 import { formatMac, macOfName } from '../../stack/base/address/mac.ts'
 import { cidrAddress } from '../topology/addressing.ts'
-import type { Complain, LabKeyPath } from '../topology/complaints.ts'
+import type { LabKeyPath, ReportDiagnostic } from '../topology/diagnostics.ts'
 import { type LabLink, type LinkEnd, linksOf, nodeOf, type Topology } from '../topology/topology.ts'
 import { asRouted } from './expand/switched.ts'
 
@@ -28,13 +28,18 @@ function macProblem(topology: Topology, link: LabLink, end: LinkEnd): string | n
   if (mode !== 'netns' && ethernet !== true)
     return `in mode ${mode} links have MAC addresses only with "ethernet: true": add that, or use --mode netns`
   const subnet = linksOf(asRouted(topology), end.node).find(({ ends }) => ends.includes(end))
-  const twin = subnet?.ends.find(other => other !== end && macOfEnd(other) === end.mac)
-  return twin ? `${twin.node} has ${end.mac} too, in the same subnet: give each end its own` : null
+  const duplicate = subnet?.ends.find(other => other !== end && macOfEnd(other) === end.mac)
+  return duplicate ? `${duplicate.node} has ${end.mac} too, in the same subnet: give each end its own` : null
 }
 
-export function checkMacs(topology: Topology, link: LabLink, path: LabKeyPath, complain: Complain): void {
+export function checkMacs(
+  topology: Topology,
+  link: LabLink,
+  path: LabKeyPath,
+  report: ReportDiagnostic,
+): void {
   for (const end of link.ends) {
     const problem = end.mac === undefined ? null : macProblem(topology, link, end)
-    if (problem !== null) complain([...path, 'at', end.node, 'mac'], problem)
+    if (problem !== null) report([...path, 'at', end.node, 'mac'], problem)
   }
 }

@@ -5,7 +5,7 @@ import type { KeySet, NodeConfig } from '../../node/config/schema.ts'
 import { type Features, perFeatures } from '../../node/features.ts'
 import {
   type LabNodeKeys,
-  type LabReading,
+  type LabParseContext,
   type LoadSupervisor,
   labHooks,
   type NodeKeys,
@@ -39,18 +39,21 @@ export const isLabWide = (features: Features, key: string): boolean =>
   labHooks(features).some(feature => has(feature.labKeys, key) && !has(feature.labNodeKeys, key))
 
 /** Picks the passed keys of a node in a lab file. */
-export const passedIn = (features: Features, node: object | null | undefined): Record<string, unknown> =>
+export const pickPassedKeys = (
+  features: Features,
+  node: object | null | undefined,
+): Record<string, unknown> =>
   Object.fromEntries(Object.entries(node ?? {}).filter(([key]) => Object.hasOwn(passedKeys(features), key)))
 
-function withPassedKeys(node: LabNode, { features, input, complain }: LabReading): LabNode {
-  const passedOn = passedIn(features, input.nodes[node.name])
+function withPassedKeys(node: LabNode, { features, input, complain }: LabParseContext): LabNode {
+  const passedOn = pickPassedKeys(features, input.nodes[node.name])
   const keys = Object.keys(passedOn)
   if (node.kind !== 'stack')
     for (const key of keys) complain(['nodes', node.name, key], `${key} is for nodes of kind stack`)
   return keys.length === 0 ? node : { ...node, passedOn }
 }
 
-export const placeFeatures = (nodes: readonly LabNode[], file: LabReading): readonly LabNode[] =>
+export const placeFeatures = (nodes: readonly LabNode[], file: LabParseContext): readonly LabNode[] =>
   labHooks(file.features).reduce(
     (placed, feature) => feature.placeInLab?.(placed, file) ?? placed,
     nodes.map(node => withPassedKeys(node, file)) as readonly LabNode[],

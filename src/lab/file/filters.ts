@@ -1,11 +1,11 @@
 /** Reads and checks the filters of a lab's nodes. The topology holds their text, so a changed file restarts its node. */
 
-import { rulesOf } from '../../node/config/filter.ts'
+import { readRules } from '../../node/config/filter.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { distinguishesTransports } from '../../stack/inet/filter/distinguishes-transports.ts'
 import { readCommands } from '../../stack/inet/filter/rules/read-commands.ts'
 import type { FilterHook } from '../../stack/inet/filter/rules/rule-set.ts'
-import type { Complaint } from '../topology/complaints.ts'
+import type { LabDiagnostic } from '../topology/diagnostics.ts'
 import type { LabInput } from '../topology/schema.ts'
 import { type LabNode, rulesIn } from '../topology/topology.ts'
 
@@ -18,20 +18,20 @@ export function withFilter(
   input: LabInput,
   node: LabNode,
   directory: string,
-  complaints: Complaint[],
+  diagnostics: LabDiagnostic[],
 ): LabNode {
   const filter = input.nodes[node.name]?.filter
   if (filter === undefined) return node
   const path = ['nodes', node.name, 'filter']
-  if (node.kind !== 'stack') complaints.push({ path, message: 'a filter is for nodes of kind stack' })
+  if (node.kind !== 'stack') diagnostics.push({ path, message: 'a filter is for nodes of kind stack' })
   try {
-    const [rules, source] = rulesOf(filter, directory)
+    const [rules, source] = readRules(filter, directory)
     readCommands(rules, source)
     const { connections } = filter
     return { ...node, filter: connections === undefined ? { rules } : { rules, connections } }
   } catch (error) {
     if (!(error instanceof StackError)) throw error
-    complaints.push({
+    diagnostics.push({
       path,
       message: `${error.message.split('\n')[0]}${error.hint === undefined ? '' : `; ${error.hint}`}`,
     })
@@ -40,7 +40,7 @@ export function withFilter(
 }
 
 /** Rules with a mistake count as none: the filter itself reports the mistake. */
-function tells(rules: unknown, hooks: readonly FilterHook[]): boolean {
+function distinguishesTcp(rules: unknown, hooks: readonly FilterHook[]): boolean {
   try {
     return typeof rules === 'string' && distinguishesTransports(readCommands(rules, 'rules').rules, hooks)
   } catch (error) {
@@ -51,4 +51,5 @@ function tells(rules: unknown, hooks: readonly FilterHook[]): boolean {
 
 /** Returns true if the node's filter may treat forwarded TCP differently from a user's transport. */
 export const filtersForwardedTcp = ({ filter, modules }: LabNode): boolean =>
-  tells(filter?.rules, MAIN_HOOKS) || modules.some(module => tells(rulesIn(module), LINK_HOOKS))
+  distinguishesTcp(filter?.rules, MAIN_HOOKS) ||
+  modules.some(module => distinguishesTcp(rulesIn(module), LINK_HOOKS))

@@ -21,7 +21,7 @@ function hostsTable(topology: Topology): Record<string, string[]> {
   return { ...hosts, ...Object.fromEntries(shared) }
 }
 
-const OWN = `127.0.0.1 localhost
+const LOCALHOST_ENTRIES = `127.0.0.1 localhost
 ::1 localhost ip6-localhost ip6-loopback
 `
 
@@ -31,7 +31,7 @@ export function hostsText(topology: Topology): string {
   const ofNodes = nodes.flatMap(({ name, addresses, aliases = [] }) =>
     addresses.map(address => `${[cidrAddress(address), name, `${name}.${lab}`, ...aliases].join(' ')}\n`),
   )
-  return [OWN, ...ofNodes].join('')
+  return [LOCALHOST_ENTRIES, ...ofNodes].join('')
 }
 
 /** The text that replaces /etc/resolv.conf for programs in a node's namespace. */

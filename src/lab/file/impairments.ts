@@ -42,10 +42,10 @@ export const impairSteps = ({ impair, impairFrom = {} }: LinkImpairment): Impair
 export function impairedNow(link: LabLink, faults: ReadonlyMap<string, unknown>): LabLink {
   const key = `${IMPAIR_FAULT}${link.name}`
   let now = link
-  for (const [what, value] of faults) {
-    if (!what.startsWith(key)) continue
-    const from = link.ends.find(({ node }) => what === `${key} ${node}`)?.node
-    if (what === key || from !== undefined)
+  for (const [faultKey, value] of faults) {
+    if (!faultKey.startsWith(key)) continue
+    const from = link.ends.find(({ node }) => faultKey === `${key} ${node}`)?.node
+    if (faultKey === key || from !== undefined)
       now = value === undefined ? link : withImpairment(now, value as ImpairInput | null, from)
   }
   return now
@@ -81,14 +81,14 @@ export const randomStreamOf = ({ seed }: Topology, link: LabLink, sender: string
 /** A segment is one medium, whose members share its rate. A member with another rate has that one to itself. */
 export class SegmentRates {
   /** Nodes that share no rate with others. */
-  readonly apart = new Set<string>()
+  readonly unshared = new Set<string>()
   private readonly rates = new Map<string, { readonly rate: unknown; readonly medium: SharedNumber }>()
 
   /** @returns null on a link between two nodes */
-  of(link: LabLink, node: string): SharedNumber | null {
+  mediumFor(link: LabLink, node: string): SharedNumber | null {
     if (link.kind === 'pair') return null
     const rate = rateOf(impairOf(link, node))
-    const key = rate === rateOf(link.impair) && !this.apart.has(node) ? link.name : `${link.name} ${node}`
+    const key = rate === rateOf(link.impair) && !this.unshared.has(node) ? link.name : `${link.name} ${node}`
     if (this.rates.get(key)?.rate !== rate) this.rates.set(key, { rate, medium: new SharedNumber() })
     return this.rates.get(key)!.medium
   }

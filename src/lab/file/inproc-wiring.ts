@@ -7,7 +7,7 @@ import type { NodeConfigInput } from '../../node/config/schema.ts'
 import type { Features } from '../../node/features.ts'
 import { SELF_LINK } from '../../stack/base/address/hosts.ts'
 import { parseMac } from '../../stack/base/address/mac.ts'
-import { linkLocalOf } from '../../stack/inet/ether/interface-identifier.ts'
+import { deriveLinkLocal } from '../../stack/inet/ether/interface-identifier.ts'
 import { asHostRoute, familyOf } from '../topology/addressing.ts'
 import { hasCable } from '../topology/stacked-links.ts'
 import type { LabLink, LabNode, LinkEnd, Topology } from '../topology/topology.ts'
@@ -68,18 +68,18 @@ export function wiresAt(wires: readonly PlannedWire[], node: string): readonly P
 const positionsByLink = new WeakMap<LabLink, Map<string, number>>()
 
 /** The index of a node among a link's ends. */
-function placeOn(link: LabLink, node: string): number {
+function endIndex(link: LabLink, node: string): number {
   const positions = () => new Map(link.ends.map((end, position) => [end.node, position] as const).reverse())
   return positionsByLink.getOrInsertComputed(link, positions).get(node) ?? -1
 }
 
 /** A node's link name for a wire: the interface name from the lab file, with a number if a segment needs several wires. */
 export function wireLinkName({ link, nodes }: PlannedWire, node: string): string {
-  const own = placeOn(link, node)
+  const own = endIndex(link, node)
   const name = link.ends[own]!.interface
   if (link.kind === 'pair') return name
   // The wires are numbered by the order of the other members.
-  const other = placeOn(link, nodes[0] === node ? nodes[1] : nodes[0])
+  const other = endIndex(link, nodes[0] === node ? nodes[1] : nodes[0])
   const number = `.${other < own ? other : other - 1}`
   return `${name.slice(0, LINK_NAME_MAX - number.length)}${number}`
 }
@@ -102,7 +102,7 @@ export function wireFinder(wires: readonly PlannedWire[], node: string): WireFin
 /** The link-local address that an end has in namespaces, where it comes from the MAC address (RFC 4291 §2.1). */
 function linkLocalAt(end: LinkEnd): string[] {
   if (!end.addresses.some(address => familyOf(address) === 6)) return []
-  return [`${linkLocalOf(parseMac(macOfEnd(end)!)!)}/64`]
+  return [`${deriveLinkLocal(parseMac(macOfEnd(end)!)!)}/64`]
 }
 
 /**
@@ -124,7 +124,7 @@ export function inprocConfigOf(
   const needsLinkLocal = node.load !== undefined && !mayDeferWires(topology, node)
   const links = own.map(wire => {
     const first = own.find(one => one.link === wire.link) === wire
-    const end = wire.link.ends[placeOn(wire.link, node.name)]!
+    const end = wire.link.ends[endIndex(wire.link, node.name)]!
     const { addresses, mac } = end
     const linkLocal = needsLinkLocal && !carriesFrames(topology, wire.link) ? linkLocalAt(end) : []
     return {

@@ -58,7 +58,7 @@ export type KernelObjectOf<K extends KernelObject['kind']> = Extract<KernelObjec
 export const kernelObjectKey = ({ kind, name }: KernelObject): string => `${kind} ${name}`
 
 /** The pieces that `kernelObject` depends on. */
-function needsOf(kernelObject: KernelObject): string[] {
+function dependenciesOf(kernelObject: KernelObject): string[] {
   switch (kernelObject.kind) {
     case 'namespace':
       return []
@@ -95,7 +95,7 @@ export function portName({ numbers }: Topology, { name }: LabLink, node: string)
     : `${name.slice(0, 6)}.${numbers!['segments']![name]}.${member}`
 }
 
-export interface Difference {
+export interface KernelDiff {
   readonly stay: ReadonlySet<string>
   /** Pieces to remove, in reverse order of creation. */
   readonly gone: readonly KernelObject[]
@@ -104,22 +104,23 @@ export interface Difference {
 
 /**
  * @param there - existing pieces by key, in order of creation
- * @param isSound - returns false for a piece that must be recreated in any case
+ * @param isValid - returns false for a piece that must be recreated in any case
  */
-export function differenceOf(
+export function diffKernelObjects(
   there: ReadonlyMap<string, KernelObject>,
   wanted: readonly KernelObject[],
-  isSound: (kernelObject: KernelObject) => boolean = () => true,
-): Difference {
-  const stay = new Set<string>()
+  isValid: (kernelObject: KernelObject) => boolean = () => true,
+): KernelDiff {
+  const retained = new Set<string>()
   for (const kernelObject of wanted) {
     const key = kernelObjectKey(kernelObject)
-    const needsStay = needsOf(kernelObject).every(need => stay.has(need))
-    if (needsStay && isSound(kernelObject) && isDeepStrictEqual(there.get(key), kernelObject)) stay.add(key)
+    const hasDependencies = dependenciesOf(kernelObject).every(dependency => retained.has(dependency))
+    if (hasDependencies && isValid(kernelObject) && isDeepStrictEqual(there.get(key), kernelObject))
+      retained.add(key)
   }
   return {
-    stay,
-    gone: [...there.values()].filter(kernelObject => !stay.has(kernelObjectKey(kernelObject))).reverse(),
-    missing: wanted.filter(kernelObject => !stay.has(kernelObjectKey(kernelObject))),
+    stay: retained,
+    gone: [...there.values()].filter(kernelObject => !retained.has(kernelObjectKey(kernelObject))).reverse(),
+    missing: wanted.filter(kernelObject => !retained.has(kernelObjectKey(kernelObject))),
   }
 }

@@ -6,7 +6,7 @@
 
 import type { Features } from '../../node/features.ts'
 import type { LabNodeKeys } from '../lab-feature.ts'
-import type { Complaint, LabKeyPath } from '../topology/complaints.ts'
+import type { LabDiagnostic, LabKeyPath } from '../topology/diagnostics.ts'
 import { LINK_KEYS } from '../topology/link-keys.ts'
 import type { LabInput } from '../topology/schema.ts'
 import type { LabMode, NodeKind } from '../topology/topology.ts'
@@ -24,10 +24,10 @@ interface KeyUse {
 }
 
 /** Returns the circumstance in which a key has no effect, or false. */
-type KeyNeed = (use: KeyUse) => string | false
-type KeyRow = readonly [keys: string, ...needs: KeyNeed[]]
+type KeyRequirement = (use: KeyUse) => string | false
+type KeyRow = readonly [keys: string, ...needs: KeyRequirement[]]
 
-function inModes(modes: readonly LabMode[]): KeyNeed {
+function inModes(modes: readonly LabMode[]): KeyRequirement {
   const choice = modes.toSorted().join(' or ')
   // A mode that lacks a feature honours the wish to switch it off.
   return ({ mode, value }) =>
@@ -36,24 +36,24 @@ function inModes(modes: readonly LabMode[]): KeyNeed {
 
 const namespaces = inModes(['netns'])
 const realTime = inModes(['netns', 'inproc'])
-const stack: KeyNeed = ({ kind }) => kind !== 'stack' && `on a node of kind ${kind}`
-const kernelHost: KeyNeed = ({ kind }) => kind !== 'linux' && `on a node of kind ${kind}`
-const noSwitch: KeyNeed = ({ kind }) => kind === 'switch' && 'on a switch'
+const stack: KeyRequirement = ({ kind }) => kind !== 'stack' && `on a node of kind ${kind}`
+const kernelHost: KeyRequirement = ({ kind }) => kind !== 'linux' && `on a node of kind ${kind}`
+const noSwitch: KeyRequirement = ({ kind }) => kind === 'switch' && 'on a switch'
 /** A lab's stacks are often its routers, which the default commands of its hosts do not suit. */
-const programs: KeyNeed = use => (use.isDefault ? kernelHost(use) : noSwitch(use))
-const noKernelHost: KeyNeed = ({ kind }) => kind === 'linux' && 'on a node of kind linux'
-const machines: KeyNeed = ({ onMachines }) => !onMachines && 'on one machine; it needs "lab up --on"'
-const frames: KeyNeed = ({ ethernet }) => !ethernet && 'without "ethernet: true"'
-const noKernel: KeyNeed = ({ mode, kind }) =>
+const programs: KeyRequirement = use => (use.isDefault ? kernelHost(use) : noSwitch(use))
+const noKernelHost: KeyRequirement = ({ kind }) => kind === 'linux' && 'on a node of kind linux'
+const machines: KeyRequirement = ({ onMachines }) => !onMachines && 'on one machine; it needs "lab up --on"'
+const frames: KeyRequirement = ({ ethernet }) => !ethernet && 'without "ethernet: true"'
+const noKernel: KeyRequirement = ({ mode, kind }) =>
   (mode !== 'netns' || kind !== 'stack') && 'without Linux programs on a stack; give the link an "mtu"'
-const usedDriver: KeyNeed = ({ mode, ethernet, value }) => {
+const usedDriver: KeyRequirement = ({ mode, ethernet, value }) => {
   const drivers = linkDrivers(mode, ethernet)
   const named = Object.keys(value as object).filter(key => !['tcp', 'udp', 'icmp'].includes(key))
   const isIdle = named.length > 0 && !named.some(key => drivers.includes(key))
   return isIdle && `for ${named.join(', ')}: the links here are "${drivers.at(-1)}"`
 }
 
-const table = (...rows: KeyRow[]): ReadonlyMap<string, readonly KeyNeed[]> =>
+const table = (...rows: KeyRow[]): ReadonlyMap<string, readonly KeyRequirement[]> =>
   new Map(rows.flatMap(([keys, ...needs]) => keys.split(' ').map(key => [key, needs] as const)))
 
 /** Single `events` and `services` are checked in `ignored-settings.ts`. */
@@ -90,25 +90,25 @@ export const KEY_SUPPORT = {
   ),
 }
 
-const NEEDS_OF_PLUGINS: Readonly<Record<LabNodeKeys['actOn'], readonly KeyNeed[]>> = {
+const PLUGIN_REQUIREMENTS: Readonly<Record<LabNodeKeys['actOn'], readonly KeyRequirement[]>> = {
   stacks: [stack],
   'stacks and kernel hosts': [noSwitch],
   'all nodes': [],
 }
 
-function needsOf(
+function requirementsOf(
   features: Features,
   level: keyof typeof KEY_SUPPORT,
   key: string,
-): readonly KeyNeed[] | undefined {
+): readonly KeyRequirement[] | undefined {
   const declared =
     level === 'node' && declaredNodeKeys(features).find(({ keys = {} }) => Object.hasOwn(keys, key))
-  return declared ? NEEDS_OF_PLUGINS[declared.actOn] : KEY_SUPPORT[level].get(key)
+  return declared ? PLUGIN_REQUIREMENTS[declared.actOn] : KEY_SUPPORT[level].get(key)
 }
 
 /** False for a key under `defaults` that nodes of this kind do not get. Undeclared keys are passed on to stacks. */
 export function suitsKind(features: Features, key: string, kind: NodeKind): boolean {
-  const needs = needsOf(features, 'node', key) ?? [stack]
+  const needs = requirementsOf(features, 'node', key) ?? [stack]
   const use: KeyUse = {
     mode: 'netns',
     ethernet: false,
@@ -117,53 +117,63 @@ export function suitsKind(features: Features, key: string, kind: NodeKind): bool
     value: null,
     isDefault: true,
   }
-  return ![stack, kernelHost, noSwitch, programs].some(need => needs.includes(need) && need(use))
+  return ![stack, kernelHost, noSwitch, programs].some(
+    requirement => needs.includes(requirement) && requirement(use),
+  )
 }
 
 /** Keeps the first of the complaints that say the same about the same key, and counts the others in it. */
-export function namedOnce(
-  complaints: readonly Complaint[],
+export function mergeDuplicates(
+  diagnostics: readonly LabDiagnostic[],
   keyOf: (path: LabKeyPath) => unknown = path => path.at(-1),
-): Complaint[] {
-  const groups = Map.groupBy(complaints, ({ path, message }) => `${keyOf(path)} ${message}`)
+): LabDiagnostic[] {
+  const groups = Map.groupBy(diagnostics, ({ path, message }) => `${keyOf(path)} ${message}`)
   return [...groups.values()].map(({ 0: first, length }) =>
     length === 1 ? first! : { ...first!, message: `${first!.message} (and in ${length - 1} more)` },
   )
 }
 
 /** An empty list is honoured everywhere. It is how a node opts out of `defaults`. */
-const asksForNothing = (key: string, value: unknown): boolean =>
+const isEmptySetting = (key: string, value: unknown): boolean =>
   (Array.isArray(value) || key === 'services') && Object.keys(value ?? {}).length === 0
 
 /** Names each key without an effect once, at its first place. @param input - as it is written */
-export function idleKeys(
+export function ineffectiveKeys(
   features: Features,
   input: LabInput,
   mode: LabMode,
   onMachines = false,
-): Complaint[] {
+): LabDiagnostic[] {
   const ethernet = input.ethernet === true
-  const found: Complaint[] = []
-  const poll = (level: keyof typeof KEY_SUPPORT, keys: object, path: LabKeyPath, kinds: NodeKind[]): void => {
+  const found: LabDiagnostic[] = []
+  const inspect = (
+    level: keyof typeof KEY_SUPPORT,
+    keys: object,
+    path: LabKeyPath,
+    kinds: NodeKind[],
+  ): void => {
     for (const [key, value] of Object.entries(keys)) {
-      if (asksForNothing(key, value)) continue
-      const needs = value === undefined ? [] : (needsOf(features, level, key) ?? [])
-      const lacks = kinds.map(kind =>
+      if (isEmptySetting(key, value)) continue
+      const needs = value === undefined ? [] : (requirementsOf(features, level, key) ?? [])
+      const unmet = kinds.map(kind =>
         needs
-          .map(need => need({ mode, ethernet, onMachines, kind, value, isDefault: path[0] === 'defaults' }))
+          .map(requirement =>
+            requirement({ mode, ethernet, onMachines, kind, value, isDefault: path[0] === 'defaults' }),
+          )
           .find(Boolean),
       )
-      if (lacks.includes(undefined)) continue
-      found.push({ path: [...path, key], message: `has no effect ${lacks[0]}` })
+      if (unmet.includes(undefined)) continue
+      found.push({ path: [...path, key], message: `has no effect ${unmet[0]}` })
     }
   }
-  const usual = input.defaults?.node?.kind ?? 'stack'
-  const kinds = Object.values(input.nodes).map(node => node?.kind ?? usual)
-  poll('lab', input, [], ['stack'])
-  poll('node', input.defaults?.node ?? {}, ['defaults', 'node'], kinds)
+  const defaultKind = input.defaults?.node?.kind ?? 'stack'
+  const kinds = Object.values(input.nodes).map(node => node?.kind ?? defaultKind)
+  inspect('lab', input, [], ['stack'])
+  inspect('node', input.defaults?.node ?? {}, ['defaults', 'node'], kinds)
   for (const [name, node] of Object.entries(input.nodes))
-    poll('node', node ?? {}, ['nodes', name], [node?.kind ?? usual])
-  poll('link', input.defaults?.link ?? {}, ['defaults', 'link'], ['stack'])
-  for (const [i, link] of (input.links ?? []).entries()) poll('link', Object(link), ['links', i], ['stack'])
-  return namedOnce(found)
+    inspect('node', node ?? {}, ['nodes', name], [node?.kind ?? defaultKind])
+  inspect('link', input.defaults?.link ?? {}, ['defaults', 'link'], ['stack'])
+  for (const [i, link] of (input.links ?? []).entries())
+    inspect('link', Object(link), ['links', i], ['stack'])
+  return mergeDuplicates(found)
 }

@@ -6,11 +6,11 @@ import { tinyBursts } from '../../node/config/impair-entries.ts'
 import { unitlessNumbers } from '../../node/config/impair-words.ts'
 import { servicesSchema } from '../../node/config/services.ts'
 import { TraceFiles } from '../../node/config/trace-file.ts'
-import { type ConfigFile, problemText } from '../../node/config/yaml-reader.ts'
+import { type ConfigFile, formatProblem } from '../../node/config/yaml-reader.ts'
 import type { Features } from '../../node/features.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { readTextFile } from '../../stack/host/file/text-file.ts'
-import type { Complain, Complaint } from '../topology/complaints.ts'
+import type { LabDiagnostic, ReportDiagnostic } from '../topology/diagnostics.ts'
 import { withIgnored } from '../topology/ignored.ts'
 import { hostField } from '../topology/kernel-host.ts'
 import type { LabInput } from '../topology/schema.ts'
@@ -18,15 +18,15 @@ import type { LabMode, Topology } from '../topology/topology.ts'
 import { asCopy } from './copies.ts'
 import { droppedByEvents } from './events/dropped-by-events.ts'
 import { expandLab } from './expand/expand.ts'
-import { chargeEvents, chargeFlows, chargeNodesAndLinks, copiesIn } from './expand/extent.ts'
+import { chargeEvents, chargeFlows, chargeNodesAndLinks, countCopies } from './expand/extent.ts'
 import { applyDefaults } from './expand/node-defaults.ts'
-import { spellOutRanges } from './expand/ranges.ts'
+import { expandRanges } from './expand/ranges.ts'
 import { labSchema } from './feature-settings.ts'
 import { ignoredSettings } from './ignored-settings.ts'
 import { migrateLab } from './migrate/migrate.ts'
 import { placeLinkModules, placeModules } from './modules.ts'
 import { checkNodes } from './node-check.ts'
-import { queueComplaints } from './queues.ts'
+import { queueDiagnostics } from './queues.ts'
 import { placeServices } from './service-references.ts'
 import { readWithVariables, type Variables } from './variables.ts'
 
@@ -73,14 +73,14 @@ export function parseLab(
   options: LabFileOptions = {},
 ): Topology {
   const { file, variables, unused } = readWithVariables(features, name, text, options.variables)
-  const { input: written, refuse, asWritten } = inputOf(features, file)
+  const { input: written, refuse, asWritten } = parseInput(features, file)
   const mode = labMode(options.mode ?? written.mode)
   // A simulation must give the same run for the same file, whatever other labs are up.
   const running = mode === 'netns' ? options.running : undefined
   const copy = asCopy(written, lab => options.portOffset ?? running?.(lab)?.portOffset ?? 0, options.name)
   const directory = options.directory ?? '.'
   refuse(chargeEvents(copy.events ?? [], directory, file.budget))
-  refuse(new TraceFiles(directory, file.budget).load(copy, copiesIn(copy, mode)))
+  refuse(new TraceFiles(directory, file.budget).load(copy, countCopies(copy, mode)))
   const numbers = running?.(copy.name)?.numbers
   const expand = (input: LabInput) => {
     const { links, complaints: ofLinks } = placeLinkModules(features, input, directory)
@@ -107,30 +107,30 @@ export function parseLab(
     ...(input.expect && { expect: input.expect.filter(word => word !== 'ignored') }),
     ...(input.expect?.includes('ignored') && { acceptsIgnored: true }),
   }
-  const complaints = [...misfits, ...(migrated?.complaints ?? []), ...ofNodes, ...ofLinks]
-  const complain: Complain = (path, message) => void complaints.push({ path, message })
+  const diagnostics = [...misfits, ...(migrated?.complaints ?? []), ...ofNodes, ...ofLinks]
+  const report: ReportDiagnostic = (path, message) => void diagnostics.push({ path, message })
   const plumbed = input.view?.plumbing
   if (plumbed !== undefined && !nodes.some(node => node.name === plumbed))
-    complain(['view', 'plumbing'], `there is no node "${plumbed}"`)
+    report(['view', 'plumbing'], `there is no node "${plumbed}"`)
   const placed = {
     ...topology,
-    nodes: placeServices(features, input, topology, directory, complain).map(node => ({
+    nodes: placeServices(features, input, topology, directory, report).map(node => ({
       ...node,
-      ...hostField(node.name, input.nodes[node.name], directory, complain),
+      ...hostField(node.name, input.nodes[node.name], directory, report),
     })),
   }
-  refuse(complaints)
+  refuse(diagnostics)
   // Node files can be built and checked only for a consistent lab.
   refuse(checkNodes(features, placed))
-  if (input.modules === undefined) refuse(queueComplaints(input))
-  const advice: Complaint[] = [
+  if (input.modules === undefined) refuse(queueDiagnostics(input))
+  const advice: LabDiagnostic[] = [
     ...unused.map(key => ({ path: ['variables', key], message: `is not used: write $${key} somewhere` })),
     ...distinct((migrated?.remarks ?? []).map(asWritten)),
     ...unitlessNumbers(file.value),
     ...tinyBursts(file.value),
     ...droppedByEvents(input, placed),
   ]
-  for (const { path, message } of advice) options.warn?.(problemText(name, file.problem(path, message)))
+  for (const { path, message } of advice) options.warn?.(formatProblem(name, file.problem(path, message)))
   const settings = ignoredSettings(features, placed, {
     file,
     input,
@@ -159,38 +159,38 @@ export function readInput(
   features: Features,
   source: string | LabSource,
   variables: Variables | undefined,
-): ReturnType<typeof inputOf> {
+): ReturnType<typeof parseInput> {
   const { name, text } = typeof source === 'string' ? { name: source, text: readTextFile(source) } : source
-  return inputOf(features, readWithVariables(features, name, text, variables).file)
+  return parseInput(features, readWithVariables(features, name, text, variables).file)
 }
 
 /**
  * Checks a file's shape, applies its defaults and spells out its ranges. `refuse` reports complaints at their place in
  * the file.
  */
-function inputOf(
+function parseInput(
   features: Features,
   file: ConfigFile,
 ): {
   input: LabInput
-  refuse(complaints: readonly Complaint[]): void
-  asWritten(complaint: Complaint): Complaint
+  refuse(complaints: readonly LabDiagnostic[]): void
+  asWritten(complaint: LabDiagnostic): LabDiagnostic
 } {
   const checked = file.check(labSchema(features), servicesInLab(features))
   file.refuse(chargeNodesAndLinks(checked, file.budget))
-  const whole = applyDefaults(features, checked, file.value as LabInput)
-  const ofRanges: Complaint[] = []
-  const { input, asWritten: inRange } = spellOutRanges(
-    whole.input,
+  const withDefaults = applyDefaults(features, checked, file.value as LabInput)
+  const ofRanges: LabDiagnostic[] = []
+  const { input, asWritten: inRange } = expandRanges(
+    withDefaults.input,
     (path, message) => void ofRanges.push({ path, message }),
   )
   file.refuse(ofRanges)
-  const asWritten = (complaint: Complaint): Complaint => whole.asWritten(inRange(complaint))
-  return { input, asWritten, refuse: complaints => file.refuse(complaints.map(asWritten)) }
+  const asWritten = (diagnostic: LabDiagnostic): LabDiagnostic => withDefaults.asWritten(inRange(diagnostic))
+  return { input, asWritten, refuse: diagnostics => file.refuse(diagnostics.map(asWritten)) }
 }
 
 /** The nodes of a range, and those that inherit a key, share a place in the file. */
-const distinct = (notes: readonly Complaint[]): Complaint[] => [
+const distinct = (notes: readonly LabDiagnostic[]): LabDiagnostic[] => [
   ...new Map(notes.map(note => [JSON.stringify(note), note])).values(),
 ]
 

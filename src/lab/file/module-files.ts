@@ -1,8 +1,8 @@
 /** The user's module files of a lab. They are loaded once before any node is stopped in order to use them. */
 
 import { isAbsolute } from 'node:path'
-import { pushSpecOf } from '../../node/config/module-entry.ts'
-import { type DriverEntry, driverOf } from '../../node/config/own-link.ts'
+import { parsePushSpec } from '../../node/config/module-entry.ts'
+import { type DriverEntry, parseDriverEntry } from '../../node/config/own-link.ts'
 import type { Features } from '../../node/features.ts'
 import { checkModules } from '../../node/modules/check-modules.ts'
 import { importFile, prepareFile, trialCode } from '../../node/modules/module-loader.ts'
@@ -19,7 +19,7 @@ const pushedAtEnd = ({ modules = [], modulesFrom, modulesAt }: LabLink, node: st
 /** The users' drivers that a node runs, each with the name of its link. */
 const driversAt = (topology: Topology, node: string) =>
   linksOf(topology, node).flatMap(({ name, driver }) =>
-    driver ? { ...driverOf(driver.at[node] as DriverEntry), lower: driver.lower, name } : [],
+    driver ? { ...parseDriverEntry(driver.at[node] as DriverEntry), lower: driver.lower, name } : [],
   )
 
 const pushedInNode = ({ modules, autopush = {} }: LabNode): LabModule[] => [
@@ -40,7 +40,7 @@ export function moduleFilesOf(features: Features, topology: Topology): string[] 
     ...(topology.code?.load ?? []),
     ...nodes.flatMap(node => [...(node.load ?? []), ...serviceFiles(features, node)]),
     ...nodes.flatMap(node => driversAt(topology, node.name).map(({ module }) => module)),
-    ...pushed.map(push => pushSpecOf(push).module),
+    ...pushed.map(push => parsePushSpec(push).module),
   ]
   return [...new Set(names.filter(isAbsolute))]
 }
@@ -58,14 +58,14 @@ export async function checkModuleFiles(
 ): Promise<void> {
   for (const link of topology.links) {
     for (const { node } of link.ends) {
-      const pushed = pushedAtEnd(link, node).map(pushSpecOf)
+      const pushed = pushedAtEnd(link, node).map(parsePushSpec)
       const code = topology.code ?? topology.nodes.find(({ kind }) => kind !== 'linux')
       if (pushed.length > 0)
         await checkModules(features, code?.load ?? [], { [`node ${node}`]: pushed }, '/', code?.signing)
     }
   }
   for (const node of nodes) {
-    const pushed = pushedInNode(node).map(pushSpecOf)
+    const pushed = pushedInNode(node).map(parsePushSpec)
     // After a lab file is read, its paths are absolute. Anything else is a module name.
     if (node.kind !== 'linux')
       await checkModules(

@@ -1,9 +1,9 @@
 /** Resolves the user's module files in a lab file once, so that each node finds them whenever it starts. */
 
 import { resolve } from 'node:path'
-import { autopushSpecOf } from '../../node/config/module-entry.ts'
-import { portDriverMistake } from '../../node/config/network.ts'
-import { type DriverEntry, driverOf } from '../../node/config/own-link.ts'
+import { parseAutopushSpec } from '../../node/config/module-entry.ts'
+import { portDriverProblem } from '../../node/config/network.ts'
+import { type DriverEntry, parseDriverEntry } from '../../node/config/own-link.ts'
 import { type Features, perFeatures } from '../../node/features.ts'
 import { LAZY_MODULES, registerBuiltinModules } from '../../node/modules/builtin-modules.ts'
 import { noModuleFile } from '../../node/modules/module-loader.ts'
@@ -12,7 +12,7 @@ import { signatures } from '../../node/security.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { didYouMean } from '../../stack/base/text/did-you-mean.ts'
 import { Registry } from '../../stack/streams/registry.ts'
-import type { Complaint } from '../topology/complaints.ts'
+import type { LabDiagnostic } from '../topology/diagnostics.ts'
 import type { LabInput } from '../topology/schema.ts'
 import { FABRIC, type LabModule, type LabNode, type Topology } from '../topology/topology.ts'
 import { withFilter } from './filters.ts'
@@ -30,18 +30,18 @@ const builtin = perFeatures(features => {
 interface PlacedModules {
   readonly nodes: readonly LabNode[]
   readonly code: Topology['code']
-  readonly complaints: readonly Complaint[]
+  readonly complaints: readonly LabDiagnostic[]
 }
 
 /** @returns the result of `find`; or `otherwise` if it fails, with the error added to the complaints */
-function attemptInto(complaints: Complaint[]) {
-  return <T>(path: Complaint['path'], find: () => T, otherwise: T): T => {
+function attemptInto(diagnostics: LabDiagnostic[]) {
+  return <T>(path: LabDiagnostic['path'], find: () => T, otherwise: T): T => {
     try {
       return find()
     } catch (error) {
       if (!(error instanceof StackError)) throw error
       const hint = error.hint === undefined ? '' : `; ${error.hint}`
-      complaints.push({ path, message: `${error.message}${hint}` })
+      diagnostics.push({ path, message: `${error.message}${hint}` })
       return otherwise
     }
   }
@@ -55,9 +55,9 @@ export function placeLinkModules(
   features: Features,
   input: LabInput,
   directory: string,
-): { readonly links: LabInput['links']; readonly complaints: readonly Complaint[] } {
-  const complaints: Complaint[] = []
-  const attempt = attemptInto(complaints)
+): { readonly links: LabInput['links']; readonly complaints: readonly LabDiagnostic[] } {
+  const diagnostics: LabDiagnostic[] = []
+  const attempt = attemptInto(diagnostics)
   const loads = filesOf(input).length > 0
   const links = input.links.map((link, i) => {
     if (typeof link === 'string') return link
@@ -66,9 +66,13 @@ export function placeLinkModules(
       ...path: string[]
     ): T => {
       const { driver } = owner
-      const find = (): DriverEntry => placedDriver(driver!, directory, loads)
+      const find = (): DriverEntry => resolveDriver(driver!, directory, loads)
       const modules = owner.modules?.map((push, at) =>
-        attempt(['links', i, ...path, 'modules', at], () => placed(features, push, directory, loads), push),
+        attempt(
+          ['links', i, ...path, 'modules', at],
+          () => resolveModule(features, push, directory, loads),
+          push,
+        ),
       )
       return {
         ...owner,
@@ -81,7 +85,7 @@ export function placeLinkModules(
       Object.fromEntries(Object.entries(link[key]).map(([node, end]) => [node, place(end, key, node)]))
     return { ...place(link), from: ends('from'), at: ends('at') }
   })
-  return { links, complaints }
+  return { links, complaints: diagnostics }
 }
 
 /**
@@ -94,8 +98,8 @@ export function placeModules(
   topology: Topology,
   directory: string,
 ): PlacedModules {
-  const complaints: Complaint[] = []
-  const attempt = attemptInto(complaints)
+  const diagnostics: LabDiagnostic[] = []
+  const attempt = attemptInto(diagnostics)
   const signed = Array.isArray(input.modules) ? undefined : input.modules
   const load = filesOf(input).map((name, i) =>
     attempt(
@@ -112,9 +116,9 @@ export function placeModules(
     const versions = resolve(directory, `${input.name}.${name}.versions.json`)
     return { signing: { trusted, allowOlder: signed.allowOlder, versions } }
   }
-  const place = (path: Complaint['path'], pushes: readonly LabModule[]): LabModule[] =>
-    pushes.map(push => attempt(path, () => placed(features, push, directory, load.length > 0), push))
-  const placeAll = (path: Complaint['path'], drivers: NonNullable<LabNode['autopush']>) =>
+  const place = (path: LabDiagnostic['path'], pushes: readonly LabModule[]): LabModule[] =>
+    pushes.map(push => attempt(path, () => resolveModule(features, push, directory, load.length > 0), push))
+  const placeAll = (path: LabDiagnostic['path'], drivers: NonNullable<LabNode['autopush']>) =>
     Object.fromEntries(
       Object.entries(drivers).map(([driver, pushes]) => {
         const at = [...path, driver]
@@ -122,7 +126,7 @@ export function placeModules(
           driver,
           place(
             at,
-            withUsablePorts(driver, pushes, message => complaints.push({ path: at, message })),
+            withUsablePorts(driver, pushes, message => diagnostics.push({ path: at, message })),
           ),
         ]
       }),
@@ -157,13 +161,13 @@ export function placeModules(
     return { ...node, wireguard: attempt(['nodes', node.name, 'wireguard'], find, file) }
   }
   const nodes = topology.nodes.map(node =>
-    withFilter(input, withTunnel(withModules(node)), directory, complaints),
+    withFilter(input, withTunnel(withModules(node)), directory, diagnostics),
   )
   const code =
     topology.mode === 'netns' && (input.modules || verify)
       ? { load, ...verify, ...signingOf({ name: FABRIC }), ...choiceOf({}) }
       : undefined
-  return { nodes, code, complaints }
+  return { nodes, code, complaints: diagnostics }
 }
 
 /** Reports the entries with a port that selects nothing, and leaves them out, so that no node reports them again. */
@@ -172,10 +176,10 @@ function withUsablePorts(
   pushes: readonly LabModule[],
   report: (message: string) => void,
 ): readonly LabModule[] {
-  const mistake = portDriverMistake(driver)
-  if (mistake === null) return pushes
-  const usable = pushes.filter(push => autopushSpecOf(push).port === undefined)
-  if (usable.length < pushes.length) report(mistake)
+  const problem = portDriverProblem(driver)
+  if (problem === null) return pushes
+  const usable = pushes.filter(push => parseAutopushSpec(push).port === undefined)
+  if (usable.length < pushes.length) report(problem)
   return usable
 }
 
@@ -188,8 +192,8 @@ function fileOf(name: string, directory: string): string {
   return file
 }
 
-function placedDriver(entry: DriverEntry, directory: string, loads: boolean): DriverEntry {
-  const { module: name, options = {} } = driverOf(entry)
+function resolveDriver(entry: DriverEntry, directory: string, loads: boolean): DriverEntry {
+  const { module: name, options = {} } = parseDriverEntry(entry)
   const file = isModulePath(name) ? fileOf(name, directory) : findModuleFile(name, directory)
   if (file !== null || loads) return { [file ?? name]: options }
   throw new StackError('ERR_NOT_FOUND', `no driver named "${name}"`, {
@@ -198,8 +202,8 @@ function placedDriver(entry: DriverEntry, directory: string, loads: boolean): Dr
 }
 
 /** @param loads - whether the node loads files that could define a module of any name */
-function placed(features: Features, push: LabModule, directory: string, loads: boolean): LabModule {
-  const { module: name, options = null, ...beside } = autopushSpecOf(push)
+function resolveModule(features: Features, push: LabModule, directory: string, loads: boolean): LabModule {
+  const { module: name, options = null, ...beside } = parseAutopushSpec(push)
   if (name === ETHER || builtin(features).has(name)) return push
   const file = isModulePath(name) ? fileOf(name, directory) : findModuleFile(name, directory)
   if (file !== null) return typeof push === 'string' ? file : { [file]: options, ...beside }

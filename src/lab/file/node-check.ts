@@ -8,7 +8,7 @@ import { declaredServices } from '../../node/config/services.ts'
 import { ConfigError } from '../../node/config/yaml-reader.ts'
 import type { Features } from '../../node/features.ts'
 import { ROUTES_MAX } from '../../stack/inet/ip/routing/routes.ts'
-import type { Complaint } from '../topology/complaints.ts'
+import type { LabDiagnostic } from '../topology/diagnostics.ts'
 import { type LabNode, linksOf, type Topology } from '../topology/topology.ts'
 import { mayDeferWires } from './deferring.ts'
 import { forTrial, isLabWide } from './feature-settings.ts'
@@ -17,7 +17,7 @@ import { namespaceConfigOf, unlinkedConfigOf } from './namespace-wiring.ts'
 import { plainRoutesMax } from './routes/wire-routes.ts'
 
 /** Maps the node file keys that come from a lab file to their names in the lab file. */
-const HANDED_ON: readonly (readonly [RegExp, string])[] = [
+const INHERITED_KEYS: readonly (readonly [RegExp, string])[] = [
   [/^links\[0\]\.modules(?:\.|\[|$)/, 'modules'],
   [/^links\[0\]\.mtu$/, 'mtu'],
   [/^links\[\d+\]\.driver$/, 'wireguard'],
@@ -30,7 +30,7 @@ const SETTING = { sockets: SOCKETS, fabric: '/fabric' }
 const LOOPBACK_ROUTES = 2
 
 /** @returns complaints about every node that has its own stack, which in a single-process lab is every node */
-export function checkNodes(features: Features, topology: Topology): Complaint[] {
+export function checkNodes(features: Features, topology: Topology): LabDiagnostic[] {
   if (topology.mode === 'netns') {
     const stacks = topology.nodes.filter(node => node.kind !== 'linux')
     return stacks.flatMap(node =>
@@ -78,7 +78,7 @@ const WIRES_MAX = LINKS_MAX - 1
 /** Maximum wires of a lab, which bounds its memory. It is enough for one segment of the largest size. */
 const LAB_WIRES_MAX = 32_768
 
-function checkWires(topology: Topology, node: LabNode): Complaint | null {
+function checkWires(topology: Topology, node: LabNode): LabDiagnostic | null {
   const count = linksOf(topology, node.name).reduce((sum, link) => sum + link.ends.length - 1, 0)
   if (count <= WIRES_MAX) return null
   const message =
@@ -112,7 +112,7 @@ function checkedRoutes(features: Features, input: NodeConfigInput): NodeConfig {
 
 class NodeLimit extends Error {}
 
-function checkNode(features: Features, node: LabNode, check: () => NodeConfig): Complaint[] {
+function checkNode(features: Features, node: LabNode, check: () => NodeConfig): LabDiagnostic[] {
   const path = ['nodes', node.name]
   try {
     check()
@@ -125,7 +125,7 @@ function checkNode(features: Features, node: LabNode, check: () => NodeConfig): 
       if (keys[0] === 'services' || Object.hasOwn(node.passedOn ?? {}, keys[0]!))
         return { path: [...path, ...keys], message }
       if (isLabWide(features, String(keys[0]))) return { path: keys, message }
-      const key = HANDED_ON.find(([pattern]) => pattern.test(where))?.[1]
+      const key = INHERITED_KEYS.find(([pattern]) => pattern.test(where))?.[1]
       const rest = where.replace(/^(?:links\[0\]\.)?\w+\.?/, '')
       return {
         path: [...path, ...(key === undefined ? [] : [key])],

@@ -8,11 +8,11 @@ import { groupOf } from './events/partition.ts'
 import type { TrafficDirection } from './events/traffic.ts'
 import { impairOf } from './impairments.ts'
 
-const SILENT_DIRECTION: PortDirection = { ...CLEAR_DIRECTION, loss: 1 }
-const SILENT: PortFaults = { in: SILENT_DIRECTION, out: SILENT_DIRECTION }
+const BLACKHOLE_DIRECTION: PortDirection = { ...CLEAR_DIRECTION, loss: 1 }
+const BLACKHOLE: PortFaults = { in: BLACKHOLE_DIRECTION, out: BLACKHOLE_DIRECTION }
 
 function toPortDirection({ isCut, impair }: TrafficDirection): PortDirection {
-  if (isCut || impair === null) return isCut ? SILENT_DIRECTION : CLEAR_DIRECTION
+  if (isCut || impair === null) return isCut ? BLACKHOLE_DIRECTION : CLEAR_DIRECTION
   const { loss, gemodel, delay, jitter, rate, partition } = parseImpairOptions(impair).out
   const [toBad, toGood, ifBad, ifGood] = gemodel ?? [0, 1, 0, loss]
   const bad = toBad === 0 ? 0 : toBad / (toBad + toGood)
@@ -36,7 +36,7 @@ function compare(one: PortFaults, other: PortFaults): number {
 /** A partition parts a node from its clients only if it names the node, and leaves it no neighbour. */
 export function portFaultsOf(topology: Topology, state: FaultState, node: string, port: number): PortFaults {
   const { cuts, partition, traffic = [] } = state
-  if (state.nodes.pause?.includes(node)) return SILENT
+  if (state.nodes.pause?.includes(node)) return BLACKHOLE
   const isNamed = partition?.some(group => group.includes(node)) === true
   const down = withStackedCuts(
     topology,
@@ -44,8 +44,8 @@ export function portFaultsOf(topology: Topology, state: FaultState, node: string
   )
   const through = (link: LabLink | null, peer?: string): PortFaults => {
     if (isNamed && (peer === undefined || groupOf(partition, peer) !== groupOf(partition, node)))
-      return SILENT
-    const ways = (direction: 'in' | 'out', sender = ''): TrafficDirection[] => [
+      return BLACKHOLE
+    const faultsFor = (direction: 'in' | 'out', sender = ''): TrafficDirection[] => [
       {
         isCut:
           link !== null &&
@@ -60,8 +60,8 @@ export function portFaultsOf(topology: Topology, state: FaultState, node: string
       }),
     ]
     return {
-      in: ways('in', peer).map(toPortDirection).reduce(inSeries),
-      out: ways('out', node).map(toPortDirection).reduce(inSeries),
+      in: faultsFor('in', peer).map(toPortDirection).reduce(inSeries),
+      out: faultsFor('out', node).map(toPortDirection).reduce(inSeries),
     }
   }
   const all = state.links

@@ -4,9 +4,9 @@ import { eventPaths } from '../../node/config/impair-words.ts'
 import type { Features } from '../../node/features.ts'
 import { loadModuleFile, trialCode } from '../../node/modules/module-loader.ts'
 import { StackError } from '../../stack/base/errors.ts'
-import { checkQueues, type OwnQueues } from '../../stack/module/impair/disciplines.ts'
+import { type CustomQueues, checkQueues } from '../../stack/module/impair/disciplines.ts'
 import { isBuiltinQueue, parseImpairOptions } from '../../stack/module/impair/impair-options.ts'
-import type { Complaint } from '../topology/complaints.ts'
+import type { LabDiagnostic } from '../topology/diagnostics.ts'
 import type { Topology } from '../topology/topology.ts'
 import { impairSteps } from './impairments.ts'
 
@@ -20,7 +20,7 @@ export function namesOwnQueue({ links, nodes, events = [] }: Topology): boolean 
 }
 
 /** Loads the queues in the files under `modules`. */
-export async function queuesOfLab(features: Features, { code, nodes }: Topology): Promise<OwnQueues> {
+export async function queuesOfLab(features: Features, { code, nodes }: Topology): Promise<CustomQueues> {
   const { load = [], signing } = code ?? nodes.find(node => node.load !== undefined) ?? {}
   const gate = await trialCode(features, signing, '/')
   const queues = []
@@ -29,7 +29,7 @@ export async function queuesOfLab(features: Features, { code, nodes }: Topology)
 }
 
 /** @param content - of a lab file whose impairments are valid apart from these queues */
-export function queueComplaints(content: unknown, own?: OwnQueues): Complaint[] {
+export function queueDiagnostics(content: unknown, own?: CustomQueues): LabDiagnostic[] {
   const entries = [
     ...impairEntries(content).map(([path, { queue }]) => ({ path: [...path, 'queue'], queue })),
     ...eventPaths(content).map(([path, { queue }]) => ({ path, queue })),

@@ -7,7 +7,7 @@ import type { LabMeaning } from '../../node/services/declaration.ts'
 import { suggestion } from '../../stack/base/text/did-you-mean.ts'
 import { DEFAULT_CALLERS } from '../../stack/socket/caller-gate.ts'
 import { cidrAddress } from '../topology/addressing.ts'
-import type { Complain, LabKeyPath } from '../topology/complaints.ts'
+import type { LabKeyPath, ReportDiagnostic } from '../topology/diagnostics.ts'
 import { type LabNode, linksOf, type Topology } from '../topology/topology.ts'
 import type { CopyInput } from './copies.ts'
 import { placeFeatures } from './feature-settings.ts'
@@ -80,15 +80,15 @@ export function placeServices(
   input: CopyInput,
   topology: Topology,
   base: string,
-  complain: Complain,
+  report: ReportDiagnostic,
 ): readonly LabNode[] {
   const { nodes, mode } = topology
   const names = nodes.map(({ name }) => name)
   const addressOf: Replace = (text, path) => {
     const [address] = nodes.find(({ name }) => name === text)?.addresses ?? []
     if (address !== undefined) return cidrAddress(address)
-    if (names.includes(text)) complain(path, `${text} has no address`)
-    else if (/^[a-z][^:]*$/i.test(text)) complain(path, `there is no node ${text}${suggestion(text, names)}`)
+    if (names.includes(text)) report(path, `${text} has no address`)
+    else if (/^[a-z][^:]*$/i.test(text)) report(path, `there is no node ${text}${suggestion(text, names)}`)
     return text
   }
   const allAddressesOf: Replace<string | string[]> = (text, path) => {
@@ -117,7 +117,7 @@ export function placeServices(
     input,
     mode,
     directory: base,
-    complain,
+    complain: report,
     addressOf,
     folderOf,
     filtersForwardedTcp,

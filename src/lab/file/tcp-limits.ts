@@ -9,7 +9,7 @@ import type { LabNode, Topology } from '../topology/topology.ts'
 import { nodesIn } from './events/workload-pairs.ts'
 
 /** The lab's schema has turned sizes into numbers. */
-const givenBy = ({ tcp = {} }: LabNode): Partial<TcpSettings> => tcp as Partial<TcpSettings>
+const tcpSettingsOf = ({ tcp = {} }: LabNode): Partial<TcpSettings> => tcp as Partial<TcpSettings>
 
 const windows = new WeakMap<Topology, Map<string, number>>()
 
@@ -33,11 +33,11 @@ function windowBytes(topology: Topology, { name, replace }: LabNode): number {
 export function tcpKeyOf(topology: Topology, node: LabNode): LabNode['tcp'] {
   const bytes = windowBytes(topology, node)
   if (bytes <= TCP_SETTINGS.receiveBytesMax) return node.tcp
-  return { ...node.tcp, ...limitsForBuffers(givenBy(node), bytes) }
+  return { ...node.tcp, ...limitsForBuffers(tcpSettingsOf(node), bytes) }
 }
 
 /** The memory of the node's TCP, in bytes. */
-export const askedMemoryBytes = (topology: Topology, node: LabNode): number =>
-  limitsForBuffers(givenBy(node), windowBytes(topology, node)).memoryBytes ??
-  givenBy(node).memoryBytes ??
+export const tcpMemoryBytes = (topology: Topology, node: LabNode): number =>
+  limitsForBuffers(tcpSettingsOf(node), windowBytes(topology, node)).memoryBytes ??
+  tcpSettingsOf(node).memoryBytes ??
   TCP_SETTINGS.memoryBytes

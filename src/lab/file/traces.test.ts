@@ -6,7 +6,7 @@ import { afterAll, expect, it } from 'vitest'
 import { FEATURES } from '../../entry/features.ts'
 import { parseLab } from '../../entry/lab.ts'
 import { checkNodeConfig, readNodeConfig } from '../../entry/node.ts'
-import { titled } from '../../stack/host/testing/requirements.ts'
+import { titleWithSkipReason } from '../../stack/host/testing/requirements.ts'
 import { packTrace } from '../../stack/module/impair/impair-options.ts'
 import { eventText, readEvent } from './events/events.ts'
 
@@ -33,7 +33,7 @@ it('reads the traces of links and events beside the lab file, also with BOM and 
 })
 
 it.skipIf(process.platform === 'win32')(
-  titled('refuses a pipe as a trace', process.platform === 'win32' ? 'not Linux' : ''),
+  titleWithSkipReason('refuses a pipe as a trace', process.platform === 'win32' ? 'not Linux' : ''),
   () => {
     execFileSync('mkfifo', [`${trace}.pipe`])
     expect(() => labWith('trace: x.trace.pipe')).toThrow('is a pipe')

@@ -28,7 +28,7 @@ const [OPEN, CLOSE] = ['\uE000', '\uE001']
 const USE = new RegExp(`\\$(?:\\$|(\\w+)|${OPEN}(\\w+)${CLOSE})`, 'g')
 
 const hideBraces = (text: string): string =>
-  text.replace(/\$\$|\$\{(\w+)\}/g, (whole, name) => (name === undefined ? whole : `$${OPEN}${name}${CLOSE}`))
+  text.replace(/\$\$|\$\{(\w+)\}/g, (match, name) => (name === undefined ? match : `$${OPEN}${name}${CLOSE}`))
 
 /** Most variables that wait for each other's values. */
 const CHAIN_MAX = 500
@@ -61,10 +61,10 @@ class Replacer {
   private readonly used = new Set<string>()
   /** Defaults as they are written, until their own variables are replaced. */
   private readonly pending = new Map<string, Scalar>()
-  private readonly given: Variables
+  private readonly overrides: Variables
 
   constructor(given: Variables) {
-    this.given = given
+    this.overrides = given
   }
 
   get unused(): string[] {
@@ -81,7 +81,7 @@ class Replacer {
       if (isScalar(key) && isScalar(written)) this.pending.set(scalarSource(key), written)
     }
     try {
-      for (const name of this.pending.keys()) this.settle(name, budget, 0)
+      for (const name of this.pending.keys()) this.resolve(name, budget, 0)
       visit(document, {
         Scalar: (_, node) => {
           if (typeof node.value === 'string')
@@ -96,7 +96,7 @@ class Replacer {
   }
 
   /** Finds a value at its first use, so that a default may use a variable that is declared after it. */
-  private settle(name: string, budget: ExpansionBudget, depth: number): void {
+  private resolve(name: string, budget: ExpansionBudget, depth: number): void {
     const written = this.pending.get(name)
     if (written === undefined) return
     if (depth >= CHAIN_MAX)
@@ -105,20 +105,20 @@ class Replacer {
         `more than ${CHAIN_MAX} variables wait for each other here: declare each above those that use it`,
       )
     this.pending.delete(name)
-    const usual = this.replaceIn(scalarSource(written), written, budget, depth + 1)
-    this.values.set(name, Object.hasOwn(this.given, name) ? this.given[name]! : usual)
-    if (this.values.get(name) !== usual) this.changed.add(name)
+    const defaultValue = this.replaceIn(scalarSource(written), written, budget, depth + 1)
+    this.values.set(name, Object.hasOwn(this.overrides, name) ? this.overrides[name]! : defaultValue)
+    if (this.values.get(name) !== defaultValue) this.changed.add(name)
   }
 
   private replaceIn(text: string, scalar: Scalar, budget: ExpansionBudget, depth: number): string {
-    return text.replace(USE, (whole, bare?: string, braced?: string) => {
+    return text.replace(USE, (match, bare?: string, braced?: string) => {
       const name = bare ?? braced ?? ''
       this.used.add(name)
-      this.settle(name, budget, depth)
+      this.resolve(name, budget, depth)
       const value = this.values.get(name)
       if (!budget.spend(value?.length ?? 0))
         throw new Refusal(scalar, overBudget(`the variable ${name}`, 'shorten it, or use it less often'))
-      return value ?? (braced === undefined ? whole : `\${${braced}}`)
+      return value ?? (braced === undefined ? match : `\${${braced}}`)
     })
   }
 }

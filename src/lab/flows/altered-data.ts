@@ -33,18 +33,18 @@ function changeOf(
 
 /**
  * Adds the altered flows and datagrams of a workload to the verdict.
- * @param place - the event, for the verdict
+ * @param location - the event, for the verdict
  * @throws Error if the change makes the workload's figures void
  */
 export function judgeData(
   note: NoteDeviation,
-  place: string,
+  location: string,
   plan: WorkloadPlan,
   records: WorkloadRecords,
 ): void {
   const { sent, received } = records
   const report = (count: number, unit: string, text: string): void => {
-    if (count > 0) note({ kind: 'skipped', place, count, unit, text, remedy: REMEDY })
+    if (count > 0) note({ kind: 'skipped', place: location, count, unit, text, remedy: REMEDY })
   }
   const flows = [...plannedFlows(plan.schedule)]
   const unplanned = received.filter((_, id) => id >= flows.length)

@@ -7,13 +7,13 @@ import type { KnownQueue } from '../../node/watch/bottleneck.ts'
 import { fillsPeerWindow, fillsSendBuffer, SATURATED } from '../../node/watch/tcp-limit.ts'
 import { bytesText } from '../../stack/base/text/size.ts'
 import { WINDOW_BYTES_MAX } from '../file/events/workload-values.ts'
-import { askedMemoryBytes } from '../file/tcp-limits.ts'
+import { tcpMemoryBytes } from '../file/tcp-limits.ts'
 import { isKernelHost } from '../topology/is-kernel-host.ts'
 import { nodeOf, type Topology } from '../topology/topology.ts'
 import type { WorkloadPlan } from './plan.ts'
 
 type BufferSide = 'send' | 'receive'
-type HeldBy = BufferSide | 'memory'
+type LimitedBy = BufferSide | 'memory'
 
 export interface BufferedFlow {
   readonly from: string
@@ -24,8 +24,8 @@ export interface BufferedFlow {
   readonly queues: readonly KnownQueue[]
 }
 
-export interface HeldFlow extends BufferedFlow {
-  readonly by: HeldBy
+export interface LimitedFlow extends BufferedFlow {
+  readonly by: LimitedBy
   /** A buffer of this size would not hold it back. */
   readonly wantedBytes: number
 }
@@ -47,15 +47,15 @@ const SYSCTLS = { send: 'net.ipv4.tcp_wmem', receive: 'net.ipv4.tcp_rmem' } as c
 /** The first two values of these, as Linux has them. */
 const SYSCTL_STARTS = { send: '4096 16384', receive: '4096 131072' } as const
 
-const ownerOf = ({ from, to }: BufferedFlow, by: HeldBy): string => (by === 'receive' ? to : from)
+const ownerOf = ({ from, to }: BufferedFlow, by: LimitedBy): string => (by === 'receive' ? to : from)
 
-const keyOf = (topology: Topology, node: string, by: HeldBy): string =>
+const keyOf = (topology: Topology, node: string, by: LimitedBy): string =>
   by !== 'memory' && isKernelHost(topology, node) ? SYSCTLS[by] : KEYS[by]
 
 const memoryOf = (topology: Topology, { from }: BufferedFlow): number =>
-  askedMemoryBytes(topology, nodeOf(topology, from))
+  tcpMemoryBytes(topology, nodeOf(topology, from))
 
-export function isDefault(flow: BufferedFlow, by: HeldBy, topology: Topology): boolean {
+export function isDefault(flow: BufferedFlow, by: LimitedBy, topology: Topology): boolean {
   const node = ownerOf(flow, by)
   const { tcp, host } = nodeOf(topology, node)
   const written = Object.keys({ ...tcp, ...host?.sysctls }).map(key => key.replaceAll('/', '.'))
@@ -63,7 +63,7 @@ export function isDefault(flow: BufferedFlow, by: HeldBy, topology: Topology): b
 }
 
 /** Finds the cause that slowed the flow between two samples, although its links had room. */
-function holderAt(flow: BufferedFlow, at: number, isSimulated: boolean): HeldBy | null {
+function limiterAt(flow: BufferedFlow, at: number, isSimulated: boolean): LimitedBy | null {
   const [one, next] = [flow.samples[at]!, flow.samples[at + 1]!]
   const uses = flow.queues.flatMap(({ samples: queue }) => {
     const i = queue.findIndex(({ us }) => us === one.us)
@@ -88,19 +88,19 @@ function holderAt(flow: BufferedFlow, at: number, isSimulated: boolean): HeldBy 
 }
 
 /** @returns the flow, if a default held it back for a good part of its time */
-export function heldByDefault(
+export function limitedByDefault(
   flow: BufferedFlow,
   { settings }: WorkloadPlan,
   topology: Topology,
-): HeldFlow[] {
+): LimitedFlow[] {
   const { samples, queues, buffers } = flow
   const holders = samples
     .slice(1)
-    .map((_, at) => holderAt(flow, at, topology.mode === 'sim'))
+    .map((_, at) => limiterAt(flow, at, topology.mode === 'sim'))
     .filter(by => by !== null)
     .filter(by => (by === 'memory' || settings.windowBytes === 0) && isDefault(flow, by, topology))
   if (holders.length < TIME_SHARE * samples.length) return []
-  const count = (by: HeldBy): number => holders.filter(one => one === by).length
+  const count = (by: LimitedBy): number => holders.filter(one => one === by).length
   const by = holders.reduce((most, one) => (count(one) > count(most) ? one : most))
   const rates = queues.flatMap(({ samples, rivals }) =>
     samples.length === 0 ? [] : Math.max(...samples.map(one => one.rate)) / (1 + rivals),
@@ -132,7 +132,7 @@ function nodesText(nodes: readonly string[]): string {
 }
 
 /** Names the settings of both ends: with only one, the other's default would be the next limit. */
-function remedyOf(held: readonly HeldFlow[], { settings }: WorkloadPlan, topology: Topology): string {
+function remedyOf(held: readonly LimitedFlow[], { settings }: WorkloadPlan, topology: Topology): string {
   const bytes = settings.windowBytes || held.reduce((most, flow) => Math.max(most, flow.wantedBytes), 0)
   // The senders' data is one shared block, so larger buffers alone need hardly more memory.
   const isShort = held.some(({ by }) => by === 'memory')
@@ -160,19 +160,26 @@ function remedyOf(held: readonly HeldFlow[], { settings }: WorkloadPlan, topolog
   return `set ${byWindow}${byKeys}; a value that you set is not reported`
 }
 
-/** @param place - names the event */
+/** @param location - names the event */
 export function noteDefaults(
   note: NoteDeviation,
-  place: string,
-  held: readonly HeldFlow[],
+  location: string,
+  held: readonly LimitedFlow[],
   plan: WorkloadPlan,
   topology: Topology,
 ): void {
   const [flow] = held
   if (flow === undefined) return
   const { by } = flow
-  const what = by === 'memory' ? 'memory' : `largest ${by} buffer`
+  const label = by === 'memory' ? 'memory' : `largest ${by} buffer`
   const size = bytesText(by === 'memory' ? memoryOf(topology, flow) : flow.buffers[by]!.bytes)
-  const text = `limited by the default of TCP's ${what} (${keyOf(topology, ownerOf(flow, by), by)}, ${size})`
-  note({ kind: 'cap', place, count: held.length, unit: 'flow', text, remedy: remedyOf(held, plan, topology) })
+  const text = `limited by the default of TCP's ${label} (${keyOf(topology, ownerOf(flow, by), by)}, ${size})`
+  note({
+    kind: 'cap',
+    place: location,
+    count: held.length,
+    unit: 'flow',
+    text,
+    remedy: remedyOf(held, plan, topology),
+  })
 }

@@ -3,11 +3,11 @@
 import type { FlowSample } from '../../node/flows/orders.ts'
 import { plannedFlows } from '../../node/flows/schedule.ts'
 import type { KnownQueue } from '../../node/watch/bottleneck.ts'
-import { limitOf } from '../../node/watch/tcp-limit.ts'
+import { diagnoseLimit } from '../../node/watch/tcp-limit.ts'
 import { ShortestPaths } from '../file/routes/paths.ts'
 import { outlineOf } from '../inspect/outline.ts'
 import { nodeIndex, type Topology } from '../topology/topology.ts'
-import { type BufferedFlow, type HeldFlow, heldByDefault } from './default-buffers.ts'
+import { type BufferedFlow, type LimitedFlow, limitedByDefault } from './default-buffers.ts'
 import { type LinksReading, QueueHistory } from './link-history.ts'
 import type { WorkloadPlan } from './plan.ts'
 import type { WorkloadRecords } from './play.ts'
@@ -16,7 +16,7 @@ import type { FlowLimit } from './reports.ts'
 export interface FlowLimits {
   /** By the flow's id. */
   readonly limits: ReadonlyMap<number, FlowLimit>
-  readonly held: readonly HeldFlow[]
+  readonly held: readonly LimitedFlow[]
 }
 
 /** Finds the queues between two nodes. Of paths with equal costs, it includes all. */
@@ -42,7 +42,7 @@ export function flowLimits(
   { sent, received }: WorkloadRecords,
   readings: readonly LinksReading[],
 ): FlowLimits {
-  const [limits, held] = [new Map<number, FlowLimit>(), [] as HeldFlow[]]
+  const [limits, held] = [new Map<number, FlowLimit>(), [] as LimitedFlow[]]
   if (!sent.some(flow => flow?.sampled)) return { limits, held }
   const pathOf = pathFinder(topology, QueueHistory.allIn(readings))
   const flows = []
@@ -56,18 +56,18 @@ export function flowLimits(
     const { id, from, to, samples, buffer, way } = flow
     const times = samples.map(({ us }) => us)
     const halfUs = overlap(samples, samples) / 2
-    const beside = flows.filter(other => other !== flow && overlap(samples, other.samples) > halfUs)
+    const concurrent = flows.filter(other => other !== flow && overlap(samples, other.samples) > halfUs)
     const known = (queue: QueueHistory): KnownQueue => ({
       samples: queue.at(times),
-      rivals: beside.filter(other => other.way.some(one => one.competesWith(queue))).length,
+      rivals: concurrent.filter(other => other.way.some(one => one.competesWith(queue))).length,
     })
-    const ways = { data: way.map(known), acks: pathOf(to, from).map(known) }
+    const paths = { data: way.map(known), acks: pathOf(to, from).map(known) }
     const own = samples.map(sample => ({ ...sample, type: 'connection' as const, node: from }))
-    const { cause, text } = limitOf({ own, ways, faults, outline })
+    const { cause, text } = diagnoseLimit({ own, ways: paths, faults, outline })
     limits.set(id, { cause, text })
     const buffers = { send: buffer, receive: received[id]?.buffer ?? null }
-    const evidence: BufferedFlow = { from, to, samples, buffers, queues: ways.data }
-    held.push(...heldByDefault(evidence, plan, topology))
+    const evidence: BufferedFlow = { from, to, samples, buffers, queues: paths.data }
+    held.push(...limitedByDefault(evidence, plan, topology))
   }
   return { limits, held }
 }

@@ -10,8 +10,8 @@ import { TCP_BLOCK_BYTES, type TestParameters } from '../../node/services/iperf/
 import { datagramSum, endSum } from '../../node/services/iperf/report.ts'
 import { parseBytes } from '../../stack/base/text/size.ts'
 import { parseRate } from '../../stack/base/text/units.ts'
-import { congestionNamed } from '../../stack/transport/congestion/controls.ts'
-import { OWN_ACTIONS } from '../file/events/actions.ts'
+import { findCongestion } from '../../stack/transport/congestion/controls.ts'
+import { CORE_ACTIONS } from '../file/events/actions.ts'
 import type { LabFlow } from '../player/flow-names.ts'
 import type { LabEvent } from '../topology/topology.ts'
 import type { FlowLimit } from './reports.ts'
@@ -67,7 +67,7 @@ const WRITES_PER_SECOND = 50
 /** The last datagrams of a test, for this many seconds, may arrive after the message that ends it. */
 const OVERTAKEN_SECONDS = 0.1
 
-export function iperfParameters({ options, forMs = OWN_ACTIONS.iperf.lastsMs! }: LabEvent): TestParameters {
+export function iperfParameters({ options, forMs = CORE_ACTIONS.iperf.lastsMs! }: LabEvent): TestParameters {
   const bitsPerSecond = Math.round(parseRate(options['rate'] ?? '0bit'))
   const writeBytes = Math.ceil(bitsPerSecond / 8 / WRITES_PER_SECOND) || TCP_BLOCK_BYTES
   const isUdp = options['udp'] === 'yes'
@@ -82,7 +82,7 @@ export function iperfParameters({ options, forMs = OWN_ACTIONS.iperf.lastsMs! }:
     blockBytes: isUdp ? 0 : Math.min(TCP_BLOCK_BYTES, writeBytes),
     bitsPerSecond,
     noDelay: false,
-    congestion: congestionNamed(options['congestion']) ?? options['congestion'],
+    congestion: findCongestion(options['congestion']) ?? options['congestion'],
     maxSegment: 0,
     windowBytes: options['window'] === undefined ? 0 : parseBytes(options['window']),
     wideCounters: false,

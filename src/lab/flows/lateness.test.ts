@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import type { ReceivedFlow, SentFlow } from '../../node/flows/orders.ts'
-import { lateBeginning, lateFlows } from './lateness.ts'
+import { lateFlows, lateStart } from './lateness.ts'
 
 /** Flows that each take 50 ms. The first one has the given record. */
 function records(count: number, first: Partial<SentFlow>) {
@@ -27,7 +27,7 @@ describe('flows/lateness', () => {
   })
 
   it('lets a workload begin 100 ms late, or 1 % of its duration', () => {
-    const late = [lateBeginning(100_000, null), lateBeginning(100_001, 1e6), lateBeginning(600_000, 60e6)]
+    const late = [lateStart(100_000, null), lateStart(100_001, 1e6), lateStart(600_000, 60e6)]
     expect(late.map(one => one?.kind)).toEqual([undefined, 'late', undefined])
   })
 })

@@ -14,19 +14,19 @@ const LATE_SHARE = 0.01
 
 const REMEDY = 'stop other work on the machine, send less, or simulate the lab in virtual time'
 
-const shown = (us: number): string => `${(us / 1_000).toFixed(1)} ms`
+const formatMs = (us: number): string => `${(us / 1_000).toFixed(1)} ms`
 
 /** A workload waits for the events before it, and then begins as a whole. */
-export function lateBeginning(lateUs: number, forUs: number | null): Lateness | null {
+export function lateStart(lateUs: number, forUs: number | null): Lateness | null {
   if (lateUs <= Math.max(BEGINNING_US, OF_DURATION * (forUs ?? 0))) return null
-  const text = `played ${shown(lateUs)} late, because earlier events were slow`
+  const text = `played ${formatMs(lateUs)} late, because earlier events were slow`
   return { kind: 'late', count: 1, unit: 'event', text, remedy: 'give it a later time than those events' }
 }
 
 /** A workload waits for its connections. That matters only beside other events. */
 export function lateConnections(lateUs: number, events: number): Lateness | null {
   if (lateUs <= BEGINNING_US || events < 2) return null
-  const text = `played ${shown(lateUs)} late, because its connections were not open yet`
+  const text = `played ${formatMs(lateUs)} late, because its connections were not open yet`
   const remedy = 'give it a later time, at least 1 s after the start and after any fault'
   return { kind: 'late', count: 1, unit: 'event', text, remedy }
 }
@@ -51,7 +51,7 @@ export function lateFlows(
     lateDatagrams += flow.lateDatagrams
     worstUs = Math.max(worstUs, flow.lateUs)
   }
-  const size = `by up to ${shown(worstUs)}`
+  const size = `by up to ${formatMs(worstUs)}`
   const common = { kind: 'late', remedy: REMEDY } as const
   if (lateDatagrams > LATE_SHARE * datagrams)
     return { ...common, count: lateDatagrams, unit: 'datagram', text: `of ${datagrams} sent late, ${size}` }

@@ -13,11 +13,14 @@ const rateText = (bitsPerSecond: number): string => `${Number((bitsPerSecond / 1
 const fairness = (index: number | null, flows: number): string[] =>
   index === null || flows < 2 ? [] : [`Jain's index ${index.toFixed(3)}`]
 
-function timesText(what: string, times: RoundTripFigures | null): string[] {
+function timesText(label: string, times: RoundTripFigures | null): string[] {
   if (times === null || times.minMs === null) return []
-  const shown = (ms: number | null): string => (ms === null ? 'unknown' : `${Number(ms.toPrecision(4))} ms`)
+  const formatMs = (ms: number | null): string =>
+    ms === null ? 'unknown' : `${Number(ms.toPrecision(4))} ms`
   const { meanMs, p50Ms, p99Ms, maxMs } = times
-  return [`${what}: mean ${shown(meanMs)}, p50 ${shown(p50Ms)}, p99 ${shown(p99Ms)}, max ${shown(maxMs)}`]
+  return [
+    `${label}: mean ${formatMs(meanMs)}, p50 ${formatMs(p50Ms)}, p99 ${formatMs(p99Ms)}, max ${formatMs(maxMs)}`,
+  ]
 }
 
 const CAUSES: Readonly<Record<FlowLimit['cause'], string>> = {

@@ -41,19 +41,19 @@ export class LinkReader {
   follow(fromUs: number, forUs: number | null): () => LinksReading[] {
     const gapUs = forUs === null ? GAP_US : 2 ** Math.floor(Math.log2(forUs / READINGS_MIN))
     const series = new ThinnedSeries<LinksReading>(Math.max(GAP_US_MIN, gapUs), READINGS_MAX)
-    let isOver = false
+    let isStopped = false
     let cancel = (): void => {}
     const readAt = (dueUs: number): void => {
       cancel = this.stage.at(dueUs, async () => {
         if (this.last?.dueUs !== dueUs) this.last = { dueUs, links: this.readLinks() }
         series.add({ us: this.stage.nowUs(), links: await this.last.links })
         const nowUs = Math.max(dueUs, this.stage.nowUs())
-        if (!isOver) readAt((Math.floor(nowUs / series.gapUs) + 1) * series.gapUs)
+        if (!isStopped) readAt((Math.floor(nowUs / series.gapUs) + 1) * series.gapUs)
       })
     }
     readAt(fromUs)
     return () => {
-      isOver = true
+      isStopped = true
       cancel()
       return series.readings
     }

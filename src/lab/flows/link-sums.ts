@@ -115,9 +115,9 @@ function delayOf(uses: readonly StreamUse[]): RoundTripFigures {
   const minMs = Math.min(...uses.map(({ waits }) => waits.minUs)) / 1_000
   const maxMs = Math.max(...uses.map(({ waits }) => waits.maxUs)) / 1_000
   const meanMs = uses.reduce((sum, { waits }) => sum + waits.sumUs, 0) / times.count / 1_000
-  const within = (ms: number | null): number => Math.min(maxMs, Math.max(minMs, ms!))
+  const clamp = (ms: number | null): number => Math.min(maxMs, Math.max(minMs, ms!))
   const { p50Ms, p90Ms, p99Ms } = times.figures
-  return { minMs, meanMs, p50Ms: within(p50Ms), p90Ms: within(p90Ms), p99Ms: within(p99Ms), maxMs }
+  return { minMs, meanMs, p50Ms: clamp(p50Ms), p90Ms: clamp(p90Ms), p99Ms: clamp(p99Ms), maxMs }
 }
 
 function linkLine(report: LinkReport): string {

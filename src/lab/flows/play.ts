@@ -22,7 +22,7 @@ export interface FlowStage {
   /** Calls back at a time of the lab's clock, in µs. @returns a function that cancels that */
   at(us: number, callback: () => void): () => void
   /** The time that an order needs to reach a node, in µs. */
-  readonly noticeUs: number
+  readonly leadUs: number
   /** Aborted when the lab ends. Its reason is the error of each workload that is then still running. */
   readonly signal: AbortSignal
 }
@@ -108,7 +108,7 @@ function expectedAt(
 }
 
 /** True if the datagrams that a sink still waited for are overdue by twice the longest delay. */
-function hasLanded(
+function isDrained(
   { schedule }: WorkloadPlan,
   { beginUs, sent, received }: Omit<WorkloadRecords, 'isCutShort'>,
   nowUs: number,
@@ -133,7 +133,7 @@ async function whenConnected(
   await Promise.race([Promise.allSettled(connecting), overdue])
   cancel()
   await due
-  return Math.max(beginUs, Math.round(stage.nowUs()) + stage.noticeUs)
+  return Math.max(beginUs, Math.round(stage.nowUs()) + stage.leadUs)
 }
 
 /** The sources close first, so that none of them reports a sink's reset. */
@@ -172,19 +172,19 @@ export async function playWorkload(
     const order = { ...common, ...ports, schedule, sender, addresses, capBitsPerSecond: capOf(name) }
     const source = await stage.node(name).openSource(order, flow => (sent[flow.id] = flow))
     ends.push(source)
-    if (isOver) await source.close()
+    if (isFinished) await source.close()
     return source
   }
-  let [isOver, isCutShort] = [false, false]
+  let [isFinished, isCutShort] = [false, false]
   const { promise: givenUp, resolve: giveUp } = Promise.withResolvers<void>()
-  const cutShort = (): void => {
+  const abort = (): void => {
     isCutShort = true
     giveUp()
   }
   stage.signal.throwIfAborted()
   // Node warns of a signal with many listeners, and a lab may have many workloads.
   const signal = AbortSignal.any([stage.signal])
-  signal.addEventListener('abort', cutShort)
+  signal.addEventListener('abort', abort)
   let cancel = (): void => {}
   const begin = (): void => {
     context.onBegin(beginUs)
@@ -200,24 +200,24 @@ export async function playWorkload(
       const done = sources.map((source, i) => source.then(({ done }) => done).catch(lose(senders[i]!)))
       if (connections !== null) {
         beginUs = await whenConnected(stage, context, sources)
-        if (isOver) return
+        if (isFinished) return
         begin()
         for (const source of sources) source.then(({ gate }) => gate!.begin(beginUs)).catch(() => {})
       }
       await Promise.all(done)
       onEnded()
       onSent()
-      if (isOver) return
+      if (isFinished) return
       const expected = expectedAt(plan, sent)
       await Promise.all(sinks.map((sink, i) => sink.drain(expected[i]!).catch(lose(receivers[i]!))))
     }
     await Promise.race([played(), givenUp])
   } finally {
-    isOver = true
+    isFinished = true
     cancel()
-    signal.removeEventListener('abort', cutShort)
+    signal.removeEventListener('abort', abort)
     await closeEnds(ends)
   }
   const records = { beginUs, sent, received: arrivals.received, strays: arrivals.strays, lost }
-  return { ...records, isCutShort: isCutShort && !hasLanded(plan, records, stage.nowUs() - patienceUs) }
+  return { ...records, isCutShort: isCutShort && !isDrained(plan, records, stage.nowUs() - patienceUs) }
 }

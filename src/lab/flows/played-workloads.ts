@@ -4,7 +4,7 @@ import type { Features } from '../../node/features.ts'
 import type { NoteDeviation } from '../../node/flows/channel-client.ts'
 import { FLOW_BYTES_MIN, LONG_FLOW_BYTES } from '../../node/flows/orders.ts'
 import { parseImpairOptions } from '../../stack/module/impair/impair-options.ts'
-import { meanBytes, planOf } from '../file/events/workload-plan.ts'
+import { meanBytes, planWorkload } from '../file/events/workload-plan.ts'
 import { workloadValues } from '../file/events/workload-values.ts'
 import { ShortestPaths } from '../file/routes/paths.ts'
 import type { FlowNames } from '../player/flow-names.ts'
@@ -53,7 +53,7 @@ export interface WorkloadStage extends FlowStage {
 }
 
 /** Runs an event `iperf` by other means. @param isOwn - true if it has to start a server on the port */
-export type ForeignIperf = (port: number, isOwn: boolean, name: string) => Promise<IperfFigures>
+export type ExternalIperf = (port: number, isOwn: boolean, name: string) => Promise<IperfFigures>
 
 /** The headers of a TCP segment with timestamps, over IPv4 and IPv6. */
 const HEADER_BYTES = { 4: 52, 6: 72 }
@@ -88,7 +88,7 @@ export class PlayedWorkloads {
   private readonly spans: MeasuredSpan[] = []
   private readonly links: LinkReader
   /** For each workload that was opened ahead, a function that lets it begin. */
-  private readonly ahead = new Map<LabEvent, () => Promise<WorkloadFigures>>()
+  private readonly preopened = new Map<LabEvent, () => Promise<WorkloadFigures>>()
 
   constructor(stage: WorkloadStage) {
     this.ports = new SinkPorts(stage.features)
@@ -101,20 +101,20 @@ export class PlayedWorkloads {
     const { promise: due, resolve: begin } = Promise.withResolvers<void>()
     const figures = this.measure(event, beginUs, event.options['name'] ?? event.targets.join('->'), due)
     figures.catch(() => {})
-    this.ahead.set(event, () => {
+    this.preopened.set(event, () => {
       begin()
       return figures
     })
   }
 
   /** @param beginUs - on the lab's clock; it may lie ahead */
-  iperf(event: LabEvent, beginUs: number, foreign?: ForeignIperf): Promise<IperfReport> {
+  iperf(event: LabEvent, beginUs: number, foreign?: ExternalIperf): Promise<IperfReport> {
     const flow = this.flowOf(event)
     const { name } = flow
     const figures =
       foreign === undefined
         ? this.ownIperf(event, beginUs, name)
-        : this.foreign(event, beginUs, name, foreign)
+        : this.externalIperf(event, beginUs, name, foreign)
     const report = iperfReport(flow, figures)
     this.tests.push(report)
     return report
@@ -123,8 +123,8 @@ export class PlayedWorkloads {
   /** @param beginUs - on the lab's clock; it may lie ahead */
   flows(event: LabEvent, beginUs: number): Promise<WorkloadReport> {
     const flow = { ...this.flowOf(event), ...sizesOf(event) }
-    const figures = this.ahead.get(event)?.() ?? this.measure(event, beginUs, flow.name)
-    this.ahead.delete(event)
+    const figures = this.preopened.get(event)?.() ?? this.measure(event, beginUs, flow.name)
+    this.preopened.delete(event)
     const report = figures.then(
       (figures): WorkloadReport => ({ ...flow, ...figures, failed: null }),
       (error: Error): WorkloadReport => ({ ...flow, ...NO_FIGURES, failed: error.message }),
@@ -136,8 +136,8 @@ export class PlayedWorkloads {
   /** Resolves when all have ended. The reports are in the order of the starts. */
   async reports(): Promise<ReportsOfFlows> {
     const [iperf, flows] = await Promise.all([Promise.all(this.tests), Promise.all(this.workloads)])
-    const isWhole = this.spans.length > 0 && [...iperf, ...flows].every(({ failed }) => failed === null)
-    return { iperf, flows, total: isWhole ? runTotal(this.spans, warmedUpUs(this.stage.topology)) : null }
+    const isComplete = this.spans.length > 0 && [...iperf, ...flows].every(({ failed }) => failed === null)
+    return { iperf, flows, total: isComplete ? runTotal(this.spans, warmedUpUs(this.stage.topology)) : null }
   }
 
   private flowOf({ targets: [from = '', to = ''], options }: LabEvent) {
@@ -152,8 +152,8 @@ export class PlayedWorkloads {
     due = Promise.resolve(),
   ): Promise<WorkloadFigures> {
     const { stage } = this
-    const plan = this.fitted(planOf(event, stage.topology))
-    const { port, lenders, release } = this.ports.take(event, plan, stage.topology)
+    const plan = this.withDatagramSize(planWorkload(event, stage.topology))
+    const { port, lenders, release } = this.ports.allocate(event, plan, stage.topology)
     const capOf = (sender: string): number => stage.capOf?.(plan, sender) ?? 0
     const title = [event.action, ...event.targets].join(' ')
     const { sizes, forUs } = plan.schedule
@@ -213,14 +213,14 @@ export class PlayedWorkloads {
     }
   }
 
-  private async foreign(
+  private async externalIperf(
     event: LabEvent,
     beginUs: number,
     name: string,
-    test: ForeignIperf,
+    test: ExternalIperf,
   ): Promise<IperfFigures> {
     const { topology } = this.stage
-    const { port, lenders, release } = this.ports.take(event, planOf(event, topology), topology)
+    const { port, lenders, release } = this.ports.allocate(event, planWorkload(event, topology), topology)
     // After a failure the server counts as busy for good: it may still wait for that client.
     const figures = await test(port, lenders.length === 0, name).finally(
       this.stage.period.open('flows', beginUs),
@@ -243,7 +243,7 @@ export class PlayedWorkloads {
   }
 
   /** Without a size of their own, datagrams are as long as a full TCP segment on the narrowest path, as iperf3's are. */
-  private fitted(plan: WorkloadPlan): WorkloadPlan {
+  private withDatagramSize(plan: WorkloadPlan): WorkloadPlan {
     const { senders, receivers, schedule, settings } = plan
     if (settings.transport !== 'udp' || settings.datagramBytes > 0) return plan
     const { topology } = this.stage

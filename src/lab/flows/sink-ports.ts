@@ -42,7 +42,7 @@ export class SinkPorts {
   }
 
   /** @throws Error if a receiver's `trust` allows no sink */
-  take(event: LabEvent, { receivers, port, settings }: WorkloadPlan, topology: Topology): SinkPort {
+  allocate(event: LabEvent, { receivers, port, settings }: WorkloadPlan, topology: Topology): SinkPort {
     for (const name of receivers) {
       const node = nodeOf(topology, name)
       // A sink admits anyone. Where callers need a certificate, only the lab file may allow that.

@@ -21,7 +21,7 @@ export interface MeasuredSpan {
   readonly rates: readonly number[]
 }
 
-interface SeenFlow {
+interface ObservedFlow {
   readonly planned: PlannedFlow
   readonly sent: SentFlow | undefined
   readonly received: ReceivedFlow | undefined
@@ -36,8 +36,8 @@ const rateOf = (bytes: number, us: number): number => (us > 0 ? (8e6 * bytes) / 
 export function completionFigures(times: readonly (number | null)[]): RoundTripFigures {
   const known = Float64Array.from(times.filter(ms => ms !== null)).sort()
   const at = (percent: number): number | null => known[Math.ceil((times.length * percent) / 100) - 1] ?? null
-  const isWhole = known.length === times.length && times.length > 0
-  const meanMs = isWhole ? known.reduce((sum, ms) => sum + ms, 0) / known.length : null
+  const isComplete = known.length === times.length && times.length > 0
+  const meanMs = isComplete ? known.reduce((sum, ms) => sum + ms, 0) / known.length : null
   return { minMs: known[0] ?? null, meanMs, p50Ms: at(50), p90Ms: at(90), p99Ms: at(99), maxMs: at(100) }
 }
 
@@ -64,7 +64,7 @@ export class WorkloadTally {
     this.records = records
     this.isUdp = settings.transport === 'udp'
     const hasSizes = schedule.sizes !== null
-    const seen: SeenFlow[] = []
+    const seen: ObservedFlow[] = []
     for (const planned of plannedFlows(schedule))
       if (!hasSizes || planned.startUs >= settings.warmupUs)
         seen.push({ planned, sent: records.sent[planned.id], received: records.received[planned.id] })
@@ -101,14 +101,14 @@ export class WorkloadTally {
   }
 
   /** The time for which a flow was to be measured, on the sender's side. */
-  private plannedPeriod({ planned }: SeenFlow): readonly [fromUs: number, toUs: number] {
+  private plannedPeriod({ planned }: ObservedFlow): readonly [fromUs: number, toUs: number] {
     const { beginUs } = this.records
     const { schedule, settings } = this.plan
     return [beginUs + Math.max(planned.startUs, settings.warmupUs), beginUs + (schedule.forUs ?? 0)]
   }
 
   /** The time in which a flow's counted bytes arrived, or could have. */
-  private periodOf(flow: SeenFlow): readonly [fromUs: number, toUs: number] {
+  private periodOf(flow: ObservedFlow): readonly [fromUs: number, toUs: number] {
     const { planned, sent, received } = flow
     const [fromUs, toUs] = this.plannedPeriod(flow)
     if (planned.bytes !== null) return [sent?.startUs ?? fromUs, received?.lastUs ?? sent?.startUs ?? fromUs]
@@ -118,12 +118,12 @@ export class WorkloadTally {
     return this.plan.settings.countsFromHandshake ? [received.fromUs, received.toUs] : [fromUs, toUs]
   }
 
-  private timeOf(flow: SeenFlow): number {
+  private timeOf(flow: ObservedFlow): number {
     const [fromUs, toUs] = this.periodOf(flow)
     return toUs - fromUs
   }
 
-  private period(seen: readonly SeenFlow[]): readonly [fromUs: number, toUs: number] {
+  private period(seen: readonly ObservedFlow[]): readonly [fromUs: number, toUs: number] {
     let [firstUs, lastUs] = [Number.POSITIVE_INFINITY, Number.NEGATIVE_INFINITY]
     for (const flow of seen) {
       const [fromUs, toUs] = this.periodOf(flow)
@@ -134,7 +134,7 @@ export class WorkloadTally {
   }
 
   /** @returns null if the flow has finished */
-  private whyUnfinished({ planned, sent, received }: SeenFlow, from: string, to: string): string | null {
+  private whyUnfinished({ planned, sent, received }: ObservedFlow, from: string, to: string): string | null {
     if (sent?.isWhole && sent.failed !== null) return sent.failed
     if (planned.bytes !== null && sent !== undefined && received?.bytes === planned.bytes) return null
     const reason = this.records.lost.get(to) ?? (sent?.isWhole ? null : this.records.lost.get(from))
@@ -151,7 +151,7 @@ export class WorkloadTally {
     return received === undefined && hasSent ? 'none of its data arrived' : null
   }
 
-  private resultOf(flow: SeenFlow, limit: FlowLimit | null): FlowResult {
+  private resultOf(flow: ObservedFlow, limit: FlowLimit | null): FlowResult {
     const { planned, sent, received } = flow
     const [from, to] = [this.plan.senders[planned.sender]!, this.plan.receivers[planned.receiver]!]
     const unfinished = this.whyUnfinished(flow, from, to)
@@ -174,7 +174,7 @@ export class WorkloadTally {
   }
 
   private datagramFigures(
-    seen: readonly SeenFlow[],
+    seen: readonly ObservedFlow[],
   ): Pick<WorkloadFigures, 'delay' | 'lostPercent' | 'jitterMs'> {
     if (!this.isUdp) return { delay: null, lostPercent: null, jitterMs: null }
     const arrived = seen.flatMap(flow => flow.received?.datagrams ?? [])

@@ -4,7 +4,7 @@ import { parseImpairOptions } from '../../stack/module/impair/impair-options.ts'
 import { impairOf } from '../file/impairments.ts'
 import { ShortestPaths } from '../file/routes/paths.ts'
 import type { Topology } from '../topology/topology.ts'
-import { type BufferedFlow, type HeldFlow, isDefault, PATH_SHARE, wantedBytes } from './default-buffers.ts'
+import { type BufferedFlow, isDefault, type LimitedFlow, PATH_SHARE, wantedBytes } from './default-buffers.ts'
 import type { IperfFigures } from './iperf-plan.ts'
 import type { WorkloadPlan } from './plan.ts'
 
@@ -14,12 +14,12 @@ const FILLED = 0.8
 const USABLE = { send: 0.75, receive: 0.5 } as const
 
 /** @returns the flow, if it lost nothing, came near a default, and its path needs more than that */
-export function heldOnAverage(
+export function limitedOnAverage(
   { from, to, buffers }: Pick<BufferedFlow, 'from' | 'to' | 'buffers'>,
   { bitsPerSecond, retransmits }: Pick<IperfFigures, 'bitsPerSecond' | 'retransmits'>,
   { settings }: WorkloadPlan,
   topology: Topology,
-): HeldFlow[] {
+): LimitedFlow[] {
   if (settings.transport !== 'tcp' || settings.windowBytes > 0 || retransmits) return []
   const [data, acks] = [impairmentsOnPath(topology, from, to), impairmentsOnPath(topology, to, from)]
   const rttUs = [...data, ...acks].reduce((sum, { delay }) => sum + delay, 0)

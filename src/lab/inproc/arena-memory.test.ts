@@ -2,12 +2,12 @@
 import { expect, it } from 'vitest'
 import { FEATURES } from '../../entry/features.ts'
 import { InprocLab, parseLab } from '../../entry/lab.ts'
-import { type InprocPlace, ThisProcess } from './node-place.ts'
+import { type InprocPlace, LocalRunner } from './node-runner.ts'
 
 const MIB = 1024 * 1024
 
 it('nodes whose arenas come from one batch exchange packets, and free all their blocks', async () => {
-  const inner = new ThisProcess(FEATURES)
+  const inner = new LocalRunner(FEATURES)
   const place: InprocPlace = {
     start: config => inner.start({ ...config, arena: { ...config.arena, size: MIB } }, () => {}),
     stop: name => inner.stop(name),

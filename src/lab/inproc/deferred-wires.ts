@@ -83,7 +83,7 @@ class Member implements DeferredLinks {
     this.node = node
     this.wires = wiresAt(lab.wires, node.name)
     this.started = new Map(node.config.links.map(link => [link.name, link]))
-    for (const wire of this.wires) if (!isDeferred(wire, node.name)) this.keepNumber(wire)
+    for (const wire of this.wires) if (!isDeferred(wire, node.name)) this.reserveNumber(wire)
   }
 
   numberOf(name: string): number | undefined {
@@ -119,12 +119,12 @@ class Member implements DeferredLinks {
   private configOf(wire: PlannedWire): LinkConfig {
     const name = wireLinkName(wire, this.node.name)
     if (!isDeferred(wire, this.node.name)) return this.started.get(name)!
-    const first = this.started.get(this.firstBeside(wire)) as WireLinkConfig
+    const first = this.started.get(this.firstWireName(wire)) as WireLinkConfig
     return { ...first, name, wire: wire.name, addresses: [] }
   }
 
   /** The name of the node's first wire on the same segment. */
-  private firstBeside(wire: PlannedWire): string {
+  private firstWireName(wire: PlannedWire): string {
     return wireLinkName(this.wires.find(({ link }) => link === wire.link)!, this.node.name)
   }
 
@@ -158,20 +158,20 @@ class Member implements DeferredLinks {
   open(wire: PlannedWire): void {
     const { node } = this
     if (!isDeferred(wire, node.name)) return
-    const name = this.keepNumber(wire)
-    this.quietly(() => {
+    const name = this.reserveNumber(wire)
+    this.whileOpening(() => {
       node.addLink(this.configOf(wire))
       this.lab.onOpen(wire, node)
       // IP asks a link for its properties with a message, for which a flooded node has no memory.
       const query = makeLinkQuery(node.runtime.arena)
       if (query !== null) return freemsg(query)
       const { numbered } = (node.network as InetNetwork).stack.cores.ip
-      const { mtu, capabilities } = numbered[this.numberOf(this.firstBeside(wire))!]!
-      numbered[this.numberOf(name)!]!.learn(mtu, capabilities, true)
+      const { mtu, capabilities } = numbered[this.numberOf(this.firstWireName(wire))!]!
+      numbered[this.numberOf(name)!]!.applyLinkInfo(mtu, capabilities, true)
     })
   }
 
-  private keepNumber(wire: PlannedWire): string {
+  private reserveNumber(wire: PlannedWire): string {
     const name = wireLinkName(wire, this.node.name)
     this.numbers.set(name, FIRST_NUMBER + this.wires.indexOf(wire))
     return name
@@ -197,10 +197,10 @@ class Member implements DeferredLinks {
     if (waiting.isAdded) return
     waiting.isAdded = true
     this.lab.use(this.plan().wires.get(waiting.route.link)!)
-    this.quietly(() => this.node.addRoute(waiting.route))
+    this.whileOpening(() => this.node.addRoute(waiting.route))
   }
 
-  private quietly(act: () => void): void {
+  private whileOpening(act: () => void): void {
     this.isOpening = true
     try {
       act()

@@ -83,7 +83,7 @@ class Arrivals {
 const arrivalsAt = new WeakMap<Stream, Arrivals>()
 
 /** The read queue at the other end of a wire; null for another kind of link, or if that end is closed. */
-export const farEndOf = (stream: Stream): AnyQueue | null =>
+export const peerQueueOf = (stream: Stream): AnyQueue | null =>
   (stream.isClosed ? null : (stream.bottom.state as Partial<WireEnd> | null)?.peer?.q) ?? null
 
 /** The instances of `impair` on a link, the lowest first. */
@@ -95,20 +95,20 @@ export function impairsOn(stream: Stream): Impair[] {
 }
 
 /** Hands the packets that a link delays to the other end, if the link is a wire. */
-function keepInFlight(sender: Stream): void {
-  const far = farEndOf(sender)
-  if (far === null) return
+function handOverInFlight(sender: Stream): void {
+  const peer = peerQueueOf(sender)
+  if (peer === null) return
   const lowestFirst = impairsOn(sender)
   if (lowestFirst.every(({ out }) => out.waiting.packets === 0)) return
-  const arrivals = arrivalsAt.getOrInsertComputed(far.stream, () => new Arrivals(far))
-  arrivals.take(lowestFirst, lowestFirst.length, far.stream.runtime.clock.now())
+  const arrivals = arrivalsAt.getOrInsertComputed(peer.stream, () => new Arrivals(peer))
+  arrivals.take(lowestFirst, lowestFirst.length, peer.stream.runtime.clock.now())
   arrivals.deliver()
 }
 
 export class LabWires extends Wires {
   override closing(stream: Stream): void {
     for (const { out } of impairsOn(stream)) if (out.rate.meter !== null) out.rate.meter.outlivesSender = true
-    keepInFlight(stream)
+    handOverInFlight(stream)
   }
 }
 

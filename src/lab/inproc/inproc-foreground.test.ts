@@ -11,7 +11,7 @@ import { ControlClient } from '../../node/control/client.ts'
 import { LabDirectory } from '../state/lab-directory.ts'
 import { resolveLabLink } from '../state/targets.ts'
 import { runInForeground } from './inproc-foreground.ts'
-import { askLab } from './lab-client.ts'
+import { queryLab } from './lab-client.ts'
 
 const state = mkdtempSync(join(tmpdir(), 'putnext-'))
 const directory = new LabDirectory('two', state)
@@ -51,16 +51,16 @@ it('the status lists that port, in each life', async () => {
   const listed = async () => (await new ControlClient(directory.sockets('a').control).status()).listening
   const published = { service: 'published', protocol: 'tcp', kernel: '127.0.0.1', port }
   expect(await listed()).toContainEqual(published)
-  await askLab(directory, 'kill a')
-  await askLab(directory, 'start a')
+  await queryLab(directory, 'kill a')
+  await queryLab(directory, 'start a')
   expect(await listed()).toContainEqual(published)
 })
 
 it('a port of the host leads to a node in one process, except while that is killed', async () => {
   expect(await echo()).toBe('hello')
-  await askLab(directory, 'kill a')
+  await queryLab(directory, 'kill a')
   await expect(echo()).rejects.toThrow()
-  await askLab(directory, 'start a')
+  await queryLab(directory, 'start a')
   expect(await echo()).toBe('hello')
 })
 
@@ -70,6 +70,6 @@ it.each([
   ['b--a-2', 'a--b-2'],
 ])('of several links between two nodes, %s is %s', async (word, link) => {
   const { name } = resolveLabLink(word, state)
-  expect((await askLab(directory, `cut ${name} from=b`)).down).toEqual([link])
-  await askLab(directory, `join ${name}`)
+  expect((await queryLab(directory, `cut ${name} from=b`)).down).toEqual([link])
+  await queryLab(directory, `join ${name}`)
 })

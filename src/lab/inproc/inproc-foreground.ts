@@ -5,7 +5,7 @@ import type { Features } from '../../node/features.ts'
 import { blameModules } from '../../node/modules/stray-faults.ts'
 import { anyAborted } from '../../stack/base/abort.ts'
 import { StackError } from '../../stack/base/errors.ts'
-import { Uncaught } from '../../stack/host/process/uncaught.ts'
+import { UncaughtListener } from '../../stack/host/process/uncaught.ts'
 import { LabJournal, readSummary } from '../state/journal.ts'
 import { LabDirectory } from '../state/lab-directory.ts'
 import { endProcesses, isAlive, recordOf, signalAll, TIMEOUT_MS } from '../state/marks.ts'
@@ -64,9 +64,9 @@ export function runInForeground(
     } finally {
       for (const ports of opened.values()) ports.close()
     }
-    const whole = await lab.close()
-    say(`the lab ${topology.name} is gone${whole ? '' : '; not all of its memory was freed'}`)
-    return whole
+    const isLeakFree = await lab.close()
+    say(`the lab ${topology.name} is gone${isLeakFree ? '' : '; not all of its memory was freed'}`)
+    return isLeakFree
   })
 }
 
@@ -96,7 +96,7 @@ export async function withSite<T>(
   while (!directory.claim(first, owner)) takeOver(directory)
   const journal = new LabJournal(directory.journal)
   const ports: Server[] = []
-  const faults = new Uncaught(blameModules)
+  const faults = new UncaughtListener(blameModules)
   const up = async (lab: LiveLab): Promise<void> => {
     lab.certifier?.onUp(directory)
     ports.push(await openLabPort(lab, directory))
@@ -111,7 +111,7 @@ export async function withSite<T>(
     journal.write({ kind: 'pid', node: WHOLE_LAB, ...owner })
     return await run({ sockets: node => ({ ...directory.sockets(node), log: directory.log(node) }), up })
   } finally {
-    faults.forget()
+    faults.detach()
     for (const port of ports) port.close().closeAllConnections()
     journal.close()
     process.off('exit', remove)

@@ -8,7 +8,7 @@ import { HANG_MS, until } from '../../../test/support/until.ts'
 import { FEATURES } from '../../entry/features.ts'
 import { InprocLab, parseLab, readLab } from '../../entry/lab.ts'
 import type { EchoResult } from '../../node/network/network.ts'
-import { missing, titled } from '../../stack/host/testing/requirements.ts'
+import { missing, titleWithSkipReason } from '../../stack/host/testing/requirements.ts'
 import { attach } from '../../stack/ipc/index.ts'
 import { inprocConfigOf, wiresOf } from '../file/inproc-wiring.ts'
 import { nodeOf } from '../topology/topology.ts'
@@ -121,7 +121,7 @@ describe('lab/inproc-lab: one process', () => {
   })
 
   it.skipIf(shimReason !== '')(
-    titled('ipc: a program of another process would reach the node by its port', shimReason),
+    titleWithSkipReason('ipc: a program of another process would reach the node by its port', shimReason),
     async () => {
       const folder = mkdtempSync(join(tmpdir(), 'putnext-lab-'))
       const sockets = (node: string) => ({

@@ -22,12 +22,12 @@ import { afterRealTime } from '../../stack/host/idle.ts'
 import { HostMachine, letRequestsPass } from '../../stack/machine/host.ts'
 import type { Deviations } from '../../stack/streams/health/deviations.ts'
 import { mayDeferWires } from '../file/deferring.ts'
-import { endingTurn, startingWaves } from '../file/dependencies.ts'
+import { startingWaves, stopOrder } from '../file/dependencies.ts'
 import { labActions } from '../file/events/actions.ts'
 import type { FaultState } from '../file/events/differences.ts'
 import { readEvent } from '../file/events/events.ts'
 import type { Partition } from '../file/events/partition.ts'
-import { endingEvents, plainEvents } from '../file/events/plain-events.ts'
+import { plainEvents, undoEvents } from '../file/events/plain-events.ts'
 import { chosenConnections, type NodeTraffic, readTraffic, trafficOfEvent } from '../file/events/traffic.ts'
 import { supervisorOf } from '../file/feature-settings.ts'
 import { hostsOf } from '../file/hosts.ts'
@@ -40,7 +40,7 @@ import { DeferredWires } from './deferred-wires.ts'
 import { LabVerdicts } from './lab-verdicts.ts'
 import { LabWatch } from './lab-watch.ts'
 import { logEvents } from './log-events.ts'
-import { type InprocPlace, ThisProcess } from './node-place.ts'
+import { type InprocPlace, LocalRunner } from './node-runner.ts'
 import { setLinkPaused } from './paused-links.ts'
 import { WireFaults, type WireStatus } from './wire-faults.ts'
 import { WireRouter } from './wire-router.ts'
@@ -102,8 +102,8 @@ export class InprocLab {
   /** Resolves when no `for=` is being undone, which may start a node. */
   private undoing: Promise<void> = Promise.resolve()
   private wires: readonly PlannedWire[]
-  private readonly thisProcess: ThisProcess
-  private readonly place: InprocPlace
+  private readonly thisProcess: LocalRunner
+  private readonly runner: InprocPlace
   private readonly running = new Map<string, { readonly node: Node; readonly port: ControlPort | null }>()
   private readonly starting = new Set<string>()
   private readonly options: InprocOptions
@@ -120,12 +120,12 @@ export class InprocLab {
   constructor(features: Features, topology: Topology, options: InprocOptions) {
     this.features = features
     this.topology = topology
-    this.thisProcess = new ThisProcess(features)
+    this.thisProcess = new LocalRunner(features)
     this.options = options
     this.watch = options.watch ?? new LabWatch(topology)
-    this.place = options.place ?? this.thisProcess
+    this.runner = options.place ?? this.thisProcess
     this.verdicts =
-      this.place.verdicts ?? new LabVerdicts(this.place.virtualMs ?? (() => new HostMachine(null).wallMs()))
+      this.runner.verdicts ?? new LabVerdicts(this.runner.virtualMs ?? (() => new HostMachine(null).wallMs()))
     this.deviations = this.verdicts.own
     this.wires = wiresOf(topology)
     this.hosts = hostsOf(topology)
@@ -137,7 +137,7 @@ export class InprocLab {
       wires: this.wires,
       nodeOf: name => this.running.get(name)?.node ?? null,
       faults: () => this.faults.state(),
-      after: this.place.after ?? afterRealTime,
+      after: this.runner.after ?? afterRealTime,
       say: text => options.say?.(text),
     })
   }
@@ -151,7 +151,7 @@ export class InprocLab {
     refuseIgnored(topology, false)
     const lab = new this(features, topology, options)
     const report = options.say ?? (() => {})
-    lab.certifier = await labCertifier(features)?.inProcess(features, topology, lab.place.virtualMs)
+    lab.certifier = await labCertifier(features)?.inProcess(features, topology, lab.runner.virtualMs)
     try {
       for (const node of startingWaves(topology.nodes).flat()) {
         if (node.kind === 'linux') report(`${node.name} is a kernel host: ${HOST_REPLACED}`)
@@ -162,7 +162,7 @@ export class InprocLab {
       }
       lab.faults.shareRates()
       // In a simulation, catching up is a part of the run.
-      if (lab.place.virtualMs === undefined)
+      if (lab.runner.virtualMs === undefined)
         await Promise.all([...lab.running.values()].map(({ node }) => node.serving()))
       report(
         `${counted(topology.nodes.length, 'node')} and ${counted(lab.wires.length, 'wire')} in one process`,
@@ -197,7 +197,7 @@ export class InprocLab {
   }
 
   private folderFor(name: string, controlSocket: string | undefined): string {
-    if (this.place.virtualMs !== undefined) return `/${name}`
+    if (this.runner.virtualMs !== undefined) return `/${name}`
     if (controlSocket !== undefined) return join(dirname(controlSocket), name)
     this.temporary ??= mkdtempSync(join(tmpdir(), 'putnext-lab-'))
     return join(this.temporary, name)
@@ -206,8 +206,8 @@ export class InprocLab {
   private async run(node: LabNode, isFirstIncarnation = false): Promise<void> {
     const sockets = this.options.sockets?.(node.name) ?? null
     // A program's place may not report the creation.
-    const isOwnPlace = this.place === this.thisProcess || this.place.verdicts !== undefined
-    const defers = isFirstIncarnation && isOwnPlace && mayDeferWires(this.topology, node)
+    const isOwnRunner = this.runner === this.thisProcess || this.runner.verdicts !== undefined
+    const defers = isFirstIncarnation && isOwnRunner && mayDeferWires(this.topology, node)
     const file = inprocConfigOf(this.features, this.topology, node, this.wires, sockets, defers)
     const home = {
       control: sockets?.control,
@@ -221,7 +221,7 @@ export class InprocLab {
       this.running.set(node.name, { node: started, port: null })
       this.onNodeStarted(started)
       // A program's place may not report the creation.
-      if (this.place.verdicts === undefined) this.verdicts.created(started)
+      if (this.runner.verdicts === undefined) this.verdicts.created(started)
       this.router.update(node.name)
       if (sockets === null) return null
       const { ControlPort } = await import('../../node/control/control.ts')
@@ -248,7 +248,11 @@ export class InprocLab {
     })
   }
 
-  private async startWatched(config: NodeConfig, defers: boolean, onLife?: LifeListener): Promise<Node> {
+  private async startWatched(
+    config: NodeConfig,
+    defers: boolean,
+    onIncarnation?: LifeListener,
+  ): Promise<Node> {
     const report = ({ name, text }: { name: string; text: string }): void => {
       if (MODULE_WARNINGS.has(name)) this.options.say?.(`${config.name}: ${text}`)
     }
@@ -261,7 +265,7 @@ export class InprocLab {
       if (log !== undefined) logEvents(node.events, log)
     }
     try {
-      return await this.place.start(config, onCreated, onLife)
+      return await this.runner.start(config, onCreated, onIncarnation)
     } catch (error) {
       this.watch.ended(config.name)
       throw withLocation(error, config.name, this.wires)
@@ -355,25 +359,25 @@ export class InprocLab {
    */
   async happen(what: string): Promise<void> {
     const event = readEvent(this.features, 'at 0s', what, this.topology)
-    const endings = endingEvents(this.features, event, this.topology)
+    const undoing = undoEvents(this.features, event, this.topology)
     // Virtual time must stand still while a node starts, and here the program moves it.
-    if (this.place.virtualMs !== undefined && endings.some(({ action }) => action === 'start'))
+    if (this.runner.virtualMs !== undefined && undoing.some(({ action }) => action === 'start'))
       throw new StackError('ERR_NOT_SUPPORTED', `"for=" cannot start a node again in a lab of startLab()`, {
         hint: 'leave it out, let the time pass with world.run(), and play "start NODE"',
       })
     await this.perform(event)
     this.happened++
-    if (endings.length === 0) return
-    const after = this.place.after ?? afterRealTime
+    if (undoing.length === 0) return
+    const after = this.runner.after ?? afterRealTime
     after(event.forMs!, () => {
       if (this.isClosed) return
-      const undone = this.undo(endings).catch(error => this.options.say?.(`${what}: ${error.message}`))
+      const undone = this.undo(undoing).catch(error => this.options.say?.(`${what}: ${error.message}`))
       this.undoing = this.undoing.then(() => undone)
     })
   }
 
-  private async undo(endings: readonly LabEvent[]): Promise<void> {
-    for (const ending of endings) await this.perform(ending)
+  private async undo(events: readonly LabEvent[]): Promise<void> {
+    for (const event of events) await this.perform(event)
   }
 
   /**
@@ -415,7 +419,7 @@ export class InprocLab {
       case 'kill':
         return this.killNode(first)
       case 'power-off':
-        return void (await (this.place.playOf?.(action)?.(event) ?? this.killNode(first)))
+        return void (await (this.runner.playOf?.(action)?.(event) ?? this.killNode(first)))
       case 'stop':
         return this.stopNode(first)
       case 'start':
@@ -429,7 +433,7 @@ export class InprocLab {
       case 'continue':
         return this.setPaused(first, action === 'pause')
     }
-    const play = (await labActions(this.features).get(action)?.load?.()) ?? this.place.playOf?.(action)
+    const play = (await labActions(this.features).get(action)?.load?.()) ?? this.runner.playOf?.(action)
     if (play === undefined)
       throw new StackError('ERR_NOT_SUPPORTED', `${action} is an event of mode sim only`)
     await play(event, this, this.options.say ?? (() => {}))
@@ -444,11 +448,11 @@ export class InprocLab {
   }
 
   private setPaused(name: string, isPaused: boolean): void {
-    if (this.place.setPaused === undefined)
+    if (this.runner.setPaused === undefined)
       throw new StackError('ERR_NOT_SUPPORTED', `cannot pause ${name}: the lab's place has no setPaused`)
     this.paused[isPaused ? 'add' : 'delete'](name)
     if (isPaused || this.running.has(name)) this.setLinksPaused(name, isPaused)
-    this.place.setPaused(name, isPaused)
+    this.runner.setPaused(name, isPaused)
     this.options.programs?.setPaused(name, isPaused)
   }
 
@@ -501,7 +505,7 @@ export class InprocLab {
     if (programs !== undefined && isOrderly) await programs.end(name, true)
     else programs?.setPaused(name, true)
     await port?.close()
-    await (isOrderly ? this.place.stop(name) : this.place.kill(name))
+    await (isOrderly ? this.runner.stop(name) : this.runner.kill(name))
     if (programs !== undefined && !isOrderly) await programs.end(name, false)
     this.verdicts.ended(node)
     this.watch.ended(name)
@@ -515,7 +519,7 @@ export class InprocLab {
     this.isClosed = true
     await this.undoing
     this.watch.close()
-    const rankOf = (name: string): number => endingTurn(this.features, nodeOf(this.topology, name))
+    const rankOf = (name: string): number => stopOrder(this.features, nodeOf(this.topology, name))
     for (const name of [...this.names].reverse().sort((a, b) => rankOf(a) - rankOf(b)))
       await this.stopNode(name)
     if (this.temporary !== null) rmSync(this.temporary, { recursive: true, force: true })

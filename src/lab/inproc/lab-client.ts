@@ -10,7 +10,7 @@ import type { WireStatus } from './wire-faults.ts'
 /** Name used for a single-process lab's process and its socket. */
 export const WHOLE_LAB = '(lab)'
 /** Timeout in ms. Long, because a node that stops gracefully waits for its peers. */
-const ANSWER_MS = 60_000
+const REPLY_TIMEOUT_MS = 60_000
 
 interface LabTimeouts {
   readonly answerMs?: number
@@ -19,18 +19,18 @@ interface LabTimeouts {
 }
 
 /**
- * @param what - an event to execute; omit to only query
+ * @param event - an event to execute; omit to only query
  * @returns the resulting state of the wires
  * @throws StackError from the lab
  */
-export async function askLab(
+export async function queryLab(
   directory: LabDirectory,
-  what?: string,
+  event?: string,
   { answerMs, signal }: LabTimeouts = {},
 ): Promise<WireStatus & { readonly state: FaultState }> {
   signal?.throwIfAborted()
   const client = labClient(directory, answerMs)
-  return await (signal ? client.interruptedBy(signal) : client).json('POST', '/', what)
+  return await (signal ? client.interruptedBy(signal) : client).json('POST', '/', event)
 }
 
 /**
@@ -38,10 +38,10 @@ export async function askLab(
  * plumbing is wanted.
  * `POST /watch` is a watch without packets.
  */
-export const labClient = (directory: LabDirectory, answerMs = ANSWER_MS): ControlClient =>
-  new ControlClient(directory.socket(WHOLE_LAB), answerMs)
+export const labClient = (directory: LabDirectory, timeoutMs = REPLY_TIMEOUT_MS): ControlClient =>
+  new ControlClient(directory.socket(WHOLE_LAB), timeoutMs)
 
-export const askInprocVerdict = (directory: LabDirectory, answerMs?: number): Promise<Verdict> =>
-  labClient(directory, answerMs)
+export const queryInprocVerdict = (directory: LabDirectory, timeoutMs?: number): Promise<Verdict> =>
+  labClient(directory, timeoutMs)
     .verdict()
     .catch(() => unreadVerdict(Date.now()))

@@ -1,7 +1,7 @@
 /** The control port of a single-process lab. Other commands use it to query the links and trigger events. */
 
 import type { IncomingMessage, Server, ServerResponse } from 'node:http'
-import { errorAnswer, readText, sendJson } from '../../node/control/control.ts'
+import { errorResponse, readText, sendJson } from '../../node/control/control.ts'
 import type { TimelineEntry } from '../../node/watch/entries.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { parseJson } from '../../stack/base/text/json.ts'
@@ -68,7 +68,7 @@ function sendNotice(lab: LiveLab, response: ServerResponse, hasPackets: boolean)
 }
 
 /** Does what a request asks for. */
-async function obey(lab: LiveLab, request: IncomingMessage): Promise<void> {
+async function handleRequest(lab: LiveLab, request: IncomingMessage): Promise<void> {
   const text = await readText(request)
   if (text === '') return
   const value = parseJson(text)
@@ -86,12 +86,12 @@ export async function openLabPort(lab: LiveLab, directory: LabDirectory): Promis
     try {
       if (request.url === '/watch') return sendNotice(lab, response, request.method !== 'POST')
       if (request.url === '/verdict') return sendJson(response, 200, lab.verdict?.())
-      await obey(lab, request)
+      await handleRequest(lab, request)
       sendJson(response, 200, { ...lab.linkStatus(), state: lab.faultState() })
     } catch (error) {
       const isBad = error instanceof RangeError || error instanceof SyntaxError
       const reported = isBad ? new StackError('ERR_BAD_ARGUMENT', error.message) : error
-      const { status, document } = errorAnswer(reported)
+      const { status, document } = errorResponse(reported)
       sendJson(response, status, document)
     }
   })

@@ -8,7 +8,7 @@ import { StackError } from '../../stack/base/errors.ts'
 import { earlierMark } from '../../stack/base/mark.ts'
 import { callGuarded } from '../../stack/base/rethrow.ts'
 import { roleMarks } from '../../stack/base/roles.ts'
-import { PlumbingTurns } from '../base/plumbing-turns.ts'
+import { PlumbingSchedule } from '../base/plumbing-schedule.ts'
 import { optionTexts } from '../file/events/events.ts'
 import type { LabEvent, Topology } from '../topology/topology.ts'
 
@@ -18,7 +18,7 @@ const COUNTS_US = 100_000
 const WAITING_MAX = 10_000
 
 /** For each action with a lasting effect: the kind of state that it sets, and true if that state is a fault. */
-const LASTING: Readonly<Record<string, readonly [kind: string, isFault: boolean]>> = {
+const STATEFUL_ACTIONS: Readonly<Record<string, readonly [kind: string, isFault: boolean]>> = {
   cut: ['cut', true],
   join: ['cut', false],
   impair: ['impair', true],
@@ -48,22 +48,22 @@ export class LabWatch {
   /** The sinks that want packets and plumbing. While there is one, all sinks get them. */
   private readonly packetSinks = new Set<EntrySink>()
   /** The faults that last, for sinks that come later. */
-  private readonly standing = new Map<string, FaultEntry>()
-  private readonly turns: PlumbingTurns
+  private readonly activeFaults = new Map<string, FaultEntry>()
+  private readonly schedule: PlumbingSchedule
   private waiting: TimelineEntry[] = []
   /** Number of events that are being played. */
   private playing = 0
   private countsAtUs = 0
 
   constructor({ nodes }: Topology) {
-    this.turns = new PlumbingTurns(nodes.map(({ name }) => name))
+    this.schedule = new PlumbingSchedule(nodes.map(({ name }) => name))
   }
 
   /** Gives a sink the faults that last, and all entries from now on. @returns a function that ends this */
   follow(sink: EntrySink, hasPackets = true): () => void {
     this.flush()
     const us = this.nowUs()
-    sink([...this.standing.values()].map(fault => ({ ...fault, us })))
+    sink([...this.activeFaults.values()].map(fault => ({ ...fault, us })))
     if (this.sinks.size > 0) sink([...this.nodes.values()].flatMap(node => rolesOf(node, us)))
     for (const watch of this.watches.values()) watch.repeat()
     this.countsAtUs = 0
@@ -92,7 +92,7 @@ export class LabWatch {
     try {
       this.watches.set(
         node.name,
-        new NodeWatch(node, { nowUs: this.nowUs, sink: this.take, isPrompt: true, hasPackets }),
+        new NodeWatch(node, { nowUs: this.nowUs, sink: this.enqueue, isPrompt: true, hasPackets }),
       )
     } catch (error) {
       if (!(error instanceof StackError)) throw error
@@ -121,7 +121,7 @@ export class LabWatch {
       targets,
       options: optionTexts(options),
     }
-    this.take([fault])
+    this.enqueue([fault])
     this.playing++
     try {
       await play()
@@ -135,22 +135,23 @@ export class LabWatch {
   }
 
   private remember(fault: FaultEntry): void {
-    const [kind, isFault] = LASTING[fault.action] ?? []
+    const [kind, isFault] = STATEFUL_ACTIONS[fault.action] ?? []
     const key = kind === 'partition' ? kind : `${kind} ${fault.targets[0]}`
-    if (kind === 'life') this.standing.delete(`pause ${fault.targets[0]}`)
+    if (kind === 'life') this.activeFaults.delete(`pause ${fault.targets[0]}`)
     const from = kind === 'impair' ? fault.options['from'] : undefined
-    if (from !== undefined) return void this.standing.set(`${key} ${from}`, fault)
+    if (from !== undefined) return void this.activeFaults.set(`${key} ${from}`, fault)
     // The impairment of a link replaces those of its directions.
-    for (const other of this.standing.keys()) if (other.startsWith(`${key} `)) this.standing.delete(other)
+    for (const other of this.activeFaults.keys())
+      if (other.startsWith(`${key} `)) this.activeFaults.delete(other)
     const isMended = (kind === 'clock' || kind === 'disk') && Object.keys(fault.options).length === 0
-    if (isFault === true && !isMended) this.standing.set(key, fault)
-    else this.standing.delete(key)
+    if (isFault === true && !isMended) this.activeFaults.set(key, fault)
+    else this.activeFaults.delete(key)
   }
 
   /** The nodes that events have left with each of these faults. */
   nodeFaults(): Record<'pause' | 'clock' | 'disk', string[]> {
     const nodesWith = (fault: string): string[] =>
-      [...this.standing.values()].flatMap(({ action, targets }) => (action === fault ? targets : []))
+      [...this.activeFaults.values()].flatMap(({ action, targets }) => (action === fault ? targets : []))
     return { pause: nodesWith('pause'), clock: nodesWith('clock'), disk: nodesWith('disk') }
   }
 
@@ -159,7 +160,7 @@ export class LabWatch {
   }
 
   find(finding: Omit<FindingEntry, 'type' | 'us'>): void {
-    this.take([{ type: 'finding', us: this.nowUs(), ...finding }])
+    this.enqueue([{ type: 'finding', us: this.nowUs(), ...finding }])
   }
 
   lookAtPlumbing(node: string): void {
@@ -175,7 +176,7 @@ export class LabWatch {
       this.countsAtUs = us + COUNTS_US
       for (const watch of this.watches.values()) watch.report()
       if (this.packetSinks.size > 0)
-        for (const node of this.turns.due(us)) this.watches.get(node)?.reportPlumbing()
+        for (const node of this.schedule.due(us)) this.watches.get(node)?.reportPlumbing()
     }
     if (this.playing === 0) this.flush()
   }
@@ -188,7 +189,7 @@ export class LabWatch {
     this.unwatch([...this.watches.keys()])
   }
 
-  private readonly take: EntrySink = entries => {
+  private readonly enqueue: EntrySink = entries => {
     if (this.sinks.size === 0) return
     for (const entry of entries) this.waiting.push(entry)
     if (this.waiting.length > WAITING_MAX) this.flush()

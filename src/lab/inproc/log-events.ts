@@ -5,13 +5,13 @@ import type { EventLog, NodeEvent } from '../../node/base/event-log.ts'
 import { LOG_BYTES_MIN, logEnd } from '../state/log-end.ts'
 
 /** The size at which a log is cut back to its newest lines, in bytes. */
-const CUT_BYTES = 4 * LOG_BYTES_MIN
+const TRUNCATE_BYTES = 4 * LOG_BYTES_MIN
 
 export function logEvents(events: EventLog, path: string): void {
   const write = ({ time, level, name, text }: NodeEvent): void => {
     try {
       appendFileSync(path, `${time} ${level} ${name}: ${text}\n`, { mode: 0o600 })
-      if (statSync(path).size > CUT_BYTES) writeFileSync(path, logEnd(path).replace(/^.*\n/, ''))
+      if (statSync(path).size > TRUNCATE_BYTES) writeFileSync(path, logEnd(path).replace(/^.*\n/, ''))
     } catch {
       // The lab's folder is gone, or its disk is full. The node still has its latest events.
     }

@@ -1,7 +1,7 @@
 /** The published ports of a node in a lab in one process. They stay open while it is stopped. */
 import type { AddressInfo } from 'node:net'
 import type { Node } from '../../node/node.ts'
-import { Entrance } from '../../node/process/entrance.ts'
+import { PortImpairer } from '../../node/process/port-impairer.ts'
 import { forwardConnections, forwardDatagrams, listPublished } from '../../node/process/publish.ts'
 import { portFaultsOf } from '../file/port-faults.ts'
 import { openHostPorts } from '../state/host-ports.ts'
@@ -24,7 +24,7 @@ export async function forwardPorts(
   const { published, close } = await openHostPorts(directory, node)
   const target = (): Node | null => (lab.isRunning(name) ? lab.node(name) : null)
   const onStart = published.map(({ server, to, lookup }): NodePorts['started'] => {
-    const entrance = new Entrance(() => portFaultsOf(lab.topology, lab.faultState(), name, to))
+    const entrance = new PortImpairer(() => portFaultsOf(lab.topology, lab.faultState(), name, to))
     if ('bind' in server) return forwardDatagrams(server, target, to, entrance)
     forwardConnections(server, target, to, lookup < 0 ? undefined : lookup, entrance)
     return started => server.listening && listPublished(started, server.address() as AddressInfo)

@@ -7,7 +7,7 @@ import { Timer } from '../../stack/base/timers.ts'
 import type { Impair } from '../../stack/module/impair/impair.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
 import type { Stream } from '../../stack/streams/stream.ts'
-import { farEndOf, impairsOn } from './in-flight.ts'
+import { impairsOn, peerQueueOf } from './in-flight.ts'
 
 function lendTimer(impair: Impair, receiver: Runtime): void {
   const { clock } = impair.runtime
@@ -28,10 +28,10 @@ function lendTimer(impair: Impair, receiver: Runtime): void {
 
 /** Call it when the sender pauses or continues, and when the receiver starts again during the pause. */
 export function setLinkPaused(sender: Stream, isPaused: boolean): void {
-  const far = farEndOf(sender)
+  const peer = peerQueueOf(sender)
   for (const impair of impairsOn(sender)) {
     impair.onArm = null
-    if (isPaused && far !== null) lendTimer(impair, far.stream.runtime)
+    if (isPaused && peer !== null) lendTimer(impair, peer.stream.runtime)
     else impair.arm()
   }
 }

@@ -3,13 +3,13 @@
  * hundred nodes began theirs together, all would finish last, and on a slow machine all would time out and begin again.
  */
 import { untilIdle } from '../../stack/host/idle.ts'
-import { Turns } from '../base/turns.ts'
+import { Semaphore } from '../base/semaphore.ts'
 
 /** Longest time for which one start holds up the next, in ms. A node may hang, and a busy lab is never idle. */
 const TURN_MS_MAX = 1_000
 
 export class StartQueue {
-  private readonly turns = new Turns(1)
+  private readonly semaphore = new Semaphore(1)
   private readonly turnMs: number
 
   constructor(turnMs = TURN_MS_MAX) {
@@ -25,7 +25,7 @@ export class StartQueue {
       const leave = (): void => resolve(() => {})
       if (signal.aborted) return leave()
       signal.addEventListener('abort', leave, { once: true })
-      void this.turns.take(async () => {
+      void this.semaphore.take(async () => {
         signal.removeEventListener('abort', leave)
         let hasStarted = false
         resolve(() => {

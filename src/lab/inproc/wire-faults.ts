@@ -4,7 +4,7 @@ import { cutWires } from '../../node/links/carrier.ts'
 import type { Node } from '../../node/node.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { SharedNumber } from '../../stack/base/shared-number.ts'
-import { checkQueues, ownQueuesOf } from '../../stack/module/impair/disciplines.ts'
+import { checkQueues, customQueuesOf } from '../../stack/module/impair/disciplines.ts'
 import type { Impair } from '../../stack/module/impair/impair.ts'
 import { parseImpairOptions } from '../../stack/module/impair/impair-options.ts'
 import type { AnyQueue } from '../../stack/streams/module.ts'
@@ -81,7 +81,7 @@ export class WireFaults {
     const options = parseImpairOptions(impair)
     for (const { node } of this.link(link).ends) {
       const runtime = this.nodeOf(node)?.runtime
-      if (runtime !== undefined) checkQueues(options, ownQueuesOf(runtime))
+      if (runtime !== undefined) checkQueues(options, customQueuesOf(runtime))
     }
     // Reading `links` opens all wires.
     if (showsOpening(impair)) for (const { node } of this.link(link).ends) void this.nodeOf(node)?.links
@@ -205,15 +205,15 @@ export class WireFaults {
 
   /** A rate is shared as a time, so a node whose clock drifts gets a segment's rate to itself. */
   noteSkew(node: string): void {
-    this.rates.apart.add(node)
+    this.rates.unshared.add(node)
     this.shareRates()
   }
 
   private applyTo(wire: PlannedWire, name: string, impair: ImpairInput | null, own?: Node): void {
     const endOf = (node: string) =>
       (node === own?.name ? own : this.nodeOf(node))?.openLinks.get(wireLinkName(wire, node))
-    const far = endOf(wire.nodes.find(node => node !== name)!)
-    if (far !== undefined) impairInFlight(far.stream, impair)
+    const peer = endOf(wire.nodes.find(node => node !== name)!)
+    if (peer !== undefined) impairInFlight(peer.stream, impair)
     const end = endOf(name)
     if (end === undefined) return
     const { stream } = end
@@ -225,14 +225,14 @@ export class WireFaults {
       direction: 'out',
       randomStream: randomStreamOf(this.topology, wire.link, name) + starts,
     }
-    const medium = impair && this.rates.of(this.link(wire.link.name), name)
+    const medium = impair && this.rates.mediumFor(this.link(wire.link.name), name)
     if (there !== null && impair !== null) there.state.change(parseImpairOptions(options), medium)
     else if (there !== null) stream.remove(there)
     else if (impair !== null) stream.insert(IMPAIR, options, stream.bottom.next!)
     const instance: Queue<Impair> | null = impair === null ? null : (there ?? stream.bottom.next)
     this.instances.set(stream, instance)
     if (instance === null) return
-    if (medium === null) return isNew && far ? waitForInFlight(instance.state, far.stream) : undefined
+    if (medium === null) return isNew && peer ? waitForInFlight(instance.state, peer.stream) : undefined
     if (there === null) instance.state.out.shareRate(medium)
     const member = `${wire.link.name} ${name}`
     instance.state.out.shareLimit(this.fills.getOrInsertComputed(member, () => new SharedNumber()))

@@ -1,7 +1,7 @@
 /** Faults of chosen traffic in a single-process lab. */
 import type { Node } from '../../node/node.ts'
 import { SharedNumber } from '../../stack/base/shared-number.ts'
-import { checkQueues, ownQueuesOf } from '../../stack/module/impair/disciplines.ts'
+import { checkQueues, customQueuesOf } from '../../stack/module/impair/disciplines.ts'
 import { parseImpairOptions } from '../../stack/module/impair/impair-options.ts'
 import { setTrafficModules } from '../base/traffic-modules.ts'
 import { type NodeTraffic, type TrafficFault, trafficName } from '../file/events/traffic.ts'
@@ -19,7 +19,7 @@ export function withTrafficEvent(
   const fault = faultAfter(faults, traffic, event)
   if (fault !== null && node !== null)
     for (const { impair } of [fault.out, fault.in])
-      checkQueues(parseImpairOptions(impair), ownQueuesOf(node.runtime))
+      checkQueues(parseImpairOptions(impair), customQueuesOf(node.runtime))
   return faults.filter(one => trafficName(one) !== trafficName(traffic)).concat(fault ?? [])
 }
 

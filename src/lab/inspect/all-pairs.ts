@@ -3,8 +3,8 @@ import { setMaxListeners } from 'node:events'
 import { setTimeout as delay } from 'node:timers/promises'
 import { ControlClient } from '../../node/control/client.ts'
 import { netnsPath } from '../../stack/host/namespace.ts'
-import { timesTo } from '../base/reach.ts'
-import { Turns } from '../base/turns.ts'
+import { measureRtts } from '../base/reach.ts'
+import { Semaphore } from '../base/semaphore.ts'
 import { controlAnswers } from '../netns/health.ts'
 import type { NamespaceSite } from '../netns/namespaces.ts'
 import { readSummary } from '../state/journal.ts'
@@ -16,8 +16,8 @@ import { type LabNode, namespaceName, type Topology } from '../topology/topology
 
 const TIMEOUT_MS = 2_000
 /** Retries for a node that does not answer, each a little later, since a link may lose packets. */
-const TRIES_MORE = 8
-const TRY_EVERY_MS = 100
+const RETRIES = 8
+const RETRY_MS = 100
 /**
  * Maximum nodes that ping at the same time. Their neighbour requests reach all nodes, so with hundreds at once no
  * answer would come in time.
@@ -42,7 +42,7 @@ export interface Reached {
 }
 
 /** A lab that is up. */
-export interface AskedLab {
+export interface PingedLab {
   readonly topology: Topology
   readonly directory: LabDirectory
   /** The lab's namespaces. Null for a single-process lab, where stacks replace the kernel hosts. */
@@ -55,12 +55,12 @@ interface Target {
 }
 
 /** Pings each address once. @returns round-trip times in milliseconds, null where no answer came */
-type Ask = (addresses: readonly string[]) => Promise<readonly (number | null)[]>
+type Pinger = (addresses: readonly string[]) => Promise<readonly (number | null)[]>
 
 /** @returns the number of other nodes that each node pings; null for all */
-export function sampleSize({ nodes }: Topology, asked?: number): number | null {
+export function sampleSize({ nodes }: Topology, requested?: number): number | null {
   const count = nodes.filter(({ kind }) => kind !== 'switch').length
-  const size = asked ?? (count > ALL_PAIRS_NODES_MAX ? SAMPLE : count)
+  const size = requested ?? (count > ALL_PAIRS_NODES_MAX ? SAMPLE : count)
   return size < count - 1 ? size : null
 }
 
@@ -70,21 +70,21 @@ const sampleOf = <T>(all: readonly T[], size: number | null): readonly T[] =>
 
 /**
  * Pings every node from every other node of this machine, at the first address of each family.
- * @param farStopped - the nodes of other machines that are not running
+ * @param remoteStopped - the nodes of other machines that are not running
  * @param sample - number of other nodes that each node pings; null for all
  */
 export async function pingAllPairs(
-  lab: AskedLab,
+  lab: PingedLab,
   signal?: AbortSignal,
-  farStopped: readonly string[] = [],
+  remoteStopped: readonly string[] = [],
   sample: number | null = null,
 ): Promise<Reached[]> {
   const nodes = lab.topology.nodes.filter(({ kind }) => kind !== 'switch')
   // Each ping adds an abort listener.
   if (signal !== undefined) setMaxListeners(0, signal)
   const own = nodes.filter(({ name }) => isHere(lab.topology, name))
-  const stopped = new Set([...(await stoppedNodes(lab, own)), ...farStopped])
-  const turns = new Turns(REQUESTERS)
+  const stopped = new Set([...(await stoppedNodes(lab, own)), ...remoteStopped])
+  const turns = new Semaphore(REQUESTERS)
   const rows = await Promise.all(
     own.map(async from => {
       const i = nodes.indexOf(from)
@@ -93,8 +93,10 @@ export async function pingAllPairs(
       // Later nodes first: a pinged node learns the sender's hardware address, and need not broadcast for it.
       const targets = sampleOf([...nodes.slice(i + 1), ...nodes.slice(0, i)], sample).flatMap(targetsOf)
       const runs = ({ to }: Target): boolean => !stopped.has(from.name) && !stopped.has(to)
-      const found = await turns.take(() => askPatiently(requesterOf(lab, from, signal), targets.filter(runs)))
-      const unasked = targets
+      const found = await turns.take(() =>
+        pingWithRetries(pingerFor(lab, from, signal), targets.filter(runs)),
+      )
+      const skipped = targets
         .filter(target => !runs(target))
         .map(target => ({
           ...target,
@@ -103,7 +105,7 @@ export async function pingAllPairs(
           lost: 0,
           stopped: stopped.has(from.name) ? from.name : target.to,
         }))
-      return [...found, ...unasked].map(one => ({ from: from.name, ...one }))
+      return [...found, ...skipped].map(one => ({ from: from.name, ...one }))
     }),
   )
   return rows.flat()
@@ -111,7 +113,7 @@ export async function pingAllPairs(
 
 /** Lists the nodes that are not running. */
 async function stoppedNodes(
-  { directory, site }: AskedLab,
+  { directory, site }: PingedLab,
   nodes: readonly LabNode[],
 ): Promise<ReadonlySet<string>> {
   const summary = readSummary(directory.journal)
@@ -125,10 +127,10 @@ async function stoppedNodes(
   return new Set(nodes.filter((_, i) => !running[i]).map(({ name }) => name))
 }
 
-function requesterOf({ topology, directory, site }: AskedLab, from: LabNode, signal?: AbortSignal): Ask {
+function pingerFor({ topology, directory, site }: PingedLab, from: LabNode, signal?: AbortSignal): Pinger {
   if (from.kind === 'linux' && site !== null) {
     const namespace = netnsPath(namespaceName(topology.name, from.name), site.directory)
-    return addresses => timesTo(site.shim, namespace, addresses, TIMEOUT_MS, signal)
+    return addresses => measureRtts(site.shim, namespace, addresses, TIMEOUT_MS, signal)
   }
   const client = new ControlClient(directory.socket(from.name))
   return addresses =>
@@ -140,21 +142,21 @@ function requesterOf({ topology, directory, site }: AskedLab, from: LabNode, sig
 }
 
 /** A target that answers one ping counts as reached. */
-async function askPatiently(
-  ask: Ask,
+async function pingWithRetries(
+  ping: Pinger,
   targets: readonly Target[],
 ): Promise<(Target & Omit<Reached, 'from'>)[]> {
   if (targets.length === 0) return []
-  const first = await ask(targets.map(({ address }) => address))
+  const first = await ping(targets.map(({ address }) => address))
   const missing = targets.filter((_, i) => first[i] === null)
-  const later = Array.from({ length: missing.length === 0 ? 0 : TRIES_MORE }, async (_, i) => {
-    await delay(i * TRY_EVERY_MS)
-    return await ask(missing.map(({ address }) => address))
+  const retries = Array.from({ length: missing.length === 0 ? 0 : RETRIES }, async (_, i) => {
+    await delay(i * RETRY_MS)
+    return await ping(missing.map(({ address }) => address))
   })
-  const more = await Promise.all(later)
+  const more = await Promise.all(retries)
   return targets.map((target, i) => {
     const position = missing.indexOf(target)
-    const times = [first[i] ?? null, ...(position < 0 ? [] : more.map(answers => answers[position] ?? null))]
+    const times = [first[i] ?? null, ...(position < 0 ? [] : more.map(replies => replies[position] ?? null))]
     const milliseconds = times.find(time => time !== null) ?? null
     const lost = times.filter(time => time === null).length
     return { ...target, isReached: milliseconds !== null, milliseconds, lost, stopped: null }

@@ -6,7 +6,7 @@
 
 import { Readable } from 'node:stream'
 import { StackError } from '../../stack/base/errors.ts'
-import { receivedStackError, type SentError } from '../../stack/base/sent-error.ts'
+import { deserializeStackError, type SerializedError } from '../../stack/base/serialized-error.ts'
 import type { CaptureTotals } from '../../stack/module/capture/capture-recording.ts'
 import type { RecordingOptions } from '../capture/recording.ts'
 import type { FaultState } from '../file/events/differences.ts'
@@ -31,7 +31,7 @@ export interface MachineResults {
   readonly capture: CaptureTotals
 }
 
-export type MachineAnswer<Result> = { readonly result: Result } | { readonly error: SentError }
+export type MachineAnswer<Result> = { readonly result: Result } | { readonly error: SerializedError }
 
 /** @throws StackError of the machine, or of the way to it */
 export async function askMachine<Request extends MachineRequest>(
@@ -55,5 +55,5 @@ export async function askMachine<Request extends MachineRequest>(
   )
   if ('result' in answer) return answer.result
   signal?.throwIfAborted()
-  throw receivedStackError(answer.error)
+  throw deserializeStackError(answer.error)
 }

@@ -1,5 +1,5 @@
 /** The tunnels of one machine of a lab, for `lab status`. */
-import { Unanswered } from '../../node/control/client.ts'
+import { ClientTimeout } from '../../node/control/client.ts'
 import { tableText } from '../../stack/base/text/table.ts'
 import type { Deviation } from '../../stack/base/verdict.ts'
 import { findPeer } from '../../stack/host/netlink/link-details.ts'
@@ -63,7 +63,7 @@ export async function machineStatus(lab: RunningLab): Promise<MachineStatus> {
     (error: Error) => ({
       roundTrips: [],
       problem: error.message,
-      ...(error instanceof Unanswered && { isSilent: true as const }),
+      ...(error instanceof ClientTimeout && { isSilent: true as const }),
     }),
   )
   const { dropped = {}, tunnels = [], deviations = [] } = (await readTunnels(lab)) ?? {}

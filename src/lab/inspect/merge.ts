@@ -2,7 +2,7 @@
 
 import { withFailures } from '../../node/base/failed-module.ts'
 import type { Verdict } from '../../stack/base/verdict.ts'
-import { verdictAt } from '../../stack/base/verdict-span.ts'
+import { locateVerdict } from '../../stack/base/verdict-span.ts'
 import { CLEAN_VERDICT, uniteVerdicts } from '../../stack/base/verdict-sum.ts'
 import type { FaultState, FileDifference } from '../file/events/differences.ts'
 import type { LabDirectory } from '../state/lab-directory.ts'
@@ -53,7 +53,7 @@ function mergeLinks(topology: Topology, reports: readonly LabStatus[]): LabStatu
 }
 
 export const mergeVerdicts = ({ machines }: Topology, verdicts: readonly Verdict[]): Verdict =>
-  uniteVerdicts(verdicts.map((verdict, at) => verdictAt({ machine: machines!.names[at]! }, verdict)))
+  uniteVerdicts(verdicts.map((verdict, at) => locateVerdict({ machine: machines!.names[at]! }, verdict)))
 
 export function mergeStatus(
   directory: LabDirectory,
@@ -67,7 +67,7 @@ export function mergeStatus(
     return { ...node, pid: null, control: node.control && directory.socket(name), log: '' }
   })
   const cables = reports.flatMap(({ cable }) => cable ?? [])
-  const silent = reports.findIndex(({ cableProblem }) => cableProblem !== undefined)
+  const unresponsive = reports.findIndex(({ cableProblem }) => cableProblem !== undefined)
   const queueFaults = reports.flatMap(report => report.queueFaults ?? [])
   const failures = reports.flatMap(({ failedModules = [] }, at) =>
     failedModules.map(one =>
@@ -87,8 +87,8 @@ export function mergeStatus(
     machines: reports.flatMap(({ machines }) => machines ?? []),
     ...mergeDifferences(topology.machines!.names, reports),
     ...(cables.length > 0 && { cable: cables.includes('dead') ? 'dead' : 'running' }),
-    ...(silent >= 0 && {
-      cableProblem: `on ${topology.machines!.names[silent]}, ${reports[silent]!.cableProblem}`,
+    ...(unresponsive >= 0 && {
+      cableProblem: `on ${topology.machines!.names[unresponsive]}, ${reports[unresponsive]!.cableProblem}`,
     }),
     ...(routeDifferences.length > 0 && { routeDifferences }),
     ...(stateProblem !== undefined && { stateProblem }),

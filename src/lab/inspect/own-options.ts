@@ -7,7 +7,7 @@ import { checkCongestion } from '../../node/modules/check-modules.ts'
 import { checkOwnServices } from '../../node/running/check-own-services.ts'
 import { unknownNames } from '../file/events/workload-names.ts'
 import { type LabSource, readInput } from '../file/lab-file.ts'
-import { namesOwnQueue, queueComplaints, queuesOfLab } from '../file/queues.ts'
+import { namesOwnQueue, queueDiagnostics, queuesOfLab } from '../file/queues.ts'
 import type { Topology } from '../topology/topology.ts'
 
 /**
@@ -24,7 +24,7 @@ export async function checkOwnOptions(
 ): Promise<void> {
   const { nodes, mode } = topology
   const hasHosts = mode === 'netns' && nodes.some(node => node.host !== undefined)
-  const complaints = hasHosts ? await (await import('../netns/hosts/check.ts')).checkHosts(topology) : []
+  const diagnostics = hasHosts ? await (await import('../netns/hosts/check.ts')).checkHosts(topology) : []
   for (const { name, services, signing } of nodes.filter(node => Object.hasOwn(node.services, 'own')))
     for (const { path, message } of await checkOwnServices(
       features,
@@ -32,16 +32,16 @@ export async function checkOwnOptions(
       '/',
       signing,
     ))
-      complaints.push({ path: ['nodes', name, ...path], message })
+      diagnostics.push({ path: ['nodes', name, ...path], message })
   for (const node of nodes)
     for (const { path, message } of await checkCongestion(features, node, node.load ?? [], '/'))
-      complaints.push({ path: ['nodes', node.name, ...path], message })
+      diagnostics.push({ path: ['nodes', node.name, ...path], message })
   const unknown = await unknownNames(features, topology)
-  if (complaints.length === 0 && !unknown.some(Boolean) && !namesOwnQueue(topology)) return
+  if (diagnostics.length === 0 && !unknown.some(Boolean) && !namesOwnQueue(topology)) return
   const { input, refuse } = readInput(features, source, topology.variables)
   const paths = (input.events ?? []).flatMap((event, i) =>
     Object.keys(event).map(when => ['events', i, when]),
   )
-  for (const [i, path] of paths.entries()) if (unknown[i]) complaints.push({ path, message: unknown[i] })
-  refuse([...complaints, ...queueComplaints(input, await queuesOfLab(features, topology))])
+  for (const [i, path] of paths.entries()) if (unknown[i]) diagnostics.push({ path, message: unknown[i] })
+  refuse([...diagnostics, ...queueDiagnostics(input, await queuesOfLab(features, topology))])
 }

@@ -1,38 +1,38 @@
 /** The status of a lab's nodes and links. */
 
 import { dirname } from 'node:path'
-import { deathText } from '../../node/base/dead-node.ts'
+import { formatNodeExit } from '../../node/base/dead-node.ts'
 import { withFailures } from '../../node/base/failed-module.ts'
 import type { Verdict } from '../../stack/base/verdict.ts'
 import { uniteVerdicts } from '../../stack/base/verdict-sum.ts'
 import { endOf, endText, type ProcessEnd } from '../../stack/host/process/process-end.ts'
-import { shownImpair } from '../../stack/module/impair/impair-keys.ts'
+import { impairForDisplay } from '../../stack/module/impair/impair-keys.ts'
 import { differencesOf, type FaultState, type FileDifference } from '../file/events/differences.ts'
 import type { Partition } from '../file/events/partition.ts'
 import type { LinkImpairment } from '../file/impairments.ts'
-import { askInprocVerdict, askLab } from '../inproc/lab-client.ts'
+import { queryInprocVerdict, queryLab } from '../inproc/lab-client.ts'
 import { faultState } from '../netns/apply-event.ts'
 import { cableState } from '../netns/cable.ts'
 import { CONTROL_TIMEOUT_MS, controlAnswers } from '../netns/health.ts'
 import { hostState, programProblem } from '../netns/hosts/state.ts'
 import { isDown } from '../netns/link-faults.ts'
 import {
-  askAddresses,
+  currentLinkAddresses,
+  currentNodeAddresses,
   type LiveAddresses,
-  linkAddressesNow,
-  nodeAddressesNow,
+  queryAddresses,
 } from '../netns/live-addresses.ts'
 import { type ProcessState, processState } from '../netns/node-faults.ts'
 import { routerState } from '../netns/router-state.ts'
 import type { RunningLab } from '../netns/running-lab.ts'
 import { gatewayState } from '../netns/uplink-gateway.ts'
-import { askVerdict } from '../netns/verdicts.ts'
+import { queryLabVerdict } from '../netns/verdicts.ts'
 import { type JournalSummary, readSummary } from '../state/journal.ts'
 import type { LabDirectory } from '../state/lab-directory.ts'
 import { publishedPorts } from '../state/published-ports.ts'
 import { stateProblemOf } from '../state/state-space.ts'
 import { cidrAddress } from '../topology/addressing.ts'
-import { endsHere, farDevice, isFarPair, machineOf, nodesHere } from '../topology/placement.ts'
+import { endsHere, isRemotePair, machineOf, nodesHere, remoteDevice } from '../topology/placement.ts'
 import { hasCable, lowerOf, withStackedCuts } from '../topology/stacked-links.ts'
 import {
   FABRIC,
@@ -44,11 +44,11 @@ import {
   type PortOnHost,
   type Topology,
 } from '../topology/topology.ts'
-import { askFailedModules, askQueueFaults, type LabFailure } from './failed-modules.ts'
+import { type LabFailure, queryFailedModules, queryQueueFaults } from './failed-modules.ts'
 import { type MachineStatus, machineStatus } from './machine-status.ts'
-import { askRouteDifferences, type RouteDifference, routeDifferenceLines } from './route-differences.ts'
-import { cableSilence, nodeSilence, sharedProblem } from './silence.ts'
-import { askWrongPackets, type BlamedModule } from './wrong-packets.ts'
+import { queryRouteDifferences, type RouteDifference, routeDifferenceLines } from './route-differences.ts'
+import { sharedProblem, unresponsiveCableText, unresponsiveNodeText } from './unresponsive.ts'
+import { type BlamedModule, queryWrongPackets } from './wrong-packets.ts'
 
 export { impairmentText } from '../file/events/differences.ts'
 
@@ -137,7 +137,7 @@ export interface LabStatus {
 async function liveAddressesOf(statuses: readonly LabNodeStatus[]): Promise<LiveAddresses> {
   const found = await Promise.all(
     statuses.map(async ({ name, control, healthy }) => {
-      const addresses = control !== null && healthy ? await askAddresses(control) : null
+      const addresses = control !== null && healthy ? await queryAddresses(control) : null
       return addresses === null ? [] : [[name, addresses] as const]
     }),
   )
@@ -150,7 +150,10 @@ function withAddresses(
   live: LiveAddresses,
 ): LabNodeStatus[] {
   const nodes = nodesHere(topology)
-  return statuses.map((status, i) => ({ ...status, addresses: nodeAddressesNow(topology, nodes[i]!, live) }))
+  return statuses.map((status, i) => ({
+    ...status,
+    addresses: currentNodeAddresses(topology, nodes[i]!, live),
+  }))
 }
 
 async function helperEnds(lab: RunningLab, states: Record<LabHelper, string>): Promise<HelperEnd[]> {
@@ -174,8 +177,8 @@ async function nodeStatus(lab: RunningLab, node: LabNode): Promise<LabNodeStatus
   const { sharedLives, ownReasons } = lab.summary()
   const [shared, ownProcess] = [sharedLives.get(node.name), ownReasons.get(node.name)]
   const ofShared = shared !== undefined && state !== 'stopped' ? sharedProblem(lab, shared, ended) : null
-  const failure = ofShared ?? (hasDied ? deathText(`${lab.name}/${node.name}`, ended) : null)
-  const problem = failure ?? (isUnanswered ? nodeSilence(lab, node.name) : null)
+  const failure = ofShared ?? (hasDied ? formatNodeExit(`${lab.name}/${node.name}`, ended) : null)
+  const problem = failure ?? (isUnanswered ? unresponsiveNodeText(lab, node.name) : null)
   const machine = lab.topology.machines?.names[machineOf(lab.topology, node.name)]
   return {
     name: node.name,
@@ -205,16 +208,16 @@ const withPrograms = (directory: LabDirectory, nodes: readonly LabNodeStatus[]):
   })
 
 /** Whether a link exists yet. It may not while a changed file is being applied. */
-const isMade = (topology: Topology, link: LabLink, { pieces }: JournalSummary): boolean => {
+const isCreated = (topology: Topology, link: LabLink, { pieces }: JournalSummary): boolean => {
   const { name, kind } = link
   if (!hasCable(link)) return true
-  if (isFarPair(topology, link)) return pieces.has(`port ${farDevice(topology, link)}`)
+  if (isRemotePair(topology, link)) return pieces.has(`port ${remoteDevice(topology, link)}`)
   if (kind === 'pair') return pieces.has(`pair ${name}`)
-  const members = [...pieces.values()].filter(piece => piece.kind === 'port' && piece.bridge === name)
+  const members = [...pieces.values()].filter(object => object.kind === 'port' && object.bridge === name)
   return members.length >= endsHere(topology, link).length
 }
 
-const shown = (impair: LabLink['impair']): LabLink['impair'] => impair && shownImpair(impair)
+const shown = (impair: LabLink['impair']): LabLink['impair'] => impair && impairForDisplay(impair)
 
 async function statusOf(
   topology: Topology,
@@ -240,7 +243,7 @@ async function statusOf(
       name: link.name,
       kind: link.kind,
       ends: link.ends.map(end => `${end.node}:${end.interface}`),
-      addresses: linkAddressesNow(topology, link, live),
+      addresses: currentLinkAddresses(topology, link, live),
       state: isDown(link, faults) || !exists(link) ? 'down' : 'up',
       impair: shown(impair),
       ...(directions.length > 0 && { impairFrom: Object.fromEntries(directions) }),
@@ -268,16 +271,16 @@ export function withFailedDrivers(
   })
 }
 
-async function askModuleFaults(
+async function queryModuleFaults(
   directory: LabDirectory,
   topology: Topology,
   { nodes, links }: LabStatus,
 ): Promise<Partial<LabStatus>> {
-  const answering = nodes.filter(({ healthy, control }) => healthy && control !== null)
+  const responsive = nodes.filter(({ healthy, control }) => healthy && control !== null)
   const [queueFaults, wrong, failures] = await Promise.all([
-    askQueueFaults(directory, topology),
-    askWrongPackets(directory, topology),
-    askFailedModules(directory, answering),
+    queryQueueFaults(directory, topology),
+    queryWrongPackets(directory, topology),
+    queryFailedModules(directory, responsive),
   ])
   return {
     links: withFailedDrivers(topology, links, failures),
@@ -296,21 +299,21 @@ export async function labStatus(lab: RunningLab): Promise<LabStatus> {
     gatewayState(lab),
   ]
   const [cableProblem, nodes] = await Promise.all([
-    cableSilence(lab),
+    unresponsiveCableText(lab),
     Promise.all(nodesHere(lab.topology).map(node => nodeStatus(lab, node))),
   ])
   const status = await statusOf(lab.topology, nodes, faultState(lab), link =>
-    isMade(lab.topology, link, summary),
+    isCreated(lab.topology, link, summary),
   )
-  const silent = nodes.flatMap(({ name, healthy }) => (healthy ? [] : name))
+  const unhealthy = nodes.flatMap(({ name, healthy }) => (healthy ? [] : name))
   const machines = lab.topology.machines === undefined ? [] : [await machineStatus(lab)]
-  const verdict = await askVerdict(lab, cableProblem === null ? silent : [...silent, FABRIC])
+  const verdict = await queryLabVerdict(lab, cableProblem === null ? unhealthy : [...unhealthy, FABRIC])
   const ended = await helperEnds(lab, { cable, router, gateway })
   return {
     ...status,
-    ...(await askModuleFaults(lab.directory, lab.topology, status)),
+    ...(await queryModuleFaults(lab.directory, lab.topology, status)),
     nodes: withPrograms(lab.directory, status.nodes),
-    ...(await askRouteDifferences(lab.directory, lab.topology, nodes, lab)),
+    ...(await queryRouteDifferences(lab.directory, lab.topology, nodes, lab)),
     ...stateProblemOf(dirname(lab.directory.path)),
     verdict: uniteVerdicts([verdict, ...machines]),
     ...(machines.length > 0 && { machines }),
@@ -325,8 +328,8 @@ export async function labStatus(lab: RunningLab): Promise<LabStatus> {
 /** Builds the status of a single-process lab by querying its control sockets. */
 export async function inprocStatus(directory: LabDirectory, topology: Topology): Promise<LabStatus> {
   const { owner } = readSummary(directory.journal)
-  const { state } = await askLab(directory, undefined, { answerMs: CONTROL_TIMEOUT_MS })
-  const asked = topology.nodes.map(async (node): Promise<LabNodeStatus> => {
+  const { state } = await queryLab(directory, undefined, { answerMs: CONTROL_TIMEOUT_MS })
+  const queries = topology.nodes.map(async (node): Promise<LabNodeStatus> => {
     const control = directory.socket(node.name)
     const { pause = [], ended = [] } = state.nodes
     const fault = ended.includes(node.name) ? 'stopped' : pause.includes(node.name) ? 'paused' : null
@@ -344,12 +347,12 @@ export async function inprocStatus(directory: LabDirectory, topology: Topology):
       log: '',
     }
   })
-  const status = await statusOf(topology, await Promise.all(asked), state, () => true)
-  const verdict = await askInprocVerdict(directory, CONTROL_TIMEOUT_MS)
+  const status = await statusOf(topology, await Promise.all(queries), state, () => true)
+  const verdict = await queryInprocVerdict(directory, CONTROL_TIMEOUT_MS)
   return {
     ...status,
-    ...(await askModuleFaults(directory, topology, status)),
-    ...(await askRouteDifferences(directory, topology, status.nodes)),
+    ...(await queryModuleFaults(directory, topology, status)),
+    ...(await queryRouteDifferences(directory, topology, status.nodes)),
     ...stateProblemOf(dirname(directory.path)),
     nodes: withPrograms(directory, status.nodes),
     verdict,
@@ -367,14 +370,15 @@ export function differenceLines({
 }: LabStatus): string[] {
   const lines = differences.map(({ text }) => `  ${text}`)
   lines.push(...routeDifferences.flatMap(routeDifferenceLines).map(text => `  ${text}`))
-  const how = (helper: LabHelper): string =>
+  const exitText = (helper: LabHelper): string =>
     ended
       .filter(({ process }) => process === helper)
       .map(end => ` (${endText(end)}${end.machine === undefined ? '' : ` on ${end.machine}`})`)
       .join('')
-  if (cable === 'dead') lines.push(`  the process that impairs its links has died${how('cable')}`)
-  if (router === 'dead') lines.push(`  the process that routes around faults does not run${how('router')}`)
-  if (gateway === 'dead') lines.push(`  the gateway of its uplink has died${how('gateway')}`)
+  if (cable === 'dead') lines.push(`  the process that impairs its links has died${exitText('cable')}`)
+  if (router === 'dead')
+    lines.push(`  the process that routes around faults does not run${exitText('router')}`)
+  if (gateway === 'dead') lines.push(`  the gateway of its uplink has died${exitText('gateway')}`)
   return lines.length === 0
     ? []
     : [`${name} differs from its file (undo: lab fault reset --lab ${name}):`, ...lines]

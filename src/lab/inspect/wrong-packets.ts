@@ -4,7 +4,7 @@ import type { LabDirectory } from '../state/lab-directory.ts'
 import { FABRIC, type Topology } from '../topology/topology.ts'
 
 /** Longest wait for a node's answer, in ms. */
-const ANSWER_MS = 2_000
+const REPLY_TIMEOUT_MS = 2_000
 
 export interface BlamedModule {
   readonly node: string
@@ -16,7 +16,7 @@ export interface BlamedModule {
 }
 
 async function blamedOn(directory: LabDirectory, node: string): Promise<BlamedModule[]> {
-  const { streams } = await new ControlClient(directory.socket(node), ANSWER_MS).plumbing()
+  const { streams } = await new ControlClient(directory.socket(node), REPLY_TIMEOUT_MS).plumbing()
   return streams.flatMap(({ name, instances }) =>
     instances.flatMap(({ label, counters: { 'wrong-packets': packets }, wrongPacket: reason = '' }) =>
       packets ? { node, module: `${name}/${label}`, packets, reason } : [],
@@ -24,7 +24,7 @@ async function blamedOn(directory: LabDirectory, node: string): Promise<BlamedMo
   )
 }
 
-export async function askWrongPackets(
+export async function queryWrongPackets(
   directory: LabDirectory,
   { nodes, code }: Topology,
 ): Promise<{ wrongPackets?: BlamedModule[] }> {

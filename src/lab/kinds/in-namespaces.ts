@@ -15,7 +15,7 @@ import { completeLog } from '../netns/node-log.ts'
 import { runInLab } from '../netns/privileges.ts'
 import { RunningLab } from '../netns/running-lab.ts'
 import { isAlive } from '../state/marks.ts'
-import { blameFullState } from '../state/state-space.ts'
+import { explainIfDiskFull } from '../state/state-space.ts'
 import { isHere } from '../topology/placement.ts'
 import { FABRIC } from '../topology/topology.ts'
 import { type LabCaller, type LabFault, LabHandle, type LabProblem, type LabVisit } from './lab-handle.ts'
@@ -39,9 +39,9 @@ export class LabInNamespaces extends LabHandle {
   }
 
   async enter({ out, signal }: LabCaller, _visit?: LabVisit): Promise<number | null> {
-    const again = runInLab(this.name, signal)
-    if (again !== null) out.handOver()
-    return await again
+    const rerun = runInLab(this.name, signal)
+    if (rerun !== null) out.handOver()
+    return await rerun
   }
 
   async ping(sample: number | null, { signal }: LabCaller): Promise<Reached[]> {
@@ -53,7 +53,7 @@ export class LabInNamespaces extends LabHandle {
     const lab = this.namespaces()
     const before = faultState(lab)
     await applyEvent(lab, event, signal).catch(error => {
-      throw blameFullState(dirname(this.directory.path), error)
+      throw explainIfDiskFull(dirname(this.directory.path), error)
     })
     return [before, faultState(lab)]
   }
@@ -69,7 +69,7 @@ export class LabInNamespaces extends LabHandle {
 }
 
 /** A lab on several machines, as a command on one of these machines sees it. */
-export class ShareOfLab extends LabInNamespaces {
+export class LabShare extends LabInNamespaces {
   override status(caller: LabCaller): Promise<LabStatus | LabProblem> {
     caller.out.note(`${this.name} also has nodes on other machines`)
     return super.status(caller)

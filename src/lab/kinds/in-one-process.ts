@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs'
 import { StackError } from '../../stack/base/errors.ts'
 import type { Verdict } from '../../stack/base/verdict.ts'
 import type { FaultState } from '../file/events/differences.ts'
-import { askInprocVerdict, askLab } from '../inproc/lab-client.ts'
+import { queryInprocVerdict, queryLab } from '../inproc/lab-client.ts'
 import { pingAllPairs, type Reached } from '../inspect/all-pairs.ts'
 import { inprocStatus, type LabStatus } from '../inspect/status.ts'
 import type { PlayedLab } from '../play/play.ts'
@@ -31,7 +31,7 @@ export class LabInOneProcess extends LabHandle {
   }
 
   verdict(): Promise<Verdict> {
-    return askInprocVerdict(this.directory)
+    return queryInprocVerdict(this.directory)
   }
 
   async enter(): Promise<null> {
@@ -41,7 +41,7 @@ export class LabInOneProcess extends LabHandle {
   async ping(sample: number | null, { signal }: LabCaller): Promise<Reached[]> {
     const { topology, directory } = this
     // If the process does not answer, say so instead of reporting that all pings were lost.
-    await askLab(directory, undefined, { signal })
+    await queryLab(directory, undefined, { signal })
     return await pingAllPairs({ topology, directory, site: null }, signal, [], sample)
   }
 
@@ -50,8 +50,8 @@ export class LabInOneProcess extends LabHandle {
   }
 
   async apply({ words }: LabFault, { signal }: LabCaller): Promise<[FaultState, FaultState]> {
-    const before = await askLab(this.directory, undefined, { signal })
-    return [before.state, (await askLab(this.directory, words, { signal })).state]
+    const before = await queryLab(this.directory, undefined, { signal })
+    return [before.state, (await queryLab(this.directory, words, { signal })).state]
   }
 
   protected override played(): PlayedLab {
@@ -61,7 +61,7 @@ export class LabInOneProcess extends LabHandle {
   }
 
   override async remedyFor({ name }: LabNode): Promise<NodeRemedy | null> {
-    const { ended, pause } = (await askLab(this.directory)).state.nodes
+    const { ended, pause } = (await queryLab(this.directory)).state.nodes
     return ended?.includes(name) ? 'start' : pause?.includes(name) ? 'continue' : null
   }
 

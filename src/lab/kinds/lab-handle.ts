@@ -14,7 +14,7 @@ import type { Reached } from '../inspect/all-pairs.ts'
 import type { LabStatus } from '../inspect/status.ts'
 import type { ByteSink } from '../machines/client.ts'
 import type { ExecOptions } from '../netns/exec.ts'
-import { conditionOf, type LabIntegrity } from '../netns/prune.ts'
+import { classifyLab, type LabIntegrity } from '../netns/prune.ts'
 import { type Removal, removeLab } from '../netns/remove.ts'
 import { notUp, type RunningLab, withoutNamespaces } from '../netns/running-lab.ts'
 import type { PlayedLab, PlayedReports } from '../play/play.ts'
@@ -117,7 +117,7 @@ export abstract class LabHandle {
   }
 
   condition(): LabIntegrity {
-    return conditionOf(this.directory, this.summary())
+    return classifyLab(this.directory, this.summary())
   }
 
   /** For a caller that keeps the handle. @returns the error for a call of this name, or null if the lab accepts it */
@@ -160,8 +160,8 @@ export abstract class LabHandle {
   /** Plays events as those of a lab file. @throws StackError `ERR_BUSY` during another play */
   async play(events: readonly LabEvent[], signal: AbortSignal): Promise<PlayedReports> {
     const { playableEvents, playEvents } = await import('../play/play.ts')
-    const asked = withEvents(this.topology, events)
-    playableEvents(this.features, asked)
+    const topology = withEvents(this.topology, events)
+    playableEvents(this.features, topology)
     if (this.isPlaying)
       throw new StackError('ERR_BUSY', `the lab ${this.name} is playing events already`, {
         hint: 'give all events to one play(), or await the first',
@@ -170,7 +170,7 @@ export abstract class LabHandle {
     this.isFresh = false
     this.isPlaying = true
     try {
-      return await playEvents(this.features, asked, lab, () => {}, signal)
+      return await playEvents(this.features, topology, lab, () => {}, signal)
     } finally {
       this.isPlaying = false
     }
@@ -214,9 +214,9 @@ export abstract class LabHandle {
 
   /** @returns the way to capture in a kernel host, or the exit code if the command had to run again for that */
   async kernelTap(node: string, caller: LabCaller): Promise<RecorderOf | number> {
-    const { namespaceRecorder } = await import('../capture/of-namespace.ts')
-    const elsewhere = await this.enter(caller, { node })
-    return elsewhere ?? (options => namespaceRecorder(this.requireNamespaces(), node, options))
+    const { namespaceRecorder } = await import('../capture/namespace-recorder.ts')
+    const exitCode = await this.enter(caller, { node })
+    return exitCode ?? (options => namespaceRecorder(this.requireNamespaces(), node, options))
   }
 
   /** Removes the lab, complete or not. @param report - called with a description of each wait */

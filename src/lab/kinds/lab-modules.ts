@@ -6,7 +6,7 @@ import { hasMisplacedPolicy } from '../../node/base/fault-policy.ts'
 import { checkCallOptions, optional } from '../../node/config/call-options.ts'
 import type { ControlClient } from '../../node/control/client.ts'
 import { moduleName } from '../../node/control/module-changes.ts'
-import { isLabImpairment, isNeeded, isTrafficFault } from '../../node/plumbing/needed-modules.ts'
+import { isEssential, isLabImpairment, isTrafficFault } from '../../node/plumbing/needed-modules.ts'
 import type { InstanceView, StreamView } from '../../node/plumbing/plumbing.ts'
 import { SELF_LINK } from '../../stack/base/address/hosts.ts'
 import { StackError } from '../../stack/base/errors.ts'
@@ -68,7 +68,7 @@ function topModule({ name, instances }: StreamView, hint?: string): InstanceView
     throw new StackError('ERR_PLUMBING', `${name} has no module but its impairment`, {
       hint: hint ?? "to remove that, use fault('clear LINK')",
     })
-  if (top === undefined || isNeeded(top))
+  if (top === undefined || isEssential(top))
     throw new StackError('ERR_PLUMBING', `${name} has no module to pop`, hint === undefined ? {} : { hint })
   return top
 }

@@ -21,7 +21,7 @@ interface LastLogs {
   readonly texts: ReadonlyMap<string, string>
 }
 
-async function endOfLog(lab: LabHandle, node: string, bytes: number): Promise<string> {
+async function logTail(lab: LabHandle, node: string, bytes: number): Promise<string> {
   const path = await lab.log(node, silentCaller(new AbortController().signal)).catch(error => {
     if (error.code !== 'ERR_NOT_FOUND') throw error
   })
@@ -29,11 +29,11 @@ async function endOfLog(lab: LabHandle, node: string, bytes: number): Promise<st
   return logEnd(path, bytes)
 }
 
-export class LabUse {
+export class LabSession {
   private readonly features: Features
   private readonly directory: LabDirectory
   private readonly checkOpen: () => Promise<void>
-  private readonly kept: AsyncDisposable[] = []
+  private readonly resources: AsyncDisposable[] = []
   /** The local port of each forward, by its plan. */
   private readonly forwards = new Map<string, Promise<number>>()
   private programs: Promise<LabPrograms> | null = null
@@ -84,7 +84,7 @@ export class LabUse {
 
   /** Lets {@link close} dispose of `opened`, which must bear that twice. */
   async keep<T extends AsyncDisposable>(opened: T): Promise<T> {
-    this.kept.push(opened)
+    this.resources.push(opened)
     if (!this.isClosed) return opened
     await opened[Symbol.asyncDispose]()
     throw this.closedError()
@@ -94,7 +94,7 @@ export class LabUse {
     const last = await this.lastLogs
     const lab = last?.lab ?? (await this.lab())
     if (node !== FABRIC) namedNode(lab, node)
-    return last?.texts.get(node) ?? (await endOfLog(lab, node, LOG_BYTES_MAX))
+    return last?.texts.get(node) ?? (await logTail(lab, node, LOG_BYTES_MAX))
   }
 
   /** A test runner reports a failure only after the test has closed its lab. @returns null if the lab is gone already */
@@ -105,7 +105,7 @@ export class LabUse {
       const names = [FABRIC, ...lab.topology.nodes.map(({ name }) => name)]
       const texts = new Map<string, string>()
       for (const name of names)
-        texts.set(name, await endOfLog(lab, name, Math.ceil(LOG_BYTES_MAX / names.length)))
+        texts.set(name, await logTail(lab, name, Math.ceil(LOG_BYTES_MAX / names.length)))
       return { lab, texts }
     } catch {
       return null
@@ -117,7 +117,9 @@ export class LabUse {
     this.isClosed = true
     // A capture also records the end of the programs' connections.
     const ends = await Promise.allSettled([this.programs?.then(programs => programs.close())])
-    ends.push(...(await Promise.allSettled(this.kept.splice(0).map(async one => one[Symbol.asyncDispose]()))))
+    ends.push(
+      ...(await Promise.allSettled(this.resources.splice(0).map(async one => one[Symbol.asyncDispose]()))),
+    )
     await (this.lastLogs ??= this.readLastLogs())
     for (const end of ends) if (end.status === 'rejected') throw end.reason
   }

@@ -1,8 +1,8 @@
 /** Chooses how the packets of a lab's node are captured. */
 import { ControlClient } from '../../node/control/client.ts'
 import { withNodeNames } from '../capture/node-names.ts'
-import { stackRecorder } from '../capture/of-stack.ts'
 import type { PacketRecorder, RecordingOptions } from '../capture/recording.ts'
+import { stackRecorder } from '../capture/stack-recorder.ts'
 import { isKernelHost } from '../topology/is-kernel-host.ts'
 import type { LabCaller, LabHandle } from './lab-handle.ts'
 

@@ -9,7 +9,7 @@ import { tryShim } from '../../stack/host/shim.ts'
 import type { FaultState } from '../file/events/differences.ts'
 import type { Reached } from '../inspect/all-pairs.ts'
 import { askMachine } from '../inspect/machine-request.ts'
-import { applyToMachines, spreadPing, spreadStatus } from '../inspect/spread.ts'
+import { applyToMachines, multiMachinePing, multiMachineStatus } from '../inspect/multi-machine.ts'
 import type { LabStatus } from '../inspect/status.ts'
 import { runOnMachine } from '../machines/client.ts'
 import { removeLab } from '../netns/remove.ts'
@@ -43,11 +43,11 @@ export class LabOnMachines extends LabHandle {
   async status(): Promise<LabStatus | LabProblem> {
     if (this.condition() === 'damaged')
       return { problem: 'its launcher has ended, so its machines cannot be asked' }
-    return await spreadStatus(this.directory, this.topology)
+    return await multiMachineStatus(this.directory, this.topology)
   }
 
   async verdict(): Promise<Verdict> {
-    return (await spreadStatus(this.directory, this.topology)).verdict ?? unreadVerdict(Date.now())
+    return (await multiMachineStatus(this.directory, this.topology)).verdict ?? unreadVerdict(Date.now())
   }
 
   async enter(caller: LabCaller, { node, input }: LabVisit = {}): Promise<number | null> {
@@ -57,7 +57,7 @@ export class LabOnMachines extends LabHandle {
   }
 
   ping(sample: number | null, { signal }: LabCaller): Promise<Reached[]> {
-    return spreadPing(this.directory, this.topology, signal, sample)
+    return multiMachinePing(this.directory, this.topology, signal, sample)
   }
 
   apply({ event }: LabFault, { signal }: LabCaller): Promise<[FaultState, FaultState]> {

@@ -13,7 +13,7 @@ type HandleClass = new (features: Features, directory: LabDirectory, topology: T
 
 const HANDLES: Readonly<Record<LabKind, () => Promise<HandleClass>>> = {
   namespaces: async () => (await import('./in-namespaces.ts')).LabInNamespaces,
-  share: async () => (await import('./in-namespaces.ts')).ShareOfLab,
+  share: async () => (await import('./in-namespaces.ts')).LabShare,
   'one-process': async () => (await import('./in-one-process.ts')).LabInOneProcess,
   machines: async () => (await import('./on-machines.ts')).LabOnMachines,
 }

@@ -1,7 +1,7 @@
 import type { Features } from '../../node/features.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { actionWord, readEvent } from '../file/events/events.ts'
-import { refuseLoneValues } from '../file/events/lone-values.ts'
+import { refuseIneffectiveValues } from '../file/events/ineffective-values.ts'
 import { isMeasurement } from '../file/events/real-time-actions.ts'
 import { refuseIgnored, withEvents } from '../topology/ignored.ts'
 import type { Topology } from '../topology/topology.ts'
@@ -16,7 +16,7 @@ export function readFault(features: Features, text: string, topology: Topology):
   const words = text.trim().replace(/^\S+/, actionWord)
   try {
     const event = readEvent(features, 'at 0s', words, topology)
-    if (event.action === 'impair' && !('keep' in event.options)) refuseLoneValues(event)
+    if (event.action === 'impair' && !('keep' in event.options)) refuseIneffectiveValues(event)
     if (isMeasurement(event.action)) refuseIgnored(withEvents(topology, [event]), true)
     return { event, words }
   } catch (error) {

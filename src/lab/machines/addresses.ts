@@ -53,7 +53,7 @@ const loginCidr = ({ cidrs, login }: MachineAddresses): string | undefined =>
  * A machine that was reached at an address that it lacks is behind NAT. It keeps its own addresses unless `--network`
  * names the outer one, or a machine without NAT is in none of its subnets: a cloud's machines share a private network.
  */
-function withOuterAddresses(
+function withNatAddresses(
   machines: readonly MachineAddresses[],
   networks: readonly string[],
 ): MachineAddresses[] {
@@ -64,11 +64,11 @@ function withOuterAddresses(
     const { cidrs, login } = machine
     const outer = `${login}/${familyOf(login!) === 4 ? 32 : 128}`
     if (networks.length > 0) return { ...machine, cidrs: [...cidrs, outer] }
-    const isNear = (other: MachineAddresses): boolean =>
+    const isOnSameNetwork = (other: MachineAddresses): boolean =>
       other.cidrs.some(
         cidr => !isLocal(cidrAddress(cidr)) && !cidrs.includes(cidr) && inNetworks(cidrs)(cidrAddress(cidr)),
       )
-    return direct.every(isNear) ? machine : { ...machine, cidrs: [outer] }
+    return direct.every(isOnSameNetwork) ? machine : { ...machine, cidrs: [outer] }
   })
 }
 
@@ -81,7 +81,7 @@ function withOuterAddresses(
  * @throws StackError `ERR_ADDR_NOT_AVAILABLE` if a machine has none
  */
 export function chooseAddresses(given: readonly MachineAddresses[], networks: readonly string[]): string[] {
-  const machines = withOuterAddresses(given, networks)
+  const machines = withNatAddresses(given, networks)
   const usable = machines.map(machine => usableCidrs(machine, networks))
   const named = machines.flatMap(({ name, login }, at) =>
     isIP(name.replace(/.*@/, '')) === 0 ? [] : (loginCidr({ name, login, cidrs: usable[at]! }) ?? []),

@@ -11,16 +11,16 @@ import { existsSync } from 'node:fs'
 import type { Duplex, Readable } from 'node:stream'
 import { setTimeout as delay, setImmediate as nextTurn } from 'node:timers/promises'
 import { StackError } from '../../stack/base/errors.ts'
-import { sentError } from '../../stack/base/sent-error.ts'
+import { serializeError } from '../../stack/base/serialized-error.ts'
 import { compiledFile } from '../../stack/host/package-path.ts'
 import { type PipedProgram, spawnPiped } from '../../stack/host/process/pipes.ts'
 import { sendSignal, shellExitCode } from '../../stack/host/process/processes.ts'
 import {
-  messagesOf,
   OUTPUT_NAMES,
   PROTOCOL_VERSION,
   type RunReply,
   type RunRequest,
+  readMessages,
   send,
 } from './messages.ts'
 
@@ -32,8 +32,8 @@ const UNCLAIMED_MS = 600_000
 const ORPHAN_MS = 2_000
 
 /** The pipes that have outlived their commands, by the number with which a caller claims them. */
-const keptPipes = new Map<number, Readable>()
-let lastKept = 0
+const retainedPipes = new Map<number, Readable>()
+let lastPipeId = 0
 
 function start({ version, argv = [], cwd = '.', isMerged }: RunRequest, stream: Duplex): PipedProgram {
   if (version !== PROTOCOL_VERSION)
@@ -50,17 +50,21 @@ function start({ version, argv = [], cwd = '.', isMerged }: RunRequest, stream: 
   return spawnPiped(program!, words, { hasInput: true, detached: true, cwd: hasDirectory ? cwd : undefined })
 }
 
-function keep(pipe: Readable): number {
-  const id = ++lastKept
-  keptPipes.set(id, pipe.removeAllListeners('data').pause())
-  setTimeout(() => keptPipes.delete(id) && pipe.resume(), UNCLAIMED_MS).unref()
+function retainPipe(pipe: Readable): number {
+  const id = ++lastPipeId
+  retainedPipes.set(id, pipe.removeAllListeners('data').pause())
+  setTimeout(() => retainedPipes.delete(id) && pipe.resume(), UNCLAIMED_MS).unref()
   return id
 }
 
 /** Sends the bytes of a kept pipe as they are. If the reader quits, the pipe's writer gets SIGPIPE. */
-async function passKept(id: number, requests: AsyncIterator<RunRequest>, stream: Duplex): Promise<void> {
-  const pipe = keptPipes.get(id)
-  keptPipes.delete(id)
+async function forwardRetainedPipe(
+  id: number,
+  requests: AsyncIterator<RunRequest>,
+  stream: Duplex,
+): Promise<void> {
+  const pipe = retainedPipes.get(id)
+  retainedPipes.delete(id)
   if (pipe?.readable) pipe.pipe(stream)
   else stream.end()
   // The reader sends nothing more, so this waits for its end.
@@ -70,7 +74,7 @@ async function passKept(id: number, requests: AsyncIterator<RunRequest>, stream:
 }
 
 /** @returns the last reply, once all output of the command itself is sent */
-async function passOutput(program: PipedProgram, stream: Duplex): Promise<RunReply> {
+async function forwardOutput(program: PipedProgram, stream: Duplex): Promise<RunReply> {
   const closed = OUTPUT_NAMES.map(name => new Promise(resolve => program[name].on('close', resolve)))
   const resume = (): void => {
     for (const name of OUTPUT_NAMES) program[name].resume()
@@ -86,14 +90,14 @@ async function passOutput(program: PipedProgram, stream: Duplex): Promise<RunRep
   await Promise.race([Promise.all(closed), delay(LAST_OUTPUT_MS).then(() => nextTurn())])
   stream.off('drain', resume).off('close', resume)
   const open = stream.writable ? OUTPUT_NAMES.filter(name => program[name].readable) : []
-  const kept = Object.fromEntries(open.map(name => [name, keep(program[name])]))
-  return { exitCode: shellExitCode(code, signal), kept }
+  const retained = Object.fromEntries(open.map(name => [name, retainPipe(program[name])]))
+  return { exitCode: shellExitCode(code, signal), kept: retained }
 }
 
 const isRunning = (child: ChildProcess): boolean =>
   child.pid !== undefined && child.exitCode === null && child.signalCode === null
 
-async function passInput(
+async function forwardInput(
   requests: AsyncIterable<RunRequest>,
   { child, stdin: input }: PipedProgram,
   stream: Duplex,
@@ -116,18 +120,18 @@ async function passInput(
 }
 
 export async function serveRun(stream: Duplex): Promise<void> {
-  const requests = messagesOf<RunRequest>(stream)
+  const requests = readMessages<RunRequest>(stream)
   try {
     const { value: first } = await requests.next()
-    if (first?.claim !== undefined) return await passKept(first.claim, requests, stream)
+    if (first?.claim !== undefined) return await forwardRetainedPipe(first.claim, requests, stream)
     if (first !== undefined) {
       const program = start(first, stream)
       // This fails only on a malformed request.
-      passInput(requests, program, stream).catch(() => {})
-      send<RunReply>(stream, await passOutput(program, stream))
+      forwardInput(requests, program, stream).catch(() => {})
+      send<RunReply>(stream, await forwardOutput(program, stream))
     }
   } catch (error) {
-    send<RunReply>(stream, { error: sentError(error) })
+    send<RunReply>(stream, { error: serializeError(error) })
   }
   stream.end(() => stream.destroy())
 }

@@ -8,8 +8,8 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { VERSION } from '../../node/base/version.ts'
 import type { Features } from '../../node/features.ts'
 import { StackError } from '../../stack/base/errors.ts'
-import { sentError } from '../../stack/base/sent-error.ts'
-import { grantedCpus } from '../../stack/host/process/granted.ts'
+import { serializeError } from '../../stack/base/serialized-error.ts'
+import { availableCpus } from '../../stack/host/process/resource-limits.ts'
 import { MEMORY_DIRECTORY } from '../../stack/host/shared-memory.ts'
 import { loadShim } from '../../stack/host/shim.ts'
 import { checkHosts } from '../netns/hosts/check.ts'
@@ -24,7 +24,7 @@ import { serveRun } from './agent-run.ts'
 import { AgentChannel, joinStreams } from './channel.ts'
 import { type AgentSettings, PARENT_FD, TUNNEL_FD } from './confine.ts'
 import { type LogChunks, LogFollower } from './log-copies.ts'
-import { messagesOf, PROTOCOL_VERSION, send, type TaskReply } from './messages.ts'
+import { PROTOCOL_VERSION, readMessages, send, type TaskReply } from './messages.ts'
 import { pathWithOwnPrograms } from './own-programs.ts'
 import { checkDigests, type FileDigests } from './same-files.ts'
 
@@ -32,12 +32,12 @@ import { checkDigests, type FileDigests } from './same-files.ts'
 export const AGENT_END_MS = 5_000
 
 /** A relay waits longer than the launcher, which gives the better message if a whole machine has died. */
-const RELAY_SILENCES = 2
+const RELAY_TIMEOUT_FACTOR = 2
 /** Bounds of the wait for a tunnel's first answer, in ms. Between them, it is as long as the silence. */
 const [PROBE_MS_MIN, PROBE_MS_MAX] = [10_000, 120_000]
 
 /** Slurm may count the CPUs of a step without binding the step to them. */
-const ownCpus = (): number => Math.min(grantedCpus(), Number(process.env['SLURM_CPUS_ON_NODE']) || Infinity)
+const ownCpus = (): number => Math.min(availableCpus(), Number(process.env['SLURM_CPUS_ON_NODE']) || Infinity)
 
 export interface AgentGreeting {
   readonly protocol: number
@@ -129,7 +129,7 @@ export class ShareSteps {
       fd: TUNNEL_FD,
       key: Buffer.from(key, 'hex'),
       peers,
-      silenceMs: RELAY_SILENCES * this.silenceMs,
+      silenceMs: RELAY_TIMEOUT_FACTOR * this.silenceMs,
     })
     void ended.then(this.fail)
   }
@@ -140,11 +140,11 @@ export type StepName = 'clock' | 'links' | 'probe' | 'nodes' | 'logs'
 async function serveStep(steps: ShareSteps, name: StepName, stream: Duplex): Promise<void> {
   const reply = (message: TaskReply<unknown>): void => void send(stream, message)
   try {
-    const { value: input } = await messagesOf<never>(stream).next()
+    const { value: input } = await readMessages<never>(stream).next()
     steps.say = say => reply({ say })
     reply({ result: await steps[name](input as never) })
   } catch (error) {
-    reply({ error: sentError(error) })
+    reply({ error: serializeError(error) })
   }
   stream.end()
 }

@@ -7,9 +7,9 @@ import { Duplex, type Readable, type Writable } from 'node:stream'
 import { linesOf } from './messages.ts'
 
 /** Least number of heartbeats in the time of silence that counts as death. */
-const BEATS = 10
+const HEARTBEATS_MIN = 10
 /** Longest time between two heartbeats, in ms. Proxies and API servers close a stream that is idle for a minute. */
-const BEAT_MS_MAX = 10_000
+const HEARTBEAT_MS_MAX = 10_000
 /** Begins a message, and gives its length. A background job of the login may print anything before it. */
 const MESSAGE_START = /putnext-message (\d+) /
 /** Longest output of a login before the greeting, in lines. */
@@ -31,7 +31,7 @@ interface ChannelMessage {
 class ChannelStream extends Duplex {
   private readonly post: (message: ChannelMessage) => void
   private onWritten: (() => void) | null = null
-  private owesMore = false
+  private owesCredit = false
   private isPeerClosed = false
 
   constructor(post: (message: ChannelMessage) => void) {
@@ -41,7 +41,7 @@ class ChannelStream extends Duplex {
 
   receive({ data, event }: ChannelMessage): void {
     if (data !== undefined) {
-      this.owesMore = true
+      this.owesCredit = true
       if (this.push(Buffer.from(data, 'base64'))) this._read()
     }
     if (event === 'close') {
@@ -58,8 +58,8 @@ class ChannelStream extends Duplex {
   }
 
   override _read(): void {
-    if (this.owesMore) this.post({ event: 'more' })
-    this.owesMore = false
+    if (this.owesCredit) this.post({ event: 'more' })
+    this.owesCredit = false
   }
 
   override _writev(chunks: { chunk: Buffer }[], done: () => void): void {
@@ -90,21 +90,21 @@ export class AgentChannel {
   private readonly lines: AsyncGenerator<string, void>
   private readonly streams = new Map<number, ChannelStream>()
   private lastId = 0
-  private missedBeats = 0
-  private beats = BEATS
-  private isOver = false
+  private missedHeartbeats = 0
+  private heartbeats = HEARTBEATS_MIN
+  private isClosed = false
 
   constructor(input: Readable, output: Writable) {
     // A broken output shows as the end of the input, or as silence.
     this.output = output.on('error', () => {})
     this.lines = linesOf(input, () => {
-      this.missedBeats = 0
+      this.missedHeartbeats = 0
     })
   }
 
   /** True if nothing has come for half of the silence. */
   get isQuiet(): boolean {
-    return this.missedBeats > this.beats / 2
+    return this.missedHeartbeats > this.heartbeats / 2
   }
 
   /** Sends the agent's first line. A login's banner may lack its last newline. */
@@ -133,19 +133,19 @@ export class AgentChannel {
   ): Promise<AgentChannelEnd> {
     let timer: NodeJS.Timeout | undefined
     // Beats are counted instead of time, so that a stall of this process does not look like silence of the other.
-    const silence = new Promise<AgentChannelEnd>(resolve => {
+    const timeout = new Promise<AgentChannelEnd>(resolve => {
       if (silenceMs === null) return
-      this.beats = Math.max(BEATS, Math.ceil(silenceMs / BEAT_MS_MAX))
+      this.heartbeats = Math.max(HEARTBEATS_MIN, Math.ceil(silenceMs / HEARTBEAT_MS_MAX))
       timer = setInterval(() => {
-        if (++this.missedBeats > this.beats) resolve('silent')
+        if (++this.missedHeartbeats > this.heartbeats) resolve('silent')
         else this.post({})
-      }, silenceMs / this.beats)
+      }, silenceMs / this.heartbeats)
     })
     try {
-      return await Promise.race([this.dispatch(accept), silence])
+      return await Promise.race([this.dispatch(accept), timeout])
     } finally {
       clearInterval(timer)
-      this.isOver = true
+      this.isClosed = true
       for (const stream of this.streams.values()) stream.receive({ event: 'close' })
     }
   }
@@ -155,7 +155,7 @@ export class AgentChannel {
     const id = ++this.lastId
     this.post({ id, open: service })
     const stream = this.add(id)
-    if (this.isOver) stream.receive({ event: 'close' })
+    if (this.isClosed) stream.receive({ event: 'close' })
     return stream
   }
 
@@ -172,7 +172,7 @@ export class AgentChannel {
 
   private async dispatch(accept?: (service: string, stream: Duplex) => void): Promise<AgentChannelEnd> {
     for await (const line of this.lines) {
-      if (this.isOver) break
+      if (this.isClosed) break
       const start = MESSAGE_START.exec(line)
       if (start === null) continue
       const text = line.slice(start.index + start[0].length)

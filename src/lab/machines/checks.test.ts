@@ -10,7 +10,7 @@ import { checkClocks } from './clocks.ts'
 import { PROTOCOL_VERSION } from './messages.ts'
 import { checkVersions, silenceError } from './remote-agent.ts'
 import { delayWarnings } from './round-trips.ts'
-import { checkDigests, digestsOf } from './same-files.ts'
+import { checkDigests, hashFiles } from './same-files.ts'
 
 describe("the machines' addresses", () => {
   const LOCAL = '127.0.0.1/8 ::1/128 fe80::1/64'
@@ -145,7 +145,7 @@ describe("a machine's code", () => {
     onTestFinished(() => rmSync(folder, { recursive: true }))
     const module = join(folder, 'own.mjs')
     writeFileSync(module, 'one')
-    const digests = digestsOf([folder, module])
+    const digests = hashFiles([folder, module])
     checkDigests(digests)
     writeFileSync(module, 'two')
     expect(() => checkDigests(digests)).toThrow(`${module} differs`)

@@ -5,13 +5,13 @@ import { once } from 'node:events'
 import { fstatSync } from 'node:fs'
 import { connect } from 'node:net'
 import { StackError } from '../../stack/base/errors.ts'
-import { receivedStackError } from '../../stack/base/sent-error.ts'
-import { SignalWitness } from '../../stack/host/process/foreground.ts'
+import { deserializeStackError } from '../../stack/base/serialized-error.ts'
+import { GroupSignalDetector } from '../../stack/host/process/foreground.ts'
 import { withholdDescriptors } from '../../stack/host/process/processes.ts'
 import { SOCKET_SAFE } from '../../stack/host/socket-file.ts'
 import type { LabDirectory } from '../state/lab-directory.ts'
-import { agentSocket, whyLabEnded } from '../state/launcher-state.ts'
-import { messagesOf, PROTOCOL_VERSION, type RunReply, type RunRequest, send } from './messages.ts'
+import { agentSocket, labEndReason } from '../state/launcher-state.ts'
+import { PROTOCOL_VERSION, type RunReply, type RunRequest, readMessages, send } from './messages.ts'
 
 /** A destination of output, such as `process.stdout`. It must call `done`, which lets the next bytes come. */
 export interface ByteSink {
@@ -32,7 +32,7 @@ export interface MachineRunOptions {
 const machineName = (directory: LabDirectory, machine: number): string =>
   directory.readTopology()?.machines?.names[machine] ?? String(machine + 1)
 
-const written = (sink: ByteSink | undefined, base64: string | undefined): Promise<void> =>
+const writeToSink = (sink: ByteSink | undefined, base64: string | undefined): Promise<void> =>
   new Promise((resolve, reject) => {
     if (sink === undefined || base64 === undefined) resolve()
     else sink.write(Buffer.from(base64, 'base64'), error => (error ? reject(error) : resolve()))
@@ -45,7 +45,11 @@ function isSameFile(one: number | undefined, other: number | undefined): boolean
 }
 
 /** Leaves a `cat` behind, which copies a background program's output until that program or the lab ends. */
-async function passOnLater(path: string, claim: number | undefined, fd: number | undefined): Promise<void> {
+async function forwardInBackground(
+  path: string,
+  claim: number | undefined,
+  fd: number | undefined,
+): Promise<void> {
   if (claim === undefined) return
   // A paused socket reads nothing, so `cat` gets every byte.
   const socket = connect(path).pause()
@@ -78,13 +82,13 @@ export async function runOnMachine(
   const path = agentSocket(directory, machine)
   const socket = connect(path).on('error', () => {})
   const request = (message: RunRequest): void => void send(socket, message)
-  const witness = signal === undefined || stdout?.fd === undefined ? null : new SignalWitness()
+  const witness = signal === undefined || stdout?.fd === undefined ? null : new GroupSignalDetector()
   const interrupt = async (): Promise<void> => {
     const ofGroup = await witness?.groupSignal()
     request(ofGroup ? { signal: ofGroup, isForGroup: true } : { signal: 'SIGINT' })
   }
   const endInput = (): void => request({ stdin: null })
-  const passInput = (bytes: Buffer | string): void => {
+  const forwardInput = (bytes: Buffer | string): void => {
     stdin?.pause()
     request({ stdin: Buffer.from(bytes).toString('base64') })
   }
@@ -96,20 +100,20 @@ export async function runOnMachine(
   })
   signal?.addEventListener('abort', interrupt)
   if (stdin === undefined || !stdin.readable) endInput()
-  else stdin.on('data', passInput).on('end', endInput).on('error', endInput).resume()
+  else stdin.on('data', forwardInput).on('end', endInput).on('error', endInput).resume()
   try {
-    for await (const reply of messagesOf<RunReply>(socket)) {
-      if (reply.error !== undefined) throw receivedStackError(reply.error)
-      await passOnLater(path, reply.kept?.stdout, stdout?.fd)
-      await passOnLater(path, reply.kept?.stderr, stderr?.fd)
+    for await (const reply of readMessages<RunReply>(socket)) {
+      if (reply.error !== undefined) throw deserializeStackError(reply.error)
+      await forwardInBackground(path, reply.kept?.stdout, stdout?.fd)
+      await forwardInBackground(path, reply.kept?.stderr, stderr?.fd)
       if (reply.exitCode !== undefined) return reply.exitCode
       if (reply.wantsInput) stdin?.resume()
-      await written(stdout, reply.stdout)
-      await written(stderr, reply.stderr)
+      await writeToSink(stdout, reply.stdout)
+      await writeToSink(stderr, reply.stderr)
     }
   } finally {
     signal?.removeEventListener('abort', interrupt)
-    stdin?.off('data', passInput).off('end', endInput).off('error', endInput).pause()
+    stdin?.off('data', forwardInput).off('end', endInput).off('error', endInput).pause()
     witness?.close()
     socket.destroy()
   }
@@ -117,7 +121,7 @@ export async function runOnMachine(
     'ERR_CONN_RESET',
     `the connection to the machine ${machineName(directory, machine)} was lost`,
     {
-      hint: whyLabEnded(directory) ?? `see whether the lab is still up: putnext lab status ${directory.lab}`,
+      hint: labEndReason(directory) ?? `see whether the lab is still up: putnext lab status ${directory.lab}`,
     },
   )
 }

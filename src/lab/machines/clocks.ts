@@ -5,22 +5,22 @@ import { StackError } from '../../stack/base/errors.ts'
 const SKEW_MAX_MS = 60_000
 
 /** Bounds of the time by which a machine's clock is ahead of the launcher's, in ms. */
-export interface ClockLead {
+export interface ClockOffset {
   readonly name: string
   readonly leastMs: number
   readonly mostMs: number
 }
 
 /** @throws StackError `ERR_BAD_CONFIG` if two clocks certainly differ too much, the launcher's included */
-export function checkClocks(machines: readonly ClockLead[]): void {
+export function checkClocks(machines: readonly ClockOffset[]): void {
   const all = [...machines, { name: 'this machine', leastMs: 0, mostMs: 0 }]
   const ahead = all.reduce((a, b) => (b.leastMs > a.leastMs ? b : a))
-  const behind = all.reduce((a, b) => (b.mostMs < a.mostMs ? b : a))
-  const skewMs = ahead.leastMs - behind.mostMs
+  const slowest = all.reduce((a, b) => (b.mostMs < a.mostMs ? b : a))
+  const skewMs = ahead.leastMs - slowest.mostMs
   if (skewMs > SKEW_MAX_MS)
     throw new StackError(
       'ERR_BAD_CONFIG',
-      `the clock of ${behind.name} is ${Math.round(skewMs / 1_000)} s behind that of ${ahead.name}, so it would refuse the lab's certificates`,
+      `the clock of ${slowest.name} is ${Math.round(skewMs / 1_000)} s behind that of ${ahead.name}, so it would refuse the lab's certificates`,
       { hint: `set the clocks, as with NTP: with "trust", they must agree within ${SKEW_MAX_MS / 1_000} s` },
     )
 }

@@ -5,7 +5,7 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { networkInterfaces } from 'node:os'
-import { type EnterAction, enterWords } from '../../stack/host/enter.ts'
+import { type EnterAction, enterArgv } from '../../stack/host/enter.ts'
 import { shellExitCode } from '../../stack/host/process/processes.ts'
 import { MEMORY_DIRECTORY } from '../../stack/host/shared-memory.ts'
 import { loadShim } from '../../stack/host/shim.ts'
@@ -30,7 +30,7 @@ export const PARENT_FD = 4
 export async function runConfined(program: string, settings: AgentSettings): Promise<number> {
   const apart: EnterAction[] =
     accessForMachine().way === 'direct' ? [['mounts'], ['network']] : newUserNamespace()
-  const [helper, ...words] = enterWords(...apart, ['processes'], ['scratch', MEMORY_DIRECTORY])
+  const [helper, ...words] = enterArgv(...apart, ['processes'], ['scratch', MEMORY_DIRECTORY])
   const { fd, port } = openTunnelSocket(loadShim(), settings.port)
   const addresses = Object.values(networkInterfaces()).flatMap(
     all => all?.flatMap(({ cidr }) => cidr ?? []) ?? [],

@@ -5,16 +5,16 @@ import { join } from 'node:path'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { PACKAGE_ROOT } from '../../stack/host/package-path.ts'
 import { findProgram } from '../../stack/host/privilege.ts'
-import { titled } from '../../stack/host/testing/requirements.ts'
+import { titleWithSkipReason } from '../../stack/host/testing/requirements.ts'
 import type { CommandWords, EngineRequest, EngineTools } from './engine.ts'
-import { engineOf } from './engines.ts'
+import { parseEngine } from './engines.ts'
 
 // The polls of pods need not wait.
 vi.mock('node:timers/promises', () => ({ setTimeout: async () => {} }))
 
 /** Acquires machines with tools that answer as Slurm does, and records their commands. */
 async function acquire(on: string, given: Partial<EngineRequest>, env: NodeJS.ProcessEnv = {}) {
-  const { engine, hosts } = engineOf(on)
+  const { engine, hosts } = parseEngine(on)
   const calls: Record<'held' | 'releases', CommandWords[]> = { held: [], releases: [] }
   const tools: EngineTools = {
     id: 'ab',
@@ -33,11 +33,11 @@ async function acquire(on: string, given: Partial<EngineRequest>, env: NodeJS.Pr
 
 describe('--on', () => {
   it.each(['ssh', 'ssh:', 'ssh:a,,b', 'slurm:a', 'nomad', 'constructor'])('refuses %s', on => {
-    expect(() => engineOf(on)).toThrow(`--on cannot be "${on}"`)
+    expect(() => parseEngine(on)).toThrow(`--on cannot be "${on}"`)
   })
 
   it('reads hosts with users and IPv6 addresses', () => {
-    expect(engineOf('ssh:me@a,2001:db8::1').hosts).toEqual(['me@a', '2001:db8::1'])
+    expect(parseEngine('ssh:me@a,2001:db8::1').hosts).toEqual(['me@a', '2001:db8::1'])
   })
 })
 
@@ -58,7 +58,7 @@ describe('ssh', () => {
   })
 
   const noSsh = findProgram(['ssh']) === null ? 'no ssh' : ''
-  describe.skipIf(noSsh !== '')(titled("with a user's ssh_config", noSsh), () => {
+  describe.skipIf(noSsh !== '')(titleWithSkipReason("with a user's ssh_config", noSsh), () => {
     /** Real ssh reads the file, and prints the settings of the lab's login without making it. */
     async function settingsWith(config: string): Promise<{ text: string; address: string | undefined }> {
       const folder = mkdtempSync(join(tmpdir(), 'putnext-ssh-'))
@@ -67,7 +67,7 @@ describe('ssh', () => {
       const run = async ([program, ...words]: CommandWords): Promise<string> =>
         execFileSync(program!, words, { encoding: 'utf8' })
       const request = { lab: 'big', hosts: ['a'], options: ['-F', join(folder, 'config')] }
-      const [machine] = await engineOf('ssh:a').engine.acquire(request, { run } as EngineTools, {})
+      const [machine] = await parseEngine('ssh:a').engine.acquire(request, { run } as EngineTools, {})
       const text = await run(machine!.command(['true']).toSpliced(1, 0, '-G'))
       return { text: text.replaceAll(folder, ''), address: machine!.address }
     }
@@ -97,7 +97,7 @@ describe('ssh', () => {
 
   it('refuses another number of machines than it has hosts', async () => {
     const request = { lab: 'big', hosts: ['a', 'b'], options: [], count: 3 }
-    expect(() => engineOf('ssh:a,b').engine.count(request, {})).toThrow('--on names 2 hosts')
+    expect(() => parseEngine('ssh:a,b').engine.count(request, {})).toThrow('--on names 2 hosts')
   })
 })
 
@@ -200,7 +200,12 @@ describe('kubernetes', () => {
       releaseWith: (command: CommandWords) => void calls.push(`at the end: ${command.slice(0, 5).join(' ')}`),
     } as EngineTools
     const request = { lab: 'big', hosts: [], count: 2, image: 'lab:1', options: ['-nlabs'], podPatch }
-    return { calls, said, created, machines: await engineOf('kubernetes').engine.acquire(request, tools, {}) }
+    return {
+      calls,
+      said,
+      created,
+      machines: await parseEngine('kubernetes').engine.acquire(request, tools, {}),
+    }
   }
 
   it('records the deletion of its Job before it creates the Job, and names machines by their nodes', async () => {
@@ -238,15 +243,22 @@ describe('kubernetes', () => {
   })
 
   const noKubectl = findProgram(['kubectl']) === null ? 'no kubectl' : ''
-  it.skipIf(noKubectl !== '')(titled("patches the pods as the guide's example does", noKubectl), async () => {
-    const guide = readFileSync(join(PACKAGE_ROOT, 'docs/guides/machines.md'), 'utf8')
-    const podPatch = /```yaml\n(spec:[^`]*)```/.exec(guide)![1]!
-    const agent = { image: 'lab:1', securityContext: { privileged: true }, resources: { limits: { cpu: 8 } } }
-    const spec = { nodeSelector: { pool: 'labs' }, restartPolicy: 'Never', containers: [agent] }
-    const template = { metadata: { labels: { 'putnext-lab': 'putnext-ab' } }, spec }
-    expect((await acquirePods([BOTH], { podPatch })).created).toMatchObject([
-      { spec },
-      { spec: { template } },
-    ])
-  })
+  it.skipIf(noKubectl !== '')(
+    titleWithSkipReason("patches the pods as the guide's example does", noKubectl),
+    async () => {
+      const guide = readFileSync(join(PACKAGE_ROOT, 'docs/guides/machines.md'), 'utf8')
+      const podPatch = /```yaml\n(spec:[^`]*)```/.exec(guide)![1]!
+      const agent = {
+        image: 'lab:1',
+        securityContext: { privileged: true },
+        resources: { limits: { cpu: 8 } },
+      }
+      const spec = { nodeSelector: { pool: 'labs' }, restartPolicy: 'Never', containers: [agent] }
+      const template = { metadata: { labels: { 'putnext-lab': 'putnext-ab' } }, spec }
+      expect((await acquirePods([BOTH], { podPatch })).created).toMatchObject([
+        { spec },
+        { spec: { template } },
+      ])
+    },
+  )
 })

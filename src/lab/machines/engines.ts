@@ -11,7 +11,7 @@ const ENGINES: Readonly<Record<string, Engine>> = { ssh, slurm, kubernetes }
  * @param on - the value of `--on`, such as `slurm` or `ssh:a,b,c`
  * @throws StackError `ERR_BAD_ARGUMENT`
  */
-export function engineOf(on: string): { readonly engine: Engine; readonly hosts: readonly string[] } {
+export function parseEngine(on: string): { readonly engine: Engine; readonly hosts: readonly string[] } {
   const [name = '', ...rest] = on.split(':')
   const engine = Object.hasOwn(ENGINES, name) ? ENGINES[name] : undefined
   const hosts = rest.length === 0 ? [] : rest.join(':').split(',')

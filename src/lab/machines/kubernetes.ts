@@ -6,11 +6,11 @@ import type { CommandWords, Engine, EngineRequest, EngineTools } from './engine.
 const LABEL = 'putnext-lab'
 const POLL_MS = 2_000
 /** Longest time that a pod waits for its agent, and so for the other pods, in seconds. */
-const POD_WAITS_S = 600
+const POD_TIMEOUT_S = 600
 const PID_FILE = '/dev/shm/agent'
 
 /** The pod ends with its agent, so Kubernetes deletes the Job even if the launcher was killed. */
-const POD_SCRIPT = `n=0; until [ -s ${PID_FILE} ]; do [ $((n += 1)) -le ${POD_WAITS_S} ] || exit 1; sleep 1; done
+const POD_SCRIPT = `n=0; until [ -s ${PID_FILE} ]; do [ $((n += 1)) -le ${POD_TIMEOUT_S} ] || exit 1; sleep 1; done
 while [ -e /proc/$(cat ${PID_FILE}) ]; do sleep 1; done`
 const AGENT_SCRIPT = `echo $$ >${PID_FILE}; exec "$@"`
 
@@ -28,7 +28,7 @@ interface PodManifest {
   readonly spec: { readonly containers: readonly { readonly name: string }[] }
 }
 
-interface Explained {
+interface StatusReason {
   readonly reason?: string
   readonly message?: string
 }
@@ -36,10 +36,10 @@ interface Explained {
 interface ListedPod {
   readonly metadata: { readonly name: string }
   readonly spec: { readonly nodeName?: string }
-  readonly status: Explained & {
+  readonly status: StatusReason & {
     readonly phase: string
-    readonly conditions?: readonly Explained[]
-    readonly containerStatuses?: readonly { readonly state: { readonly waiting?: Explained } }[]
+    readonly conditions?: readonly StatusReason[]
+    readonly containerStatuses?: readonly { readonly state: { readonly waiting?: StatusReason } }[]
   }
 }
 
@@ -70,10 +70,10 @@ async function podTemplate(
   let input = JSON.stringify(plainPod(job, image!))
   if (podPatch !== undefined)
     input = await tools.run(kubectl('patch', '--local', ...asJson, `--patch=${podPatch}`), { input })
-  const tried: PodManifest = JSON.parse(
+  const dryRun: PodManifest = JSON.parse(
     await tools.run(kubectl('create', '--dry-run=server', ...asJson), { input }),
   )
-  const sidecar = tried.spec.containers.find(({ name }) => name !== 'agent')
+  const sidecar = dryRun.spec.containers.find(({ name }) => name !== 'agent')
   if (sidecar !== undefined)
     throw new StackError(
       'ERR_NOT_SUPPORTED',
@@ -93,7 +93,7 @@ async function podTemplate(
 async function failedCreations(job: string, kubectl: Kubectl, tools: EngineTools): Promise<string[] | null> {
   const selector = `--field-selector=involvedObject.name=${job},reason=FailedCreate`
   const text = await tools.run(kubectl('get', 'events', selector, '--output=json')).catch(() => null)
-  const events: Explained[] | undefined = text === null ? undefined : JSON.parse(text).items
+  const events: StatusReason[] | undefined = text === null ? undefined : JSON.parse(text).items
   // Each try has another pod's name.
   return events?.map(({ message = '' }) => message.replace(/pods "[^"]*"/, 'a pod')) ?? null
 }
@@ -113,7 +113,7 @@ function reasonToWait({ metadata, status }: ListedPod, failedPulls: Map<string, 
       'ERR_HOST',
       `the pod ${metadata.name} has ended: ${status.message ?? status.phase}`,
       {
-        hint: `the image needs sh and sleep, and all pods must start within ${POD_WAITS_S} s`,
+        hint: `the image needs sh and sleep, and all pods must start within ${POD_TIMEOUT_S} s`,
       },
     )
   if (hasFailed) return `${waiting!.message}; the cluster tries again`
@@ -134,7 +134,7 @@ async function untilRunning(
     const pods: ListedPod[] = JSON.parse(await tools.run(list)).items
     if (hadPods && pods.length === 0)
       throw new StackError('ERR_HOST', "the lab's pods have ended before all of them ran", {
-        hint: `the image needs sh and sleep, and all pods must start within ${POD_WAITS_S} s`,
+        hint: `the image needs sh and sleep, and all pods must start within ${POD_TIMEOUT_S} s`,
       })
     hadPods = pods.length > 0
     const pending = pods.filter(({ status }) => status.phase !== 'Running')

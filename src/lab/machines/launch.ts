@@ -9,7 +9,7 @@ import { withholdDescriptors } from '../../stack/host/process/processes.ts'
 import type { MachineGrant } from '../netns/launched-lab.ts'
 import type { Topology } from '../topology/topology.ts'
 import type { EngineRequest } from './engine.ts'
-import { resultOf, send } from './messages.ts'
+import { readTaskResult, send } from './messages.ts'
 import type { RoundTripBetween } from './round-trips.ts'
 
 /** The launcher's descriptor for the terminal of `lab up`. It leads to /dev/null if there is none. */
@@ -49,12 +49,12 @@ export async function launch(
 ): Promise<LaunchResult> {
   signal.throwIfAborted()
   withholdDescriptors()
-  const nowhere = openSync('/dev/null', 'w')
+  const devNull = openSync('/dev/null', 'w')
   const child = spawn(process.execPath, [compiledFile('lab/launcher.js')], {
     detached: true,
-    stdio: ['pipe', 'pipe', 'pipe', isatty(STDERR) ? STDERR : nowhere],
+    stdio: ['pipe', 'pipe', 'pipe', isatty(STDERR) ? STDERR : devNull],
   })
-  closeSync(nowhere)
+  closeSync(devNull)
   const [input, output, errors] = [child.stdin!, child.stdout!, child.stderr!]
   child.on('error', error => errors.destroy(error))
   const crash = text(errors).catch(String)
@@ -65,7 +65,7 @@ export async function launch(
   )
   signal.addEventListener('abort', interrupt)
   try {
-    const result = await resultOf<LaunchResult>(output, report)
+    const result = await readTaskResult<LaunchResult>(output, report)
     if (result === undefined)
       throw new StackError('ERR_HOST', `the lab's launcher has died\n${await crash}`.trim())
     child.unref()

@@ -8,7 +8,7 @@ import type { Writable } from 'node:stream'
 import { isDeepStrictEqual } from 'node:util'
 import type { Features } from '../../node/features.ts'
 import { StackError } from '../../stack/base/errors.ts'
-import { errorSummary, sentError } from '../../stack/base/sent-error.ts'
+import { errorSummary, serializeError } from '../../stack/base/serialized-error.ts'
 import { compiledFile } from '../../stack/host/package-path.ts'
 import { tryShim } from '../../stack/host/shim.ts'
 import { launchNote } from '../netns/launched-lab.ts'
@@ -16,11 +16,11 @@ import { removeLab } from '../netns/remove.ts'
 import { alreadyUp } from '../netns/up.ts'
 import { JOURNAL_VERSION, readSummary } from '../state/journal.ts'
 import { LabDirectory } from '../state/lab-directory.ts'
-import { forgetEnd, noteEnd } from '../state/launcher-state.ts'
+import { noteEnd, removeEndNote } from '../state/launcher-state.ts'
 import { isAlive, recordOf } from '../state/marks.ts'
 import { type LaunchPlan, type LaunchResult, TERMINAL_FD } from './launch.ts'
 import { Launcher } from './launcher.ts'
-import { messagesOf, send, type TaskReply } from './messages.ts'
+import { readMessages, send, type TaskReply } from './messages.ts'
 
 /** Runs its arguments if its input closes without a line, as it does when the launcher is killed. */
 const WATCHDOG = 'trap "" HUP INT TERM; read -r line || exec "$@"'
@@ -28,7 +28,7 @@ const WATCHDOG = 'trap "" HUP INT TERM; read -r line || exec "$@"'
 const FILES_CHECK_MS = 2_000
 
 const reply = (message: TaskReply<LaunchResult>): void => void send(process.stdout, message)
-const say = (text: string): void => reply({ say: text })
+const report = (text: string): void => reply({ say: text })
 
 /** Leaves the reason for later commands, and shows it on the terminal of `lab up` if that is still open. */
 function reportEnd(directory: LabDirectory, reason: string): void {
@@ -71,9 +71,9 @@ async function claim(
   ) {
     const { up, owner } = readSummary(directory.journal)
     if (up && isAlive(owner!) && isDeepStrictEqual(launchNote(directory).read()?.plan, plan)) return false
-    await alreadyUp(features, directory, plan.topology, { shim: tryShim(), say })
+    await alreadyUp(features, directory, plan.topology, { shim: tryShim(), say: report })
   }
-  forgetEnd(directory)
+  removeEndNote(directory)
   return true
 }
 
@@ -81,7 +81,7 @@ async function holdLab(
   features: Features,
   plan: LaunchPlan,
   lifetime: AbortController,
-  commandGone: Promise<unknown>,
+  commandExited: Promise<unknown>,
 ): Promise<void> {
   const directory = new LabDirectory(plan.topology.name)
   const id = randomBytes(8).toString('hex')
@@ -90,11 +90,14 @@ async function holdLab(
   if (!(await claim(features, directory, plan, id)))
     return reply({ result: { result: 'already', roundTrips: [], grants: [] } })
   const watchdog = startWatchdog(directory, plan)
-  const launcher = new Launcher(features, plan, directory, lifetime, say)
+  const launcher = new Launcher(features, plan, directory, lifetime, report)
   // No command can reach a lab without its files. A logout removes them if they are in XDG_RUNTIME_DIR.
-  setInterval(() => directory.exists || lifetime.abort(onPurpose('its files were removed')), FILES_CHECK_MS)
+  setInterval(
+    () => directory.exists || lifetime.abort(requestedStop('its files were removed')),
+    FILES_CHECK_MS,
+  )
   let isUp = false
-  void commandGone.then(() => isUp || lifetime.abort(onPurpose('"lab up" has ended')))
+  void commandExited.then(() => isUp || lifetime.abort(requestedStop('"lab up" has ended')))
   try {
     const result = await Promise.race([launcher.bringUp(id), ended])
     isUp = true
@@ -107,10 +110,10 @@ async function holdLab(
       await launcher.copyLastLogs()
       reportEnd(directory, message)
     }
-    say('rolling back')
+    report('rolling back')
     await launcher.stop()
-    await removeLab(features, directory, null, say).catch((failure: Error) => {
-      say(failure.message)
+    await removeLab(features, directory, null, report).catch((failure: Error) => {
+      report(failure.message)
       reportEnd(directory, failure.message)
     })
     watchdog.end('\n')
@@ -119,21 +122,21 @@ async function holdLab(
 }
 
 /** An end that the user has asked for, and that needs no note. */
-const onPurpose = (reason: string): StackError => new StackError('ERR_CONN_ABORTED', reason)
+const requestedStop = (reason: string): StackError => new StackError('ERR_CONN_ABORTED', reason)
 
 /** Reads the plan from the standard input. If that input closes before the lab is up, the lab is removed again. */
 export async function runLauncher(features: Features): Promise<void> {
   const lifetime = new AbortController()
   for (const stream of [process.stdout, process.stderr]) stream.on('error', () => {})
   process.on('uncaughtException', error => lifetime.abort(error))
-  process.on('SIGINT', () => lifetime.abort(onPurpose('the lab was taken down')))
+  process.on('SIGINT', () => lifetime.abort(requestedStop('the lab was taken down')))
   for (const signal of ['SIGTERM', 'SIGHUP', 'SIGUSR1', 'SIGUSR2'])
     process.on(signal, () => lifetime.abort(new StackError('ERR_HOST', `its launcher got ${signal}`)))
-  const messages = messagesOf<LaunchPlan>(process.stdin)
+  const messages = readMessages<LaunchPlan>(process.stdin)
   const { value: plan } = await messages.next()
   if (plan !== undefined)
     await holdLab(features, plan, lifetime, messages.next()).catch((error: unknown) =>
-      reply({ error: sentError(error) }),
+      reply({ error: serializeError(error) }),
     )
   await new Promise(resolve => process.stdout.write('', resolve))
 }

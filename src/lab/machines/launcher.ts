@@ -26,10 +26,10 @@ import type { Topology } from '../topology/topology.ts'
 import { chooseAddresses } from './addresses.ts'
 import { AGENT_END_MS, type AgentGreeting } from './agent.ts'
 import { joinStreams } from './channel.ts'
-import { type ClockLead, checkClocks } from './clocks.ts'
+import { type ClockOffset, checkClocks } from './clocks.ts'
 import type { CommandWords, EngineTools } from './engine.ts'
 import { EngineProcess } from './engine-process.ts'
-import { engineOf } from './engines.ts'
+import { parseEngine } from './engines.ts'
 import type { LaunchPlan, LaunchResult } from './launch.ts'
 import { saveLogChunks } from './log-copies.ts'
 import { linesOf } from './messages.ts'
@@ -39,11 +39,11 @@ import { digestsFor } from './same-files.ts'
 
 const KEY_BYTES = 32
 /** Interval of the line that names a long wait, in ms. */
-const WAITING_MS = 10_000
+const PROGRESS_INTERVAL_MS = 10_000
 /** Longest wait for the agents to end, in ms. An agent that takes longer still ends by itself. */
 const STOP_MS = AGENT_END_MS + 2_000
 /** Most logins in progress. By default sshd drops some beyond 10, and a jump host sees them all. */
-const LOGINS_AT_ONCE = 8
+const CONCURRENT_LOGINS_MAX = 8
 /** Interval at which the logs are copied, and the longest wait for their last copy, in ms. */
 const [LOGS_MS, LAST_LOGS_MS] = [1_000, 2_000]
 
@@ -59,8 +59,8 @@ export class Launcher {
   private readonly directory: LabDirectory
   private readonly journal: LabJournal
   /** Aborted with the reason when the lab must end. */
-  private readonly life: AbortController
-  private readonly say: (text: string) => void
+  private readonly lifetime: AbortController
+  private readonly report: (text: string) => void
   private readonly agents: RemoteAgent[] = []
   private readonly holders: EngineProcess[] = []
 
@@ -75,8 +75,8 @@ export class Launcher {
     this.plan = plan
     this.directory = directory
     this.journal = new LabJournal(directory.journal)
-    this.life = lifetime
-    this.say = report
+    this.lifetime = lifetime
+    this.report = report
   }
 
   async bringUp(id: string): Promise<LaunchResult> {
@@ -88,19 +88,19 @@ export class Launcher {
     }
     const lacking = agents.find((_, machine) => !greetings[machine]!.hasIpv6)
     if (lacking !== undefined) {
-      this.say(`the kernel of ${lacking.name} has no IPv6: the lab has IPv4 only`)
+      this.report(`the kernel of ${lacking.name} has no IPv6: the lab has IPv4 only`)
       topology = withoutIpv6(topology)
     }
     if (topology.nodes.some(node => labCertifier(this.features)?.certifies(node)))
-      checkClocks(await Promise.all(agents.map(agent => this.clockOf(agent))))
-    const grants = this.grantsOf(greetings)
+      checkClocks(await Promise.all(agents.map(agent => this.measureClock(agent))))
+    const grants = this.chooseGrants(greetings)
     const roundTrips = await this.makeLinks(topology, grants)
     await Promise.all(agents.map(agent => agent.step('nodes', null)))
     const stacks = topology.nodes.filter(({ kind }) => kind !== 'linux')
     for (const [machine, agent] of agents.entries())
-      await this.passOn(agentSocket(directory, machine), agent, 'run')
+      await this.forwardSocket(agentSocket(directory, machine), agent, 'run')
     for (const { name } of stacks)
-      await this.passOn(directory.socket(name), agents[machineOf(topology, name)]!, `socket ${name}`)
+      await this.forwardSocket(directory.socket(name), agents[machineOf(topology, name)]!, `socket ${name}`)
     // A service may need nodes of a machine that came up later than its own.
     await this.waitFor('services to be ready', untilServing(this.features, directory, topology.nodes))
     this.journal.write({ kind: 'up' })
@@ -127,43 +127,43 @@ export class Launcher {
   }
 
   private async followLogs(machine: number): Promise<void> {
-    for (; !this.life.signal.aborted; await delay(LOGS_MS)) await this.copyLogs(machine)
+    for (; !this.lifetime.signal.aborted; await delay(LOGS_MS)) await this.copyLogs(machine)
   }
 
   private async startAgents(id: string): Promise<GreetedMachine[]> {
     const { on, request, port, silenceMs, topology } = this.plan
     this.directory.writeTopology(topology)
     const wanted = counted(topology.machines!.names.length, 'machine')
-    const acquired = engineOf(on).engine.acquire(request, this.tools(id), process.env)
+    const acquired = parseEngine(on).engine.acquire(request, this.tools(id), process.env)
     const waiting = (await this.waitFor(`${wanted} from ${on}`, acquired)).entries()
     const greeted: GreetedMachine[] = []
     const logIn = async (): Promise<void> => {
       for (const [at, { name, address, command, env }] of waiting) {
-        const report = (text: string): void => this.say(`${name}: ${text}`)
+        const report = (text: string): void => this.report(`${name}: ${text}`)
         const login = this.start(command(agentCommand({ port, silenceMs })), env, report)
         const agent = new RemoteAgent(name, login, report, this.agents)
         this.agents.push(agent)
-        const greeting = agent.connect(silenceMs, error => this.life.abort(error))
+        const greeting = agent.connect(silenceMs, error => this.lifetime.abort(error))
         greeted[at] = { ...(await this.waitFor(`${name} to answer`, greeting)), name, login: address }
       }
     }
-    await Promise.all(Array.from({ length: LOGINS_AT_ONCE }, logIn))
+    await Promise.all(Array.from({ length: CONCURRENT_LOGINS_MAX }, logIn))
     return greeted
   }
 
   /** Reports the choice before it is tested, so that a user whose tunnels fail has seen it. */
-  private grantsOf(machines: readonly GreetedMachine[]): MachineGrant[] {
+  private chooseGrants(machines: readonly GreetedMachine[]): MachineGrant[] {
     const candidates = machines.map(({ name, addresses, login }) => ({ name, cidrs: addresses, login }))
     const addresses = chooseAddresses(candidates, this.plan.networks)
     return machines.map(({ name, port, cpus }, at) => {
-      this.say(
+      this.report(
         `${name} has ${counted(cpus, 'CPU')}, and gets its frames at ${addresses[at]}, UDP port ${port}`,
       )
       return { address: addresses[at]!, port, cpus }
     })
   }
 
-  private async clockOf(agent: RemoteAgent): Promise<ClockLead> {
+  private async measureClock(agent: RemoteAgent): Promise<ClockOffset> {
     const beforeMs = Date.now()
     const thereMs = await agent.step('clock', null)
     return { name: agent.name, leastMs: thereMs - Date.now(), mostMs: thereMs - beforeMs }
@@ -175,12 +175,12 @@ export class Launcher {
     this.directory.writeTopology(topology)
     const names = agents.map(({ name }) => name)
     const key = randomBytes(KEY_BYTES).toString('hex')
-    const shared = { key, peers, cwd: process.cwd(), trust: await this.makeAuthority(topology) }
-    const made = agents.map((agent, here) => {
+    const shared = { key, peers, cwd: process.cwd(), trust: await this.createCa(topology) }
+    const linkSteps = agents.map((agent, here) => {
       const share = { ...topology, machines: { names, here } }
       return agent.step('links', { ...shared, topology: share, files: digestsFor(this.features, share) })
     })
-    await Promise.all(made)
+    await Promise.all(linkSteps)
     const probed = Promise.all(agents.map(agent => agent.step('probe', null)))
     return (await this.waitFor('the tunnels to answer', probed)).flatMap((trips, here) =>
       trips
@@ -190,7 +190,7 @@ export class Launcher {
   }
 
   /** @returns the files of the lab's CA by name; none if the lab needs no CA */
-  private async makeAuthority(topology: Topology): Promise<Record<string, string>> {
+  private async createCa(topology: Topology): Promise<Record<string, string>> {
     const { trust } = this.directory
     await labCertifier(this.features)?.beforeMachines(this.features, topology, this.directory)
     const names = existsSync(trust) ? readdirSync(trust) : []
@@ -198,8 +198,8 @@ export class Launcher {
   }
 
   /** Passes each connection to a local socket on to a service of an agent. */
-  private passOn(path: string, agent: RemoteAgent, service: string): Promise<void> {
-    this.life.signal.throwIfAborted()
+  private forwardSocket(path: string, agent: RemoteAgent, service: string): Promise<void> {
+    this.lifetime.signal.throwIfAborted()
     const server = createServer({ allowHalfOpen: true }, socket =>
       joinStreams(socket, agent.channel.open(service)),
     )
@@ -207,23 +207,23 @@ export class Launcher {
   }
 
   /** Names a long wait again and again. @throws the reason of the lab's end, if that came meanwhile */
-  private async waitFor<T>(what: string, work: Promise<T>): Promise<T> {
-    const timer = setInterval(() => this.say(`waiting for ${what}`), WAITING_MS)
+  private async waitFor<T>(description: string, work: Promise<T>): Promise<T> {
+    const timer = setInterval(() => this.report(`waiting for ${description}`), PROGRESS_INTERVAL_MS)
     const result = await work.finally(() => clearInterval(timer))
-    this.life.signal.throwIfAborted()
+    this.lifetime.signal.throwIfAborted()
     return result
   }
 
-  private start(command: CommandWords, env?: NodeJS.ProcessEnv, say = this.say): EngineProcess {
-    this.life.signal.throwIfAborted()
-    return new EngineProcess(command, { env, say, journal: this.journal })
+  private start(command: CommandWords, env?: NodeJS.ProcessEnv, report = this.report): EngineProcess {
+    this.lifetime.signal.throwIfAborted()
+    return new EngineProcess(command, { env, say: report, journal: this.journal })
   }
 
   private tools(id: string): EngineTools {
     return {
       id,
-      signal: this.life.signal,
-      say: this.say,
+      signal: this.lifetime.signal,
+      say: this.report,
       releaseWith: command => addRelease(this.directory, command),
       run: async (command, { input = '', env } = {}) => {
         const { child, ended } = this.start(command, env)
@@ -236,7 +236,7 @@ export class Launcher {
         const holder = this.start(command)
         this.holders.push(holder)
         const failure = holder.ended.then(end => new StackError('ERR_HOST', end))
-        void failure.then(error => this.life.abort(error))
+        void failure.then(error => this.lifetime.abort(error))
         const { value: line } = await linesOf(holder.child.stdout).next()
         if (line === undefined) throw await failure
         return line

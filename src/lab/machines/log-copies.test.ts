@@ -2,7 +2,7 @@ import { appendFileSync, mkdtempSync, readdirSync, readFileSync, rmSync } from '
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
-import { LOG_CHUNK_BYTES, LOG_KEPT_BYTES, LogFollower, saveLogChunks } from './log-copies.ts'
+import { LOG_CHUNK_BYTES, LOG_TAIL_BYTES, LogFollower, saveLogChunks } from './log-copies.ts'
 
 function machine() {
   const folder = mkdtempSync(join(tmpdir(), 'putnext-logs-'))
@@ -31,8 +31,8 @@ it('keeps the end of a flood, and marks the gaps', () => {
   const { print } = machine()
   const flood = 'x'.repeat(LOG_CHUNK_BYTES)
   expect(print(`lost${flood}`)).toBe(`\n[putnext: a part of this log was not kept]\n${flood}`)
-  for (let bytes = 0; bytes < 2 * LOG_KEPT_BYTES; bytes += flood.length) print(flood)
+  for (let bytes = 0; bytes < 2 * LOG_TAIL_BYTES; bytes += flood.length) print(flood)
   const copy = print('last')
-  expect(copy.length).toBeLessThan(2 * LOG_KEPT_BYTES)
+  expect(copy.length).toBeLessThan(2 * LOG_TAIL_BYTES)
   expect(copy).toMatch(/^\n\[putnext: .*\]\nx+last$/)
 })

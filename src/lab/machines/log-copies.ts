@@ -21,7 +21,7 @@ import { FABRIC } from '../topology/topology.ts'
 /** Most bytes of one log in one copy, so that a node that floods its log does not load the real network. */
 export const LOG_CHUNK_BYTES = 16 * 1_024
 /** Bytes at the end of a log that the launcher keeps. Its file grows to twice as many before it is cut. */
-export const LOG_KEPT_BYTES = 256 * 1_024
+export const LOG_TAIL_BYTES = 256 * 1_024
 
 /** The new bytes of each log in base64, by the file's name. */
 export type LogChunks = Readonly<Record<string, string>>
@@ -62,7 +62,7 @@ export function saveLogChunks(folder: string, machine: number, chunks: LogChunks
     // Without `recursive`, this cannot bring back the folder of a lab that was removed.
     if (statSync(folder, { throwIfNoEntry: false }) === undefined) mkdirSync(folder, { mode: 0o700 })
     appendFileSync(path, Buffer.from(base64, 'base64'))
-    if (statSync(path).size > 2 * LOG_KEPT_BYTES)
-      writeFileSync(path, Buffer.concat([GAP, readFileSync(path).subarray(-LOG_KEPT_BYTES)]))
+    if (statSync(path).size > 2 * LOG_TAIL_BYTES)
+      writeFileSync(path, Buffer.concat([GAP, readFileSync(path).subarray(-LOG_TAIL_BYTES)]))
   }
 }

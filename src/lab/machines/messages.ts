@@ -1,7 +1,7 @@
 /** Messages on a byte stream, as lines of JSON. The launcher, the agents and the commands all use them. */
 
 import type { Readable, Writable } from 'node:stream'
-import { receivedStackError, type SentError } from '../../stack/base/sent-error.ts'
+import { deserializeStackError, type SerializedError } from '../../stack/base/serialized-error.ts'
 import { LineSplitter } from '../../stack/base/text/lines.ts'
 
 /** Version of everything that the launcher, the agents and the commands send to each other. */
@@ -20,17 +20,17 @@ export const send = <T>(stream: Writable, message: T): boolean =>
  */
 export async function* linesOf(stream: Readable, onBytes?: () => void): AsyncGenerator<string, void> {
   const splitter = new LineSplitter(MESSAGE_MAX)
-  for await (const text of formatMessage(stream)) {
+  for await (const text of readText(stream)) {
     onBytes?.()
     yield* splitter.lines(text)
   }
 }
 
-export async function* messagesOf<T>(stream: Readable): AsyncGenerator<T, void> {
+export async function* readMessages<T>(stream: Readable): AsyncGenerator<T, void> {
   for await (const line of linesOf(stream)) yield JSON.parse(line) as T
 }
 
-async function* formatMessage(stream: Readable): AsyncGenerator<string, void> {
+async function* readText(stream: Readable): AsyncGenerator<string, void> {
   try {
     yield* stream.setEncoding('utf8').iterator({ destroyOnReturn: false })
   } catch {
@@ -42,13 +42,16 @@ async function* formatMessage(stream: Readable): AsyncGenerator<string, void> {
 export interface TaskReply<T> {
   readonly say?: string
   readonly result?: T
-  readonly error?: SentError
+  readonly error?: SerializedError
 }
 
 /** @returns the task's result, or undefined if the stream ends without one */
-export async function resultOf<T>(stream: Readable, report: (text: string) => void): Promise<T | undefined> {
-  for await (const reply of messagesOf<TaskReply<T>>(stream)) {
-    if (reply.error !== undefined) throw receivedStackError(reply.error)
+export async function readTaskResult<T>(
+  stream: Readable,
+  report: (text: string) => void,
+): Promise<T | undefined> {
+  for await (const reply of readMessages<TaskReply<T>>(stream)) {
+    if (reply.error !== undefined) throw deserializeStackError(reply.error)
     if (reply.say === undefined) return reply.result
     report(reply.say)
   }
@@ -81,5 +84,5 @@ export interface RunReply {
   readonly exitCode?: number
   /** Comes with `exitCode`: a number for each output that a background program still holds. */
   readonly kept?: { readonly stdout?: number; readonly stderr?: number }
-  readonly error?: SentError
+  readonly error?: SerializedError
 }

@@ -14,6 +14,8 @@ export function pathWithOwnPrograms(folder: string, path = '/usr/local/bin:/usr/
   mkdirSync(folder)
   symlinkSync(process.execPath, join(folder, 'node'))
   writeFileSync(join(folder, 'putnext'), `#!/bin/sh\nexec ${command} "$@"\n`, { mode: 0o755 })
-  const beside = dirname(process.execPath)
-  return [folder, ...(path.split(delimiter).includes(beside) ? [] : [beside]), path].join(delimiter)
+  const nodeDirectory = dirname(process.execPath)
+  return [folder, ...(path.split(delimiter).includes(nodeDirectory) ? [] : [nodeDirectory]), path].join(
+    delimiter,
+  )
 }

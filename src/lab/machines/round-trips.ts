@@ -14,7 +14,7 @@ export interface RoundTripBetween {
 const NAMED_MAX = 5
 
 /** @returns the shortest round trip that a link asks for between two machines, in ms; 0 if it asks for no delay */
-function askedMs(topology: Topology, link: LabLink, machines: readonly number[]): number {
+function configuredRoundTripMs(topology: Topology, link: LabLink, machines: readonly number[]): number {
   const oneWay = machines.map(machine => {
     const ends = link.ends.filter(({ node }) => machineOf(topology, node) === machine)
     return Math.min(...ends.map(({ node }) => parseImpairOptions(impairOf(link, node)).out.delay / 1_000))
@@ -22,7 +22,7 @@ function askedMs(topology: Topology, link: LabLink, machines: readonly number[])
   return oneWay[0]! + oneWay[1]!
 }
 
-export function roundTripText({ machines }: Topology, trip: RoundTripBetween): string {
+export function formatRoundTrip({ machines }: Topology, trip: RoundTripBetween): string {
   const [a, b] = trip.machines.map(machine => machines?.names[machine])
   return `the round trip between ${a} and ${b} is ${trip.roundTripMs.toFixed(2)} ms`
 }
@@ -31,12 +31,12 @@ export function roundTripText({ machines }: Topology, trip: RoundTripBetween): s
 export function delayWarnings(topology: Topology, trips: readonly RoundTripBetween[]): string[] {
   return trips.flatMap(trip => {
     const tooShort = topology.links.flatMap(link => {
-      const ms = askedMs(topology, link, trip.machines)
+      const ms = configuredRoundTripMs(topology, link, trip.machines)
       return ms > 0 && ms < trip.roundTripMs ? [`${link.name} (${Number(ms.toFixed(3))} ms)`] : []
     })
     if (tooShort.length === 0) return []
     const more = tooShort.length > NAMED_MAX ? ` and ${tooShort.length - NAMED_MAX} more` : ''
     const links = `${tooShort.slice(0, NAMED_MAX).join(', ')}${more}`
-    return `${roundTripText(topology, trip)}, but these links ask for less: ${links}; give their nodes the same "machine"`
+    return `${formatRoundTrip(topology, trip)}, but these links ask for less: ${links}; give their nodes the same "machine"`
   })
 }

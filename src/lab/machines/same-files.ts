@@ -12,24 +12,24 @@ import type { Topology } from '../topology/topology.ts'
 export type FileDigests = Readonly<Record<string, string | null>>
 
 /** For the folder of Putnext's chunks, the names are enough: they contain hashes of the contents. */
-function digestOf(path: string): string | null {
+function hashFile(path: string): string | null {
   const content = attempt(() =>
     statSync(path).isDirectory() ? readdirSync(path).sort().join() : readFileSync(path),
   )
   return content === undefined ? null : createHash('sha256').update(content).digest('hex')
 }
 
-export const digestsOf = (paths: readonly string[]): FileDigests =>
-  Object.fromEntries(paths.map(path => [path, digestOf(path)]))
+export const hashFiles = (paths: readonly string[]): FileDigests =>
+  Object.fromEntries(paths.map(path => [path, hashFile(path)]))
 
 /** @param share - the topology of one machine */
 export const digestsFor = (features: Features, share: Topology): FileDigests =>
-  digestsOf([compiledFile('chunks'), ...moduleFilesOf(features, share)])
+  hashFiles([compiledFile('chunks'), ...moduleFilesOf(features, share)])
 
 /** @throws StackError `ERR_BAD_CONFIG` for the first file that is missing or different here */
 export function checkDigests(wanted: FileDigests): void {
   for (const [path, digest] of Object.entries(wanted)) {
-    const found = digestOf(path)
+    const found = hashFile(path)
     if (found === digest) continue
     const fault = found === null ? 'cannot be read' : 'differs from that on the machine that starts the lab'
     throw new StackError('ERR_BAD_CONFIG', `${path} ${fault}`, {

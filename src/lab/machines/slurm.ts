@@ -22,7 +22,7 @@ const JOB_VARIABLE =
   /^SLURM_(CONF|CONF_SERVER|JWT|CLUSTERS|CLUSTER_NAME|WORKING_CLUSTER|CONTAINER|JOBID|NODELIST|NODE_ALIASES|(JOB|ARRAY|SUBMIT|SPANK)_.*)$/
 
 /** Without the job's settings for tasks, a step gets all CPUs and memory of its machine, and plain streams. */
-const forSteps = (env: NodeJS.ProcessEnv): NodeJS.ProcessEnv =>
+const stepEnv = (env: NodeJS.ProcessEnv): NodeJS.ProcessEnv =>
   Object.fromEntries(
     Object.entries(env).filter(([name]) => !/^(SLURMD?|SRUN)_/.test(name) || JOB_VARIABLE.test(name)),
   )
@@ -63,7 +63,7 @@ export const slurm: Engine = {
 
   async acquire(request, tools, outside) {
     const wanted = count(request, outside)
-    const env = forSteps(isInJob(outside) ? outside : await allocate(request, wanted, tools))
+    const env = stepEnv(isInJob(outside) ? outside : await allocate(request, wanted, tools))
     // The user's options go to the command that asks for resources.
     const options = isInJob(outside) ? request.options : []
     const names = await tools.run(['scontrol', 'show', 'hostnames'], { env })

@@ -36,7 +36,11 @@ const JUMPS_MAX = 8
 type SshSettings = ReadonlyMap<string, string>
 
 /** A failure gives no settings: the login will then report it, with the machine's name. */
-async function settingsOf(host: string, options: CommandWords, tools: EngineTools): Promise<SshSettings> {
+async function readSshSettings(
+  host: string,
+  options: CommandWords,
+  tools: EngineTools,
+): Promise<SshSettings> {
   const text = await tools.run(['ssh', ...options, '-T', '-G', '--', host]).catch(() => '')
   return new Map([...text.matchAll(/^(\w+) (.*)$/gm)].map(([, name, value]) => [name!, value!]))
 }
@@ -66,18 +70,18 @@ async function jumpOptions(
   if (jumps === undefined || depth === JUMPS_MAX) return []
   const earlier = jumps.split(',')
   const last = earlier.pop()!.replace(/^(ssh:\/\/)?/, 'ssh://')
-  const settings = await settingsOf(last, config, tools)
+  const settings = await readSshSettings(last, config, tools)
   const before = await jumpOptions(earlier.join() || settings.get('proxyjump'), config, tools, depth + 1)
   const endsOthers = settings.get('controlmaster') !== 'false' && settings.get('controlpersist') === 'no'
   if (!endsOthers && before.length === 0) return []
-  const way = before.length === 0 && earlier.length > 0 ? ['-J', earlier.join()] : before
+  const jumpArgs = before.length === 0 && earlier.length > 0 ? ['-J', earlier.join()] : before
   const quoted = (words: CommandWords): string => words.map(shellQuoted).join(' ').replaceAll('%', '%%')
-  const command = quoted(['ssh', ...config, '-o', 'ControlMaster=no', ...way])
+  const command = quoted(['ssh', ...config, '-o', 'ControlMaster=no', ...jumpArgs])
   return ['-o', `ProxyCommand=${command} -W '[%h]:%p' ${quoted([last])}`]
 }
 
 /** A name that a proxy looks up may mean nothing here. */
-async function addressOf(settings: SshSettings): Promise<string | undefined> {
+async function resolveAddress(settings: SshSettings): Promise<string | undefined> {
   const host = settings.get('hostname')
   if (host === undefined || isIP(host) !== 0) return host
   if (settings.has('proxyjump') || settings.has('proxycommand')) return undefined
@@ -99,13 +103,13 @@ export const ssh: Engine = {
   async acquire({ hosts, options }, tools) {
     const machines: EngineMachine[] = []
     for (const name of hosts) {
-      const settings = await settingsOf(name, options, tools)
+      const settings = await readSshSettings(name, options, tools)
       const jump = await jumpOptions(settings.get('proxyjump'), configOption(options), tools)
       // The first value of a setting counts, so the user's options win. A terminal would change the bytes.
       const login = ['ssh', ...options, '-T', ...ownOptions(settings), ...jump, '--', name]
       // The login shell of the host reads the command as one text.
       const command = (words: CommandWords): CommandWords => [...login, words.map(shellQuoted).join(' ')]
-      machines.push({ name, address: await addressOf(settings), command })
+      machines.push({ name, address: await resolveAddress(settings), command })
     }
     return machines
   },

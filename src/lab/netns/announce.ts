@@ -12,8 +12,8 @@ import {
   nodeOf,
   type Topology,
 } from '../topology/topology.ts'
-import { presentMacs } from './host-macs.ts'
-import { setIfThere, using } from './namespaces.ts'
+import { currentMacs } from './host-macs.ts'
+import { setIfSupported, withLinkControl } from './namespaces.ts'
 import { reserveNeighbours } from './neighbours.ts'
 import type { LabProcessContext } from './node-process.ts'
 
@@ -30,8 +30,8 @@ function announceEnd({ site, topology }: LabProcessContext, end: LinkEnd, mac = 
   const namespace = namespaceName(topology.name, end.node)
   const device = end.interface
   for (const [family, setting] of SETTINGS)
-    setIfThere(site, netnsPath(namespace, site.directory), `net/${family}/conf/${device}/${setting}`, 1)
-  using(site, namespace, control => control.set(device, { hardwareAddress: macBytes(mac) }))
+    setIfSupported(site, netnsPath(namespace, site.directory), `net/${family}/conf/${device}/${setting}`, 1)
+  withLinkControl(site, namespace, control => control.set(device, { hardwareAddress: macBytes(mac) }))
 }
 
 /**
@@ -43,7 +43,7 @@ export function announceHost(context: LabProcessContext, { name }: LabNode): voi
 
 /** Announces the MAC addresses that hosts' commands have set. A stack that was starting meanwhile has missed them. */
 export function announceOwnMacs(context: LabProcessContext, nodes: readonly LabNode[]): void {
-  const macOf = presentMacs(context)
+  const macOf = currentMacs(context)
   for (const { name } of nodes.filter(({ kind, exec }) => kind === 'linux' && exec.length > 0))
     for (const end of endsOf(context.topology, name)) {
       const mac = macOf(end)

@@ -12,10 +12,11 @@ import type { LabAction, LabEvent } from '../topology/topology.ts'
 import { updateCable } from './cable.ts'
 import { withCarrier } from './carrier-return.ts'
 import { programProblem } from './hosts/state.ts'
-import { resetRoutes, tellingStacks, updateStacks } from './lab-routes.ts'
+import { resetRoutes, updateStacks, withCarrierUpdates } from './lab-routes.ts'
 import { linkFaults, oneWaySender, setLink, setPartition } from './link-faults.ts'
-import { catchUp, clearImpairment, impairLink, restartTrace } from './live-impairments.ts'
+import { applyDeferredImpairments, clearImpairment, impairLink, restartTrace } from './live-impairments.ts'
 import { changeTraffic } from './live-traffic.ts'
+import { type LabLockName, withLabLock } from './locks.ts'
 import {
   continueNode,
   killNode,
@@ -32,7 +33,6 @@ import { resetConnectionsOf } from './reset-connections.ts'
 import { routerState, startRouter } from './router-state.ts'
 import type { RunningLab } from './running-lab.ts'
 import { trafficFaults } from './traffic-journal.ts'
-import { inTurn, type LabTurn } from './turns.ts'
 import { updateUplink } from './uplink.ts'
 import { hasGateway } from './uplink-gateway.ts'
 import { saveVerdict } from './verdicts.ts'
@@ -61,7 +61,7 @@ const FAULTS: Partial<Record<LabAction, ApplyFault>> = {
   stop: (lab, node) => killNode(lab, node, true),
   start: (lab, node, _, signal) => startWithoutSpawned(lab, node, signal),
   restart: async (lab, node, _, signal) => {
-    await inTurn(lab, 'faults', signal, async () => {
+    await withLabLock(lab, 'faults', signal, async () => {
       if (['running', 'paused'].includes(processState(lab, node))) await killNode(lab, node)
     })
     await startWithoutSpawned(lab, node, signal)
@@ -73,7 +73,7 @@ const FAULTS: Partial<Record<LabAction, ApplyFault>> = {
   },
   continue: async (lab, node) => {
     continueNode(lab, node)
-    await catchUp(lab, node)
+    await applyDeferredImpairments(lab, node)
   },
 } satisfies Record<RealTimeFault, ApplyFault>
 
@@ -114,15 +114,15 @@ const isStart = ({ action }: LabEvent): boolean => action === 'start' || action 
 
 async function playPlain(lab: RunningLab, plain: LabEvent, signal: AbortSignal | undefined): Promise<void> {
   const target = plain.targets[0] ?? ''
-  await tellingStacks(lab, () => playerOf(lab, plain)(lab, target, plain, signal))
+  await withCarrierUpdates(lab, () => playerOf(lab, plain)(lab, target, plain, signal))
   updatePortFaults(lab)
   // The node has missed the cuts and joins of its links.
   if (isStart(plain) || plain.action === 'continue') await updateStacks(lab, [lab.node(target)])
 }
 
-function playInTurn(lab: RunningLab, event: LabEvent, signal: AbortSignal | undefined): Promise<void> {
-  const turn: LabTurn = isStart(event) ? `start.${lab.node(event.targets[0] ?? '').name}` : 'faults'
-  return inTurn(lab, turn, signal, async () => {
+function playSerialized(lab: RunningLab, event: LabEvent, signal: AbortSignal | undefined): Promise<void> {
+  const turn: LabLockName = isStart(event) ? `start.${lab.node(event.targets[0] ?? '').name}` : 'faults'
+  return withLabLock(lab, turn, signal, async () => {
     for (const plain of plainEvents(event, lab.topology, () => faultState(lab)))
       await playPlain(lab, plain, signal)
   })
@@ -131,19 +131,19 @@ function playInTurn(lab: RunningLab, event: LabEvent, signal: AbortSignal | unde
 /** A step that fails, such as the start of one node, does not keep the others from being undone. */
 async function reset(lab: RunningLab, event: LabEvent, signal: AbortSignal | undefined): Promise<void> {
   // This starts the cable process again if it has died.
-  await inTurn(lab, 'faults', signal, () => updateCable(lab))
+  await withLabLock(lab, 'faults', signal, () => updateCable(lab))
   if (hasGateway(lab.topology)) await updateUplink(lab)
   startTrimmer(lab.directory, lab.site.mark)
   if (routerState(lab) === 'dead') await startRouter(lab)
   const [done, errors]: [LabEvent[], unknown[]] = [[], []]
-  const note = (error: unknown): void => {
+  const recordError = (error: unknown): void => {
     if (signal?.aborted) throw error
     errors.push(error)
   }
   for (const plain of plainEvents(event, lab.topology, () => faultState(lab)))
-    await playInTurn(lab, plain, signal).then(() => done.push(plain), note)
-  if (event.targets.length === 0) await resetRoutes(lab).catch(note)
-  await startSpawned(lab.directory, startedBy(done), signal).catch(note)
+    await playSerialized(lab, plain, signal).then(() => done.push(plain), recordError)
+  if (event.targets.length === 0) await resetRoutes(lab).catch(recordError)
+  await startSpawned(lab.directory, startedBy(done), signal).catch(recordError)
   if (errors.length > 0) throw errors[0]
 }
 
@@ -155,7 +155,8 @@ async function reset(lab: RunningLab, event: LabEvent, signal: AbortSignal | und
  */
 export async function applyEvent(lab: RunningLab, event: LabEvent, signal?: AbortSignal): Promise<void> {
   if (isForOtherMachine(lab, event)) return
-  if (event.action === 'reset') return await inTurn(lab, 'reset', signal, () => reset(lab, event, signal))
-  await playInTurn(lab, event, signal)
+  if (event.action === 'reset')
+    return await withLabLock(lab, 'reset', signal, () => reset(lab, event, signal))
+  await playSerialized(lab, event, signal)
   await startSpawned(lab.directory, startedBy([event]), signal)
 }

@@ -52,7 +52,7 @@ export const cableSocket = ({ path }: LabDirectory): string => join(path, `${FAB
 export const WITH_FLOWS = '/flows'
 
 /** @returns nothing unless a cable process answers */
-export const askCable = (directory: LabDirectory, path = '/'): Promise<CableReading[]> =>
+export const queryCable = (directory: LabDirectory, path = '/'): Promise<CableReading[]> =>
   new ControlClient(cableSocket(directory), READ_MS).json<CableReading[]>('GET', path).catch(() => [])
 
 /** `dead`: links need the cable process, and carry nothing without it. */

@@ -7,7 +7,7 @@ import { portName } from '../file/kernel-objects.ts'
 import { endsHere } from '../topology/placement.ts'
 import { cablesOf } from '../topology/stacked-links.ts'
 import { FABRIC, type LabLink, type LinkEnd } from '../topology/topology.ts'
-import { setIfThere } from './namespaces.ts'
+import { setIfSupported } from './namespaces.ts'
 import type { RunningLab } from './running-lab.ts'
 
 /** Longest wait, and the pause between two looks, in ms. */
@@ -17,12 +17,12 @@ const [READY_MS, POLL_MS] = [5_000, 2]
  * Linux checks a link's addresses for duplicates each time that it comes up, and IPv6 is dead for up to 2 s meanwhile.
  * @returns a function that turns the check on again
  */
-function suspendDetection(lab: RunningLab, end: LinkEnd): () => void {
+function suspendDad(lab: RunningLab, end: LinkEnd): () => void {
   const [path, setting] = [lab.namespacePath(end.node), `net/ipv6/conf/${end.interface}/accept_dad`]
   const before = unless('ERR_NOT_FOUND', () => getSysctl(lab.site.shim, path, setting))
   if (before === undefined) return () => {}
-  setIfThere(lab.site, path, setting, 0)
-  return () => void setIfThere(lab.site, path, setting, Number(before))
+  setIfSupported(lab.site, path, setting, 0)
+  return () => void setIfSupported(lab.site, path, setting, Number(before))
 }
 
 /** A device that is down or has no carrier is not waited for: another fault, a user or another machine decides that. */
@@ -53,7 +53,7 @@ export async function withCarrier(lab: RunningLab, name: string, join: () => voi
   )
   const resumes = ends
     .filter(({ end }) => lab.node(end.node).kind === 'linux')
-    .map(({ end }) => suspendDetection(lab, end))
+    .map(({ end }) => suspendDad(lab, end))
   try {
     join()
     const deadline = performance.now() + READY_MS

@@ -8,11 +8,16 @@ import { ControlClient } from '../../node/control/client.ts'
 import { yieldToLoop } from '../base/long-work.ts'
 import { graceMsOf } from '../file/dependencies.ts'
 import { IMPAIR_FAULT, impairSteps } from '../file/impairments.ts'
-import { type Difference, differenceOf, type KernelObject, kernelObjectKey } from '../file/kernel-objects.ts'
+import {
+  diffKernelObjects,
+  type KernelDiff,
+  type KernelObject,
+  kernelObjectKey,
+} from '../file/kernel-objects.ts'
 import type { JournalSummary, LabJournal } from '../state/journal.ts'
 import { endProcesses, processesInside, TIMEOUT_MS } from '../state/marks.ts'
 import { incarnationOf, incarnationState } from '../state/node-incarnation.ts'
-import { markProgramsHit } from '../state/outside-programs.ts'
+import { markProgramsKilled } from '../state/outside-programs.ts'
 import { type LabNode, namespaceName, type Topology } from '../topology/topology.ts'
 import { announceChangedMacs } from './announce.ts'
 import { updatePortFaults } from './apply-event.ts'
@@ -26,13 +31,13 @@ import { acceptRoutes, deletedHopsNote, installRoutes, setRoutes } from './kerne
 import { updateStacks } from './lab-routes.ts'
 import { lifecycleControl } from './lifecycle-control.ts'
 import { applyLinkFaults, LINK_FAULT } from './link-faults.ts'
-import { asImpairedNow, impairStacks } from './live-impairments.ts'
+import { impairStacks, withLiveImpairments } from './live-impairments.ts'
 import { endTrafficOf } from './live-traffic.ts'
 import { makeKernelObjects, removeKernelObject } from './make-kernel-objects.ts'
 import { multipathNote } from './multipath-routes.ts'
 import { ownNamespaces, removeLink } from './namespaces.ts'
 import { configOf, nodeStart, prepareNode } from './node-process.ts'
-import { asRoutedNow, startRouter, stopRouter } from './router-state.ts'
+import { startRouter, stopRouter, withCurrentOutage } from './router-state.ts'
 import { RunningLab } from './running-lab.ts'
 import { sharesProcess } from './shared/sharing.ts'
 import { endStackPrograms, signalPrograms } from './stack-programs.ts'
@@ -45,7 +50,7 @@ import { kernelObjectsOf } from './wanted-kernel-objects.ts'
 export interface ChangePlan {
   /** The journal's state before the change. */
   readonly summary: JournalSummary
-  readonly difference: Difference
+  readonly difference: KernelDiff
   /** Nodes that the change removes. */
   readonly gone: readonly string[]
   /** Nodes to be started, or started again. */
@@ -58,27 +63,29 @@ export function planChange(lab: RunningLab, topology: Topology): ChangePlan {
   const summary = lab.summary()
   const { processes, sharedLives, started, stopped } = summary
   const { name: labName, nodes } = topology
-  const spaceOf = (name: string): string => `namespace ${namespaceName(labName, name)}`
+  const namespaceKey = (name: string): string => `namespace ${namespaceName(labName, name)}`
   // Rebuild the namespaces of nodes that never started: a kernel host's commands may have run only partly.
-  const halfDone = new Set(nodes.filter(({ name }) => !started.has(name)).map(({ name }) => spaceOf(name)))
-  const difference = differenceOf(
+  const halfDone = new Set(
+    nodes.filter(({ name }) => !started.has(name)).map(({ name }) => namespaceKey(name)),
+  )
+  const difference = diffKernelObjects(
     summary.pieces,
     kernelObjectsOf(topology),
     kernelObject => !halfDone.has(kernelObjectKey(kernelObject)),
   )
-  const runs = ({ name }: LabNode): boolean => incarnationState(summary, name) !== 'ended'
+  const isRunning = ({ name }: LabNode): boolean => incarnationState(summary, name) !== 'ended'
   // A changed link may bring a module that needs a process of its own.
   const mustMove = (node: LabNode): boolean =>
     sharedLives.has(node.name) &&
-    runs(node) &&
+    isRunning(node) &&
     !sharesProcess(lab.features, topology, node, configOf({ ...lab.context, topology }, node))
-  const goesOn = (node: LabNode): boolean => {
-    if (!difference.stay.has(spaceOf(node.name))) return false
+  const keepsRunning = (node: LabNode): boolean => {
+    if (!difference.stay.has(namespaceKey(node.name))) return false
     if (node.kind === 'linux') return true
     if (mustMove(node)) return false
     return (
       isDeepStrictEqual(started.get(node.name), nodeStart(lab.features, node)) &&
-      (runs(node) || stopped.has(node.name))
+      (isRunning(node) || stopped.has(node.name))
     )
   }
   const known = new Set([
@@ -92,8 +99,8 @@ export function planChange(lab: RunningLab, topology: Topology): ChangePlan {
     summary,
     difference,
     gone: [...known],
-    starting: nodes.filter(node => !goesOn(node)),
-    running: nodes.filter(node => node.kind !== 'linux' && goesOn(node) && runs(node)),
+    starting: nodes.filter(node => !keepsRunning(node)),
+    running: nodes.filter(node => node.kind !== 'linux' && keepsRunning(node) && isRunning(node)),
   }
 }
 
@@ -106,21 +113,21 @@ export async function changeLab(
   options: UpOptions,
 ): Promise<void> {
   const { shim, signal, state } = options
-  const say = options.say ?? (() => {})
-  for (const line of changeLines(nodeChanges(lab, plan))) say(line)
-  await removeContainers(lab.directory, [...plan.gone, ...plan.starting.map(({ name }) => name)], say)
+  const report = options.say ?? (() => {})
+  for (const line of changeLines(nodeChanges(lab, plan))) report(line)
+  await removeContainers(lab.directory, [...plan.gone, ...plan.starting.map(({ name }) => name)], report)
   await stopRouter(lab.directory)
-  const routed = asRoutedNow(topology, lab.directory)
+  const routed = withCurrentOutage(topology, lab.directory)
   await endTrafficOf(lab, plan.gone)
   await endNodes(lab, plan)
-  await removeGone(lab, plan, journal, signal)
+  await removeObsolete(lab, plan, journal, signal)
   const stays = ({ name }: LabNode): boolean =>
     plan.difference.stay.has(`namespace ${namespaceName(lab.name, name)}`)
-  await changeImpairments(lab, topology, plan, say)
+  await changeImpairments(lab, topology, plan, report)
   lab.directory.writeTopology(topology)
   await makeKernelObjects(lab.site, journal, plan.difference.missing, options)
   const after = new RunningLab(lab.features, topology.name, shim, state)
-  setFlowHashes(lab.site, topology, say, node => !stays(node))
+  setFlowHashes(lab.site, topology, report, node => !stays(node))
   const hosts = topology.nodes.filter(({ kind }) => kind === 'linux')
   for (const node of hosts)
     if (stays(node)) installRoutes(after, node.name, true)
@@ -130,13 +137,13 @@ export async function changeLab(
   await updateCable(after)
   updatePortFaults(after)
   await updateRunning(after, plan, journal, signal)
-  const context = { ...after.context, topology: asImpairedNow(lab.features, topology, after.summary()) }
+  const context = { ...after.context, topology: withLiveImpairments(lab.features, topology, after.summary()) }
   const { healthTimeoutMs } = options
   const isStarting = new Set(plan.starting.map(({ name }) => name))
   const nodes = context.topology.nodes.filter(({ name }) => isStarting.has(name))
   announceChangedMacs(context, lab.topology)
   updateHosts(after, isStarting)
-  await startNodes(context, journal, { say, signal, healthTimeoutMs, nodes })
+  await startNodes(context, journal, { say: report, signal, healthTimeoutMs, nodes })
   for (const { name } of hosts) acceptRoutes(after, name)
   await updateStacks(after, topology.nodes)
   await startRouter(after)
@@ -150,15 +157,15 @@ export interface NodeChanges {
 }
 
 export function nodeChanges({ name: lab }: RunningLab, { gone, starting, summary }: ChangePlan): NodeChanges {
-  const wasThere = (name: string): boolean => summary.pieces.has(`namespace ${namespaceName(lab, name)}`)
+  const existed = (name: string): boolean => summary.pieces.has(`namespace ${namespaceName(lab, name)}`)
   const names = starting.map(({ name }) => name)
-  return { ending: gone, restarting: names.filter(wasThere), added: names.filter(name => !wasThere(name)) }
+  return { ending: gone, restarting: names.filter(existed), added: names.filter(name => !existed(name)) }
 }
 
 export function changeLines({ ending, restarting, added }: NodeChanges): string[] {
   const groups = { end: ending, 'start again': restarting, 'are new': added }
-  return Object.entries(groups).flatMap(([what, names]) =>
-    names.length === 0 ? [] : [`these nodes ${what}: ${names.join(', ')}`],
+  return Object.entries(groups).flatMap(([label, names]) =>
+    names.length === 0 ? [] : [`these nodes ${label}: ${names.join(', ')}`],
   )
 }
 
@@ -193,22 +200,22 @@ async function endNodes(lab: RunningLab, plan: ChangePlan): Promise<void> {
     }
   for (const { name } of lab.topology.nodes)
     if (ending.includes(name) && !difference.stay.has(`namespace ${namespaceName(lab.name, name)}`))
-      markProgramsHit(lab.directory, name)
+      markProgramsKilled(lab.directory, name)
   await endProcesses(() => processesInside(emptied))
 }
 
-async function removeGone(
+async function removeObsolete(
   { directory, site }: RunningLab,
   { difference, gone, summary }: ChangePlan,
   journal: LabJournal,
   signal: AbortSignal | undefined,
 ): Promise<void> {
   for (const { namespace, name } of summary.halfMade) removeLink(site, namespace, name)
-  const whole = new Set(summary.pieces.keys())
-  const halfMade = summary.namespaces
-    .filter(name => !whole.has(`namespace ${name}`))
+  const complete = new Set(summary.pieces.keys())
+  const incomplete = summary.namespaces
+    .filter(name => !complete.has(`namespace ${name}`))
     .map((name): KernelObject => ({ kind: 'namespace', name, congestion: null, addresses: [], exec: [] }))
-  for (const kernelObject of [...difference.gone, ...halfMade]) {
+  for (const kernelObject of [...difference.gone, ...incomplete]) {
     await yieldToLoop(signal)
     removeKernelObject(site, kernelObject)
     if (kernelObject.kind === 'namespace')
@@ -217,9 +224,9 @@ async function removeGone(
     if (memory !== undefined) directory.removeMemory(memory)
     journal.write({ kind: 'removed', piece: kernelObjectKey(kernelObject) })
     if (kernelObject.kind === 'pair' || kernelObject.kind === 'bridge')
-      for (const what of [LINK_FAULT, IMPAIR_FAULT].map(kind => `${kind}${kernelObject.name}`))
-        if ([...summary.faults.keys()].some(key => `${key} `.startsWith(`${what} `)))
-          journal.write({ kind: 'fault', what, value: undefined })
+      for (const faultKey of [LINK_FAULT, IMPAIR_FAULT].map(kind => `${kind}${kernelObject.name}`))
+        if ([...summary.faults.keys()].some(key => `${key} `.startsWith(`${faultKey} `)))
+          journal.write({ kind: 'fault', what: faultKey, value: undefined })
   }
   for (const node of gone) {
     directory.removeNode(node)
@@ -252,7 +259,7 @@ async function updateRunning(
   signal: AbortSignal | undefined,
 ): Promise<void> {
   const summary = lab.summary()
-  const context = { ...lab.context, topology: asImpairedNow(lab.features, lab.topology, summary) }
+  const context = { ...lab.context, topology: withLiveImpairments(lab.features, lab.topology, summary) }
   for (const node of running) {
     await yieldToLoop(signal)
     // Its new links have new addresses.

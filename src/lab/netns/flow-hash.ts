@@ -3,7 +3,7 @@ import { seedOf } from '../../stack/base/prng.ts'
 import { netnsPath } from '../../stack/host/namespace.ts'
 import { nodesHere } from '../topology/placement.ts'
 import { type LabNode, namespaceName, type Topology } from '../topology/topology.ts'
-import { type NamespaceSite, setIfThere } from './namespaces.ts'
+import { type NamespaceSite, setIfSupported } from './namespaces.ts'
 
 /** Both addresses, the protocol and both ports. */
 const FIELDS = 0x37
@@ -26,13 +26,13 @@ export function setFlowHashes(
   for (const { name } of nodesHere(lab).filter(node => node.kind === 'linux' && isNew(node))) {
     const path = netnsPath(namespaceName(lab.name, name), site.directory)
     for (const family of ['ipv4', 'ipv6']) {
-      const hasFields = setIfThere(site, path, `net.${family}.fib_multipath_hash_fields`, FIELDS)
+      const hasFields = setIfSupported(site, path, `net.${family}.fib_multipath_hash_fields`, FIELDS)
       const policy = hasFields ? POLICY_FIELDS : POLICY_PORTS
-      setIfThere(site, path, `net.${family}.fib_multipath_hash_policy`, policy)
+      setIfSupported(site, path, `net.${family}.fib_multipath_hash_policy`, policy)
     }
     // It serves both families, and 0 asks for a random one.
     const seed = seedOf(lab.seed, name) >>> 1 || 1
-    if (!setIfThere(site, path, 'net.ipv4.fib_multipath_hash_seed', seed)) isSeeded = false
+    if (!setIfSupported(site, path, 'net.ipv4.fib_multipath_hash_seed', seed)) isSeeded = false
   }
   if (!isSeeded)
     warn(

@@ -2,7 +2,7 @@
 
 import { existsSync } from 'node:fs'
 import { setTimeout as delay } from 'node:timers/promises'
-import { failureText } from '../../node/base/failure-words.ts'
+import { formatFailure } from '../../node/base/failure-words.ts'
 import { ControlClient } from '../../node/control/client.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { request } from '../../stack/host/node-http.ts'
@@ -18,7 +18,7 @@ import { type LabProcessContext, logTail, type StartedNode } from './node-proces
 export const HEALTH_TIMEOUT_MS = 60_000
 const POLL_MS = 20
 /** Polls for each look at a node's end. That reads several files, and dozens of nodes may be starting. */
-const POLLS_AN_END = 25
+const POLLS_PER_EXIT_CHECK = 25
 /** Timeout in ms for a node's control port. Querying a hundred nodes at once takes seconds on a busy machine. */
 export const CONTROL_TIMEOUT_MS = 10_000
 
@@ -27,23 +27,23 @@ export function controlAnswers(socketPath: string): Promise<boolean> {
   // Check for the file first: that is cheaper than connecting, and a starting node usually has no socket yet.
   if (!existsSync(socketPath)) return Promise.resolve(false)
   return new Promise(resolve => {
-    const asked = request({ socketPath, path: '/', timeout: CONTROL_TIMEOUT_MS }, response => {
+    const probe = request({ socketPath, path: '/', timeout: CONTROL_TIMEOUT_MS }, response => {
       response.resume()
       response.on('end', () => resolve(true))
     })
-    asked.on('timeout', () => asked.destroy())
-    asked.on('error', () => resolve(false))
-    asked.end()
+    probe.on('timeout', () => probe.destroy())
+    probe.on('error', () => resolve(false))
+    probe.end()
   })
 }
 
-export function nodeFailure(context: LabProcessContext, node: LabNode, what: string): StackError {
+export function nodeFailure(context: LabProcessContext, node: LabNode, problem: string): StackError {
   const { directory } = context
   completeLog(directory, readSummary(directory.journal), node.name)
   const tail = logTail(directory, node.name)
   return new StackError(
     'ERR_HOST',
-    `the node ${node.name} ${what}${tail === '' ? '' : `; its log ends:\n${tail}`}`,
+    `the node ${node.name} ${problem}${tail === '' ? '' : `; its log ends:\n${tail}`}`,
   )
 }
 
@@ -63,12 +63,12 @@ export async function untilHealthy(
   for (let polls = 1; !(await controlAnswers(socket)); polls++) {
     signal?.throwIfAborted()
     const isLate = performance.now() > deadline
-    const end = isLate || polls % POLLS_AN_END === 0 ? await started.ended() : null
+    const end = isLate || polls % POLLS_PER_EXIT_CHECK === 0 ? await started.ended() : null
     if (end !== null) throw nodeFailure(context, node, `has ended (${end})`)
     if (isLate) throw nodeFailure(context, node, 'does not answer on its control port')
     await delay(POLL_MS)
   }
   const failures = await new ControlClient(socket).failedModules().catch(() => [])
   const failure = failures.find(({ isStopped }) => isStopped)
-  if (failure !== undefined) throw nodeFailure(context, node, `is not reachable: ${failureText(failure)}`)
+  if (failure !== undefined) throw nodeFailure(context, node, `is not reachable: ${formatFailure(failure)}`)
 }

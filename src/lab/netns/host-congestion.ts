@@ -5,7 +5,7 @@ import { release } from 'node:os'
 import { setTimeout as delay } from 'node:timers/promises'
 import { attempt } from '../../node/base/attempt.ts'
 import { PortCongestion } from '../../stack/host/netlink/port-congestion.ts'
-import { procEnd } from '../../stack/host/proc-tcp.ts'
+import { formatProcEndpoint } from '../../stack/host/proc-tcp.ts'
 import { getSysctl } from '../../stack/host/sysctl.ts'
 import { kernelName } from '../../stack/transport/congestion/controls.ts'
 import type { RunningLab } from './running-lab.ts'
@@ -47,7 +47,7 @@ function isConnected(pid: number | undefined, address: string, port: number): bo
   // The process may have just ended.
   const table =
     attempt(() => readIfExists(`/proc/${pid}/net/${address.includes(':') ? 'tcp6' : 'tcp'}`)) ?? ''
-  const wanted = ` ${procEnd({ address, port })} ${ESTABLISHED} `
+  const wanted = ` ${formatProcEndpoint({ address, port })} ${ESTABLISHED} `
   return table.split('\n').filter(line => line.includes(wanted)).length >= 2
 }
 

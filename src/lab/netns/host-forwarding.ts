@@ -28,10 +28,10 @@ export function formerSettings(shim: Shim): FormerSettings | null {
   const settings = [...forwarding.map(name => `${name}=1`), `${redirects}=${getSysctl(shim, '', redirects)}`]
   const isOff = getSysctl(shim, '', FORWARD) === '0'
   // Asked last: a lab that starts at the same time makes its table before it changes a setting.
-  return notedByOtherLab() ?? (isOff ? settings : null)
+  return savedByOtherLab() ?? (isOff ? settings : null)
 }
 
-function notedByOtherLab(): FormerSettings | null {
+function savedByOtherLab(): FormerSettings | null {
   for (const [table] of nft('list tables ip').matchAll(/(?<=^table ip )putnext-\S+/gm))
     try {
       return nft(`list chain ip ${table} former`).match(/(?<=comment ")[^"]+/g)

@@ -11,7 +11,7 @@ import type { RouteInfo } from '../../stack/host/netlink/rtnetlink.ts'
 import type { LabDirectory } from '../state/lab-directory.ts'
 import { type LabNode, type LinkEnd, namespaceName, type Topology } from '../topology/topology.ts'
 import { multipathNote, multipathRoutes, restoreMultipath, saveMultipath } from './multipath-routes.ts'
-import { type NamespaceSite, using } from './namespaces.ts'
+import { type NamespaceSite, withLinkControl } from './namespaces.ts'
 import {
   comparableRoutes,
   compareRoutes,
@@ -21,14 +21,14 @@ import {
   type RouteComparison,
   routeSlot,
 } from './route-plan.ts'
-import { asRoutedNow, LabNote } from './router-state.ts'
+import { LabNote, withCurrentOutage } from './router-state.ts'
 import type { RunningLab } from './running-lab.ts'
 
 /** Longest wait for another process that changes a host's routes, in ms. */
 const LOCK_MS = 30_000
 
 /** Skips the entries that the kernel refuses: a user may have changed the host's addresses, or turned IPv6 off. */
-export function eachPossible<T>(entries: readonly T[], act: (entry: T) => void): void {
+export function forEachBestEffort<T>(entries: readonly T[], act: (entry: T) => void): void {
   for (const entry of entries)
     try {
       act(entry)
@@ -41,7 +41,7 @@ export function eachPossible<T>(entries: readonly T[], act: (entry: T) => void):
 export function setRoutes(site: NamespaceSite, topology: Topology, node: LabNode): void {
   const routes = joinHops(plannedRoutes(topology, node))
   if (routes.length === 0) return
-  using(site, namespaceName(topology.name, node.name), control =>
+  withLinkControl(site, namespaceName(topology.name, node.name), control =>
     control.addRoutes(routes, { replace: true }),
   )
 }
@@ -67,7 +67,7 @@ class HostTable {
   constructor(lab: RunningLab, node: string, control: LinkControl) {
     this.control = control
     this.note = deletedHopsNote(lab.directory, namespaceName(lab.name, node))
-    this.plan = comparableRoutes(asRoutedNow(lab.topology, lab.directory), lab.node(node))
+    this.plan = comparableRoutes(withCurrentOutage(lab.topology, lab.directory), lab.node(node))
     this.deleted = { byFile: [], byHand: [], ...this.note.read() }
   }
 
@@ -82,7 +82,7 @@ class HostTable {
   }
 
   /** Notes the hops that are absent now, so that {@link install} does not bring them back. */
-  noteDeleted(listed: RouteInfo[]): void {
+  recordDeleted(listed: RouteInfo[]): void {
     const { byFile, byHand } = this.deleted
     const { missing, displaced } = this.compare([...byFile, ...byHand], listed)
     this.setDeleted({ byHand: [...byHand, ...[...missing, ...displaced].map(hopKey)] })
@@ -105,10 +105,10 @@ class HostTable {
     const wrong = new Set([...missing, ...surplus, ...flagged].map(routeSlot))
     // A route is replaced as a whole, in the plan's order: no packet finds a gap, and flows get their old paths back.
     const routes = joinHops(wanted.filter(route => renewsAll || wrong.has(routeSlot(route))))
-    eachPossible(routes, route => control.addRoute(route, { replace: true }))
-    const kept = new Set(wanted.map(routeSlot))
-    const gone = joinHops(surplus.filter(route => !kept.has(routeSlot(route))))
-    eachPossible(gone, route => removeOwn(control, route))
+    forEachBestEffort(routes, route => control.addRoute(route, { replace: true }))
+    const wantedSlots = new Set(wanted.map(routeSlot))
+    const obsolete = joinHops(surplus.filter(route => !wantedSlots.has(routeSlot(route))))
+    forEachBestEffort(obsolete, route => removeOwn(control, route))
   }
 }
 
@@ -166,7 +166,7 @@ export const isByUser = ({ origin, isOfLab, isMain }: RouteInfo): boolean =>
 export function restoreUserRoutes(control: LinkControl, routes: readonly RouteInfo[]): void {
   if (routes.length === 0) return
   const ofLab = new Set(control.routes().flatMap(one => (one.isOfLab && one.isMain ? routeSlot(one) : [])))
-  eachPossible(routes, route => {
+  forEachBestEffort(routes, route => {
     if (route.isMain && ofLab.delete(routeSlot(route))) removeOwn(control, route)
     control.restoreRoute(route.message)
   })
@@ -184,7 +184,7 @@ export function setEnd(lab: RunningLab, { node, interface: device }: LinkEnd, is
   withTable(lab, node, (table, control) => {
     const [wasUp, listed] = [control.get(device).up, control.routes()]
     // With `shortest`, the plan may be ahead of the kernel, so an absent hop says nothing about the user.
-    if (wasUp !== isUp && lab.topology.routing?.mode !== 'shortest') table.noteDeleted(listed)
+    if (wasUp !== isUp && lab.topology.routing?.mode !== 'shortest') table.recordDeleted(listed)
     if (wasUp && !isUp) {
       const ofUser = listed.filter(route => isByUser(route) && route.nextHop === undefined)
       const hops = multipathRoutes(ofUser).flat()
@@ -197,7 +197,7 @@ export function setEnd(lab: RunningLab, { node, interface: device }: LinkEnd, is
     if (!isUp) return
     control.setUp(device, true)
     restoreUserRoutes(control, note.read() ?? [])
-    restoreMultipath(multipath, control, eachPossible)
+    restoreMultipath(multipath, control, forEachBestEffort)
     table.install()
     note.write(undefined)
   })

@@ -12,14 +12,14 @@ import { type LabNode, type LabOutage, linksOf } from '../topology/topology.ts'
 import { CONTROL_TIMEOUT_MS } from './health.ts'
 import { installRoutes } from './kernel-routes.ts'
 import { linkFaults, oneWaySender } from './link-faults.ts'
-import { asRoutedNow, setOutage } from './router-state.ts'
+import { setOutage, withCurrentOutage } from './router-state.ts'
 import type { RunningLab } from './running-lab.ts'
 
 /** Most requests to a stack whose plan changes during each. */
 const REQUESTS_MAX = 10
 
 /** The faults that `routing: shortest` has to lead around. */
-export function outageNow(lab: RunningLab): LabOutage {
+export function currentOutage(lab: RunningLab): LabOutage {
   const { topology, directory } = lab
   const summary = lab.summary()
   const { down, partition } = linkFaults(summary)
@@ -47,7 +47,7 @@ const cutLinks = (lab: RunningLab): Set<string> =>
 export function plannedStackRoutes(lab: RunningLab, node: LabNode): RouteConfig[] | undefined {
   const { topology, directory } = lab
   if (hasPlainRoutes(topology)) return undefined
-  if (topology.routing?.mode === 'shortest') return stackRoutes(asRoutedNow(topology, directory), node)
+  if (topology.routing?.mode === 'shortest') return stackRoutes(withCurrentOutage(topology, directory), node)
   const down = [...linkFaults(lab.summary()).down]
   return stackRoutes({ ...topology, outage: { down, partition: null, dead: [] } }, node)
 }
@@ -86,7 +86,7 @@ export async function updateStacks(
 }
 
 /** Runs a fault, and then tells the stacks whose links have lost or regained their carrier. They do not watch it. */
-export async function tellingStacks(lab: RunningLab, fault: () => unknown): Promise<void> {
+export async function withCarrierUpdates(lab: RunningLab, fault: () => unknown): Promise<void> {
   const before = cutLinks(lab)
   await fault()
   const after = cutLinks(lab)
@@ -100,7 +100,7 @@ export async function tellingStacks(lab: RunningLab, fault: () => unknown): Prom
 
 /** The last step of `reset`: all nodes have their routes at once, without the delay of `routing: shortest`. */
 export async function resetRoutes(lab: RunningLab): Promise<void> {
-  if (lab.topology.routing?.mode === 'shortest') setOutage(lab.directory, outageNow(lab))
+  if (lab.topology.routing?.mode === 'shortest') setOutage(lab.directory, currentOutage(lab))
   const nodes = nodesHere(lab.topology)
   for (const { name, kind } of nodes) if (kind === 'linux') installRoutes(lab, name)
   await updateStacks(lab, nodes, true)

@@ -7,7 +7,7 @@ import type { LabDirectory } from '../state/lab-directory.ts'
 import type { LabNode } from '../topology/topology.ts'
 
 /** Longest wait for a node's answer, in ms. */
-const ANSWER_MS = 5_000
+const REPLY_TIMEOUT_MS = 5_000
 
 /** A node that fails or is late does not delay the others. */
 export async function untilServing(
@@ -15,9 +15,9 @@ export async function untilServing(
   directory: LabDirectory,
   nodes: readonly LabNode[],
 ): Promise<void> {
-  const asked = nodes.flatMap(node => {
-    const control = new ControlClient(directory.socket(node.name), ANSWER_MS)
+  const requests = nodes.flatMap(node => {
+    const control = new ControlClient(directory.socket(node.name), REPLY_TIMEOUT_MS)
     return labHooks(features).map(feature => feature.untilServing?.(node, control))
   })
-  await Promise.allSettled(asked)
+  await Promise.allSettled(requests)
 }

@@ -3,7 +3,7 @@ import { execFile } from 'node:child_process'
 import { setTimeout as delay } from 'node:timers/promises'
 import { promisify } from 'node:util'
 import { StackError } from '../../stack/base/errors.ts'
-import { forShell } from '../../stack/base/text/shell.ts'
+import { quoteIfNeeded } from '../../stack/base/text/shell.ts'
 import type { ProcessRecord } from '../state/journal.ts'
 import type { LabDirectory } from '../state/lab-directory.ts'
 import { isAlive, signalProcess } from '../state/marks.ts'
@@ -66,7 +66,7 @@ export async function releaseMachines(directory: LabDirectory): Promise<StackErr
   for (const command of launchNote(directory).read()?.releases ?? [])
     await promisify(execFile)(command[0]!, command.slice(1), { timeout: RELEASE_MS }).catch(error => {
       const reason = error.stderr?.trim() || error.message
-      const words = command.map(forShell).join(' ')
+      const words = command.map(quoteIfNeeded).join(' ')
       const message = `the machines of ${directory.lab} were not given back (${reason}); run this yourself: ${words}`
       failure = new StackError('ERR_HOST', message)
     })

@@ -5,12 +5,12 @@ import type { ProcessRecord, SharedIncarnationRecord } from '../state/journal.ts
 import type { LabDirectory } from '../state/lab-directory.ts'
 import {
   endProcesses,
-  guardedBy,
+  guardedPid,
   isAlive,
   isPaused,
-  keptBy,
   markedProcesses,
   signalProcess,
+  supervisorPid,
 } from '../state/marks.ts'
 import { incarnationOf, stateOfIncarnation } from '../state/node-incarnation.ts'
 import type { RunningLab } from './running-lab.ts'
@@ -18,7 +18,7 @@ import { PendingOrder, refuseStuck } from './shared/orders.ts'
 import { refuseFrozen } from './shared/processes.ts'
 
 /** Each action has taken effect when it returns. */
-export interface NodeLifeControl {
+export interface NodeLifecycleControl {
   /** @throws StackError `ERR_BUSY` if the node cannot be ended or paused now */
   check(): void
   /** Ends the node in order, and kills it if that takes longer than `patienceMs`. */
@@ -32,11 +32,11 @@ export interface NodeLifeControl {
 }
 
 /** @returns null if the node does not run */
-export function lifecycleControl(lab: RunningLab, node: string): NodeLifeControl | null {
+export function lifecycleControl(lab: RunningLab, node: string): NodeLifecycleControl | null {
   const incarnation = incarnationOf(lab.summary(), node)
   if (incarnation === null || stateOfIncarnation(incarnation) === 'ended') return null
-  if (incarnation.shared !== null) return byOrders(lab.directory, incarnation.shared)
-  return bySignals(lab.site.mark, incarnation.process, isSupervised(lab, node))
+  if (incarnation.shared !== null) return orderControl(lab.directory, incarnation.shared)
+  return signalControl(lab.site.mark, incarnation.process, isSupervised(lab, node))
 }
 
 /** False for a node that an interrupted change has dropped from the topology. */
@@ -50,8 +50,8 @@ function resumeProcess(record: ProcessRecord): void {
   signalProcess(record, 'SIGCONT')
 }
 
-async function endAll(records: readonly ProcessRecord[], patienceMs = 0): Promise<void> {
-  await endProcesses(() => records.filter(isAlive), patienceMs)
+async function endAll(records: readonly ProcessRecord[], graceMs = 0): Promise<void> {
+  await endProcesses(() => records.filter(isAlive), graceMs)
 }
 
 function freeze(records: readonly ProcessRecord[]): void {
@@ -59,36 +59,38 @@ function freeze(records: readonly ProcessRecord[]): void {
 }
 
 /** @param hasChild - true for a supervisor, which runs the node in a child */
-function bySignals(mark: string, process: ProcessRecord, hasChild: boolean): NodeLifeControl {
-  const family = (): ProcessRecord[] =>
-    hasChild ? [process, ...markedProcesses(mark).filter(one => keptBy(one) === process.pid)] : [process]
+function signalControl(mark: string, process: ProcessRecord, hasChild: boolean): NodeLifecycleControl {
+  const processTree = (): ProcessRecord[] =>
+    hasChild
+      ? [process, ...markedProcesses(mark).filter(one => supervisorPid(one) === process.pid)]
+      : [process]
   return {
     check() {},
-    stop: patienceMs => endAll(family(), patienceMs),
-    kill: () => endAll(family()),
+    stop: graceMs => endAll(processTree(), graceMs),
+    kill: () => endAll(processTree()),
     async powerOff() {
-      const records = family()
+      const records = processTree()
       // Stop the node first, or it would replace its killed guard.
       freeze(records)
-      await endAll(markedProcesses(mark).filter(one => records.some(({ pid }) => pid === guardedBy(one))))
+      await endAll(markedProcesses(mark).filter(one => records.some(({ pid }) => pid === guardedPid(one))))
       await endAll(records)
     },
-    pause: () => freeze(family()),
-    resume: () => family().forEach(resumeProcess),
+    pause: () => freeze(processTree()),
+    resume: () => processTree().forEach(resumeProcess),
   }
 }
 
-function byOrders(directory: LabDirectory, incarnation: SharedIncarnationRecord): NodeLifeControl {
-  const end = async (how: 'kill' | 'power-off'): Promise<void> => {
-    await new PendingOrder(directory, incarnation, how).wait()
+function orderControl(directory: LabDirectory, incarnation: SharedIncarnationRecord): NodeLifecycleControl {
+  const end = async (mode: 'kill' | 'power-off'): Promise<void> => {
+    await new PendingOrder(directory, incarnation, mode).wait()
   }
   return {
     check() {
       refuseFrozen(incarnation.process, `${directory.lab}/${incarnation.node}`)
       refuseStuck(directory, incarnation)
     },
-    async stop(patienceMs) {
-      if (!(await new PendingOrder(directory, incarnation, 'stop').wait(patienceMs))) await end('kill')
+    async stop(graceMs) {
+      if (!(await new PendingOrder(directory, incarnation, 'stop').wait(graceMs))) await end('kill')
     },
     kill: () => end('kill'),
     powerOff: () => end('power-off'),

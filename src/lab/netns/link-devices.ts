@@ -7,7 +7,7 @@ import { macBytes, macOfEnd } from '../file/end-mac.ts'
 import type { CableEnd, KernelObjectOf } from '../file/kernel-objects.ts'
 import type { LabJournal } from '../state/journal.ts'
 import type { DeviceValues } from '../topology/link-keys.ts'
-import { type NamespaceSite, setIfThere, using } from './namespaces.ts'
+import { type NamespaceSite, setIfSupported, withLinkControl } from './namespaces.ts'
 import { redirectFrames } from './redirects.ts'
 
 /** Frames that the kernel holds for a stack while it is busy. */
@@ -71,7 +71,7 @@ function addTaps(
 ): void {
   const all = ends.flatMap(({ devices }) => devices ?? [])
   if (all.length === 0) return
-  using(site, all[0]!.namespace, control => {
+  withLinkControl(site, all[0]!.namespace, control => {
     for (const { namespace, tap, veth, isMultiQueue } of all) {
       journal.write({ kind: 'link', namespace, name: tap })
       addTap(site, namespace, tap, isMultiQueue)
@@ -100,7 +100,7 @@ export function makePair(
   if (first!.devices?.veth !== null) {
     const { namespace, name: device } = firstDevice(first!)
     journal.write({ kind: 'link', namespace, name: device })
-    using(site, namespace, control => addVeth(site, control, device, second!, kernelObject))
+    withLinkControl(site, namespace, control => addVeth(site, control, device, second!, kernelObject))
   }
   addTaps(site, journal, ends, kernelObject)
   for (const end of ends.filter(isOfHost)) finishHostEnd(site, end)
@@ -113,7 +113,7 @@ export function makeBridge(
 ): void {
   const { name, namespace } = kernelObject
   journal.write({ kind: 'link', namespace, name })
-  using(site, namespace, control => addBridge(site, control, name, kernelObject))
+  withLinkControl(site, namespace, control => addBridge(site, control, name, kernelObject))
 }
 
 export function makePort(
@@ -123,7 +123,7 @@ export function makePort(
 ): void {
   const { name, namespace, bridge, end } = kernelObject
   journal.write({ kind: 'link', namespace, name })
-  using(site, namespace, control => {
+  withLinkControl(site, namespace, control => {
     addVeth(site, control, name, end, kernelObject)
     control.set(name, { alias: site.mark, up: true })
     if (bridge !== null) control.setMaster(name, bridge)
@@ -139,13 +139,14 @@ function finishHostEnd(site: NamespaceSite, end: CableEnd): void {
   const path = netnsPath(namespace, site.directory)
   const mac = macOfEnd(end)
   // The MAC address comes first, since the kernel derives the link-local address from it at once.
-  if (mac !== null) using(site, namespace, control => control.set(device, { hardwareAddress: macBytes(mac) }))
+  if (mac !== null)
+    withLinkControl(site, namespace, control => control.set(device, { hardwareAddress: macBytes(mac) }))
   // The kernel needs a link-local address to send solicitations for the packets that it forwards.
-  setIfThere(site, path, `net/ipv6/conf/${device}/addr_gen_mode`, 0)
+  setIfSupported(site, path, `net/ipv6/conf/${device}/addr_gen_mode`, 0)
   // A running host may have IPv6 off. Its `sysctls` turn it off again.
   if (addresses.some(address => address.includes(':')))
-    setIfThere(site, path, `net/ipv6/conf/${device}/disable_ipv6`, 0)
-  using(site, namespace, control => {
+    setIfSupported(site, path, `net/ipv6/conf/${device}/disable_ipv6`, 0)
+  withLinkControl(site, namespace, control => {
     control.set(device, { alias: site.mark, up: true })
     for (const address of addresses) control.addAddress(device, address)
   })
@@ -156,4 +157,4 @@ function finishHostEnd(site: NamespaceSite, end: CableEnd): void {
  * are known to be free, and skipped it.
  */
 export const detectDuplicates = (site: NamespaceSite, { namespace, interface: device }: CableEnd): void =>
-  void setIfThere(site, netnsPath(namespace, site.directory), `net/ipv6/conf/${device}/accept_dad`, 1)
+  void setIfSupported(site, netnsPath(namespace, site.directory), `net/ipv6/conf/${device}/accept_dad`, 1)

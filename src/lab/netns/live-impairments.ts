@@ -36,7 +36,11 @@ const IMPAIR = 'impair'
 const BYPASS = 'bypass'
 
 /** The topology with all impairment changes made since the lab came up. */
-export function asImpairedNow(features: Features, topology: Topology, summary: JournalSummary): Topology {
+export function withLiveImpairments(
+  features: Features,
+  topology: Topology,
+  summary: JournalSummary,
+): Topology {
   const traffic = trafficFaults(topology, summary.faults)
   const links = topology.links.map(link =>
     withTraffic(features, topology, impairedNow(link, summary.faults), traffic),
@@ -107,13 +111,13 @@ export async function restartTrace(lab: RunningLab, name: string, from?: string)
 
 /** Gives a link the impairments of a changed file. The cable follows later, once all links are made. */
 export const impairStacks = (lab: RunningLab, link: LabLink): Promise<void> =>
-  journalled(lab, link, impairSteps(link), () => changeEnds(lab, link))
+  withJournal(lab, link, impairSteps(link), () => changeEnds(lab, link))
 
 function change(lab: RunningLab, name: string, steps: readonly ImpairStep[]): Promise<void> {
   const before = impairedNow(lab.link(name), lab.summary().faults)
   const after = steps.reduce((link, step) => withImpairment(link, ...step), before)
   refuseSharedRate(lab.topology, after)
-  return journalled(lab, before, steps, async () => {
+  return withJournal(lab, before, steps, async () => {
     try {
       await updateCable(lab, after)
       await changeEnds(lab, after)
@@ -124,7 +128,7 @@ function change(lab: RunningLab, name: string, steps: readonly ImpairStep[]): Pr
   })
 }
 
-async function journalled(
+async function withJournal(
   lab: RunningLab,
   link: LabLink,
   steps: readonly ImpairStep[],
@@ -132,8 +136,10 @@ async function journalled(
 ): Promise<void> {
   const write = (kind: 'applying' | 'fault', written: readonly ImpairStep[]): void => {
     for (const [value, from = ''] of written) {
-      const what = `${IMPAIR_FAULT}${link.name} ${from}`.trimEnd()
-      lab.record(kind === 'fault' ? { kind, what, value } : { kind, what, value, us: hostNowUs() })
+      const faultKey = `${IMPAIR_FAULT}${link.name} ${from}`.trimEnd()
+      lab.record(
+        kind === 'fault' ? { kind, what: faultKey, value } : { kind, what: faultKey, value, us: hostNowUs() },
+      )
     }
   }
   write('applying', steps)
@@ -169,7 +175,7 @@ async function changeEnds(lab: RunningLab, link: LabLink, more?: (node: string) 
 }
 
 /** Gives a stack that has just continued the impairments that changed during its pause. */
-export async function catchUp(lab: RunningLab, node: string): Promise<void> {
+export async function applyDeferredImpairments(lab: RunningLab, node: string): Promise<void> {
   for (const link of linksOf(lab.topology, node)) {
     const more = deferredAt(lab, node, link)
     if (more === undefined) continue

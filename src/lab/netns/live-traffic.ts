@@ -19,16 +19,16 @@ import { TRAFFIC_FAULT, type TrafficRecord, trafficFaults } from './traffic-jour
 export async function changeTraffic(lab: RunningLab, traffic: NodeTraffic, event: LabEvent): Promise<void> {
   const { node } = traffic
   const faults = trafficFaults(lab.topology, lab.summary().faults)
-  const what = `${TRAFFIC_FAULT}${trafficName(traffic)}`
+  const faultKey = `${TRAFFIC_FAULT}${trafficName(traffic)}`
   const isOwn = isHere(lab.topology, node)
   const isStack = lab.node(node).kind !== 'linux'
   const apply = async (value: unknown): Promise<void> => {
-    lab.record({ kind: 'fault', what, value, us: hostNowUs() })
+    lab.record({ kind: 'fault', what: faultKey, value, us: hostNowUs() })
     if (!isOwn) return
     if (!isStack) await updateCable(lab)
     else if (lab.process(node) !== null) await updateStack(lab, node)
   }
-  const before = lab.summary().faults.get(what)
+  const before = lab.summary().faults.get(faultKey)
   const { action, targets, options } = event
   const record: TrafficRecord = {
     fault: faultAfter(faults, traffic, event),
@@ -45,8 +45,8 @@ export async function endTrafficOf(lab: RunningLab, leaving: readonly string[]):
   for (const fault of trafficFaults(lab.topology, lab.summary().faults)) {
     const { node, peer = node } = fault
     if (!leaving.includes(node) && !leaving.includes(peer)) continue
-    const what = `${TRAFFIC_FAULT}${trafficName(fault)}`
-    lab.record({ kind: 'fault', what, value: undefined })
+    const faultKey = `${TRAFFIC_FAULT}${trafficName(fault)}`
+    lab.record({ kind: 'fault', what: faultKey, value: undefined })
     if (!leaving.includes(node) && lab.node(node).kind !== 'linux' && lab.process(node) !== null)
       await updateStack(lab, node)
   }

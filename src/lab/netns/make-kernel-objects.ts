@@ -5,12 +5,12 @@ import type { LabJournal } from '../state/journal.ts'
 import { detectDuplicates, firstDevice, isOfHost, makeBridge, makePair, makePort } from './link-devices.ts'
 import { makeOwnNamespace, type NamespaceSite, removeLink, removeNamespaces } from './namespaces.ts'
 
-function makeKernelObject(site: NamespaceSite, journal: LabJournal, piece: KernelObject): void {
-  if (piece.kind === 'namespace') makeOwnNamespace(site, journal, piece)
-  else if (piece.kind === 'bridge') makeBridge(site, journal, piece)
-  else if (piece.kind === 'port') makePort(site, journal, piece)
-  else makePair(site, journal, piece)
-  journal.write({ kind: 'made', piece })
+function makeKernelObject(site: NamespaceSite, journal: LabJournal, kernelObject: KernelObject): void {
+  if (kernelObject.kind === 'namespace') makeOwnNamespace(site, journal, kernelObject)
+  else if (kernelObject.kind === 'bridge') makeBridge(site, journal, kernelObject)
+  else if (kernelObject.kind === 'port') makePort(site, journal, kernelObject)
+  else makePair(site, journal, kernelObject)
+  journal.write({ kind: 'made', piece: kernelObject })
 }
 
 /**

@@ -40,8 +40,8 @@ export function saveMultipath(
   const routes = multipathRoutes(before)
   if (routes.length === 0) return
   const saved = notReplaced(note.read() ?? [], before)
-  const kept = new Set([...control.routes(), ...saved.flat()].map(slotOf))
-  note.write([...saved, ...routes.filter(([first]) => !kept.has(slotOf(first!)))])
+  const occupiedSlots = new Set([...control.routes(), ...saved.flat()].map(slotOf))
+  note.write([...saved, ...routes.filter(([first]) => !occupiedSlots.has(slotOf(first!)))])
 }
 
 /**

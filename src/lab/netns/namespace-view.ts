@@ -9,26 +9,26 @@
 import type { ChildProcess, SpawnOptions } from 'node:child_process'
 import { existsSync, readdirSync, statSync } from 'node:fs'
 import { resolve } from 'node:path'
-import { type EnterAction, enterWords } from '../../stack/host/enter.ts'
+import { type EnterAction, enterArgv } from '../../stack/host/enter.ts'
 import { NSCD, privateNsswitch } from '../../stack/host/name-sources.ts'
 import { findProgram, readText } from '../../stack/host/privilege.ts'
 import { asUser } from '../../stack/host/user-account.ts'
 import type { LabDirectory } from '../state/lab-directory.ts'
 import { type LabNode, namespaceName } from '../topology/topology.ts'
 import { spawnInContainer } from './hosts/container.ts'
-import { makeOwnRun, sharedInRun } from './hosts/own-run.ts'
+import { makePrivateRunDir, sharedInRun } from './hosts/own-run.ts'
 import { type LabProcessContext, spawnInside } from './node-process.ts'
 
 /** A source such as systemd-resolved would answer before the lab's names. Most machines need no change. */
 function ownNsswitch(): EnterAction[] {
-  const words = (text: string): string => text.trim().replace(/\s+/g, ' ')
+  const normalizeSpaces = (text: string): string => text.trim().replace(/\s+/g, ' ')
   return Object.entries(privateNsswitch()).flatMap(([path, text]) =>
-    words(text) === words(readText(path)) ? [] : [['text', path, text] as const],
+    normalizeSpaces(text) === normalizeSpaces(readText(path)) ? [] : [['text', path, text] as const],
   )
 }
 
 /** As `ip netns exec` does, this warns of a directory that /etc lacks, and goes on. */
-function canBeShown([path, from]: readonly [string, string]): boolean {
+function canBindMount([path, from]: readonly [string, string]): boolean {
   if (existsSync(path) || statSync(from, { throwIfNoEntry: false })?.isDirectory() !== true) return true
   process.stderr.write(`warning: ${from} is left out, because there is no directory ${path} to mount it on\n`)
   return false
@@ -43,7 +43,7 @@ function ownFiles(directory: LabDirectory, node: string): EnterAction[] {
     ['/etc/resolv.conf', resolve(resolv)],
     ...(existsSync(folder) ? readdirSync(folder) : [])
       .map(name => [`/etc/${name}`, `${folder}/${name}`] as const)
-      .filter(canBeShown),
+      .filter(canBindMount),
   ]
   return [
     ...ownNsswitch(),
@@ -52,8 +52,8 @@ function ownFiles(directory: LabDirectory, node: string): EnterAction[] {
 }
 
 /** The paths that stay the machine's are read-only, so that a host that empties its /run cannot harm them. */
-const ownRun = (directory: LabDirectory, node: string): EnterAction[] => [
-  ['own-run', resolve(makeOwnRun(directory, node))],
+const privateRunActions = (directory: LabDirectory, node: string): EnterAction[] => [
+  ['own-run', resolve(makePrivateRunDir(directory, node))],
   ...sharedInRun(directory).map(path => ['share', path] as const),
 ]
 
@@ -83,13 +83,13 @@ export function spawnWithView(
   const found = program.includes('/') ? existsSync(resolve(cwd ?? '', program)) : findProgram([program], path)
   if (!found) return spawnInside(context, name, program, args, { ...options, cwd, env })
   const isHost = kind === 'linux'
-  const [helper, ...words] = enterWords(
+  const [helper, ...words] = enterArgv(
     ['mounts'],
     ['host-name', name],
     ['own-sys', namespaceName(directory.lab, name)],
     ...ownFiles(directory, name),
     ...(existsSync(NSCD) ? [['hide', NSCD] as const] : []),
-    ...(isHost ? ownRun(directory, name) : []),
+    ...(isHost ? privateRunActions(directory, name) : []),
     ...(account === null ? [] : [account.action]),
   )
   return spawnInside(context, name, helper, [...words, ...command], {

@@ -9,14 +9,14 @@ import { asRouted } from '../file/expand/switched.ts'
 import { cidrAddress, familyOf } from '../topology/addressing.ts'
 import { isHere } from '../topology/placement.ts'
 import { type LinkEnd, linksOf, namespaceName, nodeOf, type Topology } from '../topology/topology.ts'
-import { eachPossible } from './kernel-routes.ts'
-import { using } from './namespaces.ts'
+import { forEachBestEffort } from './kernel-routes.ts'
+import { withLinkControl } from './namespaces.ts'
 import type { LabProcessContext } from './node-process.ts'
 
 /** Entries of a family that a lab may take from the shared table. Sixteen such labs fit in a default kernel. */
 const SHARE = 64
 /** Entries of a family for one neighbour: its address on the link, and the one from which it sends its requests. */
-const ENTRIES_A_NEIGHBOUR = 2
+const ENTRIES_PER_NEIGHBOUR = 2
 
 type LabOnSite = Pick<LabProcessContext, 'site' | 'topology'>
 
@@ -24,7 +24,7 @@ function exceedsShare(lab: Topology): boolean {
   let neighbours = 0
   for (const { ends } of lab.links) {
     for (const { node } of ends) if (nodeOf(lab, node).kind === 'linux') neighbours += ends.length - 1
-    if (neighbours * ENTRIES_A_NEIGHBOUR > SHARE) return true
+    if (neighbours * ENTRIES_PER_NEIGHBOUR > SHARE) return true
   }
   return false
 }
@@ -46,7 +46,9 @@ function addressesOfEnd({ site, topology }: LabOnSite, end: LinkEnd): Uint8Array
   addresses.push(linkLocal(planned))
   if (node.exec.length === 0 || !isHere(topology, node.name)) return addresses
   // Its commands may have changed its MAC address.
-  const device = using(site, namespaceName(topology.name, node.name), control => control.find(end.interface))
+  const device = withLinkControl(site, namespaceName(topology.name, node.name), control =>
+    control.find(end.interface),
+  )
   if (device !== null && !planned.equals(device.hardwareAddress))
     addresses.push(linkLocal(device.hardwareAddress))
   return addresses
@@ -77,8 +79,8 @@ function pinStacks({ site, topology }: LabOnSite, host: string): void {
       .flatMap(end => end.addresses.map(address => ({ device, address, mac: macOfEnd(end)! })))
   })
   if (entries.length === 0) return
-  using(site, namespaceName(topology.name, host), control =>
-    eachPossible(entries, ({ device, address, mac }) =>
+  withLinkControl(site, namespaceName(topology.name, host), control =>
+    forEachBestEffort(entries, ({ device, address, mac }) =>
       control.setNeighbour(device, {
         address: addressBytes(cidrAddress(address)),
         hardwareAddress: macBytes(mac),
@@ -98,7 +100,7 @@ function reserveInLargeLab(context: LabOnSite, hosts: readonly string[]): void {
     return known.getOrInsertComputed(end, () => addressesOfEnd(context, end))
   }
   for (const node of hosts) {
-    using(context.site, namespaceName(lab.name, node), control => {
+    withLinkControl(context.site, namespaceName(lab.name, node), control => {
       for (const { ends } of linksOf(lab, node)) {
         const own = ends.find(end => end.node === node)!
         const device = control.find(own.interface)
@@ -106,7 +108,7 @@ function reserveInLargeLab(context: LabOnSite, hosts: readonly string[]): void {
         const addresses = ends.filter(end => end !== own).flatMap(addressesOf)
         const entries = addresses.map(address => ({ link: device.index, address }))
         const families = [4, 16].map(bytes => entries.filter(({ address }) => address.length === bytes))
-        eachPossible(families, family => reserveEntries(control, family))
+        forEachBestEffort(families, family => reserveEntries(control, family))
       }
     })
   }

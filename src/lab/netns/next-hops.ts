@@ -7,7 +7,7 @@ import type { LinkControl } from '../../stack/host/netlink/links.ts'
 import { listNextHops, type NextHop, restoreNextHop } from '../../stack/host/netlink/next-hops.ts'
 import type { RouteInfo } from '../../stack/host/netlink/rtnetlink.ts'
 import { namespaceName } from '../topology/topology.ts'
-import { eachPossible, isByUser, restoreUserRoutes } from './kernel-routes.ts'
+import { forEachBestEffort, isByUser, restoreUserRoutes } from './kernel-routes.ts'
 import { LabNote } from './router-state.ts'
 import type { RunningLab } from './running-lab.ts'
 
@@ -36,15 +36,15 @@ function isChanged({ id, members }: NextHop, present: ReadonlyMap<number, NextHo
 /** Restores as much as the links allow. @returns the objects and routes that are still missing */
 function restore(control: LinkControl, saved: NextHops, before: NextHops): NextHops {
   const had = new Map(before.hops.map(hop => [hop.id, hop]))
-  const kept = saved.hops.filter(hop => !isChanged(hop, had))
-  const wanted = new Map([...had, ...kept.map(hop => [hop.id, hop] as const)])
+  const unchanged = saved.hops.filter(hop => !isChanged(hop, had))
+  const wanted = new Map([...had, ...unchanged.map(hop => [hop.id, hop] as const)])
   const now = new Map(listNextHops(control).map(hop => [hop.id, hop]))
   const present = new Set(now.keys())
   const missing = new Set(
     [...wanted.values()].filter(hop => now.get(hop.id)?.members.length !== hop.members.length),
   )
   const singlesFirst = [...missing].sort((a, b) => a.members.length - b.members.length)
-  eachPossible(singlesFirst, hop => {
+  forEachBestEffort(singlesFirst, hop => {
     restoreNextHop(control, hop, present)
     present.add(hop.id)
     if (hop.members.every(member => present.has(member))) missing.delete(hop)
@@ -56,7 +56,7 @@ function restore(control: LinkControl, saved: NextHops, before: NextHops): NextH
 }
 
 /** @param change - sets the ends of a link between these nodes up or down */
-export function keepNextHops(lab: RunningLab, nodes: readonly string[], change: () => void): void {
+export function preserveNextHops(lab: RunningLab, nodes: readonly string[], change: () => void): void {
   const states = nodes.map(node => ({ node, before: lab.links(node, read) }))
   change()
   for (const { node, before } of states) {

@@ -8,7 +8,7 @@ import { dirname } from 'node:path'
 import { stateDirectory } from '../../node/base/state-dir.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { compileCache } from '../../stack/host/compile-cache.ts'
-import { type EnterAction, enterWords, tryActions } from '../../stack/host/enter.ts'
+import { type EnterAction, enterArgv, tryActions } from '../../stack/host/enter.ts'
 import { ERRNO } from '../../stack/host/host-error.ts'
 import { NETNS_DIRECTORY } from '../../stack/host/namespace.ts'
 import { explainNamespaceFailure, requireOwnProc } from '../../stack/host/namespace-failure.ts'
@@ -31,7 +31,7 @@ interface Access {
 }
 
 /** The calls that every lab makes. Its commands enter network namespaces, and return to their own. */
-const AS_A_LAB: readonly EnterAction[] = [
+const LAB_ACTIONS: readonly EnterAction[] = [
   ['join-network', '/proc/self/ns/net'],
   ['network'],
   ['mounts'],
@@ -62,10 +62,10 @@ export function findAccess(action: string, ...more: readonly EnterAction[]): Acc
       hint: linuxHint(),
     })
   requireOwnProc()
-  const direct = tryActions(...AS_A_LAB, ...more)
+  const direct = tryActions(...LAB_ACTIONS, ...more)
   if (direct === null && (isInside() || mayNameNamespaces())) return { way: 'direct' }
   const mayHelp = direct === null || (!isInside() && [ERRNO.EPERM, ERRNO.EACCES].includes(direct.errno))
-  const failure = mayHelp ? tryActions(['user'], ...AS_A_LAB, ...more) : direct
+  const failure = mayHelp ? tryActions(['user'], ...LAB_ACTIONS, ...more) : direct
   if (failure === null) return { way: 'user-namespace' }
   throw explainNamespaceFailure(action, failure, 'lab')
 }
@@ -119,7 +119,7 @@ export function environmentInside(state: string): NodeJS.ProcessEnv {
  * Re-runs this command with `before` as a prefix, passing its streams through.
  * @returns its exit code
  */
-function runAgain(
+function reexec(
   before: readonly string[],
   signal: AbortSignal,
   descriptors: readonly number[] = [],
@@ -147,7 +147,7 @@ export const newUserNamespace = (): EnterAction[] => [
  * @returns its exit code
  */
 export function runInNewUserNamespace(signal: AbortSignal, descriptors?: readonly number[]): Promise<number> {
-  return runAgain(enterWords(...newUserNamespace()), signal, descriptors)
+  return reexec(enterArgv(...newUserNamespace()), signal, descriptors)
 }
 
 /**
@@ -160,7 +160,7 @@ export function runInLab(
   descriptors?: readonly number[],
 ): Promise<number> | null {
   const enter = enterCommand(lab, holderOf(new LabDirectory(lab)))
-  return enter.length === 0 ? null : runAgain(enter, signal, descriptors)
+  return enter.length === 0 ? null : reexec(enter, signal, descriptors)
 }
 
 /**
@@ -170,7 +170,7 @@ export function runInLab(
 export function enterCommand(lab: string, holder: ProcessRecord | null): string[] {
   if (holder === null || isInside()) return []
   checkHolder(lab, holder)
-  return enterWords(['join', `/proc/${holder.pid}`])
+  return enterArgv(['join', `/proc/${holder.pid}`])
 }
 
 /** @throws StackError `ERR_NOT_FOUND` if the process that held a lab's user namespace has ended */

@@ -23,7 +23,7 @@ export type LabIntegrity = 'whole' | 'coming up' | 'half made' | 'damaged' | 'or
 export const isOrphaned = ({ isHeld, owner }: JournalSummary): boolean => isHeld && !isAlive(owner!)
 
 /** Classifies a lab. A node killed by `lab fault` is intentional; any other ended node makes the lab damaged. */
-export function conditionOf(directory: LabDirectory, summary: JournalSummary): LabIntegrity {
+export function classifyLab(directory: LabDirectory, summary: JournalSummary): LabIntegrity {
   if (!summary.up) return summary.owner !== null && isAlive(summary.owner) ? 'coming up' : 'half made'
   if (isOrphaned(summary)) return 'orphaned'
   if (summary.changer !== null && isAlive(summary.changer)) return 'coming up'
@@ -37,8 +37,8 @@ export function conditionOf(directory: LabDirectory, summary: JournalSummary): L
     if (incarnationState(summary, node.name) === 'ended') return 'damaged'
   }
   const namespaces = directory.namespaces(summary.holder !== null)
-  const gone = summary.namespaces.some(name => !existsSync(netnsPath(name, namespaces)))
-  return gone ? 'damaged' : 'whole'
+  const isNamespaceMissing = summary.namespaces.some(name => !existsSync(netnsPath(name, namespaces)))
+  return isNamespaceMissing ? 'damaged' : 'whole'
 }
 
 /** The outcome of pruning for one lab. */
@@ -68,7 +68,7 @@ export async function pruneLabs(features: Features, options: PruneOptions): Prom
   const pruned: PrunedLab[] = []
   for (const name of knownLabs(options.state)) {
     const directory = new LabDirectory(name, options.state)
-    const condition = conditionOf(directory, readSummary(directory.journal))
+    const condition = classifyLab(directory, readSummary(directory.journal))
     const spare = condition === 'coming up' || (condition === 'whole' && options.all !== true)
     let removal: Removal | null = null
     let error = ''

@@ -39,26 +39,26 @@ import { forThisKernel } from './without-ipv6.ts'
  */
 export async function reconfigure(
   features: Features,
-  asked: Topology,
+  requested: Topology,
   options: UpOptions,
 ): Promise<'up' | 'changed' | 'already'> {
   const { shim, state, say } = options
-  const topology = withUplink(forThisKernel(asked, say), options.inUserNamespace)
+  const topology = withUplink(forThisKernel(requested, say), options.inUserNamespace)
   const lab = new RunningLab(features, topology.name, shim, state)
   await refuseOldLab(lab.directory, lab.topology)
   const plan = planChange(lab, topology)
-  const reason = wholeReason(lab.topology, topology, plan)
+  const reason = rebuildReason(lab.topology, topology, plan)
   const context = { ...lab.context, topology }
   if (reason !== null) {
     checkOpenFiles(context)
     await checkModuleFiles(features, topology, topology.nodes)
-    say?.(`${reason}: the whole lab starts again, with ${namesOf(lab.topology.nodes)}`)
+    say?.(`${reason}: the whole lab starts again, with ${formatNames(lab.topology.nodes)}`)
     await removeLab(features, lab.directory, shim, say)
     return bringUp(features, topology, options)
   }
-  const isWhole =
+  const isComplete =
     plan.summary.isWhole && ![cableState(lab), routerState(lab), gatewayState(lab)].includes('dead')
-  if (isWhole && isDeepStrictEqual(lab.topology, topology)) return 'already'
+  if (isComplete && isDeepStrictEqual(lab.topology, topology)) return 'already'
   refusePaused(lab, plan)
   checkOpenFiles(context, [...plan.summary.sharedProcesses.values()])
   await checkModuleFiles(features, topology, plan.starting)
@@ -78,10 +78,10 @@ export async function reconfigure(
 }
 
 /** A preview of {@link reconfigure}, as names and as readable lines. It changes nothing. */
-export function previewChange(lab: RunningLab, asked: Topology): { nodes: NodeChanges; lines: string[] } {
-  const topology = withUplink(forThisKernel(asked), lab.summary().holder !== null)
+export function previewChange(lab: RunningLab, requested: Topology): { nodes: NodeChanges; lines: string[] } {
+  const topology = withUplink(forThisKernel(requested), lab.summary().holder !== null)
   const plan = planChange(lab, topology)
-  const reason = wholeReason(lab.topology, topology, plan)
+  const reason = rebuildReason(lab.topology, topology, plan)
   const nodes = nodeChanges(lab, reason === null ? plan : { ...plan, starting: topology.nodes })
   const lines = changeLines(nodes)
   if (reason !== null) return { nodes, lines: [`${reason}: the whole lab starts again`, ...lines] }
@@ -99,21 +99,21 @@ export function previewChange(lab: RunningLab, asked: Topology): { nodes: NodeCh
   return { nodes, lines }
 }
 
-const namesOf = (nodes: readonly LabNode[]): string => nodes.map(({ name }) => name).join(', ')
+const formatNames = (nodes: readonly LabNode[]): string => nodes.map(({ name }) => name).join(', ')
 
 /**
  * Finds a difference that requires rebuilding the whole lab, because it cannot change under running nodes.
  * @returns the reason, or null if there is none
  */
-function wholeReason(before: Topology, after: Topology, { difference }: ChangePlan): string | null {
+function rebuildReason(before: Topology, after: Topology, { difference }: ChangePlan): string | null {
   for (const key of ['seed', 'mode', 'ethernet', 'uplink', 'shareProcesses', 'shareModules'] as const)
     if (before[key] !== after[key]) return `"${key}" differs`
   if (!before.multipath !== !after.multipath) return '"multipath" differs'
   if (before.uplinkVia !== after.uplinkVia || before.uplinkSubnet !== after.uplinkSubnet)
     return '"uplink" differs'
   if (before.uplinkResolves !== after.uplinkResolves) return "this machine's name server differs"
-  const driven = ({ links }: Topology): unknown => links.filter(link => !hasCable(link))
-  if (!isDeepStrictEqual(driven(before), driven(after))) return 'a link with a "driver" differs'
+  const driverLinks = ({ links }: Topology): unknown => links.filter(link => !hasCable(link))
+  if (!isDeepStrictEqual(driverLinks(before), driverLinks(after))) return 'a link with a "driver" differs'
   const { name, uplink } = after
   if (uplink !== undefined && !difference.stay.has(`namespace ${namespaceName(name, uplink)}`))
     return `${uplink} is the lab's uplink, and has changed`
@@ -139,11 +139,11 @@ function claimChange({ name, directory }: RunningLab, journal: LabJournal): void
 }
 
 async function finish(journal: LabJournal, act: () => Promise<void>): Promise<void> {
-  let isWhole = false
+  let isComplete = false
   try {
     await act()
-    isWhole = true
+    isComplete = true
   } finally {
-    journal.write({ kind: 'changed', isWhole })
+    journal.write({ kind: 'changed', isWhole: isComplete })
   }
 }

@@ -2,15 +2,15 @@
 import { spawnSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { StackError } from '../../stack/base/errors.ts'
-import { enterWords } from '../../stack/host/enter.ts'
+import { enterArgv } from '../../stack/host/enter.ts'
 import type { LinkControl } from '../../stack/host/netlink/links.ts'
 import { compiledFile } from '../../stack/host/package-path.ts'
 
 const MODULES = ['sch_ingress', 'cls_u32', 'act_mirred']
 /** Longest time of the trial, in ms. */
-const TRIAL_MS = 60_000
+const PROBE_TIMEOUT_MS = 60_000
 
-function lackOfRedirects(cause?: unknown): StackError {
+function redirectsUnsupported(cause?: unknown): StackError {
   const message = `cannot give a stack a link: the kernel lacks one of ${MODULES.join(', ')}`
   const load = `sudo modprobe -a ${MODULES.join(' ')}`
   return new StackError(
@@ -28,7 +28,7 @@ export function redirectFrames(control: Pick<LinkControl, 'redirect'>, from: str
   try {
     control.redirect(from, 'ingress', to)
   } catch (cause) {
-    throw lackOfRedirects(cause)
+    throw redirectsUnsupported(cause)
   }
 }
 
@@ -37,10 +37,10 @@ export function redirectFrames(control: Pick<LinkControl, 'redirect'>, from: str
  * its first link fails with the same remedy.
  * @throws StackError `ERR_NOT_SUPPORTED`
  */
-export function requireRedirects(way: 'direct' | 'user-namespace'): void {
+export function requireRedirects(mode: 'direct' | 'user-namespace'): void {
   if (MODULES.every(name => existsSync(`/sys/module/${name}`))) return
-  const [helper, ...words] = enterWords(way === 'direct' ? ['network'] : ['user'])
+  const [helper, ...words] = enterArgv(mode === 'direct' ? ['network'] : ['user'])
   const probe = [process.execPath, compiledFile('cli/main.js'), 'doctor-probe', '--json']
-  const { stdout } = spawnSync(helper, [...words, ...probe], { encoding: 'utf8', timeout: TRIAL_MS })
-  if (stdout?.includes(lackOfRedirects().message)) throw lackOfRedirects()
+  const { stdout } = spawnSync(helper, [...words, ...probe], { encoding: 'utf8', timeout: PROBE_TIMEOUT_MS })
+  if (stdout?.includes(redirectsUnsupported().message)) throw redirectsUnsupported()
 }

@@ -14,7 +14,7 @@ import type { Shim } from '../../stack/host/shim.ts'
 import { openUdp } from '../../stack/host/udp.ts'
 import type { LabDirectory } from '../state/lab-directory.ts'
 import { MARK_VARIABLE } from '../state/marks.ts'
-import { farMachines } from '../topology/placement.ts'
+import { remoteMachines } from '../topology/placement.ts'
 import { FABRIC } from '../topology/topology.ts'
 import { logTail } from './node-process.ts'
 import type { RunningLab } from './running-lab.ts'
@@ -79,12 +79,12 @@ export interface RelayReading {
 export const relaySocket = ({ path }: LabDirectory): string => join(path, `${FABRIC}.relay`)
 
 const needsRelay = ({ topology }: RunningLab): boolean =>
-  topology.machines !== undefined && topology.links.some(link => farMachines(topology, link).length > 0)
+  topology.machines !== undefined && topology.links.some(link => remoteMachines(topology, link).length > 0)
 
-const patienceMs = ({ topology }: RunningLab): number => ANSWER_MS + topology.links.length * LINK_MS
+const requestTimeoutMs = ({ topology }: RunningLab): number => ANSWER_MS + topology.links.length * LINK_MS
 
-const clientOf = (lab: RunningLab, extraMs = 0): ControlClient =>
-  new ControlClient(relaySocket(lab.directory), patienceMs(lab) + extraMs)
+const relayClient = (lab: RunningLab, extraMs = 0): ControlClient =>
+  new ControlClient(relaySocket(lab.directory), requestTimeoutMs(lab) + extraMs)
 
 /**
  * Opens a machine's UDP socket, for IPv4 and IPv6. The socket stays in this network namespace when a child inherits it.
@@ -143,7 +143,7 @@ export async function startRelay(
   })
   // The key travels over the IPC channel, where other processes cannot read it.
   child.send({ ...settings, fd: RELAY_FD } satisfies RelaySettings, () => {})
-  const timer = setTimeout(() => child.kill('SIGKILL'), patienceMs(lab))
+  const timer = setTimeout(() => child.kill('SIGKILL'), requestTimeoutMs(lab))
   const failure = await Promise.race([
     ended,
     new Promise<null>(done => child.once('message', () => done(null))),
@@ -157,7 +157,7 @@ export async function startRelay(
 
 /** Opens the tunnels for the partition in the journal. The bridges of its groups must exist. */
 export async function updateTunnels(lab: RunningLab): Promise<void> {
-  if (needsRelay(lab)) await clientOf(lab).json('POST', '/update', {})
+  if (needsRelay(lab)) await relayClient(lab).json('POST', '/update', {})
 }
 
 /**
@@ -166,10 +166,10 @@ export async function updateTunnels(lab: RunningLab): Promise<void> {
  * @throws StackError `ERR_TIMED_OUT`, which names the two machines and their ports
  */
 export async function probeTunnels(lab: RunningLab, timeoutMs = PROBE_MS): Promise<MachineRoundTrip[]> {
-  return needsRelay(lab) ? await clientOf(lab, timeoutMs).json('POST', '/probe', { timeoutMs }) : []
+  return needsRelay(lab) ? await relayClient(lab, timeoutMs).json('POST', '/probe', { timeoutMs }) : []
 }
 
 /** @returns null if no link leaves this machine */
 export async function readTunnels(lab: RunningLab): Promise<RelayReading | null> {
-  return needsRelay(lab) ? await clientOf(lab).json('GET', '/') : null
+  return needsRelay(lab) ? await relayClient(lab).json('GET', '/') : null
 }

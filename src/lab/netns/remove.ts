@@ -6,7 +6,7 @@ import { StackError } from '../../stack/base/errors.ts'
 import { namespaceIdentity, netnsPath } from '../../stack/host/namespace.ts'
 import { type Shim, shimHint } from '../../stack/host/shim.ts'
 import { reportIfSlow } from '../base/waiting.ts'
-import { endingTurn, graceMsOf } from '../file/dependencies.ts'
+import { graceMsOf, stopOrder } from '../file/dependencies.ts'
 import { outerNamespace } from '../file/stack-uplink.ts'
 import { type JournalSummary, LabJournal, type ProcessRecord, readSummary } from '../state/journal.ts'
 import type { LabDirectory } from '../state/lab-directory.ts'
@@ -35,7 +35,7 @@ export interface Removal {
 }
 
 /** Processes of a lab: those on record, those that bear its mark, and those in its namespaces. */
-function livingProcesses(
+function liveProcesses(
   lab: string,
   { id, allProcesses, holder, gateway }: JournalSummary,
   namespaces: ReadonlySet<string>,
@@ -54,16 +54,14 @@ function livingProcesses(
  */
 function nextToEnd(
   features: Features,
-  living: readonly ProcessRecord[],
+  live: readonly ProcessRecord[],
   { holder, processes, started }: JournalSummary,
 ): readonly ProcessRecord[] {
-  const turns = new Map(
-    [...started].map(([node, as]) => [processes.get(node)?.pid, endingTurn(features, as)]),
-  )
-  const inTurn = (turn: number): readonly ProcessRecord[] =>
-    living.filter(({ pid }) => turns.get(pid) === turn)
-  const others = living.filter(({ pid }) => pid !== holder?.pid)
-  return [inTurn(0), inTurn(1), others, living].find(group => group.length > 0) ?? []
+  const turns = new Map([...started].map(([node, as]) => [processes.get(node)?.pid, stopOrder(features, as)]))
+  const inPhase = (turn: number): readonly ProcessRecord[] =>
+    live.filter(({ pid }) => turns.get(pid) === turn)
+  const others = live.filter(({ pid }) => pid !== holder?.pid)
+  return [inPhase(0), inPhase(1), others, live].find(group => group.length > 0) ?? []
 }
 
 /** Further time between SIGTERM and SIGKILL for each node of a shared process, in ms. */
@@ -85,7 +83,7 @@ function timeoutIn(
 /**
  * Finds a lab's namespaces through the holder process, since their names are visible only inside its user namespace.
  */
-function namespacesThrough(
+function namespacesViaHolder(
   holder: ProcessRecord,
   directory: LabDirectory,
   names: readonly string[],
@@ -120,16 +118,16 @@ export async function removeLab(
   const site = outside ? null : siteOf(directory, summary, shim)
   const namespaces = new Set(
     outside
-      ? namespacesThrough(summary.holder!, directory, summary.namespaces)
+      ? namespacesViaHolder(summary.holder!, directory, summary.namespaces)
       : site === null
         ? []
         : ownNamespaces(site, summary.namespaces),
   )
-  const living = (): ProcessRecord[] => livingProcesses(lab, summary, namespaces)
-  const count = living().filter(record => !isHelperProcess(record)).length
+  const findLive = (): ProcessRecord[] => liveProcesses(lab, summary, namespaces)
+  const count = findLive().filter(record => !isHelperProcess(record)).length
   await removeContainers(directory, directory.readTopology()?.nodes.map(({ name }) => name) ?? [], report)
   if (summary.sharedLives.size > 0) announceRemoval(directory)
-  const ended = endProcesses(() => nextToEnd(features, living(), summary), timeoutIn(features, summary))
+  const ended = endProcesses(() => nextToEnd(features, findLive(), summary), timeoutIn(features, summary))
   const left = await reportIfSlow(report, `${count} processes of ${lab} to end`, ended)
   if (left.length > 0) {
     throw new StackError(

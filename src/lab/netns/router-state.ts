@@ -41,7 +41,7 @@ export const setOutage = (directory: LabDirectory, outage: LabOutage): void =>
 const routerNote = (directory: LabDirectory): LabNote<ProcessRecord> => new LabNote(directory, 'router')
 
 /** The lab with the faults that its routes lead around at present. */
-export function asRoutedNow(topology: Topology, directory: LabDirectory): Topology {
+export function withCurrentOutage(topology: Topology, directory: LabDirectory): Topology {
   const outage = topology.routing?.mode === 'shortest' ? outageNote(directory).read()?.outage : undefined
   return outage === undefined ? topology : { ...topology, outage }
 }

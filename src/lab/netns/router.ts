@@ -9,8 +9,8 @@ import { isRoutedAround } from '../file/events/outage.ts'
 import { incarnationOf, incarnationState } from '../state/node-incarnation.ts'
 import type { LabNode } from '../topology/topology.ts'
 import { installRoutes } from './kernel-routes.ts'
-import { installStackRoutes, outageNow } from './lab-routes.ts'
-import { asRoutedNow, outageNote, setOutage } from './router-state.ts'
+import { currentOutage, installStackRoutes } from './lab-routes.ts'
+import { outageNote, setOutage, withCurrentOutage } from './router-state.ts'
 import type { RunningLab } from './running-lab.ts'
 
 /** Interval of checks for crashed nodes, and of retries, in ms. */
@@ -22,7 +22,7 @@ export class NamespaceRouter {
   /** The delay that is running, and the id of the plan at its start. */
   private delay: { readonly timer: NodeJS.Timeout; readonly plan: string | undefined } | null = null
   /** By node: the id of the plan that it has, and for a stack the id of its life then. */
-  private readonly given = new Map<string, string>()
+  private readonly installedPlans = new Map<string, string>()
   private readonly busy = new Set<string>()
   private readonly failures = new Map<string, string>()
 
@@ -30,7 +30,7 @@ export class NamespaceRouter {
     this.lab = lab
     this.warn = warn
     for (const { name, kind } of lab.topology.nodes)
-      if (kind === 'linux') this.given.set(name, `${this.plan}`)
+      if (kind === 'linux') this.installedPlans.set(name, `${this.plan}`)
   }
 
   /** Runs until the lab's journal is gone. */
@@ -53,13 +53,13 @@ export class NamespaceRouter {
   private check(): void {
     const { lab, plan } = this
     const { topology, directory } = lab
-    const [summary, outage] = [lab.summary(), outageNow(lab)]
+    const [summary, outage] = [lab.summary(), currentOutage(lab)]
     // A `reset` has made a new plan, and the next fault gets its whole delay.
     if (this.delay !== null && this.delay.plan !== plan) {
       clearTimeout(this.delay.timer)
       this.delay = null
     }
-    if (this.delay === null && !isRoutedAround(asRoutedNow(topology, directory), outage))
+    if (this.delay === null && !isRoutedAround(withCurrentOutage(topology, directory), outage))
       this.delay = { timer: setTimeout(() => this.reroute(), topology.routing!.delayMs).unref(), plan }
     for (const node of topology.nodes) {
       const { name, kind } = node
@@ -76,7 +76,7 @@ export class NamespaceRouter {
     const isCurrent = this.delay?.plan === this.plan
     this.delay = null
     try {
-      if (isCurrent) setOutage(this.lab.directory, outageNow(this.lab))
+      if (isCurrent) setOutage(this.lab.directory, currentOutage(this.lab))
     } catch (error) {
       // The state directory may be full. The next check tries again.
       this.report('the plan', error)
@@ -87,11 +87,11 @@ export class NamespaceRouter {
 
   /** One node's failure must not hold up the others. */
   private async update({ name }: LabNode, wanted: string, install: () => unknown): Promise<void> {
-    if (this.given.get(name) === wanted || this.busy.has(name)) return
+    if (this.installedPlans.get(name) === wanted || this.busy.has(name)) return
     this.busy.add(name)
     try {
       await install()
-      this.given.set(name, wanted)
+      this.installedPlans.set(name, wanted)
     } catch (error) {
       this.report(name, error)
     } finally {

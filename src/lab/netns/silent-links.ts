@@ -5,7 +5,7 @@ import { macBytes, macOfEnd } from '../file/end-mac.ts'
 import { cidrAddress } from '../topology/addressing.ts'
 import { endsHere, isHere } from '../topology/placement.ts'
 import { FABRIC, type LabLink, type LinkEnd, nodeOf, type Topology } from '../topology/topology.ts'
-import { eachPossible } from './kernel-routes.ts'
+import { forEachBestEffort } from './kernel-routes.ts'
 import type { RunningLab } from './running-lab.ts'
 
 /** Chooses pairs among the ends of a link. */
@@ -63,6 +63,8 @@ export function pinNeighbours(
         })),
       )
     if (entries.length > 0)
-      lab.links(end.node, control => eachPossible(entries, one => control.setNeighbour(end.interface, one)))
+      lab.links(end.node, control =>
+        forEachBestEffort(entries, one => control.setNeighbour(end.interface, one)),
+      )
   }
 }

@@ -5,12 +5,12 @@
 import { setMaxListeners } from 'node:events'
 import { existsSync } from 'node:fs'
 import type { NodeConfigInput } from '../../node/config/schema.ts'
-import { directiveMistake } from '../../node/modules/shared-directive.ts'
+import { directiveProblem } from '../../node/modules/shared-directive.ts'
 import { moduleFilesIn } from '../../node/process/sharing.ts'
 import { counted } from '../../stack/base/text/counted.ts'
-import { grantedCpus } from '../../stack/host/process/granted.ts'
+import { availableCpus } from '../../stack/host/process/resource-limits.ts'
 import { LabProgress } from '../base/progress.ts'
-import { Turns } from '../base/turns.ts'
+import { Semaphore } from '../base/semaphore.ts'
 import { reportIfSlow } from '../base/waiting.ts'
 import { startingWaves } from '../file/dependencies.ts'
 import { addressesOf } from '../file/expand/own-addresses.ts'
@@ -47,15 +47,15 @@ const SILENT = (): void => {}
 
 const namesOf = (nodes: readonly LabNode[]): string[] => nodes.map(({ name }) => name)
 
-type ChosenStart = Required<StartOptions>
+type ResolvedStartOptions = Required<StartOptions>
 
-interface Starting {
+interface PendingStart {
   readonly started: Promise<void>
   readonly healthy: Promise<void>
 }
 
 /** Says how many nodes share, since that may be fewer than the user expects. Ends the processes that have none. */
-async function settleSharing(context: LabProcessContext, report: StartOptions['say']): Promise<void> {
+async function reportSharing(context: LabProcessContext, report: StartOptions['say']): Promise<void> {
   const { directory, topology } = context
   if (topology.shareProcesses === undefined) return
   const summary = readSummary(directory.journal)
@@ -85,7 +85,7 @@ function adviseOnModules(
   report(
     `nodes with your modules can share too, if they may share the top-level variables of these files: begin each file with 'use shared', or set "shareModules: true"`,
   )
-  for (const mistake of [...new Set(files)].map(directiveMistake)) if (mistake !== null) report(mistake)
+  for (const problem of [...new Set(files)].map(directiveProblem)) if (problem !== null) report(problem)
 }
 
 /** @throws StackError from the first node that fails, once all other starts have settled */
@@ -95,9 +95,9 @@ export async function startNodes(
   options: StartOptions,
 ): Promise<void> {
   const nodes = options.nodes ?? nodesHere(context.topology)
-  if (nodes.length === 0) return await settleSharing(context, options.say)
+  if (nodes.length === 0) return await reportSharing(context, options.say)
   await startInOrder(context, journal, { ...options, nodes })
-  await settleSharing(context, options.say)
+  await reportSharing(context, options.say)
   // Commands may have changed MAC addresses, or taken interfaces down and up.
   announceOwnMacs(context, nodes)
   if (nodes.some(({ exec }) => exec.length > 0)) reserveNeighbours(context, namesOf(context.topology.nodes))
@@ -112,13 +112,15 @@ export async function startNodes(
 function stackStarts(
   context: LabProcessContext,
   journal: LabJournal,
-  { signal, healthTimeoutMs = HEALTH_TIMEOUT_MS }: ChosenStart,
+  { signal, healthTimeoutMs = HEALTH_TIMEOUT_MS }: ResolvedStartOptions,
   progress: LabProgress,
 ): (node: LabNode, hasStarted: () => void) => Promise<string> {
   const startStack = stackStarter(context, journal, readSummary(context.directory.journal))
-  const ownMax = STARTS_PER_CPU * grantedCpus()
-  const ownTurns = new Turns(ownMax)
-  const turns = new Turns(Math.max(ownMax, STARTS_PER_SHARED_PROCESS * sharedProcessesMax(context.topology)))
+  const ownMax = STARTS_PER_CPU * availableCpus()
+  const ownTurns = new Semaphore(ownMax)
+  const turns = new Semaphore(
+    Math.max(ownMax, STARTS_PER_SHARED_PROCESS * sharedProcessesMax(context.topology)),
+  )
 
   const start = async (node: LabNode, config: NodeConfigInput, hasStarted: () => void): Promise<string> => {
     signal?.throwIfAborted()
@@ -143,7 +145,7 @@ function stackStarts(
 async function startInOrder(
   context: LabProcessContext,
   journal: LabJournal,
-  options: ChosenStart,
+  options: ResolvedStartOptions,
 ): Promise<void> {
   const { nodes } = options
   const failure = new AbortController()
@@ -151,17 +153,17 @@ async function startInOrder(
   // Each running command adds an abort listener, and a lab may have hundreds.
   setMaxListeners(0, signal)
   const progress = new LabProgress(nodes.length, options.say)
-  const starting = new Map<string, Starting>()
+  const starting = new Map<string, PendingStart>()
   const startStack = stackStarts(context, journal, { ...options, signal }, progress)
   const timeoutMs = options.healthTimeoutMs ?? HEALTH_TIMEOUT_MS
 
   const startWithCommands = async (node: LabNode, hasStarted: () => void): Promise<string> => {
-    const what = await startStack(node, hasStarted)
-    if (!hasCommands(node)) return what
+    const description = await startStack(node, hasStarted)
+    if (!hasCommands(node)) return description
     progress.begin(node.name, `the commands of ${node.name}`)
-    const isAgain = existsSync(context.directory.hostFile(node.name, 'folder'))
-    await runPrograms({ context, node, signal, timeoutMs, isAgain })
-    return what
+    const isRestart = existsSync(context.directory.hostFile(node.name, 'folder'))
+    await runPrograms({ context, node, signal, timeoutMs, isAgain: isRestart })
+    return description
   }
   const startKernelHost = async (node: LabNode, hasStarted: () => void): Promise<string> => {
     hasStarted()
@@ -171,7 +173,7 @@ async function startInOrder(
     journal.write({ kind: 'started', node: node.name, as: nodeStart(context.features, node) })
     return "the kernel's stack"
   }
-  const bring = async (node: LabNode, hasStarted: () => void): Promise<void> => {
+  const bringUpNode = async (node: LabNode, hasStarted: () => void): Promise<void> => {
     await Promise.all(
       node.dependsOn.map(({ node: on, condition }) => {
         const other = starting.get(on)
@@ -180,18 +182,18 @@ async function startInOrder(
     )
     signal.throwIfAborted()
     // A node's commands are not throttled: they may wait for each other, and use no processor meanwhile.
-    const what = await (node.kind === 'linux' ? startKernelHost : startWithCommands)(node, hasStarted)
+    const description = await (node.kind === 'linux' ? startKernelHost : startWithCommands)(node, hasStarted)
     const at = addressesOf(context.topology, node).join(', ')
-    progress.ready(node.name, `${node.name} is healthy: ${what}${at === '' ? '' : ` at ${at}`}`)
+    progress.ready(node.name, `${node.name} is healthy: ${description}${at === '' ? '' : ` at ${at}`}`)
   }
 
   for (const node of startingWaves(context.topology.nodes).flat()) {
     if (!nodes.includes(node)) continue
-    const { promise: begun, resolve: hasStarted } = Promise.withResolvers<void>()
-    const healthy = bring(node, hasStarted)
+    const { promise: launched, resolve: hasStarted } = Promise.withResolvers<void>()
+    const healthy = bringUpNode(node, hasStarted)
     // The first failure aborts the other starts. Their rejections must not crash this process.
     healthy.catch((error: unknown) => failure.abort(error))
-    const started = Promise.race([begun, healthy])
+    const started = Promise.race([launched, healthy])
     started.catch(SILENT)
     starting.set(node.name, { started, healthy })
   }

@@ -18,6 +18,8 @@ export interface TrafficRecord {
 /** Leaves out the faults of nodes that a changed file has removed. */
 export function trafficFaults(topology: Topology, faults: ReadonlyMap<string, unknown>): TrafficFault[] {
   return [...faults]
-    .flatMap(([what, value]) => (what.startsWith(TRAFFIC_FAULT) && (value as TrafficRecord)?.fault) || [])
+    .flatMap(
+      ([faultKey, value]) => (faultKey.startsWith(TRAFFIC_FAULT) && (value as TrafficRecord)?.fault) || [],
+    )
     .filter(({ node, peer = node }) => [node, peer].every(name => nodeIndex(topology, name) >= 0))
 }

@@ -17,10 +17,10 @@ import {
   readSummary,
 } from '../state/journal.ts'
 import { LabDirectory } from '../state/lab-directory.ts'
-import { forgetEnd } from '../state/launcher-state.ts'
+import { removeEndNote } from '../state/launcher-state.ts'
 import { isAlive, labMark, recordOf } from '../state/marks.ts'
 import { refuseOldLab } from '../state/old-lab.ts'
-import { blameFullState } from '../state/state-space.ts'
+import { explainIfDiskFull } from '../state/state-space.ts'
 import { endsHere, isSpread, nodesHere } from '../topology/placement.ts'
 import type { Topology } from '../topology/topology.ts'
 import { updateCable } from './cable.ts'
@@ -90,11 +90,11 @@ const SILENT = (): void => {}
  */
 export async function bringUp(
   features: Features,
-  asked: Topology,
+  requested: Topology,
   given: Partial<UpOptions> = {},
 ): Promise<'up' | 'already'> {
-  const options = withShim(asked, given)
-  const topology = withUplink(forThisKernel(asked, options.say), options.inUserNamespace)
+  const options = withShim(requested, given)
+  const topology = withUplink(forThisKernel(requested, options.say), options.inUserNamespace)
   const directory = new LabDirectory(topology.name, options.state)
   const owner = recordOf(process.pid)!
   const id = randomBytes(8).toString('hex')
@@ -108,7 +108,7 @@ export async function bringUp(
   }
   while (!directory.claim(first, owner))
     if (await alreadyUp(features, directory, topology, options)) return 'already'
-  forgetEnd(directory)
+  removeEndNote(directory)
   using journal = new LabJournal(directory.journal, options.onJournal)
   try {
     options.onJournal?.(first)
@@ -117,7 +117,7 @@ export async function bringUp(
     journal.write({ kind: 'up' })
     return 'up'
   } catch (error) {
-    const failure = blameFullState(dirname(directory.path), error)
+    const failure = explainIfDiskFull(dirname(directory.path), error)
     // `say` may be the cause of the failure, and must not prevent the rollback too.
     const report = (text: string): void => callGuarded(() => options.say?.(text))
     report('rolling back')
@@ -140,8 +140,8 @@ export async function alreadyUp(
   const summary = readSummary(directory.journal)
   const running = directory.readTopology()
   const { name } = topology
-  const remove = async (what: string): Promise<false> => {
-    options.say?.(`removing ${what}`)
+  const remove = async (description: string): Promise<false> => {
+    options.say?.(`removing ${description}`)
     await removeLab(features, directory, options.shim, options.say)
     return false
   }
@@ -178,7 +178,7 @@ export async function alreadyUp(
   })
 }
 
-interface Work {
+interface BringUpContext {
   readonly directory: LabDirectory
   readonly journal: LabJournal
   readonly id: string
@@ -187,7 +187,7 @@ interface Work {
 
 async function makeLab(
   features: Features,
-  { directory, journal, id, topology }: Work,
+  { directory, journal, id, topology }: BringUpContext,
   options: UpOptions,
 ): Promise<void> {
   const { signal } = options

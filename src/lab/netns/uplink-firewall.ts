@@ -22,7 +22,7 @@ import { nft } from './nft.ts'
 import { isNatDevice, type NatEnds } from './uplink-nat.ts'
 
 /** Addresses for documentation (RFC 5737). They take the default route, unless the lab or the host uses them. */
-const FAR_SUBNETS = ['203.0.113.0/24', '198.51.100.0/24', '192.0.2.0/24']
+const EXTERNAL_SUBNETS = ['203.0.113.0/24', '198.51.100.0/24', '192.0.2.0/24']
 const PORTS = { tcp: 443, udp: 53 } as const
 /** Longest wait for a probe, in ms. The kernel normally forwards it before the call that sends it returns. */
 const WAIT_MS = 1_000
@@ -30,7 +30,7 @@ const POLL_MS = 20
 /** A transparent proxy takes packets in at the first hook. The second comes after all filters, and just before NAT. */
 const HOOKS = ['input', 'postrouting']
 
-interface Probing {
+interface ProbeContext {
   readonly shim: Shim
   readonly host: LinkControl
   /** Path of the namespace that has the uplink's device. */
@@ -48,17 +48,17 @@ export async function blockedByFirewall(
 ): Promise<string | null> {
   const { table, node, device } = ends
   using host = new LinkControl(shim)
-  const probing = { shim, host, namespace, ends, farSubnet: freeSubnet(FAR_SUBNETS, takenPrefixes) }
+  const probing = { shim, host, namespace, ends, farSubnet: freeSubnet(EXTERNAL_SUBNETS, takenPrefixes) }
   const target = outsideAddress(probing)
   if (target === undefined) return null
   const rules = [
-    `oifname "${mirrorOf(device)}" accept`,
+    `oifname "${probeDeviceName(device)}" accept`,
     ...Object.keys(PORTS).map(protocol => `ip saddr ${node} ip protocol ${protocol} counter drop`),
   ].join('; ')
   const chains = HOOKS.map(hook => `chain probe-${hook} { type filter hook ${hook} priority 99; ${rules}; }`)
   nft(`table ip ${table} {\n${chains.join('\n')}\n}`)
   try {
-    return (await blockedOnTheWayOut(probing, target)) ?? (await blockedOnTheWayBack(probing))
+    return (await blockedOutbound(probing, target)) ?? (await blockedInbound(probing))
   } finally {
     const names = HOOKS.map(hook => `chain ip ${table} probe-${hook}`)
     nft(names.map(name => `flush ${name}\ndelete ${name}\n`).join(''))
@@ -66,7 +66,7 @@ export async function blockedByFirewall(
 }
 
 /** An address to which the host would forward: behind its default route, or else in another of its networks. */
-function outsideAddress({ host, farSubnet }: Probing): string | undefined {
+function outsideAddress({ host, farSubnet }: ProbeContext): string | undefined {
   const networks = host
     .routes()
     .filter(
@@ -78,7 +78,7 @@ function outsideAddress({ host, farSubnet }: Probing): string | undefined {
 }
 
 /** Asks once more after the time is over, since this process may have been kept waiting. */
-async function happens(hasHappened: () => boolean): Promise<boolean> {
+async function pollUntil(hasHappened: () => boolean): Promise<boolean> {
   for (const end = performance.now() + WAIT_MS; performance.now() < end; await delay(POLL_MS))
     if (hasHappened()) return true
   return hasHappened()
@@ -94,23 +94,23 @@ function lookup(
 }
 
 /** @returns a socket of the lab that has sent one packet */
-function sendDatagram({ shim, namespace, ends }: Probing, to: string): Socket {
+function sendDatagram({ shim, namespace, ends }: ProbeContext, to: string): Socket {
   const socket = onKernel(() => createSocket({ type: 'udp4', lookup })).on('error', () => {})
   insideNamespace(shim, namespace, () => socket.bind({ address: ends.node, exclusive: true }))
   socket.send('probe', PORTS.udp, to)
   return socket
 }
 
-async function blockedOnTheWayOut(probing: Probing, to: string): Promise<string | null> {
+async function blockedOutbound(probing: ProbeContext, to: string): Promise<string | null> {
   const { shim, namespace, ends } = probing
   const udp = sendDatagram(probing, to)
   // Given an address instead of a name, Node would open the socket later.
-  const toTarget: LookupFunction = (_name, options, done) => lookup(to, options, done)
-  const endpoint = { host: 'probe', port: PORTS.tcp, lookup: toTarget, autoSelectFamily: false }
+  const lookupTarget: LookupFunction = (_name, options, done) => lookup(to, options, done)
+  const endpoint = { host: 'probe', port: PORTS.tcp, lookup: lookupTarget, autoSelectFamily: false }
   const tcp = insideNamespace(shim, namespace, () => onKernel(() => connect(endpoint))).on('error', () => {})
   let missing = Object.entries(PORTS)
   try {
-    await happens(() => {
+    await pollUntil(() => {
       const listing = nft(`list table ip ${ends.table}`)
       missing = missing.filter(
         ([name]) => !new RegExp(`protocol ${name} counter packets [1-9]`).test(listing),
@@ -125,16 +125,16 @@ async function blockedOnTheWayOut(probing: Probing, to: string): Promise<string 
   return kinds.length === 0 ? null : `packets from the lab (${kinds.join(', ')})`
 }
 
-const mirrorOf = (device: string): string => `probe${device.slice(2)}`
+const probeDeviceName = (device: string): string => `probe${device.slice(2)}`
 
 /**
  * No reply can be made to arrive on the host's real interface, so a temporary device returns the probe. If the probe
  * does not get there, the firewall's rules name interfaces, and this device proves nothing about the real one.
  */
-async function blockedOnTheWayBack(probing: Probing): Promise<string | null> {
+async function blockedInbound(probing: ProbeContext): Promise<string | null> {
   const { shim, host, ends } = probing
   if (inspectTunNode().state !== 'ok') return null
-  const { fd, name } = openTun(shim, { name: mirrorOf(ends.device), vnetHeader: false })
+  const { fd, name } = openTun(shim, { name: probeDeviceName(ends.device), vnetHeader: false })
   let socket: Socket | undefined
   try {
     // Labs that start together need different addresses.
@@ -145,8 +145,8 @@ async function blockedOnTheWayBack(probing: Probing): Promise<string | null> {
     socket = sendDatagram(probing, to).on('message', () => {
       hasReturned = true
     })
-    if (!(await happens(() => reflect(fd)))) return null
-    if (await happens(() => hasReturned)) return null
+    if (!(await pollUntil(() => reflect(fd)))) return null
+    if (await pollUntil(() => hasReturned)) return null
     // A datagram that waits in the socket is reported in the next turn of the event loop.
     await delay(POLL_MS)
     return hasReturned ? null : 'replies to the lab'

@@ -20,7 +20,7 @@ import { isAlive, recordOf, signalProcess } from '../state/marks.ts'
 import { subnetOf } from '../topology/addressing.ts'
 import { FABRIC, type Topology } from '../topology/topology.ts'
 import { HEALTH_TIMEOUT_MS } from './health.ts'
-import { using } from './namespaces.ts'
+import { withLinkControl } from './namespaces.ts'
 import { logTail } from './node-process.ts'
 import type { RunningLab } from './running-lab.ts'
 import { startFailure } from './start-failure.ts'
@@ -71,7 +71,7 @@ async function startGateway(lab: RunningLab, namespace: string): Promise<void> {
     const args = [compiledFile('lab/uplink.js'), path, controlPath(lab), subnet]
     const gateway = recordOf(await spawnOnHost(mark, args, directory.log(NAME)))
     const end = performance.now() + HEALTH_TIMEOUT_MS
-    const awaited = async (call: () => number, isWanted: (result: number) => boolean): Promise<number> => {
+    const pollCall = async (call: () => number, isWanted: (result: number) => boolean): Promise<number> => {
       for (; gateway !== null && isAlive(gateway) && performance.now() < end; await delay(POLL_MS)) {
         const result = call()
         if (isWanted(result)) return result
@@ -81,10 +81,10 @@ async function startGateway(lab: RunningLab, namespace: string): Promise<void> {
       throw startFailure("the uplink's gateway", logTail(directory, NAME), waitedMs)
     }
     const accept = (): number => shim.unixAccept(listener)
-    const socket = hold(await awaited(accept, fd => fd !== -EAGAIN))
+    const socket = hold(await pollCall(accept, fd => fd !== -EAGAIN))
     journal.write({ kind: 'gateway', ...gateway! })
     const device = hold(openTun(shim, { name, namespace: netnsPath(namespace, site.directory) }).fd)
-    using(site, namespace, control => {
+    withLinkControl(site, namespace, control => {
       control.set(name, { alias: mark, up: true })
       control.addAddress(name, `${addressIn(subnet, 2)}/30`)
       if (!uplinkResolves) control.addRoute({ to: '0.0.0.0/0', via: addressIn(subnet, 1), device: name })
@@ -92,7 +92,7 @@ async function startGateway(lab: RunningLab, namespace: string): Promise<void> {
     shim.sendDescriptor(socket, device)
     // A byte without a descriptor reports that the gateway serves.
     const receive = (): number => shim.receiveDescriptor(socket)
-    await awaited(receive, result => result === -EBADMSG)
+    await pollCall(receive, result => result === -EBADMSG)
   } finally {
     journal.close()
     for (const fd of held) shim.fdClose(fd)

@@ -7,7 +7,7 @@ import { join } from 'node:path'
 import { unless } from '../../node/base/attempt.ts'
 import { crc32c } from '../../stack/base/crc32c.ts'
 import { StackError } from '../../stack/base/errors.ts'
-import { addressIn, freeSubnet, SPARE_SUBNETS } from '../../stack/host/guest/subnets.ts'
+import { addressIn, FALLBACK_SUBNETS, freeSubnet } from '../../stack/host/guest/subnets.ts'
 import { insideNamespace } from '../../stack/host/namespace.ts'
 import { LinkControl } from '../../stack/host/netlink/links.ts'
 import { findProgram } from '../../stack/host/privilege.ts'
@@ -28,7 +28,7 @@ import type { NamespaceSite } from './namespaces.ts'
 import { nft } from './nft.ts'
 
 /** Name of a file that exists if forwarding is on only for labs. Its lines are the host's former settings. */
-const TURNED_ON = 'forwarding-was-off'
+const FORWARDING_MARKER = 'forwarding-was-off'
 /** Number of subnets in 10.75.0.0/16, with four addresses for each lab. */
 const SUBNETS = 2 ** 14
 
@@ -45,12 +45,12 @@ interface NatSubnets {
   readonly taken: readonly string[]
 }
 
-function endsOf(lab: string, { given, taken }: NatSubnets = { taken: [] }): NatEnds {
+function chooseNatEnds(lab: string, { given, taken }: NatSubnets = { taken: [] }): NatEnds {
   const number = crc32c(new TextEncoder().encode(lab)) >>> 0
   const first = (number % SUBNETS) * 4
-  const within = (subnet: string): string => `${addressIn(subnet, first & 255)}/30`
-  const choices = given ? [given] : [`10.75.${first >> 8}.0/24`, ...SPARE_SUBNETS]
-  const subnet = freeSubnet(choices.map(within), taken)
+  const cidrIn = (subnet: string): string => `${addressIn(subnet, first & 255)}/30`
+  const choices = given ? [given] : [`10.75.${first >> 8}.0/24`, ...FALLBACK_SUBNETS]
+  const subnet = freeSubnet(choices.map(cidrIn), taken)
   return {
     table: `putnext-${lab}`,
     device: `pn${number.toString(16)}`,
@@ -74,10 +74,10 @@ export function makeNat(
     throw new StackError('ERR_NOT_FOUND', 'an uplink needs nft(8)', {
       hint: 'install nftables, or write "uplink: {node: NODE, via: gateway}"',
     })
-  const ends = endsOf(directory.lab, subnets)
+  const ends = chooseNatEnds(directory.lab, subnets)
   const { device, host, node, table } = ends
   // A lab that ends once our interface exists leaves forwarding on for us, and takes its note of the settings along.
-  const noted = formerSettings(site.shim)
+  const former = formerSettings(site.shim)
   using outside = new LinkControl(site.shim)
   using inside = new LinkControl(site.shim, namespace)
   outside.createVeth(device, { name: UPLINK_DEVICE, namespace })
@@ -88,7 +88,7 @@ export function makeNat(
   inside.set(UPLINK_DEVICE, { alias: site.mark, up: true })
   inside.addAddress(UPLINK_DEVICE, `${node}/30`)
   inside.addRoute({ to: '0.0.0.0/0', via: host, device: UPLINK_DEVICE })
-  forwardOnHost(site.shim, directory, ends, formerSettings(site.shim) ?? noted)
+  forwardOnHost(site.shim, directory, ends, formerSettings(site.shim) ?? former)
   const rules = [UPLINK_DEVICE, UPLINK_RESOLVER.device].map(name => masquerade(table, `oifname "${name}"`))
   insideNamespace(site.shim, namespace, () => nft(rules.join('')))
   return ends
@@ -101,12 +101,12 @@ function forwardOnHost(
   { table, device, subnet }: NatEnds,
   former: FormerSettings | null,
 ): void {
-  if (former !== null) writeFileSync(join(directory.path, TURNED_ON), former.join('\n'))
+  if (former !== null) writeFileSync(join(directory.path, FORWARDING_MARKER), former.join('\n'))
   using links = new LinkControl(shim)
   const bridges = links
     .list()
     .flatMap(({ kind, name }) => (kind === 'bridge' && !name.includes('"') ? [name] : []))
-  nft(`${deletion(table)}${masquerade(table, `ip saddr ${subnet} oifname != "${device}"`)}
+  nft(`${deleteTableRules(table)}${masquerade(table, `ip saddr ${subnet} oifname != "${device}"`)}
 table ip ${table} {
   chain across {
     type filter hook forward priority 0
@@ -121,12 +121,12 @@ table ip ${table} {
   if (former !== null) startForwarding(shim)
 }
 
-const deletion = (table: string): string => `table ip ${table}\ndelete table ip ${table}\n`
+const deleteTableRules = (table: string): string => `table ip ${table}\ndelete table ip ${table}\n`
 
-const masquerade = (table: string, what: string): string => `table ip ${table} {
+const masquerade = (table: string, match: string): string => `table ip ${table} {
   chain out {
     type nat hook postrouting priority 100
-    ${what} masquerade
+    ${match} masquerade
   }
 }
 `
@@ -137,21 +137,23 @@ const hasNat = (topology: Topology | null): boolean =>
 /** Removes the parts that do not end with the lab's namespaces. May be called again. */
 export function removeNat(directory: LabDirectory, shim: Shim): void {
   if (!hasNat(directory.readTopology())) return
-  const { table, device } = endsOf(directory.lab)
-  const file = join(directory.path, TURNED_ON)
+  const { table, device } = chooseNatEnds(directory.lab)
+  const file = join(directory.path, FORWARDING_MARKER)
   if (existsSync(file)) {
     const former = readFileSync(file, 'utf8')
     // The last lab turns forwarding off, and does so before its rules go.
     if (!hostInterfaces().some(name => name !== device && isNatDevice(name)))
       restoreForwarding(shim, former.split('\n').filter(Boolean))
-    else for (const heir of otherTopologies(directory).filter(hasNat)) bequeath(directory, heir, former)
+    else
+      for (const heir of otherTopologies(directory).filter(hasNat))
+        handOverForwarding(directory, heir, former)
     rmSync(file)
   }
-  if (findProgram(['nft']) !== null) nft(deletion(table))
+  if (findProgram(['nft']) !== null) nft(deleteTableRules(table))
 }
 
 /** A lab lacks the file if it, or the lab before it, was started by a release whose tables note no settings. */
-function bequeath(directory: LabDirectory, heir: Topology, former: string): void {
-  const path = join(directory.path, '..', heir.name, TURNED_ON)
+function handOverForwarding(directory: LabDirectory, heir: Topology, former: string): void {
+  const path = join(directory.path, '..', heir.name, FORWARDING_MARKER)
   unless(['EEXIST', 'ENOENT'], () => writeFileSync(path, former, { flag: 'wx' }))
 }

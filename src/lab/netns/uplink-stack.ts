@@ -7,7 +7,7 @@ import { outerNamespace, UPLINK_OF_STACK } from '../file/stack-uplink.ts'
 import { cidrAddress, familyOf } from '../topology/addressing.ts'
 import type { LabNode } from '../topology/topology.ts'
 import { addTap, TAP_FRAMES } from './link-devices.ts'
-import { using } from './namespaces.ts'
+import { withLinkControl } from './namespaces.ts'
 import type { RunningLab } from './running-lab.ts'
 
 const { kernel, mac } = UPLINK_OF_STACK
@@ -25,7 +25,7 @@ export function joinStack({ site, topology }: RunningLab, node: LabNode, prefixe
   // The stack also forwards for the addresses behind the routes of the file.
   const written = writtenRoutes(topology, node.name).map(({ to }) => to)
   const further = written.filter(to => familyOf(to) === 4 && to !== '0.0.0.0/0')
-  using(site, namespace, control => {
+  withLinkControl(site, namespace, control => {
     const found = control.find(device)
     // The device is up only when it has its addresses.
     if (found === null || !found.up || (found.queues !== undefined) !== isMultiQueue) {

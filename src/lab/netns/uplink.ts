@@ -3,7 +3,7 @@
  * namespace of a kernel host, or behind the link `uplink1` of a stack.
  */
 import { StackError } from '../../stack/base/errors.ts'
-import { addressIn, checkSubnet, freeSubnet, SPARE_SUBNETS } from '../../stack/host/guest/subnets.ts'
+import { addressIn, checkSubnet, FALLBACK_SUBNETS, freeSubnet } from '../../stack/host/guest/subnets.ts'
 import { netnsPath } from '../../stack/host/namespace.ts'
 import { hostRoutes } from '../../stack/host/netlink/host-routes.ts'
 import { inspectTunNode } from '../../stack/host/privilege.ts'
@@ -23,7 +23,7 @@ const SUBNET_VARIABLE = 'PUTNEXT_UPLINK_SUBNET'
 
 const gatewaySubnet = (topology: Topology): string =>
   (isInside() && process.env[SUBNET_VARIABLE]) ||
-  freeSubnet([UPLINK_SUBNET, ...SPARE_SUBNETS], takenPrefixes(topology))
+  freeSubnet([UPLINK_SUBNET, ...FALLBACK_SUBNETS], takenPrefixes(topology))
 
 /** The environment for a process that brings the lab up in a user namespace, where it cannot see the host's routes. */
 export const uplinkVariables = (topology: Topology): Record<string, string> =>

@@ -3,8 +3,8 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, writeFile
 import { join } from 'node:path'
 import { ControlClient } from '../../node/control/client.ts'
 import type { Verdict } from '../../stack/base/verdict.ts'
-import { goneVerdict, unreadVerdict } from '../../stack/base/verdict-rules.ts'
-import { verdictAt } from '../../stack/base/verdict-span.ts'
+import { exitedVerdict, unreadVerdict } from '../../stack/base/verdict-rules.ts'
+import { locateVerdict } from '../../stack/base/verdict-span.ts'
 import { LOST_PLACE, uniteVerdicts } from '../../stack/base/verdict-sum.ts'
 import type { JournalSummary } from '../state/journal.ts'
 import {
@@ -32,7 +32,7 @@ interface SavedVerdict {
 }
 
 /** It has a file for each node. The name has the version of the format. */
-const folderOf = (lab: RunningLab): string => join(lab.directory.path, 'verdicts-v2')
+const verdictFolder = (lab: RunningLab): string => join(lab.directory.path, 'verdicts-v2')
 const incarnationIn = (summary: JournalSummary, node: string): NodeIncarnation | null =>
   node === FABRIC ? summary.cable && incarnationOfProcess(summary.cable) : incarnationOf(summary, node)
 
@@ -40,13 +40,13 @@ const isFaulted = (summary: JournalSummary, node: string, incarnation: NodeIncar
   summary.stopped.has(node) || stateOfIncarnation(incarnation) === 'paused'
 
 function readSaved(lab: RunningLab, node: string): SavedVerdict | undefined {
-  const file = join(folderOf(lab), node)
+  const file = join(verdictFolder(lab), node)
   return existsSync(file) ? JSON.parse(readFileSync(file, 'utf8')) : undefined
 }
 
 /** Includes the nodes that a changed file has removed. */
 function readAllSaved(lab: RunningLab): SavedVerdict[] {
-  const names = existsSync(folderOf(lab)) ? readdirSync(folderOf(lab)) : []
+  const names = existsSync(verdictFolder(lab)) ? readdirSync(verdictFolder(lab)) : []
   return names.flatMap(name => (name.startsWith('.') ? [] : (readSaved(lab, name) ?? [])))
 }
 
@@ -54,14 +54,15 @@ function writeSaved(lab: RunningLab, node: string, process: string, verdict: Ver
   const last = readSaved(lab, node)
   const earlier =
     last?.process === process ? last.earlier : uniteVerdicts(last ? [last.earlier, last.verdict] : [])
-  const draft = join(folderOf(lab), `.${crypto.randomUUID()}`)
-  if (!existsSync(folderOf(lab)) && lab.directory.exists) mkdirSync(folderOf(lab), { recursive: true })
+  const draft = join(verdictFolder(lab), `.${crypto.randomUUID()}`)
+  if (!existsSync(verdictFolder(lab)) && lab.directory.exists)
+    mkdirSync(verdictFolder(lab), { recursive: true })
   writeFileSync(draft, JSON.stringify({ process, verdict, earlier } satisfies SavedVerdict))
-  renameSync(draft, join(folderOf(lab), node))
+  renameSync(draft, join(verdictFolder(lab), node))
 }
 
 /** @returns null if the process has ended, is paused, or does not answer */
-async function ask(
+async function queryVerdict(
   lab: RunningLab,
   node: string,
   incarnation: NodeIncarnation,
@@ -71,8 +72,8 @@ async function ask(
   return await new ControlClient(lab.directory.socket(node), ms).verdict().catch(() => null)
 }
 
-const missingVerdict = (incarnation: NodeIncarnation, place?: string): Verdict =>
-  (stateOfIncarnation(incarnation) === 'running' ? unreadVerdict : goneVerdict)(Date.now(), place)
+const missingVerdict = (incarnation: NodeIncarnation, location?: string): Verdict =>
+  (stateOfIncarnation(incarnation) === 'running' ? unreadVerdict : exitedVerdict)(Date.now(), location)
 
 /** Saves the verdict of a node or of the cable process, which is about to be ended, paused or replaced. */
 export const saveVerdict = (lab: RunningLab, node: string): Promise<void> =>
@@ -90,12 +91,12 @@ export async function saveVerdicts(
     const incarnation = incarnationIn(summary, node)
     if (incarnation === null || hosts.has(node)) return
     const process = incarnation.id
-    const answer = await ask(lab, node, incarnation, ms)
-    const last = answer === null ? readSaved(lab, node) : undefined
+    const reply = await queryVerdict(lab, node, incarnation, ms)
+    const last = reply === null ? readSaved(lab, node) : undefined
     const saved = last?.process === process ? last.verdict : undefined
     if (saved !== undefined && isFaulted(summary, node, incarnation)) return
-    const unread = verdictAt({ node }, missingVerdict(incarnation, LOST_PLACE))
-    const verdict = answer === null ? uniteVerdicts([saved ?? {}, unread]) : verdictAt({ node }, answer)
+    const unread = locateVerdict({ node }, missingVerdict(incarnation, LOST_PLACE))
+    const verdict = reply === null ? uniteVerdicts([saved ?? {}, unread]) : locateVerdict({ node }, reply)
     writeSaved(lab, node, process, verdict)
   }
   await Promise.all(nodes.map(save))
@@ -103,21 +104,26 @@ export async function saveVerdicts(
 
 /**
  * The verdict since the lab came up.
- * @param silent - processes that are known not to answer, and are not asked again
+ * @param unresponsive - processes that are known not to answer, and are not asked again
  */
-export async function askVerdict(lab: RunningLab, silent: readonly string[] = []): Promise<Verdict> {
+export async function queryLabVerdict(
+  lab: RunningLab,
+  unresponsive: readonly string[] = [],
+): Promise<Verdict> {
   const summary = lab.summary()
   const stacks = nodesHere(lab.topology).flatMap(({ name, kind }) => (kind === 'linux' ? [] : name))
   const saved = readAllSaved(lab)
   const verdicts = new Map(saved.map(({ process, verdict }) => [process, verdict]))
-  const asked = [...stacks, FABRIC].map(async node => {
+  const queries = [...stacks, FABRIC].map(async node => {
     const incarnation = incarnationIn(summary, node)
     if (incarnation === null) return []
-    const answer = silent.includes(node) ? null : await ask(lab, node, incarnation, CONTROL_TIMEOUT_MS)
-    if (answer !== null) verdicts.delete(incarnation.id)
+    const reply = unresponsive.includes(node)
+      ? null
+      : await queryVerdict(lab, node, incarnation, CONTROL_TIMEOUT_MS)
+    if (reply !== null) verdicts.delete(incarnation.id)
     else if (isFaulted(summary, node, incarnation) && verdicts.has(incarnation.id)) return []
-    return [verdictAt({ node }, answer ?? missingVerdict(incarnation))]
+    return [locateVerdict({ node }, reply ?? missingVerdict(incarnation))]
   })
-  const answers = (await Promise.all(asked)).flat()
-  return uniteVerdicts([...saved.map(({ earlier }) => earlier), ...verdicts.values(), ...answers])
+  const replies = (await Promise.all(queries)).flat()
+  return uniteVerdicts([...saved.map(({ earlier }) => earlier), ...verdicts.values(), ...replies])
 }

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
 import { parseLab } from '../../entry/lab.ts'
-import { differenceOf, type KernelObject, kernelObjectKey } from '../file/kernel-objects.ts'
+import { diffKernelObjects, type KernelObject, kernelObjectKey } from '../file/kernel-objects.ts'
 import { kernelObjectsOf } from './wanted-kernel-objects.ts'
 
 function piecesWith(key: string): KernelObject[] {
@@ -17,7 +17,7 @@ it.each([
   ['impair: {delay: 1ms}', ''],
 ])('links that get %j need these pieces anew: %j', (key, kinds) => {
   const journal: KernelObject[] = JSON.parse(JSON.stringify(piecesWith('')))
-  const { missing } = differenceOf(
+  const { missing } = diffKernelObjects(
     new Map(journal.map(kernelObject => [kernelObjectKey(kernelObject), kernelObject])),
     piecesWith(key),
   )

@@ -7,7 +7,7 @@ import { modulesAtEnd } from '../file/link-modules.ts'
 import { outerNamespace, uplinkStack } from '../file/stack-uplink.ts'
 import { asHostRoute } from '../topology/addressing.ts'
 import { cableValues, deviceValues } from '../topology/link-keys.ts'
-import { endsHere, farDevice, isFarPair, needsFabric, nodesHere } from '../topology/placement.ts'
+import { endsHere, isRemotePair, needsFabric, nodesHere, remoteDevice } from '../topology/placement.ts'
 import { hasCable } from '../topology/stacked-links.ts'
 import {
   FABRIC,
@@ -46,10 +46,10 @@ export function kernelObjectsOf(topology: Topology): KernelObject[] {
     const cable = { ...deviceValues(link), ...cableValues(link), modules: link.modules ?? null }
     const ends = endsHere(topology, link)
     if (ends.length === 0) return []
-    if (isFarPair(topology, link)) {
+    if (isRemotePair(topology, link)) {
       const end = cableEnd(ends[0]!, link)
       return [
-        { kind: 'port', name: farDevice(topology, link), namespace: fabric, bridge: null, end, ...cable },
+        { kind: 'port', name: remoteDevice(topology, link), namespace: fabric, bridge: null, end, ...cable },
       ]
     }
     if (link.kind === 'pair') {

@@ -17,7 +17,7 @@ export function kernelHasIpv6(): boolean {
 const isV4 = (address: string): boolean => familyOf(address) === 4
 
 /** The IPv6 addresses and routes that only the file can have asked for. Every lab has those of the default pools. */
-function writtenIpv6({ nodes, links, routes = [] }: Topology): string[] {
+function explicitIpv6({ nodes, links, routes = [] }: Topology): string[] {
   const pools = Object.values(DEFAULT_POOLS).map(({ ipv6 }) => numberPrefix(ipv6))
   return [
     ...nodes.flatMap(({ addresses }) => addresses),
@@ -48,7 +48,7 @@ export function withoutIpv6(topology: Topology): Topology {
     ends: link.ends.map(end => ({ ...end, addresses: end.addresses.filter(isV4) })),
   }))
   const routes = topology.routes?.filter(({ route }) => isV4(route.via ?? route.to))
-  const [first] = writtenIpv6(topology)
+  const [first] = explicitIpv6(topology)
   const text = `the kernel has no IPv6, so the lab would lack ${first} and all other IPv6 addresses`
   const settings = first === undefined ? [] : [{ place: 'IPv6', text }]
   const restricted = withIgnored({ ...topology, nodes, links, ...(routes && { routes }) }, settings)

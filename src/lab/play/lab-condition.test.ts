@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest'
 import { parseLab } from '../../entry/lab.ts'
 import type { Verdict } from '../../stack/base/verdict.ts'
-import { deviationText, goneVerdict } from '../../stack/base/verdict-rules.ts'
-import { verdictAt } from '../../stack/base/verdict-span.ts'
+import { deviationText, exitedVerdict } from '../../stack/base/verdict-rules.ts'
+import { locateVerdict } from '../../stack/base/verdict-span.ts'
 import { CLEAN_VERDICT } from '../../stack/base/verdict-sum.ts'
 import type { LabStatus } from '../inspect/status.ts'
 import { conditionDeviations } from './lab-condition.ts'
@@ -57,7 +57,7 @@ it('reports ill health before and after, unless the verdict has it already', () 
   ])
   const dead = ended('c', 'dead', 'it has crashed')
   expect(found({}, dead)).toEqual(['c: health: 1 problem after the measurement: it has crashed'])
-  expect(found({}, dead, verdictAt({ node: 'c' }, goneVerdict(0)))).toEqual([])
+  expect(found({}, dead, locateVerdict({ node: 'c' }, exitedVerdict(0)))).toEqual([])
 })
 
 it('takes a problem for late only if the process was silent, whatever its words', () => {

@@ -19,14 +19,15 @@ const CAUSES: Readonly<Record<FileDifference['kind'], readonly LabAction[]>> = {
   partition: ['partition'],
 }
 
-function isAskedFor(
+function isCausedByEvents(
   { kind, target }: FileDifference,
   topology: Topology,
   events: readonly LabEvent[],
 ): boolean {
-  const names = (word: string): boolean => word === target || findLink(topology, word)?.name === target
+  const namesTarget = (word: string): boolean => word === target || findLink(topology, word)?.name === target
   return events.some(
-    ({ action, targets }) => CAUSES[kind].includes(action) && (kind === 'partition' || targets.some(names)),
+    ({ action, targets }) =>
+      CAUSES[kind].includes(action) && (kind === 'partition' || targets.some(namesTarget)),
   )
 }
 
@@ -72,13 +73,14 @@ export function conditionDeviations(
   }
   if (before !== null) {
     for (const fault of faultsOf(before))
-      if (!isAskedFor(fault, topology, ownFaults)) addFault(fault, 'in force from before the measurement')
+      if (!isCausedByEvents(fault, topology, ownFaults))
+        addFault(fault, 'in force from before the measurement')
     addHealthProblems(before, 'before the measurement')
   }
   if (after !== null) {
     const known = found.size
     for (const fault of faultsOf(after))
-      if (!isAskedFor(fault, topology, [...ownFaults, ...(topology.events ?? [])]))
+      if (!isCausedByEvents(fault, topology, [...ownFaults, ...(topology.events ?? [])]))
         addFault(fault, 'that no event asked for')
     if (changes > 0 && found.size === known)
       add({

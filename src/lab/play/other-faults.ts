@@ -6,25 +6,25 @@ import { readSummary } from '../state/journal.ts'
 export class OtherFaults {
   private readonly journal: string
   /** The journal's faults before the play, and the play's own. */
-  private excepted: number
+  private excludedCount: number
 
   constructor(journal: string) {
     this.journal = journal
-    this.excepted = this.total()
+    this.excludedCount = this.total()
   }
 
   /** Applies a fault of the play itself. */
-  async except(apply: () => Promise<void>): Promise<void> {
+  async exclude(apply: () => Promise<void>): Promise<void> {
     const before = this.total()
     try {
       await apply()
     } finally {
-      this.excepted += Math.max(0, this.total() - before)
+      this.excludedCount += Math.max(0, this.total() - before)
     }
   }
 
   count(): number {
-    return Math.max(0, this.total() - this.excepted)
+    return Math.max(0, this.total() - this.excludedCount)
   }
 
   private total(): number {

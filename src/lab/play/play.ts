@@ -7,13 +7,13 @@ import type { Deviation, Verdict } from '../../stack/base/verdict.ts'
 import { checkVerdict, unreadVerdict, VerdictError } from '../../stack/base/verdict-rules.ts'
 import { verdictBetween } from '../../stack/base/verdict-span.ts'
 import { CLEAN_VERDICT, uniteVerdicts } from '../../stack/base/verdict-sum.ts'
-import { shownImpair } from '../../stack/module/impair/impair-keys.ts'
+import { impairForDisplay } from '../../stack/module/impair/impair-keys.ts'
 import { Deviations } from '../../stack/streams/health/deviations.ts'
 import { eventText, eventWords } from '../file/events/events.ts'
-import { endingEvents, traceRestarts } from '../file/events/plain-events.ts'
+import { traceRestarts, undoEvents } from '../file/events/plain-events.ts'
 import { canPlay } from '../file/events/real-time-actions.ts'
-import { isWorkload, planOf } from '../file/events/workload-plan.ts'
-import { askFailedModules, askQueueFaults, labFailureText } from '../inspect/failed-modules.ts'
+import { isWorkload, planWorkload } from '../file/events/workload-plan.ts'
+import { labFailureText, queryFailedModules, queryQueueFaults } from '../inspect/failed-modules.ts'
 import { inprocStatus, type LabStatus, labStatus } from '../inspect/status.ts'
 import { applyEvent } from '../netns/apply-event.ts'
 import { kernelObstacle, pauseObstacle } from '../netns/flows/obstacles.ts'
@@ -29,7 +29,7 @@ import { PlayedStalls } from './played-stalls.ts'
 import { type WorkloadReports, Workloads } from './workloads.ts'
 
 /** Time for which pings without an end go on after the last event, in ms, as in a simulation. */
-const PINGS_GO_ON_MS = 5_000
+const PING_LINGER_MS = 5_000
 /** Interval between checks that no other command has removed the lab, in ms. */
 const CHECK_MS = 1_000
 
@@ -52,14 +52,15 @@ export interface PlayedReports extends WorkloadReports {
   readonly verdict: Verdict
 }
 
-const shown = (event: LabEvent): string => eventWords({ ...event, options: shownImpair(event.options) })
+const formatEvent = (event: LabEvent): string =>
+  eventWords({ ...event, options: impairForDisplay(event.options) })
 
 const isPlayable = (features: Features, { action }: LabEvent, { mode }: Topology): boolean =>
   canPlay(features, action, mode)
 
-function obstacleOf(event: LabEvent, topology: Topology): string | null {
+function unplayableReason(event: LabEvent, topology: Topology): string | null {
   if (!isWorkload(event)) return null
-  const plan = planOf(event, topology)
+  const plan = planWorkload(event, topology)
   const obstacle = kernelObstacle(plan, topology)
   return (
     obstacle ??
@@ -75,9 +76,9 @@ export function playableEvents(features: Features, topology: Topology): LabEvent
   refuseIgnored(topology, true)
   return (topology.events ?? []).filter(event => {
     const isRefused = !isPlayable(features, event, topology) && !acceptsIgnored(topology)
-    const obstacle = isRefused ? 'it needs --mode sim' : obstacleOf(event, topology)
+    const obstacle = isRefused ? 'it needs --mode sim' : unplayableReason(event, topology)
     if (obstacle === null) return isPlayable(features, event, topology)
-    const words = `"at ${event.atMs / 1_000}s: ${shown(event)}"`
+    const words = `"at ${event.atMs / 1_000}s: ${formatEvent(event)}"`
     throw new StackError('ERR_NOT_SUPPORTED', `${words} cannot be played: ${obstacle}`)
   })
 }
@@ -94,9 +95,9 @@ export async function playEvents(
   signal: AbortSignal,
 ): Promise<PlayedReports> {
   const due = playableEvents(features, topology)
-  const noted = new Deviations(Date.now)
-  const skip = (event: LabEvent, why: string): void =>
-    noted.note(unplayedEvent(eventText({ ...event, options: shownImpair(event.options) }), why))
+  const deviations = new Deviations(Date.now)
+  const skip = (event: LabEvent, reason: string): void =>
+    deviations.note(unplayedEvent(eventText({ ...event, options: impairForDisplay(event.options) }), reason))
   const directory = lab.running?.directory ?? new LabDirectory(topology.name)
   // A lab that cannot be read gets a verdict that says so.
   const readStatus = (): Promise<LabStatus | null> =>
@@ -108,30 +109,30 @@ export async function playEvents(
   const stalls = new PlayedStalls(lab.running)
   const apply = (event: LabEvent): Promise<void> =>
     stalls.around(event, () =>
-      journalled.except(() => lab.apply?.(event) ?? applyEvent(lab.running!, event, signal)),
+      journalled.exclude(() => lab.apply?.(event) ?? applyEvent(lab.running!, event, signal)),
     )
   const id = lab.running?.summary().id
   const clock = new PlayClock()
-  const reach = async (ms: number): Promise<boolean> => {
-    const goesOn = (): boolean => !signal.aborted && lab.running?.summary().id === id
-    while (goesOn() && clock.nowMs() < ms)
+  const sleepUntil = async (ms: number): Promise<boolean> => {
+    const isRunning = (): boolean => !signal.aborted && lab.running?.summary().id === id
+    while (isRunning() && clock.nowMs() < ms)
       await clock.reach(Math.ceil(1_000 * Math.min(ms, clock.nowMs() + CHECK_MS)), signal)
-    return goesOn()
+    return isRunning()
   }
   const workloads = new Workloads({
     features,
     topology,
     running: lab.running,
     clock,
-    note: one => noted.note(one),
+    note: one => deviations.note(one),
     noteStall: stalls.note,
     signal,
   })
   const play = async (event: LabEvent): Promise<void> => {
-    report(`${(clock.nowMs() / 1_000).toFixed(3)} s: ${shown(event)}`)
+    report(`${(clock.nowMs() / 1_000).toFixed(3)} s: ${formatEvent(event)}`)
     try {
       await workloads.play(event, () => apply(event))
-      due.push(...endingEvents(features, event, topology))
+      due.push(...undoEvents(features, event, topology))
     } catch (error) {
       if (error instanceof StackError) {
         report(error.message)
@@ -143,8 +144,14 @@ export async function playEvents(
   const begin = async (): Promise<void> => {
     for (const restart of traceRestarts(topology)) await apply(restart)
   }
-  const prepared = (): Promise<void> => stalls.start(due)
-  const reports = await playInTurn(due, workloads, { clock, reach, prepared, begin, play }).finally(() => {
+  const onPrepared = (): Promise<void> => stalls.start(due)
+  const reports = await playSequentially(due, workloads, {
+    clock,
+    reach: sleepUntil,
+    prepared: onPrepared,
+    begin,
+    play,
+  }).finally(() => {
     workloads.close()
     return stalls.stop()
   })
@@ -153,11 +160,11 @@ export async function playEvents(
     lab.running?.summary().id === id
       ? verdictOfPlay(topology, lab, first, await readStatus(), changes)
       : removedVerdict()
-  const verdict = stalls.complete(uniteVerdicts([ofLab, noted.read()]))
+  const verdict = stalls.complete(uniteVerdicts([ofLab, deviations.read()]))
   // A module that failed before the first event is missing from this verdict, and from the measurement too.
   const fault = topology.expect?.includes('code')
     ? undefined
-    : await askFault(directory, topology, Date.now() - clock.nowMs())
+    : await queryFault(directory, topology, Date.now() - clock.nowMs())
   const hint = verdict.deviations.find(({ kind }) => kind === 'code')?.remedy
   if (fault !== undefined)
     throw new VerdictError(verdict, 'ERR_MODULE_FAULT', fault, hint === undefined ? {} : { hint })
@@ -187,7 +194,11 @@ interface PlaySteps {
 }
 
 /** @param due - the events; playing one may add its end to them */
-async function playInTurn(due: LabEvent[], workloads: Workloads, steps: PlaySteps): Promise<WorkloadReports> {
+async function playSequentially(
+  due: LabEvent[],
+  workloads: Workloads,
+  steps: PlaySteps,
+): Promise<WorkloadReports> {
   const sorted = (): LabEvent[] => due.sort((a, b) => a.atMs - b.atMs)
   await workloads.start(sorted(), steps.prepared)
   await workloads.openAhead(due)
@@ -198,17 +209,17 @@ async function playInTurn(due: LabEvent[], workloads: Workloads, steps: PlayStep
     if (!(await steps.reach(Math.min(opensAtMs, atMs)))) break
     if (atMs < opensAtMs) await steps.play(due.shift()!)
   }
-  if (workloads.isPinging) await steps.reach(steps.clock.nowMs() + PINGS_GO_ON_MS)
+  if (workloads.isPinging) await steps.reach(steps.clock.nowMs() + PING_LINGER_MS)
   return await workloads.end()
 }
 
-async function askFault(
+async function queryFault(
   directory: LabDirectory,
   topology: Topology,
   sinceMs: number,
 ): Promise<string | undefined> {
-  const [queueFault] = await askQueueFaults(directory, topology, sinceMs)
-  return queueFault ?? (await askFailedModules(directory, topology.nodes)).map(labFailureText)[0]
+  const [queueFault] = await queryQueueFaults(directory, topology, sinceMs)
+  return queueFault ?? (await queryFailedModules(directory, topology.nodes)).map(labFailureText)[0]
 }
 
 /** A status is null if it could not be read. @param changes - by faults from outside the play */

@@ -5,16 +5,16 @@ import { setTimeout as delay } from 'node:timers/promises'
 import type { Features } from '../../node/features.ts'
 import type { NoteDeviation, NoteStall } from '../../node/flows/channel-client.ts'
 import { eventText } from '../file/events/events.ts'
-import { planOf } from '../file/events/workload-plan.ts'
-import type { AskedLinks } from '../flows/asked-links.ts'
+import { planWorkload } from '../file/events/workload-plan.ts'
 import { noteDefaults } from '../flows/default-buffers.ts'
 import type { IperfFigures } from '../flows/iperf-plan.ts'
-import { lateBeginning, lateFlows } from '../flows/lateness.ts'
+import { lateFlows, lateStart } from '../flows/lateness.ts'
 import type { WorkloadPlan } from '../flows/plan.ts'
 import type { WorkloadRecords } from '../flows/play.ts'
 import { PlayedWorkloads } from '../flows/played-workloads.ts'
+import type { RemoteLinkMeters } from '../flows/remote-link-meters.ts'
 import { declaredPort } from '../flows/sink-ports.ts'
-import { heldOnAverage } from '../flows/unsampled-buffers.ts'
+import { limitedOnAverage } from '../flows/unsampled-buffers.ts'
 import { pausedNodes } from '../netns/flows/obstacles.ts'
 import { RealTimeNodes } from '../netns/flows/real-time-nodes.ts'
 import type { RunningLab } from '../netns/running-lab.ts'
@@ -50,24 +50,24 @@ export class PlayedFlows {
   private readonly nodes: RealTimeNodes
   private readonly played: PlayedWorkloads
   private readonly iperf3: PlayedIperf
-  private readonly over = new AbortController()
+  private readonly closing = new AbortController()
   private readonly plans = new Map<LabEvent, WorkloadPlan>()
   /** For each port that the file fixes on a node: the planned end of its last workload, in ms. */
   private readonly portsFreeMs = new Map<string, number>()
 
-  constructor(context: FlowPlayContext, flowNames: FlowNames, links: AskedLinks) {
+  constructor(context: FlowPlayContext, flowNames: FlowNames, links: RemoteLinkMeters) {
     const { topology, running, clock, note, signal } = context
     this.context = context
     this.nodes = new RealTimeNodes(topology, running, note, context.noteStall)
-    this.iperf3 = new PlayedIperf(topology, running, this.over.signal)
-    setMaxListeners(0, this.over.signal)
+    this.iperf3 = new PlayedIperf(topology, running, this.closing.signal)
+    setMaxListeners(0, this.closing.signal)
     this.played = new PlayedWorkloads({
       features: context.features,
-      ...{ topology, flowNames, signal: this.over.signal },
+      ...{ topology, flowNames, signal: this.closing.signal },
       period: links.period,
       readLinks: () => links.peek(),
       note,
-      noticeUs: 1_000 * OPENING_MS,
+      leadUs: 1_000 * OPENING_MS,
       node: name => {
         const node = this.nodes.node(name, clock.zeroUs)
         return {
@@ -78,7 +78,7 @@ export class PlayedFlows {
       addressOf: name => cidrAddress(nodeOf(topology, name).addresses[0]!),
       nowUs: () => clock.nowUs(),
       at: (us, callback) => clock.at(us, callback),
-      onRecords: (event, records) => this.judge(event, records),
+      onRecords: (event, records) => this.checkRecords(event, records),
     })
     if (signal.aborted) this.close()
     else signal.addEventListener('abort', this.close)
@@ -87,7 +87,7 @@ export class PlayedFlows {
   /** Fails the workloads that still run, and closes their ends. Idempotent. */
   readonly close = (): void => {
     this.context.signal.removeEventListener('abort', this.close)
-    this.over.abort(new Error(INTERRUPTED))
+    this.closing.abort(new Error(INTERRUPTED))
     this.nodes.close(INTERRUPTED)
   }
 
@@ -125,14 +125,14 @@ export class PlayedFlows {
     const { topology, clock } = this.context
     const { forUs } = this.planOf(event).schedule
     for (const port of this.portsOf(event)) this.portsFreeMs.set(port, event.atMs + (forUs ?? 0) / 1_000)
-    this.report(`${eventText(event)} (its beginning)`, lateBeginning(beginUs - event.atMs * 1_000, forUs))
+    this.report(`${eventText(event)} (its beginning)`, lateStart(beginUs - event.atMs * 1_000, forUs))
     if (event.action === 'flows') void this.played.flows(event, beginUs)
     else if (!usesIperf3(event, topology)) void this.played.iperf(event, beginUs)
     else
       void this.played.iperf(event, beginUs, async (port, isOwn, name) => {
-        await clock.reach(beginUs, this.over.signal)
+        await clock.reach(beginUs, this.closing.signal)
         const figures = await this.iperf3.measure(event, port, isOwn, name)
-        this.judgeBuffers(event, figures)
+        this.checkBuffers(event, figures)
         return figures
       })
   }
@@ -149,7 +149,7 @@ export class PlayedFlows {
     return this.played.reports()
   }
 
-  private judgeBuffers(event: LabEvent, figures: IperfFigures): void {
+  private checkBuffers(event: LabEvent, figures: IperfFigures): void {
     const { topology, note } = this.context
     const [[from = '', to = ''], plan] = [event.targets, this.planOf(event)]
     const buffers = {
@@ -159,14 +159,14 @@ export class PlayedFlows {
     noteDefaults(
       note,
       eventText(event),
-      heldOnAverage({ from, to, buffers }, figures, plan, topology),
+      limitedOnAverage({ from, to, buffers }, figures, plan, topology),
       plan,
       topology,
     )
   }
 
   private planOf(event: LabEvent): WorkloadPlan {
-    return this.plans.getOrInsertComputed(event, () => planOf(event, this.context.topology))
+    return this.plans.getOrInsertComputed(event, () => planWorkload(event, this.context.topology))
   }
 
   private endsOf(event: LabEvent): (readonly [name: string, role: 'source' | 'sink'])[] {
@@ -189,7 +189,7 @@ export class PlayedFlows {
     return fixed === null ? [] : receivers.map(name => `${name} ${fixed}`)
   }
 
-  private judge(event: LabEvent, records: WorkloadRecords): void {
+  private checkRecords(event: LabEvent, records: WorkloadRecords): void {
     const { topology } = this.context
     const { senders, schedule, settings } = this.planOf(event)
     // A sender that the file pauses is late on purpose.
@@ -198,7 +198,7 @@ export class PlayedFlows {
     this.report(eventText(event), lateFlows(records, forUs, settings.countsFromHandshake))
   }
 
-  private report(place: string, lateness: ReturnType<typeof lateFlows>): void {
-    if (lateness !== null) this.context.note({ ...lateness, place })
+  private report(location: string, lateness: ReturnType<typeof lateFlows>): void {
+    if (lateness !== null) this.context.note({ ...lateness, place: location })
   }
 }

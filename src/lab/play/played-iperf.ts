@@ -57,9 +57,9 @@ export class PlayedIperf {
   /** @param isOwn - true if it has to start a server on the port */
   async measure(event: LabEvent, port: number, isOwn: boolean, name: string): Promise<IperfFigures> {
     this.nameConnections(event, port, name)
-    const over = new AbortController()
+    const finished = new AbortController()
     const late = AbortSignal.timeout(iperfParameters(event).seconds * 1_000 + OVERTIME_MS)
-    const signal = AbortSignal.any([this.signal, over.signal, late])
+    const signal = AbortSignal.any([this.signal, finished.signal, late])
     try {
       if (isOwn) await this.serve(event, port, signal)
       return await this.send(event, port, signal)
@@ -69,7 +69,7 @@ export class PlayedIperf {
         throw new Error(`it had no result ${OVERTIME_MS / 1_000} s after its time: check the path`)
       throw error
     } finally {
-      over.abort()
+      finished.abort()
       this.nameConnections(event, port, '')
     }
   }
@@ -141,13 +141,13 @@ function iperf3Server(port: number, signal: AbortSignal): Promise<void> {
     signal,
     killSignal: 'SIGKILL',
   })
-  let complaint = ''
-  child.stderr.setEncoding('utf8').on('data', chunk => (complaint += chunk))
+  let stderr = ''
+  child.stderr.setEncoding('utf8').on('data', chunk => (stderr += chunk))
   return new Promise((resolve, reject) => {
     // Its first output says that it listens.
     child.stdout.on('data', () => resolve())
     child.on('error', reject)
-    child.on('close', () => reject(new Error(`its server did not start: ${complaint.trim()}`)))
+    child.on('close', () => reject(new Error(`its server did not start: ${stderr.trim()}`)))
   })
 }
 

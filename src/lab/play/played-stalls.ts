@@ -20,8 +20,8 @@ export class PlayedStalls {
   private readonly running: RunningLab | null
   private readonly deviations = new Deviations(Date.now)
   private readonly sinceMs = Date.now()
-  private readonly noted = new Map<string, ProcessStall>()
-  private own: StallWatch | null = null
+  private readonly stalls = new Map<string, ProcessStall>()
+  private ownWatch: StallWatch | null = null
   private timer: NodeJS.Timeout | undefined
   /** Time until which an event that blocks this process explains a stall, by `performance.now()`. */
   private excusedUntil = 0
@@ -33,19 +33,22 @@ export class PlayedStalls {
 
   /** Takes the figure of a process that only this play has. */
   readonly note: NoteStall = ({ place, longestMs }) => {
-    if (longestMs >= (this.noted.get(place)?.longestMs ?? 0))
-      this.noted.set(place, { place, sinceMs: this.sinceMs, longestMs })
+    if (longestMs >= (this.stalls.get(place)?.longestMs ?? 0))
+      this.stalls.set(place, { place, sinceMs: this.sinceMs, longestMs })
   }
 
   async start(events: readonly LabEvent[]): Promise<void> {
     const { running, deviations } = this
-    await this.ask(HOLD_MS)
-    this.timer = setInterval(() => void this.ask(HOLD_MS), REPEAT_MS).unref()
+    await this.queryStalls(HOLD_MS)
+    this.timer = setInterval(() => void this.queryStalls(HOLD_MS), REPEAT_MS).unref()
     // Workloads that begin at once need nothing more from a player that runs no nodes.
     const matters = running === null || events.some(event => !isWorkload(event) || event.atMs > 0)
-    const place = running === null ? 'the process of the lab' : 'the process that plays the events'
+    const location = running === null ? 'the process of the lab' : 'the process that plays the events'
     const isExcused = (ms: number): boolean => performance.now() - ms < this.excusedUntil
-    this.own = new StallWatch({ place, deviations, isExcused, matters: () => matters }, this.sinceMs)
+    this.ownWatch = new StallWatch(
+      { place: location, deviations, isExcused, matters: () => matters },
+      this.sinceMs,
+    )
   }
 
   /** Applies a fault. The time in which it starts a node, or waits for another process, is no stall. */
@@ -60,13 +63,13 @@ export class PlayedStalls {
       this.excusedUntil = performance.now()
     }
     // An event may start a node, or the cable process.
-    void this.ask(HOLD_MS, action === 'start' || action === 'continue' ? targets : [FABRIC])
+    void this.queryStalls(HOLD_MS, action === 'start' || action === 'continue' ? targets : [FABRIC])
   }
 
   async stop(): Promise<void> {
     clearInterval(this.timer)
-    this.own?.stop()
-    await this.ask(0)
+    this.ownWatch?.stop()
+    await this.queryStalls(0)
   }
 
   /** Adds the findings of this play's own processes, and names each shared process once. */
@@ -88,21 +91,21 @@ export class PlayedStalls {
       () => true,
     )
     const ofLab = { ...verdict, deviations, ...withStalls(stalls) }
-    return uniteVerdicts([ofLab, this.deviations.read(), { stalls: [...this.noted.values()] }])
+    return uniteVerdicts([ofLab, this.deviations.read(), { stalls: [...this.stalls.values()] }])
   }
 
   /** A process that does not answer is in the verdict for that. */
-  private async ask(forMs: number, only?: readonly string[]): Promise<void> {
+  private async queryStalls(forMs: number, only?: readonly string[]): Promise<void> {
     const { running } = this
     if (running === null || !running.directory.exists) return
     const summary = running.summary()
     const stacks = running.topology.nodes.flatMap(({ name, kind }) => (kind === 'linux' ? [] : name))
-    const asked = [...stacks, FABRIC]
+    const queries = [...stacks, FABRIC]
       .filter(name => only?.includes(name) ?? true)
       .filter(name => (name === FABRIC ? cableState(running) : incarnationState(summary, name)) === 'running')
       .map(name => new ControlClient(running.directory.socket(name), CONTROL_TIMEOUT_MS))
     await Promise.allSettled(
-      asked.map(client => client.json('GET', `/stalls?since=${this.sinceMs}&for=${forMs}`)),
+      queries.map(client => client.json('GET', `/stalls?since=${this.sinceMs}&for=${forMs}`)),
     )
   }
 }

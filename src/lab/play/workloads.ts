@@ -8,13 +8,13 @@ import type { StackError } from '../../stack/base/errors.ts'
 import { TIMER_MS_MAX } from '../../stack/base/time.ts'
 import { readTimeMs } from '../file/events/events.ts'
 import { isWorkload } from '../file/events/workload-plan.ts'
-import { AskedLinks } from '../flows/asked-links.ts'
 import type { RunReports } from '../flows/played-workloads.ts'
+import { RemoteLinkMeters } from '../flows/remote-link-meters.ts'
 import { hostEcho } from '../netns/exec.ts'
 import type { RunningLab } from '../netns/running-lab.ts'
 import { FlowNames, type LabFlow } from '../player/flow-names.ts'
 import { RequestTally } from '../player/request-tally.ts'
-import { timeoutOf, trafficReport } from '../player/requests.ts'
+import { parseTimeoutMs, trafficReport } from '../player/requests.ts'
 import { LabDirectory } from '../state/lab-directory.ts'
 import { cidrAddress } from '../topology/addressing.ts'
 import { type LabEvent, nodeOf, type Topology } from '../topology/topology.ts'
@@ -31,18 +31,18 @@ export function repeat(act: () => unknown, everyMs: number): NodeJS.Timeout {
 export type WorkloadReports = Pick<RunReports, 'traffic' | 'iperf'> &
   Partial<Pick<RunReports, 'flows' | 'total' | 'links'>>
 
-export const measures = (event: LabEvent): boolean =>
+export const isMeasurement = (event: LabEvent): boolean =>
   isWorkload(event) || event.action === 'ping' || event.action === 'stop-ping'
 
 /** Most pings that wait for an answer. No further one is sent meanwhile. */
 const PENDING_MAX = 256
 /** Most pings of one event for which a stack's control port is kept waiting. */
-const OVERLAP = 4
+const CONCURRENT_PINGS_MAX = 4
 /** Time between two looks for late answers at the end, in ms. */
 const POLL_MS = 100
 
 export class Workloads {
-  private readonly links: AskedLinks
+  private readonly links: RemoteLinkMeters
   private readonly topology: Topology
   private readonly running: RunningLab | null
   private readonly clock: PlayClock
@@ -68,7 +68,7 @@ export class Workloads {
     this.topology = context.topology
     this.running = context.running
     this.clock = context.clock
-    this.links = new AskedLinks(context.topology, () => context.clock.nowUs(), context.note)
+    this.links = new RemoteLinkMeters(context.topology, () => context.clock.nowUs(), context.note)
     this.flows = new PlayedFlows(context, this.names, this.links)
   }
 
@@ -83,7 +83,7 @@ export class Workloads {
   async start(due: readonly LabEvent[], onPrepared?: () => Promise<void>): Promise<void> {
     await Promise.all([
       this.flows.connect(due.filter(isWorkload)),
-      due.some(measures) && this.links.prepare(),
+      due.some(isMeasurement) && this.links.prepare(),
     ])
     await onPrepared?.()
     const first = this.nextGroup(due).filter(isWorkload)
@@ -112,7 +112,7 @@ export class Workloads {
     const group: LabEvent[] = []
     let atMs = Number.POSITIVE_INFINITY
     for (const event of due) {
-      if (!measures(event) || event.atMs > atMs) break
+      if (!isMeasurement(event) || event.atMs > atMs) break
       if (event.action === 'stop-ping' || this.opened.has(event)) continue
       if (isWorkload(event)) atMs = event.atMs
       group.push(event)
@@ -166,17 +166,17 @@ export class Workloads {
     const { from, to } = flow
     const { client, address } = this.endsOf(from, to)
     const ofHost = client === null ? hostEcho(this.running!, from) : null
-    const timeoutMs = timeoutOf(event.options)
+    const timeoutMs = parseTimeoutMs(event.options)
     const everyMs = readTimeMs(event.options['every'] ?? '1s')!
     const tally = new RequestTally(timeoutMs)
     const name = randomUUID()
     const { signal } = this.ended
-    let [tried, sent] = [0, 0]
+    let [attempts, sent] = [0, 0]
     this.periodEnds.set(event, this.links.period.open('pings', this.clock.nowUs()))
     const { ready } = this.links
     const askStack = async (sequence: number, target: string | null): Promise<void> => {
       // The stack keeps the slower replies for the next call, so that few connections to it are open at a time.
-      const waitMs = Math.min(timeoutMs, Math.max(1, OVERLAP * everyMs))
+      const waitMs = Math.min(timeoutMs, Math.max(1, CONCURRENT_PINGS_MAX * everyMs))
       const replies = await client!.echo({ name, sequence }, target, waitMs)
       for (const reply of replies) tally.answer(reply.sequence, reply.milliseconds)
     }
@@ -187,16 +187,16 @@ export class Workloads {
       const onLate = (ms: number): void => tally.answer(sequence, ms)
       const result = await ofHost({ address, sequence, bytes: 56, timeoutMs, onLate, signal })
       if (result.kind === 'reply') tally.answer(sequence, result.milliseconds)
-      else if (result.kind === 'error') tally.fail(sequence)
+      else if (result.kind === 'error') tally.recordFailure(sequence)
     }
     const send = async (): Promise<void> => {
       if (this.pending.size >= PENDING_MAX) return
       sent++
-      const sequence = ++tried
+      const sequence = ++attempts
       const answer = echo(sequence).catch((error: StackError) => {
         // A stack that does not run sends nothing, as in a simulation.
         if (client !== null && error.code === 'ERR_NOT_FOUND') sent--
-        tally.fail(sequence)
+        tally.recordFailure(sequence)
       })
       this.pending.add(answer)
       await answer

@@ -67,7 +67,7 @@ export abstract class Player<Stage extends SimStage = SimStage> {
   /** The place of its results among those of others, lowest first. */
   readonly order: number = 100
   /** Its turn to {@link end}, lowest first. */
-  readonly endingTurn: number = 0
+  readonly endOrder: number = 0
   protected readonly stage: Stage
   protected readonly world: Stage['world']
   /** Number of the programs that {@link waitFor} follows, and that still run. */
@@ -93,7 +93,7 @@ export abstract class Player<Stage extends SimStage = SimStage> {
   /** The run goes on until this resolves. */
   finish?(): Promise<unknown>
   /** Asks the nodes for what its summary and its report need. */
-  ask?(): Promise<void>
+  collect?(): Promise<void>
   /** Ends its programs. */
   end?(): Promise<unknown> | undefined
   /** Sums up the run on the timeline. */

@@ -13,6 +13,6 @@ it('waits only while an answer may still come, and for at most a minute', () => 
   expect(tally.waitsUntilMs).toBe(13_000)
   tally.answer(3, 50_000)
   expect(tally.waitsUntilMs).toBe(65_000)
-  tally.fail(4)
+  tally.recordFailure(4)
   expect(tally.waitsUntilMs).toBe(Number.NEGATIVE_INFINITY)
 })

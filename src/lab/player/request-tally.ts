@@ -37,7 +37,7 @@ export class RequestTally {
   }
 
   /** For a request that can get no answer any more: it was not sent, or an error came back. */
-  fail(number: number): void {
+  recordFailure(number: number): void {
     this.open.delete(number)
   }
 

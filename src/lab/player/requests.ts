@@ -57,12 +57,12 @@ const TIMEOUT_MS = 1_000
 const TIMEOUT_MS_MAX = 60_000
 
 /** Time for which each request of an event waits for its answer, in ms. */
-export const timeoutOf = ({ timeout }: LabEvent['options']): number =>
+export const parseTimeoutMs = ({ timeout }: LabEvent['options']): number =>
   timeout === undefined ? TIMEOUT_MS : parseTimeMs(timeout)
 
 /** @throws RangeError */
 export function checkTimeout({ action, options }: LabEvent): void {
-  if (!(timeoutOf(options) >= 1 && timeoutOf(options) <= TIMEOUT_MS_MAX))
+  if (!(parseTimeoutMs(options) >= 1 && parseTimeoutMs(options) <= TIMEOUT_MS_MAX))
     throw new RangeError(
       `${action}: "${options['timeout']}" is not a time from 1ms to 1min: write "timeout=5s"`,
     )
@@ -73,5 +73,5 @@ export interface LabRequests {
   readonly kinds: Map<string, (address: string, timeoutMs: number) => Requester>
   begin(kind: string, event: LabEvent): void
   stop(kind: string, event: LabEvent): void
-  accompany(program: Companion): void
+  addCompanion(program: Companion): void
 }

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import { freemsg } from '../../stack/streams/mblk/alloc.ts'
 import { SUPER_BLOCK_BYTES } from '../../stack/streams/mblk/arena.ts'
-import { keepArena, reserveArenas, takeArena } from './arenas.ts'
+import { recycleArena, reserveArenas, takeArena } from './arenas.ts'
 
 /** No lab has arenas of this size, so none is left from another test. */
 const BYTES = 33 * 1024 * 1024
@@ -10,12 +10,12 @@ it('reuses a large arena without its counts, until much of it has been touched',
   const arena = takeArena(BYTES)
   freemsg(arena.take(1)!)
   arena.copies.edge.calls++
-  keepArena(arena)
+  recycleArena(arena)
   expect(takeArena(BYTES) === arena).toBe(true)
   expect([arena.classes[0]!.peak, arena.copies.edge.calls]).toEqual([0, 0])
 
   for (const block of Array.from({ length: 200 }, () => arena.take(SUPER_BLOCK_BYTES)!)) freemsg(block)
-  keepArena(arena)
+  recycleArena(arena)
   expect(takeArena(BYTES) === arena).toBe(false)
 })
 
@@ -24,14 +24,14 @@ it('keeps no reference to the node that has ended', () => {
   const mp = arena.take(1)!
   mp.at = { holderName: 'a queue' }
   freemsg(mp)
-  keepArena(arena)
+  recycleArena(arena)
   expect(mp.at).toBeNull()
   takeArena(BYTES)
 })
 
 it('reserves only the arenas that are lacking, and hands out none twice', () => {
   const old = takeArena(BYTES)
-  keepArena(old)
+  recycleArena(old)
   reserveArenas([BYTES, BYTES])
   const taken = new Set([takeArena(BYTES), takeArena(BYTES), takeArena(BYTES)])
   expect([taken.size, taken.has(old)]).toEqual([3, true])

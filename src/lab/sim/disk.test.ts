@@ -7,7 +7,7 @@ import { Prng } from '../../stack/base/prng.ts'
 import type { Disk } from '../../stack/machine/disk.ts'
 import { HostMachine } from '../../stack/machine/host.ts'
 import type { DiskFault, DiskOperation, VirtualDisk } from './disk.ts'
-import { Platter } from './platter.ts'
+import { DiskImage } from './disk-image.ts'
 
 const host = mkdtempSync(join(tmpdir(), 'putnext-disk-'))
 afterAll(() => rmSync(host, { recursive: true }))
@@ -145,7 +145,7 @@ describe('sim/disk: what a loss of power leaves', () => {
   })
 
   it('an earlier change that is synced later does not undo a rename between folders', () => {
-    const platter = new Platter()
+    const platter = new DiskImage()
     for (const folder of ['/a', '/b']) platter.makeFolder(folder)
     platter.make('/a/f')
     platter.rename('/a/f', '/b/f')

@@ -8,7 +8,7 @@ import type { Random } from '../../stack/base/prng.ts'
 import { rethrow } from '../../stack/base/rethrow.ts'
 import { after, type Instant, microseconds } from '../../stack/base/time.ts'
 import type { Disk, DiskFile, DiskLock, OpenMode } from '../../stack/machine/disk.ts'
-import { type Inode, Platter, type SyncRequest } from './platter.ts'
+import { DiskImage, type Inode, type SyncRequest } from './disk-image.ts'
 
 export type DiskOperation =
   | 'open'
@@ -63,7 +63,7 @@ export class VirtualDisk {
     sizeBytes: Number.POSITIVE_INFINITY,
   }
   /** @internal */
-  readonly platter = new Platter()
+  readonly platter = new DiskImage()
   /** Whether operations take no time. Set while a node starts, when time stands still. */
   isInstant = false
   /** Number of kills and power losses so far. Each leaves requests that are never answered. */
@@ -102,7 +102,7 @@ export class VirtualDisk {
 
   /** Mounts the disk for a new program. The previous program's pending requests are never carried out. */
   mount(): Disk {
-    if (this.program !== null) this.program.isGone = true
+    if (this.program !== null) this.program.isUnmounted = true
     this.program = new ProgramDisk(this, this.time, this.random)
     return this.program
   }
@@ -117,20 +117,20 @@ export class VirtualDisk {
   /** Ends a mount of {@link share}, as if its program was killed. */
   unshare(disk: Disk): void {
     const guest = disk as ProgramDisk
-    if (this.guests.delete(guest)) guest.isGone = true
+    if (this.guests.delete(guest)) guest.isUnmounted = true
   }
 
   /** The program was killed. Its writes stay. */
   unmount(): void {
     this.deaths++
-    if (this.program !== null) this.program.isGone = true
+    if (this.program !== null) this.program.isUnmounted = true
     this.program = null
   }
 
   /** The machine loses its power: any part of what was not synced is lost. */
   losePower(): void {
     this.unmount()
-    for (const guest of this.guests) guest.isGone = true
+    for (const guest of this.guests) guest.isUnmounted = true
     this.guests.clear()
     this.held = null
     this.platter.losePower(this.random)
@@ -138,7 +138,7 @@ export class VirtualDisk {
 }
 
 class ProgramDisk implements Disk {
-  isGone = false
+  isUnmounted = false
   private readonly locks = new Set<string>()
   private readonly disk: VirtualDisk
   private readonly time: Time
@@ -157,15 +157,15 @@ class ProgramDisk implements Disk {
   perform<T>(operation: DiskOperation, path: string, act: (fault: DiskFault | null) => T): Promise<T> {
     const { settings } = this.disk
     return new Promise((resolve, reject) => {
-      if (this.isGone) return
-      const fault = faultOf(settings, operation, path)
+      if (this.isUnmounted) return
+      const fault = chooseFault(settings, operation, path)
       this.disk.operations++
       if (fault !== null) this.disk.faults++
       const isSync = operation === 'sync' || operation === 'sync-folder'
       const stallUs = fault?.kind === 'stall' ? fault.ms * 1_000 : 0
       const us = this.disk.isInstant ? 0 : stallUs + (isSync ? settings.syncUs : settings.operationUs)
       this.disk.completeAt(after(this.time.now(), microseconds(us)), () => {
-        if (this.isGone) return
+        if (this.isUnmounted) return
         if (fault?.kind === 'power') {
           // A sync in progress guarantees nothing yet. Other operations are attempted, but their outcome is never
           // reported.
@@ -189,14 +189,14 @@ class ProgramDisk implements Disk {
   }
 
   /** Performs an atomic operation. */
-  private whole<T>(operation: DiskOperation, path: string, act: () => T): Promise<T> {
+  private performAtomic<T>(operation: DiskOperation, path: string, act: () => T): Promise<T> {
     return this.perform(operation, path, fault =>
       fault === null || fault.kind === 'stall' ? act() : (undefined as T),
     )
   }
 
   open(path: string, mode: OpenMode): Promise<DiskFile> {
-    return this.whole('open', path, () => {
+    return this.performAtomic('open', path, () => {
       const { platter } = this.disk
       const inode = mode === 'make' ? platter.make(path) : platter.find(path)
       return new VirtualFile(this, this.disk, path, inode, this.random)
@@ -204,27 +204,27 @@ class ProgramDisk implements Disk {
   }
 
   rename(from: string, to: string): Promise<void> {
-    return this.whole('rename', from, () => this.disk.platter.rename(from, to))
+    return this.performAtomic('rename', from, () => this.disk.platter.rename(from, to))
   }
 
   link(from: string, to: string): Promise<void> {
-    return this.whole('link', from, () => this.disk.platter.link(from, to))
+    return this.performAtomic('link', from, () => this.disk.platter.link(from, to))
   }
 
   remove(path: string): Promise<void> {
-    return this.whole('remove', path, () => this.disk.platter.remove(path))
+    return this.performAtomic('remove', path, () => this.disk.platter.remove(path))
   }
 
   makeFolder(path: string): Promise<void> {
-    return this.whole('make-folder', path, () => this.disk.platter.makeFolder(path))
+    return this.performAtomic('make-folder', path, () => this.disk.platter.makeFolder(path))
   }
 
   list(folder: string): Promise<string[]> {
-    return this.whole('list', folder, () => this.disk.platter.list(folder))
+    return this.performAtomic('list', folder, () => this.disk.platter.list(folder))
   }
 
   syncFolder(path: string): Promise<void> {
-    return this.whole('sync-folder', path, () => this.disk.platter.syncFolder(path))
+    return this.performAtomic('sync-folder', path, () => this.disk.platter.syncFolder(path))
   }
 
   freeBytes(): number {
@@ -232,7 +232,7 @@ class ProgramDisk implements Disk {
   }
 
   lock(path: string): Promise<DiskLock> {
-    return this.whole('lock', path, () => {
+    return this.performAtomic('lock', path, () => {
       if (this.locks.has(path)) throw new StackError('ERR_BUSY', `cannot lock ${path}: it is locked already`)
       this.locks.add(path)
       return {
@@ -269,7 +269,7 @@ class VirtualFile implements DiskFile {
 
   async writeDurably(data: Uint8Array, position: number): Promise<void> {
     await this.write(data, position)
-    await this.keep(this.inode.begin(position, position + data.length))
+    await this.persist(this.inode.beginSync(position, position + data.length))
   }
 
   private put(data: Uint8Array, position: number, fault: DiskFault | null): void {
@@ -296,14 +296,14 @@ class VirtualFile implements DiskFile {
   }
 
   sync(): Promise<void> {
-    return this.keep(this.inode.begin())
+    return this.persist(this.inode.beginSync())
   }
 
   /** Data written while the sync is in progress may still be lost. */
-  private keep(asked: SyncRequest): Promise<void> {
+  private persist(request: SyncRequest): Promise<void> {
     return this.program.perform('sync', this.path, fault => {
-      if (fault?.kind === 'error' || fault?.kind === 'full') this.inode.forget()
-      else this.inode.keep(asked)
+      if (fault?.kind === 'error' || fault?.kind === 'full') this.inode.dropDirty()
+      else this.inode.persist(request)
     })
   }
 
@@ -313,7 +313,7 @@ class VirtualFile implements DiskFile {
 }
 
 /** A rejected operation would pass for a broken disk, so an exception from `fault` is an uncaught one. */
-function faultOf(settings: DiskSettings, operation: DiskOperation, path: string): DiskFault | null {
+function chooseFault(settings: DiskSettings, operation: DiskOperation, path: string): DiskFault | null {
   try {
     return settings.fault?.(operation, path) ?? null
   } catch (error) {

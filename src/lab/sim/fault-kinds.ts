@@ -2,7 +2,7 @@
 import type { Random } from '../../stack/base/prng.ts'
 import type { LabAction, LabEvent, LabLink, Topology } from '../topology/topology.ts'
 
-const DAY_MIN = 1_440
+const MINUTES_PER_DAY = 1_440
 /**
  * Maximum rate error of one clock. Leases tolerate a 1% difference between clocks, so each may be off by half of that.
  */
@@ -14,7 +14,7 @@ export const chance = (random: Random, probability: number): boolean => random.u
 export const pick = <T>(random: Random, from: readonly T[]): T => from[random.below(from.length)]!
 const percent = (random: Random, most: number): string => `${1 + random.below(most)}%`
 /** Draws a log-uniform value, so that small and large values are equally likely. */
-export function logarithmic(random: Random, least: number, most: number): number {
+export function logUniform(random: Random, least: number, most: number): number {
   let [value, root] = [least, most / least]
   // One square root for each bit of the exponent: Node's versions round those alike, and powers differently.
   for (let bits = random.unit(); bits > 0; bits = (2 * bits) % 1) {
@@ -24,34 +24,34 @@ export function logarithmic(random: Random, least: number, most: number): number
   return Math.round(value)
 }
 
-function drawImpairment(random: Random): LabEvent['options'] {
-  const some = (text: string): string | null => (chance(random, 0.5) ? text : null)
+function randomImpairment(random: Random): LabEvent['options'] {
+  const maybe = (text: string): string | null => (chance(random, 0.5) ? text : null)
   const options = {
-    delay: some(`${chance(random, 0.1) ? 1_000 + random.below(4_000) : 1 + random.below(100)}ms`),
-    loss: some(percent(random, 30)),
-    duplicate: some(percent(random, 50)),
-    reorder: some(percent(random, 50)),
+    delay: maybe(`${chance(random, 0.1) ? 1_000 + random.below(4_000) : 1 + random.below(100)}ms`),
+    loss: maybe(percent(random, 30)),
+    duplicate: maybe(percent(random, 50)),
+    reorder: maybe(percent(random, 50)),
     corrupt: chance(random, 0.2) ? percent(random, 3) : null,
   }
-  const drawn = Object.entries(options).filter((pair): pair is [string, string] => pair[1] !== null)
-  return drawn.length === 0 ? { loss: '10%' } : Object.fromEntries(drawn)
+  const chosen = Object.entries(options).filter((pair): pair is [string, string] => pair[1] !== null)
+  return chosen.length === 0 ? { loss: '10%' } : Object.fromEntries(chosen)
 }
 
-function drawDisk(random: Random): LabEvent['options'] {
+function randomDiskFault(random: Random): LabEvent['options'] {
   const kind = random.below(3)
   if (kind === 0) return { error: percent(random, 10) }
-  return kind === 1 ? { stall: `${logarithmic(random, 1, 1_000)}ms` } : { full: 'yes' }
+  return kind === 1 ? { stall: `${logUniform(random, 1, 1_000)}ms` } : { full: 'yes' }
 }
 
-function drawClock(random: Random): LabEvent['options'] {
+function randomClockFault(random: Random): LabEvent['options'] {
   const speed = 1 + (random.unit() * 2 - 1) * CLOCK_ERROR
-  return { speed: speed.toFixed(4), wall: `${random.below(2 * DAY_MIN + 1) - DAY_MIN}min` }
+  return { speed: speed.toFixed(4), wall: `${random.below(2 * MINUTES_PER_DAY + 1) - MINUTES_PER_DAY}min` }
 }
 
 /** Fault generators by kind. Each picks a part of the lab and what happens to it. */
 export const FAULT_KINDS: Readonly<Record<string, (random: Random, topology: Topology) => Fault>> = {
-  impair: (random, { links }) => onOne('impair', random, links, drawImpairment(random)),
-  cut: (random, { links }) => onOne('cut', random, links, {}),
+  impair: (random, { links }) => onRandomTarget('impair', random, links, randomImpairment(random)),
+  cut: (random, { links }) => onRandomTarget('cut', random, links, {}),
   'cut one way': (random, { links }) => {
     const link = pick(random, links)
     return { action: 'cut', targets: [link.name], options: { from: pick(random, link.ends).node } }
@@ -62,14 +62,14 @@ export const FAULT_KINDS: Readonly<Record<string, (random: Random, topology: Top
     const isParted = apart.length > 0 && apart.length < names.length
     return { action: 'partition', targets: [isParted ? apart.join(',') : pick(random, names)], options: {} }
   },
-  kill: (random, { nodes }) => onOne('kill', random, nodes, {}),
-  'power-off': (random, { nodes }) => onOne('power-off', random, nodes, {}),
-  pause: (random, { nodes }) => onOne('pause', random, nodes, {}),
-  clock: (random, { nodes }) => onOne('clock', random, nodes, drawClock(random)),
-  disk: (random, { nodes }) => onOne('disk', random, nodes, drawDisk(random)),
+  kill: (random, { nodes }) => onRandomTarget('kill', random, nodes, {}),
+  'power-off': (random, { nodes }) => onRandomTarget('power-off', random, nodes, {}),
+  pause: (random, { nodes }) => onRandomTarget('pause', random, nodes, {}),
+  clock: (random, { nodes }) => onRandomTarget('clock', random, nodes, randomClockFault(random)),
+  disk: (random, { nodes }) => onRandomTarget('disk', random, nodes, randomDiskFault(random)),
 }
 
-const onOne = (
+const onRandomTarget = (
   action: LabAction,
   random: Random,
   of: readonly { readonly name: string }[],
@@ -77,7 +77,7 @@ const onOne = (
 ): Fault => ({ action, targets: [pick(random, of).name], options })
 
 /** Returns a fault in the words that `lab.happen` accepts. */
-export const faultText = ({ action, targets, options }: Fault): string =>
+export const formatFault = ({ action, targets, options }: Fault): string =>
   [action, ...targets, ...Object.entries(options).map(pair => pair.join('='))].join(' ')
 
 // The faults below have no end: the world settles in the state that they leave.
@@ -87,8 +87,8 @@ export const faultText = ({ action, targets, options }: Fault): string =>
  * Limits break at the extremes, so half of the draws are `mostMs`.
  * @param mostMs - longest one-way delay
  */
-export function lastingDelay(random: Random, { name, ends }: LabLink, mostMs: number): Fault {
-  const delay = `${chance(random, 0.5) ? mostMs : logarithmic(random, 1, mostMs)}ms`
+export function permanentDelay(random: Random, { name, ends }: LabLink, mostMs: number): Fault {
+  const delay = `${chance(random, 0.5) ? mostMs : logUniform(random, 1, mostMs)}ms`
   const from = chance(random, 0.2) && { from: pick(random, ends).node }
   return { action: 'impair', targets: [name], options: { delay, keep: 'yes', ...from } }
 }
@@ -97,7 +97,7 @@ export function lastingDelay(random: Random, { name, ends }: LabLink, mostMs: nu
  * Draws the loss of one link, in both directions or in one.
  * @param spare - links of which the system can do without any one. A lab's default routes do not avoid a lost link.
  */
-export function lastingCut(random: Random, spare: readonly LabLink[]): Fault {
+export function permanentCut(random: Random, spare: readonly LabLink[]): Fault {
   const { name, ends } = pick(random, spare)
   return {
     action: 'cut',
@@ -112,7 +112,7 @@ export function lastingCut(random: Random, spare: readonly LabLink[]): Fault {
  * @param mostMs - largest step; at least a second
  */
 export function clockStep(random: Random, node: string, mostMs: number): { step: Fault; correction: Fault } {
-  const wall = `${pick(random, ['', '-'])}${logarithmic(random, 1, Math.floor(mostMs / 1_000))}s`
+  const wall = `${pick(random, ['', '-'])}${logUniform(random, 1, Math.floor(mostMs / 1_000))}s`
   const correction: Fault = { action: 'clock', targets: [node], options: {} }
   return { step: { ...correction, options: { wall } }, correction }
 }

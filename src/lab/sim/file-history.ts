@@ -17,7 +17,7 @@ export interface UnsyncedChange {
   readonly replaced?: { readonly position: number; readonly bytes: SparseBytes }
 }
 
-export interface FileMoment {
+export interface CrashPoint {
   readonly size: number
   /** The smallest size that a change up to this moment has left. */
   readonly cutAt: number
@@ -83,7 +83,7 @@ export class FileHistory {
    * Chooses the last sync, the present, or in two cases of three a moment during the changes.
    * @returns undefined for the last sync
    */
-  choose(random: Random, sizeNow: number): FileMoment | undefined {
+  choose(random: Random, sizeNow: number): CrashPoint | undefined {
     const { changes, dropped } = this
     const choice = random.below(6)
     if (choice === 0) return undefined

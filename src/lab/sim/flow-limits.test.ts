@@ -2,9 +2,9 @@
 import { describe, expect, it } from 'vitest'
 import { FEATURES } from '../../entry/features.ts'
 import { parseLab } from '../../entry/lab.ts'
-import { planOf } from '../file/events/workload-plan.ts'
+import { planWorkload } from '../file/events/workload-plan.ts'
 import { workloadLine } from '../flows/lines.ts'
-import { heldOnAverage } from '../flows/unsampled-buffers.ts'
+import { limitedOnAverage } from '../flows/unsampled-buffers.ts'
 import { simulateLab } from './lab.ts'
 
 function play(impair: string, events: string[], nodes = 'a: , b: ', mtu = 1_500) {
@@ -59,8 +59,8 @@ describe('lab/flows: what limited a flow', () => {
       send: { bytes: 4 << 20, isDefault: true },
       receive: { bytes: 8 << 20, isDefault: true },
     }
-    const plan = planOf(lab.events![0]!, lab)
-    const held = heldOnAverage({ from: 'a', to: 'b', buffers }, { bitsPerSecond, retransmits }, plan, lab)
+    const plan = planWorkload(lab.events![0]!, lab)
+    const held = limitedOnAverage({ from: 'a', to: 'b', buffers }, { bitsPerSecond, retransmits }, plan, lab)
     expect(held[0]?.by).toBe(by)
   })
 

@@ -4,7 +4,7 @@ import { type Simulation, startSimulation } from '../../../test/support/sim/simu
 import { parseLab } from '../../entry/lab.ts'
 import { textReply, WebServer } from '../../node/services/http1/server.ts'
 import { TcpConnection } from '../../stack/socket/tcp/connection.ts'
-import { UnaskedDrops } from '../../stack/streams/health/drops.ts'
+import { UnintendedDrops } from '../../stack/streams/health/drops.ts'
 
 /** Ends a simulation, which must fail if and only if it has deviations. */
 async function endedDeviations(simulation: Simulation): Promise<string[]> {
@@ -68,7 +68,7 @@ it("reports the connections that a service's HTTP server has no room for", async
 })
 
 it('reports each counter of a limit that the parts of a lab make, also after they have closed', async () => {
-  const made = vi.spyOn(UnaskedDrops.prototype, 'counters')
+  const made = vi.spyOn(UnintendedDrops.prototype, 'counters')
   onTestFinished(() => made.mockRestore())
   const text = `{version: 1, name: lab, ethernet: true, expect: [memory, overrun, cap, skipped],
     links: [{endpoints: [a, b], impair: {rate: 1mbit}}],

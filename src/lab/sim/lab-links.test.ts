@@ -7,7 +7,7 @@ import { FEATURES } from '../../entry/features.ts'
 import { parseLab } from '../../entry/lab.ts'
 import { exponential } from '../../node/flows/schedule.ts'
 import { Prng, seedOf } from '../../stack/base/prng.ts'
-import { planOf } from '../file/events/workload-plan.ts'
+import { planWorkload } from '../file/events/workload-plan.ts'
 import { LINK_LINES_MAX, linkLines } from '../flows/link-sums.ts'
 import { MeasuredPeriod } from '../flows/measured-period.ts'
 import { simulateLab } from './lab.ts'
@@ -36,7 +36,7 @@ describe('sim/lab-links', () => {
   it('Poisson datagrams at a load of 90 % wait as in M/D/1', async () => {
     const lab = labOf(pair('rate: 8mbit'), `at 0s: ${datagrams(900, 'spacing=poisson for=10s')}`)
     const meanWaitMs = (seconds: number): number => {
-      const random = new Prng(seedOf(planOf(lab.events![0]!, lab).schedule.seed, 'datagrams 0'))
+      const random = new Prng(seedOf(planWorkload(lab.events![0]!, lab).schedule.seed, 'datagrams 0'))
       let [atUs, freeUs, sumUs, count] = [0, 0, 0, 0]
       for (; ; count++) {
         atUs += exponential(random, 1e6 / 900)

@@ -10,7 +10,7 @@ import { Player, type Plays } from '../player/player.ts'
 export class LabLinks extends Player {
   override readonly order = 25
   /** Ending the other players takes virtual time. */
-  override readonly endingTurn = -1
+  override readonly endOrder = -1
   readonly plays: Plays = {}
   readonly period = new MeasuredPeriod<ProcessUse[]>({
     begin: fromUs => this.begin(fromUs),
@@ -24,7 +24,7 @@ export class LabLinks extends Player {
 
   override started({ name, runtime }: NodeHost): void {
     this.stacks.set(name, runtime)
-    if (this.meters.has(name)) this.meters.get(name)!.follow(runtime)
+    if (this.meters.has(name)) this.meters.get(name)!.attach(runtime)
     else if (this.fromUs !== null) this.measure(name, this.fromUs)
   }
 

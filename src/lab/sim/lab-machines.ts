@@ -6,32 +6,29 @@ import type { Random } from '../../stack/base/prng.ts'
 import { readTimeMs } from '../file/events/events.ts'
 import { Player, type Plays } from '../player/player.ts'
 import type { LabEvent } from '../topology/topology.ts'
+import type { CoreStage } from './core-stage.ts'
+import type { DiskImage } from './disk-image.ts'
 import type { VirtualMachine } from './machine.ts'
-import type { Platter } from './platter.ts'
-import type { WholeStage } from './whole-stage.ts'
 
-export async function diskOfKilled(
-  { lab, world }: WholeStage,
-  name: string,
-): Promise<VirtualMachine['disk']> {
+export async function diskOfKilled({ lab, world }: CoreStage, name: string): Promise<VirtualMachine['disk']> {
   await lab.killNode(name)
   return world.machine(name).disk
 }
 
-export class LabMachines extends Player<WholeStage> {
+export class LabMachines extends Player<CoreStage> {
   readonly plays: Plays = {
     clock: event => {
       skewClock(this.machineOf(event), event.options)
       if ('speed' in event.options) this.stage.lab.noteSkew(event.targets[0]!)
     },
-    disk: event => spoilDisk(this.machineOf(event), event.options, this.stage.random),
+    disk: event => setDiskFault(this.machineOf(event), event.options, this.stage.random),
     'power-off': async ({ targets }) => (await diskOfKilled(this.stage, targets[0]!)).losePower(),
     backup: event => this.backups.set(event.targets[0]!, this.machineOf(event).disk.platter.copy()),
     restore: ({ targets }) => this.restore(targets[0]!),
     reload: event => this.reload(event),
   }
   /** Backups of disks, by node. */
-  private readonly backups = new Map<string, Platter>()
+  private readonly backups = new Map<string, DiskImage>()
 
   private machineOf({ targets }: LabEvent): VirtualMachine {
     return this.world.machine(targets[0]!)
@@ -72,7 +69,7 @@ function signedMs(text: string): number {
 }
 
 /** Without options the disk is healthy again. @param random - decides which operations fail */
-export function spoilDisk({ disk }: VirtualMachine, options: LabEvent['options'], random: Random): void {
+export function setDiskFault({ disk }: VirtualMachine, options: LabEvent['options'], random: Random): void {
   const { settings, platter } = disk
   const share = Number.parseFloat(options['error'] ?? '0') / 100
   const stallMs = readTimeMs(options['stall'] ?? '0s')!

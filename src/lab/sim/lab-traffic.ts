@@ -11,15 +11,15 @@ import { RequestTally } from '../player/request-tally.ts'
 import {
   type Companion,
   type LabRequests,
+  parseTimeoutMs,
   type Requester,
   type TrafficReport,
-  timeoutOf,
   trafficReport,
 } from '../player/requests.ts'
 import type { LabEvent } from '../topology/topology.ts'
-import type { WholeStage } from './whole-stage.ts'
+import type { CoreStage } from './core-stage.ts'
 
-const EVERY = '1s'
+const DEFAULT_INTERVAL = '1s'
 const PING_BYTES = 56
 /** Time between two looks for late answers at the end of a run, in ms. */
 const POLL_MS = 100
@@ -52,7 +52,7 @@ class Flow {
   /** The time at which its `for=` ends, in ms; null without one, and after it. */
   endsMs: number | null = null
   readonly requester: Requester
-  private readonly stage: WholeStage
+  private readonly stage: CoreStage
   private sent = 0
   /** The requests that were answered, or whose timeout has passed. */
   private ended = 0
@@ -60,7 +60,7 @@ class Flow {
   private wasAnswered: boolean | null = null
 
   constructor(
-    stage: WholeStage,
+    stage: CoreStage,
     kind: string,
     from: string,
     to: string,
@@ -78,18 +78,18 @@ class Flow {
   async ask(): Promise<void> {
     const { lab, world } = this.stage
     if (!lab.isRunning(this.from)) return
-    const beganMs = world.nowMs
+    const startMs = world.nowMs
     const number = ++this.sent
-    this.tally.ask(number, beganMs)
-    const fate = await this.requester.ask(lab.node(this.from), number, ms =>
+    this.tally.ask(number, startMs)
+    const outcome = await this.requester.ask(lab.node(this.from), number, ms =>
       this.tally.answer(number, ms, true),
     )
-    const isAnswered = fate === 'answered'
+    const isAnswered = outcome === 'answered'
     if (isAnswered !== this.wasAnswered) this.onChange?.(isAnswered)
     this.wasAnswered = isAnswered
     this.ended++
-    if (isAnswered) this.tally.answer(number, world.nowMs - beganMs, false)
-    else if (fate === 'failed') this.tally.fail(number)
+    if (isAnswered) this.tally.answer(number, world.nowMs - startMs, false)
+    else if (outcome === 'failed') this.tally.recordFailure(number)
   }
 
   /** True while its last requests wait for their answers. A flow without an end is busy until its first result. */
@@ -103,9 +103,9 @@ class Flow {
   }
 }
 
-export class LabTraffic extends Player<WholeStage> implements LabRequests {
+export class LabTraffic extends Player<CoreStage> implements LabRequests {
   override readonly order = 10
-  override readonly endingTurn = 2
+  override readonly endOrder = 2
   readonly plays: Plays = {
     ping: event => this.begin('ping', event),
     'stop-ping': event => this.stop('ping', event),
@@ -113,20 +113,20 @@ export class LabTraffic extends Player<WholeStage> implements LabRequests {
   readonly kinds = new Map([['ping', pinger]])
   private readonly flows = new Map<Flow, LabFlow>()
   /** The flows that events began. */
-  private readonly ordered = new Set<Flow>()
-  private readonly asked = new Set<Promise<void>>()
+  private readonly eventFlows = new Set<Flow>()
+  private readonly pending = new Set<Promise<void>>()
   private readonly companions: Companion[] = []
   private ended = false
 
   /** Makes each node send all kinds of requests to all its neighbours. */
-  betweenNeighbours(): void {
+  startBetweenNeighbours(): void {
     for (const [from, to] of this.neighbours())
       for (const kind of this.kinds.keys()) this.repeat(this.flow(kind, from, to))
   }
 
   private flow(kind: string, from: string, to: string, options: LabEvent['options'] = {}): Flow {
-    const requester = this.kinds.get(kind)!(options['at'] ?? this.addressOf(to), timeoutOf(options))
-    return new Flow(this.stage, kind, from, to, requester, timeoutOf(options))
+    const requester = this.kinds.get(kind)!(options['at'] ?? this.addressOf(to), parseTimeoutMs(options))
+    return new Flow(this.stage, kind, from, to, requester, parseTimeoutMs(options))
   }
 
   private neighbours(): (readonly [from: string, to: string])[] {
@@ -136,18 +136,18 @@ export class LabTraffic extends Player<WholeStage> implements LabRequests {
   }
 
   /** Makes each node ping all its neighbours. @returns the pairs that got no reply */
-  async silence(): Promise<string[]> {
+  async findUnreachable(): Promise<string[]> {
     const flows = this.neighbours().map(([from, to]) => this.flow('ping', from, to))
     await Promise.all(flows.map(flow => flow.ask()))
     const isSilent = ({ tally }: Flow): boolean => tally.times.count === tally.late
     const { count, everyMs, timeout } = RETRIES
     const missed = flows.filter(isSilent).map(({ from, to }) => this.flow('ping', from, to, { timeout }))
-    const asked: Promise<void>[] = []
+    const requests: Promise<void>[] = []
     for (let i = 0; i < count && missed.some(isSilent); i++) {
-      for (const flow of missed.filter(isSilent)) asked.push(flow.ask())
+      for (const flow of missed.filter(isSilent)) requests.push(flow.ask())
       await this.world.delay(everyMs)
     }
-    await Promise.all(asked)
+    await Promise.all(requests)
     return missed.filter(isSilent).map(({ from, to }) => `${from} to ${to}`)
   }
 
@@ -157,7 +157,7 @@ export class LabTraffic extends Player<WholeStage> implements LabRequests {
     if (forMs !== undefined) flow.endsMs = atMs + forMs
     // Other requests have marks of their own.
     if (kind === 'ping') flow.onChange = isAnswered => this.lab.watch.find(pingFinding(from, to, isAnswered))
-    this.ordered.add(flow)
+    this.eventFlows.add(flow)
     this.repeat(flow, options)
   }
 
@@ -179,51 +179,51 @@ export class LabTraffic extends Player<WholeStage> implements LabRequests {
     }
   }
 
-  private repeat(flow: Flow, { every = EVERY, name }: LabEvent['options'] = {}): void {
+  private repeat(flow: Flow, { every = DEFAULT_INTERVAL, name }: LabEvent['options'] = {}): void {
     this.flows.set(flow, this.stage.flowNames.take(flow.from, flow.to, name))
     const everyMs = readTimeMs(every)!
-    const beganMs = this.world.nowMs
-    if (flow.kind === 'ping') flow.onStop = this.stage.links.period.open('pings', beganMs * 1_000)
+    const startMs = this.world.nowMs
+    if (flow.kind === 'ping') flow.onStop = this.stage.links.period.open('pings', startMs * 1_000)
     let count = 0
     const next = (): void => {
       if (this.ended || flow.isStopped) return
-      const asked = flow.ask()
-      this.asked.add(asked)
-      void asked.then(() => this.asked.delete(asked))
-      this.world.at(beganMs + ++count * everyMs, next)
+      const request = flow.ask()
+      this.pending.add(request)
+      void request.then(() => this.pending.delete(request))
+      this.world.at(startMs + ++count * everyMs, next)
     }
     next()
   }
 
   /** Starts a program, and ends it with the requests. */
-  accompany(program: Companion): void {
+  addCompanion(program: Companion): void {
     this.companions.push(program)
-    this.asked.add(program.run())
+    this.pending.add(program.run())
   }
 
   override isBusy(): boolean {
-    return [...this.ordered].some(flow => flow.isBusy && !this.world.machine(flow.from).isPaused)
+    return [...this.eventFlows].some(flow => flow.isBusy && !this.world.machine(flow.from).isPaused)
   }
 
   /** Stops sending requests, and waits for the pending ones and for late answers. */
   override async end(): Promise<void> {
     this.ended = true
     await Promise.all(this.companions.map(program => program.end()))
-    await Promise.all(this.asked)
-    for (const { tally, from } of this.ordered)
+    await Promise.all(this.pending)
+    for (const { tally, from } of this.eventFlows)
       while (this.stage.lab.isRunning(from) && this.world.nowMs < tally.waitsUntilMs)
         await this.world.delay(POLL_MS)
     for (const { requester } of this.flows.keys()) requester.close?.()
   }
 
   override summary(): ResultLine[] {
-    return [...this.ordered].map(flow => trafficLine(flow.report(this.flows.get(flow)!)))
+    return [...this.eventFlows].map(flow => trafficLine(flow.report(this.flows.get(flow)!)))
   }
 
   override report(): Pick<RunReports, 'traffic'> {
     // The requests between neighbours are no measurement that the file asked for, so they cannot fail.
     const traffic = [...this.flows].map(([flow, named]) =>
-      this.ordered.has(flow) ? flow.report(named) : { ...flow.report(named), failed: null },
+      this.eventFlows.has(flow) ? flow.report(named) : { ...flow.report(named), failed: null },
     )
     return { traffic }
   }

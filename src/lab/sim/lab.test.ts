@@ -7,7 +7,7 @@ import { ETHERNET_LAB } from '../../../test/support/lab/ethernet-lab.ts'
 import { FEATURES } from '../../entry/features.ts'
 import { parseLab } from '../../entry/lab.ts'
 import { withSite } from '../inproc/inproc-foreground.ts'
-import { askLab } from '../inproc/lab-client.ts'
+import { queryLab } from '../inproc/lab-client.ts'
 import { LabDirectory } from '../state/lab-directory.ts'
 import { simulateLab } from './lab.ts'
 
@@ -111,12 +111,12 @@ describe('sim/lab', () => {
     const end = new AbortController()
     const ask = async (): Promise<void> => {
       const directory = new LabDirectory('x', state)
-      expect(await askLab(directory)).toMatchObject({ down: [] })
-      expect(await askLab(directory, 'cut b--a')).toMatchObject({ down: ['a--b'] })
-      await expect(askLab(directory, 'cut a--c')).rejects.toThrow('there is no link "a--c"')
+      expect(await queryLab(directory)).toMatchObject({ down: [] })
+      expect(await queryLab(directory, 'cut b--a')).toMatchObject({ down: ['a--b'] })
+      await expect(queryLab(directory, 'cut a--c')).rejects.toThrow('there is no link "a--c"')
       // Its peers are told, which takes some virtual time.
       for (const what of ['join a--b', 'stop a', 'start a', 'impair a--b delay=3ms'])
-        await askLab(directory, what)
+        await queryLab(directory, what)
       end.abort()
     }
     try {

@@ -15,15 +15,15 @@ import { arenaBytes } from '../file/arena-sizes.ts'
 import { rulesOf } from '../file/events/actions.ts'
 import type { FaultState } from '../file/events/differences.ts'
 import { eventText, optionTexts, readEvent } from '../file/events/events.ts'
-import { endingEvents } from '../file/events/plain-events.ts'
-import { planOf, withTwinNumber, workloadMs } from '../file/events/workload-plan.ts'
+import { undoEvents } from '../file/events/plain-events.ts'
+import { numberDuplicate, planWorkload, workloadMs } from '../file/events/workload-plan.ts'
 import { OVERTIME_MS } from '../flows/iperf-plan.ts'
 import type { RunReports } from '../flows/played-workloads.ts'
 import type { LabSite } from '../inproc/inproc-foreground.ts'
 import { InprocLab } from '../inproc/inproc-lab.ts'
 import type { LiveLab } from '../inproc/lab-port.ts'
 import { LabWatch } from '../inproc/lab-watch.ts'
-import type { InprocPlace } from '../inproc/node-place.ts'
+import type { InprocPlace } from '../inproc/node-runner.ts'
 import type { WireStatus } from '../inproc/wire-faults.ts'
 import { type InprocCertifier, labHooks } from '../lab-feature.ts'
 import { FlowNames } from '../player/flow-names.ts'
@@ -31,6 +31,7 @@ import { type Player, type StoredFiles, timed } from '../player/player.ts'
 import { refuseIgnored } from '../topology/ignored.ts'
 import type { LabEvent, LabNode, Topology } from '../topology/topology.ts'
 import { reserveArenas } from './arenas.ts'
+import type { CoreStage } from './core-stage.ts'
 import { LabFindings } from './lab-findings.ts'
 import { LabFlows } from './lab-flows.ts'
 import { LabLinks } from './lab-links.ts'
@@ -38,7 +39,6 @@ import { diskOfKilled, LabMachines } from './lab-machines.ts'
 import { keepPace } from './lab-pace.ts'
 import { LabTraffic } from './lab-traffic.ts'
 import { START_WALL_MS } from './machine.ts'
-import type { WholeStage } from './whole-stage.ts'
 import { World } from './world.ts'
 
 export interface SimulationOptions {
@@ -82,7 +82,7 @@ export interface SimulationReport extends RunReports {
 /** Time that a run goes on after its last event, in ms. */
 const AFTER_LAST_MS = 5_000
 /** Step by which a run is lengthened while a workload is busy, in ms. */
-const LONGER_MS = 1_000
+const EXTENSION_MS = 1_000
 /**
  * Services left out of simulations. They need the host's files and Node's streams, whose ordering differs between
  * versions.
@@ -121,7 +121,7 @@ export async function simulateLab<Own = unknown>(
 }
 
 /** Adapts a node for simulation. */
-function simulated(features: Features, node: LabNode): LabNode {
+function adaptForSimulation(features: Features, node: LabNode): LabNode {
   if (node.kind === 'switch') return node
   const services = { ...node.services }
   for (const name of notSimulated(features)) delete services[name]
@@ -166,7 +166,7 @@ export interface SimulatedLabContext {
 }
 
 /** A started lab, initially at time zero. */
-export class Simulation implements LiveLab, WholeStage {
+export class Simulation implements LiveLab, CoreStage {
   readonly features: Features
   topology: Topology
   readonly world: World
@@ -183,14 +183,14 @@ export class Simulation implements LiveLab, WholeStage {
   /** The file's events, in the order of their times. */
   private readonly events: LabEvent[]
   /** Queued commands, which run once the world is idle. */
-  private readonly asked: (() => Promise<void>)[] = []
+  private readonly commandQueue: (() => Promise<void>)[] = []
   private readonly commands: string[] = []
   /** The events `flows` among the commands. */
-  private readonly askedFlows: LabEvent[] = []
+  private readonly commandFlows: LabEvent[] = []
   /** The time at which the last `timeout=` of the flows played so far is over, in ms. */
   private timeoutsEndMs = 0
   private ending = false
-  private hasStoodStill = false
+  private wasFrozen = false
   readonly random: Random
   private readonly mayPlay: (event: LabEvent) => boolean
   private readonly rules: VerdictRules
@@ -213,14 +213,14 @@ export class Simulation implements LiveLab, WholeStage {
 
   private beginTraffic(): void {
     if (!this.events.some(({ action }) => rulesOf(this.features, action).isProgram))
-      this.traffic.betweenNeighbours()
+      this.traffic.startBetweenNeighbours()
   }
 
   private constructor(
     features: Features,
     topology: Topology,
     { world, say, mayPlay = () => true, rules }: SimulatedLabContext,
-    players: readonly (new (stage: WholeStage) => Player)[],
+    players: readonly (new (stage: CoreStage) => Player)[],
   ) {
     this.features = features
     this.mayPlay = mayPlay
@@ -228,7 +228,7 @@ export class Simulation implements LiveLab, WholeStage {
     this.say = say
     // At the end all nodes are stopped one after the other: what they log then is not worth reporting.
     this.world = world ?? loggingWorld(features, topology.seed, text => void (this.ending || say(text)))
-    this.topology = { ...topology, nodes: topology.nodes.map(node => simulated(features, node)) }
+    this.topology = { ...topology, nodes: topology.nodes.map(node => adaptForSimulation(features, node)) }
     this.addMachines()
     this.random = new Prng(~this.world.seed)
     this.events = [...(topology.events ?? [])].sort((a, b) => a.atMs - b.atMs)
@@ -241,17 +241,17 @@ export class Simulation implements LiveLab, WholeStage {
   private async startNodes(options: SimulatedLabContext): Promise<void> {
     const { world, say, topology, players } = this
     const { sockets, onStarted, watch = new LabWatch(topology) } = options
-    const place: InprocPlace = {
-      start: async (config, onCreated, onLife) => {
+    const context: InprocPlace = {
+      start: async (config, onCreated, onIncarnation) => {
         let isGreeted = false
         const greet = (node: Node): void => {
           isGreeted = true
           for (const player of players) player.started?.(node)
           onStarted?.(node)
         }
-        const greetIncarnation: typeof onLife = incarnation => {
+        const greetIncarnation: typeof onIncarnation = incarnation => {
           greet(incarnation)
-          return onLife?.(incarnation)
+          return onIncarnation?.(incarnation)
         }
         const node = await world.start(config, greetIncarnation, onCreated)
         if (!isGreeted) greet(node)
@@ -271,12 +271,12 @@ export class Simulation implements LiveLab, WholeStage {
     reserveArenas(topology.nodes.map(({ name }) => arenaBytes(topology, name)))
     this.lab = await (options.labClass ?? InprocLab).open(this.features, topology, {
       say,
-      place,
+      place: context,
       watch,
       ...(sockets && { sockets }),
     })
     this.findings = new LabFindings(watch, players, () => world.verdict(), this.rules)
-    world.onRest = () => {
+    world.onIdle = () => {
       this.findings.poll()
       watch.report()
     }
@@ -286,7 +286,7 @@ export class Simulation implements LiveLab, WholeStage {
   get lastMs(): number {
     const lasts = (event: LabEvent): number =>
       event.action === 'flows'
-        ? workloadMs(planOf(event, this.topology))
+        ? workloadMs(planWorkload(event, this.topology))
         : (event.forMs ?? rulesOf(this.features, event.action).lastsMs ?? 0)
     return Math.max(0, ...this.events.map(event => event.atMs + lasts(event)))
   }
@@ -315,23 +315,23 @@ export class Simulation implements LiveLab, WholeStage {
     return this.lab.faultState()
   }
 
-  happen(what: string): Promise<void> {
-    if (this.ending || this.hasStoodStill)
+  happen(text: string): Promise<void> {
+    if (this.ending || this.wasFrozen)
       throw new StackError('ERR_BUSY', `the lab ${this.topology.name} is ending`)
     return new Promise((resolve, reject) => {
-      this.asked.push(() => this.command(what).then(resolve, reject))
+      this.commandQueue.push(() => this.command(text).then(resolve, reject))
     })
   }
 
-  private async command(what: string): Promise<void> {
+  private async command(text: string): Promise<void> {
     // Round up to a whole millisecond, as in a lab file: the previous command may have advanced the clock.
     await this.runTo(Math.ceil(this.world.nowMs))
     const when = `at ${this.world.nowMs}ms`
-    const earlier = [...(this.topology.events ?? []), ...this.askedFlows]
-    const event = withTwinNumber(readEvent(this.features, when, what, this.topology), earlier)
+    const earlier = [...(this.topology.events ?? []), ...this.commandFlows]
+    const event = numberDuplicate(readEvent(this.features, when, text, this.topology), earlier)
     await this.play(event)
-    if (event.action === 'flows') this.askedFlows.push(event)
-    this.commands.push(`${when}: ${what.replace(/ traceData=\S+/, '')}`)
+    if (event.action === 'flows') this.commandFlows.push(event)
+    this.commands.push(`${when}: ${text.replace(/ traceData=\S+/, '')}`)
   }
 
   /** Plays all events of the file up to `ms`. */
@@ -358,8 +358,8 @@ export class Simulation implements LiveLab, WholeStage {
     const { lastMs } = this
     let ms = lastMs + AFTER_LAST_MS
     await runTo(ms)
-    while (this.waitsAt(ms, lastMs)) {
-      ms += LONGER_MS
+    while (this.continuesAt(ms, lastMs)) {
+      ms += EXTENSION_MS
       await runTo(ms)
     }
   }
@@ -367,12 +367,12 @@ export class Simulation implements LiveLab, WholeStage {
   /** Goes on until the workloads have ended, for {@link OVERTIME_MS} past their time at most. */
   async runWorkloads(): Promise<void> {
     const { world } = this
-    const beganMs = world.nowMs
-    while (this.waitsAt(world.nowMs, beganMs)) await world.run(LONGER_MS)
+    const startMs = world.nowMs
+    while (this.continuesAt(world.nowMs, startMs)) await world.run(EXTENSION_MS)
   }
 
   /** Decides if a run goes on at `ms`. It says so if it gives up on a workload. */
-  private waitsAt(ms: number, lastMs: number): boolean {
+  private continuesAt(ms: number, lastMs: number): boolean {
     if (!this.players.some(player => player.isBusy())) return false
     if (ms < Math.max(lastMs, this.timeoutsEndMs) + OVERTIME_MS) return true
     this.world.deviations.note({
@@ -393,19 +393,19 @@ export class Simulation implements LiveLab, WholeStage {
    */
   async runAt({ secondsPerSecond, signal }: Omit<SimPace, 'site'>, endMs: number): Promise<void> {
     this.pace = secondsPerSecond
-    await keepPace(this, endMs, signal, () => this.obey())
+    await keepPace(this, endMs, signal, () => this.runCommands())
     this.ending = true
-    await this.obey()
+    await this.runCommands()
     await this.runTo(Math.ceil(this.world.nowMs / 1_000) * 1_000)
   }
 
   /** Runs commands without advancing the time, until the signal aborts. Later commands are refused. */
-  async standStill(signal: AbortSignal): Promise<void> {
+  async runFrozen(signal: AbortSignal): Promise<void> {
     this.pace = 0
-    await keepPace(this, Number.POSITIVE_INFINITY, signal, () => this.obey())
+    await keepPace(this, Number.POSITIVE_INFINITY, signal, () => this.runCommands())
     this.pace = null
-    this.hasStoodStill = true
-    await this.obey()
+    this.wasFrozen = true
+    await this.runCommands()
   }
 
   /** Gives a lab that was started with `isHeld` its events, in place of the file's. Their times count from now. */
@@ -418,8 +418,8 @@ export class Simulation implements LiveLab, WholeStage {
     this.beginTraffic()
   }
 
-  private async obey(): Promise<void> {
-    for (const act of this.asked.splice(0)) await act()
+  private async runCommands(): Promise<void> {
+    for (const act of this.commandQueue.splice(0)) await act()
   }
 
   private async play(event: LabEvent): Promise<void> {
@@ -430,11 +430,11 @@ export class Simulation implements LiveLab, WholeStage {
       (action === 'clock' || action === 'disk') && values.length === 0 ? ['is healthy again'] : values
     this.say(timed(this.world, [action, ...targets, ...end].join(' ')))
     if (action === 'flows') {
-      const plan = planOf(event, this.topology)
+      const plan = planWorkload(event, this.topology)
       this.timeoutsEndMs = Math.max(this.timeoutsEndMs, event.atMs + workloadMs(plan) + plan.timeoutMs)
     }
     await this.lab.perform(event, plain => this.playPlain(plain))
-    for (const ending of endingEvents(this.features, event, this.topology)) this.plan(ending)
+    for (const ending of undoEvents(this.features, event, this.topology)) this.plan(ending)
   }
 
   playPlain(event: LabEvent): unknown {
@@ -462,12 +462,12 @@ export class Simulation implements LiveLab, WholeStage {
 
   /** Adds an event to those of the file. */
   plan(event: LabEvent): void {
-    const later = this.events.findIndex(({ atMs }) => atMs > event.atMs)
-    this.events.splice(later === -1 ? this.events.length : later, 0, event)
+    const nextIndex = this.events.findIndex(({ atMs }) => atMs > event.atMs)
+    this.events.splice(nextIndex === -1 ? this.events.length : nextIndex, 0, event)
   }
 
   /** Undoes all faults that do not end by themselves. @throws StackError if a node fails to start */
-  async mend(): Promise<void> {
+  async repair(): Promise<void> {
     const { lab, world, topology } = this
     lab.setPartition(null)
     for (const link of lab.linkStatus().down) lab.setLink(link, 'up')
@@ -485,14 +485,14 @@ export class Simulation implements LiveLab, WholeStage {
     const { lastMs } = this
     const concludeAt = (ms: number): void =>
       this.world.at(ms, () => {
-        if (this.waitsAt(ms, lastMs)) concludeAt(ms + LONGER_MS)
-        else void this.ask().then(() => this.findings.conclude())
+        if (this.continuesAt(ms, lastMs)) concludeAt(ms + EXTENSION_MS)
+        else void this.collect().then(() => this.findings.conclude())
       })
     concludeAt(lastMs + AFTER_LAST_MS)
   }
 
-  private ask(): Promise<unknown> {
-    return Promise.all(this.players.map(player => player.ask?.()))
+  private collect(): Promise<unknown> {
+    return Promise.all(this.players.map(player => player.collect?.()))
   }
 
   /** @throws VerdictError `ERR_MODULE_FAULT` if a user's code has failed, `ERR_DEVIATION` for other failures */
@@ -502,8 +502,8 @@ export class Simulation implements LiveLab, WholeStage {
     for (const { name } of this.topology.nodes) world.machine(name).isPaused = false
     for (const player of players) await world.until(Promise.resolve(player.finish?.()))
     const seconds = Math.round(world.nowMs) / 1_000
-    await world.until(this.ask())
-    for (const player of players.toSorted((a, b) => a.endingTurn - b.endingTurn)) {
+    await world.until(this.collect())
+    for (const player of players.toSorted((a, b) => a.endOrder - b.endOrder)) {
       const ended = player.end?.()
       if (ended !== undefined) await world.until(ended)
     }

@@ -2,12 +2,12 @@ import { describe, expect, it } from 'vitest'
 import { World } from '../../entry/sim.ts'
 import { after, seconds } from '../../stack/base/time.ts'
 import { Timer } from '../../stack/base/timers.ts'
-import { timersOf } from '../../stack/machine/timers.ts'
+import { createTimers } from '../../stack/machine/timers.ts'
 
 /** What a program on a machine notes every second of its clock. */
 function ticking(world: World): number[] {
   const machine = world.machine('n1')
-  const timers = timersOf(machine)
+  const timers = createTimers(machine)
   const noted: number[] = []
   const timer = new Timer(() => {
     noted.push(world.nowMs)

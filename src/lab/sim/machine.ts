@@ -21,14 +21,14 @@ export class VirtualTime implements Clock {
   private readonly alarms = new Timers(() => {})
   /** Those from `done` to `queued` wait. The array keeps its length, since V8 frees the memory of an emptied one. */
   private readonly tasks: ((() => void) | null)[] = []
-  private readonly resting: (() => void)[] = []
+  private readonly idleWaiters: (() => void)[] = []
   /** Work that waits for its turn to hold the time. */
   private readonly holds: (() => void)[] = []
   /** The machine whose work on the host keeps time from passing. */
   holder: { isHolding(): boolean } | null = null
   private done = 0
   private queued = 0
-  private lives = 0
+  private incarnations = 0
 
   now(): Instant {
     return this.clock.now()
@@ -41,7 +41,7 @@ export class VirtualTime implements Clock {
 
   /** Returns the incarnation number for the next start of a node. */
   nextIncarnation(): number {
-    return ++this.lives
+    return ++this.incarnations
   }
 
   push(task: () => void): void {
@@ -59,8 +59,8 @@ export class VirtualTime implements Clock {
     this.alarms.arm(alarm, instant(Math.ceil(at)))
   }
 
-  atRest(): Promise<void> {
-    return new Promise(resolve => this.resting.push(resolve))
+  whenIdle(): Promise<void> {
+    return new Promise(resolve => this.idleWaiters.push(resolve))
   }
 
   get isHeld(): boolean {
@@ -78,7 +78,7 @@ export class VirtualTime implements Clock {
       this.done = this.queued = 0
       const now = this.now()
       if (this.alarms.isDue(now)) this.alarms.expire(now)
-      else if (this.resting.length > 0) this.resting.shift()!()
+      else if (this.idleWaiters.length > 0) this.idleWaiters.shift()!()
       else if (this.holds.length > 0 && !this.isHeld) this.holds.shift()!()
       else return false
       return true
@@ -106,25 +106,25 @@ export class VirtualTime implements Clock {
  */
 class MachineTime implements Clock {
   private readonly world: VirtualTime
-  private readonly alarms = new Timers(() => this.follow())
+  private readonly alarms = new Timers(() => this.scheduleWakeUp())
   private readonly next = new Timer(() => {
     if (this.held !== null) return
     this.alarms.expire(this.now())
-    this.follow()
+    this.scheduleWakeUp()
   })
   /** When the clock's speed was last set, in world time and in the machine's own time. */
-  private since: Instant
-  private own: Instant
+  private baseWorldTime: Instant
+  private baseLocalTime: Instant
   private rate = 1
   private held: (() => void)[] | null = null
 
   constructor(world: VirtualTime) {
     this.world = world
-    this.since = this.own = world.now()
+    this.baseWorldTime = this.baseLocalTime = world.now()
   }
 
   now(): Instant {
-    const { since, own, rate } = this
+    const { baseWorldTime: since, baseLocalTime: own, rate } = this
     return instant(own + Math.floor((this.world.now() - since) * rate))
   }
 
@@ -133,10 +133,10 @@ class MachineTime implements Clock {
   }
 
   set speed(rate: number) {
-    this.own = this.now()
-    this.since = this.world.now()
+    this.baseLocalTime = this.now()
+    this.baseWorldTime = this.world.now()
     this.rate = rate
-    this.follow()
+    this.scheduleWakeUp()
   }
 
   get isPaused(): boolean {
@@ -148,7 +148,7 @@ class MachineTime implements Clock {
     const { held } = this
     this.held = isPaused ? [] : null
     for (const task of held ?? []) this.world.push(task)
-    this.follow()
+    this.scheduleWakeUp()
   }
 
   get hasHeldWork(): boolean {
@@ -171,12 +171,13 @@ class MachineTime implements Clock {
   }
 
   /** Schedules a wake-up for the earliest alarm. A cancelled alarm causes a harmless extra wake-up. */
-  private follow(): void {
+  private scheduleWakeUp(): void {
     const due = this.alarms.pollAt()
     if (due === null || this.held !== null) return
-    const inUs = Math.ceil((due - this.own) / this.rate)
+    const inUs = Math.ceil((due - this.baseLocalTime) / this.rate)
     // Advance by at least 1 µs, so that rounding cannot keep the wake-up early forever.
-    const at = this.now() >= due ? this.world.now() : Math.max(this.since + inUs, this.world.now() + 1)
+    const at =
+      this.now() >= due ? this.world.now() : Math.max(this.baseWorldTime + inUs, this.world.now() + 1)
     this.world.arm(this.next, instant(at))
   }
 }
@@ -274,7 +275,7 @@ export class VirtualMachine implements Machine {
 
   /** @internal */
   atRest(): Promise<void> {
-    return this.world.atRest()
+    return this.world.whenIdle()
   }
 
   /** @internal */

@@ -9,7 +9,7 @@ import { type LabLink, nodeIndex, type Topology } from '../topology/topology.ts'
 const PEAK_US = 20_000
 
 /** @returns bits per second; 0 without a limit */
-function rateOf(impair: object | null): number {
+function rateLimit(impair: object | null): number {
   const { rate, traceData } = parseImpairOptions(impair).out
   return traceData?.peakRate(PEAK_US) ?? rate
 }
@@ -23,7 +23,7 @@ function rateOf(impair: object | null): number {
 export function pathRate(topology: Topology, now: readonly LabLink[], from: string, to: string): number {
   const rateOver = ({ link, from: { node } }: Hop): number => {
     const current = now.find(({ name }) => name === link.name) ?? link
-    const later = (topology.events ?? [])
+    const futureRates = (topology.events ?? [])
       .filter(({ action, targets }) => action === 'impair' && targets[0] === link.name)
       .filter(({ options }) => (options['from'] ?? node) === node)
       .map(({ options: { rate, preset, traceData } }) => ({
@@ -31,7 +31,9 @@ export function pathRate(topology: Topology, now: readonly LabLink[], from: stri
         preset: preset || undefined,
         traceData: traceData || undefined,
       }))
-    return Math.max(...[impairOf(link, node), impairOf(current, node), ...later].map(rateOf)) || Infinity
+    return (
+      Math.max(...[impairOf(link, node), impairOf(current, node), ...futureRates].map(rateLimit)) || Infinity
+    )
   }
   const rate = topology.multipath
     ? sharedRate(topology, from, to, rateOver)

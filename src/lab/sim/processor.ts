@@ -14,7 +14,7 @@ export class VirtualProcessor {
   packetUs = 0
   private readonly machine: Pick<Machine, 'clock' | 'setAlarm'>
   /** Total work submitted, in µs, and the time at which all of it will be done. */
-  private askedUs = 0
+  private submittedUs = 0
   private freeAt = 0
   /** Links with a pending packet, and whether its processing is finished. */
   private readonly links = new Map<AnyQueue, boolean>()
@@ -25,7 +25,7 @@ export class VirtualProcessor {
 
   /** Busy time since the start, in µs. */
   get busyUs(): number {
-    return this.askedUs - Math.max(0, this.freeAt - this.machine.clock.now())
+    return this.submittedUs - Math.max(0, this.freeAt - this.machine.clock.now())
   }
 
   /** For programs: resolves after `us` of work, queued behind all earlier work. */
@@ -35,7 +35,7 @@ export class VirtualProcessor {
   }
 
   private after(us: number, callback: () => void): void {
-    this.askedUs += us
+    this.submittedUs += us
     this.freeAt = Math.max(this.freeAt, this.machine.clock.now()) + us
     this.machine.setAlarm(instant(this.freeAt) as Instant, callback)
   }

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
-import { parseSeeds, shardOf } from './seeds.ts'
+import { parseSeeds, selectShard } from './seeds.ts'
 
-const shard = (seeds: string, PUTNEXT_SHARD: string) => shardOf(parseSeeds(seeds, ''), { PUTNEXT_SHARD })
+const shard = (seeds: string, PUTNEXT_SHARD: string) => selectShard(parseSeeds(seeds, ''), { PUTNEXT_SHARD })
 
 it('reads seeds and ranges, also of billions', () => {
   expect([...shard('3-5, 205,1', '')]).toEqual([3, 4, 5, 205, 1])

@@ -11,7 +11,7 @@ function refuse(message: string): never {
   throw new StackError('ERR_BAD_ARGUMENT', message)
 }
 
-function listOf(length: number, at: SeedList['at']): SeedList {
+function createSeedList(length: number, at: SeedList['at']): SeedList {
   return {
     length,
     at,
@@ -35,7 +35,7 @@ export function parseSeeds(text: string, label: string): SeedList {
     return { first: Number(from), count: Number(to) - Number(from) + 1 }
   })
   const length = ranges.reduce((sum, { count }) => sum + count, 0)
-  return listOf(length, index => {
+  return createSeedList(length, index => {
     for (const { first, count } of ranges) {
       if (index < count) return first + index
       index -= count
@@ -55,7 +55,7 @@ export function seedsIn(env: NodeJS.Dict<string>): SeedList | undefined {
  * whole, so that no shard passes without a run.
  * @throws StackError `ERR_BAD_ARGUMENT`
  */
-export function shardOf(seeds: SeedList, env: NodeJS.Dict<string>): SeedList {
+export function selectShard(seeds: SeedList, env: NodeJS.Dict<string>): SeedList {
   const text = env['PUTNEXT_SHARD']?.trim()
   if (!text) return seeds
   const [shard = 0, shards = 0] = /^\d{1,9}\/\d{1,9}$/.test(text) ? text.split('/').map(Number) : []
@@ -63,5 +63,5 @@ export function shardOf(seeds: SeedList, env: NodeJS.Dict<string>): SeedList {
     refuse(`PUTNEXT_SHARD=${text}: write the shard's number and their count, from 1/8 to 8/8 for eight`)
   if (seeds.length < shards) return seeds
   const length = Math.ceil((seeds.length - shard + 1) / shards)
-  return listOf(length, index => seeds.at(shard - 1 + index * shards))
+  return createSeedList(length, index => seeds.at(shard - 1 + index * shards))
 }

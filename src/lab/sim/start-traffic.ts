@@ -29,7 +29,7 @@ const DURATION_MS_MAX = 2_000
 const isSwitch = (topology: Topology, node: string): boolean => nodeOf(topology, node).kind === 'switch'
 
 /** The number of stacks whose broadcasts reach a switch. */
-function stacksAround(topology: Topology, first: string): number {
+function stacksInBroadcastDomain(topology: Topology, first: string): number {
   const found = new Set([first])
   for (const name of found)
     for (const { ends } of isSwitch(topology, name) ? topology.links : [])
@@ -47,17 +47,17 @@ interface Burst {
 function burstAt(topology: Topology, { link, from: { node } }: Hop, links: readonly LinkReport[]): Burst {
   const { rate, limit, queueBytes, queueTime } = parseImpairOptions(impairOf(link, node)).out
   if (rate === 0 || !isSwitch(topology, node)) return { ms: 0, overflows: false }
-  const frames = FRAMES * (stacksAround(topology, node) - 1)
+  const frames = FRAMES * (stacksInBroadcastDomain(topology, node) - 1)
   const hasDrops = links.some(({ name, from, drops }) => name === link.name && from === node && drops > 0)
   const bits = frames * FRAME_BITS
   const queueBits = 8 * queueBytes || (queueTime * rate) / 1e6 || limit * FRAME_BITS
   return { ms: (1_000 * bits) / rate, overflows: hasDrops && 2 * bits >= queueBits }
 }
 
-/** @param place - names the event */
+/** @param location - names the event */
 export function noteStartTraffic(
   note: NoteDeviation,
-  place: string,
+  location: string,
   { each, seconds }: WorkloadFigures,
   { settings }: WorkloadPlan,
   topology: Topology,
@@ -74,7 +74,7 @@ export function noteStartTraffic(
       return bursts.getOrInsertComputed(port, () => burstAt(topology, hop, links))
     })
   }
-  const isHit = ({ from, to, startMs, sizeBytes, completionMs }: FlowResult): boolean => {
+  const isAffected = ({ from, to, startMs, sizeBytes, completionMs }: FlowResult): boolean => {
     const ms = sizeBytes === null ? 1_000 * seconds : (completionMs ?? Number.POSITIVE_INFINITY)
     if (startMs === null || startMs >= START_MS) return false
     if (sizeBytes === null && (settings.warmupUs > 0 || ms > DURATION_MS_MAX)) return false
@@ -84,8 +84,15 @@ export function noteStartTraffic(
         BURSTS_MS.some(atMs => startMs <= atMs + burst.ms && startMs + ms >= atMs),
     )
   }
-  const count = each.filter(isHit).length
+  const count = each.filter(isAffected).length
   if (count === 0 || count < FLOW_SHARE * each.length) return
   const text = "sent into the broadcasts with which all nodes start, at 0 and 20 ms, in a switch's queue"
-  note({ kind: 'cap', place, count, unit: 'flow', text, remedy: 'start the event later, as with "at 1s"' })
+  note({
+    kind: 'cap',
+    place: location,
+    count,
+    unit: 'flow',
+    text,
+    remedy: 'start the event later, as with "at 1s"',
+  })
 }

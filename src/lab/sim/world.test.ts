@@ -58,7 +58,7 @@ describe('sim/world', () => {
     const world = new World()
     const seen: string[] = []
     const note = (what: string) => void seen.push(`${world.nowMs} ${what}`)
-    world.onRest = () => note('rest')
+    world.onIdle = () => note('rest')
     for (const ms of [1, 2, 3])
       world.at(ms, () => {
         process.nextTick(() => queueMicrotask(() => process.nextTick(note, 'tick')))
@@ -75,7 +75,7 @@ describe('sim/world', () => {
     expect(world.nowMs).toBe(3)
     await world.until(
       new Promise<void>(resolve => {
-        world.onRest = () => world.nowMs === 6 && resolve()
+        world.onIdle = () => world.nowMs === 6 && resolve()
       }),
     )
     expect(world.nowMs).toBe(6)

@@ -25,7 +25,7 @@ import { LARGE_SEGMENT_WIRE } from '../file/inproc-wiring.ts'
 import { LabWires } from '../inproc/in-flight.ts'
 import { LabVerdicts } from '../inproc/lab-verdicts.ts'
 import type { LifeListener, LoadSupervisor, Supervisor } from '../lab-feature.ts'
-import { keepArena, takeArena } from './arenas.ts'
+import { recycleArena, takeArena } from './arenas.ts'
 import { START_WALL_MS, VirtualMachine, VirtualTime } from './machine.ts'
 import type { VirtualProcessor } from './processor.ts'
 import { type PacketListener, Trace } from './trace.ts'
@@ -60,7 +60,7 @@ export class World<Made extends Node = Node> {
   /** Steps between yields to the host's event loop, which delivers signals. @internal */
   stepsPerTurn = 4_096
   /** Called whenever time has passed, and all due work has run. It must not change the world. @internal */
-  onRest: (() => void) | null = null
+  onIdle: (() => void) | null = null
   /** The reasons for which users' queues have failed. @internal */
   readonly queueFaults = new Set<string>()
   /** @internal */
@@ -76,10 +76,10 @@ export class World<Made extends Node = Node> {
   )
   private readonly running = new Map<string, Node>()
   /** The supervised nodes, each with its supervisor's mount of the disk. */
-  private readonly kept = new Map<string, { readonly supervisor: Supervisor; readonly disk: Disk }>()
+  private readonly supervised = new Map<string, { readonly supervisor: Supervisor; readonly disk: Disk }>()
   private readonly leaks: string[] = []
   /** The calls of {@link still} in progress. Another loop that moved the clock meanwhile would race with the host. */
-  private readonly standstills = new Set<Promise<void>>()
+  private readonly freezes = new Set<Promise<void>>()
   private readonly onEvent: WorldOptions['onEvent']
   private steps = 0
   private foreignIds = 0
@@ -133,11 +133,11 @@ export class World<Made extends Node = Node> {
 
   private async startNode(
     config: NodeConfig,
-    onLife?: LifeListener,
+    onIncarnation?: LifeListener,
     onCreated?: CreationListener,
   ): Promise<Node> {
     const { name } = config
-    if (this.running.has(name) || this.kept.has(name))
+    if (this.running.has(name) || this.supervised.has(name))
       throw new StackError('ERR_ALREADY', `the node ${name} runs already`)
     const machine = this.machine(name)
     const events = new EventLog(() => machine.wallMs())
@@ -152,7 +152,7 @@ export class World<Made extends Node = Node> {
       this.onEvent?.(name, event)
     })
     const load = supervisorOf(this.features, config)
-    if (load !== undefined) return this.startKept(load, config, events, onLife, noteIncarnation)
+    if (load !== undefined) return this.startSupervised(load, config, events, onIncarnation, noteIncarnation)
     machine.disk.isInstant = true
     const arena = takeArena(config.arena.size)
     const node = await this.still(
@@ -170,11 +170,11 @@ export class World<Made extends Node = Node> {
     return node
   }
 
-  private async startKept(
+  private async startSupervised(
     load: LoadSupervisor,
     config: NodeConfig,
     events: EventLog,
-    onLife?: LifeListener,
+    onIncarnation?: LifeListener,
     onCreated?: CreationListener,
   ): Promise<Node> {
     const Supervisor = await load()
@@ -191,23 +191,23 @@ export class World<Made extends Node = Node> {
       directory: '.',
       // A lab opens and closes control ports there, which takes real time.
       onLife: async node => {
-        const detach = await machine.still(async () => onLife?.(node))
+        const detach = await machine.still(async () => onIncarnation?.(node))
         return detach && (() => machine.still(detach))
       },
-      start: (whole, options) =>
-        Node.open(this.features, whole, {
+      start: (fullConfig, options) =>
+        Node.open(this.features, fullConfig, {
           ...options,
           machine,
           wires,
           onCreated,
-          arena: takeArena(whole.arena.size),
+          arena: takeArena(fullConfig.arena.size),
         }),
-      onEnded: (node, report) => this.ended(node, report),
+      onEnded: (node, report) => this.onNodeEnded(node, report),
     })
-    this.kept.set(config.name, { supervisor, disk })
+    this.supervised.set(config.name, { supervisor, disk })
     return this.until(supervisor.first).catch(error => {
       machine.disk.isInstant = false
-      this.kept.delete(config.name)
+      this.supervised.delete(config.name)
       throw error
     })
   }
@@ -217,7 +217,7 @@ export class World<Made extends Node = Node> {
    * @throws StackError `ERR_NOT_FOUND`, also while a supervisor restarts the node
    */
   node(name: string): Made {
-    const node = this.running.get(name) ?? this.kept.get(name)?.supervisor.node ?? undefined
+    const node = this.running.get(name) ?? this.supervised.get(name)?.supervisor.node ?? undefined
     if (node === undefined) throw new StackError('ERR_NOT_FOUND', `no node ${name} runs`)
     return node as Made
   }
@@ -226,31 +226,31 @@ export class World<Made extends Node = Node> {
   get nodes(): readonly Made[] {
     return [
       ...this.running.values(),
-      ...[...this.kept.values()].flatMap(({ supervisor }) => supervisor.node ?? []),
+      ...[...this.supervised.values()].flatMap(({ supervisor }) => supervisor.node ?? []),
     ] as Made[]
   }
 
   /** Stops a node gracefully. Virtual time passes while its peers receive the remaining data. */
   async stop(name: string): Promise<void> {
-    const kept = this.kept.get(name)
-    if (kept !== undefined) {
-      this.kept.delete(name)
+    const supervised = this.supervised.get(name)
+    if (supervised !== undefined) {
+      this.supervised.delete(name)
       this.machine(name).isPaused = false
-      return this.until(kept.supervisor.stop())
+      return this.until(supervised.supervisor.stop())
     }
     const node = this.node(name)
     this.running.delete(name)
     this.machine(name).isPaused = false
-    this.ended(node, await this.until(node.close()))
+    this.onNodeEnded(node, await this.until(node.close()))
   }
 
   /** Ends a node, and its supervisor if it has one, as `kill -9` does. */
   async kill(name: string): Promise<void> {
-    const kept = this.kept.get(name)
-    if (kept !== undefined) {
-      this.kept.delete(name)
-      this.machine(name).disk.unshare(kept.disk)
-      await this.endKept(name, kept.supervisor, () => kept.supervisor.kill())
+    const supervised = this.supervised.get(name)
+    if (supervised !== undefined) {
+      this.supervised.delete(name)
+      this.machine(name).disk.unshare(supervised.disk)
+      await this.endSupervised(name, supervised.supervisor, () => supervised.supervisor.kill())
       return this.machine(name).disk.unmount()
     }
     const node = this.node(name)
@@ -260,18 +260,18 @@ export class World<Made extends Node = Node> {
     const ended = node.kill()
     // Unpausing is safe: the killed node's remaining tasks do nothing.
     machine.isPaused = false
-    this.ended(node, await this.still(ended))
+    this.onNodeEnded(node, await this.still(ended))
   }
 
   /** Ends a supervised node as a crash does: its supervisor stays, and starts it again. @throws StackError `ERR_NOT_FOUND` */
   async crash(name: string): Promise<void> {
-    const supervisor = this.kept.get(name)?.supervisor
+    const supervisor = this.supervised.get(name)?.supervisor
     if (supervisor === undefined)
       throw new StackError('ERR_NOT_FOUND', `the node ${name} has no running supervisor`)
-    return this.endKept(name, supervisor, () => supervisor.crash('the node crashed'))
+    return this.endSupervised(name, supervisor, () => supervisor.crash('the node crashed'))
   }
 
-  private async endKept(name: string, supervisor: Supervisor, end: () => Promise<void>): Promise<void> {
+  private async endSupervised(name: string, supervisor: Supervisor, end: () => Promise<void>): Promise<void> {
     const machine = this.machine(name)
     // A start takes no time, and needs the disk to finish.
     if (supervisor.node !== null) machine.disk.unmount()
@@ -286,10 +286,10 @@ export class World<Made extends Node = Node> {
     this.machine(name).disk.losePower()
   }
 
-  private ended(node: Node, { arenaWhole, arena }: CloseReport): void {
+  private onNodeEnded(node: Node, { arenaWhole, arena }: CloseReport): void {
     const { name, runtime } = node
     this.verdicts.ended(node)
-    if (arenaWhole) keepArena(runtime.arena)
+    if (arenaWhole) recycleArena(runtime.arena)
     else this.leaks.push(`${name}: ${JSON.stringify(arena)}`)
   }
 
@@ -311,7 +311,7 @@ export class World<Made extends Node = Node> {
   }
 
   /** Leaves the steps to `driver`; null takes them back. For `putnext/simulate` only. @internal */
-  driveBy(driver: WorldDriver | null): VirtualTime {
+  setDriver(driver: WorldDriver | null): VirtualTime {
     this.driver = driver
     return this.time
   }
@@ -324,13 +324,13 @@ export class World<Made extends Node = Node> {
     const goal = { end, settled: false }
     beginLoop()
     try {
-      await this.rest()
+      await this.runUntilIdle()
       while (await this.next(goal));
     } finally {
       loops--
     }
     this.time.moveTo(end)
-    this.onRest?.()
+    this.onIdle?.()
   }
 
   /**
@@ -344,7 +344,7 @@ export class World<Made extends Node = Node> {
     const goal = watch(promise, this.in(limitMs))
     beginLoop()
     try {
-      await this.rest()
+      await this.runUntilIdle()
       while (!goal.settled)
         if (!(await this.next(goal))) throw new Error(`after ${this.nowMs} ms the condition is still not met`)
     } finally {
@@ -358,52 +358,52 @@ export class World<Made extends Node = Node> {
     if (this.driver !== null) return this.driver.follow('still', promise)
     const goal = watch(promise, this.time.now())
     const { promise: ended, resolve: end } = Promise.withResolvers<void>()
-    this.standstills.add(ended)
+    this.freezes.add(ended)
     beginLoop()
     try {
-      await this.rest()
+      await this.runUntilIdle()
       while (!goal.settled) {
         await new Promise(resolve => setImmediate(resolve))
-        await this.rest()
+        await this.runUntilIdle()
       }
     } finally {
       loops--
-      this.standstills.delete(ended)
+      this.freezes.delete(ended)
       end()
     }
     return promise
   }
 
   /** Advances by one deadline or more, and runs the work due. @returns false if no deadline falls by the goal's end */
-  private async next(goal: Goal): Promise<boolean> {
-    if (this.standstills.size > 0) {
-      await Promise.all(this.standstills)
-      await this.rest()
+  private async next(goal: StopCondition): Promise<boolean> {
+    if (this.freezes.size > 0) {
+      await Promise.all(this.freezes)
+      await this.runUntilIdle()
       return true
     }
     if (!this.jump(goal.end)) return false
-    const isReported = await this.rest(goal)
-    if (!isReported) this.onRest?.()
+    const isReported = await this.runUntilIdle(goal)
+    if (!isReported) this.onIdle?.()
     return true
   }
 
   /**
    * Runs all due work. After each step, runs the callbacks of the promises that the step settled.
    * @param goal - lets it go on to later deadlines, which saves the waits of a return and a new call
-   * @returns whether it has called {@link onRest} for its last rest
+   * @returns whether it has called {@link onIdle} for its last rest
    */
-  private async rest(goal?: Goal): Promise<boolean> {
+  private async runUntilIdle(goal?: StopCondition): Promise<boolean> {
     // The waits stay: Node's private way to run ticks at once changes their order, and reports rejections too early.
     // Loops that overlap take turns at their waits, so each of those decides the order of events.
-    const aloneSince = loops === 1 ? loopsBegun : null
+    const soleLoopId = loops === 1 ? loopsStarted : null
     await settled()
     for (let left = STEPS_MAX; ;) {
       if (!this.time.step()) {
         if (!this.time.isHeld && this.foreignIds === countForeignIds()) {
-          if (goal === undefined || aloneSince !== loopsBegun) return false
+          if (goal === undefined || soleLoopId !== loopsStarted) return false
           // The listener may settle the goal's promise.
-          if (this.onRest !== null) await Promise.resolve(void this.onRest())
-          if (aloneSince !== loopsBegun || goal.settled || !this.jump(goal.end)) return true
+          if (this.onIdle !== null) await Promise.resolve(void this.onIdle())
+          if (soleLoopId !== loopsStarted || goal.settled || !this.jump(goal.end)) return true
           left = STEPS_MAX
           continue
         }
@@ -431,25 +431,25 @@ export class World<Made extends Node = Node> {
    * @throws Error if any memory was leaked, including by nodes that stopped earlier
    */
   async end(): Promise<string> {
-    for (const name of [...this.kept.keys(), ...this.running.keys()]) await this.stop(name)
+    for (const name of [...this.supervised.keys(), ...this.running.keys()]) await this.stop(name)
     if (this.leaks.length > 0) throw new Error(`memory was not freed: ${this.leaks.join('; ')}`)
     return this.trace.text
   }
 }
 
 /** Where a loop of steps stops: at an instant, or as soon as a promise has settled. */
-interface Goal {
+interface StopCondition {
   readonly end: Instant
   settled: boolean
 }
 
 /** The calls of `run`, `until` and `still` in all worlds: those in progress, and all so far. */
 let loops = 0
-let loopsBegun = 0
+let loopsStarted = 0
 
 function beginLoop(): void {
   loops++
-  loopsBegun++
+  loopsStarted++
 }
 
 /** Number of Node's async ids that this file has used. */
@@ -466,7 +466,7 @@ function settled(): Promise<void> {
   return new Promise(resolve => process.nextTick(resolve))
 }
 
-function watch(promise: Promise<unknown>, end: Instant): Goal {
+function watch(promise: Promise<unknown>, end: Instant): StopCondition {
   const goal = { end, settled: false }
   const settle = (): void => {
     goal.settled = true
@@ -478,10 +478,10 @@ function watch(promise: Promise<unknown>, end: Instant): Goal {
 /** Wires whose ends can be attached and detached, and which add every packet to the trace. */
 class TracedWires extends LabWires {
   private readonly trace: Trace
-  private made = 0
+  private count = 0
 
-  constructor(trace: Trace, takes: (q: AnyQueue) => boolean) {
-    super({ alwaysUp: true, takes })
+  constructor(trace: Trace, accepts: (q: AnyQueue) => boolean) {
+    super({ alwaysUp: true, takes: accepts })
     this.trace = trace
   }
 
@@ -490,7 +490,7 @@ class TracedWires extends LabWires {
     const planned = name.startsWith(LARGE_SEGMENT_WIRE)
       ? ~Number(name.slice(LARGE_SEGMENT_WIRE.length))
       : null
-    return super.make(options).map(end => this.traced(end as DriverInfo<object>, planned ?? this.made++))
+    return super.make(options).map(end => this.traced(end as DriverInfo<object>, planned ?? this.count++))
   }
 
   private traced(end: DriverInfo<object>, number: number): AnyDriver {

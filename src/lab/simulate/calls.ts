@@ -18,11 +18,11 @@ export class TestCalls {
   private readonly unawaited = new Set<Error>()
 
   watch<T>(call: string, promise: Promise<T>): Promise<T> {
-    const forgotten = new Error(`the test did not await ${call}. For work in the background, add .catch(…)`)
+    const notAwaited = new Error(`the test did not await ${call}. For work in the background, add .catch(…)`)
     const watched = new WatchedPromise<T>((resolve, reject) => promise.then(resolve, reject))
     this.running.set(promise, call)
-    this.unawaited.add(forgotten)
-    watched.onAwait = () => this.unawaited.delete(forgotten)
+    this.unawaited.add(notAwaited)
+    watched.onAwait = () => this.unawaited.delete(notAwaited)
     promise
       .then(watched.onAwait, error => {
         // The test may await the result only after the fault that it causes.
@@ -33,6 +33,6 @@ export class TestCalls {
   }
 
   check(): void {
-    for (const forgotten of this.unawaited) throw forgotten
+    for (const notAwaited of this.unawaited) throw notAwaited
   }
 }

@@ -8,10 +8,10 @@ import { cidrAddress } from '../topology/addressing.ts'
 import type { SeedRun } from './run.ts'
 
 /** Warnings that Node gives only once in a process, so that a second run lacks them. */
-const FIRST_USE = /^(\[\w+\] )?(Deprecation|Experimental)Warning: /
+const ONE_TIME_WARNINGS = /^(\[\w+\] )?(Deprecation|Experimental)Warning: /
 
 /** Memory for the packets of one run, in bytes. Later packets count only in the hash. */
-const KEPT_BYTES_MAX = 128 * 2 ** 20
+const RECORDED_BYTES_MAX = 128 * 2 ** 20
 const BYTES_PER_RECORD = 256
 /** Characters shown on each side of a difference. */
 const CONTEXT = 40
@@ -29,7 +29,7 @@ interface SentPacket {
   readonly bytes: Buffer
 }
 
-export interface RunCourse {
+export interface RunRecord {
   readonly hash: string
   readonly ms: number
   readonly packets: readonly SentPacket[]
@@ -41,19 +41,19 @@ export interface RunCourse {
 }
 
 /** Custom forms show the private fields of a URL, but only the start of a Buffer. So both forms are compared. */
-function linesOf(value: unknown): string[] {
-  const whole = { depth: null, maxArrayLength: null, maxStringLength: null, compact: false }
-  return [true, false].flatMap(customInspect => inspect(value, { ...whole, customInspect }).split('\n'))
+function inspectLines(value: unknown): string[] {
+  const unabridged = { depth: null, maxArrayLength: null, maxStringLength: null, compact: false }
+  return [true, false].flatMap(customInspect => inspect(value, { ...unabridged, customInspect }).split('\n'))
 }
 
 /** Starts to keep a run's packets. @returns a function to call when the test's function has ended */
-export function followCourse({ stage, programs }: SeedRun): (value: unknown) => RunCourse {
+export function recordRun({ stage, programs }: SeedRun): (value: unknown) => RunRecord {
   const { world } = stage
   const packets: SentPacket[] = []
-  let room = KEPT_BYTES_MAX
+  let bytesLeft = RECORDED_BYTES_MAX
   world.trace.listener = (_us, _isRead, packet) => {
-    room -= packet.length + BYTES_PER_RECORD
-    if (room >= 0) packets.push({ ms: world.nowMs, bytes: Buffer.from(packet) })
+    bytesLeft -= packet.length + BYTES_PER_RECORD
+    if (bytesLeft >= 0) packets.push({ ms: world.nowMs, bytes: Buffer.from(packet) })
   }
   return value => {
     world.trace.listener = null
@@ -63,16 +63,16 @@ export function followCourse({ stage, programs }: SeedRun): (value: unknown) => 
     const texts = new Map(
       [...programs].map(([name, { log }]) => [
         `the log of ${name}`,
-        log.filter(line => !FIRST_USE.test(line)),
+        log.filter(line => !ONE_TIME_WARNINGS.test(line)),
       ]),
     )
-    texts.set("the function's value", linesOf(value))
-    return { hash: world.trace.text, ms: world.nowMs, packets, hasAllPackets: room >= 0, names, texts }
+    texts.set("the function's value", inspectLines(value))
+    return { hash: world.trace.text, ms: world.nowMs, packets, hasAllPackets: bytesLeft >= 0, names, texts }
   }
 }
 
 /** Returns both ends as `shop:80`, and the bytes after all headers. */
-function readPacket(bytes: Buffer, names: RunCourse['names']): { from: string; to: string; payload: Buffer } {
+function readPacket(bytes: Buffer, names: RunRecord['names']): { from: string; to: string; payload: Buffer } {
   reader.readBytes(bytes)
   const { protocol, transportAt, payloadAt } = reader
   const hasPorts = (protocol === IPPROTO_TCP || protocol === IPPROTO_UDP) && reader.destinationPort >= 0
@@ -88,7 +88,7 @@ function readPacket(bytes: Buffer, names: RunCourse['names']): { from: string; t
 }
 
 /** Returns the ports that were sent a ClientHello (RFC 8446, sections 4 and 5.1). */
-function tlsPorts({ packets, names }: RunCourse): string[] {
+function tlsPorts({ packets, names }: RunRecord): string[] {
   return packets.flatMap(({ bytes }) => {
     const { to, payload } = readPacket(bytes, names)
     return payload[0] === 22 && payload[1] === 3 && payload[5] === 1 ? to : []
@@ -117,7 +117,7 @@ function excerpts(a = '', b = ''): string[] {
 const sideBySide = (title: string, [first, second]: readonly string[]): string =>
   `${title}:\n  first run:  ${first}\n  second run: ${second}`
 
-function packetDifference(first: RunCourse, second: RunCourse, tls: ReadonlySet<string>): string | undefined {
+function packetDifference(first: RunRecord, second: RunRecord, tls: ReadonlySet<string>): string | undefined {
   const at = firstDifference(first.packets, second.packets, (a, b) => {
     if (a.ms !== b.ms) return false
     if (a.bytes.equals(b.bytes)) return true
@@ -139,7 +139,7 @@ function packetDifference(first: RunCourse, second: RunCourse, tls: ReadonlySet<
 }
 
 /** Describes the first difference of each kind, with its likely causes. Returns undefined for equal runs. */
-export function differenceOf(first: RunCourse, second: RunCourse): string | undefined {
+export function describeDifference(first: RunRecord, second: RunRecord): string | undefined {
   const isHashEqual = first.hash === second.hash
   const tls = new Set(isHashEqual ? [] : [first, second].flatMap(tlsPorts))
   const inPackets = isHashEqual ? undefined : packetDifference(first, second, tls)

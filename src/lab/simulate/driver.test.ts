@@ -15,7 +15,7 @@ import { World } from '../../entry/sim.ts'
 import { simulate } from '../../entry/simulate.ts'
 import { Prng } from '../../stack/base/prng.ts'
 import { findProgram } from '../../stack/host/privilege.ts'
-import { missing, titled } from '../../stack/host/testing/requirements.ts'
+import { missing, titleWithSkipReason } from '../../stack/host/testing/requirements.ts'
 import { Driver } from './driver.ts'
 import { ProgramIncarnation } from './incarnation.ts'
 import { patchWork } from './node/work.ts'
@@ -171,18 +171,21 @@ describe('guards', () => {
   test.skipIf(missing('linux', 'compiler') !== '').each([
     ['work', '', /shop uses unknown asynchronous work \(grind\).*synchronous form/],
     ['socket', 'socket(2, 2, 0)', /shop uses an add-on .*socket.node calls socket/],
-  ])(titled("an add-on's %s fails the test", missing('linux', 'compiler')), async (name, work, message) => {
-    const source = fileOf('add-on.c', ADD_ON.replace('WORK', work))
-    execFileSync(findProgram(['cc', 'gcc', 'clang'])!, [
-      '-shared',
-      '-fPIC',
-      '-o',
-      join(folder, `${name}.node`),
-      source,
-    ])
-    const program = fileOf(`${name}.cjs`, `require('./${name}.node')`)
-    await expect(simulate(OPTIONS, sim => sim.host('shop', program))).rejects.toThrow(message)
-  })
+  ])(
+    titleWithSkipReason("an add-on's %s fails the test", missing('linux', 'compiler')),
+    async (name, work, message) => {
+      const source = fileOf('add-on.c', ADD_ON.replace('WORK', work))
+      execFileSync(findProgram(['cc', 'gcc', 'clang'])!, [
+        '-shared',
+        '-fPIC',
+        '-o',
+        join(folder, `${name}.node`),
+        source,
+      ])
+      const program = fileOf(`${name}.cjs`, `require('./${name}.node')`)
+      await expect(simulate(OPTIONS, sim => sim.host('shop', program))).rejects.toThrow(message)
+    },
+  )
 
   test('an endless wait says what each host waits for, although timers tick', async () => {
     const server = fileOf('server.cjs', "require('http').createServer(() => {}).listen(80)")

@@ -22,7 +22,7 @@ const POOL_THREADS = 4
 const SYNC = /^fs\.f(?:data)?sync$/
 
 /** Description of the only jobs that may need steps of the world. */
-const OUTSIDE = 'outside work'
+const OUTSIDE_WORK = 'outside work'
 
 const LIMITS = { limitMs: 86_400_000, realLimitMs: 30_000, limitTurns: 1_000_000 }
 
@@ -77,7 +77,7 @@ export class Driver implements WorldDriver {
 
   /** Drives the world until the promise of `body` settles, or the run fails. */
   async run<T>(body: () => T | Promise<T>): Promise<T> {
-    const time = this.world.driveBy(this)
+    const time = this.world.setDriver(this)
     activeDriver = this
     await new Promise<void>(resolve => {
       const turn = (): void => {
@@ -103,7 +103,7 @@ export class Driver implements WorldDriver {
       outsideIncarnations(() => setImmediate(turn))
     })
     activeDriver = undefined
-    this.world.driveBy(null)
+    this.world.setDriver(null)
     if (this.failure) throw this.failure.error
     return this.success!.value as T
   }
@@ -120,37 +120,41 @@ export class Driver implements WorldDriver {
     incarnation.activity++
   }
 
-  queue(incarnation: ProgramIncarnation, what: string, begin: RealJob['begin']): void {
+  queue(incarnation: ProgramIncarnation, description: string, begin: RealJob['begin']): void {
     incarnation.afterWorkTime(() =>
-      this.jobs.splice(this.placeFor(incarnation, what), 0, { incarnation, what, begin }),
+      this.jobs.splice(this.chooseJobIndex(incarnation, description), 0, {
+        incarnation,
+        what: description,
+        begin,
+      }),
     )
   }
 
   /** Chooses the index of a new job. It can overtake those of its host that would be in Node's thread pool with it. */
-  private placeFor(incarnation: ProgramIncarnation, what: string): number {
+  private chooseJobIndex(incarnation: ProgramIncarnation, description: string): number {
     const { jobs } = this
     if (incarnation.node === null || incarnation.hasWorkTime) return jobs.length
-    const places = [jobs.length]
-    for (let i = jobs.length - 1; i >= 0 && places.length < POOL_THREADS; i--) {
+    const indexes = [jobs.length]
+    for (let i = jobs.length - 1; i >= 0 && indexes.length < POOL_THREADS; i--) {
       const job = jobs[i]!
-      if (job.begin === null || job.what === OUTSIDE) break
-      if (job.incarnation === incarnation) places.push(i)
+      if (job.begin === null || job.what === OUTSIDE_WORK) break
+      if (job.incarnation === incarnation) indexes.push(i)
     }
     // So the first seed already finds a sync that follows a write which is not awaited.
-    if (SYNC.test(what) && this.world.seed % 2 === 1) return places.at(-1)!
-    return places[places.length > 1 ? incarnation.random.below(places.length) : 0]!
+    if (SYNC.test(description) && this.world.seed % 2 === 1) return indexes.at(-1)!
+    return indexes[indexes.length > 1 ? incarnation.random.below(indexes.length) : 0]!
   }
 
   /** Moves the matching jobs of an incarnation behind all others, unless they have begun. */
-  postpone(incarnation: ProgramIncarnation, what: RegExp): void {
+  postpone(incarnation: ProgramIncarnation, pattern: RegExp): void {
     const isLate = (job: RealJob): boolean =>
-      job.incarnation === incarnation && job.begin !== null && what.test(job.what)
+      job.incarnation === incarnation && job.begin !== null && pattern.test(job.what)
     this.jobs.sort((a, b) => Number(isLate(a)) - Number(isLate(b)))
   }
 
   queuePromise<T>(
     incarnation: ProgramIncarnation | undefined,
-    what: string,
+    description: string,
     work: () => T | Promise<T>,
   ): Promise<T> {
     return new Promise(resolve => {
@@ -159,14 +163,15 @@ export class Driver implements WorldDriver {
         const settle = (): void => finish(() => resolve(result))
         result.then(settle, settle)
       }
-      if (incarnation === undefined || what === OUTSIDE) this.jobs.push({ incarnation, what, begin })
-      else this.queue(incarnation, what, begin)
+      if (incarnation === undefined || description === OUTSIDE_WORK)
+        this.jobs.push({ incarnation, what: description, begin })
+      else this.queue(incarnation, description, begin)
     })
   }
 
   /** Runs `work` outside incarnations, once the world is at rest. The clock stands until it is done. */
   exclusive<T>(work: () => T | Promise<T>, incarnation = currentIncarnation()): Promise<T> {
-    return this.queuePromise(incarnation, OUTSIDE, work)
+    return this.queuePromise(incarnation, OUTSIDE_WORK, work)
   }
 
   /** Exempts a part of the running job from the limit of real time. It must end by itself if it makes no progress. */
@@ -190,8 +195,8 @@ export class Driver implements WorldDriver {
     this.busy = undefined
     this.isForeignBusy = false
     // A graceful stop of a node takes virtual time, in which the other jobs go on.
-    const job = calls.until > 0 ? this.jobs.find(each => each.what !== OUTSIDE) : this.jobs[0]
-    if (job?.begin === null && job.what !== OUTSIDE) return this.advance(job, time)
+    const job = calls.until > 0 ? this.jobs.find(each => each.what !== OUTSIDE_WORK) : this.jobs[0]
+    if (job?.begin === null && job.what !== OUTSIDE_WORK) return this.advance(job, time)
     if (this.step(time)) return null
     if (busy !== undefined) {
       this.quiet = 0
@@ -219,7 +224,7 @@ export class Driver implements WorldDriver {
     if (!time.step()) return false
     this.quiet = 0
     if (++this.steps > this.limits.limitTurns)
-      throw this.stuck(
+      throw this.stuckError(
         `the hosts took ${this.limits.limitTurns} steps at one instant. Give their links a delay`,
       )
     return true
@@ -259,12 +264,12 @@ export class Driver implements WorldDriver {
   }
 
   private jump(time: VirtualTime, latest: number): void {
-    this.world.onRest?.()
+    this.world.onIdle?.()
     const at = Math.min(time.pollAt() ?? latest, latest)
-    if (at === Number.POSITIVE_INFINITY) throw this.stuck('all hosts wait for ever')
+    if (at === Number.POSITIVE_INFINITY) throw this.stuckError('all hosts wait for ever')
     const { limitMs } = this.limits
     if (time.elapsed + at - time.now() > limitMs * 1_000)
-      throw this.stuck(
+      throw this.stuckError(
         `the test is not done within ${limitMs / 1_000} s of virtual time. Unless it waits for ever, raise the option "limit"`,
       )
     this.steps = 0
@@ -272,12 +277,12 @@ export class Driver implements WorldDriver {
   }
 
   /** Calls back when a job ends, or after a real millisecond: other work does not report its end. */
-  private wait(what: string, turn: () => void): void {
+  private wait(description: string, turn: () => void): void {
     const { realLimitMs } = this.limits
     this.waitingSinceMs ??= performance.now()
     if (!this.isSelfLimited && performance.now() - this.waitingSinceMs > realLimitMs)
       throw new Error(
-        `the virtual clock did not advance for ${realLimitMs / 1_000} real seconds, waiting for ${what}. Such work must not wait for a timer or a host. If it is only slow, raise the option "realLimit".`,
+        `the virtual clock did not advance for ${realLimitMs / 1_000} real seconds, waiting for ${description}. Such work must not wait for a timer or a host. If it is only slow, raise the option "realLimit".`,
       )
     this.wake = () => {
       this.wake = null
@@ -288,7 +293,7 @@ export class Driver implements WorldDriver {
   }
 
   /** @returns an error that lists the things for which each incarnation waits */
-  stuck(problem: string): Error {
+  stuckError(problem: string): Error {
     const lines = [...this.incarnations].map(({ name, machine, waits }) => {
       const all = [...new Set(waits.flatMap(list => list()))].join('; ') || 'no timer and no socket'
       return `\n  ${name} ${machine.isPaused ? 'is paused, and ' : ''}waits for ${all}`

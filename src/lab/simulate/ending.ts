@@ -48,7 +48,7 @@ export class IncarnationEnding {
   isEndedByCall = false
   /** Delivers a signal of `stop`. A process that is not loaded yet has no handlers. */
   onSignal = (signal: NodeJS.Signals): void => this.exit(signal, () => new Error(`ended by ${signal}`))
-  private readonly askedCodes = new Set([0])
+  private readonly expectedCodes = new Set([0])
   private readonly incarnation: ProgramIncarnation
 
   constructor(incarnation: ProgramIncarnation) {
@@ -56,12 +56,12 @@ export class IncarnationEnding {
   }
 
   /** Notes that the test has asked for an end with this status. */
-  ask(status: ExitStatus): void {
-    this.askedCodes.add(shellCode(status))
+  expectExit(status: ExitStatus): void {
+    this.expectedCodes.add(shellCode(status))
   }
 
-  isAsked(status: ExitStatus): boolean {
-    return this.askedCodes.has(shellCode(status))
+  isExpected(status: ExitStatus): boolean {
+    return this.expectedCodes.has(shellCode(status))
   }
 
   /** Ends the incarnation, as its process has ended. @param describe - returns the error, if the status is a fault */
@@ -69,8 +69,8 @@ export class IncarnationEnding {
     const { incarnation } = this
     if (incarnation.isDead) return
     this.status = status
-    if (this.isStopping) this.stopError = this.isAsked(status) ? undefined : describe()
-    else if (this.isSupervised ? status !== 0 : !this.isAsked(status))
+    if (this.isStopping) this.stopError = this.isExpected(status) ? undefined : describe()
+    else if (this.isSupervised ? status !== 0 : !this.isExpected(status))
       outsideIncarnations(() => incarnation.onFatal(describe()))
     incarnation.end('exit')
   }

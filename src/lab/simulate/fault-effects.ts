@@ -124,9 +124,9 @@ function impairMeters(
   keys: readonly string[],
   senders: () => readonly LinkEnd[],
   hasValue: (key: string) => boolean,
-  isWhole = false,
+  isCombined = false,
 ): FaultMeter[] {
-  const selective = isWhole ? [] : keys.filter(key => Object.hasOwn(SELECTIVE_KEYS, key))
+  const selective = isCombined ? [] : keys.filter(key => Object.hasOwn(SELECTIVE_KEYS, key))
   if (keys.length > 0 && selective.length === 0)
     return [
       { kind: 'impair', read: packetReader(stage, senders, 'packets'), isInForce: () => keys.some(hasValue) },
@@ -197,8 +197,8 @@ function clockMeters(
     return Number(hasRun)
   }
   let error: string | undefined
-  const errorNow = (): string => `${machine.wallErrorMs} ${machine.clockSpeed}`
-  return [{ kind: 'clock', read, isInForce: () => (error ??= errorNow()) === errorNow() }]
+  const currentError = (): string => `${machine.wallErrorMs} ${machine.clockSpeed}`
+  return [{ kind: 'clock', read, isInForce: () => (error ??= currentError()) === currentError() }]
 }
 
 function diskMeters({ world }: Simulation, host: string, options: LabEvent['options']): FaultMeter[] {
@@ -215,7 +215,7 @@ function diskMeters({ world }: Simulation, host: string, options: LabEvent['opti
 }
 
 /** Returns no meter for a repair, a planned stop or a workload. */
-function metersOf(run: MeteredRun, event: LabEvent, origin: FaultOrigin): FaultMeter[] {
+function createMeters(run: MeteredRun, event: LabEvent, origin: FaultOrigin): FaultMeter[] {
   const { stage } = run
   const { action, targets, options } = event
   const host = targets[0]!
@@ -251,20 +251,20 @@ export class FaultEffects {
   /** The faults in force, each with its last reading. */
   private readonly open = new Map<string, { tally: Tally; meter: FaultMeter; count: number }>()
 
-  /** @param link - the option of that name @param place - the place of the call of `simulate` */
-  constructor(run: MeteredRun, link: object, place: string) {
+  /** @param link - the option of that name @param location - the place of the call of `simulate` */
+  constructor(run: MeteredRun, link: object, location: string) {
     this.run = run
     const { stage } = run
     const senders = (): LinkEnd[] => stage.topology.links.flatMap(({ ends }) => ends)
     for (const meter of impairMeters(stage, activeKeys(link), senders, () => true))
-      this.follow(meter, { by: 'option', place }, '')
+      this.follow(meter, { by: 'option', place: location }, '')
   }
 
   /** Lists a fault before it is injected, since it may never be. */
   tallyOf(kind: string, { by, place }: FaultOrigin, wanted = ''): Tally {
     const keyOf = (target: string): string => `${place} ${by} ${kind} ${target}`
-    const isKept = by === 'call' && (this.tallies.size < EFFECTS_MAX || this.tallies.has(keyOf(wanted)))
-    const target = isKept ? wanted : ''
+    const isTracked = by === 'call' && (this.tallies.size < EFFECTS_MAX || this.tallies.has(keyOf(wanted)))
+    const target = isTracked ? wanted : ''
     if (!this.tallies.has(keyOf(target)))
       this.tallies.set(keyOf(target), { kind, target, by, place, times: 0, count: 0 })
     return this.tallies.get(keyOf(target))!
@@ -274,7 +274,7 @@ export class FaultEffects {
   async during(event: LabEvent, origin: FaultOrigin | undefined, play: () => Promise<void>): Promise<void> {
     this.update()
     // The meters start first, because a cut drops the packets in flight.
-    const meters = origin ? metersOf(this.run, event, origin) : []
+    const meters = origin ? createMeters(this.run, event, origin) : []
     await play()
     const { from } = event.options
     const target = [...event.targets, ...(from ? [`from=${from}`] : [])].join(' ')

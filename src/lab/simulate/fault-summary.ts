@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto'
 import { inspect } from 'node:util'
 import { counted } from '../../stack/base/text/counted.ts'
 import type { SimFaultEffect } from './fault-effects.ts'
-import { NETWORK_FAULTS, USUAL_FAULTS } from './options.ts'
+import { DEFAULT_FAULTS, NETWORK_FAULTS } from './options.ts'
 
 /** Most faults that a warning names, and that a summary lists. */
 const WARNED_MAX = 12
@@ -69,7 +69,7 @@ function varyingSites(runs: readonly SummedRun[]): Set<string> {
 }
 
 /** A call whose targets depend on the seed has one sum for each kind, since a rare target may well meet nothing. */
-function sumsOf(runs: readonly SummedRun[], varying: ReadonlySet<string>): FaultSum[] {
+function sumFaults(runs: readonly SummedRun[], varying: ReadonlySet<string>): FaultSum[] {
   const all = runs.flatMap(({ faults }, run) => faults.map(effect => ({ effect, run })))
   const keyOf = (one: SimFaultEffect): string =>
     `${siteOf(one)} ${one.kind} ${varying.has(siteOf(one)) ? '' : one.target}`
@@ -89,73 +89,73 @@ function sumsOf(runs: readonly SummedRun[], varying: ReadonlySet<string>): Fault
   })
 }
 
-function nameOf({ kind, target, by, place }: SimFaultEffect, name = kind): string {
+function formatFault({ kind, target, by, place }: SimFaultEffect, name = kind): string {
   const isOfLink = by === 'option' && kind !== 'workTime'
   const link = kind === 'impair' ? 'the option link' : `${kind} of the option link`
   const text = by === 'random' ? `random ${name}` : isOfLink ? link : `${name} ${target}`.trimEnd()
   return place ? `${place}: ${text}` : text
 }
 
-function complaintOf(sum: FaultSum, name?: string): [text: string, hint: string] {
+function diagnose(sum: FaultSum, name?: string): [text: string, hint: string] {
   const [verb, unit, hint] = wordsOf(sum.kind)
-  const subject = nameOf(sum, name)
+  const subject = formatFault(sum, name)
   if (sum.times === 0)
     return [`${subject} was not injected`, 'await sim.faults(), shorten its "every", or run more seeds']
   return [`${subject} ${verb} no ${unit}`, hint]
 }
 
 /** Default or varying `kinds` do not ask for each kind. But crashes must not hide an idle network. */
-function randomComplaints(sums: readonly FaultSum[], isVarying: boolean): [string, string][] {
+function diagnoseRandomFaults(sums: readonly FaultSum[], isVarying: boolean): [string, string][] {
   const idle = sums.filter(({ count }) => count === 0)
-  if (sums.every(({ times }) => times === 0)) return [complaintOf(sums[0]!, 'fault')]
-  const isDefault = sums.map(({ kind }) => kind).join() === USUAL_FAULTS.join()
-  if (!isDefault && !isVarying) return idle.map(sum => complaintOf(sum))
+  if (sums.every(({ times }) => times === 0)) return [diagnose(sums[0]!, 'fault')]
+  const isDefault = sums.map(({ kind }) => kind).join() === DEFAULT_FAULTS.join()
+  if (!isDefault && !isVarying) return idle.map(sum => diagnose(sum))
   const network = sums.filter(({ kind, times }) => times > 0 && NETWORK_FAULTS.includes(kind))
   if (network.length > 0 && network.every(({ count }) => count === 0))
-    return [complaintOf({ ...network[0]!, kind: 'impair' }, 'faults of the network')]
-  return idle.length < sums.length ? [] : idle.filter(({ times }) => times > 0).map(sum => complaintOf(sum))
+    return [diagnose({ ...network[0]!, kind: 'impair' }, 'faults of the network')]
+  return idle.length < sums.length ? [] : idle.filter(({ times }) => times > 0).map(sum => diagnose(sum))
 }
 
 /** Returns a text with a hint for each fault that acted on nothing in all these runs. */
 export function unmatchedTexts(runs: readonly SummedRun[]): string[] {
   const varying = varyingSites(runs)
-  const complaints = [...Map.groupBy(sumsOf(runs, varying), siteOf)].flatMap(([site, sums]) => {
-    if (sums[0]!.by === 'random') return randomComplaints(sums, varying.has(site))
+  const diagnostics = [...Map.groupBy(sumFaults(runs, varying), siteOf)].flatMap(([site, sums]) => {
+    if (sums[0]!.by === 'random') return diagnoseRandomFaults(sums, varying.has(site))
     const idle = sums.filter(({ count }) => count === 0)
-    return varying.has(site) && idle.length < sums.length ? [] : idle.map(sum => complaintOf(sum))
+    return varying.has(site) && idle.length < sums.length ? [] : idle.map(sum => diagnose(sum))
   })
   const seeds = runs.length === 1 ? 'in the only seed' : `in any of ${runs.length} seeds`
-  const texts = complaints.slice(0, WARNED_MAX).map(([text, hint]) => `${text} ${seeds}\n  hint: ${hint}`)
-  const more = complaints.length - WARNED_MAX
+  const texts = diagnostics.slice(0, WARNED_MAX).map(([text, hint]) => `${text} ${seeds}\n  hint: ${hint}`)
+  const more = diagnostics.length - WARNED_MAX
   return more > 0 ? [...texts, `and ${counted(more, 'more fault')} that acted on nothing`] : texts
 }
 
 /** Ports and sequence numbers come from the seed, so `hash` differs even between runs in which the same happened. */
-function outcomeOf({ ms, packets, faults, value }: SummedRun): string {
-  const whole = { depth: 8, maxArrayLength: 10_000, maxStringLength: null }
+function outcomeKey({ ms, packets, faults, value }: SummedRun): string {
+  const unabridged = { depth: 8, maxArrayLength: 10_000, maxStringLength: null }
   return createHash('sha1')
-    .update(JSON.stringify([ms, packets, faults]) + inspect(value, whole))
+    .update(JSON.stringify([ms, packets, faults]) + inspect(value, unabridged))
     .digest('base64')
 }
 
-function rowOf(sum: FaultSum, runs: number): string {
+function formatRow(sum: FaultSum, runs: number): string {
   const [verb, unit] = wordsOf(sum.kind)
   const files = `, ${sum.atRisk} at risk, ${sum.damaged} damaged, in ${counted(sum.times, 'power-off')}`
   const times = sum.by === 'option' ? '' : `, injected ${counted(sum.times, 'time')}`
   const effect = `${verb} ${counted(sum.count, unit)}${sum.kind === 'data-loss' ? files : times}`
-  return `  ${nameOf(sum)} acted in ${sum.seeds} of ${counted(runs, 'seed')}: ${effect}`
+  return `  ${formatFault(sum)} acted in ${sum.seeds} of ${counted(runs, 'seed')}: ${effect}`
 }
 
-/** @param place - the place of the call of `simulate` */
-export function summaryText(runs: readonly SummedRun[], place: string): string {
-  const sums = sumsOf(runs, varyingSites(runs))
+/** @param location - the place of the call of `simulate` */
+export function formatSummary(runs: readonly SummedRun[], location: string): string {
+  const sums = sumFaults(runs, varyingSites(runs))
   const packets = runs.reduce((sum, run) => sum + run.packets, 0)
-  const outcomes = counted(new Set(runs.map(outcomeOf)).size, 'different outcome')
+  const outcomes = counted(new Set(runs.map(outcomeKey)).size, 'different outcome')
   const traces = counted(new Set(runs.map(({ hash }) => hash)).size, 'different trace')
   const more = sums.length - LISTED_MAX
   return [
-    `${place || 'simulate'}: ${counted(runs.length, 'seed')}, ${outcomes}, ${traces}, ${counted(packets, 'packet')} carried`,
-    ...sums.slice(0, LISTED_MAX).map(sum => rowOf(sum, runs.length)),
+    `${location || 'simulate'}: ${counted(runs.length, 'seed')}, ${outcomes}, ${traces}, ${counted(packets, 'packet')} carried`,
+    ...sums.slice(0, LISTED_MAX).map(sum => formatRow(sum, runs.length)),
     ...(more > 0 ? [`  and ${counted(more, 'more fault')}`] : []),
     ...(sums.length === 0 ? ['  no faults'] : []),
   ].join('\n')

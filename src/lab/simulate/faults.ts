@@ -1,18 +1,18 @@
 /** Draws faults by the seed, and plays them. */
 import type * as v from 'valibot'
 import { Prng } from '../../stack/base/prng.ts'
-import { chance, FAULT_KINDS, logarithmic, pick } from '../sim/fault-kinds.ts'
+import { chance, FAULT_KINDS, logUniform, pick } from '../sim/fault-kinds.ts'
 import { type LabEvent, nodeOf } from '../topology/topology.ts'
-import { type drawSchema, NETWORK_FAULTS, refuse } from './options.ts'
+import { NETWORK_FAULTS, type randomFaultsSchema, refuse } from './options.ts'
 import type { SeedRun } from './run.ts'
 import { callerLocation } from './runner/caller-location.ts'
 
 const FAULTS_MAX = 4_096
 
-type FaultPlan = v.InferOutput<typeof drawSchema>
+type FaultPlan = v.InferOutput<typeof randomFaultsSchema>
 
 /** Faults of one link or one host never overlap, nor do partitions, so that each can be left out by itself. */
-function draw({ stage: { topology, world }, drawn }: SeedRun, plan: FaultPlan): LabEvent[] {
+function randomFaults({ stage: { topology, world }, drawn }: SeedRun, plan: FaultPlan): LabEvent[] {
   const { for: ms, every = ms / 10, kinds, hosts = topology.nodes.map(({ name }) => name) } = plan
   const random = new Prng(world.seed * FAULTS_MAX + drawn.length)
   const nodes = hosts.map(name => nodeOf(topology, name))
@@ -27,9 +27,9 @@ function draw({ stage: { topology, world }, drawn }: SeedRun, plan: FaultPlan): 
   times.sort((a, b) => a - b)
   return times.flatMap(at => {
     const kind = pick(random, kinds).replace('crash', 'kill')
-    const drawOne = FAULT_KINDS[kind === 'cut' && chance(random, 0.5) ? 'cut one way' : kind]!
-    const fault = drawOne(random, { ...topology, nodes, links })
-    const forMs = Math.min(ms - at, logarithmic(random, every / 20, every * 4))
+    const generate = FAULT_KINDS[kind === 'cut' && chance(random, 0.5) ? 'cut one way' : kind]!
+    const fault = generate(random, { ...topology, nodes, links })
+    const forMs = Math.min(ms - at, logUniform(random, every / 20, every * 4))
     const subject = kind === 'partition' ? '' : fault.targets[0]!
     if (at <= (busyUntil.get(subject) ?? -1)) return []
     busyUntil.set(subject, at + forMs)
@@ -39,7 +39,7 @@ function draw({ stage: { topology, world }, drawn }: SeedRun, plan: FaultPlan): 
 }
 
 /** Moves every second crash or power-off into a call that changes files, if one comes. The fault's end stays. */
-async function aim(
+async function aimAtCrashPoint(
   { stage: { world }, crashPoints, workUs }: SeedRun,
   fault: LabEvent,
   number: number,
@@ -50,8 +50,8 @@ async function aim(
   const random = new Prng(~(world.seed * FAULTS_MAX + number))
   if (chance(random, 0.5)) return fault
   // A host that changes no file is still down for a while.
-  const how = fault.action === 'kill' ? 'crash' : 'power-off'
-  await crashPoints.wait(host, how, random, world.delay(Math.floor(fault.forMs! * 0.75)))
+  const endKind = fault.action === 'kill' ? 'crash' : 'power-off'
+  await crashPoints.wait(host, endKind, random, world.delay(Math.floor(fault.forMs! * 0.75)))
   const atMs = Math.floor(world.nowMs)
   return { ...fault, atMs, forMs: Math.max(0, fault.atMs + fault.forMs! - Math.ceil(world.nowMs)) }
 }
@@ -59,14 +59,14 @@ async function aim(
 /** @param only - numbers of the run's faults that are played, from 1; all by default */
 export async function playFaults(run: SeedRun, plan: FaultPlan, only?: readonly number[]): Promise<void> {
   const { world } = run.stage
-  const faults = draw(run, plan)
+  const faults = randomFaults(run, plan)
   const origin = { by: 'random', place: callerLocation() } as const
   for (const kind of plan.kinds) run.effects.tallyOf(kind, origin)
   const played = faults.map(async fault => {
     const number = run.drawn.push(fault)
     if (only?.includes(number) === false) return
     await world.delay(fault.atMs - world.nowMs)
-    const actual = await aim(run, fault, number)
+    const actual = await aimAtCrashPoint(run, fault, number)
     run.drawn[number - 1] = actual
     await run.play(actual, origin)
     await run.undoLater(actual)

@@ -67,7 +67,7 @@ export class HostProgram {
     const { incarnation, supervisor } = this
     if (!incarnation || supervisor?.failure) return undefined
     const [ending, code] = [endingOf(incarnation), exitCodeOf(incarnation)]
-    return !code || typeof ending.status === 'number' || ending.isAsked(code) ? undefined : code
+    return !code || typeof ending.status === 'number' || ending.isExpected(code) ? undefined : code
   }
 
   /** Sends a signal that asks the program to end. Settles when it has ended, at once if it is down. */
@@ -79,7 +79,7 @@ export class HostProgram {
     this.supervisor?.cancel()
     if (incarnation.isDead) return Promise.resolve(end())
     ending.isStopping = true
-    ending.ask(signal)
+    ending.expectExit(signal)
     // No restart follows, so a supervisor would only hide the error.
     incarnation.onFatal = error => incarnation.fail(error)
     incarnation.machine.isPaused = false

@@ -69,7 +69,7 @@ export class ProgramIncarnation {
   onFatal = (error: unknown): void => this.fail(error)
   /** Pieces of background work whose virtual time has not passed yet. */
   private workCount = 0
-  private readonly endings = new Set<(how: IncarnationEnd) => void>()
+  private readonly endHandlers = new Set<(how: IncarnationEnd) => void>()
 
   constructor(parts: Pick<ProgramIncarnation, 'name' | 'machine' | 'node' | 'random' | 'owner'>) {
     this.name = parts.name
@@ -91,7 +91,7 @@ export class ProgramIncarnation {
     try {
       if (this.machine.isPaused)
         this.machine.nextTurn(
-          later => this.guard(later),
+          deferred => this.guard(deferred),
           AsyncLocalStorage.bind(() => this.run(work)),
         )
       else this.run(work)
@@ -124,16 +124,16 @@ export class ProgramIncarnation {
   }
 
   /** Calls back when the incarnation ends. @returns a function that cancels this */
-  onEnd(ending: (how: IncarnationEnd) => void): () => void {
-    this.endings.add(ending)
-    return () => this.endings.delete(ending)
+  onEnd(handler: (how: IncarnationEnd) => void): () => void {
+    this.endHandlers.add(handler)
+    return () => this.endHandlers.delete(handler)
   }
 
-  end(how: IncarnationEnd): void {
+  end(endKind: IncarnationEnd): void {
     if (this.isDead) return
     this.isDead = true
-    for (const ending of this.endings) this.run(() => ending(how))
-    this.endings.clear()
+    for (const handler of this.endHandlers) this.run(() => handler(endKind))
+    this.endHandlers.clear()
     this.waits.length = 0
   }
 

@@ -74,7 +74,7 @@ const START = Symbol('start')
 const DESTROYED = Symbol('destroyed')
 
 /** Node assigns `_idleStart` in the constructor, and then each time it arms the timer. */
-const keptPrototype: Untyped = {
+const virtualTimerPrototype: Untyped = {
   __proto__: timeoutPrototype,
   get _idleStart() {
     return this[START]
@@ -92,15 +92,15 @@ const keptPrototype: Untyped = {
   },
 }
 
-/** Offers each new timer to `keep`. A kept one gets another prototype, which outlasts the patch. */
-export function takeTimers(
+/** Offers each new timer to `adopt`. A kept one gets another prototype, which outlasts the patch. */
+export function interceptTimers(
   patches: Patches,
-  keep: (timer: NodeJS.Timeout) => TimerBackend | undefined,
+  adopt: (timer: NodeJS.Timeout) => TimerBackend | undefined,
 ): void {
   patches.define(timeoutPrototype, '_idleStart', {
     set(value) {
-      const owner = keep(this)
-      if (owner) Object.setPrototypeOf(this, keptPrototype)[OWNER] = owner
+      const owner = adopt(this)
+      if (owner) Object.setPrototypeOf(this, virtualTimerPrototype)[OWNER] = owner
       else setOwn(this, '_idleStart', value)
     },
   })
@@ -137,7 +137,10 @@ function headerNamesOf(headers: Untyped): unknown[] {
 }
 
 /** Node caches the real date for the whole process, and an incarnation must not own the timer that clears it. */
-export function takeDateHeader(patches: Patches, date: (incarnation: ProgramIncarnation) => string): void {
+export function interceptDateHeader(
+  patches: Patches,
+  date: (incarnation: ProgramIncarnation) => string,
+): void {
   patches.swap(http.ServerResponse.prototype, '_storeHeader', function (incarnation, args, original) {
     const { sendDate } = this
     this.sendDate = false
@@ -169,7 +172,7 @@ const [RequestParser, ConnectionsList] = probe('HTTPParser and the ConnectionsLi
 })
 
 /** Node compares `headersTimeout` and `requestTimeout` with the real clock in C++, and sorts connections by address. */
-export function takeRequestDeadlines(
+export function interceptRequestDeadlines(
   patches: Patches,
   nowMs: (incarnation: ProgramIncarnation) => number,
 ): void {
@@ -201,20 +204,20 @@ export function takeRequestDeadlines(
 // Work of other threads
 
 /** Returns the first asynchronous resource that `make` creates. */
-function resourceOf(make: () => void): Untyped {
-  const made: object[] = []
-  const hook = createHook({ init: (_id, _type, _trigger, resource) => made.push(resource) }).enable()
+function captureResource(make: () => void): Untyped {
+  const created: object[] = []
+  const hook = createHook({ init: (_id, _type, _trigger, resource) => created.push(resource) }).enable()
   try {
     make()
   } finally {
     hook.disable()
   }
-  return made[0]
+  return created[0]
 }
 
 /** Returns `key`, which the resource that `make` creates must have. */
 function probeMember(owner: string, key: string, make: () => void): string {
-  return probe(`${key} of ${owner}`, () => resourceOf(make)[key] && key)
+  return probe(`${key} of ${owner}`, () => captureResource(make)[key] && key)
 }
 
 export const fsBinding = probe("process.binding('fs')", () => {
@@ -232,7 +235,9 @@ export const STAT = probe('the fields of stat', () => {
 /** Objects whose methods start requests for files. */
 export const fsOwners: object[] = [
   fsBinding.calls,
-  probe('the class DirHandle', () => Object.getPrototypeOf(resourceOf(() => opendirSync('.').closeSync()))),
+  probe('the class DirHandle', () =>
+    Object.getPrototypeOf(captureResource(() => opendirSync('.').closeSync())),
+  ),
 ]
 
 export const spawnMethod = probe('ChildProcess.spawn', () => 'spawn' in ChildProcess.prototype && 'spawn')
@@ -333,8 +338,8 @@ export function freeParsersAtEnd(patches: Patches): void {
   patches.swap(RequestParser.prototype, 'initialize', function (incarnation, args, original) {
     const free = (socket: object): void => socket && this.socket === socket && freeParser(this, null, socket)
     // Later, since a program may exit while its parser runs.
-    const ending = () => outsideIncarnations(() => setImmediate(free, this.socket))
-    cancels.set(this, incarnation.onEnd(ending))
+    const onEnd = () => outsideIncarnations(() => setImmediate(free, this.socket))
+    cancels.set(this, incarnation.onEnd(onEnd))
     return original.apply(this, args)
   })
   // Node calls this whenever it frees a parser.

@@ -14,24 +14,24 @@ const LAN_LENGTH = 16
 
 /** The plain labs of each test, by the names of their hosts. Each seed would otherwise check them again. */
 const plainMeshes = new WeakMap<SimulateSettings, Map<string, Topology>>()
-const KNOWN_MAX = 2 * HOSTS_MAX
+const CACHED_MAX = 2 * HOSTS_MAX
 
 /** Lets a node's broadcasts and multicast reach all other hosts, each over its own link. */
 export const joinLan = (node: Node): void => node.network.makeLan?.(SELF_LINK, LAN_LENGTH)
 
 /** Shows a host's addresses with the LAN's netmask, from which programs compute the broadcast address. */
-export const shownOnLan = (link: LinkAddresses): LinkAddresses =>
+export const withLanNetmask = (link: LinkAddresses): LinkAddresses =>
   link.name === SELF_LINK
     ? { ...link, addresses: link.addresses.map(cidr => cidr.replace(/\d+$/, `${LAN_LENGTH}`)) }
     : link
 
 /** @param nodes - as in a lab file. The links of later nodes come later, so a lab keeps its numbers as it grows. */
-export function meshOf(settings: SimulateSettings, nodes: object, seed = 1): Topology {
+export function buildMesh(settings: SimulateSettings, nodes: object, seed = 1): Topology {
   if (!isPlain(settings, nodes)) return { ...readMesh(settings, nodes), seed }
   const key = JSON.stringify(Object.keys(nodes))
   const known = plainMeshes.get(settings) ?? new Map<string, Topology>()
   const mesh = known.get(key) ?? readMesh(settings, nodes)
-  if (known.size < KNOWN_MAX) plainMeshes.set(settings, known.set(key, mesh))
+  if (known.size < CACHED_MAX) plainMeshes.set(settings, known.set(key, mesh))
   return { ...mesh, seed }
 }
 

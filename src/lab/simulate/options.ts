@@ -8,22 +8,22 @@ import { parseTimeMs } from '../../stack/base/text/units.ts'
 import { DEVIATION_KINDS } from '../../stack/base/verdict-rules.ts'
 import { impairSchema } from '../topology/impair-schema.ts'
 
-const TIME = "must be a time, as '20min', or milliseconds"
+const TIME_MESSAGE = "must be a time, as '20min', or milliseconds"
 const toMs = (time: string | number): number => (typeof time === 'string' ? parseTimeMs(time) : time)
 export const durationSchema = v.pipe(
-  v.union([v.number(), v.string()], TIME),
+  v.union([v.number(), v.string()], TIME_MESSAGE),
   v.transform(toMs),
-  v.finite(TIME),
+  v.finite(TIME_MESSAGE),
 )
 const period = v.pipe(durationSchema, v.minValue(1, 'must be at least 1ms'))
 const seed = v.pipe(v.number(), v.integer(), v.minValue(1), v.maxValue(2 ** 32 - 1))
 const modules = v.optional(v.array(v.union([v.string(), v.record(v.string(), v.unknown())])))
-const asInLab = v.optional(v.record(v.string(), v.unknown()))
+const labKeysSchema = v.optional(v.record(v.string(), v.unknown()))
 /** Most seeds of one test, whose results are all kept. */
 export const SEEDS_MAX = 1e6
 const NAMES_MAX = 256
 export const NETWORK_FAULTS = ['partition', 'cut', 'impair']
-export const USUAL_FAULTS = ['partition', 'cut', 'impair', 'crash', 'power-off', 'pause'] as const
+export const DEFAULT_FAULTS = ['partition', 'cut', 'impair', 'crash', 'power-off', 'pause'] as const
 
 export const simulateSchema = v.strictObject({
   /** The number of seeds to run, or a list of seeds. The lowest seed is 1. */
@@ -31,7 +31,7 @@ export const simulateSchema = v.strictObject({
   /** The link between each pair of hosts, with keys such as `delay` (default: 1 ms), `loss`, `rate` and `mtu`. */
   link: v.optional(v.strictObject({ ...impairSchema.entries, mtu: v.optional(v.number()), modules }), {}),
   /** `nodes`, `modules` and `autopush`, as in a lab file. */
-  lab: v.optional(v.strictObject({ nodes: asInLab, autopush: asInLab, modules }), {}),
+  lab: v.optional(v.strictObject({ nodes: labKeysSchema, autopush: labKeysSchema, modules }), {}),
   /** Maximum virtual duration of a run. */
   limit: v.optional(period, '24h'),
   /**
@@ -111,7 +111,7 @@ export const hostEntries = {
     v.union([v.boolean(), restartSchema], "must be true, or as { after: '1s', limit: 10 }"),
     false,
   ),
-  node: asInLab,
+  node: labKeysSchema,
 }
 
 export const programSchema = v.strictObject({
@@ -135,13 +135,15 @@ export const stopSchema = v.strictObject({
   ),
 })
 
-export const drawSchema = v.strictObject({
+export const randomFaultsSchema = v.strictObject({
   /** The time in which faults are injected. */
   for: period,
   /** Injects one fault per interval. Without it, there are up to ten faults. */
   every: v.optional(period),
   /** Default: `partition`, `cut`, `impair`, `crash`, `power-off` and `pause`. You can also list `clock`. */
-  kinds: v.optional(v.pipe(v.array(v.picklist([...USUAL_FAULTS, 'clock'])), v.nonEmpty()), [...USUAL_FAULTS]),
+  kinds: v.optional(v.pipe(v.array(v.picklist([...DEFAULT_FAULTS, 'clock'])), v.nonEmpty()), [
+    ...DEFAULT_FAULTS,
+  ]),
   hosts: v.optional(v.pipe(v.array(v.string()), v.nonEmpty())),
 })
 
@@ -215,7 +217,7 @@ export type SimulateSettings = v.InferOutput<typeof simulateSchema> & {
  * change to a file. They can even interrupt a synchronous call such as `writeFileSync`, which then throws as
  * `process.exit()` does.
  */
-export type DrawOptions = Omit<v.InferInput<typeof drawSchema>, 'hosts'> & {
+export type DrawOptions = Omit<v.InferInput<typeof randomFaultsSchema>, 'hosts'> & {
   /** Only these hosts and their links fail. */
   hosts?: readonly HostOrName[]
 }
@@ -258,11 +260,11 @@ export function readAsFile<T>(call: string, value: unknown, read: (text: string)
   }
 }
 
-export const checked = <S extends v.GenericSchema>(
+export const parseOptions = <S extends v.GenericSchema>(
   call: string,
   schema: S,
   value: unknown,
 ): v.InferOutput<S> => readAsFile(call, value, text => new ConfigFile(call, text).check(schema))
 
 export const sleepMs = (time: string | number): number =>
-  Number.isFinite(toMs(time)) && toMs(time) >= 0 ? toMs(time) : refuse(`sleep: "${time}" ${TIME}`)
+  Number.isFinite(toMs(time)) && toMs(time) >= 0 ? toMs(time) : refuse(`sleep: "${time}" ${TIME_MESSAGE}`)

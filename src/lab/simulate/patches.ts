@@ -15,7 +15,7 @@ export type Replacement = (
 export class Patches {
   /** Learns of each property before it is defined. */
   beforeDefine: ((object: object, key: PropertyKey) => void) | undefined
-  private readonly undoings: (() => void)[] = []
+  private readonly undoActions: (() => void)[] = []
 
   /** Applies all parts, or none if one throws. Named imports of built-in modules follow. */
   static apply(parts: readonly ((patches: Patches) => void)[]): Patches {
@@ -78,11 +78,11 @@ export class Patches {
   }
 
   onUndo(undoing: () => void): void {
-    this.undoings.push(undoing)
+    this.undoActions.push(undoing)
   }
 
   undo(): void {
-    for (const undoing of this.undoings.splice(0).reverse()) undoing()
+    for (const undoing of this.undoActions.splice(0).reverse()) undoing()
     syncBuiltinESMExports()
   }
 }

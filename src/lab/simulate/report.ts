@@ -6,13 +6,13 @@ import { inspect } from 'node:util'
 import { constants, gunzipSync, gzipSync } from 'node:zlib'
 import { attempt } from '../../node/base/attempt.ts'
 import { isFrameLine, splitTrace, traceFrames } from '../../stack/base/stack-trace.ts'
-import { forShell } from '../../stack/base/text/shell.ts'
+import { quoteIfNeeded } from '../../stack/base/text/shell.ts'
 import { writePrivateFile } from '../../stack/host/file/private-file.ts'
 
 /** The recordings of this process. Tests that a loop makes may have one name. */
 const written = new Set<string>()
 
-export const shown = (path: string): string => forShell(relative('.', path))
+export const shown = (path: string): string => quoteIfNeeded(relative('.', path))
 
 /** Replaces only a file of the same test, whose `id` is in the header. @returns a sentence for the report */
 export function saveRecording(directory: string, seed: number, id: string, text: string): string {
@@ -21,7 +21,7 @@ export function saveRecording(directory: string, seed: number, id: string, text:
     const path = join(directory, '.putnext', `seed-${seed}${number > 1 ? `-${number}` : ''}.jsonl.gz`)
     try {
       mkdirSync(join(path, '..'), { recursive: true })
-      writePrivateFile(path, bytes, !written.has(path) && headOf(path).includes(id) ? 'w' : 'wx')
+      writePrivateFile(path, bytes, !written.has(path) && readHeader(path).includes(id) ? 'w' : 'wx')
       written.add(path)
       return `See it: npx putnext view ${shown(path)}`
     } catch (error) {
@@ -31,13 +31,13 @@ export function saveRecording(directory: string, seed: number, id: string, text:
   }
 }
 
-function headOf(path: string): string {
+function readHeader(path: string): string {
   const options = { finishFlush: constants.Z_SYNC_FLUSH }
   return attempt(() => gunzipSync(readFileSync(path).subarray(0, 1_024), options).toString()) ?? ''
 }
 
 /** Returns the last three lines of a log. A stack keeps only its first frame, so that its message shows. */
-export function lastWordsOf(log: readonly string[]): string[] {
+export function logTail(log: readonly string[]): string[] {
   return log.filter((line, at) => !(isFrameLine(line) && isFrameLine(log[at - 1] ?? ''))).slice(-3)
 }
 

@@ -10,7 +10,7 @@ import type { Node } from '../../node/node.ts'
 import { Prng } from '../../stack/base/prng.ts'
 import { checkVerdict, type VerdictRules } from '../../stack/base/verdict-rules.ts'
 import { readEvent } from '../file/events/events.ts'
-import { endingEvents, plainEvents } from '../file/events/plain-events.ts'
+import { plainEvents, undoEvents } from '../file/events/plain-events.ts'
 import { Simulation } from '../sim/lab.ts'
 import { World } from '../sim/world.ts'
 import type { LabEvent, LabNode } from '../topology/topology.ts'
@@ -18,17 +18,17 @@ import { withAliases } from './aliases.ts'
 import { TestCalls } from './calls.ts'
 import { CrashPoints } from './disk/crash-points.ts'
 import { HostDisks } from './disk/disks.ts'
-import { transitUsOf } from './disk/sync-time.ts'
+import { maxTransitUs } from './disk/sync-time.ts'
 import { Driver } from './driver.ts'
 import { type HostEnd, hostEnd } from './ending.ts'
 import { FaultEffects, type FaultOrigin, type SimFaultEffect } from './fault-effects.ts'
 import type { HostProgram } from './host.ts'
 import { currentIncarnation, ProgramIncarnation } from './incarnation.ts'
 import { WORK } from './internals.ts'
-import { joinLan, meshOf } from './mesh.ts'
+import { buildMesh, joinLan } from './mesh.ts'
 import {
-  checked,
   type HostStopOptions,
+  parseOptions,
   type RestartPolicy,
   refuse,
   restartPolicy,
@@ -68,8 +68,8 @@ export class SeedRun {
   readonly crashPoints: CrashPoints = new CrashPoints()
   readonly site: Site
   /** Work that frees real resources, once all incarnations have ended. */
-  readonly closings: (() => Promise<void>)[] = []
-  isOver = false
+  readonly cleanups: (() => Promise<void>)[] = []
+  isStopped = false
   private workCount = 0
   private nodes: object
   private aliases: ReadonlyMap<string, readonly string[]> = new Map()
@@ -95,7 +95,7 @@ export class SeedRun {
       },
     })
     const driver = new Driver(world, { limitMs: settings.limit, realLimitMs: settings.realLimit })
-    const topology = meshOf(settings, settings.lab.nodes ?? {}, seed)
+    const topology = buildMesh(settings, settings.lab.nodes ?? {}, seed)
     return new SeedRun(
       settings,
       await Simulation.start(settings.features, topology, {
@@ -147,7 +147,7 @@ export class SeedRun {
   transitUsFrom(name: string): number {
     const { topology, lab } = this.stage
     const links = topology.links.filter(({ ends }) => ends.some(({ node }) => node === name))
-    return transitUsOf(
+    return maxTransitUs(
       links.map(link => lab.impairment(link.name)),
       name,
     )
@@ -181,7 +181,7 @@ export class SeedRun {
     if (Object.hasOwn(this.nodes, name)) refuse(`there is a host ${name} already`)
     const nodes = { ...this.nodes, [name]: keys }
     const aliases = new Map(this.aliases).set(name, names)
-    const topology = withAliases(meshOf(this.settings, nodes, this.stage.world.seed), aliases)
+    const topology = withAliases(buildMesh(this.settings, nodes, this.stage.world.seed), aliases)
     this.nodes = nodes
     this.aliases = aliases
     const policy = restartPolicy(restart)
@@ -201,7 +201,7 @@ export class SeedRun {
   private restartLater(name: string, ms: number, isWanted: () => boolean): void {
     const { world } = this.stage
     const restart = async (): Promise<void> => {
-      if (this.isOver || !isWanted()) return
+      if (this.isStopped || !isWanted()) return
       if (world.machine(name).isPaused) return world.machine(name).nextTurn(inTurn, null)
       this.programs.get(name)!.supervisor!.restarts++
       await this.start(name)
@@ -217,7 +217,7 @@ export class SeedRun {
 
   canCrash(name: string): boolean {
     const incarnation = this.programs.get(name)?.incarnation
-    return this.isRunning(name) || Boolean(incarnation && this.crashPoints.struck.has(incarnation))
+    return this.isRunning(name) || Boolean(incarnation && this.crashPoints.crashed.has(incarnation))
   }
 
   async happen(text: string): Promise<void> {
@@ -243,7 +243,7 @@ export class SeedRun {
   async stopHost(name: string, options: HostStopOptions = {}): Promise<HostEnd> {
     if (typeof options !== 'object')
       refuse(`${name}.stop: write its options as { signal: 'SIGINT', grace: '30s' }`)
-    const { signal, grace } = checked(`${name}.stop`, stopSchema, options)
+    const { signal, grace } = parseOptions(`${name}.stop`, stopSchema, options)
     const event = readEvent(this.settings.features, 'at 0s', `stop ${name}`, this.stage.topology)
     let ended: Promise<HostEnd> | undefined
     const begin = async (): Promise<void> => {
@@ -262,32 +262,32 @@ export class SeedRun {
       ended.catch(() => {})
       if (!incarnation.isDead) this.stage.world.at(this.stage.world.nowMs + grace, kill)
     }
-    await this.playInTurn(() => [event], undefined, begin)
+    await this.playSerialized(() => [event], undefined, begin)
     const end = (await ended) ?? this.nodeEnds.get(name) ?? hostEnd('SIGKILL')
     // The end of the run ends all programs, and the test must not go on after it.
-    return this.isOver ? new Promise(() => {}) : end
+    return this.isStopped ? new Promise(() => {}) : end
   }
 
   play(event: LabEvent, origin: FaultOrigin): Promise<void> {
-    return this.playInTurn(() => [event], origin)
+    return this.playSerialized(() => [event], origin)
   }
 
   /** Restores the values of a link. A lab's `reset` would also end its cut. */
   async resetLink(link: string): Promise<void> {
     const { stage } = this
     const reset = readEvent(this.settings.features, 'at 0s', `reset ${link}`, stage.topology)
-    await this.playInTurn(() =>
+    await this.playSerialized(() =>
       plainEvents(reset, stage.topology, () => stage.faultState()).filter(({ action }) => action !== 'join'),
     )
   }
 
   /** @param eventsOf - called after all earlier events, on whose effects it may depend */
-  private playInTurn(
+  private playSerialized(
     eventsOf: () => readonly LabEvent[],
     origin?: FaultOrigin,
     play = (plain: LabEvent) => this.playPlain(plain),
   ): Promise<void> {
-    if (this.isOver) refuse('the simulation is over: await every call of sim and its hosts')
+    if (this.isStopped) refuse('the simulation is over: await every call of sim and its hosts')
     return this.driver.exclusive(async () => {
       for (const event of eventsOf())
         await this.effects.during(event, origin, () => this.stage.lab.perform(event, play))
@@ -296,8 +296,8 @@ export class SeedRun {
 
   async undoLater(event: LabEvent): Promise<void> {
     await this.stage.world.delay(event.forMs!)
-    await this.playInTurn(() => [
-      ...endingEvents(this.settings.features, event, this.stage.topology),
+    await this.playSerialized(() => [
+      ...undoEvents(this.settings.features, event, this.stage.topology),
       ...this.oppositeCut(event),
     ])
   }
@@ -344,8 +344,8 @@ export class SeedRun {
   /** In a lab, a cut replaces its link's last one. Here the two directions add up. */
   private addCut({ targets: [link], options: { from } }: LabEvent): void {
     const { lab } = this.stage
-    const isBothWays = lab.faultState().cuts.some(cut => cut.link === link && cut.from !== from)
-    lab.setLink(link!, 'down', isBothWays ? undefined : from)
+    const isBidirectional = lab.faultState().cuts.some(cut => cut.link === link && cut.from !== from)
+    lab.setLink(link!, 'down', isBidirectional ? undefined : from)
   }
 
   private async start(name: string): Promise<void> {
@@ -367,7 +367,7 @@ export class SeedRun {
 
   /** Ends the recording, the test's body and all programs at once. */
   stop(): void {
-    this.isOver = true
+    this.isStopped = true
     this.fileRequests.disable()
     this.stage.watch.close()
     this.body.end('power-off')
@@ -377,7 +377,7 @@ export class SeedRun {
   async close(): Promise<void> {
     const { lab } = this.stage
     this.stop()
-    for (const close of this.closings) await close()
+    for (const close of this.cleanups) await close()
     for (const name of lab.names) await lab.killNode(name)
     this.removeFolder()
   }

@@ -12,12 +12,12 @@ import { playFaults } from './faults.ts'
 import { HostProgram } from './host.ts'
 import { warnOnce } from './node/warnings.ts'
 import {
-  checked,
   type DrawOptions,
-  drawSchema,
   type HostOrName,
   type HostStopOptions,
+  parseOptions,
   programSchema,
+  randomFaultsSchema,
   refuse,
   serverSchema,
   sleepMs,
@@ -59,7 +59,7 @@ type StartOptions = v.InferInput<typeof programSchema>
  *   function sees the real machine.
  * @sealed
  */
-export type Sim = Readonly<ReturnType<typeof simOf>>
+export type Sim = Readonly<ReturnType<typeof createSim>>
 /**
  * A simulated host, which runs a program and has its own network stack.
  * Its program differs from one under Node in these small ways:
@@ -103,7 +103,7 @@ export type Sim = Readonly<ReturnType<typeof simOf>>
  * Of its members, `crash`, `powerOff`, `restart`, `pause` and `continue` are asynchronous methods without arguments.
  * @sealed
  */
-export type SimHost<Exports = Untyped> = Readonly<ReturnType<typeof hostOf<Exports>>>
+export type SimHost<Exports = Untyped> = Readonly<ReturnType<typeof createHostHandle<Exports>>>
 /**
  * A host that runs a real server. The server's data is in `folder`, and clients connect to `url`.
  *
@@ -124,7 +124,7 @@ export type SimServer = Omit<SimHost, 'run' | 'restarts'> & { readonly url: stri
 /** The servers behind the hosts that `sim.server` has returned. */
 export const realServers = new WeakMap<SimServer, RealServer>()
 
-const eventOf = (action: LabAction, target: string, options: object = {}): string =>
+const formatEvent = (action: LabAction, target: string, options: object = {}): string =>
   eventWords({ action, targets: [target], options: optionTexts(JSON.parse(JSON.stringify(options))) })
 
 const NO_HOST = 'use "await sim.host(…)", and sim.cut(a, b, { from }) for one direction'
@@ -135,13 +135,13 @@ const nameOf = (host: HostOrName): string =>
 /** A node with services has its options among its keys, or after them. */
 async function addNode(run: SeedRun, name: string, { names, restart, ...keys }: StartOptions): Promise<void> {
   if (restart) refuse(`host ${name}: "restart" is for programs, and services do not exit`)
-  return run.add(name, keys, undefined, checked(`host ${name}`, programSchema, { names }))
+  return run.add(name, keys, undefined, parseOptions(`host ${name}`, programSchema, { names }))
 }
 
 function addHost(run: SeedRun, name: string, source: string | object, options?: StartOptions): Promise<void> {
   if (source?.constructor?.name === 'Object') return addNode(run, name, { ...(source as object), ...options })
   if (typeof source !== 'string' && !(source instanceof URL)) refuse(`host ${name}: name its program's file`)
-  const { env, args, node = {}, ...settings } = checked(`host ${name}`, programSchema, options ?? {})
+  const { env, args, node = {}, ...settings } = parseOptions(`host ${name}`, programSchema, options ?? {})
   const file = resolve(
     run.settings.directory,
     /^file:/.test(`${source}`) ? fileURLToPath(source) : `${source}`,
@@ -166,10 +166,13 @@ async function addServer(
   description: ServerDescription,
   options?: SimServerOptions,
 ): Promise<SimServer> {
-  const { node = {}, names } = checked(`server ${name}`, serverSchema, options ?? {})
+  const { node = {}, names } = parseOptions(`server ${name}`, serverSchema, options ?? {})
   const server = new RealServer(run, name, description)
   await run.add(name, node, new HostProgram((incarnation, log) => server.start(incarnation, log)), { names })
-  const host = Object.assign(hostOf(run, name), { url: description.url(name), folder: server.folder })
+  const host = Object.assign(createHostHandle(run, name), {
+    url: description.url(name),
+    folder: server.folder,
+  })
   realServers.set(host, server)
   return host
 }
@@ -177,7 +180,7 @@ async function addServer(
 const NO_ARGUMENTS =
   "For a duration, write sim.happen('pause shop for=2s'). For a signal, call stop(). For another program or env, start another host."
 
-function hostOf<Exports>(run: SeedRun, name: string) {
+function createHostHandle<Exports>(run: SeedRun, name: string) {
   const program = run.programs.get(name)
   /** Arguments are not refused, since a test may pass the method itself to `then`. */
   const plain =
@@ -213,7 +216,7 @@ function hostOf<Exports>(run: SeedRun, name: string) {
       program
         ? run.calls.watch(
             `${name}.run()`,
-            program.run(work, () => run.isOver),
+            program.run(work, () => run.isStopped),
           )
         : refuse(`${name} has services, and no program`),
     /**
@@ -240,14 +243,14 @@ function hostOf<Exports>(run: SeedRun, name: string) {
      * removes the offset and stops the drift, but keeps the error that the drift has accumulated. `speed` also affects
      * the delay and rate of the host's links.
      */
-    clock: (error?: { wall?: string; speed?: number }) => run.happen(eventOf('clock', name, error)),
+    clock: (error?: { wall?: string; speed?: number }) => run.happen(formatEvent('clock', name, error)),
   }
 }
 
-export function simOf(run: SeedRun, onlyFaults?: readonly number[]) {
+export function createSim(run: SeedRun, onlyFaults?: readonly number[]) {
   const { world, lab } = run.stage
   const onLink = (action: LabAction, a: HostOrName, b: HostOrName, { from, ...values }: Untyped = {}) =>
-    run.happen(eventOf(action, `${nameOf(a)}--${nameOf(b)}`, { ...values, from: from && nameOf(from) }))
+    run.happen(formatEvent(action, `${nameOf(a)}--${nameOf(b)}`, { ...values, from: from && nameOf(from) }))
   return {
     seed: world.seed,
     /** The folder that contains the hosts' data folders. */
@@ -271,14 +274,14 @@ export function simOf(run: SeedRun, onlyFaults?: readonly number[]) {
       source: string | object,
       options?: StartOptions,
     ): Promise<SimHost<Exports>> {
-      const host = addHost(run, name, source, options).then(() => hostOf<Exports>(run, name))
+      const host = addHost(run, name, source, options).then(() => createHostHandle<Exports>(run, name))
       return run.calls.watch('sim.host()', host)
     },
     /** Starts a real server that is installed on this machine, such as `postgres()`, as a host in virtual time. */
     server: (name: string, description: ServerDescription, options?: SimServerOptions): Promise<SimServer> =>
       run.calls.watch('sim.server()', addServer(run, name, description, options)),
     /** Returns the host with this name. */
-    node: (name: string): SimHost => hostOf(run, name),
+    node: (name: string): SimHost => createHostHandle(run, name),
     /** Lets virtual time pass. `time` is a number of milliseconds, or a text such as `'5s'`. */
     sleep: (time: string | number) => run.calls.watch('sim.sleep()', world.delay(sleepMs(time))),
     /**
@@ -308,7 +311,10 @@ export function simOf(run: SeedRun, onlyFaults?: readonly number[]) {
     happen: (event: string) => run.happen(event),
     /** Injects random faults, which depend on the seed. All of them have ended when the promise resolves. */
     faults(options: DrawOptions): Promise<void> {
-      const plan = checked('faults', drawSchema, { ...options, hosts: options?.hosts?.map(nameOf) })
+      const plan = parseOptions('faults', randomFaultsSchema, {
+        ...options,
+        hosts: options?.hosts?.map(nameOf),
+      })
       return run.calls.watch('sim.faults()', playFaults(run, plan, onlyFaults))
     },
     /** Runs `work` with the real timers and network of Node.js, while the virtual clock is stopped. */

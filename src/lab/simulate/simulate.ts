@@ -6,16 +6,16 @@ import { StackError } from '../../stack/base/errors.ts'
 import type { Verdict } from '../../stack/base/verdict.ts'
 import { deviationTexts, judgeVerdict } from '../../stack/base/verdict-rules.ts'
 import { deviationKey } from '../../stack/base/verdict-sum.ts'
-import { Turns } from '../base/turns.ts'
+import { Semaphore } from '../base/semaphore.ts'
 import { eventText } from '../file/events/events.ts'
-import { type SeedList, seedsIn, shardOf } from '../sim/seeds.ts'
+import { type SeedList, seedsIn, selectShard } from '../sim/seeds.ts'
 import { shrink } from '../sim/shrink.ts'
 import type { LabEvent, Topology } from '../topology/topology.ts'
-import { differenceOf, followCourse, type RunCourse } from './determinism-check.ts'
+import { describeDifference, type RunRecord, recordRun } from './determinism-check.ts'
 import type { SimFaultEffect } from './fault-effects.ts'
-import { summaryText, unmatchedTexts } from './fault-summary.ts'
+import { formatSummary, unmatchedTexts } from './fault-summary.ts'
 import { currentIncarnation, outsideIncarnations } from './incarnation.ts'
-import { meshOf } from './mesh.ts'
+import { buildMesh } from './mesh.ts'
 import { patchClocks } from './node/clocks.ts'
 import { patchContexts } from './node/contexts.ts'
 import { refuseFakeTimers } from './node/fake-timers.ts'
@@ -29,7 +29,7 @@ import { patchTimers } from './node/timers.ts'
 import { patchWarnings } from './node/warnings.ts'
 import { patchWork } from './node/work.ts'
 import {
-  checked,
+  parseOptions,
   refuse,
   SEEDS_MAX,
   type SimulateOptions,
@@ -41,13 +41,13 @@ import { correctReports } from './program/coverage.ts'
 import { patchPrograms } from './program/program.ts'
 import { formatStacks } from './program/stacks.ts'
 import { RunRecorder } from './recorder.ts'
-import { asError, lastWordsOf, saveRecording, signatureOf, withMessage } from './report.ts'
+import { asError, logTail, saveRecording, signatureOf, withMessage } from './report.ts'
 import { rulesOfTest, SeedRun } from './run.ts'
 import { type AbortSignals, untilAborted } from './runner/abort.ts'
 import { callerLocation } from './runner/caller-location.ts'
 import { type CallingTest, followTests } from './runner/calling-test.ts'
 import { inContextOf, patchTestContext, testGlobal } from './runner/context.ts'
-import { type Sim, simOf } from './sim.ts'
+import { createSim, type Sim } from './sim.ts'
 
 const PATCHES = [
   patchTestContext,
@@ -109,46 +109,46 @@ interface RunOutcome {
   readonly recording: string
   readonly folder: string
   /** Undefined without the option `twice`. */
-  readonly course: RunCourse | undefined
+  readonly course: RunRecord | undefined
 }
 
 /** Runs of concurrent tests take turns: each must see the event loop come to rest. */
-const turns = new Turns(1)
-const runInTurn = (test: SimulatedTest, seed: number): Promise<RunOutcome> =>
+const turns = new Semaphore(1)
+const runSerialized = (test: SimulatedTest, seed: number): Promise<RunOutcome> =>
   turns.take(() => runOnce(test, seed))
 
 const refuseAllFakeTimers = (): void => [globalThis, testGlobal()].forEach(refuseFakeTimers)
 
-const secondsOf = (ms: number): string => (ms / 1_000).toLocaleString('en-US')
+const formatSeconds = (ms: number): string => (ms / 1_000).toLocaleString('en-US')
 
-const commandOf = ({ faults, command }: SimulatedTest, seed: number): string =>
+const replayCommand = ({ faults, command }: SimulatedTest, seed: number): string =>
   `PUTNEXT_SEED=${seed} ${faults ? `PUTNEXT_FAULTS=${faults} ` : ''}${command}`
 
 const lastLinesOf = ({ programs, disks }: SeedRun): string[] =>
   [...programs].flatMap(([name, { log }]) => {
     const loss = disks.losses.get(name)
-    const last = lastWordsOf(log)
+    const last = logTail(log)
     return (loss && !last.includes(loss) ? [loss, ...last] : last).map(line => `${name}| ${line}`)
   })
 
-function keepRecording(test: SimulatedTest, { stage }: SeedRun, { entries }: RunRecorder): string {
+function storeRecording(test: SimulatedTest, { stage }: SeedRun, { entries }: RunRecorder): string {
   const text = test.encode({ ...stage.topology, name: test.id }, entries)
   return saveRecording(test.directory, stage.world.seed, test.id, text)
 }
 
 /** Ends a run at once, and prints its state: after its time-out a runner ignores the test's error. */
-function giveUp(test: SimulatedTest, run: SeedRun, recorder: RunRecorder): void {
+function abortRun(test: SimulatedTest, run: SeedRun, recorder: RunRecorder): void {
   const { world, watch } = run.stage
-  const error = run.driver.stuck(`seed ${world.seed} was given up at ${secondsOf(world.nowMs)} s`)
+  const error = run.driver.stuckError(`seed ${world.seed} was given up at ${formatSeconds(world.nowMs)} s`)
   const isRecorded = test.record !== false && !test.isExplaining
   if (isRecorded) recorder.start()
   watch.find({ text: error.message, isProblem: true })
   run.driver.fail(error)
   run.stop()
-  const again = `Again: ${commandOf(test, world.seed)}`
-  if (!test.isExplaining) console.error([error.message, again, ...lastLinesOf(run)].join('\n'))
+  const replayHint = `Again: ${replayCommand(test, world.seed)}`
+  if (!test.isExplaining) console.error([error.message, replayHint, ...lastLinesOf(run)].join('\n'))
   // These steps take longer, and the process may be killed meanwhile.
-  if (isRecorded) console.error(keepRecording(test, run, recorder))
+  if (isRecorded) console.error(storeRecording(test, run, recorder))
   run.removeFolder()
 }
 
@@ -157,25 +157,25 @@ async function runOnce(test: SimulatedTest, seed: number): Promise<RunOutcome> {
   signal.throwIfAborted()
   refuseAllFakeTimers()
   const run = await SeedRun.start(test, seed, test.folder)
-  const endCourse = test.twice ? followCourse(run) : undefined
+  const endCourse = test.twice ? recordRun(run) : undefined
   const { world, watch } = run.stage
   const recorder = new RunRecorder(watch)
   if (record || (record === undefined && warning.aborted)) recorder.start()
   else if (record === undefined) warning.addEventListener('abort', recorder.start)
   const patches = Patches.apply(PATCHES)
   const abort = (): void => {
-    outsideIncarnations(() => giveUp(test, run, recorder))
+    outsideIncarnations(() => abortRun(test, run, recorder))
     // The runner starts its next test before this run has closed.
     if (currentIncarnation() === undefined) patches.undo()
   }
   let value: unknown
   let error: Error | undefined
-  let course: RunCourse | undefined
+  let course: RunRecord | undefined
   try {
     if (signal.aborted) abort()
     signal.addEventListener('abort', abort)
     value = await run.driver
-      .run(() => run.body.run(async () => test.body(simOf(run, test.faults))))
+      .run(() => run.body.run(async () => test.body(createSim(run, test.faults))))
       .finally(refuseAllFakeTimers)
     run.checkEnd()
     course = endCourse?.(value)
@@ -192,40 +192,42 @@ async function runOnce(test: SimulatedTest, seed: number): Promise<RunOutcome> {
   warning.removeEventListener('abort', recorder.start)
   await run.close().finally(() => patches.undo())
   signal.throwIfAborted()
-  const recording = record ? keepRecording(test, run, recorder) : ''
+  const recording = record ? storeRecording(test, run, recorder) : ''
   const lastLines = lastLinesOf(run)
   return { result, error, drawn: run.drawn, lastLines, recording, folder: run.folder, course }
 }
 
-async function fewestFaults(test: SimulatedTest, { drawn, error, result }: RunOutcome): Promise<string[]> {
+async function minimizeFaults(test: SimulatedTest, { drawn, error, result }: RunOutcome): Promise<string[]> {
   let runs = 0
   const fails = async (faults: readonly number[]): Promise<boolean> => {
     runs++
-    const outcome = await runInTurn({ ...test, faults, record: false }, result.seed)
+    const outcome = await runSerialized({ ...test, faults, record: false }, result.seed)
     return signatureOf(outcome.error) === signatureOf(error)
   }
   if (await fails([])) return ['It also fails without the random faults: add PUTNEXT_FAULTS=0.']
   const played = drawn.flatMap(({ atMs }, i) => (atMs <= result.ms ? i + 1 : []))
-  const few = await shrink(played, fails, () => runs >= SHRINKING_RUNS_MAX)
+  const minimal = await shrink(played, fails, () => runs >= SHRINKING_RUNS_MAX)
   return [
-    `It still fails with ${few.length} of ${drawn.length} random faults: add PUTNEXT_FAULTS=${few}.`,
-    ...few.map(number => `  ${eventText(drawn[number - 1]!)}`),
+    `It still fails with ${minimal.length} of ${drawn.length} random faults: add PUTNEXT_FAULTS=${minimal}.`,
+    ...minimal.map(number => `  ${eventText(drawn[number - 1]!)}`),
   ]
 }
 
-async function explained(test: SimulatedTest, first: RunOutcome): Promise<Error> {
+async function explainFailure(test: SimulatedTest, first: RunOutcome): Promise<Error> {
   const { seed, ms, hash } = first.result
-  const lines = [`seed ${seed} failed at ${secondsOf(ms)} s. Again: ${commandOf(test, seed)}`]
+  const lines = [`seed ${seed} failed at ${formatSeconds(ms)} s. Again: ${replayCommand(test, seed)}`]
   // After its time-out a runner ignores the test's error.
   const print = (): void => console.error([first.error!.message, ...lines].join('\n'))
   test.signal.addEventListener('abort', print)
-  const second = await runInTurn({ ...test, record: test.record === undefined }, seed)
+  const second = await runSerialized({ ...test, record: test.record === undefined }, seed)
   const isSame = signatureOf(second.error) === signatureOf(first.error)
-  const how = isSame ? 'other packets or times' : (second.error?.message.split('\n')[0] ?? 'it passed')
+  const difference = isSame ? 'other packets or times' : (second.error?.message.split('\n')[0] ?? 'it passed')
   lines.push(first.recording || second.recording)
   if (!isSame || second.result.hash !== hash || second.result.ms !== ms)
-    lines.push(`A second run of this seed differed (${how}). TLS does that, and state that outlasts a run.`)
-  if (isSame && first.drawn.length > 0 && !test.faults) lines.push(...(await fewestFaults(test, first)))
+    lines.push(
+      `A second run of this seed differed (${difference}). TLS does that, and state that outlasts a run.`,
+    )
+  if (isSame && first.drawn.length > 0 && !test.faults) lines.push(...(await minimizeFaults(test, first)))
   test.signal.removeEventListener('abort', print)
   const report = [...lines, ...first.lastLines].filter(Boolean).join('\n')
   return Object.assign(withMessage(first.error!, `${first.error!.message.trimEnd()}\n\n${report}`), { seed })
@@ -236,14 +238,14 @@ async function checkRepeats(
   test: SimulatedTest,
   { result: { seed }, folder, course }: RunOutcome,
 ): Promise<void> {
-  const second = await runInTurn({ ...test, folder, record: false }, seed)
-  const again = `Again: ${commandOf({ ...test, command: `PUTNEXT_TWICE=1 ${test.command}` }, seed)}`
-  const how = second.error
+  const second = await runSerialized({ ...test, folder, record: false }, seed)
+  const replayHint = `Again: ${replayCommand({ ...test, command: `PUTNEXT_TWICE=1 ${test.command}` }, seed)}`
+  const difference = second.error
     ? `Only the second run failed: ${second.error.message}`
-    : differenceOf(course!, second.course!)
-  if (how === undefined) return
+    : describeDifference(course!, second.course!)
+  if (difference === undefined) return
   const error = new Error(
-    `two runs of seed ${seed} differ. ${again}\n${how}`,
+    `two runs of seed ${seed} differ. ${replayHint}\n${difference}`,
     second.error && { cause: second.error },
   )
   throw Object.assign(error, { seed })
@@ -260,7 +262,7 @@ const ownSeeds = ({ seeds }: SimulateSettings): number[] =>
 function seedsToRun(settings: SimulateSettings): SeedList {
   const all = seedsIn(process.env) ?? ownSeeds(settings)
   if (all.length > SEEDS_MAX) refuse(`PUTNEXT_SEED has ${all.length} seeds: write at most ${SEEDS_MAX}`)
-  return shardOf(all, process.env)
+  return selectShard(all, process.env)
 }
 
 function numbersIn(variable: string): number[] | undefined {
@@ -281,8 +283,8 @@ function warnOfVerdict(test: SimulatedTest, { seed, verdict }: SeedResult, warne
 
 /** Warns of the faults that acted on nothing. A replay or a shard cannot tell, since another seed may be the one. */
 async function reportUnmatched(test: SimulatedTest, results: readonly SeedResult[]): Promise<void> {
-  const ran = new Set(results.map(({ seed }) => seed))
-  if (test.faults || test.expect?.includes('unmatched') || !ownSeeds(test).every(seed => ran.has(seed)))
+  const seedsRun = new Set(results.map(({ seed }) => seed))
+  if (test.faults || test.expect?.includes('unmatched') || !ownSeeds(test).every(seed => seedsRun.has(seed)))
     return
   const texts = unmatchedTexts(results)
   if (texts.length === 0) return
@@ -297,13 +299,13 @@ async function runSeeds(test: SimulatedTest): Promise<SeedResult[]> {
   const results: SeedResult[] = []
   const warned = new Set<string>()
   for (const seed of seedsToRun(test)) {
-    const outcome = await runInTurn(test, seed)
+    const outcome = await runSerialized(test, seed)
     warnOfVerdict(test, outcome.result, warned)
-    if (outcome.error !== undefined) throw await explained({ ...test, isExplaining: true }, outcome)
+    if (outcome.error !== undefined) throw await explainFailure({ ...test, isExplaining: true }, outcome)
     if (test.twice) await checkRepeats(test, outcome)
     results.push(outcome.result)
   }
-  if (hasSummary) console.error(summaryText(results, test.place))
+  if (hasSummary) console.error(formatSummary(results, test.place))
   await reportUnmatched(test, results)
   return results
 }
@@ -311,9 +313,9 @@ async function runSeeds(test: SimulatedTest): Promise<SeedResult[]> {
 /** Runs the first seed once, regardless of the environment. */
 export async function runPreparation(test: SimulatedTest): Promise<SeedResult[]> {
   const plain = { ...test, faults: undefined, twice: false }
-  const outcome = await runInTurn(plain, [test.seeds].flat()[0]!)
-  if (outcome.error !== undefined) throw await explained({ ...plain, isExplaining: true }, outcome)
-  if (test.summary) console.error(summaryText([outcome.result], test.place))
+  const outcome = await runSerialized(plain, [test.seeds].flat()[0]!)
+  if (outcome.error !== undefined) throw await explainFailure({ ...plain, isExplaining: true }, outcome)
+  if (test.summary) console.error(formatSummary([outcome.result], test.place))
   return [outcome.result]
 }
 
@@ -335,13 +337,13 @@ export function simulator(features: Features, encode: SimulatedTest['encode'], r
     for (const [name, hook] of Object.entries(hooks))
       if (hook !== undefined && typeof hook !== 'function') refuse(`simulate: ${name}: must be a function`)
     const settings = {
-      ...checked('simulate', simulateSchema, plain),
+      ...parseOptions('simulate', simulateSchema, plain),
       features,
       hooks,
       place: callerLocation(),
     }
     // Only a lab with a link checks the values of `link`.
-    meshOf(settings, { a: {}, b: {} })
+    buildMesh(settings, { a: {}, b: {} })
     const results = inContextOf(body, () => {
       if (isSet('PUTNEXT_TWICE')) settings.twice = true
       const test = { ...settings, ...caller, body, encode, faults: numbersIn('PUTNEXT_FAULTS') }

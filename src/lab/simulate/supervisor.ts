@@ -19,7 +19,7 @@ export class ProgramSupervisor {
   /** The error that ended the latest start, if any. */
   failure: Error | undefined
   private hasLoaded = false
-  private failuresInRow = 0
+  private consecutiveFailures = 0
   /** The failed incarnation, while its restart is pending. */
   private pending: ProgramIncarnation | undefined
   private readonly policy: RestartPolicy
@@ -35,7 +35,7 @@ export class ProgramSupervisor {
     this.cancel()
     this.failure = undefined
     incarnation.onFatal = thrown =>
-      void (incarnation.isDead || outsideIncarnations(() => this.failed(incarnation, asError(thrown))))
+      void (incarnation.isDead || outsideIncarnations(() => this.onFailure(incarnation, asError(thrown))))
     loading.then(
       () => (this.hasLoaded = true),
       () => {},
@@ -52,16 +52,17 @@ export class ProgramSupervisor {
     return this.hasLoaded ? undefined : this.failure
   }
 
-  private failed(incarnation: ProgramIncarnation, error: Error): void {
+  private onFailure(incarnation: ProgramIncarnation, error: Error): void {
     const { after, limit } = this.policy
     // The simulator's own refusals are no faults of the program.
     if ((error as NodeJS.ErrnoException).code === 'ERR_NOT_SUPPORTED') return incarnation.fail(error)
-    if (incarnation.machine.clock.now() - incarnation.startUs >= STABLE_MS * 1_000) this.failuresInRow = 0
-    if (this.failuresInRow === limit) {
+    if (incarnation.machine.clock.now() - incarnation.startUs >= STABLE_MS * 1_000)
+      this.consecutiveFailures = 0
+    if (this.consecutiveFailures === limit) {
       const loop = `it failed again after ${limit} restarts in a row. If that is expected, raise "restart.limit"`
       return incarnation.fail(withMessage(error, `${error.message} (${loop})`))
     }
-    const ms = Math.min(after * 2 ** this.failuresInRow++, Math.max(after, DELAY_MAX_MS))
+    const ms = Math.min(after * 2 ** this.consecutiveFailures++, Math.max(after, DELAY_MAX_MS))
     this.failure = error
     this.pending = incarnation
     incarnation.end('crash')

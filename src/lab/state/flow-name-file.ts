@@ -75,9 +75,10 @@ export class FlowNameReader {
     try {
       const { ino, size } = fstatSync(fd)
       const bytes = Buffer.alloc(ino === this.inode ? Math.max(0, size - this.offset) : 0)
-      const whole = bytes.subarray(0, readSync(fd, bytes, 0, bytes.length, this.offset)).lastIndexOf('\n') + 1
-      this.offset += whole
-      return bytes.toString('utf8', 0, whole)
+      const completeBytes =
+        bytes.subarray(0, readSync(fd, bytes, 0, bytes.length, this.offset)).lastIndexOf('\n') + 1
+      this.offset += completeBytes
+      return bytes.toString('utf8', 0, completeBytes)
     } finally {
       closeSync(fd)
     }

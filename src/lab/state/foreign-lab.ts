@@ -2,7 +2,7 @@
 import { readFileSync, readlinkSync } from 'node:fs'
 import { hostname } from 'node:os'
 import { basename } from 'node:path'
-import { areOtherJobs, type LabOrigin, originOf } from '../../node/base/lab-origin.ts'
+import { areDifferentJobs, type LabOrigin, readLabOrigin } from '../../node/base/lab-origin.ts'
 import { StackError } from '../../stack/base/errors.ts'
 
 export function ownOrigin(): LabOrigin {
@@ -21,7 +21,7 @@ export function ownOrigin(): LabOrigin {
  * @returns the refusal, or null if this process may use the lab
  */
 export function foreignLab(folder: string, isAbandoned: () => boolean): StackError | null {
-  const origin = originOf(folder)
+  const origin = readLabOrigin(folder)
   if (origin === null) return null
   const [lab, own] = [basename(folder), ownOrigin()]
   const isOtherBoot = origin.boot !== own.boot && origin.boot !== '' && own.boot !== ''
@@ -37,7 +37,7 @@ export function foreignLab(folder: string, isAbandoned: () => boolean): StackErr
       `the lab ${lab} was started in another container or PID namespace, on ${origin.host}`,
       { hint },
     )
-  if (!areOtherJobs(origin.job, own.job) || isOtherBoot || isAbandoned()) return null
+  if (!areDifferentJobs(origin.job, own.job) || isOtherBoot || isAbandoned()) return null
   return new StackError('ERR_BUSY', `the lab ${lab} belongs to the Slurm job ${origin.job}`, {
     hint: `give each job its own labs with "export PUTNEXT_STATE_DIR=$(mktemp -d)"; to use that job's lab, set SLURM_JOB_ID=${origin.job}`,
   })

@@ -18,7 +18,7 @@ import { loadShim } from '../../stack/host/shim.ts'
 import type { LabNode, PortOnHost } from '../topology/topology.ts'
 import type { LabDirectory } from './lab-directory.ts'
 import { spawnHelper } from './marks.ts'
-import { noteChosenPorts, publishedPorts } from './published-ports.ts'
+import { publishedPorts, saveChosenPorts } from './published-ports.ts'
 
 const RETRY_MS = 50
 const TRIES = 20
@@ -68,7 +68,7 @@ export async function openHostPorts(directory: LabDirectory, node: LabNode): Pro
     })
   }
   const got = open.map(({ at }) => at)
-  noteChosenPorts(directory, node, got)
+  saveChosenPorts(directory, node, got)
   // Programs also try ::1 for localhost. Ignore failures: the host may lack IPv6, or the file may use that port
   // otherwise.
   for (const at of got)
@@ -117,17 +117,19 @@ const hasParentOutside = (): boolean =>
   process.env[PARENT_LISTENS_VARIABLE] !== undefined && process.connected === true
 
 type MarkedProgram = Parameters<typeof spawnHelper>
-type Wanted = PortOnHost | MarkedProgram | 'lookup'
+type ParentRequest = PortOnHost | MarkedProgram | 'lookup'
 
 /** The parent's answer. For a port it comes with the server, unless `code` says why there is none. */
-interface ParentAnswer {
+interface ParentReply {
   readonly code?: string
   readonly pid?: number | undefined
 }
 
 /** As `spawnHelper`, but in the host's network. @returns the process id, or -1 */
 export async function spawnOnHost(...program: MarkedProgram): Promise<number> {
-  return (hasParentOutside() ? (await askParent(program))[0] : spawnHelper(...program).record)?.pid ?? -1
+  return (
+    (hasParentOutside() ? (await requestFromParent(program))[0] : spawnHelper(...program).record)?.pid ?? -1
+  )
 }
 
 /**
@@ -148,21 +150,21 @@ export function spawnWithHostPorts(
   })
   closeSync(pair[1]!)
   child.once('close', () => closeSync(pair[0]!))
-  return child.on('message', (at: Wanted) => {
+  return child.on('message', (at: ParentRequest) => {
     if (at === 'lookup') {
       const lookup = openUserLookup()
       shim.sendDescriptor(pair[0]!, lookup)
       if (lookup >= 0) closeSync(lookup)
-      return void child.send({} satisfies ParentAnswer, () => {})
+      return void child.send({} satisfies ParentReply, () => {})
     }
     if (Array.isArray(at))
-      return void child.send({ pid: spawnHelper(...at).record?.pid } satisfies ParentAnswer, () => {})
+      return void child.send({ pid: spawnHelper(...at).record?.pid } satisfies ParentReply, () => {})
     listen(at).then(
       server => {
         if ('listen' in server) server.on('connection', socket => socket.destroy())
-        child.send({} satisfies ParentAnswer, server, () => server.close())
+        child.send({} satisfies ParentReply, server, () => server.close())
       },
-      ({ code = 'EIO' }: NodeJS.ErrnoException) => child.send({ code } satisfies ParentAnswer, () => {}),
+      ({ code = 'EIO' }: NodeJS.ErrnoException) => child.send({ code } satisfies ParentReply, () => {}),
     )
   })
 }
@@ -171,23 +173,25 @@ export function spawnWithHostPorts(
 let lastRequest: Promise<unknown> = Promise.resolve()
 
 async function listenOutside(at: PortOnHost): Promise<HostSocket> {
-  const [{ code }, server] = await askParent(at)
+  const [{ code }, server] = await requestFromParent(at)
   if (code !== undefined) throw Object.assign(new Error(code), at, { code })
   return server!
 }
 
 async function lookupOutside(): Promise<number> {
-  await askParent('lookup')
+  await requestFromParent('lookup')
   return Math.max(-1, loadShim().receiveDescriptor(Number(process.env[PARENT_LISTENS_VARIABLE])))
 }
 
-function askParent(wanted: Wanted): Promise<[ParentAnswer, HostSocket?]> {
+function requestFromParent(wanted: ParentRequest): Promise<[ParentReply, HostSocket?]> {
   const request = lastRequest.then(async () => {
     const done = new AbortController()
-    const gone = once(process, 'disconnect', done).then(() => [{ code: 'EPIPE' }])
+    const disconnected = once(process, 'disconnect', done).then(() => [{ code: 'EPIPE' }])
     process.send!(wanted, () => {})
-    const answer = await Promise.race([once(process, 'message', done), gone]).finally(() => done.abort())
-    return answer as [ParentAnswer, HostSocket?]
+    const reply = await Promise.race([once(process, 'message', done), disconnected]).finally(() =>
+      done.abort(),
+    )
+    return reply as [ParentReply, HostSocket?]
   })
   lastRequest = request.catch(() => {})
   return request

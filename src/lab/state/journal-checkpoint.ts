@@ -9,24 +9,24 @@ import { JournalLines } from './journal-lines.ts'
 /** Distance between checkpoints, in bytes of the journal. */
 export const CHECKPOINT_BYTES = 64 * 1_024
 /** Most journals whose state a process remembers. */
-const REMEMBERED_MAX = 64
+const CACHED_MAX = 64
 
-export const checkpointOf = (journal: string): string => `${journal}.checkpoint`
+export const checkpointPath = (journal: string): string => `${journal}.checkpoint`
 
 /** The state after the entries before `position`, of the journal that begins with `head`. */
-interface Replayed<State> {
+interface ReplayResult<State> {
   readonly head: string
   readonly position: number
   readonly state: State
 }
 
 /** An entry of a map is an object, since JSON would turn `undefined` in an array into null. */
-function withCollections(_key: string, value: unknown): unknown {
+function encodeCollections(_key: string, value: unknown): unknown {
   if (value instanceof Map) return { $map: [...value].map(([key, item]) => ({ key, item })) }
   return value instanceof Set ? { $set: [...value] } : value
 }
 
-function asCollections(_key: string, value: unknown): unknown {
+function decodeCollections(_key: string, value: unknown): unknown {
   const { $map, $set } = (value ?? {}) as { $map?: { key: unknown; item: unknown }[]; $set?: unknown[] }
   if ($map !== undefined) return new Map($map.map(({ key, item }) => [key, item]))
   return $set === undefined ? value : new Set($set)
@@ -42,7 +42,7 @@ function copyOf(value: unknown): unknown {
 export class JournalReplay<Entry, State extends { follow(entry: Entry): void }> {
   private readonly empty: () => State
   /** By path. `stamp` changes with the file. */
-  private readonly remembered = new Map<string, Replayed<State> & { readonly stamp: string }>()
+  private readonly cache = new Map<string, ReplayResult<State> & { readonly stamp: string }>()
 
   constructor(empty: () => State) {
     this.empty = empty
@@ -56,23 +56,23 @@ export class JournalReplay<Entry, State extends { follow(entry: Entry): void }> 
     const replayed = this.replay(path)
     if (replayed === null || !isWanted(replayed.state)) return
     const { head, position, state } = replayed
-    const draft = `${checkpointOf(path)}.${process.pid}`
+    const draft = `${checkpointPath(path)}.${process.pid}`
     try {
-      const text = JSON.stringify({ version: 1, head, state }, withCollections)
+      const text = JSON.stringify({ version: 1, head, state }, encodeCollections)
       writeFileSync(draft, `${position}\n${text}\n`, { mode: 0o600 })
-      renameSync(draft, checkpointOf(path))
+      renameSync(draft, checkpointPath(path))
     } catch {
       // The disk is full, or the lab is gone. The earlier checkpoint stays valid.
       rmSync(draft, { force: true })
     }
   }
 
-  private replay(path: string): Replayed<State> | null {
+  private replay(path: string): ReplayResult<State> | null {
     const file = statSync(path, { throwIfNoEntry: false })
     const stamp = `${file?.ino} ${file?.size} ${file?.mtimeMs}`
-    const last = this.remembered.get(path)
+    const last = this.cache.get(path)
     if (last?.stamp === stamp) return last
-    this.remembered.delete(path)
+    this.cache.delete(path)
     using lines = JournalLines.open<Entry>(path)
     if (lines === null) return null
     const { head, size } = lines
@@ -85,15 +85,15 @@ export class JournalReplay<Entry, State extends { follow(entry: Entry): void }> 
     lines.position = from?.position ?? 0
     for (const entry of lines.read()) state.follow(entry)
     const replayed = { head, position: lines.position, state, stamp }
-    if (this.remembered.size >= REMEMBERED_MAX) this.remembered.delete([...this.remembered.keys()][0]!)
-    this.remembered.set(path, replayed)
+    if (this.cache.size >= CACHED_MAX) this.cache.delete([...this.cache.keys()][0]!)
+    this.cache.set(path, replayed)
     return replayed
   }
 
-  private readCheckpoint(path: string, head: string): Replayed<object> | null {
+  private readCheckpoint(path: string, head: string): ReplayResult<object> | null {
     try {
-      const [position, text] = readFileSync(checkpointOf(path), 'utf8').split('\n')
-      const saved = JSON.parse(text!, asCollections)
+      const [position, text] = readFileSync(checkpointPath(path), 'utf8').split('\n')
+      const saved = JSON.parse(text!, decodeCollections)
       return saved.version === 1 && saved.head === head ? { ...saved, position: Number(position) } : null
     } catch {
       return null

@@ -11,7 +11,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { type JournalEntry, LabJournal, readJournal, readSummary, summarize } from './journal.ts'
-import { CHECKPOINT_BYTES, checkpointOf } from './journal-checkpoint.ts'
+import { CHECKPOINT_BYTES, checkpointPath } from './journal-checkpoint.ts'
 import { JournalTail } from './journal-tail.ts'
 import { knownLabs, LabDirectory, removeStaleClaims } from './lab-directory.ts'
 import { recordOf } from './marks.ts'
@@ -77,7 +77,7 @@ describe('lab/journal', () => {
     expect(readSummary(path)).toEqual(whole)
     expect([early.stopped.size, whole.allProcesses.length]).toEqual([0, 2])
     writeFileSync(copy, readFileSync(path).fill(0, 4_096, readFileSync(path).length - CHECKPOINT_BYTES - 100))
-    copyFileSync(checkpointOf(path), checkpointOf(copy))
+    copyFileSync(checkpointPath(path), checkpointPath(copy))
     expect(readSummary(copy)).toStrictEqual(whole)
     expect(readJournal(copy).slice(0, 2)).toEqual([FIRST, { kind: 'up' }])
     writeFileSync(path, readFileSync(copy, 'latin1').replace('"abc"', '"new"').replace('"up"', '"no"'))

@@ -288,13 +288,13 @@ class Summary implements JournalSummary {
 
   follow(entry: JournalEntry): void {
     if (FAULT_ENTRIES.includes(entry.kind)) this.faultCount++
-    this.followLab(entry)
-    this.followPieces(entry)
-    this.followNodes(entry)
-    this.followShared(entry)
+    this.applyLab(entry)
+    this.applyKernelObjects(entry)
+    this.applyNodes(entry)
+    this.applyShared(entry)
   }
 
-  followLab(entry: JournalEntry): void {
+  applyLab(entry: JournalEntry): void {
     if (entry.kind === 'lab') {
       this.lab = entry.name
       this.id = entry.id
@@ -319,7 +319,7 @@ class Summary implements JournalSummary {
     }
   }
 
-  followPieces(entry: JournalEntry): void {
+  applyKernelObjects(entry: JournalEntry): void {
     if (entry.kind === 'link') {
       this.links.push({ namespace: entry.namespace, name: entry.name })
       this.halfMade.push(this.links.at(-1)!)
@@ -340,7 +340,7 @@ class Summary implements JournalSummary {
     else if (entry.kind === 'memory') this.memories.set(entry.link, this.memoryCount++)
   }
 
-  followNodes(entry: JournalEntry): void {
+  applyNodes(entry: JournalEntry): void {
     if (entry.kind === 'started') {
       this.started.set(entry.node, entry.as)
       this.newInterfaces.delete(entry.node)
@@ -363,7 +363,7 @@ class Summary implements JournalSummary {
     else if (entry.kind === 'signalled') this.paused[entry.action === 'pause' ? 'add' : 'delete'](entry.node)
   }
 
-  followShared(entry: JournalEntry): void {
+  applyShared(entry: JournalEntry): void {
     if (entry.kind === 'shared') {
       this.sharedProcesses.set(entry.name, { name: entry.name, ...recordIn(entry) })
     } else if (entry.kind === 'order' && entry.action === 'start') {

@@ -27,9 +27,9 @@ import { hostsOf, hostsText, resolvText } from '../file/hosts.ts'
 import type { Topology } from '../topology/topology.ts'
 import { foreignLab, ownOrigin } from './foreign-lab.ts'
 import { type JournalEntry, LabJournal, type ProcessRecord, readSummary } from './journal.ts'
-import { checkpointOf } from './journal-checkpoint.ts'
+import { checkpointPath } from './journal-checkpoint.ts'
 import { isAlive } from './marks.ts'
-import { blameFullState } from './state-space.ts'
+import { explainIfDiskFull } from './state-space.ts'
 
 const JOURNAL = 'journal'
 /** Added to the path of a node's control socket: the folder of the certificate that it got by joining. */
@@ -41,7 +41,7 @@ const CLAIM_PREFIX = '.claim-'
 const CLAIM = /^\.claim-(\d+)-(\d+)-/
 
 /** A lab that root has brought up needs no process, so it is never abandoned. */
-function refusalOf(path: string): StackError | null {
+function foreignLabError(path: string): StackError | null {
   return foreignLab(path, () => {
     const { up, owner, holder, namespaces } = readSummary(join(path, JOURNAL))
     if (up && holder === null && namespaces.length > 0) return false
@@ -76,7 +76,7 @@ export class LabDirectory {
   }
 
   private refuseForeign(): void {
-    const refusal = refusalOf(this.path)
+    const refusal = foreignLabError(this.path)
     if (refusal !== null) throw refusal
   }
 
@@ -186,7 +186,7 @@ export class LabDirectory {
       renameSync(claim, this.path)
       return true
     } catch (error) {
-      const full = blameFullState(state, error)
+      const full = explainIfDiskFull(state, error)
       rmSync(claim, { recursive: true, force: true })
       if (full !== error) throw full
       this.refuseForeign()
@@ -274,14 +274,14 @@ export class LabDirectory {
       if (isOwn(folder)) rmSync(folder, { recursive: true, force: true })
     if (!existsSync(this.path)) return
     for (const file of readdirSync(this.path))
-      if (![JOURNAL, checkpointOf(JOURNAL), ORIGIN_FILE].includes(file))
+      if (![JOURNAL, checkpointPath(JOURNAL), ORIGIN_FILE].includes(file))
         rmSync(join(this.path, file), { recursive: true, force: true })
     // A watcher may add a file at this moment, since its nodes have ended.
     rmSync(this.path, { recursive: true, force: true, maxRetries: 3 })
   }
 }
 
-function entriesOf(state: string): string[] {
+function listLabFolders(state: string): string[] {
   if (!existsSync(state)) return []
   return readdirSync(state, { withFileTypes: true })
     .filter(entry => entry.isDirectory())
@@ -291,23 +291,26 @@ function entriesOf(state: string): string[] {
 
 /** Names of all labs that have a journal, complete or not, except those of other Slurm jobs and machines. */
 export function knownLabs(state: string = stateDirectory()): string[] {
-  return entriesOf(state).filter(
-    name => !name.startsWith('.') && existsSync(join(state, name, JOURNAL)) && !refusalOf(join(state, name)),
+  return listLabFolders(state).filter(
+    name =>
+      !name.startsWith('.') && existsSync(join(state, name, JOURNAL)) && !foreignLabError(join(state, name)),
   )
 }
 
 /** The topologies of all other labs in this lab's state directory, those of other Slurm jobs included. */
 export const otherTopologies = ({ lab, path }: LabDirectory): Topology[] =>
-  entriesOf(join(path, '..')).flatMap(name => (name !== lab && topologyIn(join(path, '..', name))) || [])
+  listLabFolders(join(path, '..')).flatMap(name => (name !== lab && topologyIn(join(path, '..', name))) || [])
 
 /** The reason for each lab that {@link knownLabs} leaves out. */
 export const foreignLabs = (state: string = stateDirectory()): StackError[] =>
-  entriesOf(state).flatMap(name => (name.startsWith('.') ? [] : (refusalOf(join(state, name)) ?? [])))
+  listLabFolders(state).flatMap(name =>
+    name.startsWith('.') ? [] : (foreignLabError(join(state, name)) ?? []),
+  )
 
 /** Removes leftovers of commands that were killed while claiming a lab's name. @returns the number removed */
 export function removeStaleClaims(state: string = stateDirectory()): number {
   let removed = 0
-  for (const name of entriesOf(state)) {
+  for (const name of listLabFolders(state)) {
     const match = CLAIM.exec(name)
     if (match === null || isAlive({ pid: Number(match[1]), startTime: match[2]! })) continue
     rmSync(join(state, name), { recursive: true, force: true })

@@ -20,7 +20,7 @@ const notePath = ({ path, lab }: LabDirectory): string => join(dirname(path), NO
 export const copiedLogs = ({ path }: LabDirectory): string => join(path, `${FABRIC}.logs`)
 
 /** The place of that folder once the lab has ended by itself. */
-export const keptLogs = ({ path, lab }: LabDirectory): string => join(dirname(path), `.logs-${lab}`)
+export const retainedLogs = ({ path, lab }: LabDirectory): string => join(dirname(path), `.logs-${lab}`)
 
 interface EndNote {
   readonly version: 1
@@ -30,21 +30,21 @@ interface EndNote {
   readonly names: readonly string[]
 }
 
-/** Leaves the note and the logs. @returns the text of {@link whyLabEnded} */
+/** Leaves the note and the logs. @returns the text of {@link labEndReason} */
 export function noteEnd(directory: LabDirectory, reason: string): string {
   const text = `the lab ${directory.lab} ended at ${new Date().toISOString().slice(0, 19)}Z: ${reason}`
   const names = [directory.lab, ...(directory.readTopology()?.nodes.map(({ name }) => name) ?? [])]
   writeFileSync(notePath(directory), JSON.stringify({ version: 1, text, names } satisfies EndNote), {
     mode: 0o600,
   })
-  if (existsSync(copiedLogs(directory)) && !existsSync(keptLogs(directory)))
-    renameSync(copiedLogs(directory), keptLogs(directory))
-  return whyLabEnded(directory) ?? text
+  if (existsSync(copiedLogs(directory)) && !existsSync(retainedLogs(directory)))
+    renameSync(copiedLogs(directory), retainedLogs(directory))
+  return labEndReason(directory) ?? text
 }
 
 /** @returns a sentence, or undefined unless the lab has ended by itself */
-export function whyLabEnded(directory: LabDirectory): string | undefined {
-  const [text, logs] = [readEnd(directory)?.text, keptLogs(directory)]
+export function labEndReason(directory: LabDirectory): string | undefined {
+  const [text, logs] = [readEnd(directory)?.text, retainedLogs(directory)]
   return text === undefined || !existsSync(logs) ? text : `${text}\nits logs are in ${logs}`
 }
 
@@ -52,8 +52,8 @@ export function readEnd(directory: LabDirectory): EndNote | undefined {
   return attempt(() => JSON.parse(readFileSync(notePath(directory), 'utf8')))
 }
 
-export function forgetEnd(directory: LabDirectory): void {
-  for (const path of [keptLogs(directory), notePath(directory)])
+export function removeEndNote(directory: LabDirectory): void {
+  for (const path of [retainedLogs(directory), notePath(directory)])
     rmSync(path, { recursive: true, force: true })
 }
 

@@ -23,13 +23,13 @@ export function readLog(fd: number, from = 0, maxBytes = LOG_BYTES_MAX): LogChun
   const start = Math.max(from > size ? 0 : from, size - maxBytes)
   const buffer = Buffer.allocUnsafe(size - start)
   const bytes = buffer.subarray(0, readSync(fd, buffer, 0, buffer.length, start))
-  let kept = 0
+  let dataStart = 0
   // The hole may have grown during the read.
   if (size > LOG_BYTES_MIN && fstatSync(fd).blocks * BLOCK_BYTES < size) {
-    kept = Math.max(0, bytes.lastIndexOf(EMPTY_PAGE))
-    while (bytes[kept] === 0) kept++
+    dataStart = Math.max(0, bytes.lastIndexOf(EMPTY_PAGE))
+    while (bytes[dataStart] === 0) dataStart++
   }
-  return { bytes: bytes.subarray(kept), end: start + bytes.length, hasGap: start + kept > from }
+  return { bytes: bytes.subarray(dataStart), end: start + bytes.length, hasGap: start + dataStart > from }
 }
 
 /** @returns the newest text of a log, or an empty one if there is no such file */

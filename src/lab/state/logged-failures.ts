@@ -21,7 +21,7 @@ const CRASH_OR_START =
 
 /** @returns the error that ended the last life of a node in a shared process, with its line; null if none did */
 export function loggedCrash(directory: LabDirectory, node: string): string | null {
-  const [, error, place] = lastMatch(directory, node, CRASH_OR_START)
-  if (error === undefined || place === undefined) return error ?? null
-  return `${error}, at ${place.replace(/^file:.*(?=:\d+$)/, url => fileURLToPath(url))}`
+  const [, error, location] = lastMatch(directory, node, CRASH_OR_START)
+  if (error === undefined || location === undefined) return error ?? null
+  return `${error}, at ${location.replace(/^file:.*(?=:\d+$)/, url => fileURLToPath(url))}`
 }

@@ -4,7 +4,7 @@ import { afterEach, describe, expect, it } from 'vitest'
 import { until } from '../../../test/support/until.ts'
 import { namespaceOf } from '../../stack/host/namespace.ts'
 import { findProgram } from '../../stack/host/privilege.ts'
-import { missing, titled } from '../../stack/host/testing/requirements.ts'
+import { missing, titleWithSkipReason } from '../../stack/host/testing/requirements.ts'
 import {
   endProcesses,
   isAlive,
@@ -39,7 +39,7 @@ afterEach(() => {
   }
 })
 
-describe.skipIf(!linux)(titled('lab/marks', missing('linux')), () => {
+describe.skipIf(!linux)(titleWithSkipReason('lab/marks', missing('linux')), () => {
   it('a process is known by its number and the time it started; another with that number is left alone', () => {
     const record = recordOf(sleeper('m'))!
     expect(isAlive(record)).toBe(true)
@@ -75,7 +75,7 @@ const reason = missing('shim', 'namespaces') || (findProgram(['python3']) === nu
 it.skipIf(reason !== '').for([
   ['visits', 'thread.start(); enter()', 0],
   ['lives in', 'enter(); thread.start()', 1],
-] as const)(titled('tells that a process %s a namespace', reason), async ([, steps, count]) => {
+] as const)(titleWithSkipReason('tells that a process %s a namespace', reason), async ([, steps, count]) => {
   const program = `import ctypes, threading, time
 CLONE_NEWNET = 0x40000000
 def enter(): assert ctypes.CDLL(None).unshare(CLONE_NEWNET) == 0

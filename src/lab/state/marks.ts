@@ -9,7 +9,7 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { performance } from 'node:perf_hooks'
 import { setTimeout as delay } from 'node:timers/promises'
 import { attempt } from '../../node/base/attempt.ts'
-import { KEEPER_VARIABLE } from '../../node/base/keeper-variable.ts'
+import { SUPERVISOR_VARIABLE } from '../../node/base/supervisor-variable.ts'
 import { namespaceOf } from '../../stack/host/namespace.ts'
 import { spawnWatched, WAITER_VARIABLE, type WatchedProcess } from '../../stack/host/process/process-end.ts'
 import { processIds, statFields, withholdDescriptors } from '../../stack/host/process/processes.ts'
@@ -78,7 +78,7 @@ export function recordOf(pid: number): ProcessRecord | null {
 }
 
 /** This process and its ancestors. */
-function ownFamily(): Set<number> {
+function selfAndAncestors(): Set<number> {
   const family = new Set<number>()
   for (let pid = process.pid; pid > 1 && !family.has(pid);) {
     family.add(pid)
@@ -88,8 +88,8 @@ function ownFamily(): Set<number> {
 }
 
 /** Lists live processes that match, except this one and its ancestors. Other users' processes are not visible. */
-function processesThat(belong: (pid: number) => boolean): ProcessRecord[] {
-  const spared = ownFamily()
+function findProcesses(belong: (pid: number) => boolean): ProcessRecord[] {
+  const spared = selfAndAncestors()
   return processIds()
     .filter(pid => !spared.has(pid) && belong(pid))
     .flatMap(pid => recordOf(pid) ?? [])
@@ -100,7 +100,7 @@ const hasVariable = (pid: number, entry: string): boolean =>
   (readProc(pid, 'environ') ?? '').split('\0').includes(entry)
 
 export const markedProcesses = (mark: string): ProcessRecord[] =>
-  processesThat(pid => hasVariable(pid, `${MARK_VARIABLE}=${mark}`))
+  findProcesses(pid => hasVariable(pid, `${MARK_VARIABLE}=${mark}`))
 
 /** The environment variable by which the children of one program are known. */
 export const PROGRAM_VARIABLE = 'PUTNEXT_LAB_PROGRAM'
@@ -110,7 +110,7 @@ export const PROGRAM_VARIABLE = 'PUTNEXT_LAB_PROGRAM'
  * @param session - the id of the program, which leads a session
  */
 export const processesOfProgram = (id: string, session: number): ProcessRecord[] =>
-  processesThat(
+  findProcesses(
     pid => Number(statFields(pid)?.[3]) === session || hasVariable(pid, `${PROGRAM_VARIABLE}=${id}`),
   )
 
@@ -125,14 +125,14 @@ function pidIn(record: ProcessRecord, variable: string): number | null {
 }
 
 /** The process id of the node that this process guards. Null if it is not a guard. */
-export const guardedBy = (record: ProcessRecord): number | null => pidIn(record, GUARD_VARIABLE)
+export const guardedPid = (record: ProcessRecord): number | null => pidIn(record, GUARD_VARIABLE)
 
 /** The process id of this node's keeper. Null if it is not a keeper's child. */
-export const keptBy = (record: ProcessRecord): number | null => pidIn(record, KEEPER_VARIABLE)
+export const supervisorPid = (record: ProcessRecord): number | null => pidIn(record, SUPERVISOR_VARIABLE)
 
 /** Returns true for a process that only serves others: a guard, a keeper's child, a waiting shell, the trimmer. */
 export const isHelperProcess = (record: ProcessRecord): boolean =>
-  [GUARD_VARIABLE, KEEPER_VARIABLE, WAITER_VARIABLE, TRIMMER_VARIABLE].some(
+  [GUARD_VARIABLE, SUPERVISOR_VARIABLE, WAITER_VARIABLE, TRIMMER_VARIABLE].some(
     variable => variableOf(record, variable) !== null,
   )
 
@@ -144,15 +144,15 @@ export const isHelperProcess = (record: ProcessRecord): boolean =>
 export function processesInside(namespaces: ReadonlySet<string>): ProcessRecord[] {
   return namespaces.size === 0
     ? []
-    : processesThat(pid => namespaces.has(namespaceOf(pid) ?? '') && !isVisitor(pid, namespaces))
+    : findProcesses(pid => namespaces.has(namespaceOf(pid) ?? '') && !isTemporarilyInside(pid, namespaces))
 }
 
 /** The page and other commands enter a namespace for a moment, with their main thread only. */
-function isVisitor(pid: number, namespaces: ReadonlySet<string>): boolean {
+function isTemporarilyInside(pid: number, namespaces: ReadonlySet<string>): boolean {
   try {
     const thread = readdirSync(`/proc/${pid}/task`).find(id => Number(id) !== pid) ?? pid
-    const home = namespaceOf(Number(thread))
-    return home !== null && !namespaces.has(home)
+    const threadNamespace = namespaceOf(Number(thread))
+    return threadNamespace !== null && !namespaces.has(threadNamespace)
   } catch {
     return true
   }
@@ -193,18 +193,18 @@ export async function endProcesses(
   timeout: number | ((record: ProcessRecord) => number) = TIMEOUT_MS,
 ): Promise<ProcessRecord[]> {
   /** When SIGTERM was sent, by process id. */
-  const asked = new Map<number, number>()
+  const signalledAt = new Map<number, number>()
   for (;;) {
     const left = list()
     if (left.length === 0) return []
     const now = performance.now()
     for (const record of left) {
-      const since = asked.get(record.pid)
-      if (since === undefined) asked.set(record.pid, now)
+      const since = signalledAt.get(record.pid)
+      if (since === undefined) signalledAt.set(record.pid, now)
       const waited = now - (since ?? now)
-      const patienceMs = typeof timeout === 'number' ? timeout : timeout(record)
-      if (waited > patienceMs + KILLED_MS) return [...left]
-      if (waited >= patienceMs) signalProcess(record, 'SIGKILL')
+      const graceMs = typeof timeout === 'number' ? timeout : timeout(record)
+      if (waited > graceMs + KILLED_MS) return [...left]
+      if (waited >= graceMs) signalProcess(record, 'SIGKILL')
       else if (since === undefined) {
         signalProcess(record, 'SIGTERM')
         // A paused process handles SIGTERM only once it is resumed.

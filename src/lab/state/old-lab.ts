@@ -1,13 +1,13 @@
 /** Refuses a running lab of a release that is too old. Only `lab down` and `lab prune` work on one. */
-import { originOf } from '../../node/base/lab-origin.ts'
-import { isTooOld, TooOld, UPGRADE_HINT } from '../../stack/base/too-old.ts'
+import { readLabOrigin } from '../../node/base/lab-origin.ts'
+import { isTooOld, PeerTooOldError, UPGRADE_HINT } from '../../stack/base/too-old.ts'
 import type { Topology } from '../topology/topology.ts'
 import { JOURNAL_VERSION, type JournalSummary, readSummary } from './journal.ts'
 import type { LabDirectory } from './lab-directory.ts'
 import { traitsOf } from './lab-kind.ts'
 
 /** Most nodes that are asked for their version. */
-const ASKED_MAX = 3
+const QUERIED_MAX = 3
 
 /** A lab of 0.7.0 in one process does not record its release, but its stacks report it. */
 async function reportedVersion(
@@ -19,7 +19,7 @@ async function reportedVersion(
   const running = nodes.filter(
     ({ name, kind }) => kind !== 'linux' && !paused.has(name) && !stopped.has(name),
   )
-  for (const { name } of running.slice(0, ASKED_MAX)) {
+  for (const { name } of running.slice(0, QUERIED_MAX)) {
     const version = await new ControlClient(directory.socket(name)).release().catch(() => undefined)
     if (version !== undefined) return version
   }
@@ -35,8 +35,9 @@ export async function refuseOldLab(directory: LabDirectory, topology: Topology |
   const restart = `run "putnext lab down ${directory.lab}", and bring it up again`
   // Up to 0.7.0, the links of a lab in namespaces ended at a kernel beside each stack.
   if (traitsOf(topology).hasNamespaces && summary.version < JOURNAL_VERSION)
-    throw new TooOld(peer, undefined, restart)
-  const version = originOf(directory.path)?.putnext ?? (await reportedVersion(directory, topology, summary))
+    throw new PeerTooOldError(peer, undefined, restart)
+  const version =
+    readLabOrigin(directory.path)?.putnext ?? (await reportedVersion(directory, topology, summary))
   if (version !== undefined && isTooOld(version))
-    throw new TooOld(peer, version, `${restart}. To keep a lab running, ${UPGRADE_HINT}`)
+    throw new PeerTooOldError(peer, version, `${restart}. To keep a lab running, ${UPGRADE_HINT}`)
 }

@@ -35,11 +35,11 @@ export function enrolProgram(directory: LabDirectory, node: string, pid: number)
   const file = join(directory.programs(node), `${pid}-${record.startTime}`)
   if (makeProgramsFolder(directory, node)) writeFileSync(file, '')
   let wasHitAtExit: boolean | undefined
-  const wasHit = (): boolean => wasHitAtExit ?? !existsSync(file)
+  const wasKilledByFault = (): boolean => wasHitAtExit ?? !existsSync(file)
   return {
-    wasHit,
+    wasHit: wasKilledByFault,
     leave() {
-      wasHitAtExit = wasHit()
+      wasHitAtExit = wasKilledByFault()
       rmSync(file, { force: true })
       return wasHitAtExit
     },
@@ -63,7 +63,7 @@ function enrolled(directory: LabDirectory, node: string): ProcessRecord[] {
 }
 
 /** Call it before a fault ends a node's programs. One that has failed before keeps its file. @returns the others */
-export function markProgramsHit(directory: LabDirectory, node: string): ProcessRecord[] {
+export function markProgramsKilled(directory: LabDirectory, node: string): ProcessRecord[] {
   const records = enrolled(directory, node)
   for (const { pid, startTime } of records)
     rmSync(join(directory.programs(node), `${pid}-${startTime}`), { force: true })
@@ -86,7 +86,7 @@ export function outsidePrograms(
   node: string,
   isEnding = false,
 ): () => ProcessRecord[] {
-  const programs = (isEnding ? markProgramsHit : enrolled)(directory, node)
+  const programs = (isEnding ? markProgramsKilled : enrolled)(directory, node)
   const reapers = programs.flatMap(reaperOf)
   const known = new Map(programs.map(record => [record.pid, record]))
   return () => {

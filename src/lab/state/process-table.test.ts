@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { until } from '../../../test/support/until.ts'
 import { findProgram } from '../../stack/host/privilege.ts'
-import { titled } from '../../stack/host/testing/requirements.ts'
+import { titleWithSkipReason } from '../../stack/host/testing/requirements.ts'
 import { isAlive, isPaused, recordOf, signalProcess } from './marks.ts'
 
 vi.mock(import('../../stack/host/process/processes.ts'), async original => ({
@@ -14,7 +14,7 @@ vi.mock(import('../../stack/host/process/processes.ts'), async original => ({
 const reason = findProgram(['ps']) === null ? 'no ps' : ''
 
 it.skipIf(reason !== '')(
-  titled('without /proc, ps tells a process from a later one with its id', reason),
+  titleWithSkipReason('without /proc, ps tells a process from a later one with its id', reason),
   async () => {
     const child = spawn('sleep', ['600'])
     onTestFinished(() => void child.kill('SIGKILL'))

@@ -21,7 +21,7 @@ function usesProc(): boolean {
 
 /** @returns null if there is no such process */
 export function inspectProcess(pid: number): ListedProcess | null {
-  if (!usesProc()) return askPs(pid)
+  if (!usesProc()) return queryPs(pid)
   const fields = statFields(pid)
   return fields && { state: fields[0]!, startTime: fields[19]! }
 }
@@ -30,7 +30,7 @@ export function inspectProcess(pid: number): ListedProcess | null {
 export const isSameStart = (a: string, b: string): boolean =>
   a === b || (!usesProc() && (a === UNKNOWN_START || b === UNKNOWN_START))
 
-function askPs(pid: number): ListedProcess | null {
+function queryPs(pid: number): ListedProcess | null {
   if (pid <= 0 || !sendSignal(pid, 0)) return null
   // All commands must read the same time, whatever their language and time zone.
   const env = { PATH: `${process.env['PATH']}:/bin`, LC_ALL: 'C', TZ: 'UTC' }

@@ -9,7 +9,7 @@ import { existsSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node
 import { connect } from 'node:net'
 import { join } from 'node:path'
 import { StackError } from '../../stack/base/errors.ts'
-import { receivedStackError, type SentError } from '../../stack/base/sent-error.ts'
+import { deserializeStackError, type SerializedError } from '../../stack/base/serialized-error.ts'
 import { readText } from '../../stack/host/privilege.ts'
 import type { LabEvent } from '../topology/topology.ts'
 import type { ProcessRecord } from './journal.ts'
@@ -33,11 +33,11 @@ export interface SpawnedRecord extends SpawnedState {
 }
 
 export interface OwnerAnswer {
-  readonly error?: SentError
+  readonly error?: SerializedError
 }
 
 /** Longest silence of an owner, in ms. */
-export const OWNER_SILENCE_MS = 30_000
+export const OWNER_TIMEOUT_MS = 30_000
 const SUFFIX = '.json'
 
 /** @param id - unique in the lab, and begins with a letter @param record - null removes the program */
@@ -88,7 +88,7 @@ async function callOwner(
   signal: AbortSignal | undefined,
 ): Promise<OwnerAnswer | null> {
   const socket = connect({ path, ...(signal && { signal }) }).setEncoding('utf8')
-  socket.setTimeout(OWNER_SILENCE_MS, () =>
+  socket.setTimeout(OWNER_TIMEOUT_MS, () =>
     socket.destroy(
       new StackError('ERR_TIMED_OUT', `process ${pid}, which has spawned the programs, does not answer`, {
         hint: 'they start when it continues; if it waits for this command, use lab.fault() instead of execSync()',
@@ -119,9 +119,9 @@ export async function startSpawned(
   const records = nodes.flatMap(node => spawnedOn(directory, node))
   const owners = new Map(records.map(({ socket, owner }) => [socket, owner]))
   const calls = [...owners].map(async ([socket, owner]) => {
-    const answer = await callOwner(join(directory.path, socket), owner, nodes, signal)
-    if (answer?.error !== undefined) throw receivedStackError(answer.error)
-    if (answer === null)
+    const reply = await callOwner(join(directory.path, socket), owner, nodes, signal)
+    if (reply?.error !== undefined) throw deserializeStackError(reply.error)
+    if (reply === null)
       for (const one of records) if (one.socket === socket) rmSync(one.path, { force: true })
   })
   for (const call of await Promise.allSettled(calls)) if (call.status === 'rejected') throw call.reason

@@ -42,7 +42,7 @@ export const stateWriteError = (path: string, error: unknown): unknown =>
 const HOST_CODES = ['ERR_HOST', 'ERR_ACCESS', 'ERR_DISK_FULL', 'ERR_TIMED_OUT']
 
 /** @returns the error to throw for a failed step of a lab. Call it before anything is removed */
-export function blameFullState(state: string, error: unknown): unknown {
+export function explainIfDiskFull(state: string, error: unknown): unknown {
   const mayBeCause = isNoSpace(error) || (error instanceof StackError && HOST_CODES.includes(error.code))
   return mayBeCause && isFull(state) ? fullError(state, error) : error
 }

@@ -4,7 +4,7 @@ import { NoSuchLab } from '../../node/base/not-found.ts'
 import type { Features } from '../../node/features.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { didYouMean } from '../../stack/base/text/did-you-mean.ts'
-import { findLink, linkChoice, type Topology } from '../topology/topology.ts'
+import { describeLinkChoices, findLink, type Topology } from '../topology/topology.ts'
 import { knownLabs, LabDirectory } from './lab-directory.ts'
 
 function looksLikeFile(word: string): boolean {
@@ -12,7 +12,7 @@ function looksLikeFile(word: string): boolean {
 }
 
 /** @param word - a lab's name, such as `pair`, or the path of a lab file */
-export async function labNameOf(features: Features, word: string): Promise<string> {
+export async function resolveLabName(features: Features, word: string): Promise<string> {
   if (!looksLikeFile(word) || !existsSync(word)) return word
   // Loading what reads a lab file takes longer than most commands do.
   const { readLab } = await import('../file/lab-file.ts')
@@ -32,7 +32,7 @@ export interface LabTarget {
  */
 function resolve(
   word: string,
-  what: string,
+  noun: string,
   namesIn: (topology: Topology) => string[],
   state?: string,
   hasAlias: (topology: Topology, name: string) => boolean = () => false,
@@ -48,17 +48,18 @@ function resolve(
   const found = known.filter(one => one.name === name)
   if (found.length === 1) return found[0]!
   if (found.length > 1) {
-    throw new StackError('ERR_NOT_FOUND', `more than one lab has a ${what} ${name}`, {
+    throw new StackError('ERR_NOT_FOUND', `more than one lab has a ${noun} ${name}`, {
       hint: `choose one: ${found.map(one => `${one.lab}/${one.name}`).join(', ')}`,
     })
   }
-  const choice = what === 'link' && topologies.map(topology => linkChoice(topology, name)).find(Boolean)
+  const choice =
+    noun === 'link' && topologies.map(topology => describeLinkChoices(topology, name)).find(Boolean)
   if (choice) throw new StackError('ERR_NOT_FOUND', `${word}: ${choice}`)
-  if (what === 'link' && labs.includes(word))
+  if (noun === 'link' && labs.includes(word))
     throw new StackError('ERR_NOT_FOUND', `${word} is a lab, not a link`, {
       hint: `name a lab with --lab ${word}`,
     })
-  throw new NoSuchLab(`no lab that is up has a ${what} ${word}`, {
+  throw new NoSuchLab(`no lab that is up has a ${noun} ${word}`, {
     hint:
       known.length === 0
         ? 'bring a lab up with: putnext lab up FILE'

@@ -47,7 +47,7 @@ function toInteger(bytes: Uint8Array): bigint {
   return bytes.reduce((sum, byte) => (sum << 8n) | BigInt(byte), 0n)
 }
 
-function toText(value: bigint, bytes: number): string {
+function integerToAddress(value: bigint, bytes: number): string {
   const out = new Uint8Array(bytes)
   for (let i = bytes - 1; i >= 0; i--, value >>= 8n) out[i] = Number(value & 0xffn)
   return addressText(out)
@@ -61,11 +61,11 @@ function networkOf({ address, length }: IpPrefix): bigint {
 /** The network of `10.77.1.2/24` is `10.77.1.0/24`. */
 export function subnetOf(cidr: string): string {
   const prefix = prefixBytes(cidr)
-  return `${toText(networkOf(prefix), prefix.address.length)}/${prefix.length}`
+  return `${integerToAddress(networkOf(prefix), prefix.address.length)}/${prefix.length}`
 }
 
 /** The address in canonical form, for comparisons: `fd00:0::1/64` gives `fd00::1`. */
-export function usualHost(cidr: string): string {
+export function canonicalHost(cidr: string): string {
   return addressText(prefixBytes(cidr).address)
 }
 
@@ -90,7 +90,7 @@ export function hostAt(cidr: string, n: number): string {
   if (value >> BigInt(bits - prefix.length) !== networkOf(prefix) >> BigInt(bits - prefix.length)) {
     throw new StackError('ERR_BAD_CONFIG', `the subnet ${cidr} has no address number ${n}`)
   }
-  return `${toText(value, prefix.address.length)}/${prefix.length}`
+  return `${integerToAddress(value, prefix.address.length)}/${prefix.length}`
 }
 
 /**
@@ -104,7 +104,7 @@ export function subnetAt(pool: string, length: number, n: number): string {
   if (length < prefix.length || BigInt(n) >= 1n << BigInt(length - prefix.length)) {
     throw new StackError('ERR_BAD_CONFIG', `the pool ${pool} has no /${length} number ${n}`)
   }
-  return `${toText(networkOf(prefix) + (BigInt(n) << BigInt(bits - length)), prefix.address.length)}/${length}`
+  return `${integerToAddress(networkOf(prefix) + (BigInt(n) << BigInt(bits - length)), prefix.address.length)}/${length}`
 }
 
 /** The n-th IPv6 subnet in a readable form, with n in the group after the pool's prefix, as in `fd77:1::/64`. */
@@ -134,8 +134,8 @@ export function prefixStart(address: bigint, bits: number, length: number): bigi
   return (address >> hostBits) << hostBits
 }
 
-export function prefixText({ bits, length, start }: NumberedPrefix): string {
-  return `${toText(start, bits / 8)}/${length}`
+export function formatNumberedPrefix({ bits, length, start }: NumberedPrefix): string {
+  return `${integerToAddress(start, bits / 8)}/${length}`
 }
 
 export function overlaps(a: NumberedPrefix, b: NumberedPrefix): boolean {

@@ -2,7 +2,7 @@
 import { resolve } from 'node:path'
 import * as v from 'valibot'
 import { byName } from '../../node/services/options.ts'
-import type { Complain } from './complaints.ts'
+import type { ReportDiagnostic } from './diagnostics.ts'
 
 export interface HostSettings {
   readonly env?: Readonly<Record<string, string>>
@@ -80,7 +80,7 @@ export function hostField(
   name: string,
   node: HostInput | null | undefined,
   directory: string,
-  complain: Complain,
+  complain: ReportDiagnostic,
 ): { readonly host?: HostSettings } {
   const keys = (Object.keys(hostEntries) as (keyof HostSettings)[]).filter(key => node?.[key] !== undefined)
   if (!node || keys.length === 0) return {}

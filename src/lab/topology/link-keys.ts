@@ -91,13 +91,13 @@ type Keys = typeof LINK_KEYS
 type Name = keyof Keys
 /** The names of the keys whose declaration matches `Pattern`. */
 type NamesWith<Pattern> = { [K in Name]: Keys[K] extends Pattern ? K : never }[Name]
-type Written<K extends Name> = Readonly<v.InferOutput<Keys[K]['schema']>>
+type KeyValue<K extends Name> = Readonly<v.InferOutput<Keys[K]['schema']>>
 type WithoutDefault = NamesWith<{ default: undefined }>
 type Entries<Names extends Name> = { [K in Names]: v.OptionalSchema<Keys[K]['schema'], undefined> }
 
 /** The keys as fields of an expanded link. */
-export type LinkValues = { readonly [K in WithoutDefault]?: Written<K> } & {
-  readonly [K in Exclude<Name, WithoutDefault>]: Written<K> | Keys[K]['default']
+export type LinkValues = { readonly [K in WithoutDefault]?: KeyValue<K> } & {
+  readonly [K in Exclude<Name, WithoutDefault>]: KeyValue<K> | Keys[K]['default']
 }
 /** The values with which all devices of a link are made. */
 export type DeviceValues = Pick<LinkValues, NamesWith<{ rebuilds: 'link' }>>
@@ -106,32 +106,32 @@ export type CableValues = Pick<LinkValues, NamesWith<{ rebuilds: 'cables' }>>
 
 const NAMES = Object.keys(LINK_KEYS) as Name[]
 
-const entriesOf = (names: readonly Name[]): object =>
+const schemaEntries = (names: readonly Name[]): object =>
   Object.fromEntries(names.map(name => [name, v.optional(LINK_KEYS[name].schema)]))
 
 /** The keys in the schema of a link or a segment. */
-export const linkEntries = entriesOf(NAMES) as Entries<Name>
+export const linkEntries = schemaEntries(NAMES) as Entries<Name>
 
 /** The keys in the schema of `defaults.link`. */
-export const linkDefaultEntries = entriesOf(NAMES.filter(name => LINK_KEYS[name].inDefaults)) as Entries<
+export const linkDefaultEntries = schemaEntries(NAMES.filter(name => LINK_KEYS[name].inDefaults)) as Entries<
   NamesWith<{ inDefaults: true }>
 >
 
 /** Leaves out fields without a value, as JSON does: a link is compared with the one that was read from a file. */
-function fieldsOf(names: readonly Name[], valueFor: (name: Name) => unknown): object {
+function definedFields(names: readonly Name[], valueFor: (name: Name) => unknown): object {
   const entries = names.map(name => [name, valueFor(name)])
   return Object.fromEntries(entries.filter(([, value]) => value !== undefined))
 }
 
-export type WrittenValues = { readonly [K in Name]?: Written<K> | undefined }
+export type InputValues = { readonly [K in Name]?: KeyValue<K> | undefined }
 
 /** Takes each value from the link, or else from `defaults.link`, or else from the key's declaration. */
-export const linkValues = (link: WrittenValues, defaults: WrittenValues = {}): LinkValues =>
-  fieldsOf(NAMES, name => link[name] ?? defaults[name] ?? LINK_KEYS[name].default) as LinkValues
+export const linkValues = (link: InputValues, defaults: InputValues = {}): LinkValues =>
+  definedFields(NAMES, name => link[name] ?? defaults[name] ?? LINK_KEYS[name].default) as LinkValues
 
-function valuesThatRebuild(what: LinkKey['rebuilds'], link: LinkValues): object {
-  const names = NAMES.filter(name => LINK_KEYS[name].rebuilds === what)
-  return fieldsOf(names, name => link[name])
+function valuesThatRebuild(scope: LinkKey['rebuilds'], link: LinkValues): object {
+  const names = NAMES.filter(name => LINK_KEYS[name].rebuilds === scope)
+  return definedFields(names, name => link[name])
 }
 
 export const deviceValues = (link: LinkValues): DeviceValues =>

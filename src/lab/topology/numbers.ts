@@ -11,19 +11,21 @@ export const hostsOfSegment = (name: string): string => `hosts of ${name}`
 
 const always = (): boolean => true
 
-const read = (numbers: GivenNumbers, what: string, name: string): number | undefined =>
-  Object.hasOwn(numbers, what) && Object.hasOwn(numbers[what]!, name) ? numbers[what]![name] : undefined
+const read = (numbers: GivenNumbers, category: string, name: string): number | undefined =>
+  Object.hasOwn(numbers, category) && Object.hasOwn(numbers[category]!, name)
+    ? numbers[category]![name]
+    : undefined
 
-export class Numbers {
+export class NumberAllocator {
   readonly given: Record<string, Record<string, number>> = {}
-  private readonly kept: GivenNumbers
+  private readonly previous: GivenNumbers
   private readonly taken = new Map<string, Set<number>>()
   /** Per pool, the lowest number that may still be free. */
   private readonly next = new Map<string, number>()
 
-  /** @param kept - numbers that are in use, and are not given out again */
-  constructor(kept: GivenNumbers = {}) {
-    this.kept = kept
+  /** @param previous - numbers that are in use, and are not given out again */
+  constructor(previous: GivenNumbers = {}) {
+    this.previous = previous
   }
 
   /**
@@ -31,39 +33,41 @@ export class Numbers {
    * @param names - aliases of the same thing
    * @param isFree - false for a number that the file explicitly assigns to something else
    */
-  give(
-    what: string,
+  assign(
+    category: string,
     names: readonly string[],
     first: number,
     isFree: (n: number) => boolean = always,
   ): number {
-    const taken = this.taken.get(what) ?? new Set()
-    this.taken.set(what, taken)
-    const candidates = names.map(name => read(this.kept, what, name))
+    const taken = this.taken.get(category) ?? new Set()
+    this.taken.set(category, taken)
+    const candidates = names.map(name => read(this.previous, category, name))
     let number = candidates.find(each => each !== undefined && !taken.has(each) && isFree(each))
     if (number === undefined) {
-      const inUse = new Set(Object.hasOwn(this.kept, what) ? Object.values(this.kept[what]!) : [])
-      number = this.next.get(what) ?? first
+      const inUse = new Set(
+        Object.hasOwn(this.previous, category) ? Object.values(this.previous[category]!) : [],
+      )
+      number = this.next.get(category) ?? first
       while (taken.has(number) || inUse.has(number) || !isFree(number)) number++
-      this.next.set(what, number + 1)
+      this.next.set(category, number + 1)
     }
     taken.add(number)
-    this.given[what] ??= {}
-    for (const name of names) this.given[what][name] = number
+    this.given[category] ??= {}
+    for (const name of names) this.given[category][name] = number
     return number
   }
 
   /** A number that was already given. */
-  of(what: string, name: string): number {
-    return this.given[what]![name]!
+  of(category: string, name: string): number {
+    return this.given[category]![name]!
   }
 }
 
 /** The numbers given before, limited to things that still exist. */
-export function stillNeeded(before: GivenNumbers, now: GivenNumbers): GivenNumbers {
-  const kept = Object.entries(before).map(([what, numbers]) => {
-    const needed = Object.entries(numbers).filter(([name]) => read(now, what, name) !== undefined)
-    return [what, Object.fromEntries(needed)] as const
+export function pruneNumbers(before: GivenNumbers, now: GivenNumbers): GivenNumbers {
+  const retained = Object.entries(before).map(([category, numbers]) => {
+    const needed = Object.entries(numbers).filter(([name]) => read(now, category, name) !== undefined)
+    return [category, Object.fromEntries(needed)] as const
   })
-  return Object.fromEntries(kept)
+  return Object.fromEntries(retained)
 }

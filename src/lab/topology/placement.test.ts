@@ -1,6 +1,14 @@
 import { expect, it } from 'vitest'
 import { parseLab } from '../../entry/lab.ts'
-import { endsHere, farDevice, farMachines, isSpread, machineOf, needsFabric, nodesHere } from './placement.ts'
+import {
+  endsHere,
+  isSpread,
+  machineOf,
+  needsFabric,
+  nodesHere,
+  remoteDevice,
+  remoteMachines,
+} from './placement.ts'
 import type { Topology } from './topology.ts'
 
 const read = (text: string): Topology => parseLab('f', `{version: 1, name: x, ${text}}`)
@@ -55,10 +63,15 @@ it('gives each machine its nodes and ends, and the launcher none', () => {
     '0,2,0',
     '0,0,0',
   ])
-  expect(each(share => lab.links.flatMap(link => farMachines(share, link)))).toEqual([[1, 1], [0, 0], [], []])
+  expect(each(share => lab.links.flatMap(link => remoteMachines(share, link)))).toEqual([
+    [1, 1],
+    [0, 0],
+    [],
+    [],
+  ])
   expect(each(needsFabric)).toEqual([true, true, true, false])
   const hosts = read('defaults: {node: {kind: linux}}, nodes: {n1..4: }, links: [n1 -- n2, n3 -- n4]')
   expect(needsFabric(on(hosts, 'ab', 0))).toBe(false)
   expect(each(isSpread)).toEqual([false, false, false, true])
-  expect(farDevice(lab, { ...lab.links[1]! })).toBe('far_1')
+  expect(remoteDevice(lab, { ...lab.links[1]! })).toBe('far_1')
 })

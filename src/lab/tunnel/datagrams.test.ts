@@ -10,7 +10,7 @@ import {
 } from '../../stack/driver/wireguard/carrier.ts'
 import { ENDPOINT_WORDS } from '../../stack/driver/wireguard/endpoint.ts'
 import { portableCipher } from '../../stack/driver/wireguard/portable.ts'
-import { AT_SEALED, AT_SENDER, DATAGRAM_BYTES, FRAME, MESSAGE_BYTES_MAX, PIECE_BYTES } from './format.ts'
+import { AT_SEALED, AT_SENDER, CHUNK_BYTES, DATAGRAM_BYTES, FRAME, MESSAGE_BYTES_MAX } from './format.ts'
 import { RelayInbox } from './inbox.ts'
 import { RelayOutbox } from './outbox.ts'
 
@@ -66,7 +66,7 @@ const SMALL = Buffer.from('a frame that no one may read')
 
 describe('the datagrams of tunnels', () => {
   it('carry frames of every size, and fit the least MTU', () => {
-    const sizes = [1, PIECE_BYTES, PIECE_BYTES + 1, 9_000, 28 * PIECE_BYTES + 1, MESSAGE_BYTES_MAX]
+    const sizes = [1, CHUNK_BYTES, CHUNK_BYTES + 1, 9_000, 28 * CHUNK_BYTES + 1, MESSAGE_BYTES_MAX]
     const frames = sizes.map(size => seededBytes(size))
     const datagrams = frames.flatMap(sender())
     expect(Math.max(...datagrams.map(({ length }) => length))).toBe(DATAGRAM_BYTES)

@@ -8,9 +8,9 @@ import { watchLinks } from '../../stack/host/netlink/link-watch.ts'
 import { LinkControl } from '../../stack/host/netlink/links.ts'
 import { OFFLOAD_TSO, openTun, TAP_MTU_MAX, type TunDevice } from '../../stack/host/tun.ts'
 import { bridgeName } from '../netns/bridge-name.ts'
-import { setIfThere } from '../netns/namespaces.ts'
+import { setIfSupported } from '../netns/namespaces.ts'
 import type { RunningLab } from '../netns/running-lab.ts'
-import { farDevice } from '../topology/placement.ts'
+import { remoteDevice } from '../topology/placement.ts'
 import { FABRIC, type LabLink } from '../topology/topology.ts'
 import type { PlannedTunnel } from './plan.ts'
 
@@ -38,18 +38,18 @@ export class RelayFabric {
     try {
       // The other machine's kernel may lack the newer offloads.
       orThrow(site.shim.tunOffload(fd, OFFLOAD_TSO), `set the offloads of ${name}`)
-      setIfThere(site, namespace, `net/ipv6/conf/${name}/disable_ipv6`, 1)
+      setIfSupported(site, namespace, `net/ipv6/conf/${name}/disable_ipv6`, 1)
       // As on one machine, only the two ends limit the frames of a pair, and programs may raise their MTU.
       const mtu = link.kind === 'pair' ? VETH_MTU_MAX : link.mtu
       control.set(name, { mtu: Math.min(mtu, TAP_MTU_MAX), transmitQueueLength: TAP_FRAMES })
-      if (link.kind === 'pair') control.set(farDevice(topology, link), { mtu })
+      if (link.kind === 'pair') control.set(remoteDevice(topology, link), { mtu })
       if (link.kind === 'segment') {
         control.setMaster(name, bridgeName(link, group))
         // Each machine of a segment has a tunnel to each other one, so forwarding between tunnels would loop.
         isolatePort(control, name)
       }
       control.setUp(name)
-      if (link.kind === 'pair') this.join(name, farDevice(topology, link))
+      if (link.kind === 'pair') this.join(name, remoteDevice(topology, link))
       // Linux takes some 50 ms to remove each device whose descriptor closes, but removes those of a namespace together.
       orThrow(site.shim.tunPersist(fd, 1), `make ${name} persistent`)
       return tap
@@ -60,10 +60,10 @@ export class RelayFabric {
   }
 
   /** Unlike a bridge, two redirects pass every frame, also those of LLDP, LACP and STP. */
-  private join(tap: string, far: string): void {
+  private join(tap: string, remoteEnd: string): void {
     try {
-      this.control.redirect(tap, 'ingress', far)
-      this.control.redirect(far, 'ingress', tap)
+      this.control.redirect(tap, 'ingress', remoteEnd)
+      this.control.redirect(remoteEnd, 'ingress', tap)
     } catch (cause) {
       throw new StackError('ERR_NOT_SUPPORTED', (cause as Error).message, {
         hint: 'for a link between machines, the kernel needs sch_ingress, cls_u32 and act_mirred',
@@ -72,7 +72,7 @@ export class RelayFabric {
   }
 
   /** Frames that found the queue of a TAP device full. */
-  overflowsOf({ name }: TunDevice): number {
+  readOverflows({ name }: TunDevice): number {
     return droppedOnSend(this.control, name)
   }
 
@@ -82,21 +82,21 @@ export class RelayFabric {
    * @param isHeld - {@link setCarrier} has taken the far device down, so its state says nothing about faults
    */
   isUnplugged(link: LabLink, isHeld: boolean): boolean {
-    const far = farDevice(this.lab.topology, link)
-    const isCut = (): boolean => !isHeld && this.control.find(far)?.up === false
+    const remoteEnd = remoteDevice(this.lab.topology, link)
+    const isCut = (): boolean => !isHeld && this.control.find(remoteEnd)?.up === false
     // A fault may begin or end between two of these requests.
-    return !isCut() && findPeer(this.control, far)?.up !== true && !isCut()
+    return !isCut() && findPeer(this.control, remoteEnd)?.up !== true && !isCut()
   }
 
   /** Gives or takes the carrier of a pair's end. A user may have deleted that end. */
   setCarrier(link: LabLink, isOn: boolean): void {
-    unless('ERR_NOT_FOUND', () => this.control.setUp(farDevice(this.lab.topology, link), isOn))
+    unless('ERR_NOT_FOUND', () => this.control.setUp(remoteDevice(this.lab.topology, link), isOn))
   }
 
   /** Calls `check` for each of these pairs whose end may have changed its state. */
   watchEnds(arenaId: number, pairs: readonly LabLink[], check: (link: LabLink) => void): void {
     const { site, topology } = this.lab
-    const byIndex = new Map(pairs.map(link => [this.control.get(farDevice(topology, link)).index, link]))
+    const byIndex = new Map(pairs.map(link => [this.control.get(remoteDevice(topology, link)).index, link]))
     watchLinks(site.shim, { namespace: this.namespace, arenaId, withPeers: true }, changed => {
       // The report is about a far device or its peer, or about a device that has such an index by chance.
       const suspects = changed === null ? pairs : [byIndex.get(changed.index), byIndex.get(changed.peer)]

@@ -23,10 +23,10 @@ export const [FRAME, STATE, PROBE, PROBE_REPLY] = [0, 1, 2, 3]
 /** Size of a full datagram: IPv6's least MTU, less the headers of IPv6 and UDP. */
 export const DATAGRAM_BYTES = 1_232
 export const OVERHEAD_BYTES = AT_SEALED + AT_PIECE + TAG_BYTES
-export const PIECE_BYTES = DATAGRAM_BYTES - OVERHEAD_BYTES
+export const CHUNK_BYTES = DATAGRAM_BYTES - OVERHEAD_BYTES
 /** Most pieces of a message. They hold the largest IP packet with its virtio, Ethernet and VLAN headers. */
-export const PIECES_MAX = 56
-export const MESSAGE_BYTES_MAX = PIECES_MAX * PIECE_BYTES
+export const CHUNKS_MAX = 56
+export const MESSAGE_BYTES_MAX = CHUNKS_MAX * CHUNK_BYTES
 
 /**
  * Derives the key for one direction between two machines.

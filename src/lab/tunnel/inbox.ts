@@ -22,7 +22,7 @@ const DROPS = declareCounters({
   replayed: PROTOCOL,
 })
 
-const { DATAGRAM_BYTES, MESSAGE_BYTES_MAX, PIECE_BYTES } = format
+const { DATAGRAM_BYTES, MESSAGE_BYTES_MAX, CHUNK_BYTES } = format
 /** Datagrams that one call decrypts. */
 const JOBS_MAX = 64
 /** Incomplete messages that are kept for each machine, in case the network reorders datagrams. */
@@ -62,7 +62,7 @@ class TunnelSource {
   }
 
   /** Finds the message that began with this counter. A new message takes a free place, or that of the oldest. */
-  messageOf(first: number, length: number): PartialMessage {
+  findMessage(first: number, length: number): PartialMessage {
     let oldest = this.partial[0]!
     for (let slot = 0; slot < PARTIAL_MAX; slot++) {
       const message = this.partial[slot]!
@@ -143,10 +143,10 @@ export class RelayInbox {
 
   /** @returns null for a datagram that was dropped */
   private sourceOf(from: Uint8Array, at: number, size: number): TunnelSource | null {
-    const isSound = size > format.OVERHEAD_BYTES && size <= DATAGRAM_BYTES
-    const versionAndSender = isSound ? i32le(from, at + format.AT_VERSION) : 0
+    const isValid = size > format.OVERHEAD_BYTES && size <= DATAGRAM_BYTES
+    const versionAndSender = isValid ? i32le(from, at + format.AT_VERSION) : 0
     const source = this.sources.get(versionAndSender >>> 16)
-    if (!isSound) this.dropped.malformed++
+    if (!isValid) this.dropped.malformed++
     else if ((versionAndSender & 0xffff) !== format.TUNNEL_VERSION) this.dropped['wrong-version']++
     else if (source === undefined) this.dropped['unknown-machine']++
     else return source
@@ -175,25 +175,25 @@ export class RelayInbox {
       const counter = (jobs[job + JOB_COUNTER]! >>> 0) + jobs[job + JOB_COUNTER + 1]! * 2 ** 32
       if (jobs[job + JOB_LENGTH]! < 0) this.dropped['wrong-key']++
       else if (!source.window.admit(counter)) this.dropped.replayed++
-      else this.join(source, counter, jobs[job + JOB_TO]!, jobs[job + JOB_LENGTH]! - format.AT_PIECE)
+      else this.reassemble(source, counter, jobs[job + JOB_TO]!, jobs[job + JOB_LENGTH]! - format.AT_PIECE)
     }
   }
 
-  private join(source: TunnelSource, counter: number, plain: number, size: number): void {
+  private reassemble(source: TunnelSource, counter: number, plain: number, size: number): void {
     const { view, bytes } = this
     source.received++
-    if (size === PIECE_BYTES) source.fullSized++
+    if (size === CHUNK_BYTES) source.fullSized++
     source.expected = Math.max(source.expected, counter + 1)
     const length = view.getInt32(plain + format.AT_LENGTH, true)
     const index = view.getUint16(plain + format.AT_INDEX, true)
-    if (length > MESSAGE_BYTES_MAX || size !== Math.min(PIECE_BYTES, length - index * PIECE_BYTES)) {
+    if (length > MESSAGE_BYTES_MAX || size !== Math.min(CHUNK_BYTES, length - index * CHUNK_BYTES)) {
       this.dropped.malformed++
       return
     }
     let at = plain + format.AT_PIECE
     if (size < length) {
-      const message = source.messageOf(counter - index, length)
-      copyBytes(this, 'link', bytes, message.at + index * PIECE_BYTES, bytes, at, size)
+      const message = source.findMessage(counter - index, length)
+      copyBytes(this, 'link', bytes, message.at + index * CHUNK_BYTES, bytes, at, size)
       message.missingBytes -= size
       if (message.missingBytes > 0) return
       message.first = -1

@@ -3,7 +3,7 @@
  * settings over Node's IPC channel. On its Unix socket, it answers the requests of `../netns/relay.ts`.
  */
 import { once } from 'node:events'
-import { errorAnswer, readText, sendJson } from '../../node/control/control.ts'
+import { errorResponse, readText, sendJson } from '../../node/control/control.ts'
 import type { Features } from '../../node/features.ts'
 import { tuneCompiler } from '../../node/loop/tune-v8.ts'
 import { parseJson } from '../../stack/base/text/json.ts'
@@ -16,7 +16,7 @@ import { RunningLab } from '../netns/running-lab.ts'
 import { TunnelRelay } from './relay.ts'
 
 async function serve(lab: RunningLab, relay: TunnelRelay): Promise<void> {
-  const answer = (path: string | undefined, body: string): unknown => {
+  const handle = (path: string | undefined, body: string): unknown => {
     if (path === '/probe') return relay.probe((parseJson(body) as { timeoutMs: number }).timeoutMs)
     if (path !== '/update') return relay.read()
     relay.update(linkFaults(lab.summary()).partition)
@@ -24,9 +24,9 @@ async function serve(lab: RunningLab, relay: TunnelRelay): Promise<void> {
   }
   const server = createServer(async (request, response) => {
     try {
-      sendJson(response, 200, await answer(request.url, await readText(request)))
+      sendJson(response, 200, await handle(request.url, await readText(request)))
     } catch (error) {
-      const { status, document } = errorAnswer(error)
+      const { status, document } = errorResponse(error)
       sendJson(response, status, document)
     }
   })

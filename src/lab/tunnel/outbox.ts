@@ -17,12 +17,12 @@ import { copyEndpoint } from '../../stack/driver/wireguard/endpoint.ts'
 import { copyBytes, makeCopyCounts, portableMemory } from '../../stack/streams/mblk/copy.ts'
 import * as format from './format.ts'
 
-const { DATAGRAM_BYTES, MESSAGE_BYTES_MAX, PIECE_BYTES, PIECES_MAX } = format
+const { DATAGRAM_BYTES, MESSAGE_BYTES_MAX, CHUNK_BYTES, CHUNKS_MAX } = format
 /** The longest message makes two trains, since it exceeds the kernel's limit for one. */
-const TRAIN_PIECES = PIECES_MAX / 2
+const TRAIN_CHUNKS = CHUNKS_MAX / 2
 /** Most trains that the native addon sends with one call. */
 const TRAINS_MAX = 64
-const MESSAGE_ROOM = PIECES_MAX * DATAGRAM_BYTES
+const MESSAGE_WIRE_BYTES = CHUNKS_MAX * DATAGRAM_BYTES
 
 /** The sending state for one other machine. */
 export interface TunnelDestination {
@@ -33,7 +33,7 @@ export interface TunnelDestination {
 
 export class RelayOutbox {
   /** The caller writes a message to the start of these bytes, and then calls `add`. The datagrams follow it. */
-  readonly bytes = new Uint8Array(MESSAGE_BYTES_MAX + 2 * MESSAGE_ROOM)
+  readonly bytes = new Uint8Array(MESSAGE_BYTES_MAX + 2 * MESSAGE_WIRE_BYTES)
   readonly view = new DataView(this.bytes.buffer)
   readonly copies = makeCopyCounts()
   readonly memory = portableMemory
@@ -41,7 +41,7 @@ export class RelayOutbox {
   private readonly labKey: Uint8Array
   private readonly here: number
   private readonly salt = randomFillSync(new Int32Array(2))
-  private readonly jobs = new Int32Array(PIECES_MAX * JOB_WORDS)
+  private readonly jobs = new Int32Array(CHUNKS_MAX * JOB_WORDS)
   private readonly trains = new Int32Array(TRAINS_MAX * TRAIN_WORDS)
   private end = MESSAGE_BYTES_MAX
   private trainCount = 0
@@ -60,16 +60,16 @@ export class RelayOutbox {
 
   /** True if a message of any length fits. */
   get hasRoom(): boolean {
-    return this.trainCount + 2 <= TRAINS_MAX && this.end + MESSAGE_ROOM <= this.bytes.length
+    return this.trainCount + 2 <= TRAINS_MAX && this.end + MESSAGE_WIRE_BYTES <= this.bytes.length
   }
 
   /** Adds the first `length` of {@link bytes} as a message. There must be room. */
   add(to: TunnelDestination, kind: number, tunnel: number, length: number): void {
     const { bytes, view, trains } = this
     let index = 0
-    for (let offset = 0; offset < length; offset += PIECE_BYTES, index++) {
-      const size = Math.min(PIECE_BYTES, length - offset)
-      if (index % TRAIN_PIECES === 0) this.beginTrain(to, size + format.OVERHEAD_BYTES)
+    for (let offset = 0; offset < length; offset += CHUNK_BYTES, index++) {
+      const size = Math.min(CHUNK_BYTES, length - offset)
+      if (index % TRAIN_CHUNKS === 0) this.beginTrain(to, size + format.OVERHEAD_BYTES)
       const plain = this.beginDatagram(to, index * JOB_WORDS, size)
       view.setInt32(plain + format.AT_TUNNEL, tunnel, true)
       view.setInt32(plain + format.AT_LENGTH, length, true)
@@ -90,11 +90,11 @@ export class RelayOutbox {
   }
 
   /** Writes the clear fields and the cipher's job. @returns the offset of the plain text */
-  private beginDatagram(to: TunnelDestination, job: number, pieceBytes: number): number {
+  private beginDatagram(to: TunnelDestination, job: number, chunkBytes: number): number {
     const { view, jobs, end: at } = this
     jobs[job + JOB_FROM] = at + format.AT_SEALED
     jobs[job + JOB_TO] = at + format.AT_SEALED
-    jobs[job + JOB_LENGTH] = format.AT_PIECE + pieceBytes
+    jobs[job + JOB_LENGTH] = format.AT_PIECE + chunkBytes
     jobs[job + JOB_COUNTER] = to.counter
     jobs[job + JOB_COUNTER + 1] = to.counter / 2 ** 32
     to.counter++
@@ -104,7 +104,7 @@ export class RelayOutbox {
       view.setInt32(at + format.AT_SALT + 4 * word, this.salt[word]!, true)
       view.setInt32(at + format.AT_COUNTER + 4 * word, jobs[job + JOB_COUNTER + word]!, true)
     }
-    this.end += pieceBytes + format.OVERHEAD_BYTES
+    this.end += chunkBytes + format.OVERHEAD_BYTES
     return at + format.AT_SEALED
   }
 

@@ -8,7 +8,7 @@ function play(trips: readonly number[], askedMs: number, frames = 10): [number, 
   const found = trips.flatMap((ms, token) => {
     watch.sent(token, 500 * token)
     tunnel.sent += frames
-    return watch.replied(token, 500 * token + ms, [tunnel])
+    return watch.onReply(token, 500 * token + ms, [tunnel])
   })
   return [found.reduce((sum, { count }) => sum + count, 0), found.at(-1)?.text]
 }

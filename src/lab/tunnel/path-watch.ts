@@ -40,7 +40,7 @@ export class PathWatch<Tunnel extends WatchedTunnel> {
   }
 
   /** @returns the frames that were sent while the path was too slow for their link, and not returned before */
-  replied(token: number, nowMs: number, tunnels: Iterable<Tunnel>): Omit<Deviation, 'lastMs'>[] {
+  onReply(token: number, nowMs: number, tunnels: Iterable<Tunnel>): Omit<Deviation, 'lastMs'>[] {
     const dueMs = this.pending.get(token)
     if (dueMs === undefined) return []
     this.pending.delete(token)
@@ -48,17 +48,17 @@ export class PathWatch<Tunnel extends WatchedTunnel> {
     if (trips.push(nowMs - dueMs) > SLOW_TRIPS) trips.shift()
     this.shortestMs = Math.min(this.shortestMs, nowMs - dueMs)
     const steadyMs = trips.length < SLOW_TRIPS ? 0 : Math.min(...trips)
-    return [...tunnels].flatMap(tunnel => this.judge(tunnel, steadyMs))
+    return [...tunnels].flatMap(tunnel => this.check(tunnel, steadyMs))
   }
 
-  private judge(tunnel: Tunnel, steadyMs: number): Omit<Deviation, 'lastMs'>[] {
+  private check(tunnel: Tunnel, steadyMs: number): Omit<Deviation, 'lastMs'>[] {
     const counts = this.counts.get(tunnel) ?? { before: [], reported: 0 }
     this.counts.set(tunnel, counts)
     if (counts.before.push(tunnel.sent) > SLOW_TRIPS) counts.before.shift()
     const count = tunnel.sent - Math.max(counts.before[0]!, counts.reported)
     if (count === 0 || steadyMs <= ERROR_MS) return []
-    const askedMs = this.delayMsOf(tunnel)
-    if (steadyMs <= (askedMs > 0 ? ERROR_SHARE * askedMs : this.shortestMs + QUEUE_MS)) return []
+    const configuredMs = this.delayMsOf(tunnel)
+    if (steadyMs <= (configuredMs > 0 ? ERROR_SHARE * configuredMs : this.shortestMs + QUEUE_MS)) return []
     counts.reported = tunnel.sent
     this.worstMs = Math.max(this.worstMs, ...this.trips)
     const times = `a round trip took up to ${this.worstMs.toFixed(1)} ms, and at best ${this.shortestMs.toFixed(1)} ms`
@@ -75,8 +75,12 @@ export const networkLimit = (text: string): CounterLimit =>
     'frame',
   )
 
-export const networkDeviation = (place: string, count: number, text: string): Omit<Deviation, 'lastMs'> => ({
+export const networkDeviation = (
+  location: string,
+  count: number,
+  text: string,
+): Omit<Deviation, 'lastMs'> => ({
   ...networkLimit(text),
-  place,
+  place: location,
   count,
 })

@@ -22,7 +22,7 @@ export class TunnelProber {
     this.send = send
   }
 
-  replied(token: number): void {
+  onReply(token: number): void {
     this.waiting.get(token)?.()
   }
 

@@ -23,13 +23,13 @@ import { ERRNO, hostError } from '../../stack/host/host-error.ts'
 import type { TunDevice } from '../../stack/host/tun.ts'
 import { parseImpairOptions } from '../../stack/module/impair/impair-options.ts'
 import { Deviations } from '../../stack/streams/health/deviations.ts'
-import { UnaskedDrops } from '../../stack/streams/health/drops.ts'
+import { UnintendedDrops } from '../../stack/streams/health/drops.ts'
 import type { Partition } from '../file/events/partition.ts'
 import { impairedNow, impairOf } from '../file/impairments.ts'
 import type { MachineRoundTrip, RelayReading, RelaySettings, TunnelReading } from '../netns/relay.ts'
 import type { RunningLab } from '../netns/running-lab.ts'
 import { RelayFabric } from './fabric.ts'
-import { FRAME, MESSAGE_BYTES_MAX, PIECE_BYTES, PROBE, PROBE_REPLY, STATE } from './format.ts'
+import { CHUNK_BYTES, FRAME, MESSAGE_BYTES_MAX, PROBE, PROBE_REPLY, STATE } from './format.ts'
 import { RelayInbox } from './inbox.ts'
 import { RelayOutbox, type TunnelDestination } from './outbox.ts'
 import { networkDeviation, networkLimit, PathWatch } from './path-watch.ts'
@@ -94,12 +94,12 @@ export class TunnelRelay {
   )
   private readonly sendsHeartbeats: boolean
   private readonly deviations = new Deviations(Date.now)
-  private readonly drops = new UnaskedDrops(Date.now)
+  private readonly drops = new UnintendedDrops(Date.now)
   private reports = 0
   /** Since when a report has been due, by `performance.now()`; null if none is. */
   private reportDueMs: number | null = null
   /** Token of the latest heartbeats. It is negative, unlike those of {@link prober}. */
-  private lifeToken = 0
+  private heartbeatToken = 0
   private sendError: string | null = null
 
   /** @param fail - called if the links to a machine are dead */
@@ -129,7 +129,7 @@ export class TunnelRelay {
       this.peers.set(machine, { to, watch, tunnels: new Map(), received: 0, quietReports: 0 })
     }
     this.update(null)
-    this.followEnds()
+    this.watchEnds()
     setInterval(() => {
       this.reportDueMs ??= performance.now()
       this.reportIfDue()
@@ -144,13 +144,13 @@ export class TunnelRelay {
     const dueMs = this.reportDueMs
     if (dueMs === null || !this.makeRoom()) return
     this.reportDueMs = null
-    const token = --this.lifeToken
+    const token = --this.heartbeatToken
     for (const [machine, { tunnels, watch }] of this.peers) {
       const all = [...tunnels.values()]
       // A path may drop only large datagrams, so the heartbeat has the full size.
       if (this.sendsHeartbeats) {
         watch.sent(token, dueMs)
-        this.sendProbe(machine, PROBE, all[0]!.id, token, PIECE_BYTES)
+        this.sendProbe(machine, PROBE, all[0]!.id, token, CHUNK_BYTES)
       }
       this.report(all)
     }
@@ -254,15 +254,15 @@ export class TunnelRelay {
     if (kind === STATE) this.applyReport(machine, at, length)
     else if (tunnel === undefined) this.dropped['unknown-tunnel']++
     else if (kind === PROBE) this.sendProbe(machine, PROBE_REPLY, id, view.getInt32(at, true), length)
-    else if (kind === PROBE_REPLY) this.replied(machine, view.getInt32(at, true))
+    else if (kind === PROBE_REPLY) this.onReply(machine, view.getInt32(at, true))
     else if (this.taps.write(tunnel.tap.fd, bytes, at, length) < 0) this.dropped['write-failed']++
     else tunnel.received++
   }
 
-  private replied(machine: number, token: number): void {
-    if (token > 0) return this.prober.replied(token)
+  private onReply(machine: number, token: number): void {
+    if (token > 0) return this.prober.onReply(token)
     const { watch, tunnels } = this.peers.get(machine)!
-    for (const found of watch.replied(token, performance.now(), tunnels.values())) this.deviations.note(found)
+    for (const found of watch.onReply(token, performance.now(), tunnels.values())) this.deviations.note(found)
   }
 
   /** The round trip that a link's settings ask for now, in ms. */
@@ -273,7 +273,7 @@ export class TunnelRelay {
   }
 
   /** Reports a change of a pair's end at once, so that the other end's carrier follows without delay. */
-  private followEnds(): void {
+  private watchEnds(): void {
     const pairs = new Map(this.tunnels.filter(({ link }) => link.kind === 'pair').map(one => [one.link, one]))
     const check = (tunnel: OpenTunnel): void => {
       const wasUp = tunnel.isUp
@@ -329,7 +329,7 @@ export class TunnelRelay {
     const { names, here } = this.lab.topology.machines!
     const [own, other] = [names[here!], names[machine]]
     const endpoint = formatEndpoint(this.peers.get(machine)!.to.endpoint)
-    const facts = [
+    const details = [
       `since the start, ${own} has received ${this.inbox.datagramsFrom(machine).received} valid datagrams from ${other}`,
       ...(this.inbox.dropped['wrong-key'] > 0 ? ['some datagrams had a wrong key'] : []),
       ...(this.sendError === null ? [] : [`sending failed with ${this.sendError}`]),
@@ -337,7 +337,7 @@ export class TunnelRelay {
     return new StackError(
       'ERR_TIMED_OUT',
       `${fault} between the machines ${own} (UDP port ${this.carrier.port}) ` +
-        `and ${other} (${endpoint}): ${facts.join(', and ')}`,
+        `and ${other} (${endpoint}): ${details.join(', and ')}`,
       {
         hint:
           'let UDP pass between these two ports in both directions; --udp-port chooses the port, and --network the addresses. ' +
@@ -370,7 +370,7 @@ export class TunnelRelay {
   private readTunnel(tunnel: OpenTunnel): TunnelReading {
     const { link, group, machine, sent, received, lost, tap } = tunnel
     // An idle tunnel cannot have overflowed, and asking the kernel about hundreds would hold up the frames.
-    const more = sent === tunnel.sentAtReading ? 0 : this.fabric.overflowsOf(tap) - tunnel.overflows
+    const more = sent === tunnel.sentAtReading ? 0 : this.fabric.readOverflows(tap) - tunnel.overflows
     tunnel.overflows += more
     if (more > 0) this.drops.at(LIMITS, `${link.name} (out)`).overflows += more
     tunnel.sentAtReading = sent

@@ -4,11 +4,11 @@
  *
  *     number of the report (8); then for each tunnel: id (4), up (1), frames sent (8)
  */
-import { PIECE_BYTES } from './format.ts'
+import { CHUNK_BYTES } from './format.ts'
 
 const [HEADER_BYTES, ENTRY_BYTES, AT_UP, AT_SENT] = [8, 13, 4, 5]
 /** Most tunnels in one message, which then needs only one datagram. */
-export const STATES_MAX = Math.floor((PIECE_BYTES - HEADER_BYTES) / ENTRY_BYTES)
+export const STATES_MAX = Math.floor((CHUNK_BYTES - HEADER_BYTES) / ENTRY_BYTES)
 
 export interface TunnelState {
   readonly id: number

@@ -52,8 +52,8 @@ export class TapSet {
   }
 
   /** @returns the frame's length, or -errno */
-  read(fd: number, room: number): number {
-    this.describe(0, 0, room)
+  read(fd: number, capacity: number): number {
+    this.describe(0, 0, capacity)
     return this.shim.streamRead(this.port, REGION, 1, fd)
   }
 

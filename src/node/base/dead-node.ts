@@ -3,7 +3,7 @@ import { basename, dirname } from 'node:path'
 import { endOf, endText, type ProcessEnd } from '../../stack/host/process/process-end.ts'
 
 /** @param node - as `LAB/NODE` */
-export const deathText = (node: string, end: ProcessEnd | null): string =>
+export const formatNodeExit = (node: string, end: ProcessEnd | null): string =>
   `ended with ${endText(end)}; "putnext lab logs ${node}" shows its output, and "putnext lab fault start ${node}" starts it`
 
 /** @returns null unless the control socket is that of a lab's node whose end was recorded */
@@ -13,5 +13,5 @@ export async function endHint(control: string): Promise<string | null> {
   if (end === null) return null
   if (node === 'fabric')
     return `it ended with ${endText(end)}; "putnext lab fault reset --lab ${lab}" starts it`
-  return `it ${deathText(`${lab}/${node}`, end)}`
+  return `it ${formatNodeExit(`${lab}/${node}`, end)}`
 }

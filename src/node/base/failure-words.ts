@@ -3,15 +3,15 @@
 import type { Mark } from '../../stack/base/mark.ts'
 import { type FailedModule, failureName } from './failed-module.ts'
 
-export function failureText(failure: FailedModule): string {
+export function formatFailure(failure: FailedModule): string {
   const { module, stream, place, count, reason, isOpen, isStopped } = failure
-  const what = `the ${failure.noun ?? failure.kind ?? 'module'} ${module} failed${count > 1 ? ` ${count} times` : ''} on ${stream}`
+  const summary = `the ${failure.noun ?? failure.kind ?? 'module'} ${module} failed${count > 1 ? ` ${count} times` : ''} on ${stream}`
   const outcome = isStopped
     ? `, so ${stream} is stopped`
     : isOpen
       ? `, so ${stream} is open without it`
       : ', which affects no link'
-  return `${what}${place === null ? '' : ` at ${place}`}${outcome}: ${reason.replaceAll(/\s*\n\s*/g, ' ')}`
+  return `${summary}${place === null ? '' : ` at ${place}`}${outcome}: ${reason.replaceAll(/\s*\n\s*/g, ' ')}`
 }
 
 /** @param node - the node's name on the command line */
@@ -48,6 +48,6 @@ export function failureMarks(marked: readonly string[], failures: readonly Faile
       .map(name => mark(name, null, `no longer has the failed module ${name}`)),
     ...failures
       .filter(one => !marked.includes(failureName(one)))
-      .map(one => mark(failureName(one), FAILED_ROLE, `reports that ${failureText(one)}`)),
+      .map(one => mark(failureName(one), FAILED_ROLE, `reports that ${formatFailure(one)}`)),
   ]
 }

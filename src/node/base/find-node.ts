@@ -5,9 +5,9 @@ import { basename, dirname, join, resolve } from 'node:path'
 import { StackError } from '../../stack/base/errors.ts'
 import { didYouMean } from '../../stack/base/text/did-you-mean.ts'
 import { attempt } from './attempt.ts'
-import { isFarNode, refuseFarAttach } from './far-node.ts'
-import { areOtherJobs, originOf } from './lab-origin.ts'
+import { areDifferentJobs, readLabOrigin } from './lab-origin.ts'
 import { NoSuchNode } from './not-found.ts'
+import { isRemoteNode, refuseRemoteAttach } from './remote-node.ts'
 import {
   controlSocketPath,
   type Environment,
@@ -17,7 +17,7 @@ import {
 } from './state-dir.ts'
 
 const isOfOtherJob = (folder: string, { SLURM_JOB_ID: job }: Environment): boolean =>
-  job !== undefined && areOtherJobs(originOf(folder)?.job, job)
+  job !== undefined && areDifferentJobs(readLabOrigin(folder)?.job, job)
 
 /** Names of the nodes that have a socket: `n1`, and `LAB/n1` for those of labs. */
 export function knownNodes(env: Environment = process.env): string[] {
@@ -108,7 +108,7 @@ export function resolveNode(node: string, env: Environment = process.env): strin
     const [lab, name] = found[0]!.includes('/') ? found[0]!.split('/') : [undefined, found[0]!]
     return controlSocketPath(name!, lab, env)
   }
-  if (node.endsWith('/fabric') && isFarNode(join(stateDirectory(env), node)))
+  if (node.endsWith('/fabric') && isRemoteNode(join(stateDirectory(env), node)))
     throw new StackError('ERR_NOT_FOUND', `each machine of the lab has a ${node} of its own`, {
       hint: 'run this command at an end of the link: putnext lab exec NODE -- putnext ...',
     })
@@ -136,7 +136,7 @@ export function resolveNode(node: string, env: Environment = process.env): strin
  */
 export function programPortPath(node: string, env: Environment = process.env): string {
   const control = resolveNode(node, env)
-  refuseFarAttach(control)
+  refuseRemoteAttach(control)
   const path = control.replace(/\.sock$/, PORT_SUFFIX)
   if (existsSync(path)) return path
   throw new StackError('ERR_NOT_FOUND', `the node ${node} has no IPC port for programs in other processes`, {

@@ -14,8 +14,8 @@ export type ModuleState<Module> = '~state' extends keyof Module
       : Instance
     : never
 
-const notRunning = (what: string, hint: string): StackError =>
-  new StackError('ERR_NOT_FOUND', `${what} does not run on this node`, { hint })
+const notRunning = (subject: string, hint: string): StackError =>
+  new StackError('ERR_NOT_FOUND', `${subject} does not run on this node`, { hint })
 
 export function runningProtocol(runtime: Runtime, protocol: AnyModule): unknown {
   if (kindOf(protocol) !== 'protocol')

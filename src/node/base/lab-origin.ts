@@ -16,9 +16,9 @@ export interface LabOrigin {
 }
 
 /** @param folder - that of a lab @returns null if there is no such record */
-export const originOf = (folder: string): LabOrigin | null =>
+export const readLabOrigin = (folder: string): LabOrigin | null =>
   attempt(() => JSON.parse(readFileSync(join(folder, ORIGIN_FILE), 'utf8'))) ?? null
 
 /** A command outside of any job may use every lab, so that a user can log in and look. */
-export const areOtherJobs = (one: string | undefined, other: string | undefined): boolean =>
+export const areDifferentJobs = (one: string | undefined, other: string | undefined): boolean =>
   Boolean(one && other && one !== other)

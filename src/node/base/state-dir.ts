@@ -22,8 +22,8 @@ export type Environment = Readonly<Record<string, string | undefined>>
  * @throws StackError `ERR_ACCESS` if that directory belongs to another user, or others can write to it
  */
 export function stateDirectory(env: Environment = process.env): string {
-  const chosen = env['PUTNEXT_STATE_DIR']
-  if (chosen !== undefined && chosen !== '') return checkChosen(chosen)
+  const configured = env['PUTNEXT_STATE_DIR']
+  if (configured !== undefined && configured !== '') return checkCustomDirectory(configured)
   if (process.geteuid?.() === 0) return ownRootDirectory()
   const runtime = env['XDG_RUNTIME_DIR']
   // A Slurm job inherits the variable of a login. On the job's machine, that directory is missing, or comes and goes.
@@ -42,7 +42,7 @@ function ownRootDirectory(): string {
  * Whoever can put a socket into the directory gets the commands for a node, with their secrets.
  * @throws StackError `ERR_ACCESS`
  */
-function checkChosen(path: string): string {
+function checkCustomDirectory(path: string): string {
   const user = process.geteuid?.()
   if (user === undefined || !existsSync(path)) return path
   const { uid, gid, mode } = statSync(path)

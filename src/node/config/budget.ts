@@ -21,5 +21,5 @@ export class ExpansionBudget {
   }
 }
 
-export const overBudget = (what: string, remedy: string): string =>
-  `with ${what}, the file expands to more than ${BUDGET_VALUES / 1e6} million values: ${remedy}`
+export const overBudget = (cause: string, remedy: string): string =>
+  `with ${cause}, the file expands to more than ${BUDGET_VALUES / 1e6} million values: ${remedy}`

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest'
 import { FEATURES } from '../../entry/features.ts'
 import { checkNodeConfig, parseNodeConfig, readNodeConfig } from '../../entry/node.ts'
 import { StackError } from '../../stack/base/errors.ts'
-import { servicesText } from './services-text.ts'
+import { formatServices } from './services-text.ts'
 import { ConfigError } from './yaml-reader.ts'
 
 const HEAD = 'version: 1\nname: n1\n'
@@ -221,7 +221,7 @@ describe('node/config', () => {
       iperf: 5_201,
       own: null,
     })
-    expect(servicesText(FEATURES, services)).toBe(
+    expect(formatServices(FEATURES, services)).toBe(
       'echo 7/udp, discard 9/udp, discard 9009/tcp, chargen 19/tcp+udp, files 80/tcp, iperf 5201/tcp',
     )
   })
@@ -242,7 +242,7 @@ describe('node/config', () => {
     const list = parseNodeConfig(`${HEAD}services: [echo, iperf]\n`, 'n.yaml')
     const map = parseNodeConfig(`${HEAD}services: {echo: true, iperf: true}\n`, 'n.yaml')
     expect(list.services).toEqual(map.services)
-    expect(servicesText(FEATURES, list.services)).toBe('echo 7/tcp+udp, iperf 5201/tcp')
+    expect(formatServices(FEATURES, list.services)).toBe('echo 7/tcp+udp, iperf 5201/tcp')
     const empty = parseNodeConfig(`${HEAD}services: {echo: {}, iperf: {}}\n`, 'n.yaml')
     expect(empty.services).toEqual(list.services)
   })

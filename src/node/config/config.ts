@@ -3,11 +3,11 @@ import { dirname } from 'node:path'
 import { readTextFile } from '../../stack/host/file/text-file.ts'
 import type { Features } from '../features.ts'
 import { refuseLabFile } from './file-kind.ts'
-import { loneImpairKeys, tinyBursts } from './impair-entries.ts'
-import { contradictions, validNodeConfig, withOwnFile } from './meaning.ts'
+import { orphanImpairKeys, tinyBursts } from './impair-entries.ts'
 import { type NodeConfig, nodeSchema } from './schema.ts'
+import { semanticErrors, validNodeConfig, withOwnFile } from './semantic-checks.ts'
 import { TraceFiles } from './trace-file.ts'
-import { ConfigFile, problemText } from './yaml-reader.ts'
+import { ConfigFile, formatProblem } from './yaml-reader.ts'
 
 export { readTextFile as readConfigText } from '../../stack/host/file/text-file.ts'
 export type {
@@ -53,17 +53,17 @@ export function parseNodeConfig(
     document.refuse(traces.load(document.value))
     document.refuse(traces.load(config, () => 0))
     for (const { path, message } of tinyBursts(document.value))
-      local.warn?.(problemText(file, document.problem(path, message)))
+      local.warn?.(formatProblem(file, document.problem(path, message)))
   }
-  document.refuse(contradictions(features, config))
-  document.refuse(loneImpairKeys(document.value))
+  document.refuse(semanticErrors(features, config))
+  document.refuse(orphanImpairKeys(document.value))
   return withOwnFile(config, document.value)
 }
 
 /** Checks an object with the keys of a node file, and fills in the defaults. @throws ConfigError */
 export function checkNodeConfig(features: Features, value: unknown): NodeConfig {
   const config = validNodeConfig(features, value)
-  const isRight = config !== null && loneImpairKeys(config).length === 0
+  const isRight = config !== null && orphanImpairKeys(config).length === 0
   return isRight ? config : parseNodeConfig(features, JSON.stringify(value), 'configuration')
 }
 

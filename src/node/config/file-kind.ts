@@ -1,6 +1,6 @@
 /** Refuses a node file where a lab file is needed, and the reverse. The schema alone would list every key as unknown. */
 
-import { forShell } from '../../stack/base/text/shell.ts'
+import { quoteIfNeeded } from '../../stack/base/text/shell.ts'
 import type { Features } from '../features.ts'
 import { nodeSchema } from './schema.ts'
 import { knownKeys } from './schema-keys.ts'
@@ -10,7 +10,7 @@ const keysOf = (value: unknown): string[] =>
   typeof value === 'object' && value !== null ? Object.keys(value) : []
 
 function refuse(file: ConfigFile, is: string, wanted: string, command: string): void {
-  const message = `this is a ${is} file, not a ${wanted} file; start it with: putnext ${command} ${forShell(file.name)}`
+  const message = `this is a ${is} file, not a ${wanted} file; start it with: putnext ${command} ${quoteIfNeeded(file.name)}`
   file.refuse([{ path: [], message }])
 }
 

@@ -10,7 +10,7 @@ type FilteringNetwork = Partial<Pick<InetStack, 'filter'>>
 
 /** Size of the longest file of rules, in bytes. Its text must fit into one request to the control port. */
 const RULES_BYTES_MAX = 2 * 1024 * 1024
-const CONNECTIONS = 'must be 16 to 4194304'
+const CONNECTIONS_MESSAGE = 'must be 16 to 4194304'
 
 const settings = v.strictObject({
   rules: v.pipe(v.optional(v.string()), v.description('Rules in the syntax of nft')),
@@ -21,10 +21,10 @@ const settings = v.strictObject({
   connections: v.pipe(
     v.optional(
       v.pipe(
-        v.number(CONNECTIONS),
-        v.integer(CONNECTIONS),
-        v.minValue(16, CONNECTIONS),
-        v.maxValue(2 ** 22, CONNECTIONS),
+        v.number(CONNECTIONS_MESSAGE),
+        v.integer(CONNECTIONS_MESSAGE),
+        v.minValue(16, CONNECTIONS_MESSAGE),
+        v.maxValue(2 ** 22, CONNECTIONS_MESSAGE),
       ),
     ),
     v.description('Maximum number of connections that the filter tracks (65536)'),
@@ -49,12 +49,15 @@ export const filterSchema = v.pipe(
 )
 
 /** @returns the rules, and their name in messages @throws StackError if the file cannot be read */
-export function rulesOf({ rules = '', file }: FilterConfig, directory = '.'): [text: string, source: string] {
+export function readRules(
+  { rules = '', file }: FilterConfig,
+  directory = '.',
+): [text: string, source: string] {
   if (file === undefined) return [rules, 'filter']
   return [readTextFile(resolve(directory, file), { maxBytes: RULES_BYTES_MAX }), file]
 }
 
-/** Replaces all rules. @throws StackError `ERR_BAD_CONFIG` with line and column, or as {@link rulesOf} */
+/** Replaces all rules. @throws StackError `ERR_BAD_CONFIG` with line and column, or as {@link readRules} */
 export async function startFilter(
   network: FilteringNetwork,
   config: FilterConfig,
@@ -63,12 +66,12 @@ export async function startFilter(
   if (network.filter === undefined)
     throw new StackError('ERR_NOT_SUPPORTED', 'the network of this node has no filter')
   const filter = await network.filter(config.connections)
-  filter.change(...rulesOf(config, directory), true)
+  filter.change(...readRules(config, directory), true)
   return filter
 }
 
 /** Checks the rules without a node. @throws StackError as {@link startFilter} */
 export async function checkFilter(config: FilterConfig, directory: string): Promise<void> {
   const { readCommands } = await import('../../stack/inet/filter/rules/read-commands.ts')
-  readCommands(...rulesOf(config, directory))
+  readCommands(...readRules(config, directory))
 }

@@ -3,7 +3,7 @@ import { StackError } from '../../stack/base/errors.ts'
 import { parseBytes } from '../../stack/base/text/size.ts'
 import type { ConfigPath } from './network.ts'
 
-export interface ImpairNote {
+export interface ImpairDiagnostic {
   readonly path: ConfigPath
   readonly message: string
 }
@@ -37,10 +37,10 @@ const ownerOf = (path: ConfigPath): string => path.join(' ').replace(/ (from \S+
  * Finds the keys that are ignored, because the key that they modify is missing.
  * @param lenders - gives the places elsewhere whose values join those at a path
  */
-export function loneImpairKeys(
+export function orphanImpairKeys(
   content: unknown,
   lenders: (path: ConfigPath) => readonly ImpairEntry[] = () => [],
-): ImpairNote[] {
+): ImpairDiagnostic[] {
   const entries = impairEntries(content)
   const has = (at: ConfigPath, key: string): boolean =>
     [...entries.filter(([path]) => ownerOf(path) === ownerOf(at)), ...lenders(at)].some(
@@ -55,33 +55,33 @@ export function loneImpairKeys(
 }
 
 /** The values of both directions. @param settings - as the module `impair` describes them */
-export function valuesInForce(settings: unknown): ImpairEntry[1] {
+export function effectiveValues(settings: unknown): ImpairEntry[1] {
   const sides = settings as { out?: object; in?: object } | undefined
   return { ...sides?.out, ...sides?.in }
 }
 
 /**
  * Refuses the values of a command or a program that only modify a missing one.
- * @param kept - values that stay in force beside them
+ * @param existing - values that stay in force beside them
  * @throws StackError `ERR_BAD_CONFIG`
  */
-export function refuseLoneKeys(values: unknown, kept: ImpairEntry[1] = {}, hint = 'give both'): void {
-  const [lone] = loneImpairKeys({ impair: values }, () => [[[], kept]])
-  if (lone !== undefined) throw new StackError('ERR_BAD_CONFIG', `impair: ${lone.message}`, { hint })
+export function refuseOrphanKeys(values: unknown, existing: ImpairEntry[1] = {}, hint = 'give both'): void {
+  const [orphan] = orphanImpairKeys({ impair: values }, () => [[[], existing]])
+  if (orphan !== undefined) throw new StackError('ERR_BAD_CONFIG', `impair: ${orphan.message}`, { hint })
 }
 
 /** The same for a whole configuration. @throws StackError `ERR_BAD_CONFIG` */
-export function refuseLoneKeysIn(config: unknown): void {
-  const lines = loneKeyLines(config)
+export function refuseOrphanKeysIn(config: unknown): void {
+  const lines = orphanKeyLines(config)
   if (lines.length > 0) throw new StackError('ERR_BAD_CONFIG', lines.join('\n'), { hint: 'give both' })
 }
 
 /** @returns a line for each key that only modifies a missing one, which begins with its path */
-export const loneKeyLines = (content: unknown): string[] =>
-  loneImpairKeys(content).map(({ path, message }) => `${path.join('.')}: ${message}`)
+export const orphanKeyLines = (content: unknown): string[] =>
+  orphanImpairKeys(content).map(({ path, message }) => `${path.join('.')}: ${message}`)
 
 /** Finds the values of `burst` that were probably meant as packets. */
-export const tinyBursts = (content: unknown): ImpairNote[] =>
+export const tinyBursts = (content: unknown): ImpairDiagnostic[] =>
   impairEntries(content)
     .filter(([, { burst }]) => isBelowPacket(parseBytes(String(burst))))
     .map(([path, { burst }]) => ({

@@ -1,6 +1,6 @@
 /** The words of impairments and events, and the warnings for values that are easy to misread. It loads no stack. */
 import { withUnits } from '../../stack/module/impair/impair-values.ts'
-import { type ImpairEntry, type ImpairNote, impairEntries, tinyBursts } from './impair-entries.ts'
+import { type ImpairDiagnostic, type ImpairEntry, impairEntries, tinyBursts } from './impair-entries.ts'
 
 /** The space in `rate=20 Mbit/s`. Only after keys that take a unit, since a node may be called `s`. */
 const SPACE_BEFORE_UNIT =
@@ -18,8 +18,8 @@ export function withPresetKey(words: readonly string[]): string[] {
 export function eventPaths(content: unknown): ImpairEntry[] {
   const { events = [] } = content as { events?: Record<string, string>[] }
   return events.flatMap((event, i) =>
-    Object.entries(event).flatMap(([when, what]): ImpairEntry[] => {
-      const [action, ...words] = splitWords(what)
+    Object.entries(event).flatMap(([when, text]): ImpairEntry[] => {
+      const [action, ...words] = splitWords(text)
       const pairs = withPresetKey(words)
         .filter(word => word.includes('='))
         .map(word => word.split(/=(.*)/s))
@@ -34,7 +34,7 @@ const unitless = (values: ImpairEntry[1]): [key: string, message: string][] =>
     .map(([key, intended]) => [key, `${values[key]} is ${intended}; write ${intended}`])
 
 /** @returns a warning for each number without a unit in a file's content */
-export const unitlessNumbers = (content: unknown): ImpairNote[] => [
+export const unitlessNumbers = (content: unknown): ImpairDiagnostic[] => [
   ...impairEntries(content).flatMap(([path, values]) =>
     unitless(values).map(([key, message]) => ({ path: [...path, key], message })),
   ),

@@ -3,14 +3,14 @@
  * An entry of `autopush` may also have `port`.
  */
 import * as v from 'valibot'
-import { portMistake } from '../../stack/streams/autopush-port.ts'
+import { portProblem } from '../../stack/streams/autopush-port.ts'
 import type { AutopushSpec, PushSpec } from '../../stack/streams/registry.ts'
 import { FAULT_POLICIES, hasMisplacedPolicy, isFaultPolicy } from '../base/fault-policy.ts'
 import { byName } from '../services/options.ts'
 
 type ModuleEntry = string | Readonly<Record<string, unknown>>
 
-function mistakeIn(entry: ModuleEntry): string | null {
+function entryProblem(entry: ModuleEntry): string | null {
   if (typeof entry === 'string') return null
   const { onFault, ...modules } = entry
   const [name, ...more] = Object.keys(modules)
@@ -53,7 +53,7 @@ const entrySchema = (properties: object, check: (entry: ModuleEntry) => string |
 
 export const moduleEntrySchema = entrySchema({}, entry =>
   splitPort(entry).port === undefined
-    ? mistakeIn(entry)
+    ? entryProblem(entry)
     : '"port" beside a module is only for autopush; an option of the module is written {name: {port: 80}}',
 )
 
@@ -66,7 +66,7 @@ export const autopushEntrySchema = entrySchema(
   },
   entry => {
     const { port, rest } = splitPort(entry)
-    return mistakeIn(rest) ?? (port === undefined ? null : portMistake(port))
+    return entryProblem(rest) ?? (port === undefined ? null : portProblem(port))
   },
 )
 
@@ -78,13 +78,13 @@ function splitPort(entry: ModuleEntry): { readonly port?: unknown; readonly rest
 }
 
 /** @param entry - checked */
-export function autopushSpecOf(entry: ModuleEntry): AutopushSpec {
+export function parseAutopushSpec(entry: ModuleEntry): AutopushSpec {
   const { port } = splitPort(entry) as Pick<AutopushSpec, 'port'>
-  return { ...pushSpecOf(entry), ...(port !== undefined && { port }) }
+  return { ...parsePushSpec(entry), ...(port !== undefined && { port }) }
 }
 
 /** @param entry - checked */
-export function pushSpecOf(entry: ModuleEntry): PushSpec {
+export function parsePushSpec(entry: ModuleEntry): PushSpec {
   const { rest } = splitPort(entry)
   if (typeof rest === 'string') return { module: rest }
   const { onFault, ...modules } = rest

@@ -29,7 +29,7 @@ type ReportError = (path: ConfigPath, message: string) => void
 const CONNECTIONLESS = ['tun', 'tap', 'ethernet', 'wire', 'wireguard', 'loop', 'ip', 'icmp', 'udp']
 
 /** Why an entry of `autopush` cannot have a `port`; null if it can, or if the driver is not built in. */
-export const portDriverMistake = (driver: string): string | null =>
+export const portDriverProblem = (driver: string): string | null =>
   CONNECTIONLESS.includes(driver) ? noConnections(driver) : null
 
 /** A link's subnet, which implies a route. */
@@ -103,8 +103,8 @@ function checkLinks({ autopush, kind, links }: NodeConfig, reportError: ReportEr
   for (const [driver, modules] of Object.entries(autopush)) {
     checkImpair(modules, ['autopush', driver], reportError)
     const at = modules.findIndex(({ port }) => port !== undefined)
-    const mistake = at < 0 ? null : portDriverMistake(driver)
-    if (mistake !== null) reportError(['autopush', driver, at], mistake)
+    const problem = at < 0 ? null : portDriverProblem(driver)
+    if (problem !== null) reportError(['autopush', driver, at], problem)
   }
 }
 
@@ -175,12 +175,12 @@ function checkRoutes(
         `${route.via} is on no subnet of this node: correct it, or name the link`,
       )
     const prefixes = prefixesOf(route, via)
-    const way = `${link} ${via === null ? '' : formatAddress(via)} ${route.metric ?? 0}`
+    const nextHopKey = `${link} ${via === null ? '' : formatAddress(via)} ${route.metric ?? 0}`
     const isConnected = (prefix: string): boolean =>
       via === null &&
       !route.metric &&
       subnets.some(each => each.link === link && formatPrefix(each.prefix) === prefix)
-    if (prefixes.some(prefix => count(`${prefix} ${way}`) > 1 || isConnected(prefix)))
+    if (prefixes.some(prefix => count(`${prefix} ${nextHopKey}`) > 1 || isConnected(prefix)))
       reportError(['routes', i], `there is such a route to ${route.to} already`)
     total += prefixes.length
   }

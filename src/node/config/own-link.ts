@@ -37,7 +37,7 @@ export const lowerSchema = v.pipe(
 )
 
 /** @param entry - checked */
-export function driverOf(entry: DriverEntry): { module: string; options?: unknown } {
+export function parseDriverEntry(entry: DriverEntry): { module: string; options?: unknown } {
   if (typeof entry === 'string') return { module: entry }
   const [module, options] = Object.entries(entry)[0]!
   return { module, options: options ?? {} }
@@ -87,13 +87,14 @@ export function checkOwnLinks(
       used.set(other, name)
     }
   }
-  const why = (name: string): string => `${name} is a lower link of ${used.get(name)}, and IP does not see it`
+  const reason = (name: string): string =>
+    `${name} is a lower link of ${used.get(name)}, and IP does not see it`
   for (const [i, link] of links.entries()) {
     if (!used.has(link.name)) continue
     for (const [key, value] of Object.entries(link))
       if (/^(addresses|silent|mac|dhcp|slaac|eager)$/.test(key) && value && String(value) !== '')
-        reportError(['links', i, key], `${why(link.name)}: move "${key}" to ${used.get(link.name)}`)
+        reportError(['links', i, key], `${reason(link.name)}: move "${key}" to ${used.get(link.name)}`)
   }
   for (const [i, { via, link = via?.split('%')[1] ?? '' }] of routes.entries())
-    if (used.has(link)) reportError(['routes', i], `${why(link)}: route over ${used.get(link)}`)
+    if (used.has(link)) reportError(['routes', i], `${reason(link)}: route over ${used.get(link)}`)
 }

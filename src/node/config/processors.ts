@@ -1,9 +1,9 @@
 /** The key `processors` of a node file. */
 import * as v from 'valibot'
-import { grantedCpus } from '../../stack/host/process/granted.ts'
+import { availableCpus } from '../../stack/host/process/resource-limits.ts'
 import type { Machine } from '../../stack/machine/machine.ts'
 import type { Features } from '../features.ts'
-import { configured, type ServicesConfig } from './services.ts'
+import { configuredServices, type ServicesConfig } from './services.ts'
 
 type KeyPath = (string | number)[]
 
@@ -37,7 +37,7 @@ interface ProcessorsConfig {
 /** The number of processors that a node runs with. In virtual time there are no threads, so it has one. */
 export function processorCount({ processors = 1 }: ProcessorsConfig, machine: Machine): number {
   if (machine.atRest !== undefined) return 1
-  return processors === 'auto' ? Math.min(grantedCpus(), PROCESSORS_MAX) : processors
+  return processors === 'auto' ? Math.min(availableCpus(), PROCESSORS_MAX) : processors
 }
 
 /** Reports the parts of a node that cannot be divided among processors. */
@@ -47,10 +47,10 @@ export function checkProcessors(
   reportError: (path: KeyPath, message: string) => void,
 ): void {
   if ((config.processors ?? 1) === 1) return
-  const refuse = (path: KeyPath, why: string): void =>
-    reportError(path, `${why}, so it needs "processors: 1"`)
+  const refuse = (path: KeyPath, reason: string): void =>
+    reportError(path, `${reason}, so it needs "processors: 1"`)
   if (config.kind === 'switch') refuse(['kind'], 'a switch learns all its addresses in one table')
-  for (const { name, info } of configured(features, config.services))
+  for (const { name, info } of configuredServices(features, config.services))
     if (info.needsOneProcessor !== undefined) refuse(['services', name], info.needsOneProcessor)
   for (const [i, { driver, wire }] of config.links.entries())
     if (driver === 'own') refuse(['links', i, 'driver'], 'a driver of your own runs in one thread')

@@ -67,7 +67,7 @@ const takesKey = (schema: unknown, path: KeyPath, key: string): boolean =>
   formsAt(schema, path).some(({ type, entries }) => type === 'record' || Object.hasOwn(entries ?? {}, key))
 
 /** A key that was written beside its intended parent instead of under it. */
-export interface Misplaced {
+export interface MisplacedKey {
   readonly path: KeyPath
   /** The intended parent: a preceding key with an empty value. */
   readonly below: string
@@ -79,7 +79,7 @@ export interface Misplaced {
  * @param value - the value of the whole file
  * @param path - where the problem is
  */
-export function findMisplaced(schema: unknown, value: unknown, path: KeyPath): Misplaced | null {
+export function findMisplaced(schema: unknown, value: unknown, path: KeyPath): MisplacedKey | null {
   let at = value
   for (const [depth, key] of path.entries()) {
     if (typeof at !== 'object' || at === null) return null

@@ -3,10 +3,10 @@
 import type { ListeningPort } from '../base/listening-port.ts'
 import type { Features } from '../features.ts'
 import { kernelAddressOf } from '../services/options.ts'
-import { placedServices, type ServicesConfig, serviceEndpoints } from './services.ts'
+import { type ServicesConfig, serviceEndpoints, serviceInstances } from './services.ts'
 
 /** Formats the services for display, such as `echo 7/tcp+udp` or `files 80/tcp`. @param open - of a running node */
-export function servicesText(
+export function formatServices(
   features: Features,
   services: ServicesConfig,
   transport = 'tcp',
@@ -20,16 +20,19 @@ export function servicesText(
       return { service, protocol, port, kernel, ...(isCarried && { transport }) }
     },
   )
-  const silent = declared.filter(({ service }) => !open.some(one => one.service === service))
+  const notListening = declared.filter(({ service }) => !open.some(one => one.service === service))
   const texts = new Map<string, string[]>()
-  for (const { service, protocol, transport = protocol, port, kernel, address } of [...open, ...silent]) {
-    const place =
+  for (const { service, protocol, transport = protocol, port, kernel, address } of [
+    ...open,
+    ...notListening,
+  ]) {
+    const location =
       kernel !== null ? `on the kernel's ${kernel} port ` : address ? `on the node's ${address} port ` : ''
-    const key = `${service} ${place}${port}`
+    const key = `${service} ${location}${port}`
     texts.getOrInsert(key, []).push(transport)
   }
   const listening = [...texts].map(([key, protocols]) => `${key}/${protocols.toSorted().join('+')}`)
-  const described = placedServices(features, services).flatMap(({ name, hosted, info, options }) =>
+  const described = serviceInstances(features, services).flatMap(({ name, hosted, info, options }) =>
     unhealthy.includes(hosted ?? name) ? `${hosted ?? name} (unhealthy)` : (info.describe?.(options) ?? []),
   )
   return [...listening, ...described].join(', ') || 'none'

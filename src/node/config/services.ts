@@ -13,16 +13,20 @@ import { own } from '../services/own/declaration.ts'
 import { chargen, discard, echo } from '../services/small/declaration.ts'
 
 /** Services that start before those of the features. */
-const FIRST = { echo, discard, chargen, files, iperf }
+const EARLY_SERVICES = { echo, discard, chargen, files, iperf }
 /** Services that start after them, so that a user's code finds all others running. */
-const LAST = { metrics, own, app }
+const LATE_SERVICES = { metrics, own, app }
 
 /** The key of a service in node files. */
 export type ServiceName = string
 
 /** All declared services. They start in this order, and end in the reverse. */
 export const declaredServices = perFeatures(features => {
-  const all = [FIRST, ...hooksOf<DeclarationHooks>(features).map(({ services = {} }) => services), LAST]
+  const all = [
+    EARLY_SERVICES,
+    ...hooksOf<DeclarationHooks>(features).map(({ services = {} }) => services),
+    LATE_SERVICES,
+  ]
   return all.flatMap(Object.entries) as [ServiceName, ServiceInfo][]
 })
 
@@ -34,14 +38,16 @@ export type ServiceEntries<Services extends Record<string, ServiceInfo>> = {
 export const servicesSchema = perFeatures(features => {
   const declared = declaredServices(features)
   const entries = declared.map(([name, { options }]) => [name, options])
-  const serviceMap = v.strictObject(Object.fromEntries(entries) as ServiceEntries<typeof FIRST & typeof LAST>)
+  const serviceMap = v.strictObject(
+    Object.fromEntries(entries) as ServiceEntries<typeof EARLY_SERVICES & typeof LATE_SERVICES>,
+  )
   const byName = declared.filter(([, { required }]) => required === undefined).map(([name]) => name)
   const serviceName = v.picklist(byName, ({ input }) => {
     const name = String(input)
-    const [what, example] = declared.find(([known]) => known === name)?.[1].required ?? []
-    return what === undefined
+    const [requirement, example] = declared.find(([known]) => known === name)?.[1].required ?? []
+    return requirement === undefined
       ? `no service is called ${JSON.stringify(input)}; ${didYouMean(name, byName)}`
-      : `${name} needs ${what}: write services as {${name}: {${example}}}`
+      : `${name} needs ${requirement}: write services as {${name}: {${example}}}`
   })
   return v.pipe(
     v.union([v.array(serviceName), serviceMap], 'must be a list of services, or {NAME: true}'),
@@ -60,7 +66,7 @@ export const optionsOf = (services: Readonly<Record<string, unknown>>, name: Ser
   services[name]
 
 /** The services that a configuration enables, in start order. */
-export const configured = (features: Features, services: ServicesConfig) =>
+export const configuredServices = (features: Features, services: ServicesConfig) =>
   declaredServices(features).flatMap(([name, info]) => {
     const options: unknown = optionsOf(services, name) ?? null
     return options === null ? [] : [{ name, info, options }]
@@ -79,9 +85,9 @@ export interface PlacedService {
   readonly entry: unknown
 }
 
-/** As {@link configured}, but with each entry of a declaration that has `entryOf` by itself. */
-export const placedServices = (features: Features, services: ServicesConfig): PlacedService[] =>
-  configured(features, services).flatMap(({ name, info, options }): PlacedService[] =>
+/** As {@link configuredServices}, but with each entry of a declaration that has `entryOf` by itself. */
+export const serviceInstances = (features: Features, services: ServicesConfig): PlacedService[] =>
+  configuredServices(features, services).flatMap(({ name, info, options }): PlacedService[] =>
     info.entryOf === undefined
       ? [{ name, hosted: null, info, options, entry: options }]
       : Object.entries(info.split!(options)).map(([hosted, own]) => {
@@ -102,7 +108,7 @@ export const serviceEndpoints = (
   services: ServicesConfig,
   hasTrust = false,
 ): (ServicePort & { readonly service: string; readonly owner: PlacedService })[] =>
-  placedServices(features, services).flatMap(owner =>
+  serviceInstances(features, services).flatMap(owner =>
     portsOf(owner.info, owner.options, hasTrust).map(port => ({
       service: owner.hosted ?? owner.name,
       owner,

@@ -1,9 +1,9 @@
 /** The part of a node's configuration that sets TCP: the same names and ranges as `putnext plumb NODE set tcp`. */
 import * as v from 'valibot'
-import { congestionNamed } from '../../stack/transport/congestion/controls.ts'
+import { findCongestion } from '../../stack/transport/congestion/controls.ts'
 import {
   CONGESTION_TEXT,
-  problemWith,
+  findRangeProblem,
   readTcpSettings,
   type SettingRange,
   TCP_SETTING_RANGES,
@@ -11,32 +11,32 @@ import {
 } from '../../stack/transport/setting-ranges.ts'
 import { TCP_SETTINGS, type TcpSettings } from '../../stack/transport/settings.ts'
 
-type Written = number | string | boolean
+type SettingInput = number | string | boolean
 
-const WRITTEN = {
+const INPUT_SCHEMAS = {
   bytes: v.union([v.number(), v.string()], 'must be a size as 64KiB, or a number of bytes'),
   ms: v.union([v.number(), v.string()], 'must be a duration as 30s, or a number of milliseconds'),
   count: v.union([v.number(), v.boolean()], 'must be a number, true or false'),
 } as const
 
-function setting(name: keyof TcpSettings, range: SettingRange): v.GenericSchema<Written | undefined> {
+function setting(name: keyof TcpSettings, range: SettingRange): v.GenericSchema<SettingInput | undefined> {
   const unit = range.unit === 'count' ? '' : range.unit === 'ms' ? ' ms' : ' bytes'
   return v.optional(
     v.pipe(
-      WRITTEN[range.unit] as v.GenericSchema<Written>,
+      INPUT_SCHEMAS[range.unit] as v.GenericSchema<SettingInput>,
       v.check(
-        value => problemWith(value, range) === null,
-        ({ input }) => problemWith(input, range) ?? '',
+        value => findRangeProblem(value, range) === null,
+        ({ input }) => findRangeProblem(input, range) ?? '',
       ),
       v.description(`${range.text}: ${range.min} to ${range.max}${unit} (${TCP_SETTINGS[name]})`),
     ),
-  ) as v.GenericSchema<Written | undefined>
+  ) as v.GenericSchema<SettingInput | undefined>
 }
 
 const names = Object.keys(TCP_SETTING_RANGES) as TcpAmount[]
 const entries = Object.fromEntries(
   names.map(name => [name, setting(name, TCP_SETTING_RANGES[name])]),
-) as Record<TcpAmount, v.GenericSchema<Written | undefined>>
+) as Record<TcpAmount, v.GenericSchema<SettingInput | undefined>>
 
 const congestion = v.optional(
   v.pipe(
@@ -45,7 +45,7 @@ const congestion = v.optional(
   ),
 )
 
-type TcpInput = Partial<Record<keyof TcpSettings, Written>>
+type TcpInput = Partial<Record<keyof TcpSettings, SettingInput>>
 
 /**
  * Schema of a node's `tcp:` section. Accepts sizes such as 64KiB, durations such as 30s, and true or false for
@@ -58,7 +58,7 @@ export const tcpSchema = v.pipe(
       // Any control passes here: the node's files are not loaded yet.
       const { congestion: name, ...amounts } = dataset.value
       const read = readTcpSettings(amounts, TCP_SETTINGS, undefined, RangeError)
-      return name === undefined ? read : { congestion: congestionNamed(name) ?? String(name), ...read }
+      return name === undefined ? read : { congestion: findCongestion(name) ?? String(name), ...read }
     } catch (error) {
       if (!(error instanceof RangeError)) throw error
       addIssue({ message: error.message })

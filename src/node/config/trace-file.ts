@@ -6,7 +6,7 @@ import { readTextFile, TEXT_BYTES_MAX } from '../../stack/host/file/text-file.ts
 import { SOCKET_SAFE } from '../../stack/host/socket-file.ts'
 import { packTrace, TRACE_STEPS_MAX } from '../../stack/module/impair/impair-options.ts'
 import { ExpansionBudget, overBudget, VALUE_CHARACTERS } from './budget.ts'
-import { type ImpairNote, impairEntries } from './impair-entries.ts'
+import { type ImpairDiagnostic, impairEntries } from './impair-entries.ts'
 
 const FILE_BYTES_MAX = 32 * 1024 * 1024
 /** Bytes of a trace file that count as one value of the budget. */
@@ -34,7 +34,7 @@ export function readTrace(file: string, directory: string): string {
   const text = readTextFile(path, { maxBytes: FILE_BYTES_MAX }).trimEnd()
   const times: number[] = []
   let [number, start, end] = [0, 0, -1]
-  const mistake = (message: string, at = /\S|$/): StackError =>
+  const formatError = (message: string, at = /\S|$/): StackError =>
     new StackError('ERR_BAD_CONFIG', `${file}:${number}:${text.slice(start, end).search(at) + 1}: ${message}`)
   while (end < text.length) {
     number++
@@ -47,18 +47,20 @@ export function readTrace(file: string, directory: string): string {
       if (end < 0) end = text.length
       const line = text.slice(start, end).trim()
       const unit = times.length === 0 && line.startsWith('#') && OTHER_UNIT.exec(line.slice(0, 200))?.[1]
-      if (unit) throw mistake(`the header says "${unit}", but ${FORMAT}: convert the times`)
+      if (unit) throw formatError(`the header says "${unit}", but ${FORMAT}: convert the times`)
       if (line === '' || line.startsWith('#')) continue
-      if (!/^\d+$/.test(line)) throw mistake(`not a time: ${FORMAT}`, /[^\s\d]|(?<=\d)\s/)
+      if (!/^\d+$/.test(line)) throw formatError(`not a time: ${FORMAT}`, /[^\s\d]|(?<=\d)\s/)
       ms = Number(line)
     }
     if (ms < times.at(-1)!)
-      throw mistake(`the trace goes back in time, from ${times.at(-1)} to ${ms} ms; sort its lines`)
+      throw formatError(`the trace goes back in time, from ${times.at(-1)} to ${ms} ms; sort its lines`)
     if (times.push(ms) + ms > TRACE_STEPS_MAX)
-      throw mistake(`lines and milliseconds add up to more than ${TRACE_STEPS_MAX}; end the trace earlier`)
+      throw formatError(
+        `lines and milliseconds add up to more than ${TRACE_STEPS_MAX}; end the trace earlier`,
+      )
   }
   if (times.length === 0) throw new StackError('ERR_BAD_CONFIG', `${file}:1:1: the trace is empty: ${FORMAT}`)
-  if (times.at(-1) === 0) throw mistake('the trace takes no time; end it at 1 ms or later')
+  if (times.at(-1) === 0) throw formatError('the trace takes no time; end it at 1 ms or later')
   return packTrace(times)
 }
 
@@ -71,9 +73,9 @@ export function withTrace<T extends Readonly<Record<string, unknown>>>(values: T
 
 /** A place that names a trace. */
 interface TraceUse {
-  readonly path: ImpairNote['path']
+  readonly path: ImpairDiagnostic['path']
   readonly file: string
-  give(packed: string): void
+  setData(packed: string): void
 }
 
 function traceUses(content: unknown): TraceUse[] {
@@ -81,13 +83,13 @@ function traceUses(content: unknown): TraceUse[] {
   for (const [path, values] of impairEntries(content)) {
     const { trace: file, traceData } = values
     if (typeof file === 'string' && traceData === undefined)
-      uses.push({ path: [...path, 'trace'], file, give: packed => (values['traceData'] = packed) })
+      uses.push({ path: [...path, 'trace'], file, setData: packed => (values['traceData'] = packed) })
   }
   for (const [i, event] of (content as { events?: Record<string, string>[] }).events?.entries() ?? [])
-    for (const [when, what] of Object.entries(event)) {
-      const file = /^\s*impair\s.*\strace=(\S+)/.exec(what)?.[1]
-      const give = (packed: string): string => (event[when] = `${what} traceData=${packed}`)
-      if (file !== undefined) uses.push({ path: ['events', i, when], file, give })
+    for (const [when, text] of Object.entries(event)) {
+      const file = /^\s*impair\s.*\strace=(\S+)/.exec(text)?.[1]
+      const give = (packed: string): string => (event[when] = `${text} traceData=${packed}`)
+      if (file !== undefined) uses.push({ path: ['events', i, when], file, setData: give })
     }
   return uses
 }
@@ -97,7 +99,7 @@ export class TraceFiles {
   private readonly directory: string
   private readonly budget: ExpansionBudget
   /** By their real paths. */
-  private readonly known = new Map<string, string | StackError>()
+  private readonly cache = new Map<string, string | StackError>()
 
   constructor(directory: string, budget: ExpansionBudget) {
     this.directory = directory
@@ -108,26 +110,26 @@ export class TraceFiles {
    * As {@link loadTraces}.
    * @param copies - the number of places to which the impairment at a path goes
    */
-  load(content: unknown, copies: (path: ImpairNote['path']) => number = () => 1): ImpairNote[] {
+  load(content: unknown, copies: (path: ImpairDiagnostic['path']) => number = () => 1): ImpairDiagnostic[] {
     const uses = traceUses(content).map(use => ({ ...use, key: this.keyOf(use.file) }))
     const message = overBudget('the traces up to here', 'shorten them, or use them in fewer places')
-    const unread = new Map(uses.flatMap(use => (this.known.has(use.key) ? [] : [[use.key, use.path]])))
+    const unread = new Map(uses.flatMap(use => (this.cache.has(use.key) ? [] : [[use.key, use.path]])))
     for (const [key, path] of unread)
       if (!this.budget.spend(Math.min(fileBytes(key), FILE_BYTES_MAX) / VALUE_BYTES))
         return [{ path, message }]
-    const mistakes: ImpairNote[] = []
+    const problems: ImpairDiagnostic[] = []
     const bad = new Set<string>()
-    for (const { path, file, key, give } of uses) {
+    for (const { path, file, key, setData: give } of uses) {
       if (bad.size >= BAD_FILES_MAX) break
-      const packed = this.known.get(key) ?? this.read(file)
-      this.known.set(key, packed)
+      const packed = this.cache.get(key) ?? this.read(file)
+      this.cache.set(key, packed)
       if (typeof packed !== 'string') {
-        mistakes.push({ path, message: packed.message })
+        problems.push({ path, message: packed.message })
         if (fileBytes(key) > TEXT_BYTES_MAX) bad.add(key)
       } else if (this.budget.spend((copies(path) * packed.length) / VALUE_CHARACTERS)) give(packed)
-      else return [...mistakes, { path, message }]
+      else return [...problems, { path, message }]
     }
-    return mistakes
+    return problems
   }
 
   private keyOf(file: string): string {
@@ -146,6 +148,6 @@ export class TraceFiles {
 }
 
 /** Adds `traceData`, in place, to the impairments and events in a file's checked content. @returns the mistakes */
-export function loadTraces(content: unknown, directory: string): ImpairNote[] {
+export function loadTraces(content: unknown, directory: string): ImpairDiagnostic[] {
   return new TraceFiles(directory, new ExpansionBudget()).load(content)
 }

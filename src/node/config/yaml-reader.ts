@@ -18,7 +18,7 @@ import { StackError } from '../../stack/base/errors.ts'
 import { didYouMean, nearest, suggestion } from '../../stack/base/text/did-you-mean.ts'
 import { ExpansionBudget } from './budget.ts'
 import { type KeyPath as ConfigPath, findMisplaced, knownKeys, unknownKeys } from './schema-keys.ts'
-import { PROBLEMS_MAX, parseYaml, slipIn, type YamlFault } from './yaml-syntax.ts'
+import { findTypo, PROBLEMS_MAX, parseYaml, type YamlFault } from './yaml-syntax.ts'
 import { plainValue, readValues } from './yaml-values.ts'
 
 /** A key is missing, or the schema does not have it. */
@@ -37,7 +37,7 @@ export interface ConfigProblem {
 }
 
 /** A problem of a configuration that has no file. */
-export interface FileMistake {
+export interface FilelessProblem {
   /** One line, which begins with the key. */
   readonly text: string
   readonly kind?: KeyProblem | undefined
@@ -47,13 +47,13 @@ export interface FileMistake {
 export const NO_FILE = 'the lab'
 
 /** Text of a problem without its file and position. */
-export const keyedText = ({ where, message }: ConfigProblem): string =>
+export const formatKeyProblem = ({ where, message }: ConfigProblem): string =>
   where === '' ? message : `${where}: ${message}`
 
 /** Text of a problem as compilers write it, so that editors find the place. */
-export function problemText(file: string, problem: ConfigProblem): string {
+export function formatProblem(file: string, problem: ConfigProblem): string {
   const position = file === NO_FILE ? '' : `:${problem.line}:${problem.column}`
-  return `${file}${position}: ${keyedText(problem)}`
+  return `${file}${position}: ${formatKeyProblem(problem)}`
 }
 
 /** Bad configuration with every problem found; the message has one line for each. */
@@ -65,7 +65,7 @@ export class ConfigError extends StackError {
   /** @param more - number of further problems that were found but are not listed */
   constructor(file: string, problems: readonly ConfigProblem[], more = 0) {
     const inOrder = [...problems].sort((a, b) => a.line - b.line || a.column - b.column)
-    const lines = inOrder.map(problem => problemText(file, problem))
+    const lines = inOrder.map(problem => formatProblem(file, problem))
     const rest = more > 0 ? [`${more} more problems`] : []
     super('ERR_BAD_CONFIG', [...lines, ...rest.map(line => `${file}: ${line}`)].join('\n'))
     this.problems = inOrder
@@ -74,12 +74,12 @@ export class ConfigError extends StackError {
 
   /** The message without file names and positions. @internal */
   withoutPositions(): string {
-    return [...this.problems.map(keyedText), ...this.#rest].join('\n')
+    return [...this.problems.map(formatKeyProblem), ...this.#rest].join('\n')
   }
 }
 
 /** Most mistakes whose places are looked up. A range repeats one mistake for each of its nodes or links. */
-const MISTAKES_MAX = 4_096
+const LOCATED_PROBLEMS_MAX = 4_096
 
 /** A parsed file that keeps the source position of every value. */
 export class ConfigFile {
@@ -107,13 +107,13 @@ export class ConfigFile {
     const { document, faults, lines } = parseYaml(text)
     this.lines = lines
     this.root = document?.contents ?? null
-    if (document === null) throw this.errorOf(faults)
+    if (document === null) throw this.toError(faults)
     this.document = document
-    if (this.root === null) throw this.errorOf([{ offset: 0, message: emptyText(text) }])
+    if (this.root === null) throw this.toError([{ offset: 0, message: emptyText(text) }])
     const ofEdit = edit?.(document, this.budget) ?? []
-    if (ofEdit.length > 0) throw this.errorOf(ofEdit)
+    if (ofEdit.length > 0) throw this.toError(ofEdit)
     const values = readValues(document, this.budget)
-    if (values.faults.length > 0) throw this.errorOf(values.faults)
+    if (values.faults.length > 0) throw this.toError(values.faults)
     this.read = values.value
   }
 
@@ -122,7 +122,7 @@ export class ConfigFile {
     return plainValue(this.read, schema, path, true)
   }
 
-  private errorOf(faults: readonly YamlFault[]): ConfigError {
+  private toError(faults: readonly YamlFault[]): ConfigError {
     const problems = faults.map(({ offset, message }) => ({ ...this.lineOf(offset), where: '', message }))
     return new ConfigError(this.name, problems)
   }
@@ -175,48 +175,50 @@ export class ConfigFile {
   }
 
   problem(path: ConfigPath, message: string, atKey = false): ConfigProblem {
-    return { ...this.positionOf(path, atKey), where: pathText(path), message }
+    return { ...this.positionOf(path, atKey), where: formatKeyPath(path), message }
   }
 
   /** @throws {@link ConfigError} unless the list is empty */
-  refuse(mistakes: readonly { readonly path: ConfigPath; readonly message: string }[]): void {
-    if (mistakes.length === 0) return
-    const problems = mistakes.slice(0, MISTAKES_MAX).map(({ path, message }) => this.problem(path, message))
-    throw new ConfigError(this.name, distinct(problems), mistakes.length - MISTAKES_MAX)
+  refuse(errors: readonly { readonly path: ConfigPath; readonly message: string }[]): void {
+    if (errors.length === 0) return
+    const problems = errors
+      .slice(0, LOCATED_PROBLEMS_MAX)
+      .map(({ path, message }) => this.problem(path, message))
+    throw new ConfigError(this.name, distinct(problems), errors.length - LOCATED_PROBLEMS_MAX)
   }
 
   /**
    * Checks the file's value against a schema.
-   * @param later - describes the parts that `schema` leaves to a later check
+   * @param laterSchema - describes the parts that `schema` leaves to a later check
    * @throws {@link ConfigError} with every problem
    */
-  check<const S extends v.GenericSchema>(schema: S, later: v.GenericSchema = schema): v.InferOutput<S> {
-    const whole = v.union([schema, later])
-    this.value = plainValue(this.read, whole, [], false)
+  check<const S extends v.GenericSchema>(schema: S, laterSchema: v.GenericSchema = schema): v.InferOutput<S> {
+    const combined = v.union([schema, laterSchema])
+    this.value = plainValue(this.read, combined, [], false)
     const result = v.safeParse(schema, this.value)
     if (result.success) return result.output
-    const [issues, unknown] = [result.issues, unknownKeys(whole, this.value)]
+    const [issues, unknown] = [result.issues, unknownKeys(combined, this.value)]
     const listed = unknown.slice(0, PROBLEMS_MAX)
     // Entries that are not indented are one mistake.
     const isMisplaced = listed.some(path => findMisplaced(schema, this.value, path) !== null)
     const problems = distinct([
-      ...issues.slice(0, PROBLEMS_MAX).flatMap(issue => this.problemsOf(issue, schema)),
+      ...issues.slice(0, PROBLEMS_MAX).flatMap(issue => this.toProblems(issue, schema)),
       ...(isMisplaced ? [] : listed).map(path => ({
-        ...this.problem(path, unknownKeyText(whole, path), true),
-        ...unknownKeyKind(whole, path),
+        ...this.problem(path, unknownKeyText(combined, path), true),
+        ...unknownKeyKind(combined, path),
       })),
     ])
     throw new ConfigError(this.name, problems, Math.max(issues.length, unknown.length) - PROBLEMS_MAX)
   }
 
-  private problemsOf(
+  private toProblems(
     issue: v.BaseIssue<unknown>,
     schema: v.GenericSchema,
     above: ConfigPath = [],
   ): ConfigProblem[] {
     const path = [...above, ...pathOf(issue)]
     const inner = intendedForm(issue)
-    if (inner.length > 0) return inner.flatMap(one => this.problemsOf(one, schema, path))
+    if (inner.length > 0) return inner.flatMap(one => this.toProblems(one, schema, path))
     const misplaced = findMisplaced(schema, this.value, path)
     if (misplaced !== null) {
       const message = `"${misplaced.below}" above it is empty: indent what belongs to it`
@@ -228,14 +230,14 @@ export class ConfigFile {
       const depth = above.length + issue.path!.indexOf(list)
       return [this.problem(path.slice(0, depth), notAListText(list.input as unknown[]))]
     }
-    const problem = this.problem(path, messageOf(issue, path, schema), isAtKey(issue))
+    const problem = this.problem(path, formatIssue(issue, path, schema), isAtKey(issue))
     if (isStrayKey(issue)) return [{ ...problem, ...unknownKeyKind(schema, path) }]
     return [isMissingKey(issue) ? { ...problem, kind: 'missing-key' } : problem]
   }
 }
 
 const distinct = (problems: readonly ConfigProblem[]): ConfigProblem[] => [
-  ...new Map(problems.map(problem => [problemText('', problem), problem])).values(),
+  ...new Map(problems.map(problem => [formatProblem('', problem), problem])).values(),
 ]
 
 function notAListText([first]: readonly unknown[]): string {
@@ -249,7 +251,7 @@ function emptyText(text: string): string {
   return text.trim() === '' ? 'the file is empty' : 'the file has nothing but comments'
 }
 
-function pathText(path: ConfigPath): string {
+function formatKeyPath(path: ConfigPath): string {
   return path.map((key, i) => (typeof key === 'number' ? `[${key}]` : i === 0 ? key : `.${key}`)).join('')
 }
 
@@ -267,19 +269,21 @@ function intendedForm(issue: v.BaseIssue<unknown>): readonly v.BaseIssue<unknown
   const inside = inner.filter(({ path }) => path !== undefined && (path[0].type === 'array') === isList)
   // Where either a list or a mapping is allowed, the intended one is clear: report all of its issues.
   if (isList || inner.some(one => depth(one) === 0 && one.type === 'array')) return inside
-  const [nearest] = inside.sort((a, b) => depth(b) - depth(a) || Number(isOfKey(a)) - Number(isOfKey(b)))
+  const [nearest] = inside.sort(
+    (a, b) => depth(b) - depth(a) || Number(isKeyIssue(a)) - Number(isKeyIssue(b)),
+  )
   if (nearest === undefined) return []
   // If the value lacks a required key for every allowed form, prefer the schema's own message, if any, which names all
   // those keys.
-  const isUnclear = isOfKey(nearest) && inside.filter(isMissing).length > 1
-  return isUnclear && !isStandard(issue) ? [] : [nearest]
+  const isUnclear = isKeyIssue(nearest) && inside.filter(isMissing).length > 1
+  return isUnclear && !hasDefaultMessage(issue) ? [] : [nearest]
 }
 
 /** Whether the issue has the default message, not one from the schema. */
-const isStandard = ({ message }: v.BaseIssue<unknown>): boolean => message.startsWith('Invalid type:')
+const hasDefaultMessage = ({ message }: v.BaseIssue<unknown>): boolean => message.startsWith('Invalid type:')
 const isMissing = ({ expected, received }: v.BaseIssue<unknown>): boolean =>
   received === 'undefined' && expected !== 'never'
-const isOfKey = (issue: v.BaseIssue<unknown>): boolean => issue.expected === 'never' || isMissing(issue)
+const isKeyIssue = (issue: v.BaseIssue<unknown>): boolean => issue.expected === 'never' || isMissing(issue)
 
 const isAtKey = ({ path }: v.BaseIssue<unknown>): boolean => path?.at(-1)?.origin === 'key'
 const isStrayKey = (issue: v.BaseIssue<unknown>): boolean =>
@@ -292,14 +296,14 @@ const unknownKeyKind = (schema: v.GenericSchema, path: ConfigPath): Pick<ConfigP
   knownKeys(schema, path.slice(0, -1)).includes(String(path.at(-1))) ? {} : { kind: 'unknown-key' }
 
 /** Words an issue for someone who writes YAML. @param path - of the issue, from the root of `schema` */
-export function messageOf(issue: v.BaseIssue<unknown>, path: ConfigPath, schema: v.GenericSchema): string {
+export function formatIssue(issue: v.BaseIssue<unknown>, path: ConfigPath, schema: v.GenericSchema): string {
   if (isStrayKey(issue)) return unknownKeyText(schema, path)
   if (isMissingKey(issue)) return `the key ${path.at(-1)} is missing`
   if (issue.received === 'null' && (issue.expected === 'Object' || issue.expected === 'Array'))
     return 'is empty: write its entries below it, indented, or leave it out'
   if (issue.kind === 'schema' && issue.expected !== null) {
-    const message = isStandard(issue) ? `must be ${inYamlWords(issue.expected)}` : issue.message
-    const is = issue.received === 'null' ? 'but is empty' : `not ${inYamlWords(issue.received)}`
+    const message = hasDefaultMessage(issue) ? `must be ${withYamlTerms(issue.expected)}` : issue.message
+    const is = issue.received === 'null' ? 'but is empty' : `not ${withYamlTerms(issue.received)}`
     return message.startsWith('must be ') ? `${message}, ${is}${adviceFor(issue)}` : message
   }
   return tooManyText(issue) ?? rangeText(issue) ?? issue.message
@@ -309,7 +313,7 @@ function unknownKeyText(schema: v.GenericSchema, path: ConfigPath): string {
   const [key, known] = [String(path.at(-1)), knownKeys(schema, path.slice(0, -1))]
   // The keys of all forms are known, as those of a link and of a segment.
   if (known.includes(key)) return `the key ${key} does not go with the other keys here: leave out one of them`
-  const advice = slipIn(key) ?? impairAdvice(schema, path) ?? didYouMean(key, known)
+  const advice = findTypo(key) ?? impairAdvice(schema, path) ?? didYouMean(key, known)
   return `unknown key ${JSON.stringify(key)}; ${advice}`
 }
 
@@ -322,7 +326,7 @@ function impairAdvice(schema: v.GenericSchema, path: ConfigPath): string | null 
 }
 
 /** Replaces valibot's type names with YAML terms ("a mapping", "a list"), except inside quoted values. */
-const inYamlWords = (types: string): string =>
+const withYamlTerms = (types: string): string =>
   types.replace(/".*"|Object|Array/gs, word =>
     word === 'Object' ? 'a mapping' : word === 'Array' ? 'a list' : word,
   )
@@ -330,9 +334,10 @@ const inYamlWords = (types: string): string =>
 /** Returns advice to append to a message about a value of the wrong type. */
 function adviceFor(issue: v.BaseIssue<unknown>): string {
   const { input, expected } = issue
-  if (expected === 'string' && typeof input !== 'object' && isStandard(issue)) return '; put it in quotes'
+  if (expected === 'string' && typeof input !== 'object' && hasDefaultMessage(issue))
+    return '; put it in quotes'
   if (typeof input !== 'string' || expected === null) return ''
-  const slip = /Object|Array/.test(expected) ? slipIn(input) : null
+  const slip = /Object|Array/.test(expected) ? findTypo(input) : null
   if (slip !== null) return `; ${slip}`
   if (expected === 'Array') return `; write [${input}], or begin each entry with "- "`
   if (expected === 'Object') return '; write each entry as "KEY: VALUE", or as "KEY:" alone'

@@ -4,7 +4,7 @@ import { Composer, type CST, type Document, LineCounter, Parser } from 'yaml'
 /** Maximum nesting depth of lists and mappings. */
 export const DEPTH_MAX = 100
 /** Maximum number of tokens (words, punctuation and line ends) in a file. */
-const WORDS_MAX = 500_000
+const TOKENS_MAX = 500_000
 /** Most problems reported for one file. */
 export const PROBLEMS_MAX = 50
 
@@ -31,13 +31,14 @@ class LimitReached extends Error {
 }
 
 class BoundedParser extends Parser {
-  private words = 0
+  private tokens = 0
 
   override *next(source: string): Generator<CST.Token, void> {
     yield* super.next(source)
     if (this.stack.length > DEPTH_MAX)
       throw new LimitReached(this.offset, `nested too deeply: at most ${DEPTH_MAX} levels`)
-    if (++this.words > WORDS_MAX) throw new LimitReached(this.offset, `too long: at most ${WORDS_MAX} tokens`)
+    if (++this.tokens > TOKENS_MAX)
+      throw new LimitReached(this.offset, `too long: at most ${TOKENS_MAX} tokens`)
   }
 }
 
@@ -57,7 +58,7 @@ export function parseYaml(text: string): YamlSyntax {
   let document: Document | null = null
   const faults: YamlFault[] = []
   try {
-    for (const found of composer.compose(tokensOf(text, lines), true, text.length)) {
+    for (const found of composer.compose(tokenize(text, lines), true, text.length)) {
       if (document !== null) {
         faults.push({
           offset: found.range[0],
@@ -77,13 +78,13 @@ export function parseYaml(text: string): YamlSyntax {
   if (faults.length === 0) return { document, faults, lines }
   return {
     document: null,
-    faults: withCauses(likelyCauses(text), explained(text, faults, lines), lines),
+    faults: withCauses(likelyCauses(text), explainFaults(text, faults, lines), lines),
     lines,
   }
 }
 
 /** Common typing mistakes at the start of a line or value, each with its correction. */
-const SLIPS: readonly (readonly [RegExp, (first: string, second: string) => string])[] = [
+const TYPOS: readonly (readonly [RegExp, (first: string, second: string) => string])[] = [
   [
     /^(?:- +)?([a-z_][\w-]*):([^\s:/]\S{0,40})/i,
     (key, value) => `a space is missing after the colon: write "${key}: ${value}"`,
@@ -96,8 +97,8 @@ const SLIPS: readonly (readonly [RegExp, (first: string, second: string) => stri
 ]
 
 /** @returns how to correct text that was meant as a key or a list entry; null if it has none of the common mistakes */
-export function slipIn(text: string): string | null {
-  for (const [pattern, correction] of SLIPS) {
+export function findTypo(text: string): string | null {
+  for (const [pattern, correction] of TYPOS) {
     const match = pattern.exec(text)
     if (match !== null) return correction(match[1]!, match[2] ?? '')
   }
@@ -105,24 +106,24 @@ export function slipIn(text: string): string | null {
 }
 
 /** Replaces the parser's messages about a line by one correction, where the mistake is a common one. */
-function explained(text: string, faults: readonly YamlFault[], lines: LineCounter): YamlFault[] {
+function explainFaults(text: string, faults: readonly YamlFault[], lines: LineCounter): YamlFault[] {
   const corrected = new Set<number>()
   return faults.flatMap(fault => {
     const { line } = lines.linePos(fault.offset)
     const start = lines.lineStarts[line - 1] ?? 0
-    const whole = text.slice(start, lines.lineStarts[line])
-    const written = whole.trim()
+    const lineText = text.slice(start, lines.lineStarts[line])
+    const written = lineText.trim()
     const isBareKey = /^[\w-]{1,40}$/.test(written) && fault.message.startsWith('Implicit')
-    const message = slipIn(written) ?? (isBareKey ? `a colon is missing: write "${written}:"` : null)
+    const message = findTypo(written) ?? (isBareKey ? `a colon is missing: write "${written}:"` : null)
     if (message === null) return [fault]
     if (corrected.has(line)) return []
     corrected.add(line)
-    return [{ offset: start + whole.indexOf(written), message }]
+    return [{ offset: start + lineText.indexOf(written), message }]
   })
 }
 
 /** Text that editors, browsers and chat programs insert and that is easy to overlook. */
-const UNSEEN: readonly (readonly [RegExp, string])[] = [
+const INVISIBLE_TEXT: readonly (readonly [RegExp, string])[] = [
   [/^\s*```/, 'this line is Markdown, not YAML: remove the lines with ```'],
   [/^ *\t/m, 'the indentation contains a tab: YAML allows only spaces'],
   [
@@ -137,7 +138,7 @@ const LINK_WITH_SETTINGS =
 
 /** Finds likely causes of syntax errors. The parser reports only where it failed, which may be several lines later. */
 function likelyCauses(text: string): YamlFault[] {
-  const unseen = UNSEEN.flatMap(([pattern, message]) => {
+  const unseen = INVISIBLE_TEXT.flatMap(([pattern, message]) => {
     const match = pattern.exec(text)
     return match === null ? [] : [{ offset: match.index + match[0].length - 1, message }]
   })
@@ -164,7 +165,7 @@ function withCauses(
 }
 
 /** Yields tokens, but stops after the first errors: text that is not YAML at all has an error at every character. */
-function* tokensOf(text: string, lines: LineCounter): Generator<CST.Token> {
+function* tokenize(text: string, lines: LineCounter): Generator<CST.Token> {
   let errors = 0
   for (const token of new BoundedParser(lines.addNewLine).parse(text)) {
     yield token

@@ -69,12 +69,12 @@ export class BridgedStream extends Duplex {
     this.carrier = carrier
     carrier.on('data', (chunk: Buffer) => this.receive(chunk))
     carrier.on('error', error => this.destroy(error))
-    const gone = (isOver: boolean): void => {
-      if (isOver || this.destroyed || this.hungUp) return
+    const gone = (isEnded: boolean): void => {
+      if (isEnded || this.destroyed || this.hungUp) return
       if (this.ended && this.onHangUp !== null) {
         this.hungUp = true
         this.onHangUp()
-      } else this.resetAndDestroy(coded('ECONNRESET', brokeOff))
+      } else this.resetAndDestroy(codedError('ECONNRESET', brokeOff))
     }
     // A peer that has sent its end frame keeps the carrier open until it has received ours.
     carrier.on('end', () => gone(this.ended && this.writableEnded))
@@ -108,7 +108,7 @@ export class BridgedStream extends Duplex {
 
   /** @param reason - the error reported to both sides, with a code such as `ECONNRESET` */
   resetAndDestroy(reason?: CodedError): this {
-    this.resetReason ??= reason ?? coded('ECONNRESET', 'reset')
+    this.resetReason ??= reason ?? codedError('ECONNRESET', 'reset')
     return this.destroy(reason)
   }
 
@@ -174,17 +174,17 @@ export class BridgedStream extends Duplex {
         chunk.copy(this.head, this.headBytes, at, at + size)
         this.headBytes += size
         at += size
-        if (this.headBytes === HEADER_BYTES) this.begin()
+        if (this.headBytes === HEADER_BYTES) this.onHeader()
         continue
       }
       const size = Math.min(this.left, chunk.length - at)
-      this.body(chunk.subarray(at, at + size))
+      this.onBody(chunk.subarray(at, at + size))
       at += size
     }
   }
 
   /** Handles a complete frame header. */
-  private begin(): void {
+  private onHeader(): void {
     const kind = this.head[0]!
     this.left = this.head.readUInt32BE(1)
     if (kind === KIND_DATA && this.left === 0) this.headBytes = 0
@@ -198,10 +198,10 @@ export class BridgedStream extends Duplex {
       this.reset = []
       this.ended = true
       if (this.left === 0) this.fail('')
-    } else this.resetAndDestroy(coded('EPROTO', 'a malformed frame'))
+    } else this.resetAndDestroy(codedError('EPROTO', 'a malformed frame'))
   }
 
-  private body(bytes: Buffer): void {
+  private onBody(bytes: Buffer): void {
     this.left -= bytes.length
     if (this.reset !== null) {
       this.reset.push(bytes)
@@ -209,14 +209,14 @@ export class BridgedStream extends Duplex {
       return
     }
     if (this.left === 0) this.headBytes = 0
-    if (!this.push(bytes)) this.hold()
+    if (!this.push(bytes)) this.pauseCarrier()
   }
 
   /**
    * Pauses the carrier while data is not being read. A paused carrier does not report its end, so probe with empty
    * frames: they fail if the other side is gone.
    */
-  private hold(): void {
+  private pauseCarrier(): void {
     const { carrier } = this
     carrier.pause()
     this.probe ??= setInterval(() => {
@@ -231,7 +231,7 @@ export class BridgedStream extends Duplex {
     this.hungUp = true
     this.carrier.destroy()
     // As on a socket, the reader gets a turn for the data before the reset.
-    setImmediate(() => this.destroy(coded(code, message)))
+    setImmediate(() => this.destroy(codedError(code, message)))
   }
 }
 
@@ -245,7 +245,7 @@ function readReset(text: string): { code: string; message: string } {
   return { code: 'ECONNRESET', message: 'reset' }
 }
 
-function coded(code: string, message: string): CodedError {
+function codedError(code: string, message: string): CodedError {
   return Object.assign(new Error(message), { code })
 }
 

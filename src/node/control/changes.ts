@@ -4,10 +4,10 @@
  */
 
 import type { Duplex } from 'node:stream'
-import type { ConnectionChoice } from '../../stack/base/address/connection-choice.ts'
-import { refuseLoneKeysIn } from '../config/impair-entries.ts'
-import { validNodeConfig } from '../config/meaning.ts'
+import type { ConnectionFilter } from '../../stack/base/address/connection-filter.ts'
+import { refuseOrphanKeysIn } from '../config/impair-entries.ts'
 import type { NodeConfig } from '../config/schema.ts'
+import { validNodeConfig } from '../config/semantic-checks.ts'
 import { loadDrivers, needsLoading } from '../links/links.ts'
 import { nameModules } from '../modules/module-names.ts'
 import type { Node } from '../node.ts'
@@ -95,15 +95,15 @@ export const UPGRADES = new Map<string, (node: Node, url: URL, socket: Duplex) =
 ])
 
 async function postReset({ node, body }: ControlContext): Promise<unknown> {
-  const own = (await import('../network/reset-tcp.ts')).resetTcp(node, body as ConnectionChoice)
-  const others = (await node.whole?.resetTcp(body as ConnectionChoice)) ?? []
-  return { connections: others.reduce((sum, count) => sum + count, own) }
+  const own = (await import('../network/reset-tcp.ts')).resetTcp(node, body as ConnectionFilter)
+  const otherResults = (await node.whole?.resetTcp(body as ConnectionFilter)) ?? []
+  return { connections: otherResults.reduce((sum, count) => sum + count, own) }
 }
 
 async function postPrograms({ node, body }: ControlContext): Promise<unknown> {
   const { path } = await node.openPrograms((body as ProgramsRequest).path)
   const several = node.processors && { processors: node.processors.count }
-  return { path, ...several, ...securityOf(node.features)?.programFacts(node.config) }
+  return { path, ...several, ...securityOf(node.features)?.programFields(node.config) }
 }
 
 async function postConfig({ node, body, gate }: ControlContext): Promise<unknown> {
@@ -113,7 +113,7 @@ async function postConfig({ node, body, gate }: ControlContext): Promise<unknown
     (await gate?.checkConfig(config)) ??
     validNodeConfig(node.features, config) ??
     (await import('../config/config.ts')).checkNodeConfig(node.features, config)
-  if (!isOfLab) refuseLoneKeysIn(checked)
+  if (!isOfLab) refuseOrphanKeysIn(checked)
   if (checked.links.some(needsLoading)) await loadDrivers(checked.links)
   const { takeOver } = await import('../links/take-over.ts')
   const taken = node.agent?.applyFile(node, config as Record<string, unknown>, reopen)

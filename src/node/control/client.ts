@@ -4,9 +4,9 @@ import type { IncomingHttpHeaders, IncomingMessage } from 'node:http'
 import type { Duplex } from 'node:stream'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { StackError } from '../../stack/base/errors.ts'
-import { receivedStackError } from '../../stack/base/sent-error.ts'
+import { deserializeStackError } from '../../stack/base/serialized-error.ts'
 import { LineSplitter } from '../../stack/base/text/lines.ts'
-import { isTooOld, TooOld } from '../../stack/base/too-old.ts'
+import { isTooOld, PeerTooOldError } from '../../stack/base/too-old.ts'
 import type { Verdict } from '../../stack/base/verdict.ts'
 import { request } from '../../stack/host/node-http.ts'
 import { isListening } from '../../stack/host/socket-file.ts'
@@ -15,8 +15,8 @@ import { endHint } from '../base/dead-node.ts'
 import { DRAIN_MS } from '../base/drain-time.ts'
 import type { NodeEvent } from '../base/event-log.ts'
 import type { FailedModule } from '../base/failed-module.ts'
-import { isFarNode, refuseFarAttach } from '../base/far-node.ts'
 import { NoSuchNode } from '../base/not-found.ts'
+import { isRemoteNode, refuseRemoteAttach } from '../base/remote-node.ts'
 import type { NodeConfigInput } from '../config/config.ts'
 import type { Reloaded } from '../modules/reload.ts'
 import type { LateReply } from '../network/late-replies.ts'
@@ -47,20 +47,20 @@ const NO_SERVER_NAME = { servername: '' }
 /** A node that does not know this query answers with its whole status, which has the version too. */
 const RELEASE_PATH = '/status?only=version'
 /** Default timeout in ms. A node answers at once unless it is stopped or hung. */
-const ANSWER_MS = 5_000
+const REPLY_TIMEOUT_MS = 5_000
 /** Time that a pending request still gets after an interruption, in ms. */
-const LAST_ANSWER_MS = 1_000
+const INTERRUPT_GRACE_MS = 1_000
 /** The changes that wait for a module's data. */
-const DRAINING: readonly PlumbingRequest['op'][] = ['pop', 'remove', 'configure', 'reload']
+const DRAINING_OPS: readonly PlumbingRequest['op'][] = ['pop', 'remove', 'configure', 'reload']
 /** Further time for those, in ms. A reload has two steps, and in each the first thread waits before the others do. */
 const DRAINING_MS = 4 * DRAIN_MS
 /** A node that answered within this time, in ms, is assumed not to hang. */
 const FRESH_MS = 1_000
 /** Time in ms to wait for a killed node's listening socket to close. It closes later than the node's connections. */
-const DYING_MS = 100
+const EXIT_WAIT_MS = 100
 
 /** A timeout of this client, and not one that the node reports. */
-export class Unanswered extends StackError {}
+export class ClientTimeout extends StackError {}
 
 /** The streams of a node with their modules, as the control port reports them. */
 export interface PlumbingView {
@@ -101,7 +101,7 @@ export class ControlClient {
 
   private readonly answerMs: number
   private readonly env: UserEnvironment
-  private answeredMs = Number.NEGATIVE_INFINITY
+  private lastReplyMs = Number.NEGATIVE_INFINITY
   private mustCheckRelease = false
   private interrupt: AbortSignal | null = null
   private loadDescriber: RpcDescriberLoader = async () => (_, otherwise) => otherwise
@@ -112,7 +112,7 @@ export class ControlClient {
    * @param env - the environment in which the user's credentials (ticket) are looked up. Their key signs changes for a
    * node that keeps an audit log
    */
-  constructor(path: string, answerMs: number = ANSWER_MS, env: UserEnvironment = process.env) {
+  constructor(path: string, answerMs: number = REPLY_TIMEOUT_MS, env: UserEnvironment = process.env) {
     this.env = env
     this.path = path
     this.answerMs = answerMs
@@ -156,7 +156,7 @@ export class ControlClient {
   }
 
   private checkRelease(version: string): void {
-    if (isTooOld(version)) throw new TooOld(`the node at ${this.path}`, version)
+    if (isTooOld(version)) throw new PeerTooOldError(`the node at ${this.path}`, version)
     this.mustCheckRelease = false
   }
 
@@ -167,7 +167,7 @@ export class ControlClient {
 
   /** False if the node does not run. A busy or paused node counts as running. */
   async isRunning(): Promise<boolean> {
-    if (!isFarNode(this.path)) return await isListening(this.path)
+    if (!isRemoteNode(this.path)) return await isListening(this.path)
     // A lab's launcher listens for a node on another machine even if that node is dead.
     return await this.services().then(
       () => true,
@@ -195,7 +195,7 @@ export class ControlClient {
    * once.
    */
   private async checkAnswers(): Promise<void> {
-    if (performance.now() - this.answeredMs > FRESH_MS) await this.status()
+    if (performance.now() - this.lastReplyMs > FRESH_MS) await this.status()
   }
 
   /** Looks up a name with the node's name servers. @returns null if they do not answer */
@@ -246,7 +246,7 @@ export class ControlClient {
 
   /** Like {@link programs}, but also returns the number of the node's threads if it has several. */
   async programPort(path: string): Promise<ProgramPort> {
-    refuseFarAttach(this.path)
+    refuseRemoteAttach(this.path)
     return await this.json('POST', '/programs', { path })
   }
 
@@ -274,7 +274,11 @@ export class ControlClient {
     reloaded?: Reloaded[]
     dismissed?: FailedModule[]
   }> {
-    return this.alter('/plumbing', change, this.answerMs + (DRAINING.includes(change.op) ? DRAINING_MS : 0))
+    return this.alter(
+      '/plumbing',
+      change,
+      this.answerMs + (DRAINING_OPS.includes(change.op) ? DRAINING_MS : 0),
+    )
   }
 
   /**
@@ -285,7 +289,7 @@ export class ControlClient {
   async alter<T>(path: string, body: unknown, limitMs: number = this.answerMs): Promise<T> {
     await this.checkAnswers()
     return await this.json<T>('POST', path, body, limitMs).catch((error: StackError) => {
-      if (!(error instanceof Unanswered)) throw error
+      if (!(error instanceof ClientTimeout)) throw error
       const text = `${error.message}; it has the request, and may still make the change`
       throw new StackError(error.code, text, { cause: error, hint: error.hint!, mayHaveRun: true })
     })
@@ -336,8 +340,8 @@ export class ControlClient {
     // Allow for the worst case: the node's number of concurrent probes is unknown, and the node may be paused.
     const late = AbortSignal.timeout(this.answerMs + addresses.length * timeoutMs)
     const ends = signal === undefined ? late : AbortSignal.any([late, signal])
-    const answer = await this.send('POST', '/reach', { addresses, timeoutMs }, ends)
-    return JSON.parse(await readResponseText(answer)) as (number | null)[]
+    const response = await this.send('POST', '/reach', { addresses, timeoutMs }, ends)
+    return JSON.parse(await readResponseText(response)) as (number | null)[]
   }
 
   /**
@@ -351,8 +355,8 @@ export class ControlClient {
     timeoutMs: number,
   ): Promise<LateReply[]> {
     const body = { addresses: address === null ? [] : [address], timeoutMs, series }
-    const answer = await this.send('POST', '/reach', body, AbortSignal.timeout(this.answerMs + timeoutMs))
-    return (JSON.parse(await readResponseText(answer)) as (number | null | LateReply)[]).flatMap(one =>
+    const response = await this.send('POST', '/reach', body, AbortSignal.timeout(this.answerMs + timeoutMs))
+    return (JSON.parse(await readResponseText(response)) as (number | null | LateReply)[]).flatMap(one =>
       typeof one === 'number' ? { sequence: series.sequence, milliseconds: one } : (one ?? []),
     )
   }
@@ -483,22 +487,22 @@ export class ControlClient {
     for (const [key, value] of Object.entries(query)) search.set(key, String(value))
     const added = await this.signatureHeaders({ method: 'GET', target: `${path}?${search}`, body: '' })
     return new Promise((resolve, reject) => {
-      const asked = request({
+      const outgoing = request({
         ...NO_SERVER_NAME,
         socketPath: this.path,
         path: `${path}?${search}`,
         headers: { connection: 'upgrade', upgrade: protocol, ...added },
         ...(signal === undefined ? {} : { signal }),
       })
-      asked.on('upgrade', (response, socket, head) => {
+      outgoing.on('upgrade', (response, socket, head) => {
         if (head.length > 0) socket.unshift(head)
         resolve({ socket, headers: response.headers })
       })
-      asked.on('response', response => {
+      outgoing.on('response', response => {
         readResponseText(response).then(text => reject(remoteError(response.statusCode ?? 500, text)), reject)
       })
-      asked.on('error', error => void connectError(this.path, error).then(reject))
-      asked.end()
+      outgoing.on('error', error => void connectError(this.path, error).then(reject))
+      outgoing.end()
     })
   }
 
@@ -507,17 +511,17 @@ export class ControlClient {
     const late = AbortSignal.timeout(limitMs)
     const givenUp = new AbortController()
     const giveUp = (): void =>
-      void setTimeout(() => givenUp.abort(this.interrupt?.reason), LAST_ANSWER_MS).unref()
+      void setTimeout(() => givenUp.abort(this.interrupt?.reason), INTERRUPT_GRACE_MS).unref()
     this.interrupt?.addEventListener('abort', giveUp)
     try {
       const ends = AbortSignal.any([late, givenUp.signal])
-      const answer = JSON.parse(await readResponseText(await this.send(method, path, body, ends))) as T
-      this.answeredMs = performance.now()
-      return answer
+      const result = JSON.parse(await readResponseText(await this.send(method, path, body, ends))) as T
+      this.lastReplyMs = performance.now()
+      return result
     } catch (error) {
       givenUp.signal.throwIfAborted()
       if (!late.aborted) throw error
-      throw new Unanswered('ERR_TIMED_OUT', `the node at ${this.path} does not answer`, {
+      throw new ClientTimeout('ERR_TIMED_OUT', `the node at ${this.path} does not answer`, {
         cause: error,
         hint:
           'is it paused? "putnext lab status" shows that, "putnext lab fault continue NODE" resumes it. ' +
@@ -556,14 +560,14 @@ export class ControlClient {
       const length = text === '' ? { 'content-length': 0 } : { 'transfer-encoding': 'chunked' }
       const headers = { 'content-type': 'application/json', ...length, ...added }
       const options = { ...NO_SERVER_NAME, socketPath: this.path, method, path, headers, agent: false }
-      const asked = request(signal === undefined ? options : { ...options, signal })
-      asked.on('error', error => void connectError(this.path, error).then(reject))
-      asked.on('response', response => {
+      const outgoing = request(signal === undefined ? options : { ...options, signal })
+      outgoing.on('error', error => void connectError(this.path, error).then(reject))
+      outgoing.on('response', response => {
         const status = response.statusCode ?? 500
         if (status < 400) resolve(response)
         else readResponseText(response).then(reported => reject(remoteError(status, reported)), reject)
       })
-      asked.end(text)
+      outgoing.end(text)
     })
   }
 }
@@ -589,7 +593,7 @@ async function connectError(path: string, error: NodeJS.ErrnoException): Promise
     })
   if (error.code === 'ECONNRESET' || error.code === 'EPIPE') {
     // A lab's launcher accepts the connection even if its node does not run.
-    if (isFarNode(path))
+    if (isRemoteNode(path))
       return new StackError(
         'ERR_NOT_FOUND',
         `the node at ${path} does not run, or has closed the connection`,
@@ -598,10 +602,10 @@ async function connectError(path: string, error: NodeJS.ErrnoException): Promise
           hint: '"putnext lab status" shows its state, and "putnext lab fault start NODE" starts it',
         },
       )
-    await sleep(DYING_MS)
-    if (!(await isListening(path))) return gone(path, error)
-    const why = 'too many commands are using it, or it has no free file descriptors'
-    return new StackError('ERR_BUSY', `the node at ${path} is busy: ${why}`, {
+    await sleep(EXIT_WAIT_MS)
+    if (!(await isListening(path))) return hangupError(path, error)
+    const reason = 'too many commands are using it, or it has no free file descriptors'
+    return new StackError('ERR_BUSY', `the node at ${path} is busy: ${reason}`, {
       cause: error,
       hint: 'try again later, stop a long-running command such as capture or serve, or raise "ulimit -n" of the node',
     })
@@ -617,7 +621,7 @@ async function connectError(path: string, error: NodeJS.ErrnoException): Promise
 
 function remoteError(status: number, text: string): StackError {
   try {
-    return receivedStackError(JSON.parse(text).error)
+    return deserializeStackError(JSON.parse(text).error)
   } catch {
     return new StackError('ERR_PROTOCOL', `the node answered with status ${status} and no reason`)
   }
@@ -641,11 +645,11 @@ async function* chunks(
   } catch (error) {
     // Check the signal first: an abort looks the same as a response that the node cut off.
     signal?.throwIfAborted()
-    throw (error as NodeJS.ErrnoException).code === 'ECONNRESET' ? await gone(path, error) : error
+    throw (error as NodeJS.ErrnoException).code === 'ECONNRESET' ? await hangupError(path, error) : error
   }
 }
 
-async function gone(path: string, cause: unknown): Promise<StackError> {
+async function hangupError(path: string, cause: unknown): Promise<StackError> {
   return new StackError('ERR_HANGUP', `the node at ${path} has gone: it was stopped, or it crashed`, {
     cause,
     hint:

@@ -15,7 +15,7 @@ export const REFUSALS_MAX = 16
 
 export class ControlConnections {
   /** Connections, oldest first, each with whether it has a request in progress. */
-  private readonly working = new Map<Duplex, boolean>()
+  private readonly busyBySocket = new Map<Duplex, boolean>()
   private readonly refused = new WeakSet<Duplex>()
   private readonly limit: ServiceLimit
 
@@ -28,13 +28,13 @@ export class ControlConnections {
   }
 
   add(socket: Duplex): void {
-    if (this.working.size >= CONNECTIONS_MAX && !this.makeRoom()) {
+    if (this.busyBySocket.size >= CONNECTIONS_MAX && !this.evictIdle()) {
       this.limit.refuse()
       this.refused.add(socket)
       return
     }
-    this.working.set(socket, false)
-    socket.on('close', () => this.working.delete(socket))
+    this.busyBySocket.set(socket, false)
+    socket.on('close', () => this.busyBySocket.delete(socket))
   }
 
   /** Counts a connection that was closed without a response, because too many refusals were already in progress. */
@@ -46,23 +46,23 @@ export class ControlConnections {
     return this.refused.has(socket)
   }
 
-  began(socket: Duplex): void {
-    if (this.working.has(socket)) this.working.set(socket, true)
+  onRequestStart(socket: Duplex): void {
+    if (this.busyBySocket.has(socket)) this.busyBySocket.set(socket, true)
   }
 
   ended(socket: Duplex): void {
     // Move the connection to the end, as the most recently used.
-    if (this.working.delete(socket) && !socket.destroyed) this.working.set(socket, false)
+    if (this.busyBySocket.delete(socket) && !socket.destroyed) this.busyBySocket.set(socket, false)
   }
 
   get counters(): Readonly<Record<'open' | 'refused-full', number>> {
-    return { open: this.working.size, 'refused-full': this.limit.refused }
+    return { open: this.busyBySocket.size, 'refused-full': this.limit.refused }
   }
 
-  private makeRoom(): boolean {
-    for (const [socket, isWorking] of this.working) {
+  private evictIdle(): boolean {
+    for (const [socket, isWorking] of this.busyBySocket) {
       if (isWorking) continue
-      this.working.delete(socket)
+      this.busyBySocket.delete(socket)
       socket.destroy()
       return true
     }

@@ -96,7 +96,7 @@ export class ControlPort {
     Object.assign(this.server, { httpAllowHalfOpen: true })
     this.server.on('connection', socket => this.connections.add(socket))
     this.server.on('drop', () => this.connections.dropped())
-    this.server.on('request', (request, response) => void this.answer(request, response))
+    this.server.on('request', (request, response) => void this.handleRequest(request, response))
     this.server.on('upgrade', (request, socket, head) => {
       // Bytes that arrived with the request belong to the upgraded stream.
       if (head.length > 0) socket.unshift(head)
@@ -136,10 +136,10 @@ export class ControlPort {
     clearTimeout(late)
   }
 
-  private async answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
+  private async handleRequest(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const { socket } = request
-    const gone = new AbortController()
-    const hangUp = (): void => gone.abort()
+    const disconnected = new AbortController()
+    const hangUp = (): void => disconnected.abort()
     response.on('close', hangUp)
     response.on('error', hangUp)
     // Treat the socket's end as a hangup, to stop a streaming response: it is the only sign that a client process died.
@@ -148,17 +148,17 @@ export class ControlPort {
       socket.off('end', hangUp)
       this.connections.ended(socket)
     })
-    this.connections.began(socket)
+    this.connections.onRequestStart(socket)
     try {
       if (this.connections.isRefused(socket)) throw new PortFull()
       if (socket.readableEnded) hangUp()
-      const url = urlOf(request)
+      const url = parseRequestUrl(request)
       const route = findRoute(this.node.features, request.method ?? 'GET', url.pathname, response)
       const text = await readText(request)
       const handler = 'load' in route ? await route.load() : route
       const body = handler.schema === undefined ? undefined : checkBody(handler.schema, text)
       if (route.method === 'POST') this.gate?.admit(route.path, body)
-      const signal = AbortSignal.any([gone.signal, this.closing.signal])
+      const signal = AbortSignal.any([disconnected.signal, this.closing.signal])
       const shutdown = (): void => {
         const { onShutdown } = this
         if (onShutdown === undefined)
@@ -198,7 +198,7 @@ export class ControlPort {
   }
 
   private refuse(response: ServerResponse, error: unknown): void {
-    const { status, document } = errorAnswer(error)
+    const { status, document } = errorResponse(error)
     if (status === 500)
       this.node.events.add('error', 'control.fault', String((error as Error).stack ?? error))
     if (response.destroyed) return
@@ -211,12 +211,12 @@ export class ControlPort {
   private upgrade(request: IncomingMessage, socket: Duplex): void {
     socket.on('error', () => socket.destroy())
     this.upgraded.add(socket)
-    this.connections.began(socket)
+    this.connections.onRequestStart(socket)
     socket.on('close', () => this.upgraded.delete(socket))
     // Do all the work inside `begin`: no caller catches errors here, so an exception outside it would end the node.
     const begin = async (): Promise<void> => {
       if (this.connections.isRefused(socket)) throw new PortFull()
-      const url = urlOf(request)
+      const url = parseRequestUrl(request)
       const run = UPGRADES.get(url.pathname)
       if (run === undefined)
         throw new StackError('ERR_NOT_FOUND', `there is nothing to upgrade to at ${url.pathname}`)
@@ -224,7 +224,7 @@ export class ControlPort {
       await this.change(request, '', () => run(this.node, url, socket))
     }
     begin().catch(error => {
-      const { status, document } = errorAnswer(error)
+      const { status, document } = errorResponse(error)
       const text = JSON.stringify(document)
       socket.end(
         `HTTP/1.1 ${status} Refused\r\ncontent-type: application/json\r\ncontent-length: ${Buffer.byteLength(text)}\r\nconnection: close\r\n\r\n${text}`,
@@ -246,7 +246,7 @@ class PortFull extends StackError {
 class WrongMethod extends StackError {}
 
 /** Converts an error for a client: a status, and a document from which {@link ControlClient} rebuilds the error. */
-export function errorAnswer(error: unknown): { status: number; document: unknown } {
+export function errorResponse(error: unknown): { status: number; document: unknown } {
   if (!(error instanceof StackError)) {
     const message = error instanceof Error ? error.message : String(error)
     return { status: 500, document: { error: { code: 'ERR_INTERNAL', message } } }
@@ -261,7 +261,7 @@ export function errorAnswer(error: unknown): { status: number; document: unknown
 }
 
 /** @throws StackError for a request target that is not a valid URL, such as `//` */
-function urlOf(request: IncomingMessage): URL {
+function parseRequestUrl(request: IncomingMessage): URL {
   const target = request.url ?? '/'
   const url = URL.parse(target, 'http://node')
   if (url === null) throw new StackError('ERR_BAD_ARGUMENT', `"${target.slice(0, 80)}" is not a path`)

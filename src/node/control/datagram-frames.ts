@@ -19,7 +19,7 @@ export class DatagramReader {
   private rest = new Uint8Array(0)
 
   /** @returns the datagrams that are complete with this chunk */
-  take(chunk: Uint8Array): Uint8Array[] {
+  push(chunk: Uint8Array): Uint8Array[] {
     const bytes = new Uint8Array(this.rest.length + chunk.length)
     bytes.set(this.rest)
     bytes.set(chunk, this.rest.length)

@@ -59,8 +59,9 @@ export async function postFilter({ node, body }: ControlContext): Promise<Change
   await refuseFormerLink(node, request)
   if (node.whole === null) filter.change(commands, source, replace)
   else await node.whole.changeFilter(request)
-  const what = source === 'command' || isShort(commands) ? oneLine(commands) : `the commands of ${source}`
-  node.events.add('info', 'filter.changed', link === undefined ? what : `${link}: ${what}`)
+  const description =
+    source === 'command' || isShort(commands) ? oneLine(commands) : `the commands of ${source}`
+  node.events.add('info', 'filter.changed', link === undefined ? description : `${link}: ${description}`)
   return { chains: filter.chains(), warning: filter.gap()?.text }
 }
 

@@ -23,7 +23,7 @@ export function readLines(socket: Socket, onLine: (client: number, message: stri
   const splitter = new LineSplitter(LINE_LENGTH_MAX)
   socket.setEncoding('utf8').on('error', () => socket.destroy())
   socket.on('data', (chunk: string) => {
-    const lines = splitter.pieces(chunk)
+    const lines = splitter.fragments(chunk)
     if (splitter.isMidLine) return void socket.destroy()
     for (const line of lines) onLine(Number.parseInt(line, 10), line.slice(line.indexOf(' ') + 1))
   })

@@ -24,21 +24,25 @@ function openSession(client: number): Session {
 }
 
 /** Restores the protocol's error from the one that Node has made of it. */
-function errorOf({ message }: Error): { code: number; message: string } {
+function toProtocolError({ message }: Error): { code: number; message: string } {
   const [, code = SERVER_ERROR, text = message] = /^Inspector error (-?\d+): (.*)$/s.exec(message) ?? []
   return { code: Number(code), message: text }
 }
 
 function post(client: number, text: string): void {
   let id: unknown
-  const answer = (error: Error | null, result: object = {}): void =>
-    sendLine(socket, client, JSON.stringify(error === null ? { id, result } : { id, error: errorOf(error) }))
+  const reply = (error: Error | null, result: object = {}): void =>
+    sendLine(
+      socket,
+      client,
+      JSON.stringify(error === null ? { id, result } : { id, error: toProtocolError(error) }),
+    )
   try {
     const request = JSON.parse(text) as { id: unknown; method: string; params?: object }
     id = request.id
-    ;(sessions.get(client) ?? openSession(client)).post(request.method, request.params ?? {}, answer)
+    ;(sessions.get(client) ?? openSession(client)).post(request.method, request.params ?? {}, reply)
   } catch (error) {
-    answer(error as Error)
+    reply(error as Error)
   }
 }
 

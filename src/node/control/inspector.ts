@@ -7,7 +7,7 @@ import { Worker } from 'node:worker_threads'
 import * as v from 'valibot'
 import { StackError } from '../../stack/base/errors.ts'
 import { distFile } from '../../stack/host/package-path.ts'
-import { inspectorBar } from '../../stack/host/process/inspector-bar.ts'
+import { inspectorBlockReason } from '../../stack/host/process/inspector-block.ts'
 import type { ControlContext } from './context.ts'
 import type { RouteHandler } from './control-hooks.ts'
 import { INSPECTOR_THREAD } from './inspector-lines.ts'
@@ -18,7 +18,7 @@ const inspectorRequest = v.strictObject({ path: v.pipe(v.string(), v.startsWith(
 let isOpen = false
 
 function checkAllowed(name: string): void {
-  const bar = inspectorBar()
+  const bar = inspectorBlockReason()
   if (bar !== null)
     throw new StackError('ERR_ACCESS', `${name} opens no inspector, which could run any code: ${bar}`, {
       hint: 'debug the module on a node or in a lab without that setting',

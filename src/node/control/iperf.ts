@@ -2,7 +2,7 @@
 
 import { StackError } from '../../stack/base/errors.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
-import { congestionControlsOf, controlOf } from '../../stack/transport/congestion/controls.ts'
+import { congestionControlsOf, findControl } from '../../stack/transport/congestion/controls.ts'
 import { portInUse } from '../network/port-in-use.ts'
 import { runClient } from '../services/iperf/client.ts'
 import { DATAGRAM_HEADER_BYTES } from '../services/iperf/datagram-header.ts'
@@ -31,7 +31,7 @@ export async function postIperf({ node, body, response, signal }: ControlContext
   try {
     if (request.role === 'client') {
       const { address, port, intervalSeconds, timeoutMs } = request
-      const parameters = parametersOf(request)
+      const parameters = testParameters(request)
       const warningsOf = watchEcn(node.runtime)
       const withWarnings = (line: IperfLine): void =>
         report(line.kind === 'end' ? { ...line, warnings: warningsOf(line) } : line)
@@ -70,12 +70,12 @@ async function serve(
 }
 
 /** @throws StackError `ERR_BAD_ARGUMENT` if more than one end condition is given */
-function parametersOf(request: Extract<IperfRequest, { role: 'client' }>): TestParameters {
+function testParameters(request: Extract<IperfRequest, { role: 'client' }>): TestParameters {
   const { seconds, bytes, blocks, protocol } = request
   const isUdp = protocol === 'udp'
   const blockBytes = request.blockBytes ?? (isUdp ? 0 : TCP_BLOCK_BYTES)
-  const isChosen = request.blockBytes !== undefined
-  if (isUdp && isChosen && (blockBytes < DATAGRAM_HEADER_BYTES || blockBytes > DATAGRAM_BYTES_MAX))
+  const isExplicit = request.blockBytes !== undefined
+  if (isUdp && isExplicit && (blockBytes < DATAGRAM_HEADER_BYTES || blockBytes > DATAGRAM_BYTES_MAX))
     throw new StackError(
       'ERR_BAD_ARGUMENT',
       `a datagram has ${DATAGRAM_HEADER_BYTES} to ${DATAGRAM_BYTES_MAX} bytes`,
@@ -113,13 +113,13 @@ export function watchEcn(runtime: Runtime): (end: EndLine) => string[] {
   const before = new Map(missing().map(({ kind, place, count }) => [`${kind} ${place}`, count]))
   return ({ streams, congestion: { own, remote } }) => {
     const controls = congestionControlsOf(runtime)
-    const control = controlOf(own, controls)
+    const control = findControl(own, controls)
     if (control === undefined || !streams.some(({ sending }) => sending)) return []
     const found = missing().find(
       ({ kind, place, count }) => place === `tcp/${control.name}` && count !== before.get(`${kind} ${place}`),
     )
     if (found !== undefined) return [`the test was ${found.text}; ${found.remedy}`]
-    if (!control.exactEcn || remote === '' || controlOf(remote, controls)?.exactEcn) return []
+    if (!control.exactEcn || remote === '' || findControl(remote, controls)?.exactEcn) return []
     return [
       `${control.name} needs a receiver that echoes each ECN mark, but the server used ${remote}; give the server this control too`,
     ]

@@ -72,7 +72,7 @@ async function receive(socket: Duplex, count: number): Promise<string[]> {
   const reader = new DatagramReader()
   const found: string[] = []
   for await (const chunk of socket.iterator({ destroyOnReturn: false }) as AsyncIterable<Buffer>) {
-    for (const data of reader.take(chunk)) found.push(Buffer.from(data).toString())
+    for (const data of reader.push(chunk)) found.push(Buffer.from(data).toString())
     if (found.length >= count) break
   }
   return found

@@ -60,9 +60,9 @@ export class PingStatistics {
 }
 
 /** Checks a request as the control port does, and adds the defaults. @throws StackError `ERR_BAD_ARGUMENT` */
-export async function checkPing(asked: object): Promise<PingRequest> {
+export async function checkPing(input: object): Promise<PingRequest> {
   const { checkRequest } = await import('../base/check-request.ts')
-  return checkRequest((await import('./requests.ts')).pingRequest, asked) as PingRequest
+  return checkRequest((await import('./requests.ts')).pingRequest, input) as PingRequest
 }
 
 /** Sends the requests and reports each result; ends early, with the statistics so far, when `signal` is aborted. */
@@ -77,7 +77,7 @@ export async function pingSeries(
   const late: LateReply[] = []
   const lastArrived = new AbortController()
   for (let sequence = 1; sequence <= request.count && !signal.aborted; sequence++) {
-    const began = performance.now()
+    const startMs = performance.now()
     const own = await network.ping({
       address,
       sequence,
@@ -104,7 +104,7 @@ export async function pingSeries(
     const result = late.length === 0 ? own : { ...own, late: late.splice(0) }
     statistics.add(result)
     report(result)
-    const rest = request.intervalMs - (performance.now() - began)
+    const rest = request.intervalMs - (performance.now() - startMs)
     if (sequence < request.count && rest > 0) await delay(rest, undefined, { signal }).catch(() => {})
   }
   report(statistics.summary())

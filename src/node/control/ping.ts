@@ -22,13 +22,13 @@ export async function postPing({ node, body, response, signal }: ControlContext)
 }
 
 /** Most concurrent probes: each may first have to resolve its neighbour, by asking every host on the link. */
-const AT_ONCE = 32
+const CONCURRENT_PROBES_MAX = 32
 
 /** Most series with late replies that nobody has fetched, and most such replies of each. */
 const UNFETCHED_MAX = { series: 256, replies: 4_096 }
 const unfetched = new WeakMap<object, Map<string, LateReply[]>>()
 
-function keepLate(node: object, name: string, reply: LateReply): void {
+function storeLateReply(node: object, name: string, reply: LateReply): void {
   const all = unfetched.getOrInsertComputed(node, () => new BoundedMap(UNFETCHED_MAX.series))
   const replies = all.get(name) ?? []
   if (replies.length < UNFETCHED_MAX.replies) replies.push(reply)
@@ -44,27 +44,27 @@ export async function postReach({
   const { addresses, timeoutMs, series } = body as ReachRequest
   // Each ping adds an abort listener.
   setMaxListeners(0, signal)
-  const answers: (number | null)[] = []
+  const rtts: (number | null)[] = []
   const late = series && {
     onLate: (milliseconds: number) =>
-      keepLate(node.network, series.name, { sequence: series.sequence, milliseconds }),
+      storeLateReply(node.network, series.name, { sequence: series.sequence, milliseconds }),
   }
   let next = 0
-  const ask = async (): Promise<void> => {
+  const probe = async (): Promise<void> => {
     while (next < addresses.length && !signal.aborted) {
       const at = next++
-      const question = { address: addresses[at]!, sequence: 1, bytes: 56, timeoutMs, signal, ...late }
-      const result = await node.network.ping(question).catch((error: StackError) => {
+      const echoRequest = { address: addresses[at]!, sequence: 1, bytes: 56, timeoutMs, signal, ...late }
+      const result = await node.network.ping(echoRequest).catch((error: StackError) => {
         if (error.code === 'ERR_BAD_ADDRESS') throw error
         // The outgoing queue is full: count the ping as unanswered.
         return { kind: 'timeout' } as const
       })
-      answers[at] = result.kind === 'reply' ? result.milliseconds : null
+      rtts[at] = result.kind === 'reply' ? result.milliseconds : null
     }
   }
-  await Promise.all(Array.from({ length: AT_ONCE }, ask))
-  if (series === undefined) return answers
+  await Promise.all(Array.from({ length: CONCURRENT_PROBES_MAX }, probe))
+  if (series === undefined) return rtts
   const replies = unfetched.get(node.network)?.get(series.name) ?? []
   unfetched.get(node.network)?.delete(series.name)
-  return [...answers, ...replies]
+  return [...rtts, ...replies]
 }

@@ -7,8 +7,8 @@ import { StackError } from '../../stack/base/errors.ts'
 import { type FailedModule, type FailureChoice, failureName } from '../base/failed-module.ts'
 import type { Reloaded } from '../modules/reload.ts'
 import type { Node } from '../node.ts'
-import { changeStream } from '../plumbing/joints.ts'
-import { requestOf } from '../plumbing/plumbing.ts'
+import { changeStream } from '../plumbing/change-stream.ts'
+import { sendIoctl } from '../plumbing/plumbing.ts'
 import type { FaultRequest, PlumbingRequest } from '../plumbing/requests.ts'
 
 export async function changePlumbing(node: Node, request: PlumbingRequest): Promise<unknown> {
@@ -19,9 +19,9 @@ export async function changePlumbing(node: Node, request: PlumbingRequest): Prom
   if (request.op === 'ioctl') {
     const { stream, module, command, argument } = request
     if (node.whole === null)
-      return { answer: (await requestOf(node.runtime, stream, module ?? null, command, argument)) ?? null }
-    const answers = await node.whole.ioctl(request)
-    return { answer: answers[0], answers }
+      return { answer: (await sendIoctl(node.runtime, stream, module ?? null, command, argument)) ?? null }
+    const replies = await node.whole.ioctl(request)
+    return { answer: replies[0], answers: replies }
   }
   return { stream: await changeStream(node, request) }
 }

@@ -12,14 +12,14 @@ import { POSTS, type PostedPath } from './changes.ts'
 import type { ControlContext } from './context.ts'
 import type { ControlHooks, ControlRoute } from './control-hooks.ts'
 
-const posted = (path: PostedPath, summary: string): ControlRoute<ControlContext> => ({
+const postRoute = (path: PostedPath, summary: string): ControlRoute<ControlContext> => ({
   method: 'POST',
   path,
   summary,
   ...POSTS[path],
 })
 
-const OWN_ROUTES: readonly ControlRoute<ControlContext>[] = [
+const CORE_ROUTES: readonly ControlRoute<ControlContext>[] = [
   {
     method: 'GET',
     path: '/',
@@ -37,7 +37,7 @@ const OWN_ROUTES: readonly ControlRoute<ControlContext>[] = [
     method: 'GET',
     path: '/verdict',
     summary: 'the verdict since the start, as {deviations, lateness}',
-    run: ({ node }) => readWhole(node, ['verdict'], () => node.verdict()),
+    run: ({ node }) => readAllProcessors(node, ['verdict'], () => node.verdict()),
   },
   {
     method: 'GET',
@@ -57,9 +57,9 @@ const OWN_ROUTES: readonly ControlRoute<ControlContext>[] = [
     summary: 'asks the DNS servers for ?name=NAME&family=4; {addresses} is null if they do not answer',
     run: async ({ node, url: { searchParams } }) => {
       const family = Number(searchParams.get('family'))
-      const asked = family === 4 || family === 6 ? family : 0
+      const wantedFamily = family === 4 || family === 6 ? family : 0
       const name = searchParams.get('name') ?? ''
-      const addresses = await node.findName(name, asked)
+      const addresses = await node.findName(name, wantedFamily)
       return addresses === null ? { addresses, why: node.whyNoName(name) } : { addresses }
     },
   },
@@ -68,16 +68,16 @@ const OWN_ROUTES: readonly ControlRoute<ControlContext>[] = [
     path: '/plumbing',
     summary: 'every stream with its modules, their counters and settings',
     run: ({ node }) =>
-      readWhole(node, ['streams'], () => ({ streams: node.plumbing(), modules: node.modules() })),
+      readAllProcessors(node, ['streams'], () => ({ streams: node.plumbing(), modules: node.modules() })),
   },
-  posted('/plumbing', 'changes the modules of a stream, such as tun0; a busy connection may take 25 s'),
-  posted('/inject', 'injects up to 1,000 packets, in Base64, below a module or at the top of a stream'),
+  postRoute('/plumbing', 'changes the modules of a stream, such as tun0; a busy connection may take 25 s'),
+  postRoute('/inject', 'injects up to 1,000 packets, in Base64, below a module or at the top of a stream'),
   {
     method: 'GET',
     path: '/counters',
     summary: 'counters of IP, ICMP, UDP and TCP, services and this port, by part',
     run: ({ node, counters }) =>
-      readWhole(node, ['counters'], () => ({ ...node.counters(), control: counters })),
+      readAllProcessors(node, ['counters'], () => ({ ...node.counters(), control: counters })),
   },
   {
     method: 'GET',
@@ -85,7 +85,7 @@ const OWN_ROUTES: readonly ControlRoute<ControlContext>[] = [
     summary: 'copies by place, as {copies, sentBytes, receivedBytes, movedBytes, forwardedPackets}',
     async run({ node }) {
       const { copyTotals } = await import('../plumbing/copy-totals.ts')
-      return readWhole(node, ['counters', 'copies', 'payload'], () => copyTotals(node))
+      return readAllProcessors(node, ['counters', 'copies', 'payload'], () => copyTotals(node))
     },
   },
   { method: 'GET', path: '/metrics', summary: 'all metrics, as Prometheus text', run: getMetrics },
@@ -113,25 +113,25 @@ const OWN_ROUTES: readonly ControlRoute<ControlContext>[] = [
     summary: "use, drops, marks and queueing delay of a lab's links; ?id=ID, &from=US begins, &end ends",
     run: async context => (await import('./link-use.ts')).getLinkUse(context),
   },
-  posted('/ping', "pings through the node's stack, and streams each result and a summary"),
-  posted('/reach', 'pings up to 1,024 addresses once, and returns each round-trip time in ms, or null'),
-  posted('/capture', 'captures packets, and returns them as pcapng'),
-  posted('/capture/start', 'starts a capture that the node writes to a file'),
-  posted('/capture/stop', 'stops a capture that the node writes to a file'),
-  posted('/tcp/listen', 'streams a line for each client; accept it within 10 s, with GET /tcp?accept=ID'),
-  posted('/tcp/reset', 'resets TCP connections, as a fault'),
-  posted('/serve', 'serves a directory over HTTP until the caller disconnects'),
-  posted('/iperf', 'runs a client or server of iperf, and streams its progress'),
-  posted('/programs', 'opens the IPC port, and returns its path'),
-  posted('/faults', 'impairs a link; {impair: null} repairs it'),
+  postRoute('/ping', "pings through the node's stack, and streams each result and a summary"),
+  postRoute('/reach', 'pings up to 1,024 addresses once, and returns each round-trip time in ms, or null'),
+  postRoute('/capture', 'captures packets, and returns them as pcapng'),
+  postRoute('/capture/start', 'starts a capture that the node writes to a file'),
+  postRoute('/capture/stop', 'stops a capture that the node writes to a file'),
+  postRoute('/tcp/listen', 'streams a line for each client; accept it within 10 s, with GET /tcp?accept=ID'),
+  postRoute('/tcp/reset', 'resets TCP connections, as a fault'),
+  postRoute('/serve', 'serves a directory over HTTP until the caller disconnects'),
+  postRoute('/iperf', 'runs a client or server of iperf, and streams its progress'),
+  postRoute('/programs', 'opens the IPC port, and returns its path'),
+  postRoute('/faults', 'impairs a link; {impair: null} repairs it'),
   {
     method: 'GET',
     path: '/filter',
     summary: 'the rules of the packet filter, with their counters; ?handles=1, ?link=LINK',
     run: async context => (await import('./filter.ts')).getFilter(context),
   },
-  posted('/filter', 'runs nft commands on the packet filter, atomically'),
-  posted('/filter/trace', 'streams {packet, verdict, rules} for each matching packet'),
+  postRoute('/filter', 'runs nft commands on the packet filter, atomically'),
+  postRoute('/filter/trace', 'streams {packet, verdict, rules} for each matching packet'),
   {
     method: 'GET',
     path: '/routes',
@@ -146,7 +146,7 @@ const OWN_ROUTES: readonly ControlRoute<ControlContext>[] = [
     summary: 'adds or removes a route; replaces or compares the configured routes',
     load: async () => (await import('./ip-routes.ts')).postRoutes,
   },
-  posted('/config', 'applies the links, routes and hosts of a changed node file'),
+  postRoute('/config', 'applies the links, routes and hosts of a changed node file'),
   {
     method: 'POST',
     path: '/inspector',
@@ -165,7 +165,7 @@ const OWN_ROUTES: readonly ControlRoute<ControlContext>[] = [
 ]
 
 export const controlRoutes = perFeatures(features => [
-  ...OWN_ROUTES,
+  ...CORE_ROUTES,
   ...hooksOf<ControlHooks>(features).flatMap(({ routes = [] }) => routes),
 ])
 
@@ -174,7 +174,7 @@ function listRoutes(features: Features): { method: string; path: string; summary
 }
 
 /** Reads a node without making its first processor sleep until the others have reported. */
-const readWhole = <Result>(
+const readAllProcessors = <Result>(
   { whole }: Node,
   topics: readonly ReadingTopic[],
   read: () => Result,
@@ -185,14 +185,14 @@ function getStatus({ node, url }: ControlContext): unknown {
   if (only === 'version') return { version: VERSION }
   if (only === 'services')
     return { services: withoutSecrets(node.features, node.config.services, ['services']) }
-  if (only === 'links') return readWhole(node, ['status'], () => ({ links: node.status().links }))
+  if (only === 'links') return readAllProcessors(node, ['status'], () => ({ links: node.status().links }))
   if (only === 'failedModules')
-    return readWhole(node, ['failures'], () => ({ failedModules: node.failedModules() }))
-  return readWhole(node, ['status'], () => node.status())
+    return readAllProcessors(node, ['failures'], () => ({ failedModules: node.failedModules() }))
+  return readAllProcessors(node, ['status'], () => node.status())
 }
 
 async function getMetrics({ node, response }: ControlContext): Promise<void> {
-  const text = await readWhole(node, ['metrics'], () => node.metrics())
+  const text = await readAllProcessors(node, ['metrics'], () => node.metrics())
   response.writeHead(200, { 'content-type': METRICS_CONTENT_TYPE })
   response.end(text)
 }

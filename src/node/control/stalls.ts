@@ -10,8 +10,8 @@ import type { ControlContext } from './context.ts'
 const FOR_MS_MAX = 600_000
 
 export async function getStalls({ node, url }: ControlContext): Promise<object> {
-  const numberOf = (key: string): number => Number(url.searchParams.get(key) || Number.NaN)
-  const request = { sinceMs: numberOf('since'), forMs: numberOf('for') }
+  const numberParam = (key: string): number => Number(url.searchParams.get(key) || Number.NaN)
+  const request = { sinceMs: numberParam('since'), forMs: numberParam('for') }
   if (!Number.isSafeInteger(request.sinceMs) || !(request.forMs >= 0 && request.forMs <= FOR_MS_MAX))
     throw new StackError(
       'ERR_BAD_ARGUMENT',

@@ -17,32 +17,32 @@ import type { ControlContext } from './context.ts'
 import { type TcpListenRequest, type TcpRequest, tcpRequest } from './requests.ts'
 
 /** Time after which an announced connection that has not been accepted is reset, in ms. */
-const UNTAKEN_MS = 10_000
+const ACCEPT_TIMEOUT_MS = 10_000
 /** Maximum announced but unaccepted connections per node. Further ones are reset. */
-const UNTAKEN_MAX = 64
+const UNACCEPTED_MAX = 64
 
 /** One line of the response to POST /tcp/listen. */
 export type ListenLine =
   | { readonly kind: 'listening'; readonly address: string; readonly port: number }
   | { readonly kind: 'connection'; readonly id: number; readonly address: string; readonly port: number }
 
-interface Untaken {
+interface UnacceptedSocket {
   readonly socket: StreamSocket
   readonly timer: NodeJS.Timeout
 }
 
 /** A node's announced but unaccepted connections, by id. */
-interface Waiting {
-  readonly sockets: Map<number, Untaken>
+interface AcceptQueue {
+  readonly sockets: Map<number, UnacceptedSocket>
   readonly limit: ServiceLimit
 }
 
-const untaken = new WeakMap<Node, Waiting>()
+const acceptQueues = new WeakMap<Node, AcceptQueue>()
 let lastId = 0
 
 export async function upgradeToStream(node: Node, url: URL, carrier: Duplex): Promise<void> {
   const request = tcpQuery(url)
-  const socket = 'accept' in request ? take(node, request.accept) : await connect(node, request, carrier)
+  const socket = 'accept' in request ? accept(node, request.accept) : await connect(node, request, carrier)
   if (carrier.destroyed) return void socket.resetAndDestroy()
   const { localAddress = '', localPort = 0, remoteAddress = '', remotePort = 0 } = socket
   carrier.write(
@@ -72,8 +72,8 @@ async function connect(
     throw new StackError('ERR_BAD_ARGUMENT', `the node ${node.name} has no certificate`, {
       hint: 'leave out --trust, or give the node "trust" in its file',
     })
-  const gone = new AbortController()
-  const hangUp = (): void => gone.abort()
+  const disconnected = new AbortController()
+  const hangUp = (): void => disconnected.abort()
   // Read from the socket to detect a client that leaves. Keep any data that the client sends early, before the
   // response.
   const early: Buffer[] = []
@@ -84,7 +84,7 @@ async function connect(
   carrier.on('close', hangUp).on('end', hangUp).on('data', onChunk)
   if (carrier.destroyed || carrier.readableEnded) hangUp()
   const late = timeoutMs === undefined ? null : AbortSignal.timeout(timeoutMs)
-  const signal = late === null ? gone.signal : AbortSignal.any([gone.signal, late])
+  const signal = late === null ? disconnected.signal : AbortSignal.any([disconnected.signal, late])
   try {
     return await node.network.openStream(
       {
@@ -109,8 +109,8 @@ async function connect(
   }
 }
 
-function take(node: Node, id: number): StreamSocket {
-  const waiting = untaken.get(node)?.sockets
+function accept(node: Node, id: number): StreamSocket {
+  const waiting = acceptQueues.get(node)?.sockets
   const found = waiting?.get(id)
   if (found === undefined)
     throw new StackError('ERR_NOT_FOUND', `connection ${id} does not wait: it was taken, or has gone`)
@@ -119,9 +119,9 @@ function take(node: Node, id: number): StreamSocket {
   return found.socket
 }
 
-function waitingOf(node: Node): Waiting {
-  return untaken.getOrInsertComputed(node, () => {
-    const text = `${UNTAKEN_MAX} connections wait for programs that listen through the control port (the limit); new ones are reset`
+function acceptQueueOf(node: Node): AcceptQueue {
+  return acceptQueues.getOrInsertComputed(node, () => {
+    const text = `${UNACCEPTED_MAX} connections wait for programs that listen through the control port (the limit); new ones are reset`
     const limit = new ServiceLimit((name, what) => node.events.add('warn', name, what), 'listen.full', text)
     return { sockets: new Map(), limit }
   })
@@ -129,16 +129,16 @@ function waitingOf(node: Node): Waiting {
 
 /** Announces a connection. @returns its id, null if too many wait */
 function announce(node: Node, socket: StreamSocket): number | null {
-  const { sockets: waiting, limit } = waitingOf(node)
-  if (waiting.size >= UNTAKEN_MAX) {
+  const { sockets: waiting, limit } = acceptQueueOf(node)
+  if (waiting.size >= UNACCEPTED_MAX) {
     limit.refuse()
     return null
   }
   const id = ++lastId
-  const forget = (): void => {
+  const expire = (): void => {
     if (waiting.delete(id)) socket.resetAndDestroy()
   }
-  const timer = setTimeout(forget, UNTAKEN_MS)
+  const timer = setTimeout(expire, ACCEPT_TIMEOUT_MS)
   waiting.set(id, { socket, timer })
   // Ignore errors for now: the socket has no other error listener until it is accepted.
   socket.on('error', () => {})

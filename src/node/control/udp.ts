@@ -22,7 +22,7 @@ export async function upgradeToDatagrams(node: Node, url: URL, socket: Duplex): 
   socket.write(
     `HTTP/1.1 101 Switching Protocols\r\nconnection: upgrade\r\nupgrade: ${DATAGRAMS_PROTOCOL}\r\nputnext-port: ${endpoint.port}\r\n\r\n`,
   )
-  join(node, endpoint, socket, request)
+  relayDatagrams(node, endpoint, socket, request)
 }
 
 function openEndpoint(node: Node, request: UdpRequest): DatagramEndpoint {
@@ -51,7 +51,7 @@ function endpointOptions({ to, toPort, port, address }: UdpRequest): DatagramOpt
   }
 }
 
-function join(node: Node, endpoint: DatagramEndpoint, socket: Duplex, request: UdpRequest): void {
+function relayDatagrams(node: Node, endpoint: DatagramEndpoint, socket: Duplex, request: UdpRequest): void {
   const listens = request.to === undefined
   let peer: { address: string; port: number } | null = null
   endpoint.onDatagram = ({ from, port, data }) => {
@@ -64,7 +64,7 @@ function join(node: Node, endpoint: DatagramEndpoint, socket: Duplex, request: U
   const reader = new DatagramReader()
   const forward = async (): Promise<void> => {
     for await (const chunk of socket as AsyncIterable<Buffer>) {
-      for (const data of reader.take(chunk)) {
+      for (const data of reader.push(chunk)) {
         // A listener has no peer to send to until it has received a datagram.
         if (!listens || peer !== null) await endpoint.send(data, peer).catch(report)
       }

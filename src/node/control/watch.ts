@@ -21,10 +21,10 @@ export async function getWatch({ node, url, response, signal }: ControlContext):
   response.setHeader('content-type', 'application/x-ndjson').setHeader('putnext-watch', id)
   const watch = openWatch(node, sink, url.searchParams.get('packets') !== '0')
   // While the reader is behind, entries wait in the watch, whose budgets bound them.
-  const ifRead = (send: () => void): void => void (response.writableNeedDrain || send())
-  const report = (): void => ifRead(() => watch.report())
+  const ifDrained = (send: () => void): void => void (response.writableNeedDrain || send())
+  const report = (): void => ifDrained(() => watch.report())
   const timer = setInterval(report, REPORT_MS)
-  watches.set(id, { node, sendPlumbing: () => ifRead(() => watch.reportPlumbing()) })
+  watches.set(id, { node, sendPlumbing: () => ifDrained(() => watch.reportPlumbing()) })
   try {
     response.flushHeaders()
     report()

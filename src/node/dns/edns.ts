@@ -3,7 +3,7 @@
 import { putU16, u16 } from '../../stack/base/bytes.ts'
 import { HEADER_BYTES, OPT_BYTES, TYPE, UDP_BYTES } from './constants.ts'
 import { skipName } from './question.ts'
-import { recordsOf } from './records.ts'
+import { parseRecords } from './records.ts'
 
 const ADDITIONAL_COUNT = 10
 /** RFC 3225 §3. */
@@ -45,7 +45,7 @@ export function withOpt(message: Uint8Array, isSecure: boolean): Uint8Array {
  * @returns null if the message is malformed, or has an extended response code, which is an error of that hop
  */
 export function withoutOpt(message: Uint8Array): Uint8Array | null {
-  const records = message.length < HEADER_BYTES ? null : recordsOf(message)
+  const records = message.length < HEADER_BYTES ? null : parseRecords(message)
   if (records === null) return null
   const index = records.findIndex(({ type }) => type === TYPE.OPT)
   // Drop bytes after the last record: they would sit where a client expects the OPT record that we append.

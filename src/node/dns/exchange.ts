@@ -15,11 +15,11 @@ import type { Runtime } from '../../stack/streams/runtime.ts'
 import { DNS_TLS_PORT, DNS_TLS_PROTOCOLS, FLAG, HEADER_BYTES, LOWER, RCODE, TYPE } from './constants.ts'
 import { withOpt, withoutOpt } from './edns.ts'
 import { skipName } from './question.ts'
-import { recordsOf } from './records.ts'
+import { parseRecords } from './records.ts'
 
 /** Time from a query to its first repeat, in ms. It doubles with each one. */
-const REPEAT_MS = 1_000
-const REPEAT_MS_MAX = 8_000
+const RETRY_MS = 1_000
+const RETRY_MS_MAX = 8_000
 /** Shortest time between two queries, in ms: from one that has failed to the next. */
 const GAP_MS = 100
 /** Unanswered queries after which EDNS is omitted, since some firewalls drop it. */
@@ -84,7 +84,7 @@ export class DnsExchange {
     this.onChange = onChange
   }
 
-  get isOver(): boolean {
+  get isFinished(): boolean {
     return this.failures >= FAILURES_MAX && !this.queries.at(-1)!.isOpen
   }
 
@@ -95,23 +95,23 @@ export class DnsExchange {
 
   /** Whether an answer is worth waiting for, although a later server has given one. */
   get mayOverrule(): boolean {
-    return !this.isOver && !this.isUnreachable
+    return !this.isFinished && !this.isUnreachable
   }
 
   send(nowMs: number): void {
     const query = this.nextQuery()
     this.firstMs ??= nowMs
     this.lastMs = nowMs
-    this.dueMs = nowMs + backoff(REPEAT_MS, REPEAT_MS_MAX, this.sends++)
+    this.dueMs = nowMs + backoff(RETRY_MS, RETRY_MS_MAX, this.sends++)
     if (this.question.isTcp || trustFor(this.runtime, this.server.address) !== null)
-      return this.overTcp(query)
+      return this.sendOverTcp(query)
     try {
       const { address, port } = this.server
       this.endpoint ??= this.openUdp()
       // A query that finds no room counts as lost.
       this.endpoint.sendOwned(query.bytes, destination(address, port), () => {})
     } catch {
-      this.unreachable()
+      this.onUnreachable()
     }
   }
 
@@ -125,16 +125,16 @@ export class DnsExchange {
     if (last?.isOpen && last.bytes.length === bytes.length) return last
     // A new ID tells a late error for the former query from one for this query.
     putU16(bytes, 0, this.runtime.random.below(65_536))
-    const made = { bytes, isOpen: true }
-    this.queries.push(made)
-    return made
+    const next = { bytes, isOpen: true }
+    this.queries.push(next)
+    return next
   }
 
   private openUdp(): UdpEndpoint {
     const { address, port } = this.server
     const endpoint = UdpEndpoint.open(this.runtime, { connect: { address, port } }, 'dns-client')
     endpoint.onError = ({ hard, refusedHere }) => {
-      if (hard || refusedHere) return this.unreachable()
+      if (hard || refusedHere) return this.onUnreachable()
       this.trouble = 'is unreachable'
       this.isUnreachable = true
       this.onChange()
@@ -149,25 +149,25 @@ export class DnsExchange {
       this.hasReplied = true
       // A truncated answer is never used (RFC 2181 §9).
       if ((u16(reply, 2) & FLAG.TC) === 0) this.receive(query, reply)
-      else if (query.isOpen && query.conn === undefined) this.overTcp(query)
+      else if (query.isOpen && query.conn === undefined) this.sendOverTcp(query)
     }
     return endpoint
   }
 
   /** The next query gets a new endpoint, since the node's own address may have changed. */
-  private unreachable(): void {
+  private onUnreachable(): void {
     this.endpoint?.close()
     this.endpoint = null
     this.fail(this.queries.at(-1)!, 'is unreachable')
   }
 
-  private overTcp(query: Query): void {
+  private sendOverTcp(query: Query): void {
     const { runtime } = this
     const { address } = this.server
     const isTls = trustFor(runtime, address) !== null
-    const trouble = `does not answer over ${isTls ? 'TLS' : 'TCP'}`
-    const fail = (): void => this.fail(query, trouble)
-    this.trouble = trouble
+    const failure = `does not answer over ${isTls ? 'TLS' : 'TCP'}`
+    const fail = (): void => this.fail(query, failure)
+    this.trouble = failure
     // TCP repeats the query itself.
     if (query === this.queries.at(-1)) this.dueMs = NEVER
     try {
@@ -205,11 +205,11 @@ export class DnsExchange {
     this.onChange()
   }
 
-  private fail(query: Query, trouble: string): void {
+  private fail(query: Query, failure: string): void {
     if (!query.isOpen || this.answer !== null || this.isClosed) return
     query.isOpen = false
     this.failures++
-    this.trouble = trouble
+    this.trouble = failure
     if (query === this.queries.at(-1)) this.dueMs = this.lastMs + GAP_MS
     this.onChange()
   }
@@ -228,7 +228,7 @@ export class DnsExchange {
 function isReferral(answer: Uint8Array): boolean {
   const flags = u16(answer, 2)
   if ((flags & (FLAG.AA | 15)) !== 0 || u16(answer, 6) > 0) return false
-  const types = recordsOf(answer)!.map(({ type }) => type)
+  const types = parseRecords(answer)!.map(({ type }) => type)
   return (flags & FLAG.RA) === 0 || (types.includes(TYPE.NS) && !types.includes(TYPE.SOA))
 }
 
@@ -236,14 +236,14 @@ function isReferral(answer: Uint8Array): boolean {
  * Whether a message answers this query: the ID and the question (ignoring case) must match. A forger must also guess
  * the port.
  */
-function isAnswer(answer: Uint8Array, asked: Uint8Array): boolean {
-  if (answer.length < HEADER_BYTES || u16(answer, 0) !== u16(asked, 0)) return false
+function isAnswer(answer: Uint8Array, query: Uint8Array): boolean {
+  if (answer.length < HEADER_BYTES || u16(answer, 0) !== u16(query, 0)) return false
   if ((u16(answer, 2) & FLAG.QR) === 0) return false
   // Some servers omit the question from an error response.
   if (u16(answer, 4) === 0) return (answer[3]! & 15) !== 0
-  const end = skipName(asked, HEADER_BYTES, asked.length) + 4
+  const end = skipName(query, HEADER_BYTES, query.length) + 4
   if (answer.length < end) return false
-  for (let i = HEADER_BYTES; i < end; i++) if (LOWER[answer[i]!] !== LOWER[asked[i]!]) return false
+  for (let i = HEADER_BYTES; i < end; i++) if (LOWER[answer[i]!] !== LOWER[query[i]!]) return false
   return true
 }
 

@@ -7,19 +7,19 @@ import { networkChanges } from '../../stack/transport/network-changes.ts'
 import { FLAG, HEADER_BYTES, LOWER } from './constants.ts'
 import { withOpt } from './edns.ts'
 import type { Question, ServerAddress } from './exchange.ts'
-import { askServers, type InquiryResult, type InquiryTimes } from './inquiry.ts'
+import { type DnsLookupResult, type LookupTimes, queryServers } from './lookup.ts'
 import { DnsQuestion } from './question.ts'
 import { aged, shortestTtl } from './ttl.ts'
 
 /** Maximum concurrent forwarded queries. Further ones get SERVFAIL. */
-const ASKED_MAX = 256
+const PENDING_MAX = 256
 const ANSWERS_MAX = 1_000
 /** A client's own timeout is usually 5 s, with two attempts. A server's turn ends before the first one does. */
-export const FORWARDING: InquiryTimes = { stepMs: 1_500, turnMs: 4_000, limitMs: 10_000 }
+export const FORWARDING: LookupTimes = { stepMs: 1_500, turnMs: 4_000, limitMs: 10_000 }
 
-type Inquire = (question: Question) => Promise<InquiryResult>
+type Lookup = (question: Question) => Promise<DnsLookupResult>
 
-interface Kept {
+interface CacheEntry {
   readonly answer: Uint8Array
   readonly since: Instant
   readonly until: Instant
@@ -31,14 +31,14 @@ export class Forwarder {
   private readonly host: SocketHost
   private readonly servers: readonly ServerAddress[]
   /** Answers without OPT records, by network, flags and question; the oldest first. */
-  private readonly kept = new BoundedMap<string, Kept>(ANSWERS_MAX)
-  private readonly asked = new Map<string, Promise<Uint8Array | null>>()
+  private readonly cache = new BoundedMap<string, CacheEntry>(ANSWERS_MAX)
+  private readonly pending = new Map<string, Promise<Uint8Array | null>>()
   private readonly question = new DnsQuestion()
-  private readonly askedMax: number
+  private readonly pendingMax: number
   private isClosed = false
 
-  constructor(host: SocketHost, servers: readonly ServerAddress[], askedMax = ASKED_MAX) {
-    this.askedMax = askedMax
+  constructor(host: SocketHost, servers: readonly ServerAddress[], pendingMax = PENDING_MAX) {
+    this.pendingMax = pendingMax
     this.host = host
     this.servers = servers
   }
@@ -49,12 +49,12 @@ export class Forwarder {
    * @param inquire - asks other servers, or with other times
    * @returns null if no server answers
    */
-  async ask(query: Uint8Array, limit: number, inquire?: Inquire): Promise<Uint8Array | null> {
+  async forward(query: Uint8Array, limit: number, inquire?: Lookup): Promise<Uint8Array | null> {
     this.question.read(query, 0, query.length)
-    const { end, hasEdns, isSecure, ownBytes } = this.question
+    const { end, hasEdns, isSecure, optBytes: ownBytes } = this.question
     const bare = bareQuery(query, end)
     const key = `${networkChanges(this.host.runtime)} ${isSecure} ${Buffer.from(bare).toString('latin1')}`
-    const found = this.find(key) ?? (await this.askOnce(key, { query: bare, isSecure }, inquire))
+    const found = this.findCached(key) ?? (await this.queryOnce(key, { query: bare, isSecure }, inquire))
     if (found === null) return null
     const isLong = found.length + ownBytes > limit
     const answer = isLong ? found.slice(0, end) : found.slice()
@@ -67,41 +67,41 @@ export class Forwarder {
     return hasEdns ? withOpt(answer, isSecure) : answer
   }
 
-  private find(key: string): Uint8Array | null {
-    const kept = this.kept.get(key)
-    if (kept === undefined) return null
+  private findCached(key: string): Uint8Array | null {
+    const cached = this.cache.get(key)
+    if (cached === undefined) return null
     const now = this.host.runtime.clock.now()
-    if (kept.until > now) return aged(kept.answer, Math.floor((now - kept.since) / 1_000_000))
-    this.kept.delete(key)
+    if (cached.until > now) return aged(cached.answer, Math.floor((now - cached.since) / 1_000_000))
+    this.cache.delete(key)
     return null
   }
 
   /** Clients with the same question share one inquiry. */
-  private askOnce(key: string, question: Question, inquire?: Inquire): Promise<Uint8Array | null> {
-    const known = this.asked.get(key)
+  private queryOnce(key: string, question: Question, inquire?: Lookup): Promise<Uint8Array | null> {
+    const known = this.pending.get(key)
     if (known !== undefined) return known
-    if (this.asked.size >= this.askedMax || this.isClosed) return Promise.resolve(null)
+    if (this.pending.size >= this.pendingMax || this.isClosed) return Promise.resolve(null)
     const outcome =
-      inquire?.(question) ?? askServers(this.host, () => this.servers, { ...question, ...FORWARDING })
-    const asked = outcome.then(({ answer }) => {
-      this.asked.delete(key)
-      if (answer !== null) this.keep(key, answer)
+      inquire?.(question) ?? queryServers(this.host, () => this.servers, { ...question, ...FORWARDING })
+    const pending = outcome.then(({ answer }) => {
+      this.pending.delete(key)
+      if (answer !== null) this.store(key, answer)
       return answer
     })
-    this.asked.set(key, asked)
-    return asked
+    this.pending.set(key, pending)
+    return pending
   }
 
-  private keep(key: string, answer: Uint8Array): void {
+  private store(key: string, answer: Uint8Array): void {
     const seconds = shortestTtl(answer)
     if (seconds === 0 || this.isClosed || !this.caches) return
     const since = this.host.runtime.clock.now()
-    this.kept.set(key, { answer, since, until: after(since, milliseconds(seconds * 1_000)) })
+    this.cache.set(key, { answer, since, until: after(since, milliseconds(seconds * 1_000)) })
   }
 
   close(): void {
     this.isClosed = true
-    this.kept.clear()
+    this.cache.clear()
   }
 }
 

@@ -36,13 +36,13 @@ export function readName(
     }
     size += length + 1
     if (length > LABEL_BYTES_MAX || size >= NAME_BYTES_MAX || at + 1 + length > end) return null
-    labels.push(labelText(bytes, at + 1, length))
+    labels.push(formatLabel(bytes, at + 1, length))
     at += 1 + length
   }
   return null
 }
 
-function labelText(bytes: Uint8Array, at: number, length: number): string {
+function formatLabel(bytes: Uint8Array, at: number, length: number): string {
   let text = ''
   for (let i = at; i < at + length; i++) {
     const byte = LOWER[bytes[i]!]!

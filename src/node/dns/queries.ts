@@ -3,7 +3,7 @@ import { formatAddress, fromV4Word, fromWords } from '../../stack/base/address/a
 import { u16 } from '../../stack/base/bytes.ts'
 import type { SocketHost } from '../../stack/socket/host.ts'
 import { DNS_PORT, FLAG, HEADER_BYTES, RCODE, TYPE } from './constants.ts'
-import { askServers, type InquiryResult } from './inquiry.ts'
+import { type DnsLookupResult, queryServers } from './lookup.ts'
 import { isDnsName, readName } from './names-text.ts'
 import { skipName } from './question.ts'
 import { shortestTtl } from './ttl.ts'
@@ -14,7 +14,7 @@ const TURN_MS = 5_000
 const TURNS_MAX = 6
 const STEP_MS = 2_000
 
-export function queryFor(name: string, type: number): Uint8Array {
+export function encodeQuery(name: string, type: number): Uint8Array {
   const writer = new DnsWriter()
   writer.question(name, type)
   writer.setU16(2, FLAG.RD)
@@ -22,15 +22,15 @@ export function queryFor(name: string, type: number): Uint8Array {
   return writer.take()
 }
 
-function ask(
+function queryRecords(
   host: SocketHost,
   servers: () => readonly string[],
   name: string,
   type: number,
   onDenied = (): void => {},
-): Promise<InquiryResult> {
-  return askServers(host, () => servers().map(address => ({ address, port: DNS_PORT })), {
-    query: queryFor(name, type),
+): Promise<DnsLookupResult> {
+  return queryServers(host, () => servers().map(address => ({ address, port: DNS_PORT })), {
+    query: encodeQuery(name, type),
     isSecure: false,
     stepMs: STEP_MS,
     turnMs: TURN_MS,
@@ -40,7 +40,7 @@ function ask(
 }
 
 /** What the servers say about the addresses of one type. */
-export interface AddressAnswer extends Omit<InquiryResult, 'answer'> {
+export interface AddressAnswer extends Omit<DnsLookupResult, 'answer'> {
   readonly found: readonly string[]
   /** Whether the name has no records of any type. */
   readonly isMissing?: boolean
@@ -56,7 +56,7 @@ export async function queryAddresses(
   type: number,
   onDenied: () => void,
 ): Promise<AddressAnswer> {
-  const { answer, ...how } = await ask(host, servers, name, type, onDenied)
+  const { answer, ...how } = await queryRecords(host, servers, name, type, onDenied)
   if (answer === null || how.failure !== undefined) return { found: [], seconds: 0, ...how }
   const isMissing = (answer[3]! & 15) === RCODE.NXDOMAIN
   return { found: addressesIn(answer, name, type), isMissing, seconds: shortestTtl(answer) }
@@ -69,7 +69,7 @@ export async function findTexts(
   name: string,
 ): Promise<string[] | null> {
   if (!isDnsName(name)) return []
-  const { answer, failure } = await ask(host, () => servers, name, TYPE.TXT)
+  const { answer, failure } = await queryRecords(host, () => servers, name, TYPE.TXT)
   if (answer === null || failure !== undefined) return null
   return recordsIn(answer, name, TYPE.TXT).map(data => {
     let text = ''

@@ -101,7 +101,7 @@ export class DnsQuestion {
   }
 
   /** Bytes that the EDNS record takes in an answer; 0 without EDNS. */
-  get ownBytes(): number {
+  get optBytes(): number {
     return this.hasEdns ? OPT_BYTES : 0
   }
 }

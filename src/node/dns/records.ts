@@ -13,7 +13,7 @@ export interface RecordOffsets {
 }
 
 /** The records of all sections of a message with one question, in order. @returns null if it is malformed */
-export function recordsOf(message: Uint8Array): RecordOffsets[] | null {
+export function parseRecords(message: Uint8Array): RecordOffsets[] | null {
   const nameEnd = skipName(message, HEADER_BYTES, message.length)
   if (u16(message, 4) !== 1 || nameEnd < 0 || nameEnd + 4 > message.length) return null
   const records: RecordOffsets[] = []

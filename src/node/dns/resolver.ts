@@ -20,29 +20,29 @@ import { isDnsName } from './names-text.ts'
 import type { AddressAnswer } from './queries.ts'
 
 /** The name servers, and the search domains for short names. */
-export interface Known {
+export interface ResolverConfig {
   readonly servers: readonly string[]
   readonly search: readonly string[]
 }
 
 const NAMES_MAX = 1_000
 /** Most questions that are out at once, and most that there are with those that wait for their turn. */
-const OUT_MAX = 256
-const ASKED_MAX = 8_192
+const IN_FLIGHT_MAX = 256
+const PENDING_MAX = 8_192
 /** Wait for AAAA once A has addresses, in ms. Some servers ignore that type (RFC 4074). */
 const AAAA_MS = 3_000
 /** Longest time for which the lack of an address is cached, in seconds. */
-const DENIAL_SECONDS_MAX = 5
+const NEGATIVE_TTL_SECONDS_MAX = 5
 const FAILURES_MAX = 256
 const WARN_MS = 60_000
 
 type Queries = typeof import('./queries.ts')
 type Addresses = readonly string[]
-interface Kept {
+interface CacheEntry {
   readonly answer: AddressAnswer
   readonly until: Instant
 }
-interface Asked {
+interface PendingQuery {
   readonly answer: Promise<AddressAnswer>
   /** Resolves if a server knows no such address, while the answer waits for an earlier server. */
   readonly denied: Promise<unknown>
@@ -50,18 +50,18 @@ interface Asked {
 
 export class DnsResolver {
   private readonly host: SocketHost
-  private readonly known: () => Known
-  private readonly kept = new BoundedMap<string, Kept>(NAMES_MAX)
-  private readonly asked = new Map<string, Asked>()
+  private readonly config: () => ResolverConfig
+  private readonly cache = new BoundedMap<string, CacheEntry>(NAMES_MAX)
+  private readonly pending = new Map<string, PendingQuery>()
   private readonly waiting: (() => void)[] = []
   private readonly failures = new BoundedMap<string, string>(FAILURES_MAX)
   private quietUntil: Instant | null = null
   private queries: Queries | null = null
 
   /** @param known - called for each lookup, since a link may have learned of other servers */
-  constructor(host: SocketHost, known: () => Known) {
+  constructor(host: SocketHost, known: () => ResolverConfig) {
     this.host = host
-    this.known = known
+    this.config = known
   }
 
   /** Loads the code for queries ahead of the first one. */
@@ -76,16 +76,16 @@ export class DnsResolver {
    * @returns an empty list if there is no such name; null if no server answers
    */
   async find(name: string, family: 0 | 4 | 6 = 0): Promise<Addresses | null> {
-    const known = this.inTable(name).filter(
+    const known = this.findInHosts(name).filter(
       address => family === 0 || address.includes(':') === (family === 6),
     )
-    const before = this.known()
+    const before = this.config()
     if (known.length > 0 || before.servers.length === 0 || !isDnsName(name)) return known
     const types = family === 0 ? [TYPE.A, TYPE.AAAA] : [family === 4 ? TYPE.A : TYPE.AAAA]
     const { runtime } = this.host
     const changes = networkChanges(runtime)
     let result = await this.search(name.toLowerCase(), before.search, types)
-    const { search } = this.known()
+    const { search } = this.config()
     const isUnfound = typeof result === 'string' || result.length === 0
     // A result combines several answers, and some may be those of the former network.
     if (changes !== networkChanges(runtime) || (isUnfound && search.join() !== before.search.join()))
@@ -95,14 +95,14 @@ export class DnsResolver {
     const now = runtime.clock.now()
     if (this.quietUntil === null || now >= this.quietUntil) {
       this.quietUntil = after(now, milliseconds(WARN_MS))
-      runtime.event('warn', 'dns.failed', this.whyNot(name))
+      runtime.event('warn', 'dns.failed', this.explainFailure(name))
     }
     return null
   }
 
   /** Says what each server did, after {@link find} has returned null for this name. */
-  whyNot(name: string): string {
-    return `no DNS server resolves ${name}: ${this.failures.get(name) ?? this.known().servers.join(', ')}`
+  explainFailure(name: string): string {
+    return `no DNS server resolves ${name}: ${this.failures.get(name) ?? this.config().servers.join(', ')}`
   }
 
   /** @returns addresses, or the first failure */
@@ -113,76 +113,77 @@ export class DnsResolver {
   ): Promise<Addresses | string> {
     let failure: string | undefined
     let isSilent = false
-    for (const whole of candidates(name, domains).filter(isDnsName)) {
+    for (const fullName of candidates(name, domains).filter(isDnsName)) {
       // As in the C library, silence ends the search list: a later domain may have another host of that name.
-      if (isSilent && whole !== name) continue
-      const answers = await this.askTypes(whole, types)
+      if (isSilent && fullName !== name) continue
+      const answers = await this.queryTypes(fullName, types)
       const found = answers.flatMap(answer => answer.found)
       if (found.length > 0) return found
       if (!answers.some(answer => answer.isMissing))
         failure ??= answers.find(answer => answer.failure)?.failure
-      isSilent ||= whole !== name && answers.every(answer => answer.isSilent)
+      isSilent ||= fullName !== name && answers.every(answer => answer.isSilent)
     }
     return failure ?? []
   }
 
   /** @returns the answers in the order of the types, without a late one for AAAA if A has addresses */
-  private async askTypes(name: string, types: readonly number[]): Promise<AddressAnswer[]> {
-    const asked = types.map(type => this.ask(name, type))
+  private async queryTypes(name: string, types: readonly number[]): Promise<AddressAnswer[]> {
+    const queries = types.map(type => this.query(name, type))
     const answers: AddressAnswer[] = []
-    const all = asked.map(({ answer }, i) => answer.then(given => (answers[i] = given)))
+    const all = queries.map(({ answer }, i) => answer.then(given => (answers[i] = given)))
     if ((await Promise.race(all)).found.length === 0) return Promise.all(all)
     const done = new AbortController()
-    const [first, second] = asked.map(({ denied }, i) => Promise.race([all[i], denied]))
+    const [first, second] = queries.map(({ denied }, i) => Promise.race([all[i], denied]))
     await first
     await Promise.race([second, pause(this.host.runtime, AAAA_MS, done.signal)])
     done.abort()
     return answers.flat()
   }
 
-  private inTable(name: string): Addresses {
+  private findInHosts(name: string): Addresses {
     const found = addressesOfHost(this.host.hosts ?? {}, name)
     return found.length === 0 && isLocalhost(name) ? LOOPBACKS : found
   }
 
-  private ask(name: string, type: number): Asked {
+  private query(name: string, type: number): PendingQuery {
     const { runtime } = this.host
-    const keyNow = (): string => `${type} ${name} ${networkChanges(runtime)} ${this.known().servers.join()}`
+    const keyNow = (): string => `${type} ${name} ${networkChanges(runtime)} ${this.config().servers.join()}`
     const key = keyNow()
     const { clock } = runtime
-    const kept = this.kept.get(key)
-    if (kept !== undefined && kept.until > clock.now()) return settled(kept.answer)
-    const known = this.asked.get(key)
+    const cached = this.cache.get(key)
+    if (cached !== undefined && cached.until > clock.now()) return settled(cached.answer)
+    const known = this.pending.get(key)
     if (known !== undefined) return known
-    if (this.asked.size >= ASKED_MAX)
+    if (this.pending.size >= PENDING_MAX)
       return settled({
         found: [],
         seconds: 0,
-        failure: `${ASKED_MAX} queries are waiting already (the limit)`,
+        failure: `${PENDING_MAX} queries are waiting already (the limit)`,
       })
     const { promise: denied, resolve: onDenied } = Promise.withResolvers<void>()
     const query = async (): Promise<AddressAnswer> => {
-      if (this.asked.size >= OUT_MAX) await new Promise<void>(resolve => this.waiting.push(resolve))
+      if (this.pending.size >= IN_FLIGHT_MAX) await new Promise<void>(resolve => this.waiting.push(resolve))
       const { queryAddresses } = this.queries ?? (await this.load())
-      const answer = await queryAddresses(this.host, () => this.known().servers, name, type, onDenied)
-      const seconds = answer.found.length > 0 ? answer.seconds : Math.min(answer.seconds, DENIAL_SECONDS_MAX)
-      this.kept.delete(key)
+      const answer = await queryAddresses(this.host, () => this.config().servers, name, type, onDenied)
+      const seconds =
+        answer.found.length > 0 ? answer.seconds : Math.min(answer.seconds, NEGATIVE_TTL_SECONDS_MAX)
+      this.cache.delete(key)
       // After a change of the network or the servers, the answer may be that of either.
       if (seconds > 0 && key === keyNow())
-        this.kept.set(key, { answer, until: after(clock.now(), milliseconds(seconds * 1_000)) })
+        this.cache.set(key, { answer, until: after(clock.now(), milliseconds(seconds * 1_000)) })
       return answer
     }
     const answer = query().finally(() => {
-      this.asked.delete(key)
+      this.pending.delete(key)
       this.waiting.shift()?.()
     })
-    const asked = { answer, denied }
-    this.asked.set(key, asked)
-    return asked
+    const pending = { answer, denied }
+    this.pending.set(key, pending)
+    return pending
   }
 }
 
-const settled = (answer: AddressAnswer): Asked => ({
+const settled = (answer: AddressAnswer): PendingQuery => ({
   answer: Promise.resolve(answer),
   denied: new Promise(() => {}),
 })

@@ -16,12 +16,12 @@ const IDLE_MS = 10_000
 export const QUERY_BYTES_MAX = 4_096
 const LENGTH_BYTES = 2
 
-type Answer = (query: Uint8Array) => Promise<Uint8Array | null>
+type QueryHandler = (query: Uint8Array) => Promise<Uint8Array | null>
 
 export class DnsStreams {
   private readonly runtime: Runtime
   private readonly listener: TcpListener
-  private readonly answer: Answer
+  private readonly handleQuery: QueryHandler
   private readonly open = new Set<Connection>()
   private readonly limit: ServiceLimit
 
@@ -29,10 +29,10 @@ export class DnsStreams {
   constructor(
     runtime: Runtime,
     endpoint: { readonly address?: string; readonly port: number } & GateOptions,
-    answer: Answer,
+    handleQuery: QueryHandler,
   ) {
     this.runtime = runtime
-    this.answer = answer
+    this.handleQuery = handleQuery
     this.limit = new ServiceLimit(
       (name, text) => runtime.event('warn', name, text),
       'dns.full',
@@ -50,8 +50,10 @@ export class DnsStreams {
       this.limit.refuse()
       return conn.abort()
     }
-    const made = new Connection(this.runtime, conn, this.answer, () => this.open.delete(made))
-    this.open.add(made)
+    const connection = new Connection(this.runtime, conn, this.handleQuery, () =>
+      this.open.delete(connection),
+    )
+    this.open.add(connection)
   }
 
   close(): void {
@@ -63,36 +65,36 @@ export class DnsStreams {
 class Connection {
   private readonly runtime: Runtime
   private readonly conn: TcpConnection
-  private readonly answer: Answer
+  private readonly handleQuery: QueryHandler
   private readonly onEnd: () => void
   private readonly idle = new Timer(() => this.end())
   private readonly bytes = new Uint8Array(LENGTH_BYTES + QUERY_BYTES_MAX)
   private length = 0
   /** Bytes of an answer that the connection has not accepted yet. */
-  private rest: Uint8Array | null = null
+  private unsent: Uint8Array | null = null
   private isBusy = false
-  private isOver = false
+  private isClosed = false
 
-  constructor(runtime: Runtime, conn: TcpConnection, answer: Answer, onEnd: () => void) {
+  constructor(runtime: Runtime, conn: TcpConnection, handleQuery: QueryHandler, onEnd: () => void) {
     this.runtime = runtime
     this.conn = conn
-    this.answer = answer
+    this.handleQuery = handleQuery
     this.onEnd = onEnd
     conn.onReadable = () => this.read()
     conn.onWritable = () => this.write()
     conn.onEnd = () => {
-      if (!this.isBusy && this.rest === null) this.end()
+      if (!this.isBusy && this.unsent === null) this.end()
     }
     conn.onClosed = () => this.end()
-    this.wait()
+    this.armIdleTimer()
   }
 
-  private wait(): void {
+  private armIdleTimer(): void {
     this.runtime.timers.arm(this.idle, after(this.runtime.clock.now(), milliseconds(IDLE_MS)))
   }
 
   private read(): void {
-    while (!this.isBusy && this.rest === null && !this.isOver) {
+    while (!this.isBusy && this.unsent === null && !this.isClosed) {
       const { bytes } = this
       const size = this.length < LENGTH_BYTES ? 0 : u16(bytes, 0)
       if (size > QUERY_BYTES_MAX) return this.end()
@@ -110,32 +112,32 @@ class Connection {
 
   private async reply(query: Uint8Array): Promise<void> {
     this.isBusy = true
-    const answer = await this.answer(query)
+    const answer = await this.handleQuery(query)
     this.isBusy = false
-    if (this.isOver) return
+    if (this.isClosed) return
     if (answer === null) return this.end()
-    this.rest = new Uint8Array(LENGTH_BYTES + answer.length)
-    this.rest[0] = answer.length >> 8
-    this.rest[1] = answer.length
-    this.rest.set(answer, LENGTH_BYTES)
-    this.wait()
+    this.unsent = new Uint8Array(LENGTH_BYTES + answer.length)
+    this.unsent[0] = answer.length >> 8
+    this.unsent[1] = answer.length
+    this.unsent.set(answer, LENGTH_BYTES)
+    this.armIdleTimer()
     this.write()
   }
 
   private write(): void {
-    if (this.rest === null || this.isOver) return
+    if (this.unsent === null || this.isClosed) return
     try {
-      const done = this.conn.write(this.rest)
-      this.rest = done === this.rest.length ? null : this.rest.subarray(done)
+      const done = this.conn.write(this.unsent)
+      this.unsent = done === this.unsent.length ? null : this.unsent.subarray(done)
     } catch {
       return this.end()
     }
-    if (this.rest === null) this.read()
+    if (this.unsent === null) this.read()
   }
 
   end(): void {
-    if (this.isOver) return
-    this.isOver = true
+    if (this.isClosed) return
+    this.isClosed = true
     this.runtime.timers.cancel(this.idle)
     this.conn.close()
     this.onEnd()

@@ -2,7 +2,7 @@
 
 import { u16 } from '../../stack/base/bytes.ts'
 import { RCODE, TYPE } from './constants.ts'
-import { recordsOf } from './records.ts'
+import { parseRecords } from './records.ts'
 
 const TTL_SECONDS_MAX = 3_600
 /**
@@ -15,7 +15,7 @@ const SOA_BYTES_MIN = 4 + 2 + 2 + 20
 export function shortestTtl(answer: Uint8Array): number {
   const rcode = answer[3]! & 15
   if (rcode !== RCODE.NOERROR && rcode !== RCODE.NXDOMAIN) return 0
-  const records = recordsOf(answer) ?? []
+  const records = parseRecords(answer) ?? []
   const answers = u16(answer, 6)
   const soa = records
     .slice(answers)
@@ -32,10 +32,10 @@ const secondsAt = (answer: Uint8Array, at: number): number =>
 
 /** Returns a copy of an answer with its TTLs reduced by its time in the cache. @param answer - without an OPT record */
 export function aged(answer: Uint8Array, seconds: number): Uint8Array {
-  const made = answer.slice()
-  for (const { ttlAt } of (seconds === 0 ? null : recordsOf(made)) ?? []) {
-    const left = Math.max(0, secondsAt(made, ttlAt) - seconds)
-    for (let i = 0; i < 4; i++) made[ttlAt + i] = left >>> (24 - 8 * i)
+  const copy = answer.slice()
+  for (const { ttlAt } of (seconds === 0 ? null : parseRecords(copy)) ?? []) {
+    const left = Math.max(0, secondsAt(copy, ttlAt) - seconds)
+    for (let i = 0; i < 4; i++) copy[ttlAt + i] = left >>> (24 - 8 * i)
   }
-  return made
+  return copy
 }

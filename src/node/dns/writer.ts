@@ -11,7 +11,7 @@ import {
 } from './constants.ts'
 import { readName } from './names-text.ts'
 
-const FIRST_BYTES = 512
+const INITIAL_BYTES = 512
 const POINTER_MAX = 0x3fff
 
 /**
@@ -25,7 +25,7 @@ function fits(name: string): boolean {
 }
 
 export class DnsWriter {
-  private bytes = new Uint8Array(FIRST_BYTES)
+  private bytes = new Uint8Array(INITIAL_BYTES)
   /** Offset of each name and name suffix written so far, for compression. */
   private readonly nameOffsets = new Map<string, number>()
   /** Whether a name of the record that is being written does not fit. */
@@ -34,7 +34,7 @@ export class DnsWriter {
   isFull = false
   length = HEADER_BYTES
 
-  private room(more: number): number {
+  private reserve(more: number): number {
     const at = this.length
     this.length += more
     if (this.length > this.bytes.length) {
@@ -46,12 +46,12 @@ export class DnsWriter {
   }
 
   u8(value: number): void {
-    const at = this.room(1)
+    const at = this.reserve(1)
     this.bytes[at] = value
   }
 
   u16(value: number): void {
-    const at = this.room(2)
+    const at = this.reserve(2)
     this.setU16(at, value)
   }
 
@@ -69,7 +69,7 @@ export class DnsWriter {
   }
 
   raw(bytes: ArrayLike<number>): void {
-    const at = this.room(bytes.length)
+    const at = this.reserve(bytes.length)
     this.bytes.set(bytes, at)
   }
 
@@ -80,8 +80,8 @@ export class DnsWriter {
     this.raw(bytes)
   }
 
-  /** @param isWhole - for the target of an SRV record, which must not be compressed: RFC 2782 */
-  name(name: string, isWhole = false): void {
+  /** @param isUncompressed - for the target of an SRV record, which must not be compressed: RFC 2782 */
+  name(name: string, isUncompressed = false): void {
     if (!this.nameOffsets.has(name) && !fits(name)) {
       this.isRefused = true
       return
@@ -90,7 +90,7 @@ export class DnsWriter {
     for (let i = 0; i < labels.length; i++) {
       const rest = labels.slice(i).join('.')
       const known = this.nameOffsets.get(rest)
-      if (known !== undefined && !isWhole) return this.u16(0xc000 | known)
+      if (known !== undefined && !isUncompressed) return this.u16(0xc000 | known)
       if (known === undefined && this.length <= POINTER_MAX) this.nameOffsets.set(rest, this.length)
       this.text(labels[i]!)
     }
@@ -104,7 +104,7 @@ export class DnsWriter {
   }
 
   /** Copies a question byte for byte. Later names can point to its name. */
-  asked(question: Uint8Array): void {
+  copyQuestion(question: Uint8Array): void {
     const base = this.length
     this.raw(question)
     for (let at = 0; question[at]! > 0; at += 1 + question[at]!) {
@@ -123,15 +123,15 @@ export class DnsWriter {
     this.u16(type)
     this.u16(CLASS_IN)
     this.u32(ttl)
-    const at = this.room(2)
+    const at = this.reserve(2)
     write(this)
     this.setU16(at, this.length - at - 2)
     if (this.length + OPT_BYTES > MESSAGE_BYTES_MAX) this.isFull = this.isRefused = true
-    if (this.isRefused) this.takeBack(from)
+    if (this.isRefused) this.rollBack(from)
     return !this.isRefused
   }
 
-  private takeBack(from: number): void {
+  private rollBack(from: number): void {
     for (const [name, at] of this.nameOffsets) if (at >= from) this.nameOffsets.delete(name)
     this.length = from
   }

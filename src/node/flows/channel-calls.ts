@@ -7,7 +7,7 @@ import { FLOW_BYTES_MIN, PAIR_CONNECTIONS_MAX, WORKLOAD_FLOWS_MAX } from './orde
 
 const count = whole(0, Number.MAX_SAFE_INTEGER)
 const amount = v.pipe(v.number(), v.finite(), v.minValue(0))
-const moment = v.pipe(v.number(), v.finite())
+const timestamp = v.pipe(v.number(), v.finite())
 
 const settings = v.strictObject({
   transport: text,
@@ -28,7 +28,7 @@ const table = v.pipe(
 
 const schedule = v.pipe(
   v.strictObject({
-    seed: moment,
+    seed: timestamp,
     pairs: v.pipe(v.array(v.strictTuple([count, count])), v.nonEmpty()),
     count: v.nullable(whole(0, WORKLOAD_FLOWS_MAX)),
     gapUs: amount,
@@ -46,7 +46,7 @@ const schedule = v.pipe(
 
 const naming = v.exactOptional(v.strictObject({ name: v.string(), isNumbered: v.boolean() }))
 const connections = v.exactOptional(whole(1, PAIR_CONNECTIONS_MAX))
-const anyOrder = { settings, beginUs: moment, port, naming, connections }
+const anyOrder = { settings, beginUs: timestamp, port, naming, connections }
 
 const sourceOrder = v.pipe(
   v.strictObject({
@@ -73,13 +73,13 @@ const sinkOrder = v.strictObject({
 
 const numbers = { call: count, end: count }
 const optionalText = v.optional(v.string())
-const opening = { ...numbers, zeroUs: moment, namespace: optionalText, host: optionalText }
+const openEntries = { ...numbers, zeroUs: timestamp, namespace: optionalText, host: optionalText }
 
 const call = v.variant('op', [
-  v.strictObject({ ...opening, op: v.literal('sink'), order: sinkOrder }),
-  v.strictObject({ ...opening, op: v.literal('source'), order: sourceOrder }),
+  v.strictObject({ ...openEntries, op: v.literal('sink'), order: sinkOrder }),
+  v.strictObject({ ...openEntries, op: v.literal('source'), order: sourceOrder }),
   v.strictObject({ ...numbers, op: v.picklist(['done', 'close', 'connected']) }),
-  v.strictObject({ ...numbers, op: v.literal('begin'), beginUs: moment }),
+  v.strictObject({ ...numbers, op: v.literal('begin'), beginUs: timestamp }),
   v.strictObject({ ...numbers, op: v.literal('drain'), expected: count }),
 ])
 

@@ -2,7 +2,7 @@ import { once } from 'node:events'
 import { Duplex } from 'node:stream'
 import { describe, expect, it, vi } from 'vitest'
 import type { OpenCommand } from './channel.ts'
-import { CHANNEL_ANSWER_MS, ChannelClient } from './channel-client.ts'
+import { CHANNEL_TIMEOUT_MS, ChannelClient } from './channel-client.ts'
 import { ChannelServer } from './channel-server.ts'
 import type { ReceivedFlow, SinkOrder } from './orders.ts'
 
@@ -90,7 +90,7 @@ describe('flows/channel', () => {
     vi.useFakeTimers()
     try {
       const opening = new ChannelClient(carriers()[0], 'b', () => {}).open(SINK, () => {})
-      vi.advanceTimersByTime(CHANNEL_ANSWER_MS)
+      vi.advanceTimersByTime(CHANNEL_TIMEOUT_MS)
       await expect(opening).rejects.toThrow('b has not answered for 30 s: is it paused?')
     } finally {
       vi.useRealTimers()

@@ -6,10 +6,10 @@ import { type ChannelLine, type EndCommand, type OpenCommand, readLines } from '
 import type { OpenSink, OpenSource, ReceivedFlow, SentFlow } from './orders.ts'
 
 /** Longest wait for an end to open or close, in ms. Only a process that is paused or hangs needs as long. */
-export const CHANNEL_ANSWER_MS = 30_000
+export const CHANNEL_TIMEOUT_MS = 30_000
 
-export const silence = (owner: string): string =>
-  `${owner} has not answered for ${CHANNEL_ANSWER_MS / 1_000} s: is it paused?`
+export const timeoutMessage = (owner: string): string =>
+  `${owner} has not answered for ${CHANNEL_TIMEOUT_MS / 1_000} s: is it paused?`
 
 export type NoteDeviation = (deviation: Omit<Deviation, 'lastMs'>) => void
 
@@ -20,9 +20,9 @@ export class ChannelClient {
   private readonly owner: string
   private readonly waiting = new Map<number, (error: string | undefined) => void>()
   private readonly readers = new Map<number, (flow: never) => void>()
-  private numbers = 0
+  private lastId = 0
   /** The reason why the channel has ended; null while it is open. */
-  ended: string | null = null
+  endReason: string | null = null
 
   /** @param owner - names the other side in messages */
   constructor(carrier: Duplex, owner: string, note: NoteDeviation, noteStall?: NoteStall) {
@@ -40,7 +40,7 @@ export class ChannelClient {
 
   /** Resolves when the other side answers calls. */
   ready(): Promise<void> {
-    return this.promptly(++this.numbers, { op: 'close' })
+    return this.callWithTimeout(++this.lastId, { op: 'close' })
   }
 
   /** A source has the same members as a sink, but cannot be drained. */
@@ -48,9 +48,9 @@ export class ChannelClient {
     command: OpenCommand,
     onFlow: (flow: Flow) => void,
   ): Promise<OpenSink & OpenSource> {
-    const end = ++this.numbers
+    const end = ++this.lastId
     this.readers.set(end, onFlow)
-    await this.promptly(end, command)
+    await this.callWithTimeout(end, command)
     const done = this.call(end, { op: 'done' })
     done.catch(() => {})
     let closed: Promise<void> | undefined
@@ -58,28 +58,29 @@ export class ChannelClient {
       done,
       gate: {
         connected: () => this.call(end, { op: 'connected' }),
-        begin: beginUs => this.promptly(end, { op: 'begin', beginUs }),
+        begin: beginUs => this.callWithTimeout(end, { op: 'begin', beginUs }),
       },
       drain: expected => this.call(end, { op: 'drain', expected }),
-      close: () => (closed ??= this.promptly(end, { op: 'close' }).finally(() => this.readers.delete(end))),
+      close: () =>
+        (closed ??= this.callWithTimeout(end, { op: 'close' }).finally(() => this.readers.delete(end))),
     }
   }
 
   /** Fails the calls that wait. The other side closes its ends. */
   end(reason: string): void {
-    this.ended ??= reason
+    this.endReason ??= reason
     this.carrier.destroy()
-    for (const settle of this.waiting.values()) settle(this.ended)
+    for (const settle of this.waiting.values()) settle(this.endReason)
   }
 
-  private async promptly(end: number, command: OpenCommand | EndCommand): Promise<void> {
-    const timer = setTimeout(() => this.end(silence(this.owner)), CHANNEL_ANSWER_MS)
+  private async callWithTimeout(end: number, command: OpenCommand | EndCommand): Promise<void> {
+    const timer = setTimeout(() => this.end(timeoutMessage(this.owner)), CHANNEL_TIMEOUT_MS)
     await this.call(end, command).finally(() => clearTimeout(timer))
   }
 
   private call(end: number, command: OpenCommand | EndCommand): Promise<void> {
-    if (this.ended !== null) return Promise.reject(new Error(this.ended))
-    const call = ++this.numbers
+    if (this.endReason !== null) return Promise.reject(new Error(this.endReason))
+    const call = ++this.lastId
     return new Promise((resolve, reject) => {
       this.waiting.set(call, error => {
         this.waiting.delete(call)

@@ -3,7 +3,13 @@
 import type { Duplex } from 'node:stream'
 import { parseJson } from '../../stack/base/text/json.ts'
 import { sharedNowUs } from '../../stack/host/shared-clock.ts'
-import { type ChannelCall, type ChannelLine, failureText, type OpenCommand, readLines } from './channel.ts'
+import {
+  type ChannelCall,
+  type ChannelLine,
+  formatFlowError,
+  type OpenCommand,
+  readLines,
+} from './channel.ts'
 import { checkCall } from './channel-calls.ts'
 import type { FlowNode, OpenSink, OpenSource, ReceivedFlow, SentFlow } from './orders.ts'
 
@@ -13,7 +19,7 @@ const CALLS_MAX = 4 * ENDS_MAX
 /** Most characters that may wait for the lab to read them. Beyond that, the channel ends. */
 const UNREAD_MAX = 256 * 1024 * 1024
 /** Time for which records are gathered, in ms. Waking the lab for each flow would disturb short flows. */
-const GATHER_MS = 200
+const BATCH_MS = 200
 
 export type FlowNodeMaker = (nowUs: () => number, command: OpenCommand) => FlowNode
 
@@ -22,13 +28,13 @@ export class ChannelServer {
   private readonly nodeFor: FlowNodeMaker
   private readonly ends = new Map<number, Promise<OpenSource | OpenSink>>()
   private calls = 0
-  private gathered = ''
+  private batch = ''
   private timer: NodeJS.Timeout | undefined
 
   constructor(carrier: Duplex, nodeFor: FlowNodeMaker) {
     this.carrier = carrier
     this.nodeFor = nodeFor
-    readLines(carrier, line => void this.answer(line))
+    readLines(carrier, line => void this.handleCall(line))
     carrier.on('close', () => {
       clearTimeout(this.timer)
       for (const end of [...this.ends.keys()]) this.close(end).catch(() => {})
@@ -38,19 +44,19 @@ export class ChannelServer {
   /** Sends a line with the next answer, or soon. */
   send(line: ChannelLine): void {
     if (this.carrier.destroyed) return
-    this.gathered += `${JSON.stringify(line)}\n`
-    this.timer ??= setTimeout(() => this.flush(), GATHER_MS)
+    this.batch += `${JSON.stringify(line)}\n`
+    this.timer ??= setTimeout(() => this.flush(), BATCH_MS)
   }
 
   private flush(): void {
     clearTimeout(this.timer)
     this.timer = undefined
     if (this.carrier.writableLength > UNREAD_MAX) this.carrier.destroy()
-    if (!this.carrier.destroyed) this.carrier.write(this.gathered)
-    this.gathered = ''
+    if (!this.carrier.destroyed) this.carrier.write(this.batch)
+    this.batch = ''
   }
 
-  private async answer(line: string): Promise<void> {
+  private async handleCall(line: string): Promise<void> {
     let call: number | null = null
     this.calls++
     try {
@@ -60,7 +66,7 @@ export class ChannelServer {
       await this.run(checkCall(value))
       this.send({ call })
     } catch (error) {
-      this.send({ call, error: failureText(error) })
+      this.send({ call, error: formatFlowError(error) })
     }
     this.calls--
     this.flush()

@@ -60,7 +60,7 @@ export function readLines(carrier: Duplex, take: (line: string) => void): void {
   // The socket of an HTTP server refuses `setEncoding`.
   const decoder = new StringDecoder('utf8')
   carrier.on('data', (chunk: Buffer) => {
-    const lines = splitter.pieces(decoder.write(chunk))
+    const lines = splitter.fragments(decoder.write(chunk))
     if (splitter.isMidLine) carrier.destroy()
     for (const line of lines) if (!carrier.destroyed) take(line)
   })
@@ -68,7 +68,7 @@ export function readLines(carrier: Duplex, take: (line: string) => void): void {
 }
 
 /** A result has only a text for its failure, so that text includes the remedy. */
-export function failureText(error: unknown): string {
+export function formatFlowError(error: unknown): string {
   const { message = String(error), hint } = error as { message?: string; hint?: string }
   return hint === undefined ? message : `${message}; ${hint}`
 }

@@ -61,7 +61,7 @@ export class DatagramSender extends FlowSender {
         Math.min(nowUs, beginUs + schedule.forUs! - 1),
       )
       if (!this.socket!.send(this.head, settings.datagramBytes)) return this.pacer.set(nowUs + RETRY_US)
-      if (this.isOver) return
+      if (this.isFinished) return
       if (this.number++ === 0) this.startUs = nowUs
       if (nowUs >= beginUs + settings.warmupUs) {
         this.counted++

@@ -2,7 +2,7 @@
 
 import { ArrivalMeter } from './arrival-meter.ts'
 import { ARRIVAL_US_MAX, type FlowAlarm, type FlowContext, type SharedSinkPort } from './context.ts'
-import { datagramNumberOf, datagramTimeOf, idOf } from './headers.ts'
+import { readDatagramNumber, readDatagramTime, readFlowId } from './headers.ts'
 import {
   FLOW_DATAGRAM_BYTES_MIN,
   type OpenSink,
@@ -12,7 +12,7 @@ import {
 } from './orders.ts'
 
 /** The missing datagrams count as lost after this time without an arrival, plus the longest delay; in µs. */
-const SILENCE_US = 1_000_000
+const IDLE_TIMEOUT_US = 1_000_000
 
 export class DatagramSink implements OpenSink {
   readonly done: Promise<void>
@@ -74,18 +74,18 @@ export class DatagramSink implements OpenSink {
 
   take(head: Uint8Array, size: number): void {
     const { beginUs, forUs, settings, totalFromUs = 0 } = this.order
-    const id = idOf(head)
+    const id = readFlowId(head)
     if (size < FLOW_DATAGRAM_BYTES_MIN || id < 0) return void this.strays++
     if (head !== this.head) this.view = new DataView(head.buffer, head.byteOffset, head.byteLength)
     this.head = head
     const nowUs = this.context.clock.nowUs()
-    const sentUs = datagramTimeOf(this.view)
+    const sentUs = readDatagramTime(this.view)
     if (!(sentUs >= 0 && sentUs <= nowUs)) return void this.strays++
     // Other workloads may use this port before and after.
     if (sentUs < beginUs || sentUs >= beginUs + forUs!) return
     if (size !== settings.datagramBytes) return void this.strays++
     const meter = this.meters.get(id) ?? this.addMeter(id, nowUs)
-    if (!meter.isNew(datagramNumberOf(this.view))) return
+    if (!meter.isNew(readDatagramNumber(this.view))) return
     this.lastUs = nowUs
     this.longestUs = Math.max(this.longestUs, nowUs - sentUs)
     if (sentUs >= totalFromUs) meter.totalBytes += size
@@ -108,9 +108,9 @@ export class DatagramSink implements OpenSink {
       const check = (): void => {
         const { lastUs, longestUs } = this
         const limitUs =
-          lastUs < 0 ? sinceUs + ARRIVAL_US_MAX : Math.max(sinceUs, lastUs) + longestUs + SILENCE_US
+          lastUs < 0 ? sinceUs + ARRIVAL_US_MAX : Math.max(sinceUs, lastUs) + longestUs + IDLE_TIMEOUT_US
         if (clock.nowUs() >= limitUs) end()
-        else alarm.set(Math.min(limitUs, clock.nowUs() + SILENCE_US))
+        else alarm.set(Math.min(limitUs, clock.nowUs() + IDLE_TIMEOUT_US))
       }
       const alarm = clock.alarm(check)
       this.waiting = { expected, alarm, end }

@@ -18,13 +18,13 @@ export function writeStreamHeader(view: DataView, id: number, bytes: number): vo
 }
 
 /** @returns -1 if the bytes are not those of a flow */
-export function idOf(bytes: Uint8Array): number {
+export function readFlowId(bytes: Uint8Array): number {
   if ((bytes[0]! & 0xf0) !== MARK) return -1
   return ((bytes[0]! << 16) | (bytes[1]! << 8) | bytes[2]!) & ((1 << ID_BITS) - 1)
 }
 
 /** @returns 0 for a flow without a size */
-export function streamSizeOf(view: DataView): number {
+export function readStreamSize(view: DataView): number {
   const last = view.getUint8(3) * WORD + view.getUint32(4)
   return last === 0 ? 0 : last + 1
 }
@@ -36,5 +36,5 @@ export function writeDatagramHeader(view: DataView, id: number, number: number, 
   view.setFloat64(8, sentUs)
 }
 
-export const datagramNumberOf = (view: DataView): number => view.getUint32(4)
-export const datagramTimeOf = (view: DataView): number => view.getFloat64(8)
+export const readDatagramNumber = (view: DataView): number => view.getUint32(4)
+export const readDatagramTime = (view: DataView): number => view.getFloat64(8)

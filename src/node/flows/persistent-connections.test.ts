@@ -27,8 +27,8 @@ it('node/flows: a reset fails only the transfer on that connection, which is ope
     },
   })
   made[0]!.onConnect!()
-  kept.take(user('first'))
-  kept.take(user('second'))
+  kept.acquire(user('first'))
+  kept.acquire(user('second'))
   made[0]!.onClosed!(new Error('reset'))
   ring()
   made[1]!.onConnect!()

@@ -45,16 +45,16 @@ export class PersistentConnections {
   }
 
   /** Gives the transfer a connection, as soon as one is idle. */
-  take(user: PersistentConnectionUser): void {
+  acquire(user: PersistentConnectionUser): void {
     this.waiting.push(user)
     this.serve()
     if (this.idle.length === 0) this.fill()
   }
 
-  /** @param isWhole - if false, the connection is in the middle of a transfer, and is replaced */
-  release(connection: BulkConnection, isWhole: boolean): void {
+  /** @param isComplete - if false, the connection is in the middle of a transfer, and is replaced */
+  release(connection: BulkConnection, isComplete: boolean): void {
     this.busy.delete(connection)
-    if (isWhole) this.idle.push(connection)
+    if (isComplete) this.idle.push(connection)
     else this.discard(connection, 0)
     this.serve()
   }
@@ -84,7 +84,7 @@ export class PersistentConnections {
       while (!this.isClosed && this.opening.size + this.idle.length + this.busy.size < this.count) this.open()
     } catch (error) {
       this.retry.set(this.clock.nowUs() + RETRY_US)
-      this.refused((error as Error).message)
+      this.onRefused((error as Error).message)
     }
   }
 
@@ -98,17 +98,17 @@ export class PersistentConnections {
     }
     connection.onWritable = () => this.busy.get(connection)?.writable()
     connection.onReadable = () => void (connection.drain() > 0 && this.busy.get(connection)?.finish(null))
-    connection.onEnd = () => this.lost(connection, null)
-    connection.onClosed = error => this.lost(connection, error)
+    connection.onEnd = () => this.onLost(connection, null)
+    connection.onClosed = error => this.onLost(connection, error)
   }
 
-  private lost(connection: BulkConnection, error: Error | null): void {
+  private onLost(connection: BulkConnection, error: Error | null): void {
     const reason = error?.message ?? 'the receiver closed the connection'
     const at = this.idle.indexOf(connection)
     if (at >= 0) this.discard(this.idle.splice(at, 1)[0]!, RETRY_US)
     else if (this.opening.delete(connection)) {
       this.discard(connection, RETRY_US)
-      this.refused(reason)
+      this.onRefused(reason)
     } else this.busy.get(connection)?.finish(reason)
   }
 
@@ -118,7 +118,7 @@ export class PersistentConnections {
   }
 
   /** Without any open connection, the waiting transfers fail as their own connections would. */
-  private refused(reason: string): void {
+  private onRefused(reason: string): void {
     if (this.opening.size === 0) this.readiness.resolve()
     if (this.idle.length + this.busy.size > 0) return
     for (const user of this.waiting.splice(this.served)) user.finish(reason)

@@ -6,21 +6,21 @@ import type { FlowSender } from './sender.ts'
 import { StreamSender } from './stream-sender.ts'
 
 export class PersistentSender extends StreamSender implements PersistentConnectionUser {
-  private readonly kept: PersistentConnections
+  private readonly pool: PersistentConnections
 
-  constructor(kept: PersistentConnections, ...rest: ConstructorParameters<typeof FlowSender>) {
+  constructor(pool: PersistentConnections, ...rest: ConstructorParameters<typeof FlowSender>) {
     super(...rest)
-    this.kept = kept
+    this.pool = pool
   }
 
   protected override open(): void {
-    this.kept.take(this)
+    this.pool.acquire(this)
   }
 
   begin(connection: BulkConnection): void {
     this.use(connection)
-    this.before = { bytes: 0, retransmits: connection.figures()?.retransmits ?? null }
-    this.connected()
+    this.warmUpCounts = { bytes: 0, retransmits: connection.figures()?.retransmits ?? null }
+    this.onConnected()
   }
 
   writable(): void {
@@ -31,7 +31,7 @@ export class PersistentSender extends StreamSender implements PersistentConnecti
     this.end(failure === null, failure)
   }
 
-  protected override letGo(connection: BulkConnection, isWhole: boolean): void {
-    this.kept.release(connection, isWhole)
+  protected override releaseConnection(connection: BulkConnection, isComplete: boolean): void {
+    this.pool.release(connection, isComplete)
   }
 }

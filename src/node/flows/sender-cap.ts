@@ -33,7 +33,7 @@ export class CapWatch {
   }
 
   /** Ends a period. @param pending - null if the transport does not count them */
-  take(nowUs: number, written: number, pending: PendingBytes | null): void {
+  endPeriod(nowUs: number, written: number, pending: PendingBytes | null): void {
     const acked = written - (pending === null ? 0 : pending.unsent + pending.unacked)
     const least = (RATE_SHARE * this.bitsPerSecond * (nowUs - this.sinceUs)) / 8e6
     // After a recovery, one acknowledgment covers much data. The flow then has a full buffer, or soon will.

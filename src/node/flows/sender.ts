@@ -15,16 +15,21 @@ export abstract class FlowSender {
   protected startUs: number
   protected lateUs: number
   protected lateDatagrams = 0
-  protected isOver = false
+  protected isFinished = false
   /** Rings when more may be sent. */
   protected readonly pacer: FlowAlarm
-  private readonly onOver: (flow: SentFlow) => void
+  private readonly onFinished: (flow: SentFlow) => void
 
-  constructor(context: FlowContext, order: SourceOrder, flow: PlannedFlow, onOver: (flow: SentFlow) => void) {
+  constructor(
+    context: FlowContext,
+    order: SourceOrder,
+    flow: PlannedFlow,
+    onFinished: (flow: SentFlow) => void,
+  ) {
     this.context = context
     this.order = order
     this.flow = flow
-    this.onOver = onOver
+    this.onFinished = onFinished
     this.startUs = context.clock.nowUs()
     this.lateUs = this.startUs - order.beginUs - flow.startUs
     this.pacer = context.clock.alarm(() => this.send())
@@ -48,27 +53,27 @@ export abstract class FlowSender {
 
   protected send(): void {
     try {
-      if (!this.isOver) this.sendDue()
+      if (!this.isFinished) this.sendDue()
     } catch (error) {
       this.end(false, (error as Error).message)
     }
   }
 
   /** Gives the flow's record. Idempotent. */
-  end(isWhole: boolean, reason: string | null = null): void {
-    if (this.isOver) return
-    this.isOver = true
+  end(isComplete: boolean, reason: string | null = null): void {
+    if (this.isFinished) return
+    this.isFinished = true
     this.pacer.cancel()
     const { flow, startUs, lateUs, lateDatagrams } = this
-    const counts = this.release(isWhole)
+    const counts = this.release(isComplete)
     const failed = reason ?? counts.failed
-    this.onOver({
+    this.onFinished({
       id: flow.id,
       startUs,
       lateUs,
       lateDatagrams,
       ...counts,
-      isWhole,
+      isWhole: isComplete,
       failed,
     })
   }

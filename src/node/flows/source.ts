@@ -19,7 +19,7 @@ export class FlowSource implements OpenSource {
   private readonly planned: Iterator<PlannedFlow, void>
   private readonly open = new Set<FlowSender>()
   /** By receiver. */
-  private readonly kept = new Map<number, PersistentConnections>()
+  private readonly pools = new Map<number, PersistentConnections>()
   private readonly alarm: FlowAlarm
   private next: PlannedFlow | null = null
   private readonly completion = Promise.withResolvers<void>()
@@ -40,16 +40,16 @@ export class FlowSource implements OpenSource {
     const { schedule, sender, addresses, port, settings } = this.order
     const { network, clock } = this.context
     for (const [pair, [from, to]] of schedule.pairs.entries()) {
-      if (from !== sender || this.kept.has(to)) continue
+      if (from !== sender || this.pools.has(to)) continue
       let opened = 0
       const connect = () =>
         fromSourcePort(this.order, pair + schedule.pairs.length * opened++, localPort =>
           network.connect(addresses[to]!, port, connectionSettings(settings, true), localPort),
         )
-      this.kept.set(to, new PersistentConnections(count, connect, clock))
+      this.pools.set(to, new PersistentConnections(count, connect, clock))
     }
     return {
-      connected: async () => void (await Promise.all([...this.kept.values()].map(kept => kept.connected))),
+      connected: async () => void (await Promise.all([...this.pools.values()].map(pool => pool.connected))),
       begin: async beginUs => {
         this.order = { ...this.order, beginUs }
         this.waitForNext()
@@ -76,9 +76,9 @@ export class FlowSource implements OpenSource {
         this.onFlow(flow)
         if (this.next === null && this.open.size === 0) this.completion.resolve()
       }
-      const kept = this.kept.get(this.next.receiver)
-      const sender: FlowSender = kept
-        ? new PersistentSender(kept, context, order, this.next, onOver)
+      const pool = this.pools.get(this.next.receiver)
+      const sender: FlowSender = pool
+        ? new PersistentSender(pool, context, order, this.next, onOver)
         : new Sender(context, order, this.next, onOver)
       this.open.add(sender)
       this.takeNext()
@@ -90,7 +90,7 @@ export class FlowSource implements OpenSource {
   async close(): Promise<void> {
     this.alarm.cancel()
     this.next = null
-    for (const kept of this.kept.values()) kept.close()
+    for (const pool of this.pools.values()) pool.close()
     for (const sender of [...this.open]) sender.end(false)
     this.completion.resolve()
   }

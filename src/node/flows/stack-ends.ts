@@ -52,11 +52,11 @@ export function stackFlowNode(name: string, runtime: Runtime, nowUs: () => numbe
     new TcpNetwork(
       runtime,
       transport === 'udp' ? 'tcp' : transport,
-      transport === 'tcp' ? TcpSampler.of(runtime) : null,
+      transport === 'tcp' ? TcpSampler.forRuntime(runtime) : null,
     )
 
   /** Makes an end close with its node at the latest. @param release - called once, after the end has closed */
-  const bound = (end: OpenSource, release: () => void): OpenSource => {
+  const bindToNode = (end: OpenSource, release: () => void): OpenSource => {
     let die!: () => void
     const close = (): Promise<void> => {
       const closed = end.close()
@@ -81,7 +81,7 @@ export function stackFlowNode(name: string, runtime: Runtime, nowUs: () => numbe
       // Precise timers cost CPU time, which flows that only fill a path should not pay.
       const precise = Number(settings.transport === 'udp' || schedule.sizes !== null || schedule.gapUs > 0)
       runtime.timers.precise += precise
-      return bound(new FlowSource({ network, ...context }, order, onFlow), () => {
+      return bindToNode(new FlowSource({ network, ...context }, order, onFlow), () => {
         runtime.timers.precise -= precise
         network.close()
       })
@@ -105,7 +105,7 @@ export function stackFlowNode(name: string, runtime: Runtime, nowUs: () => numbe
         if (order.settings.transport === 'udp') lent?.close()
         return sink.drain(expected)
       }
-      return { ...bound(sink, release), drain }
+      return { ...bindToNode(sink, release), drain }
     },
   }
 }

@@ -36,7 +36,7 @@ export class StreamSender extends FlowSender {
   private cap: CapWatch | null = null
   private samples: SenderSamples | null = null
   /** The counts at the end of the warm-up; null until then. */
-  protected before: Pick<SenderCounts, 'bytes' | 'retransmits'> | null = null
+  protected warmUpCounts: Pick<SenderCounts, 'bytes' | 'retransmits'> | null = null
 
   protected open(address: string): void {
     const { port, settings, schedule, beginUs } = this.order
@@ -46,16 +46,17 @@ export class StreamSender extends FlowSender {
       network.connect(address, port, connectionSettings(settings, hasSize), localPort),
     )
     this.use(connection)
-    connection.onConnect = () => this.connected()
+    connection.onConnect = () => this.onConnected()
     connection.onWritable = () => this.send()
     connection.onReadable = () => void connection.drain()
-    connection.onEnd = () => this.closed(null)
-    connection.onClosed = error => this.closed(error)
-    if (hasSize || this.startUs >= beginUs + settings.warmupUs) this.before = { bytes: 0, retransmits: 0 }
+    connection.onEnd = () => this.onClosed(null)
+    connection.onClosed = error => this.onClosed(error)
+    if (hasSize || this.startUs >= beginUs + settings.warmupUs)
+      this.warmUpCounts = { bytes: 0, retransmits: 0 }
     if (hasSize) return
     this.endUs = settings.countsFromHandshake ? this.startUs + ARRIVAL_US_MAX : beginUs + schedule.forUs!
-    this.timer = clock.alarm(() => this.ring())
-    this.timer.set(this.before === null ? beginUs + settings.warmupUs : this.endUs)
+    this.timer = clock.alarm(() => this.onAlarm())
+    this.timer.set(this.warmUpCounts === null ? beginUs + settings.warmupUs : this.endUs)
   }
 
   protected use(connection: BulkConnection): void {
@@ -64,7 +65,7 @@ export class StreamSender extends FlowSender {
     nameFlow(context, order, flow.id, [connection.local.port, order.addresses[flow.receiver]!, order.port])
   }
 
-  protected connected(): void {
+  protected onConnected(): void {
     const nowUs = this.context.clock.nowUs()
     const warmUs = this.order.beginUs + this.order.settings.warmupUs
     const { bytes } = this.flow
@@ -81,14 +82,14 @@ export class StreamSender extends FlowSender {
     this.send()
   }
 
-  private ring(): void {
-    if (this.before !== null)
+  private onAlarm(): void {
+    if (this.warmUpCounts !== null)
       return this.end(this.isConnected, this.isConnected ? null : 'its handshake got no answer')
-    this.before = this.totals()
+    this.warmUpCounts = this.totals()
     this.timer!.set(this.endUs)
   }
 
-  private closed(error: Error | null): void {
+  private onClosed(error: Error | null): void {
     const isDone = this.flow.bytes === null ? this.context.clock.nowUs() >= this.endUs : error === null
     if (isDone && this.isConnected) this.end(true)
     else this.end(false, error?.message ?? 'the receiver closed the connection')
@@ -125,7 +126,7 @@ export class StreamSender extends FlowSender {
       return false
     }
     if (this.cap === null) return nowUs < this.endUs
-    if (this.cap.isDue(nowUs)) this.cap.take(nowUs, this.written, this.connection!.pending?.() ?? null)
+    if (this.cap.isDue(nowUs)) this.cap.endPeriod(nowUs, this.written, this.connection!.pending?.() ?? null)
     this.dueUs = Math.max(this.dueUs, nowUs - CAP_CREDIT_US)
     return true
   }
@@ -137,16 +138,16 @@ export class StreamSender extends FlowSender {
     return { bytes: this.written - unsent, retransmits: connection.figures()?.retransmits ?? null }
   }
 
-  protected release(isWhole: boolean): SenderCounts {
+  protected release(isComplete: boolean): SenderCounts {
     const { connection } = this
     const { bytes, retransmits } = this.totals()
-    const before = this.before ?? { bytes, retransmits }
-    const failed = isWhole ? this.otherControl() : null
+    const before = this.warmUpCounts ?? { bytes, retransmits }
+    const failed = isComplete ? this.congestionMismatch() : null
     const pending =
-      !isWhole && this.written === this.flow.bytes && this.isConnected && connection!.pending?.()
+      !isComplete && this.written === this.flow.bytes && this.isConnected && connection!.pending?.()
     this.timer?.cancel()
     const sampled = this.samples?.end()
-    if (connection !== null) this.letGo(connection, isWhole)
+    if (connection !== null) this.releaseConnection(connection, isComplete)
     return {
       bytes: bytes - before.bytes,
       datagrams: 0,
@@ -158,16 +159,16 @@ export class StreamSender extends FlowSender {
     }
   }
 
-  protected letGo(connection: BulkConnection, isWhole: boolean): void {
-    if (isWhole && this.flow.bytes !== null) connection.close()
+  protected releaseConnection(connection: BulkConnection, isComplete: boolean): void {
+    if (isComplete && this.flow.bytes !== null) connection.close()
     else connection.abort()
   }
 
   /** @returns a message if the connection did not keep its congestion control, as after a fault of its module */
-  private otherControl(): string | null {
-    const asked = this.order.settings.congestion?.split(':')[0]
+  private congestionMismatch(): string | null {
+    const requested = this.order.settings.congestion?.split(':')[0]
     const used = this.connection!.congestion?.().split(':')[0]
-    if (asked === undefined || used === undefined || used === asked) return null
-    return `${used} took over from ${asked}; "putnext module check" finds its fault`
+    if (requested === undefined || used === undefined || used === requested) return null
+    return `${used} took over from ${requested}; "putnext module check" finds its fault`
   }
 }

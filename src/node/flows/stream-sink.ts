@@ -9,13 +9,13 @@ import {
   type FlowContext,
   nameFlow,
 } from './context.ts'
-import { idOf, STREAM_HEADER_BYTES, streamSizeOf } from './headers.ts'
+import { readFlowId, readStreamSize, STREAM_HEADER_BYTES } from './headers.ts'
 import { LONG_FLOW_BYTES, type OpenSink, type ReceivedFlow, type SinkOrder, straysRecord } from './orders.ts'
 
 /** Tells the source that a transfer has arrived, so that its connection is free for the next. */
 const CONFIRMATION = new Uint8Array(1)
 
-interface Arriving {
+interface IncomingFlow {
   readonly connection: BulkConnection
   readonly header: Uint8Array
   /** The time in which its bytes count. */
@@ -41,7 +41,7 @@ export class StreamSink implements OpenSink {
   private readonly context: FlowContext
   private readonly order: SinkOrder
   private readonly onFlow: (flow: ReceivedFlow) => void
-  private readonly open = new Set<Arriving>()
+  private readonly open = new Set<IncomingFlow>()
   private readonly alarms: FlowAlarm[] = []
   private listener: BulkListener | null = null
   private reported = 0
@@ -66,12 +66,13 @@ export class StreamSink implements OpenSink {
       this.accept(connection)
     }
     const { beginUs, totalFromUs = 0 } = this.order
-    if (forUs !== null && settings.warmupUs > 0) this.leaveOutHeld(beginUs + settings.warmupUs, 'counted')
-    if (totalFromUs > beginUs) this.leaveOutHeld(totalFromUs, 'inTotal')
+    if (forUs !== null && settings.warmupUs > 0)
+      this.excludeOutOfOrder(beginUs + settings.warmupUs, 'counted')
+    if (totalFromUs > beginUs) this.excludeOutOfOrder(totalFromUs, 'inTotal')
     // No source resets its connection before this time. A reset discards the data behind a gap.
     if (forUs !== null)
       this.at(beginUs + forUs, () => {
-        for (const flow of this.open) this.countHeld(flow)
+        for (const flow of this.open) this.countOutOfOrder(flow)
       })
     return this
   }
@@ -83,7 +84,7 @@ export class StreamSink implements OpenSink {
   }
 
   /** Data that waits behind a gap is read later, but has arrived before. With it, a result could exceed the link's rate. */
-  private leaveOutHeld(atUs: number, count: 'counted' | 'inTotal'): void {
+  private excludeOutOfOrder(atUs: number, count: 'counted' | 'inTotal'): void {
     this.at(atUs, () => {
       for (const flow of this.open) flow[count] -= flow.connection.outOfOrderBytes?.() ?? 0
     })
@@ -93,7 +94,7 @@ export class StreamSink implements OpenSink {
     const { beginUs, forUs, settings } = this.order
     const nowUs = this.context.clock.nowUs()
     const isShifted = forUs !== null && settings.countsFromHandshake
-    const flow: Arriving = {
+    const flow: IncomingFlow = {
       connection,
       header: new Uint8Array(STREAM_HEADER_BYTES),
       fromUs: forUs === null || isShifted ? nowUs : beginUs + settings.warmupUs,
@@ -104,14 +105,14 @@ export class StreamSink implements OpenSink {
       ...{ withHeld: 0, inTotalWithHeld: 0, isCounted: false },
     }
     this.open.add(flow)
-    if (isShifted) this.at(flow.toUs, () => void (this.open.has(flow) && this.countHeld(flow)))
+    if (isShifted) this.at(flow.toUs, () => void (this.open.has(flow) && this.countOutOfOrder(flow)))
     connection.onEnd = () => this.end(flow, false)
     connection.onClosed = () => this.end(flow, false)
     connection.onReadable = () => this.read(flow)
     if (settings.countsFromHandshake) this.waiting?.alarm.set(flow.toUs)
   }
 
-  private read(flow: Arriving): void {
+  private read(flow: IncomingFlow): void {
     const { connection, header } = flow
     const nowUs = this.context.clock.nowUs()
     let bytes = 0
@@ -119,8 +120,8 @@ export class StreamSink implements OpenSink {
       if (flow.all === 0) flow.firstUs = nowUs
       bytes = connection.fill(header, flow.all, STREAM_HEADER_BYTES - flow.all)
       if (flow.all + bytes === STREAM_HEADER_BYTES) {
-        flow.id = idOf(header)
-        flow.size = streamSizeOf(new DataView(header.buffer))
+        flow.id = readFlowId(header)
+        flow.size = readStreamSize(new DataView(header.buffer))
         if (flow.id < 0) return this.refuse(flow)
         const { address, port } = connection.remote
         nameFlow(this.context, this.order, flow.id, [this.order.port, address, port])
@@ -135,7 +136,7 @@ export class StreamSink implements OpenSink {
     if (flow.size > 0 && flow.all >= flow.size) this.end(flow, true)
   }
 
-  private refuse(flow: Arriving): void {
+  private refuse(flow: IncomingFlow): void {
     this.open.delete(flow)
     this.strays++
     const { listener } = this
@@ -143,12 +144,12 @@ export class StreamSink implements OpenSink {
     else listener.refuse(flow.connection)
   }
 
-  private end(flow: Arriving, isWhole: boolean): void {
+  private end(flow: IncomingFlow, isComplete: boolean): void {
     if (!this.open.delete(flow)) return
-    if (this.context.clock.nowUs() >= flow.toUs) this.countHeld(flow)
+    if (this.context.clock.nowUs() >= flow.toUs) this.countOutOfOrder(flow)
     const isLong = flow.id >= 0 && (flow.size === 0 || flow.size >= LONG_FLOW_BYTES)
     const buffer = (isLong && flow.connection.bufferMax?.('receive')) || undefined
-    if (!isWhole) flow.connection.abort()
+    if (!isComplete) flow.connection.abort()
     else if (this.order.connections === undefined) flow.connection.close()
     else this.confirm(flow.connection)
     const { id, firstUs, lastUs, fromUs, toUs } = flow
@@ -169,8 +170,8 @@ export class StreamSink implements OpenSink {
     write()
   }
 
-  /** The counterpart of {@link leaveOutHeld}: at a flow's end, the data behind a gap has arrived in time. */
-  private countHeld(flow: Arriving): void {
+  /** The counterpart of {@link excludeOutOfOrder}: at a flow's end, the data behind a gap has arrived in time. */
+  private countOutOfOrder(flow: IncomingFlow): void {
     if (flow.isCounted) return
     const nowUs = this.context.clock.nowUs()
     const held = flow.connection.outOfOrderBytes?.() ?? 0

@@ -17,8 +17,8 @@ export interface CheckedAnswer {
 /** @param answer - any but the three words @throws StackError `ERR_BAD_ARGUMENT` */
 export function checkAnswer(answer: unknown, flow: GatewayFlow): CheckedAnswer {
   const bad = (rule: string): StackError => {
-    const shown = inspect(answer, { depth: 0, breakLength: Number.POSITIVE_INFINITY })
-    return new StackError('ERR_BAD_ARGUMENT', `connect answered ${shown.slice(0, 200)}: ${rule}`)
+    const formatted = inspect(answer, { depth: 0, breakLength: Number.POSITIVE_INFINITY })
+    return new StackError('ERR_BAD_ARGUMENT', `connect answered ${formatted.slice(0, 200)}: ${rule}`)
   }
   const { redirect, server, tls, modules, ...unknown } = Object(
     answer instanceof Server ? { server: answer } : answer,

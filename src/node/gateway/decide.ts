@@ -3,7 +3,7 @@
 import { lookup } from 'node:dns/promises'
 import { inspect } from 'node:util'
 import { BoundedMap } from '../../stack/base/bounded-map.ts'
-import { ASKED, declareCounters, plainCounters, TALLY } from '../../stack/base/counter-classes.ts'
+import { declareCounters, plainCounters, REQUESTED, TALLY } from '../../stack/base/counter-classes.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { nameOfModule } from '../modules/module-names.ts'
 import { checkAnswer } from './answers.ts'
@@ -23,13 +23,13 @@ import type {
 
 const COUNTERS = declareCounters({
   pass: TALLY,
-  refuse: ASKED,
-  drop: ASKED,
+  refuse: REQUESTED,
+  drop: REQUESTED,
   serve: TALLY,
-  failed: ASKED,
+  failed: REQUESTED,
   'timed-out': TALLY,
   // Flows in the other address family that got the result of a failed attempt, without a call of `connect`.
-  fallbacks: ASKED,
+  fallbacks: REQUESTED,
 })
 
 const REFUSE: FlowVerdict = { action: 'refuse' }
@@ -44,7 +44,7 @@ export interface GatewayCall extends Pick<NamedFlow, 'protocol' | 'name' | 'addr
 }
 
 /** A flow that has been judged. */
-interface JudgedFlow {
+interface DecidedFlow {
   /** Set while a verdict that was made ahead of the flow's arrival is pending. */
   wait: Promise<unknown> | null
   /** That verdict, until the flow arrives. */
@@ -75,13 +75,13 @@ export class FlowDecider implements GatewayPart {
   private readonly pending = new Set<(verdict: FlowVerdict) => void>()
   private readonly moduleNames = new Map<string, Promise<string>>()
   private readonly fallbacks: Fallbacks
-  private readonly judged: BoundedMap<string, JudgedFlow>
+  private readonly decided: BoundedMap<string, DecidedFlow>
   private mocks: Mocks | null = null
   private hasDeclinedHostPort = false
 
   constructor(context: GatewayContext, names: GatewayNames, roundTripMs: () => number) {
     this.fallbacks = new Fallbacks(() => context.node.runtime.clock.now() / 1_000, roundTripMs)
-    this.judged = new BoundedMap(context.limits.udpFlows + context.limits.waitingSyns)
+    this.decided = new BoundedMap(context.limits.udpFlows + context.limits.waitingSyns)
     this.context = context
     this.names = names
   }
@@ -107,34 +107,34 @@ export class FlowDecider implements GatewayPart {
   }
 
   decide(given: GatewayFlow): FlowVerdict | Promise<FlowVerdict> {
-    if (!this.hasFunction) return this.judge(given)
-    const early = this.judged.get(keyOf(given))?.verdict
-    this.judged.setNewest(keyOf(given), { wait: null, verdict: null })
-    return early ?? this.judge(given)
+    if (!this.hasFunction) return this.evaluate(given)
+    const early = this.decided.get(keyOf(given))?.verdict
+    this.decided.setNewest(keyOf(given), { wait: null, verdict: null })
+    return early ?? this.evaluate(given)
   }
 
   /**
    * Judges a flow ahead of its arrival, for a fault that needs its real address.
    * @returns a promise while the verdict is pending; else null
    */
-  foresee(flow: GatewayFlow): Promise<unknown> | null {
-    const known = this.judged.get(keyOf(flow))
+  decideEarly(flow: GatewayFlow): Promise<unknown> | null {
+    const known = this.decided.get(keyOf(flow))
     if (known !== undefined) return known.wait
-    const verdict = Promise.resolve(this.judge(flow))
-    const early: JudgedFlow = { verdict, wait: null }
+    const verdict = Promise.resolve(this.evaluate(flow))
+    const early: DecidedFlow = { verdict, wait: null }
     early.wait = verdict.then(() => {
       early.wait = null
     })
-    this.judged.set(keyOf(flow), early)
+    this.decided.set(keyOf(flow), early)
     return early.wait
   }
 
-  private judge(given: GatewayFlow): FlowVerdict | Promise<FlowVerdict> {
+  private evaluate(given: GatewayFlow): FlowVerdict | Promise<FlowVerdict> {
     const flow = this.names.admit(given)
     if (flow === null) return this.record(this.names.named(given), FORBID)
     if (!this.hasFunction) {
       const verdict = this.pass(flow, [])
-      return verdict instanceof Promise ? this.inTime(flow, verdict) : this.record(flow, verdict)
+      return verdict instanceof Promise ? this.withDeadline(flow, verdict) : this.record(flow, verdict)
     }
     const first = this.fallbacks.take(flow)
     if (first === null) return this.attempt(flow)
@@ -147,11 +147,11 @@ export class FlowDecider implements GatewayPart {
   private attempt(flow: NamedFlow): Promise<FlowVerdict> {
     // A copy, so that the function cannot change a destination that the rules have allowed.
     const answer = (async () => this.context.options.connect!({ ...flow }))()
-    const verdict = this.inTime(
+    const verdict = this.withDeadline(
       flow,
-      answer.then(given => this.follow(flow, given)),
+      answer.then(given => this.applyAnswer(flow, given)),
     )
-    // `inTime` no longer reports errors once it has refused the flow, after a timeout or at the close.
+    // `withDeadline` no longer reports errors once it has refused the flow, after a timeout or at the close.
     let isDecided = false
     answer.catch(error => isDecided && this.report(error, flow))
     void verdict.then(() => (isDecided = true))
@@ -169,9 +169,9 @@ export class FlowDecider implements GatewayPart {
     const text = `refused ${flow.protocol} to ${flow.name ?? flow.address}, port ${flow.port}: ${error.message}`
     this.counters.failed++
     // Without permission, the host sends no pings. All other errors come from a function, a mock or a module.
-    const isBarred = (error as StackError).code === 'ERR_PERMISSION'
+    const isDenied = (error as StackError).code === 'ERR_PERMISSION'
     node.runtime.deviations.note({
-      kind: isBarred ? 'skipped' : 'code',
+      kind: isDenied ? 'skipped' : 'code',
       place: 'gateway',
       count: 1,
       unit: 'flow',
@@ -194,7 +194,7 @@ export class FlowDecider implements GatewayPart {
     return verdict
   }
 
-  private inTime(flow: NamedFlow, verdict: Promise<FlowVerdict>): Promise<FlowVerdict> {
+  private withDeadline(flow: NamedFlow, verdict: Promise<FlowVerdict>): Promise<FlowVerdict> {
     const { decideMs } = this.context.limits
     return new Promise(resolve => {
       const end = (final: FlowVerdict): void => {
@@ -214,7 +214,7 @@ export class FlowDecider implements GatewayPart {
     })
   }
 
-  private async follow(flow: NamedFlow, answer: ConnectAnswer): Promise<FlowVerdict> {
+  private async applyAnswer(flow: NamedFlow, answer: ConnectAnswer): Promise<FlowVerdict> {
     if (answer === 'refuse' || answer === 'drop') {
       if (flow.name === HOST_NAME) this.reportHostPort(flow.port, answer)
       return { action: answer }
@@ -222,7 +222,7 @@ export class FlowDecider implements GatewayPart {
     if (answer === 'pass') return this.pass(flow, [])
     const { redirect, server, tls, modules: listed } = checkAnswer(answer, flow)
     const modules = flow.protocol === 'icmp' ? [] : await Promise.all(listed.map(one => this.load(one)))
-    if (redirect !== undefined) return passTo(await this.addressesOf(redirect.host), redirect.port, modules)
+    if (redirect !== undefined) return passTo(await this.resolveHost(redirect.host), redirect.port, modules)
     if (server === undefined) return this.pass(flow, modules)
     // No mistake: a browser tries QUIC first, and then falls back to TCP.
     if (flow.protocol !== 'tcp') return REFUSE
@@ -245,7 +245,7 @@ export class FlowDecider implements GatewayPart {
     return found instanceof Promise ? found.then(to) : to(found)
   }
 
-  private async addressesOf(host: string): Promise<readonly string[]> {
+  private async resolveHost(host: string): Promise<readonly string[]> {
     const { outside } = this.context.options
     if (outside) return (await outside.lookup(host)).addresses
     return (await lookup(host, { all: true })).map(({ address }) => address)

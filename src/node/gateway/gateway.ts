@@ -1,18 +1,18 @@
 /** Carries the flows that reach a node on through the host's own sockets. */
 
 import type { Counters } from '../../stack/base/counters.ts'
-import { gatewayIn, guestIn, USUAL_SUBNETS } from '../../stack/host/guest/subnets.ts'
+import { DEFAULT_SUBNETS, gatewayIn, guestIn } from '../../stack/host/guest/subnets.ts'
 import type { Node } from '../node.ts'
 import { FlowDecider } from './decide.ts'
 import { GatewayNames } from './names/names.ts'
 import { Drain } from './relay/drain.ts'
-import { InwardPorts } from './relay/inward-ports.ts'
+import { InboundPorts } from './relay/inbound-ports.ts'
 import type { PublishedPort } from './relay/published-port.ts'
 import { TcpRelay } from './relay/tcp-relay.ts'
 import { UdpRelay } from './relay/udp-relay.ts'
 import type { GatewayContext, GatewayLimits, GatewayOptions, GatewayPart } from './types.ts'
 
-const LIMITS: GatewayLimits = {
+const DEFAULT_LIMITS: GatewayLimits = {
   connections: 16_384,
   waitingSyns: 4096,
   udpFlows: 4096,
@@ -21,8 +21,8 @@ const LIMITS: GatewayLimits = {
 }
 
 /** The addresses at both ends of the gateway's link. */
-export const addressesOf = ({
-  subnets = USUAL_SUBNETS,
+export const linkAddresses = ({
+  subnets = DEFAULT_SUBNETS,
   addresses,
   guestAddresses,
 }: GatewayOptions): Pick<GatewayContext, 'addresses' | 'guestAddresses'> => ({
@@ -30,8 +30,8 @@ export const addressesOf = ({
   guestAddresses: guestAddresses ?? subnets.map(guestIn),
 })
 
-export const limitsOf = ({ limits = {} }: GatewayOptions): GatewayLimits => ({
-  ...LIMITS,
+export const resolveLimits = ({ limits = {} }: GatewayOptions): GatewayLimits => ({
+  ...DEFAULT_LIMITS,
   ...Object.fromEntries(Object.entries(limits).filter(([, value]) => value !== undefined)),
 })
 
@@ -50,8 +50,8 @@ export class Gateway {
     const context: GatewayContext = {
       node,
       options,
-      limits: limitsOf(options),
-      ...addressesOf(options),
+      limits: resolveLimits(options),
+      ...linkAddresses(options),
       decide: flow => this.decider.decide(flow),
       warnOnce(name, text) {
         if (!warned.has(text)) node.events.add('warn', name, text)
@@ -73,7 +73,7 @@ export class Gateway {
     const tcp = new TcpRelay(context)
     parts.set('tcp', tcp)
     const udp = new UdpRelay(context)
-    const ports = new InwardPorts(tcp, udp)
+    const ports = new InboundPorts(tcp, udp)
     parts.set('udp', udp).set('ports', ports)
     this.published = ports.publish(context.options.publish ?? [])
     await Promise.all([...parts.values()].map(part => part.ready))

@@ -15,15 +15,15 @@ const WAIT_MS = 10_000
 const PAUSE_MS = 2
 
 /** Work that yields whenever it has to wait for a guard. */
-export type Waiting<Result> = Generator<void, Result>
+export type ClaimSteps<Result> = Generator<void, Result>
 
 /** Does the work, and blocks the thread during its pauses. */
-export function waitBlocking(work: Waiting<void>): void {
+export function waitBlocking(work: ClaimSteps<void>): void {
   for (const _ of work) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, PAUSE_MS)
 }
 
 /** Does the work, and lets the other nodes of the process run during its pauses. @param check - throws to give up */
-export async function waitInTurns(work: Waiting<void>, check: () => void): Promise<void> {
+export async function waitAsync(work: ClaimSteps<void>, check: () => void): Promise<void> {
   for (const _ of work) {
     await new Promise(resolve => setTimeout(resolve, PAUSE_MS))
     check()
@@ -48,25 +48,25 @@ export function* claim(
   namespace: string,
   name: string,
   adoptFd: AdoptFd,
-): Waiting<GuardClaim | null> {
-  const living = shim.abstractListen(namespace, `putnext/node/${name}`)
-  if (living < 0) return null
+): ClaimSteps<GuardClaim | null> {
+  const liveness = shim.abstractListen(namespace, `putnext/node/${name}`)
+  if (liveness < 0) return null
   let listener = -1
   try {
     listener = yield* takeFromGuard(shim, namespace, `putnext/guard/${name}`, adoptFd)
   } finally {
-    if (listener < 0) shim.fdClose(living)
+    if (listener < 0) shim.fdClose(liveness)
   }
   if (listener < 0) return null
   const release = (): void => {
     shim.fdClose(listener)
-    shim.fdClose(living)
+    shim.fdClose(liveness)
   }
   return { listener, release }
 }
 
 /** @returns the socket, or -errno */
-function* takeFromGuard(shim: Shim, namespace: string, name: string, adoptFd: AdoptFd): Waiting<number> {
+function* takeFromGuard(shim: Shim, namespace: string, name: string, adoptFd: AdoptFd): ClaimSteps<number> {
   const taken = -constants.errno.EADDRINUSE
   let fd = shim.abstractListen(namespace, name)
   if (fd !== taken) return fd

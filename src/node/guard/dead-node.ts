@@ -15,7 +15,7 @@ const PROBES = 64
 const GRACE_MS = 1_000
 
 /** The contents of a dead node's mailbox. */
-export interface NodeRemains {
+export interface DeadNodeState {
   readonly plan: GuardPlan
   readonly connections: readonly GuardedConnection[]
   readonly memoryFd: number
@@ -45,12 +45,16 @@ export class DeadNode {
   private isLeaving = false
   /** True once a restarted node has taken over the devices. That node then returns the borrowed ones. */
   private hasSuccessor = false
-  private isGraceOver = false
+  private hasGraceExpired = false
   private isScheduled = false
   private hasEnded = false
 
   /** Owns the descriptors from now on. @param onEnd - called in a later turn, when all of them are closed */
-  constructor(io: GuardPorts, { plan, connections, memoryFd, descriptors }: NodeRemains, onEnd: () => void) {
+  constructor(
+    io: GuardPorts,
+    { plan, connections, memoryFd, descriptors }: DeadNodeState,
+    onEnd: () => void,
+  ) {
     this.io = io
     this.shim = io.shim
     this.plan = plan
@@ -65,7 +69,7 @@ export class DeadNode {
         io.watch(fd, () => this.poll(link)),
       )
     for (const link of this.ports.keys()) this.read(link)
-    this.claims = descriptors.slice(plan.links.length).map(fd => io.watch(fd, () => this.asked(fd)))
+    this.claims = descriptors.slice(plan.links.length).map(fd => io.watch(fd, () => this.onClaim(fd)))
     const after = (ms: number, step: () => void): NodeJS.Timeout =>
       setTimeout(() => {
         step()
@@ -73,7 +77,7 @@ export class DeadNode {
       }, ms)
     this.timers = [
       ...ROUNDS_MS.map(ms => after(ms, () => this.responder.beginRound())),
-      after(GRACE_MS, () => (this.isGraceOver = true)),
+      after(GRACE_MS, () => (this.hasGraceExpired = true)),
       after(plan.stayMs, () => (this.isLeaving = true)),
     ]
   }
@@ -100,7 +104,7 @@ export class DeadNode {
   /**
    * Hands the plan and all devices to a starting node that claims a device or address. Ignores other users' processes.
    */
-  private asked(listener: number): void {
+  private onClaim(listener: number): void {
     const { shim } = this
     const fd = shim.unixAccept(listener)
     if (fd < 0) return
@@ -159,7 +163,7 @@ export class DeadNode {
       })
       return
     }
-    const isDone = (this.isLeaving || responder.replaced) && (responder.hasResetAll || this.isGraceOver)
+    const isDone = (this.isLeaving || responder.replaced) && (responder.hasResetAll || this.hasGraceExpired)
     if (isDone || this.ports.size === 0) void this.end()
   }
 

@@ -1,20 +1,21 @@
 import { describe, expect, it } from 'vitest'
 import { descendantsOf } from '../../stack/host/process/processes.ts'
-import { missing, shim, titled } from '../../stack/host/testing/requirements.ts'
-import { type GuardSeat, takeSeat } from './guard-processes.ts'
+import { missing, shim, titleWithSkipReason } from '../../stack/host/testing/requirements.ts'
+import { acquireGuardSlot, type GuardSlot } from './guard-processes.ts'
 
 const reason = missing('shim')
 
 /** Far more seats than an inbox has. */
 const SEATS_MAX = 6_000
 
-describe.skipIf(reason !== '')(titled('guard/guard-processes', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('guard/guard-processes', reason), () => {
   it('starts a further guard only when an inbox is full, uses vacant seats again, and ends each with its last node', async () => {
     const others = descendantsOf(process.pid)
     const guards = (): number => descendantsOf(process.pid).filter(pid => !others.includes(pid)).length
     const warnings: Error[] = []
-    const take = (): GuardSeat => takeSeat({ shim: shim!, name: 'n', warn: error => warnings.push(error) })
-    const seats: GuardSeat[] = []
+    const take = (): GuardSlot =>
+      acquireGuardSlot({ shim: shim!, name: 'n', warn: error => warnings.push(error) })
+    const seats: GuardSlot[] = []
     try {
       while (guards() < 2 && seats.length < SEATS_MAX) for (let i = 0; i < 50; i++) seats.push(take())
       expect([guards(), seats.length > 100]).toEqual([2, true])

@@ -8,7 +8,7 @@ import type { Shim } from '../../stack/host/shim.ts'
 import { Mailbox, receiveAll } from './mailbox.ts'
 
 /** A node, as far as its guard process is concerned. */
-export interface Ward {
+export interface GuardClient {
   readonly shim: Shim
   /** Process lists show a guard with the name of its first node. */
   readonly name: string
@@ -16,7 +16,7 @@ export interface Ward {
 }
 
 /** A node's place at a waiting guard. */
-export interface GuardSeat {
+export interface GuardSlot {
   readonly mailbox: Mailbox
   /** Empties the mailbox at once. The last node ends the guard, and the result resolves once that has exited. */
   leave(): Promise<void>
@@ -31,11 +31,11 @@ class SharedGuard {
   private readonly user = process.geteuid!()
   private readonly taken = new Set<Mailbox>()
   /** Empty mailboxes. They are used again, because only the oldest could be taken out of the inbox. */
-  private readonly vacant: Mailbox[] = []
-  private readonly unwarned = new Set<Ward>()
+  private readonly freeMailboxes: Mailbox[] = []
+  private readonly unwarned = new Set<GuardClient>()
   private readonly shell: WaitingGuard
 
-  constructor({ shim, name }: Ward) {
+  constructor({ shim, name }: GuardClient) {
     this.inbox = new Mailbox(shim)
     this.shell = new WaitingGuard(name, this.inbox.receiver, error => {
       for (const ward of this.unwarned) ward.warn(error)
@@ -45,9 +45,9 @@ class SharedGuard {
   }
 
   /** @returns null if the node needs another guard */
-  admit(ward: Ward): GuardSeat | null {
+  admit(ward: GuardClient): GuardSlot | null {
     if (this.user !== process.geteuid!()) return null
-    const mailbox = this.vacant.pop() ?? this.addMailbox(ward.shim)
+    const mailbox = this.freeMailboxes.pop() ?? this.addMailbox(ward.shim)
     if (mailbox === null) return null
     this.taken.add(mailbox)
     this.unwarned.add(ward)
@@ -56,7 +56,7 @@ class SharedGuard {
       mailbox.hold([])
       this.taken.delete(mailbox)
       this.unwarned.delete(ward)
-      this.vacant.push(mailbox)
+      this.freeMailboxes.push(mailbox)
       return this.endIfUnused()
     }
     return { mailbox, leave }
@@ -79,30 +79,30 @@ class SharedGuard {
   private async endIfUnused(): Promise<void> {
     if (this.taken.size > 0) return
     waiting.delete(this)
-    for (const mailbox of [this.inbox, ...this.vacant]) mailbox.close()
-    await this.shell.dismiss()
+    for (const mailbox of [this.inbox, ...this.freeMailboxes]) mailbox.close()
+    await this.shell.stop()
   }
 }
 
 /** Has a guard wait for the death of this process on behalf of a node. @throws StackError */
-export function takeSeat(ward: Ward): GuardSeat {
+export function acquireGuardSlot(ward: GuardClient): GuardSlot {
   for (const guard of waiting) {
-    const seat = guard.admit(ward)
-    if (seat !== null) return seat
+    const slot = guard.admit(ward)
+    if (slot !== null) return slot
   }
   return new SharedGuard(ward).admit(ward)!
 }
 
 /** The inbox of the guard that answers for nodes which were killed while this process lives. */
-let answering: Mailbox | null = null
+let responderInbox: Mailbox | null = null
 
 /**
  * Has a guard answer for a dead node from now on.
  * @param receiver - the receiving end of the node's mailbox; the guard gets a copy
  * @throws StackError
  */
-export function answerFor(ward: Ward, receiver: number): void {
-  if (answering?.offer(receiver)) return
+export function respondFor(ward: GuardClient, receiver: number): void {
+  if (responderInbox?.offer(receiver)) return
   const inbox = new Mailbox(ward.shim)
   try {
     inbox.hold([receiver])
@@ -110,14 +110,14 @@ export function answerFor(ward: Ward, receiver: number): void {
     inbox.close()
     throw error
   }
-  answering = inbox
-  new WaitingGuard(ward.name, inbox.receiver, error => ward.warn(error)).answerNow(isDone => {
-    if (answering === inbox) answering = null
+  responderInbox = inbox
+  new WaitingGuard(ward.name, inbox.receiver, error => ward.warn(error)).runNow(isDone => {
+    if (responderInbox === inbox) responderInbox = null
     // The guard exits with its last node, and another node may have arrived just then.
     const late = receiveAll(ward.shim, inbox.receiver)
     inbox.close()
     try {
-      if (isDone) for (const fd of late) answerFor(ward, fd)
+      if (isDone) for (const fd of late) respondFor(ward, fd)
     } catch (error) {
       ward.warn(error as Error)
     }

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest'
-import { missing, shim, titled } from '../../stack/host/testing/requirements.ts'
+import { missing, shim, titleWithSkipReason } from '../../stack/host/testing/requirements.ts'
 import { Mailbox, receiveAll } from './mailbox.ts'
 
 it.skipIf(missing('shim') !== '')(
-  titled('holds the devices and claims of 250 links', missing('shim')),
+  titleWithSkipReason('holds the devices and claims of 250 links', missing('shim')),
   () => {
     using mailbox = new Mailbox(shim!)
     using other = new Mailbox(shim!)

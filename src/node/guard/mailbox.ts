@@ -12,7 +12,7 @@ const PARK = 'hand a device to the guard'
 /** Node has no name for ETOOMANYREFS. */
 const ADVICE = { 'errno 109': { meaning: 'the parked descriptors of this user exceed "ulimit -Hn"' } }
 
-const USUAL_FIT = 256
+const DEFAULT_BUFFER_FDS = 256
 const [SOL_SOCKET, SO_SNDBUF] = [1, 7]
 /** The kernel reduces it to `net.core.wmem_max`. */
 const LARGE_BUFFER = new Uint8Array(Int32Array.of(1 << 20).buffer)
@@ -53,7 +53,7 @@ export class Mailbox {
       fd = shim.receiveDescriptor(this.receiver)
       if (fd >= 0) shim.fdClose(fd)
     }
-    if (descriptors.length > USUAL_FIT)
+    if (descriptors.length > DEFAULT_BUFFER_FDS)
       (shim as Shim & SocketCalls).socketOption(this.sender, SOL_SOCKET, SO_SNDBUF, LARGE_BUFFER, 1)
     for (const fd of descriptors) orThrow(shim.sendDescriptor(this.sender, fd), PARK, ADVICE)
   }

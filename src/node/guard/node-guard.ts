@@ -24,8 +24,8 @@ import { claimedNames, deviceSetup } from '../links/device-links.ts'
 import type { NodeLink } from '../links/link.ts'
 import { endLoan, forgetLoan, inheritedLoans, loanOf } from '../links/loans.ts'
 import type { Network } from '../network/network.ts'
-import { claim, type GuardClaim, type Waiting, waitBlocking, waitInTurns } from './claims.ts'
-import { answerFor, type GuardSeat, takeSeat, type Ward } from './guard-processes.ts'
+import { type ClaimSteps, claim, type GuardClaim, waitAsync, waitBlocking } from './claims.ts'
+import { acquireGuardSlot, type GuardClient, type GuardSlot, respondFor } from './guard-processes.ts'
 import { Mailbox } from './mailbox.ts'
 import { addressAt, copyState, type GuardPlan, MEMORY_BYTES, type PlannedLink, writePlan } from './plan.ts'
 import { SharedConnections } from './shared-connections.ts'
@@ -48,7 +48,7 @@ interface GuardedNode {
 /** Resources that a node holds once one of its links is guarded. */
 interface Resources {
   readonly memory: SharedMemory
-  readonly seat: GuardSeat
+  readonly slot: GuardSlot
   readonly connections: SharedConnections
   readonly view: () => StackView
 }
@@ -56,7 +56,7 @@ interface Resources {
 /** Guards of this process's nodes. */
 const active = new Set<NodeGuard>()
 function atExit(): void {
-  for (const guard of active) guard.exits()
+  for (const guard of active) guard.onExit()
 }
 
 const deviceOf = ({ stream }: NodeLink): Tun => stream.bottom.state as Tun
@@ -73,7 +73,7 @@ export class NodeGuard {
   /** Devices and claims in the mailbox. */
   private parked: readonly number[] = []
   private pending: NodeJS.Immediate | null = null
-  private isOver = false
+  private isDismissed = false
   private closing: Promise<void> | null = null
 
   constructor(node: GuardedNode, shim: Shim) {
@@ -95,7 +95,7 @@ export class NodeGuard {
     }
     for (const link of links) {
       check()
-      await waitInTurns(this.takeClaims(link), check)
+      await waitAsync(this.takeClaims(link), check)
     }
   }
 
@@ -111,7 +111,7 @@ export class NodeGuard {
     return descriptor
   }
 
-  private *takeClaims(link: LinkConfig): Waiting<void> {
+  private *takeClaims(link: LinkConfig): ClaimSteps<void> {
     const { shim, node, inherited } = this
     if (this.claims.has(link.name)) return
     const { namespace, names } = claimedNames(link, node.config.name)
@@ -172,7 +172,7 @@ export class NodeGuard {
    * one.
    */
   update(lingerMs = this.node.config.guard ?? LINGER_MS): void {
-    if (this.isOver || lingerMs === false || this.node.config.kind === 'switch') return
+    if (this.isDismissed || lingerMs === false || this.node.config.kind === 'switch') return
     // Guard only claimed links, because without a claim the next node could not end the guard.
     const claimed = this.claimedLinks()
     const links = claimed.filter(
@@ -183,13 +183,13 @@ export class NodeGuard {
     const isIdle = links.length + otherLoans.length === 0
     if (this.resources === null && isIdle) return
     try {
-      this.resources ??= this.begin()
+      this.resources ??= this.acquireResources()
       const listeners = [...this.claims.values()].flat().map(({ listener }) => listener)
       this.parkFds(
         this.resources,
         isIdle ? [] : [...links.map(link => deviceOf(link).device.fd), ...listeners],
       )
-      const plan = { ...planOf(links, this.resources.view(), lingerMs), otherLoans }
+      const plan = { ...buildPlan(links, this.resources.view(), lingerMs), otherLoans }
       if (!writePlan(this.resources.memory.bytes, plan))
         throw new Error('the node has too many addresses and routes')
     } catch (error) {
@@ -207,16 +207,16 @@ export class NodeGuard {
     this.node.events.add('warn', 'node.no-guard', text)
   }
 
-  private ward(): Ward {
+  private client(): GuardClient {
     return { shim: this.shim, name: this.node.config.name, warn: error => this.warn(error) }
   }
 
-  private begin(): Resources {
+  private acquireResources(): Resources {
     const { shim, node } = this
     const memory = makeSharedMemory(shim, MEMORY_BYTES)
-    let seat: GuardSeat
+    let seat: GuardSlot
     try {
-      seat = takeSeat(this.ward())
+      seat = acquireGuardSlot(this.client())
     } catch (error) {
       shim.fdClose(memory.fd)
       throw error
@@ -226,10 +226,10 @@ export class NodeGuard {
     // First, because it decides whether this process or the guard returns the borrowed devices.
     if (active.size === 0) process.prependListener('exit', atExit)
     active.add(this)
-    return { memory, seat, connections, view }
+    return { memory, slot: seat, connections, view }
   }
 
-  private parkFds({ seat, memory }: Resources, descriptors: readonly number[]): void {
+  private parkFds({ slot: seat, memory }: Resources, descriptors: readonly number[]): void {
     if (String(descriptors) === String(this.parked)) return
     this.parked = descriptors
     seat.mailbox.hold(descriptors.length === 0 ? [] : [memory.fd, ...descriptors])
@@ -260,7 +260,7 @@ export class NodeGuard {
     } finally {
       shim.fdClose(copy.fd)
     }
-    answerFor(this.ward(), mailbox.receiver)
+    respondFor(this.client(), mailbox.receiver)
     this.leaveLoans()
   }
 
@@ -269,7 +269,7 @@ export class NodeGuard {
   }
 
   /** Handles a program that exits without closing the node. The guard resets open connections and then exits. */
-  exits(): void {
+  onExit(): void {
     if (this.resources?.connections.size === 0 && !this.node.processors) void this.dismiss()
     else this.update(0)
     if (this.isActive) this.leaveLoans()
@@ -277,13 +277,13 @@ export class NodeGuard {
 
   private async dismiss(): Promise<void> {
     const { resources, shim } = this
-    this.isOver = true
+    this.isDismissed = true
     this.resources = null
     if (resources === null) return
     active.delete(this)
     if (active.size === 0) process.off('exit', atExit)
     shim.fdClose(resources.memory.fd)
-    await resources.seat.leave()
+    await resources.slot.leave()
   }
 
   /**
@@ -300,7 +300,7 @@ export class NodeGuard {
   }
 }
 
-function planOf(
+function buildPlan(
   links: readonly NodeLink[],
   { addresses, routes, macs }: StackView,
   lingerMs: number,

@@ -30,7 +30,7 @@ export const readV4 = (bytes: Buffer, at: number): Address => MAPPED | BigInt(by
 export const readV6 = (bytes: Buffer, at: number): Address =>
   (bytes.readBigUInt64BE(at) << 64n) | bytes.readBigUInt64BE(at + 8)
 
-const bytesOf = (address: Address): Buffer =>
+const addressBytes = (address: Address): Buffer =>
   Buffer.from(
     address
       .toString(16)
@@ -58,21 +58,27 @@ export function readIp(bytes: Buffer): IpPacket | null {
     const [start, end] = [4 * (bytes[0]! & 15), bytes.readUInt16BE(2)]
     if (start < 20 || end < start || end > bytes.length || (bytes.readUInt16BE(6) & 0x1fff) !== 0) return null
     const ends = { source: readV4(bytes, 12), destination: readV4(bytes, 16) }
-    const whole = bytes.subarray(0, end)
-    return { ...ends, protocol: bytes[9]!, hopLimit: bytes[8]!, payload: whole.subarray(start), whole }
+    const packet = bytes.subarray(0, end)
+    return {
+      ...ends,
+      protocol: bytes[9]!,
+      hopLimit: bytes[8]!,
+      payload: packet.subarray(start),
+      whole: packet,
+    }
   }
   if (version !== 6 || bytes.length < 40 + bytes.readUInt16BE(4)) return null
   const ends = { source: readV6(bytes, 8), destination: readV6(bytes, 24) }
   if (isV4(ends.source) || isV4(ends.destination)) return null
-  const whole = bytes.subarray(0, 40 + bytes.readUInt16BE(4))
-  return { ...ends, protocol: bytes[6]!, hopLimit: bytes[7]!, payload: whole.subarray(40), whole }
+  const packet = bytes.subarray(0, 40 + bytes.readUInt16BE(4))
+  return { ...ends, protocol: bytes[6]!, hopLimit: bytes[7]!, payload: packet.subarray(40), whole: packet }
 }
 
 const checksum = (bytes: Buffer, sum = 0): number => ~sumBytes(bytes, 0, bytes.length, sum) & 0xffff
 
 /** Puts the IP header in front of a TCP segment or an ICMP message, and fills in the checksums. */
 function ipPacket(from: Address, to: Address, protocol: number, payload: Buffer, hopLimit = 64): Buffer {
-  const ends = Buffer.concat([bytesOf(from), bytesOf(to)])
+  const ends = Buffer.concat([addressBytes(from), addressBytes(to)])
   const pseudo =
     protocol === IPPROTO_ICMP ? 0 : sumBytes(ends, 0, ends.length, fold(protocol + payload.length))
   payload.writeUInt16BE(checksum(payload, pseudo), protocol === IPPROTO_TCP ? 16 : 2)
@@ -130,7 +136,7 @@ export interface Station {
 export const ARP_KIND = '000108000604'
 
 function arpFrame(operation: number, from: Station, to: Station): Buffer {
-  const station = ({ mac, address }: Station): string => mac + bytesOf(address).toString('hex')
+  const station = ({ mac, address }: Station): string => mac + addressBytes(address).toString('hex')
   const target = operation === ARP_REQUEST ? { ...to, mac: '000000000000' } : to
   const message = Buffer.from(`${ARP_KIND}000${operation}${station(from)}${station(target)}`, 'hex')
   return ethernetFrame(from.mac, to.mac, message, ETHERTYPE_ARP)
@@ -141,7 +147,7 @@ function ndpFrame(type: number, target: Address, from: Station, to: Station): Bu
   // §4.4).
   const [flags, option] = type === NDP_SOLICITATION ? [0, '0101'] : [0x60, '0201']
   const header = Buffer.from([type, 0, 0, 0, flags, 0, 0, 0])
-  const message = Buffer.concat([header, bytesOf(target), Buffer.from(option + from.mac, 'hex')])
+  const message = Buffer.concat([header, addressBytes(target), Buffer.from(option + from.mac, 'hex')])
   return ethernetFrame(from.mac, to.mac, ipPacket(from.address, to.address, IPPROTO_ICMPV6, message, 255))
 }
 

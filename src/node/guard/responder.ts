@@ -86,7 +86,7 @@ export class Responder {
   /** Connections that may still be open at the peer. */
   private readonly open = new Map<string, Peer>()
   /** The open connections whose peer has not answered a SYN. */
-  private readonly silent = new Set<Peer>()
+  private readonly unanswered = new Set<Peer>()
   /**
    * Links on which the node was used as a router. Neighbours there must detect that it is dead and pick another router.
    */
@@ -110,13 +110,13 @@ export class Responder {
       if (!hop) continue
       const peer = { ...connection, hop, probed: false }
       this.open.set(keyOf(local, remote, ports), peer)
-      this.silent.add(peer)
+      this.unanswered.add(peer)
     }
   }
 
   /** Whether a valid reset has been sent to every peer. It may still have been lost. */
   get hasResetAll(): boolean {
-    return this.silent.size === 0
+    return this.unanswered.size === 0
   }
 
   private hopTo({ remote, zone }: GuardedConnection): Hop | null {
@@ -152,7 +152,7 @@ export class Responder {
     for (const peer of this.due.splice(-count)) {
       const { hop, local, remote, ports } = peer
       if (hop.mac === null) {
-        if (hop.waiting.push(peer) === 1) this.askFor(hop, local)
+        if (hop.waiting.push(peer) === 1) this.solicitNeighbour(hop, local)
         continue
       }
       peer.probed = true
@@ -165,7 +165,7 @@ export class Responder {
     this.errorsLeft = ERRORS_MAX
   }
 
-  private askFor({ link, address }: Hop, local: Address): void {
+  private solicitNeighbour({ link, address }: Hop, local: Address): void {
     // Never ask from a shared address: the request would steal that address back from its new owner.
     const usable = this.plan.addresses.filter(own => !own.shared && isV4(own.address) === isV4(address))
     const from = (usable.find(own => own.link === link) ?? usable.find(own => own.address === local))?.address
@@ -247,8 +247,8 @@ export class Responder {
     if (peer !== undefined) {
       // Count the peer as answered only after our SYN or on its own RST: an earlier segment may carry an outdated
       // acknowledgment number, so our reset may be ignored.
-      if (peer.probed || (flags & RST) !== 0) this.silent.delete(peer)
-      if ((flags & (RST | SYN)) !== 0 && !this.silent.has(peer)) this.open.delete(key)
+      if (peer.probed || (flags & RST) !== 0) this.unanswered.delete(peer)
+      if ((flags & (RST | SYN)) !== 0 && !this.unanswered.has(peer)) this.open.delete(key)
     }
     if ((flags & RST) !== 0 || (peer === undefined && !refuses)) return
     const length = payload.length - 4 * (payload[12]! >> 4) + (flags & FIN) + ((flags & SYN) >> 1)
@@ -257,7 +257,7 @@ export class Responder {
         ? { ports, seq: payload.readInt32BE(8), ack: 0, flags: RST }
         : { ports, seq: 0, ack: payload.readInt32BE(4) + length, flags: RST | ACK }
     // With direct return, the segment came through a balancer, which the reply must bypass.
-    const way = peer?.hop.mac ? peer.hop : { link, mac: from }
-    this.sendIp(way.link, way.mac!, tcpPacket(destination, source, reset))
+    const nextHop = peer?.hop.mac ? peer.hop : { link, mac: from }
+    this.sendIp(nextHop.link, nextHop.mac!, tcpPacket(destination, source, reset))
   }
 }

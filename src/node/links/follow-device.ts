@@ -33,7 +33,7 @@ export function followDevice(
   const { index } = control.get(device.name)
   let follower: DeviceFollower
   const endWatch = watchLink(host.shim, { namespace, index, arenaId: host.arenaId }, link =>
-    follower.reported(link),
+    follower.onReport(link),
   )
   try {
     // Read the state after the watch has begun, so that no change is missed.
@@ -59,16 +59,16 @@ class DeviceFollower {
     this.namespace = namespace
     this.config = config
     this.last = link
-    this.tun.beginWith(this.stateOf(link))
+    this.tun.initState(this.stateOf(link))
   }
 
   /** @param reported - null if the interface has left the namespace, or if reports were lost */
-  reported(reported: KernelLink | null): void {
+  onReport(reported: KernelLink | null): void {
     // Events of wireless extensions are reports without an MTU.
     if (this.tun.gone || reported?.mtu === 0) return
     const link = reported ?? this.lookUp()
     if (link === null) return
-    if (link === undefined) return this.left()
+    if (link === undefined) return this.onLeft()
     const { last, config } = this
     this.last = link
     this.hasLeft = false
@@ -77,11 +77,11 @@ class DeviceFollower {
     const isBack = !last.up || (last.mtu < IPV6_MTU_MIN && link.mtu >= IPV6_MTU_MIN)
     if (link.up && (isBack || reported === null)) this.restore(link, isBack)
     this.tun.follow(this.stateOf(link))
-    if (link.up && !link.noCarrier && (!last.up || last.noCarrier)) this.askAgain()
+    if (link.up && !link.noCarrier && (!last.up || last.noCarrier)) this.relearn()
   }
 
   /** `ignoreDown` hides the outage from all modules, but what a link has learned may belong to another network now. */
-  private askAgain(): void {
+  private relearn(): void {
     const { config, stream, tun } = this
     if (config.driver !== 'ethernet' || !config.ignoreDown || !(config.dhcp || config.slaac)) return
     const ether = stream.instances().find(({ queue }) => queue.info.name === 'ether')
@@ -108,7 +108,7 @@ class DeviceFollower {
     return { name, down, isUsable, mtu: Math.min(mtu, mtuLimit(config)), deviceMtu: mtu }
   }
 
-  private left(): void {
+  private onLeft(): void {
     const { tun, config } = this
     if (config.driver === 'ethernet' || typeof tun.host.shim.tunName(tun.device.fd) === 'number')
       return tun.removed()

@@ -115,7 +115,7 @@ export function addAddressesAndRoutes(
 ): boolean {
   let wasMissing = false
   const present = kernel.addresses.length === 0 ? [] : control.addresses(device)
-  for (const address of prefixesOf(kernel.addresses).map(prefix => formatPrefix(prefix))) {
+  for (const address of parsePrefixes(kernel.addresses).map(prefix => formatPrefix(prefix))) {
     if (present.includes(address)) continue
     unless('ERR_ALREADY', () => {
       withAdvice(control, `address add ${address} dev ${device}`, () => control.addAddress(device, address))
@@ -136,11 +136,11 @@ export function addAddressesAndRoutes(
 }
 
 function hasRoute(control: LinkControl, device: string, to: string, via: string | undefined): boolean {
-  const plain = (text: string): string =>
-    prefixesOf([text])
+  const canonical = (text: string): string =>
+    parsePrefixes([text])
       .map(prefix => formatPrefix(network(prefix)))
       .join()
-  const hopOf = (text = ''): string => {
+  const canonicalHop = (text = ''): string => {
     const hop = parseAddress(text)
     return hop === null || isUnspecified(hop) ? '' : formatAddress(hop)
   }
@@ -151,8 +151,8 @@ function hasRoute(control: LinkControl, device: string, to: string, via: string 
         route.isMain &&
         route.origin !== 'connected' &&
         route.device === device &&
-        plain(route.to) === plain(to) &&
-        hopOf(route.via) === hopOf(via),
+        canonical(route.to) === canonical(to) &&
+        canonicalHop(route.via) === canonicalHop(via),
     )
 }
 
@@ -175,16 +175,16 @@ function joinBridge(control: LinkControl, device: string, bridge: string): void 
  * @returns a sentence for each affected address of the node
  */
 export function takenAddresses(control: LinkControl, device: string, config: DeviceLinkConfig): string[] {
-  const own = prefixesOf(config.kernel.addresses)
+  const own = parsePrefixes(config.kernel.addresses)
   if (own.length === 0) return []
   const { index } = control.get(device)
   const others = control.allAddresses().filter(({ link }) => link !== index)
-  return prefixesOf(config.addresses).flatMap(({ address }) => {
-    const ours = own.find(prefix => prefixContains(prefix, address))
-    if (ours === undefined) return []
+  return parsePrefixes(config.addresses).flatMap(({ address }) => {
+    const ownPrefix = own.find(prefix => prefixContains(prefix, address))
+    if (ownPrefix === undefined) return []
     const conflict = others.find(({ prefix: text }) => {
       const prefix = parsePrefix(text)
-      return prefix !== null && prefix.length >= ours.length && prefixContains(prefix, address)
+      return prefix !== null && prefix.length >= ownPrefix.length && prefixContains(prefix, address)
     })
     if (conflict === undefined) return []
     const name = control.list().find(link => link.index === conflict.link)?.name ?? 'another interface'
@@ -194,6 +194,6 @@ export function takenAddresses(control: LinkControl, device: string, config: Dev
   })
 }
 
-function prefixesOf(texts: readonly string[]): Prefix[] {
+function parsePrefixes(texts: readonly string[]): Prefix[] {
   return texts.flatMap(text => parsePrefix(text) ?? [])
 }

@@ -30,14 +30,15 @@ type KernelRoute = DeviceLinkConfig['kernel']['routes'][number]
  * persistent device may have more
  * @returns one line for each mistake, which begins with its key
  */
-export function kernelSideMistakes({ links }: NodeConfig, judgesNextHops = false): string[] {
+export function kernelSideErrors({ links }: NodeConfig, judgesNextHops = false): string[] {
   const found: string[] = []
   /** The device of each route, by its namespace and prefix. Null for a subnet, which no route may repeat. */
   const taken = new Map<string, string | null>()
   for (const [i, link] of links.entries()) {
     if (link.driver !== 'tun' && link.driver !== 'tap') continue
     const { device = link.name, kernel, netns } = link
-    const reportError = (key: string, why: string): void => void found.push(`links[${i}].${key}: ${why}`)
+    const reportError = (key: string, reason: string): void =>
+      void found.push(`links[${i}].${key}: ${reason}`)
     const keyOf = (prefix: Prefix): string => `${netns} ${formatPrefix(network(prefix))}`
     if (RESERVED_NAMES.includes(device))
       reportError('device', `the kernel keeps the name ${device} for itself`)
@@ -57,11 +58,11 @@ export function kernelSideMistakes({ links }: NodeConfig, judgesNextHops = false
       const to = parsePrefix(prefixOf(route.to, route.via))
       if (to === null) continue
       const owner = taken.get(keyOf(to))
-      const why =
+      const reason =
         owner !== undefined && owner !== device
           ? `the kernel has a route to ${route.to} already`
           : (destinationFault(to, link) ?? nextHopFault(route, link, judgesNextHops ? near : []))
-      if (why !== null) reportError(`kernel.routes[${j}]`, why)
+      if (reason !== null) reportError(`kernel.routes[${j}]`, reason)
       taken.set(keyOf(to), device)
       if (route.via === undefined && near.length > 0) near.push(to)
     }

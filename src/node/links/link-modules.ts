@@ -1,7 +1,7 @@
 /** Changes the modules and the neighbours of an open link. Instances that both lists have keep their state. */
 
 import { isDeepStrictEqual } from 'node:util'
-import { forgetFailed, isStopper, undoInsert } from '../../stack/checks/failed-instances.ts'
+import { clearFailedInstances, isStopper, undoInsert } from '../../stack/checks/failed-instances.ts'
 import { Ether } from '../../stack/inet/ether/ether.ts'
 import { readNeighbours } from '../../stack/inet/ether/options.ts'
 import { pushable } from '../../stack/module/outbound.ts'
@@ -59,7 +59,7 @@ export function changeModules(stream: Stream, before: Pushes, after: Pushes): vo
   }
   for (const queue of stale) stream.remove(queue)
   const lists = (pushes: Pushes, { info }: AnyQueue): boolean => pushes.some(one => one.module === info.name)
-  forgetFailed(stream, read => lists(before, read) && !lists(after, read))
+  clearFailedInstances(stream, read => lists(before, read) && !lists(after, read))
 }
 
 /** Finds the instance of each push between `start` and "ether" or the driver. One that threw has none, or a stopper. */

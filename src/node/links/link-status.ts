@@ -8,7 +8,7 @@ import { driverName } from '../config/network.ts'
 import { upperOf } from '../config/own-link.ts'
 import { type InterfacesView, liveAddresses } from '../network/live-addresses.ts'
 import { cutWires, downReason, isUnplugged } from './carrier.ts'
-import { dhcpOf } from './given-addresses.ts'
+import { dhcpOf } from './dynamic-addresses.ts'
 import { isWireguard, linksAbove, type NodeLink } from './link.ts'
 
 /** The state of one link in the status of a node. */
@@ -70,7 +70,7 @@ const hasHandshake = ({ stream: { bottom } }: NodeLink): boolean =>
 
 type LearnedStatus = Pick<LinkStatus, 'mtu4' | 'mtu6' | 'dhcp'>
 
-function learnedOf({ config, stream }: NodeLink, { interfaces }: InterfacesView): LearnedStatus {
+function learnedStatus({ config, stream }: NodeLink, { interfaces }: InterfacesView): LearnedStatus {
   const { mtu4, mtu6 } = (interfaces.find(({ name }) => name === config.name) ?? {}) as LearnedStatus
   const dhcp = dhcpOf(stream)?.state
   return { ...(mtu4 && { mtu4 }), ...(mtu6 && { mtu6 }), ...(dhcp && { dhcp }) }
@@ -95,7 +95,7 @@ export function linkStatus(
     modules: stream.modules,
     state: state === 'up' ? (down ?? state) : state,
     ...(mtu !== undefined && { mtu }),
-    ...learnedOf(link, network),
+    ...learnedStatus(link, network),
     joined: isJoined(),
     ...(isWireguard(config) && { hasHandshake: hasHandshake(link) }),
     ...(lacksCarrier(link, network) && { state: 'no carrier' }),

@@ -25,7 +25,7 @@ export interface NodeLink {
 export const always = (): boolean => true
 
 /** Dependencies for opening links. */
-export interface LinkSurroundings {
+export interface LinkContext {
   readonly loop: NodeLoop
   /** The folder to which paths in the configuration are relative. */
   readonly directory: string
@@ -44,7 +44,7 @@ export interface LinkSurroundings {
 export const isWireguard = (link: LinkConfig): link is WireguardLinkConfig => link.driver === 'wireguard'
 
 /** The open links whose drivers use this lower link. */
-export const linksAbove = (name: string, links: LinkSurroundings['links']): NodeLink[] =>
+export const linksAbove = (name: string, links: LinkContext['links']): NodeLink[] =>
   [...(links?.values() ?? [])].filter(({ config }) => config.driver === 'own' && config.lower.includes(name))
 
 /** Pushes "ether" right above the driver, so that all other modules see IP packets. */

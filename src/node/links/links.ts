@@ -16,8 +16,8 @@ import type { WireguardLinkConfig } from '../config/schema.ts'
 import type { NodeLoop } from '../loop/loop.ts'
 import type { Network } from '../network/network.ts'
 import { openDeviceLink, openEthernetLink, openPreparedLink } from './device-links.ts'
-import { keepLease } from './given-addresses.ts'
-import { always, ETHER, isWireguard, type LinkSurroundings, type NodeLink, pushEther } from './link.ts'
+import { keepLease } from './dynamic-addresses.ts'
+import { always, ETHER, isWireguard, type LinkContext, type NodeLink, pushEther } from './link.ts'
 
 let wireguard: typeof import('./wireguard-link.ts') | null = null
 
@@ -93,17 +93,17 @@ export function withKernelAbove(network: Network, link: NodeLink, { shim, machin
  * Opens a link and pushes its modules. Cleans up on failure.
  * @throws StackError from the device, the kernel or a module, with the link's name added
  */
-export function openLink(config: LinkConfig, surroundings: LinkSurroundings): NodeLink {
+export function openLink(config: LinkConfig, context: LinkContext): NodeLink {
   try {
     const upper = upperOf(config)
     // Like the port of a switch, a lower link has no "ether", and receives the frames for all addresses.
-    const node = upper === undefined ? surroundings.node : { ...surroundings.node, kind: 'switch' as const }
-    const link = openDriver(config, { ...surroundings, node })
+    const node = upper === undefined ? context.node : { ...context.node, kind: 'switch' as const }
+    const link = openDriver(config, { ...context, node })
     try {
       pushModules(link.stream, config.modules)
-      if ('dhcp' in config && config.leaseFile !== undefined && !surroundings.loop.machine.isDryRun)
-        keepLease(link.stream, resolve(surroundings.directory, config.leaseFile), surroundings.loop.runtime)
-      return upper === undefined ? link : loadedOwnLinks().asLowerLink(link, upper, surroundings)
+      if ('dhcp' in config && config.leaseFile !== undefined && !context.loop.machine.isDryRun)
+        keepLease(link.stream, resolve(context.directory, config.leaseFile), context.loop.runtime)
+      return upper === undefined ? link : loadedOwnLinks().asLowerLink(link, upper, context)
     } catch (error) {
       link.close()
       throw error
@@ -133,19 +133,19 @@ function pushModules(stream: Stream, modules: LinkConfig['modules']): void {
     stream.insert(pushable(module), options, stream.find(ETHER), onFault)
 }
 
-function openDriver(config: LinkConfig, surroundings: LinkSurroundings): NodeLink {
-  if (config.driver === 'own') return loadedOwnLinks().openOwnLink(config, surroundings)
-  if (surroundings.loop.machine.isDryRun && config.driver !== 'wire') return openStandIn(config, surroundings)
+function openDriver(config: LinkConfig, context: LinkContext): NodeLink {
+  if (config.driver === 'own') return loadedOwnLinks().openOwnLink(config, context)
+  if (context.loop.machine.isDryRun && config.driver !== 'wire') return openDummyLink(config, context)
   switch (config.driver) {
     case 'wire':
-      return openWireLink(config, surroundings)
+      return openWireLink(config, context)
     case 'ethernet':
-      return openEthernetLink(config, surroundings)
+      return openEthernetLink(config, context)
     case 'wireguard':
-      return openWireguardLink(config, surroundings)
+      return openWireguardLink(config, context)
     default:
-      if (config.driver === 'tap' && config.prepared === true) return openPreparedLink(config, surroundings)
-      return openDeviceLink(config, surroundings)
+      if (config.driver === 'tap' && config.prepared === true) return openPreparedLink(config, context)
+      return openDeviceLink(config, context)
   }
 }
 
@@ -155,9 +155,9 @@ export function withContext(where: string, error: unknown): StackError {
     const text = error instanceof Error ? error.message : String(error)
     return new StackError('ERR_MODULE_FAULT', `${where}: ${text}`, { cause: error })
   }
-  const ours = error.code === 'ERR_BAD_ARGUMENT' || error.code === 'ERR_BAD_ADDRESS'
+  const isConfigError = error.code === 'ERR_BAD_ARGUMENT' || error.code === 'ERR_BAD_ADDRESS'
   const hint = error.hint === undefined ? {} : { hint: error.hint }
-  return new StackError(ours ? 'ERR_BAD_CONFIG' : error.code, `${where}: ${error.message}`, {
+  return new StackError(isConfigError ? 'ERR_BAD_CONFIG' : error.code, `${where}: ${error.message}`, {
     cause: error,
     ...hint,
   })
@@ -175,7 +175,7 @@ export class LinkError extends StackError {
 }
 
 /** Whether a node forwards traffic from outside this process. */
-export const servesOthers = ({ forwarding, kind, links }: NodeConfig): boolean =>
+export const forwardsExternalTraffic = ({ forwarding, kind, links }: NodeConfig): boolean =>
   (forwarding || kind === 'switch') &&
   links.some(link => (link.driver === 'own' ? link.lower.length === 0 : link.driver !== 'wire'))
 
@@ -187,7 +187,7 @@ function wireMac({ name, wire }: WireLinkConfig, node: string): string {
 
 function openWireLink(
   config: WireLinkConfig,
-  { loop: { runtime }, wires, node }: LinkSurroundings,
+  { loop: { runtime }, wires, node }: LinkContext,
   driver = 'wire',
 ): NodeLink {
   const end: DriverInfo = wires.take(config.wire, { mtu: config.mtu, frames: config.ethernet })
@@ -209,19 +209,17 @@ function openWireLink(
 }
 
 /** A wire that leads nowhere, with the settings and the autopush modules of a device or tunnel. */
-function openStandIn(config: LinkConfig, surroundings: LinkSurroundings): NodeLink {
-  const tunnel = isWireguard(config)
-    ? wireguard!.readTunnel(config, surroundings.loop, surroundings.directory)
-    : null
+function openDummyLink(config: LinkConfig, context: LinkContext): NodeLink {
+  const tunnel = isWireguard(config) ? wireguard!.readTunnel(config, context.loop, context.directory) : null
   const wire = { ...config, wire: `/${config.name}`, ethernet: hasFrames(config), mtu: config.mtu ?? MTU_MAX }
   return {
-    ...openWireLink(wire as WireLinkConfig, surroundings, config.driver),
+    ...openWireLink(wire as WireLinkConfig, context, config.driver),
     config,
     ...(tunnel && { imported: tunnel.imported }),
   }
 }
 
-function openWireguardLink(config: WireguardLinkConfig, { loop, directory }: LinkSurroundings): NodeLink {
+function openWireguardLink(config: WireguardLinkConfig, { loop, directory }: LinkContext): NodeLink {
   if (wireguard === null)
     throw new StackError('ERR_NOT_SUPPORTED', 'the driver wireguard is not loaded', {
       hint: 'list a link of this driver in the configuration that the node starts with',

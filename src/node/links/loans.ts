@@ -29,7 +29,7 @@ function atExit(): void {
   }
 }
 
-export function keepLoan(stream: Stream, loan: DeviceLoan): void {
+export function registerLoan(stream: Stream, loan: DeviceLoan): void {
   if (open.size === 0) cancelAtExit = onProcessExit(atExit)
   open.set(stream, loan)
 }

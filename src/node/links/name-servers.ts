@@ -16,8 +16,8 @@ export function nameServersOf({ dns }: NodeConfig, links: Iterable<NodeLink>): N
         .instances()
         .flatMap(({ queue: { state } }) => (state instanceof Ether ? [state.nameServers()] : [])),
   )
-  const all = (what: keyof NameServers, most: number): readonly string[] =>
-    dns[what] ?? [...new Set(reported.flatMap(each => each[what]))].slice(0, most)
+  const all = (key: keyof NameServers, most: number): readonly string[] =>
+    dns[key] ?? [...new Set(reported.flatMap(each => each[key]))].slice(0, most)
   return { servers: all('servers', SERVERS_MAX), search: all('search', SEARCH_MAX) }
 }
 

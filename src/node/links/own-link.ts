@@ -6,7 +6,7 @@
 import { formatMac, macOfName } from '../../stack/base/address/mac.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { thrownMessage } from '../../stack/base/user-code.ts'
-import { recordFailure, reportCloseFault, traceOf } from '../../stack/checks/code-failure.ts'
+import { formatTrace, recordFailure, reportCloseFault } from '../../stack/checks/code-failure.ts'
 import { framedStreams, type HostedDriver, hostedDrivers } from '../../stack/checks/hosted-driver.ts'
 import { errorLocators, locationOfError } from '../../stack/checks/open-error.ts'
 import { setDriver } from '../../stack/checks/replace.ts'
@@ -21,7 +21,7 @@ import { tunnelPaths } from '../../stack/transport/tunnels.ts'
 import { hasFrames } from '../config/network.ts'
 import type { OwnLinkConfig } from '../config/schema.ts'
 import { checkClaim, checkDriverFits, claimOf, findDriver, type LowerClaim } from '../modules/own-driver.ts'
-import { always, ETHER, type LinkSurroundings, linksAbove, type NodeLink, pushEther } from './link.ts'
+import { always, ETHER, type LinkContext, linksAbove, type NodeLink, pushEther } from './link.ts'
 import { stoppedDriver } from './stopped-driver.ts'
 import { isTrunk, TrunkPort } from './trunk.ts'
 
@@ -112,8 +112,8 @@ class OwnLink implements HostedDriver {
       this.linkAll()
     } catch (cause) {
       this.info = former
-      const place = errorLocators.get(info)?.(cause)
-      const text = `${thrownMessage(cause)} (opening the driver ${info.name}${place ? `, at ${place}` : ''})`
+      const location = errorLocators.get(info)?.(cause)
+      const text = `${thrownMessage(cause)} (opening the driver ${info.name}${location ? `, at ${location}` : ''})`
       const known = cause instanceof StackError ? cause : undefined
       throw new StackError(known?.code ?? 'ERR_MODULE_FAULT', text, {
         cause,
@@ -168,11 +168,11 @@ class OwnLink implements HostedDriver {
   private fail(error: unknown): void {
     const { runtime, name } = this.stream
     const module = this.info.name
-    const [reason, place] = [thrownMessage(error), locationOfError(this.info, error)]
+    const [reason, location] = [thrownMessage(error), locationOfError(this.info, error)]
     recordFailure(
       runtime,
-      { kind: 'driver', module, stream: name, reason, place, source: this },
-      `${name}/${module} threw, so ${name} is down: ${traceOf(error)}`,
+      { kind: 'driver', module, stream: name, reason, place: location, source: this },
+      `${name}/${module} threw, so ${name} is down: ${formatTrace(error)}`,
     )
     this.stop(reason)
   }
@@ -218,33 +218,33 @@ class OwnLink implements HostedDriver {
 }
 
 /** Refuses a driver that ignores the link's `mtu` or `ethernet`. */
-function checkAnswer(stream: Stream, { mtu, ethernet, module }: OwnLinkConfig): void {
-  let answer = null as LinkInfo | null
+function checkLinkInfo(stream: Stream, { mtu, ethernet, module }: OwnLinkConfig): void {
+  let reply = null as LinkInfo | null
   stream.onControl = mp => {
-    answer = readLinkInfo(mp) ?? answer
+    reply = readLinkInfo(mp) ?? reply
     freemsg(mp)
   }
   const query = makeLinkQuery(stream.runtime.arena)
   if (query !== null) putnext(stream.top.other, query)
   stream.onControl = null
   if (hostedDrivers.get(stream)!.hasFailed) return
-  if (answer === null) {
+  if (reply === null) {
     const text = `${stream.name} is down until the driver ${module} answers the link query (CTL_LINK_QUERY)`
     return stream.runtime.event('warn', 'link.no-answer', text)
   }
   const refuse = (text: string): never => {
     throw new StackError('ERR_BAD_CONFIG', `the driver ${module} ${text}`)
   }
-  if (((answer.capabilities & LINK_FRAMES) !== 0) !== ethernet)
+  if (((reply.capabilities & LINK_FRAMES) !== 0) !== ethernet)
     refuse(ethernet ? 'carries IP packets: remove "ethernet"' : 'carries frames: add "ethernet: true"')
   // Modules from `autopush` may have lowered the MTU.
-  if (mtu !== undefined && (answer.mtu > mtu || (answer.mtu < mtu && stream.modules.length === 0)))
-    refuse(`has an MTU of ${answer.mtu}, not ${mtu}: change or remove "mtu"`)
+  if (mtu !== undefined && (reply.mtu > mtu || (reply.mtu < mtu && stream.modules.length === 0)))
+    refuse(`has an MTU of ${reply.mtu}, not ${mtu}: change or remove "mtu"`)
 }
 
 export const settleTunnels = (runtime: Runtime): void => tunnelPaths.get(runtime)?.settle()
 
-export function openOwnLink(config: OwnLinkConfig, { loop, node, links }: LinkSurroundings): NodeLink {
+export function openOwnLink(config: OwnLinkConfig, { loop, node, links }: LinkContext): NodeLink {
   const { runtime, machine } = loop
   const { name } = config
   const info = findDriver(runtime.registry, config, runtime)
@@ -261,7 +261,7 @@ export function openOwnLink(config: OwnLinkConfig, { loop, node, links }: LinkSu
     // In a dry run, only a multiplexor or a tunnel opens: any other driver would open its device.
     if (!machine.isDryRun || lower.length > 0 || info.isTunnel) {
       own.start(info)
-      checkAnswer(stream, config)
+      checkLinkInfo(stream, config)
     }
     if (config.ethernet && node.kind === 'host') {
       const { high, low } = macOfName(JSON.stringify([node.name, name, config.addresses]))
@@ -275,7 +275,7 @@ export function openOwnLink(config: OwnLinkConfig, { loop, node, links }: LinkSu
 }
 
 /** Makes an open link follow the links that use it. Each may close and open again while the others stay. */
-export function asLowerLink(link: NodeLink, upper: string, { links }: LinkSurroundings): NodeLink {
+export function asLowerLink(link: NodeLink, upper: string, { links }: LinkContext): NodeLink {
   const { stream, config, imported } = link
   const refuse = (text: string): never => {
     throw new StackError('ERR_BAD_CONFIG', `IP does not see a lower link of ${upper}: ${text}`)

@@ -31,7 +31,7 @@ function asListed({ to, via, link, metric = 0, type }: RouteConfig): { slot: str
 }
 
 /** Those of `routes` that the table lacks, unless a user has put a route with the same prefix and metric there. */
-function lacking(node: RoutedNode, routes: readonly RouteConfig[]): RouteConfig[] {
+function missingRoutes(node: RoutedNode, routes: readonly RouteConfig[]): RouteConfig[] {
   if (routes.length === 0) return []
   const own = node.config.routes.flatMap(route => asListed(route) ?? [])
   const configured = new Set(own.map(({ slot, hop }) => `${slot} ${hop}`))
@@ -53,7 +53,7 @@ export function replaceRoutes(node: RoutedNode, routes: RouteConfig[]): void {
   const [remove, add] = [without(node.config.routes, routes), without(routes, node.config.routes)]
   node.config = { ...node.config, routes }
   for (const route of remove) unless('ERR_NOT_FOUND', () => node.network.removeRoute({ metric: 0, ...route }))
-  for (const route of lacking(node, add)) unless('ERR_ALREADY', () => node.addRoute(route))
+  for (const route of missingRoutes(node, add)) unless('ERR_ALREADY', () => node.addRoute(route))
 }
 
 /** A look at the table would open all deferred links. So does any change of it, and until then it is as configured. */
@@ -62,7 +62,8 @@ const isUntouched = ({ runtime }: RoutedNode): boolean => runtime.deferred !== n
 /** Adds the configured routes that the table lacks. @throws StackError */
 export function restoreRoutes(node: RoutedNode): void {
   if (isUntouched(node)) return
-  for (const route of lacking(node, node.config.routes)) unless('ERR_ALREADY', () => node.addRoute(route))
+  for (const route of missingRoutes(node, node.config.routes))
+    unless('ERR_ALREADY', () => node.addRoute(route))
 }
 
 /** Compares the table with the routes that it should have. */
@@ -70,6 +71,8 @@ export function compareStackRoutes(
   node: RoutedNode,
   wanted: readonly RouteConfig[] = node.config.routes,
 ): Record<'missing' | 'surplus', RouteConfig[]> {
-  const missing = isUntouched(node) ? [] : lacking(node, wanted).filter(route => asListed(route) !== null)
+  const missing = isUntouched(node)
+    ? []
+    : missingRoutes(node, wanted).filter(route => asListed(route) !== null)
   return { missing, surplus: without(node.config.routes, wanted) }
 }

@@ -1,6 +1,6 @@
 /** Stands in for a user's driver that has failed, or is not open yet. Its link is down, and all packets are dropped. */
 
-import { ASKED, declareCounters, plainCounters } from '../../stack/base/counter-classes.ts'
+import { declareCounters, plainCounters, REQUESTED } from '../../stack/base/counter-classes.ts'
 import { MTU_DEFAULT } from '../../stack/base/wire.ts'
 import { driverControl } from '../../stack/driver/driver-control.ts'
 import { builtIn } from '../../stack/streams/built-in.ts'
@@ -12,7 +12,7 @@ import type { AnyDriver, AnyQueue, LowerInfo } from '../../stack/streams/module.
 import { putnext } from '../../stack/streams/putnext.ts'
 
 const COUNTERS = declareCounters({
-  'dropped-module-fault': ASKED,
+  'dropped-module-fault': REQUESTED,
 })
 
 /**

@@ -35,11 +35,11 @@ export function takeOver(node: ChangingNode, config: NodeConfig, reopen: readonl
     if (!routes.some(one => isDeepStrictEqual(one, route)))
       // The route may already have been removed with its link.
       unless('ERR_NOT_FOUND', () => node.network.removeRoute(route))
-  const stay = new Set(links.map(({ name }) => name).filter(name => !reopen.includes(name)))
+  const unchanged = new Set(links.map(({ name }) => name).filter(name => !reopen.includes(name)))
   // A link opens in another way, once it has become a lower link or has ceased to be one.
   for (const link of links)
-    if (isLower(link) !== isLower(node.links.get(link.name)?.config ?? link)) stay.delete(link.name)
-  for (const name of [...node.links.keys()]) if (!stay.has(name)) node.removeLink(name)
+    if (isLower(link) !== isLower(node.links.get(link.name)?.config ?? link)) unchanged.delete(link.name)
+  for (const name of [...node.links.keys()]) if (!unchanged.has(name)) node.removeLink(name)
   for (const link of links) if (!node.links.has(link.name)) node.addLink(link)
   for (const route of routes) unless('ERR_ALREADY', () => node.addRoute(route))
   node.config = { ...node.config, links, routes, hosts, ...(from && { from }) }

@@ -4,7 +4,7 @@ import { StackError } from '../../stack/base/errors.ts'
 import type { AnyDriver } from '../../stack/streams/module.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
 import type { OwnLinkConfig } from '../config/schema.ts'
-import type { LinkSurroundings, NodeLink } from './link.ts'
+import type { LinkContext, NodeLink } from './link.ts'
 import { openOwnLink } from './own-link.ts'
 
 /** The options of the code on two nodes. */
@@ -36,12 +36,12 @@ export function addressOption(options: unknown, key: 'local' | 'remote'): string
 
 /** An end's IPv4 and IPv6 address. One that its `local` or its peer's `remote` names replaces the usual one. */
 export function addressesOfEnd(
-  usual: readonly [string, string],
+  defaults: readonly [string, string],
   own: unknown,
   peer: unknown,
 ): [string, string] {
   const named = addressOption(own, 'local') ?? addressOption(peer, 'remote')
-  return named === null ? [...usual] : named.includes(':') ? [usual[0], named] : [named, usual[1]]
+  return named === null ? [...defaults] : named.includes(':') ? [defaults[0], named] : [named, defaults[1]]
 }
 
 export interface TrialLink {
@@ -55,6 +55,6 @@ export interface TrialLink {
 export function openTrialLink(runtime: Runtime, info: AnyDriver, link: TrialLink): NodeLink {
   if (!runtime.registry.has(info.name)) runtime.registry.register(info)
   const config = { ...link, driver: 'own', module: info.name, lower: [], modules: [] }
-  const surroundings = { loop: { runtime, machine: {} }, node: { kind: 'host', name: 'trial' } }
-  return openOwnLink(config as unknown as OwnLinkConfig, surroundings as LinkSurroundings)
+  const context = { loop: { runtime, machine: {} }, node: { kind: 'host', name: 'trial' } }
+  return openOwnLink(config as unknown as OwnLinkConfig, context as LinkContext)
 }

@@ -40,7 +40,7 @@ const PORT_COUNTERS = declareCounters({
 })
 
 /** Each port's own backlog, in bytes, so that a busy link cannot crowd out the others. */
-const MARKS = { hiwat: 64 * 1024, lowat: 16 * 1024 }
+const WATERMARKS = { hiwat: 64 * 1024, lowat: 16 * 1024 }
 
 /** The ports of the links with one driver. */
 interface PortGroup {
@@ -62,7 +62,7 @@ class Trunk {
   hasBacklog = false
   private groups: PortGroup[] = []
   /** Index of the port that sends next. */
-  private turn = 0
+  private nextPort = 0
 
   constructor(lower: Stream) {
     this.lower = lower
@@ -108,15 +108,15 @@ class Trunk {
     const { ports, write } = this
     for (let idle = 0; idle < ports.length;) {
       if (!canputnext(write)) return
-      this.turn = (this.turn + 1) % ports.length
-      const mp = getq(ports[this.turn]!.stream.bottom.other)
+      this.nextPort = (this.nextPort + 1) % ports.length
+      const mp = getq(ports[this.nextPort]!.stream.bottom.other)
       idle = mp === null ? idle + 1 : 0
       if (mp !== null) putnext(write, mp)
     }
     this.hasBacklog = false
   }
 
-  ask(): void {
+  queryLinkInfo(): void {
     const query = makeLinkQuery(this.lower.runtime.arena)
     if (query !== null) putnext(this.write, query)
   }
@@ -223,12 +223,12 @@ function lowerPut(q: Queue<Trunk>, mp: Mblk): void {
   freemsg(mp)
   if (info !== null) trunk.report(info)
   // After an error the link may still work, because a module that fails is removed.
-  else if (type === M_ERROR) trunk.ask()
+  else if (type === M_ERROR) trunk.queryLinkInfo()
   else if (type === M_HANGUP) trunk.report({ ...(trunk.info ?? UNKNOWN), up: false })
 }
 
 const trunkDriver: DriverInfo<Trunk | TrunkPort> = builtIn({
-  ...MARKS,
+  ...WATERMARKS,
   driver: true,
   name: 'trunk',
   streamKind: () => 'control',
@@ -240,11 +240,11 @@ const trunkDriver: DriverInfo<Trunk | TrunkPort> = builtIn({
   describe: state =>
     state instanceof Trunk ? { links: state.ports.map(({ claim }) => claim.link) } : { key: state.claim.key },
   lower: {
-    ...MARKS,
+    ...WATERMARKS,
     read: { put: lowerPut },
     write: { put: putnext, service: (q: Queue<Trunk>) => q.state.sendBacklog() },
     link: upper => upper.state,
     unlink() {},
-    changed: (q: Queue<Trunk>) => q.state.ask(),
+    changed: (q: Queue<Trunk>) => q.state.queryLinkInfo(),
   },
 })

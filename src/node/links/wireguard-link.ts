@@ -20,7 +20,7 @@ import type { NodeLoop } from '../loop/loop.ts'
 
 const OTHERS_MAY_READ = 0o004
 /** Texts that `node run` has read, by path, until their links take them. A pipe cannot be read twice. */
-const readAlready = new Map<string, string>()
+const preloadedTexts = new Map<string, string>()
 
 export interface ImportedSettings {
   readonly addresses: readonly string[]
@@ -39,7 +39,7 @@ export function readLinkConf(
   directory: string,
 ): WireguardConf {
   const file = resolve(directory, link.file)
-  const text = readAlready.get(file) ?? readTextFile(file)
+  const text = preloadedTexts.get(file) ?? readTextFile(file)
   const conf = parseConf(text, link.file, {
     addressFault: prefix => addressFault(prefix, false, true),
     readKeyFile(path) {
@@ -53,7 +53,7 @@ export function readLinkConf(
   conf.mtu = link.mtu ?? conf.mtu
   if ((conf.mtu ?? IPV6_MTU_MIN) < IPV6_MTU_MIN && conf.addresses.some(({ address }) => address.family === 6))
     refuse(`an IPv6 Address needs an MTU of ${IPV6_MTU_MIN} or more`, 'raise the MTU, or remove that address')
-  const routes = routesOf(conf).length
+  const routes = allowedIpRoutes(conf).length
   if (routes >= ROUTES_MAX)
     refuse(
       `AllowedIPs needs ${routes} routes, and a node has room for ${ROUTES_MAX}`,
@@ -67,7 +67,7 @@ export function readLinkConf(
 }
 
 /** As wg-quick(8) does, routes each allowed prefix that is not part of a subnet of the link. */
-function routesOf({ makesRoutes, peers, addresses }: WireguardConf): Prefix[] {
+function allowedIpRoutes({ makesRoutes, peers, addresses }: WireguardConf): Prefix[] {
   const isOnLink = ({ address, length }: Prefix): boolean =>
     addresses.some(own => own.length <= length && prefixContains(own, address))
   return makesRoutes ? peers.flatMap(({ allowedIps }) => allowedIps).filter(prefix => !isOnLink(prefix)) : []
@@ -95,11 +95,11 @@ export function openTunnel(
 
 export function readTunnel(config: WireguardLinkConfig, { runtime }: NodeLoop, directory: string) {
   const conf = readLinkConf(config, directory)
-  readAlready.delete(resolve(directory, config.file))
+  preloadedTexts.delete(resolve(directory, config.file))
   for (const text of conf.warnings) runtime.event('warn', 'wireguard.conf', text)
   const imported: ImportedSettings = {
     addresses: conf.addresses.map(formatPrefix),
-    routes: routesOf(conf).map(formatPrefix),
+    routes: allowedIpRoutes(conf).map(formatPrefix),
     dns: { servers: conf.servers, search: conf.search },
   }
   return { conf, imported }
@@ -110,7 +110,7 @@ export function readTunnel(config: WireguardLinkConfig, { runtime }: NodeLoop, d
  * @param text - the file's content, if the caller has read it
  */
 export function nodeOfConf(file: string, text?: string): NodeConfigInput {
-  if (text !== undefined) readAlready.set(resolve(file), text)
+  if (text !== undefined) preloadedTexts.set(resolve(file), text)
   const isPipe = /^\/(?:dev\/(?:stdin$|fd\/)|proc\/)/.test(file)
   const stem = isPipe ? '' : basename(file).replace(/\.conf$/i, '')
   const named = (most: number): string =>

@@ -71,12 +71,12 @@ export class Wires {
   }
 
   private makeEnds(name: string, options: WireOptions): AnyDriver[] {
-    const far = this.plugged.get(name)
-    if (far === undefined) return [...this.make(options, name)]
+    const plugged = this.plugged.get(name)
+    if (plugged === undefined) return [...this.make(options, name)]
     const { mtu, frames } = options
     if (frames === true)
       throw new StackError('ERR_BAD_CONFIG', `the Duplex on the wire ${name} carries IP packets, not frames`)
-    return [makeDuplexDriver(far.duplex, { ...far.options, ...(mtu === undefined ? {} : { mtu }) })]
+    return [makeDuplexDriver(plugged.duplex, { ...plugged.options, ...(mtu === undefined ? {} : { mtu }) })]
   }
 
   protected make(options: WireOptions, _name = ''): readonly AnyDriver[] {

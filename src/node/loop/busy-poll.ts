@@ -25,7 +25,7 @@ export class BusyPoll {
   /** The node's devices. With several, {@link poll} does nothing: it would keep the others waiting. */
   readonly devices: Queue<Tun>[] = []
   /** Pollers for other sources of input. Each returns true if it found input and has enabled its queue. */
-  readonly others = new Set<() => boolean>()
+  readonly extraPollers = new Set<() => boolean>()
   /** Time in which {@link poll} found nothing, in µs. */
   polledUs = 0
   private readonly spinUs: number
@@ -45,21 +45,21 @@ export class BusyPoll {
     const q = WR(this.devices[0]!)
     const tun = q.state
     const { scheduler, timers, recent } = q.stream.runtime
-    if (this.others.size === 0 && tun.pause.begin()) this.pause(q)
+    if (this.extraPollers.size === 0 && tun.pause.begin()) this.pause(q)
     let end = recent[0]! + this.spinUs
     if (!timers.idle) end = Math.min(end, timers.pollAt()!)
     do {
       const before = recent[0]!
       qenable(q)
       scheduler.run()
-      if (this.othersHaveInput()) return true
+      if (this.pollExtra()) return true
       if (tun.active) {
-        this.earn()
+        this.addCredit()
         return true
       }
       this.polledUs += recent[0]! - before
     } while (recent[0]! < end && !tun.gone)
-    this.lose()
+    this.deductCredit()
     return false
   }
 
@@ -88,8 +88,8 @@ export class BusyPoll {
   /** Counts the watch, if there was one, as a success or a failure. @param now - when the next input came, in µs */
   endWatch(now: number): void {
     if (this.watchUntil === 0) return
-    if (now < this.watchUntil) this.earn()
-    else this.lose()
+    if (now < this.watchUntil) this.addCredit()
+    else this.deductCredit()
     this.watchUntil = 0
   }
 
@@ -107,18 +107,18 @@ export class BusyPoll {
     return false
   }
 
-  private earn(): void {
+  private addCredit(): void {
     if (this.credit < CREDIT_MAX) this.credit++
   }
 
-  private lose(): void {
+  private deductCredit(): void {
     this.credit = this.credit < CREDIT_LOSS ? -POLLS_SKIPPED : this.credit - CREDIT_LOSS
   }
 
-  private othersHaveInput(): boolean {
+  private pollExtra(): boolean {
     // Even an iterator over an empty set is an allocation.
-    if (this.others.size === 0) return false
-    for (const poll of this.others) if (poll()) return true
+    if (this.extraPollers.size === 0) return false
+    for (const poll of this.extraPollers) if (poll()) return true
     return false
   }
 }

@@ -18,19 +18,19 @@ export type DropCounter = () => number
 export class DeviceDrops {
   readonly tun: Tun
   private readonly stream: Stream
-  private readonly place: string
+  private readonly location: string
   private readonly counter: DropCounter
   private dropped = 0
   /** The packets that had been read when the kernel was last asked. */
   private received = 0
 
-  constructor(stream: Stream, place: string, counter: DropCounter) {
+  constructor(stream: Stream, location: string, counter: DropCounter) {
     this.stream = stream
     this.tun = stream.driverState as Tun
-    this.place = place
+    this.location = location
     this.counter = counter
     // A persistent device has a history.
-    this.take()
+    this.readNewDrops()
   }
 
   /** True if the queue can have been full since the last {@link check}. */
@@ -40,12 +40,12 @@ export class DeviceDrops {
 
   /** @param isExcused - the user has paused the node, which explains the drops */
   check(isExcused: boolean): void {
-    const count = this.take()
+    const count = this.readNewDrops()
     if (count <= 0 || isExcused) return
-    this.stream.runtime.drops.at(LIMITS, this.place).full += count
+    this.stream.runtime.drops.at(LIMITS, this.location).full += count
   }
 
-  private take(): number {
+  private readNewDrops(): number {
     const { tun, dropped } = this
     this.received = tun.counters['rx-packets']
     tun.wait.mayHaveDropped = false

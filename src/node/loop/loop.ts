@@ -26,7 +26,7 @@ import { CheckedRuntime } from '../../stack/checks/runtime.ts'
 import { bypassModule } from '../../stack/driver/bypass.ts'
 import { shimMemory } from '../../stack/driver/shim-memory.ts'
 import { type DeviceKind, tunDriver, watchDevice } from '../../stack/driver/tun.ts'
-import { grantedCpus } from '../../stack/host/process/granted.ts'
+import { availableCpus } from '../../stack/host/process/resource-limits.ts'
 import { sharedFiles } from '../../stack/host/shared-memory.ts'
 import type { Shim } from '../../stack/host/shim.ts'
 import { Deadline } from '../../stack/machine/deadline.ts'
@@ -116,7 +116,7 @@ export class NodeLoop {
    */
   private scheduled = false
   /** Another immediate must follow the pending one, which may run a whole pass before those of a later write. */
-  private scheduledAgain = false
+  private needsReschedule = false
   /** Passes of the event loop that output still waits for the rest of its answer. */
   private lingers = 0
   /** Time until which a tick may start a turn, in µs. */
@@ -128,19 +128,19 @@ export class NodeLoop {
     const arena = options.arena ?? new Arena()
     const machine: Machine = options.machine ?? new HostMachine(options.shim)
     const { shim } = machine
-    const life = options.life ?? machine.beginLife()
+    const incarnation = options.life ?? machine.beginLife()
     this.machine = machine
     this.shim = shim
     this.holds = new ProgramHold(null, machine.keepsProgram)
     // Polling would keep the other nodes of a shared process waiting.
-    const maySpin = grantedCpus() > 1 && machine.nodesInProcess === undefined
+    const maySpin = availableCpus() > 1 && machine.nodesInProcess === undefined
     this.busyPoll = new BusyPoll(options.spinUs ?? (maySpin ? SPIN_US : 0))
-    this.pollers = this.busyPoll.others
+    this.pollers = this.busyPoll.extraPollers
     this.runtime = new CheckedRuntime({
       arena,
       clock: machine.clock,
-      random: options.random ?? life.random,
-      identity: life.identity,
+      random: options.random ?? incarnation.random,
+      identity: incarnation.identity,
       wallMs: () => machine.wallMs(),
       processorUsage: machine.processorUsage,
       wake: () => this.wake(),
@@ -186,7 +186,7 @@ export class NodeLoop {
       },
       close: q => {
         if (devices.includes(q)) devices.splice(devices.indexOf(q), 1)
-        this.paceWatch?.forget(q.state)
+        this.paceWatch?.unwatchDrops(q.state)
         info.close(q)
       },
     })
@@ -296,7 +296,7 @@ export class NodeLoop {
     this.state = 'due'
     // After a directly delivered event, the event loop runs all immediates before it looks at the devices again.
     if (scheduler.event === null) this.schedule()
-    this.machine.soon(tickOf, this)
+    this.machine.soon(runTick, this)
   }
 
   /** Runs a turn after the pending microtasks. For the event loop only. @internal */
@@ -306,17 +306,17 @@ export class NodeLoop {
   }
 
   private schedule(): void {
-    this.scheduledAgain = this.scheduled
+    this.needsReschedule = this.scheduled
     if (this.scheduled) return
     this.scheduled = true
-    this.machine.nextTurn(turnCameOf, this)
+    this.machine.nextTurn(runImmediate, this)
   }
 
   /** Called by the immediate that {@link schedule} sets. For the event loop only. @internal */
-  turnCame(): void {
+  onImmediate(): void {
     this.scheduled = false
     if (this.lingers > 0 && --this.lingers > 0) return this.schedule()
-    if (this.scheduledAgain) this.schedule()
+    if (this.needsReschedule) this.schedule()
     this.run()
   }
 
@@ -345,5 +345,5 @@ export class NodeLoop {
   }
 }
 
-const tickOf = (loop: NodeLoop): void => loop.tick()
-const turnCameOf = (loop: NodeLoop): void => loop.turnCame()
+const runTick = (loop: NodeLoop): void => loop.tick()
+const runImmediate = (loop: NodeLoop): void => loop.onImmediate()

@@ -18,19 +18,19 @@ function startWatch({ runtime, machine, paceWatch }: NodeLoop, sinceMs: number):
   const isExcused = (ms: number): boolean => pace!.excuses(clock.now() - ms * 1_000, clock.now())
   // A thread may get all its packets from the others.
   const matters = (): boolean => Boolean(siblings) || paceWatch!.packets() !== packets
-  const place = siblings ? `thread ${siblings.index}` : process
-  return new StallWatch({ place, deviations, isExcused, matters }, sinceMs)
+  const location = siblings ? `thread ${siblings.index}` : process
+  return new StallWatch({ place: location, deviations, isExcused, matters }, sinceMs)
 }
 
 /** Does nothing in virtual time. */
 export function watchStalls(loop: NodeLoop, { sinceMs, forMs }: StallRequest): void {
   if (loop.paceWatch === null) return
   const known = watched.get(loop)
-  const goesOn = known?.watch.sinceMs === sinceMs
-  if (!goesOn && forMs === 0) return
+  const isContinued = known?.watch.sinceMs === sinceMs
+  if (!isContinued && forMs === 0) return
   clearTimeout(known?.end)
-  if (!goesOn) known?.watch.close()
-  const watch = goesOn ? known.watch : startWatch(loop, sinceMs)
+  if (!isContinued) known?.watch.close()
+  const watch = isContinued ? known.watch : startWatch(loop, sinceMs)
   watched.set(loop, { watch, end: setTimeout(() => watch.stop(), forMs).unref() })
   if (forMs === 0) watch.stop()
 }

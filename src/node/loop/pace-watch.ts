@@ -18,7 +18,7 @@ const CHECK_US = 200_000
 /** A stall shows only in a timer that is overdue. So one runs at this interval, for this long after a link's packet. */
 const [PULSE_US, PULSING_US] = [25_000, 2_000_000]
 /** Interval of that timer between packets, for a process that only runs links. */
-const IDLE_PULSE_US = 200_000
+const IDLE_HEARTBEAT_US = 200_000
 /** Time between two runs below which the loop has not slept, in µs. */
 const AWAKE_US = 100
 /** Lateness of a timer that counts as a stall, and the time for which it explains waiting input, in µs. */
@@ -35,15 +35,15 @@ export class PaceWatch {
   private readonly pace: Pace
   private readonly devices: readonly Queue<Tun>[]
   private readonly drops = new Map<Tun, DeviceDrops>()
-  private readonly pulse = new Timer(now => this.beat(now))
-  private pulsesUntil = 0
-  private pulsesAlways = false
+  private readonly heartbeat = new Timer(now => this.onHeartbeat(now))
+  private heartbeatUntil = 0
+  private hasConstantHeartbeat = false
   /** The time at which the last run should have begun. */
   private dueAt = 0
   private readonly stall = { from: 0, until: 0 }
   private checkedAt: number
   /** The traffic at the last check. */
-  private readonly seen = { linkPackets: 0, packets: 0, bytes: 0 }
+  private readonly lastTraffic = { linkPackets: 0, packets: 0, bytes: 0 }
 
   /** @param devices - the open devices, which the loop keeps up to date */
   constructor(runtime: Runtime, pace: Pace, devices: readonly Queue<Tun>[], readTimes: () => ThreadTimes) {
@@ -78,14 +78,14 @@ export class PaceWatch {
     return this.loading
   }
 
-  /** Reports a device's drops under the name `place`, until it closes. */
-  watchDrops(stream: Stream, place: string, counter: DropCounter): void {
-    const drops = new DeviceDrops(stream, place, counter)
+  /** Reports a device's drops under the name `location`, until it closes. */
+  watchDrops(stream: Stream, location: string, counter: DropCounter): void {
+    const drops = new DeviceDrops(stream, location, counter)
     this.drops.set(drops.tun, drops)
   }
 
   /** Call it before a device closes. */
-  forget(tun: Tun): void {
+  unwatchDrops(tun: Tun): void {
     const drops = this.drops.get(tun)
     if (drops?.hasReceived) drops.check(this.pace.excuses(this.checkedAt, this.runtime.clock.now()))
     this.drops.delete(tun)
@@ -100,9 +100,9 @@ export class PaceWatch {
   }
 
   /** Notices even a stall that begins while no link has traffic. */
-  pulseAlways(): void {
-    this.pulsesAlways = true
-    this.beat(this.runtime.clock.now())
+  enableConstantHeartbeat(): void {
+    this.hasConstantHeartbeat = true
+    this.onHeartbeat(this.runtime.clock.now())
   }
 
   /** Call it when a run of the stack begins. @param lastUs - the time that the previous run saw last */
@@ -124,13 +124,13 @@ export class PaceWatch {
     if (now - this.checkedAt >= CHECK_US) this.check(now)
   }
 
-  private beat(now: Instant): void {
-    const us = now < this.pulsesUntil ? PULSE_US : this.pulsesAlways ? IDLE_PULSE_US : 0
-    if (us > 0) this.runtime.timers.arm(this.pulse, instant(now + us))
+  private onHeartbeat(now: Instant): void {
+    const us = now < this.heartbeatUntil ? PULSE_US : this.hasConstantHeartbeat ? IDLE_HEARTBEAT_US : 0
+    if (us > 0) this.runtime.timers.arm(this.heartbeat, instant(now + us))
   }
 
   private check(now: number): void {
-    const { seen, pace } = this
+    const { lastTraffic: seen, pace } = this
     const us = now - this.checkedAt
     const isExcused = pace.excuses(this.checkedAt, now)
     this.checkedAt = now
@@ -144,8 +144,8 @@ export class PaceWatch {
       bytes += state.counters['rx-bytes'] + state.counters['tx-bytes']
     }
     if (linkPackets > seen.linkPackets && this.devices.length > 0) {
-      this.pulsesUntil = now + PULSING_US
-      this.beat(instant(now))
+      this.heartbeatUntil = now + PULSING_US
+      this.onHeartbeat(instant(now))
     }
     const moved = linkPackets - seen.linkPackets + (this.board === null ? 0 : packets - seen.packets)
     if (moved >= LOAD_PACKETS) void this.loadRateWatch()

@@ -4,19 +4,19 @@ import type { Runtime } from '../../stack/streams/runtime.ts'
 import { LoadBoard } from './load-board.ts'
 import {
   between,
+  bottleneckLink,
   isFull,
   isHeavy,
   isSaturated,
   type LinkLoad,
-  narrowest,
-  SHORT_US_MIN,
+  SHORTFALL_US_MIN,
   type ThreadTimes,
 } from './saturation.ts'
 
 /** Traffic up to this multiple of the rates of the full links may be limited by those. */
 const EXPLAINED_FACTOR = 2
 
-const rateText = (bits: number): string =>
+const formatRate = (bits: number): string =>
   bits >= 1e9 ? `${Number((bits / 1e9).toFixed(1))} Gbit/s` : `${Math.round(bits / 1e6)} Mbit/s`
 
 export class RateWatch {
@@ -28,8 +28,8 @@ export class RateWatch {
   private readonly counted = new WeakMap<PacedLink, LinkLoad>()
   /** Null unless the last period had heavy traffic. */
   private times: ThreadTimes | null = null
-  private shortUs = 0
-  private shortBytes = 0
+  private shortfallUs = 0
+  private shortfallBytes = 0
   private reportedUs = 0
 
   /** @param readTimes - returns the thread's times since its start */
@@ -46,10 +46,10 @@ export class RateWatch {
     const ownFullBits = full.reduce((sum, { rate }) => sum + rate, 0)
     if (ownFullBits > 0) board?.post('full', ownFullBits)
     const mayBeShort = links.filter(one => !full.includes(one))
-    const postedBits = narrowest(mayBeShort, us) ? Number(board?.read('full', runtime.wallMs()) ?? 0) : 0
+    const postedBits = bottleneckLink(mayBeShort, us) ? Number(board?.read('full', runtime.wallMs()) ?? 0) : 0
     // A full link explains only as much traffic as it could be holding back.
     const explainedBytes = (EXPLAINED_FACTOR * Math.max(ownFullBits, postedBits || 0) * us) / 8e6
-    const link = narrowest(
+    const link = bottleneckLink(
       mayBeShort.filter(({ bytes }) => bytes > explainedBytes),
       us,
     )
@@ -61,34 +61,34 @@ export class RateWatch {
     // A process that only forwards delays or drops datagrams when it is saturated. Only TCP slows down without a trace.
     const slowsDown = isOwnFault && (!this.onlyForwards || links.some(one => one.tcpSamples > 0))
     if (slowsDown) board?.post('saturated')
-    if (link === undefined) return this.forget(us)
+    if (link === undefined) return this.decayShortfall(us)
     const culprit = board?.read('saturated', runtime.wallMs()) ?? (slowsDown ? 'the process' : null)
-    if (culprit === null) return this.forget(us / 2)
-    this.shortUs += us
-    this.shortBytes += link.bytes
-    if (this.shortUs >= SHORT_US_MIN) this.report(link, culprit)
+    if (culprit === null) return this.decayShortfall(us / 2)
+    this.shortfallUs += us
+    this.shortfallBytes += link.bytes
+    if (this.shortfallUs >= SHORTFALL_US_MIN) this.report(link, culprit)
   }
 
   /** Lets a period without a shortfall cancel one with it. */
-  private forget(us: number): void {
-    const leftUs = Math.max(0, Math.min(this.shortUs, SHORT_US_MIN) - us)
-    this.shortBytes = leftUs && (this.shortBytes * leftUs) / this.shortUs
+  private decayShortfall(us: number): void {
+    const leftUs = Math.max(0, Math.min(this.shortfallUs, SHORTFALL_US_MIN) - us)
+    this.shortfallBytes = leftUs && (this.shortfallBytes * leftUs) / this.shortfallUs
     this.reportedUs = Math.min(this.reportedUs, leftUs)
-    this.shortUs = leftUs
+    this.shortfallUs = leftUs
   }
 
   private report({ place, rate }: LinkLoad, culprit: string): void {
-    const rates = `${rateText((this.shortBytes * 8e6) / this.shortUs)} of ${rateText(rate)}`
+    const rates = `${formatRate((this.shortfallBytes * 8e6) / this.shortfallUs)} of ${formatRate(rate)}`
     this.runtime.deviations.note({
       kind: 'cpu',
       place,
-      count: Math.round((this.shortUs - this.reportedUs) / 1_000),
+      count: Math.round((this.shortfallUs - this.reportedUs) / 1_000),
       unit: 'millisecond',
       text: `at ${rates}, because ${culprit} had no CPU time left and did not keep up`,
       remedy:
         'lower the rates of the links, stop other work on the machine, or simulate the lab in virtual time',
     })
-    this.reportedUs = this.shortUs
+    this.reportedUs = this.shortfallUs
   }
 
   private loadOf(link: PacedLink): LinkLoad {

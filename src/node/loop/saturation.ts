@@ -4,7 +4,7 @@ import type { PacedLink } from '../../stack/streams/health/pace.ts'
 /** Share of the time in which a saturated thread works or waits for a CPU. */
 const SATURATED_SHARE = 0.85
 /** Time for which a shortage must last before it is reported, in µs. Slow start and compiling take less. */
-export const SHORT_US_MIN = 900_000
+export const SHORTFALL_US_MIN = 900_000
 /** Share of its rate from which a link counts as full. */
 const FULL_SHARE = 0.9
 /** Traffic that can saturate a thread: packets or bytes in a second. */
@@ -40,7 +40,7 @@ export const isFull = (link: LinkLoad, us: number): boolean =>
   link.rate > 0 && link.bytes * 8e6 >= FULL_SHARE * link.rate * us
 
 /** The link that comes nearest to its rate among those with heavy traffic; it would be the bottleneck. */
-export function narrowest(links: readonly LinkLoad[], us: number): LinkLoad | undefined {
+export function bottleneckLink(links: readonly LinkLoad[], us: number): LinkLoad | undefined {
   const heavy = links.filter(({ rate, packets, bytes }) => rate > 0 && isHeavy(packets, bytes, us))
   return heavy.sort((a, b) => b.bytes / b.rate - a.bytes / a.rate)[0]
 }

@@ -15,14 +15,14 @@ const watches = new Set<(lateMs: number) => void>()
 let timer: NodeJS.Timeout | undefined
 let [dueMs, workedMs] = [0, 0]
 /** Until then the latest measurement may turn out to be a short one, so an idle thread looks often too. */
-let briskUntilMs = 0
+let fastPollUntilMs = 0
 
 const activeMs = (): number => performance.eventLoopUtilization().active
 
 function poll(): void {
   clearTimeout(timer)
   const nowMs = performance.now()
-  const ms = nowMs >= briskUntilMs && activeMs() - workedMs < WORK_MS ? IDLE_MS : BUSY_MS
+  const ms = nowMs >= fastPollUntilMs && activeMs() - workedMs < WORK_MS ? IDLE_MS : BUSY_MS
   for (const notify of watches) notify(Math.max(0, nowMs - dueMs))
   dueMs = nowMs + ms
   if (watches.size > 0) timer = setTimeout(poll, ms).unref()
@@ -52,18 +52,18 @@ export class StallWatch {
   constructor(thread: WatchedThread, sinceMs: number) {
     this.thread = thread
     this.sinceMs = sinceMs
-    briskUntilMs = this.startMs + STALL_MS / STALL_SHARE
+    fastPollUntilMs = this.startMs + STALL_MS / STALL_SHARE
     poll()
-    watches.add(this.take)
+    watches.add(this.onSample)
     poll()
     thread.deviations.probes.add(this.probe)
   }
 
   /** Ends the watch. Its findings stay in the verdict. Idempotent. */
   stop(): void {
-    if (!watches.has(this.take)) return
+    if (!watches.has(this.onSample)) return
     poll()
-    watches.delete(this.take)
+    watches.delete(this.onSample)
     const toleratedMs = Math.max(SHORT_STALL_MS, STALL_SHARE * (performance.now() - this.startMs))
     if (this.longestMs < STALL_MS && this.longestMs >= toleratedMs) this.pending++
     this.report()
@@ -76,7 +76,7 @@ export class StallWatch {
     this.thread.deviations.probes.delete(this.probe)
   }
 
-  private readonly take = (lateMs: number): void => {
+  private readonly onSample = (lateMs: number): void => {
     if (this.thread.isExcused?.(lateMs)) return
     const ms = Math.round(lateMs)
     this.longestMs = Math.max(this.longestMs, ms)
@@ -85,7 +85,7 @@ export class StallWatch {
   }
 
   private readonly probe: VerdictProbe = () => {
-    if (watches.has(this.take)) {
+    if (watches.has(this.onSample)) {
       // After a stall, a request may come before the timer.
       if (performance.now() > dueMs) poll()
       this.report()

@@ -10,15 +10,15 @@ import { parseImpairOptions } from '../../stack/module/impair/impair-options.ts'
 import { OUTBOUND } from '../../stack/module/outbound.ts'
 import { type PushSpec, Registry } from '../../stack/streams/registry.ts'
 import {
-  congestionNamed,
-  controlOf,
   controlTable,
+  findCongestion,
+  findControl,
   needsEcn,
   optionsProblem,
 } from '../../stack/transport/congestion/controls.ts'
 import { isProtocol, needsOneProcessor } from '../../stack/transport/custom.ts'
 import type { SigningConfig } from '../base/code-source.ts'
-import type { Contradiction } from '../config/meaning.ts'
+import type { SemanticError } from '../config/semantic-checks.ts'
 import type { Features } from '../features.ts'
 import { registerBuiltinModules } from './builtin-modules.ts'
 import { loadModuleFile, trialCode } from './module-loader.ts'
@@ -26,7 +26,7 @@ import { nameModules, nameOfModule } from './module-names.ts'
 import { checkClaim, claimOf, type DriverUse, findDriver, type LowerClaim } from './own-driver.ts'
 
 /** Modules that the stack and the loop of a running node register. */
-const OF_RUNNING_NODE = ['ether', 'bypass']
+const RUNTIME_MODULES = ['ether', 'bypass']
 
 /**
  * @param files - the node's `modules`
@@ -84,10 +84,10 @@ export async function checkModules(
     }
   }
   const toName = Object.entries(pushes).map(
-    ([place, specs]) =>
+    ([location, specs]) =>
       [
-        place,
-        specs.filter(({ module }) => module !== OUTBOUND && !OF_RUNNING_NODE.includes(module)),
+        location,
+        specs.filter(({ module }) => module !== OUTBOUND && !RUNTIME_MODULES.includes(module)),
       ] as const,
   )
   const named = await nameModules(
@@ -97,11 +97,11 @@ export async function checkModules(
   for (const { module, options } of Object.values(pushes).flat())
     if (module === 'impair') checkQueues(parseImpairOptions(options), ownQueues)
   const offered = files.map(file => contents.get(file)).join('')
-  for (const [place, specs] of Object.entries(named.autopush))
+  for (const [location, specs] of Object.entries(named.autopush))
     for (const { module } of specs)
       if (!registry.has(module))
-        throw new StackError('ERR_NOT_FOUND', `${place}: no module named "${module}"${offered}`, {
-          hint: didYouMean(module, [...registry.names(), ...OF_RUNNING_NODE]),
+        throw new StackError('ERR_NOT_FOUND', `${location}: no module named "${module}"${offered}`, {
+          hint: didYouMean(module, [...registry.names(), ...RUNTIME_MODULES]),
         })
   return [...own].filter(name => isProtocol(registry.find(name)))
 }
@@ -121,14 +121,14 @@ export async function checkCongestion(
   },
   files: readonly string[],
   directory: string,
-): Promise<Contradiction[]> {
-  if (tcp?.congestion === undefined || congestionNamed(tcp.congestion) !== undefined) return []
+): Promise<SemanticError[]> {
+  if (tcp?.congestion === undefined || findCongestion(tcp.congestion) !== undefined) return []
   const text = String(tcp.congestion)
   const own = []
   const code = await trialCode(features, signing, directory)
   for (const file of files) own.push(...(await loadModuleFile(file, directory, code)).controls)
   const controls = controlTable(own)
-  const control = controlOf(text, controls)
+  const control = findControl(text, controls)
   const message =
     control === undefined
       ? `no congestion control is named "${withoutOptions(text)}"; known: ${[...controls.keys()].join(', ')}; list a control's file under "modules"`

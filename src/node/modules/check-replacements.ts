@@ -9,7 +9,7 @@ export function checkProtocolNames(
 ): void {
   const named = [
     ...Object.keys(protocols).map(name => [`protocols.${name}`, name]),
-    ...Object.entries(replace).map(([place, name]) => [`replace.${place}`, name]),
+    ...Object.entries(replace).map(([location, name]) => [`replace.${location}`, name]),
   ]
   for (const [key, name] of named)
     if (name !== undefined && !loaded.includes(name))

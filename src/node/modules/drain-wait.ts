@@ -21,7 +21,7 @@ import { StackError } from '../../stack/base/errors.ts'
 import { after, milliseconds } from '../../stack/base/time.ts'
 import { Timer } from '../../stack/base/timers.ts'
 import { drain, isByteStream } from '../../stack/checks/drain.ts'
-import { heldBytes, keptBytes } from '../../stack/checks/held-data.ts'
+import { heldBytes, retainedBytes } from '../../stack/checks/held-data.ts'
 import { builtIn } from '../../stack/streams/built-in.ts'
 import type { Mblk } from '../../stack/streams/mblk/mblk.ts'
 import { isHighPriority, M_IOCTL } from '../../stack/streams/mblk/types.ts'
@@ -44,18 +44,18 @@ function holdBack(q: Queue<Gate>, mp: Mblk): void {
   else putq(q, mp)
 }
 
-function letOneThrough(q: AnyQueue): boolean {
+function passOne(q: AnyQueue): boolean {
   if (q.first === null || !canputnext(q)) return false
   putnext(q, getq(q)!)
   return true
 }
 
-function letThrough(q: Queue<Gate>): void {
-  while (q.state.isOpen && letOneThrough(q));
+function passWhileOpen(q: Queue<Gate>): void {
+  while (q.state.isOpen && passOne(q));
 }
 
 /** The program may close the stream while the command waits. */
-function letAllThrough(read: Queue<Gate>): void {
+function passAll(read: Queue<Gate>): void {
   for (const q of [read, read.other]) while (q.first !== null) putnext(q, getq(q)!)
 }
 
@@ -67,10 +67,10 @@ const gateModule = (side: 'read' | 'write', gate: Gate): ModuleInfo<Gate> =>
     lowat: 1,
     packets: 'none',
     open: () => gate,
-    close: letAllThrough,
+    close: passAll,
     read: { put: putnext },
     write: { put: putnext },
-    [side]: { put: holdBack, service: letThrough },
+    [side]: { put: holdBack, service: passWhileOpen },
   })
 
 function insertGates(read: AnyQueue, gate: Gate): void {
@@ -83,8 +83,8 @@ const gatesOn = (stream: Stream, gate: Gate): AnyQueue[] =>
 
 /** An instance that keeps messages and has no timer may need the rest of a record. */
 function feed(read: AnyQueue): void {
-  if (read.keeper?.awaitsTimer || keptBytes(read) === 0) return
-  for (const q of [read.next!.other, read.other.next!.other]) if (q.info.name === GATE) letOneThrough(q)
+  if (read.keeper?.awaitsTimer || retainedBytes(read) === 0) return
+  for (const q of [read.next!.other, read.other.next!.other]) if (q.info.name === GATE) passOne(q)
 }
 
 /** @throws StackError `ERR_BUSY` while another command waits for a module of the stream */
@@ -99,14 +99,14 @@ const isOnConnection = ({ removed, next, other, stream }: AnyQueue): boolean =>
   !removed && next !== null && other.next !== null && isByteStream(stream)
 
 /** Has an instance pass on its queues. @returns the bytes of a connection that it still holds, such as for a timer */
-export function holdsData(read: AnyQueue): number {
+export function drainAndCountBytes(read: AnyQueue): number {
   if (!isOnConnection(read)) return 0
   drain(read, true)
   return heldBytes(read)
 }
 
 /** @returns the bytes of a connection that an instance keeps outside its queues, which a new version would not get */
-export const keepsData = (read: AnyQueue): number => (isOnConnection(read) ? keptBytes(read) : 0)
+export const bufferedBytes = (read: AnyQueue): number => (isOnConnection(read) ? retainedBytes(read) : 0)
 
 /** Ends early if the stack does. */
 function pause(runtime: Runtime): Promise<void> {
@@ -122,7 +122,7 @@ function pause(runtime: Runtime): Promise<void> {
   })
 }
 
-function stillHolds({ info, stream }: AnyQueue, bytes: number): StackError {
+function notDrainedError({ info, stream }: AnyQueue, bytes: number): StackError {
   const text = `${info.name} on ${stream.name} still holds ${bytes} bytes after ${DRAIN_MS / 1_000} s, which would be lost`
   return new StackError('ERR_BUSY', `${text}; nothing was changed`, {
     hint: 'try again when the other end has read them, or end the connection',
@@ -131,7 +131,7 @@ function stillHolds({ info, stream }: AnyQueue, bytes: number): StackError {
 
 /**
  * Runs `act` at a moment when none of the instances holds data. Meanwhile those that do get no new data.
- * @param bytesOf - {@link holdsData} or {@link keepsData}
+ * @param bytesOf - {@link drainAndCountBytes} or {@link bufferedBytes}
  * @param late - what happens after {@link DRAIN_MS}
  * @throws StackError `ERR_BUSY` if it refuses
  */
@@ -150,7 +150,7 @@ export async function whenDrained<Result>(
       const holding = instances().filter(read => bytesOf(read) > 0)
       const isLate = runtime.clock.now() >= deadline
       if (holding.length === 0 || (isLate && late === 'go on')) return act()
-      if (isLate) throw stillHolds(holding[0]!, bytesOf(holding[0]!))
+      if (isLate) throw notDrainedError(holding[0]!, bytesOf(holding[0]!))
       for (const read of holding) {
         const isNew = !gated.has(read)
         gated.add(read)

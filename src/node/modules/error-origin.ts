@@ -18,13 +18,13 @@ export const fileRuns = new AsyncLocalStorage<FileRun>()
 /** The real paths of users' files that this thread has imported, whatever they export. */
 export const importedFiles = new Set<string>()
 
-const isPutnexts = (file: string): boolean =>
+const isPutnextFile = (file: string): boolean =>
   ['dist/', 'src/'].some(folder => file.startsWith(PACKAGE_ROOT + folder))
 
 /** The files in an error's stack trace, innermost first. Node's own are left out. */
-export function filesOf(error: unknown): { users: string[]; hasPutnexts: boolean } {
+export function stackTraceFiles(error: unknown): { users: string[]; hasPutnexts: boolean } {
   const all = fileFrames(stackOf(error)).map(({ file }) => file)
-  return { users: all.filter(file => !isPutnexts(file)), hasPutnexts: all.some(isPutnexts) }
+  return { users: all.filter(file => !isPutnextFile(file)), hasPutnexts: all.some(isPutnextFile) }
 }
 
 const packageOf = (file: string): string | undefined =>
@@ -59,7 +59,7 @@ export function importUrlsOf(error: unknown): (string | null | undefined)[] {
  * Remembers who has started each timer, promise and request. Entering a context at each call of a module would slow
  * every packet. This slows every promise instead, so it is made only where elimination cannot find the culprit.
  */
-export class WorkStarters<Starter> {
+export class AsyncOrigins<Starter> {
   private readonly starters = new WeakMap<object, Starter>()
 
   /** @param running - returns the code that is running now, if it knows */

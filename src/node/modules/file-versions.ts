@@ -41,17 +41,17 @@ type Files = ReadonlyMap<string, FileState>
 /** The state that each file had when its plain URL was loaded. It also has the files that the loaded ones import. */
 const firstStates = new Map<string, FileState>()
 /** The URLs with a query that were given out. */
-const laterUrls = new Set<string>()
+const versionedUrls = new Set<string>()
 
 /** The files that the program itself had imported before a node was given them. */
-export const heldByProgram = new Set<string>()
+export const importedByProgram = new Set<string>()
 
 /** For the URL of each importing version: the URLs that replace plain ones. */
 const targets = new Map<string, ReadonlyMap<string, string>>()
 
 export const plainUrl = (real: string): string => pathToFileURL(real).href
 
-const changeOf = (real: string): number =>
+const readChangedMs = (real: string): number =>
   Math.trunc(statSync(real, { throwIfNoEntry: false })?.mtimeMs ?? Number.NaN)
 
 const isInstalled = (real: string): boolean => real.includes(`${sep}node_modules${sep}`)
@@ -59,7 +59,7 @@ const isInstalled = (real: string): boolean => real.includes(`${sep}node_modules
 /** The imported files of which this version has older code than the disk: installed packages, and the main file. */
 export const editedImports = ({ imports }: FileVersion): string[] =>
   [...imports].flatMap(([real, url]) =>
-    url === plainUrl(real) && firstStates.get(real)!.changedMs !== changeOf(real) ? real : [],
+    url === plainUrl(real) && firstStates.get(real)!.changedMs !== readChangedMs(real) ? real : [],
   )
 
 function findImport(name: string, from: string): string[] {
@@ -80,11 +80,14 @@ function read(real: string): FileState {
   } catch {
     // The import itself reports a file that cannot be read.
   }
-  return { changedMs: changeOf(real), imports: importedNames(text).flatMap(name => findImport(name, real)) }
+  return {
+    changedMs: readChangedMs(real),
+    imports: importedNames(text).flatMap(name => findImport(name, real)),
+  }
 }
 
 /** A file and all that it imports, directly or not. */
-function reach(real: string, stateOf: (real: string) => FileState | undefined): Files {
+function importClosure(real: string, stateOf: (real: string) => FileState | undefined): Files {
   const files = new Map<string, FileState>()
   const names = new Set([real])
   for (const name of names) {
@@ -105,7 +108,7 @@ function versionOf(real: string, files: Files, urlOf: (real: string) => string):
 /** The version of a signed file, which passes its query on to its imports, or of a file in a deployed package. */
 export function versionAt(real: string, url: string): FileVersion {
   const query = /\?.*/.exec(url)?.[0] ?? ''
-  const files = reach(real, read)
+  const files = importClosure(real, read)
   for (const [file, state] of query === '' ? files : []) firstStates.getOrInsert(file, state)
   return versionOf(real, files, file => (file === real ? url : plainUrl(file) + query))
 }
@@ -131,7 +134,7 @@ function renamedIn(root: string, files: Files, main: string | undefined): Map<st
   const edits = [...own].filter(([real, state]) => real === main || isEdited(real, state))
   const renamed = new Map<string, string>()
   for (const real of edits.length > 0 ? own.keys() : []) {
-    const reached = reach(real, file => own.get(file))
+    const reached = importClosure(real, file => own.get(file))
     const causes = edits.filter(([file]) => reached.has(file))
     if (causes.length > 0) renamed.set(real, plainUrl(real) + queryFor(causes))
   }
@@ -146,7 +149,7 @@ async function checkFirst(real: string): Promise<void> {
   // A file that is moved into place keeps its modification time.
   const isRewritten = (statSync(real, { throwIfNoEntry: false })?.ctimeMs ?? 0) >= startedMs()
   if (!(await wasImported(real))) return
-  heldByProgram.add(real)
+  importedByProgram.add(real)
   if (isRewritten) firstStates.set(real, { changedMs: -1, imports: [] })
 }
 
@@ -160,17 +163,17 @@ export async function importCurrent(
 ): Promise<Record<string, unknown>> {
   const [main] = findImport(MAIN_FILE ?? '', real)
   const isNew = !firstStates.has(real)
-  const files = reach(real, read)
+  const files = importClosure(real, read)
   for (const [file, state] of files) firstStates.getOrInsert(file, state)
   // The program's main file may be waiting for this very import, at its top level.
-  if (real === main) heldByProgram.add(real)
+  if (real === main) importedByProgram.add(real)
   else if (isNew && !renamedIn(real, files, main).has(real)) firstChecks.set(real, checkFirst(real))
   await firstChecks.get(real)
   const renamed = renamedIn(real, files, main)
   for (const [file, url] of renamed) {
     // Node keeps CommonJS by its path, whatever the query.
-    if (!laterUrls.has(url) && file !== main) delete createRequire(file).cache[file]
-    laterUrls.add(url)
+    if (!versionedUrls.has(url) && file !== main) delete createRequire(file).cache[file]
+    versionedUrls.add(url)
   }
   if (renamed.size > 1) importTogether(new Map(renamed.entries().map(([file, url]) => [plainUrl(file), url])))
   const version = versionOf(real, files, file => renamed.get(file) ?? plainUrl(file))

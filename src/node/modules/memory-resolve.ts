@@ -43,20 +43,20 @@ export const entryIn = (files: ResolvedFiles, part = ''): string | null =>
 export const hasExports = (files: ResolvedFiles, folder: string): boolean =>
   manifestIn(files, folder)?.['exports'] != null
 
-const firstOf = (files: ResolvedFiles, path: string, endings: readonly string[]): string | null =>
-  endings.map(ending => posix.normalize(path + ending)).find(one => files.has(one)) ?? null
+const firstExisting = (files: ResolvedFiles, path: string, suffixes: readonly string[]): string | null =>
+  suffixes.map(suffix => posix.normalize(path + suffix)).find(one => files.has(one)) ?? null
 
 /** LOAD_AS_FILE, unless the name can only be a folder's; then LOAD_AS_DIRECTORY. */
 export function pathIn(files: ResolvedFiles, folder: string, name: string): string | null {
   const path = posix.join(folder, name)
-  const file = /(?:^|\/)\.{0,2}$/.test(name) ? null : firstOf(files, path, AS_FILE)
+  const file = /(?:^|\/)\.{0,2}$/.test(name) ? null : firstExisting(files, path, AS_FILE)
   if (file !== null) return file
   const main = manifestIn(files, path)?.['main']
   const named =
     typeof main === 'string' && main !== ''
-      ? firstOf(files, posix.join(path, main), [...AS_FILE, ...AS_FOLDER])
+      ? firstExisting(files, posix.join(path, main), [...AS_FILE, ...AS_FOLDER])
       : null
-  return named ?? firstOf(files, path, AS_FOLDER)
+  return named ?? firstExisting(files, path, AS_FOLDER)
 }
 
 export function exported(
@@ -68,17 +68,17 @@ export function exported(
   const { exports } = manifestIn(files, folder)!
   const hasParts = isRecord(exports) && Object.keys(exports).some(key => key.startsWith('.'))
   const target = mapped(hasParts ? exports : { '.': exports }, `.${part}`, how)
-  return target === null ? null : firstOf(files, posix.join(folder, target), [''])
+  return target === null ? null : firstExisting(files, posix.join(folder, target), [''])
 }
 
 /** Looks a name up in `exports` or `imports`. The pattern with the longest prefix wins, and then the longest one. */
 export function mapped(map: unknown, name: string, how: ResolveCondition): string | null {
   if (!isRecord(map)) return null
   if (Object.hasOwn(map, name)) return conditional(map[name], how) ?? null
-  const fits = (key: string, [head, tail] = key.split('*')): boolean =>
+  const matches = (key: string, [head, tail] = key.split('*')): boolean =>
     tail !== undefined && name.length >= key.length && name.startsWith(head!) && name.endsWith(tail)
   const [key] = Object.keys(map)
-    .filter(key => fits(key))
+    .filter(key => matches(key))
     .sort((a, b) => b.indexOf('*') - a.indexOf('*') || b.length - a.length)
   if (key === undefined) return null
   const matched = name.slice(key.indexOf('*')).slice(0, name.length - key.length + 1)
@@ -88,14 +88,14 @@ export function mapped(map: unknown, name: string, how: ResolveCondition): strin
 /** @returns null if the target is excluded, undefined if no condition applies */
 function conditional(
   target: unknown,
-  how: ResolveCondition,
+  condition: ResolveCondition,
   depthLeft = DEPTH_MAX,
 ): string | null | undefined {
   if (typeof target === 'string') return target
   if (typeof target !== 'object' || target === null || depthLeft === 0) return null
   const choices = Object.entries(target)
-    .filter(([key]) => Array.isArray(target) || CONDITIONS[how].includes(key))
-    .map(([, choice]) => conditional(choice, how, depthLeft - 1))
+    .filter(([key]) => Array.isArray(target) || CONDITIONS[condition].includes(key))
+    .map(([, choice]) => conditional(choice, condition, depthLeft - 1))
   // In a list, an excluded choice gives way to a later one.
   return (Array.isArray(target) ? choices.find(Boolean) : null) ?? choices.find(one => one !== undefined)
 }

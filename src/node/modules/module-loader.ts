@@ -13,19 +13,19 @@ import { moduleFiles } from '../../stack/streams/built-in.ts'
 import type { AnyModule } from '../../stack/streams/module.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
 import type { CongestionControl } from '../../stack/transport/congestion/control.ts'
-import { congestionNamed } from '../../stack/transport/congestion/controls.ts'
+import { findCongestion } from '../../stack/transport/congestion/controls.ts'
 import { checkedControl } from '../../stack/transport/congestion/define.ts'
 import type { CodeGate, CodeSource, PreparedImport, SigningConfig } from '../base/code-source.ts'
 import type { Features } from '../features.ts'
 import { signatures } from '../security.ts'
 import type { ImportedFile } from '../services/declaration.ts'
 import { atTopLevel } from './code-owner.ts'
-import { type FileRun, fileRuns, filesOf, importedFiles } from './error-origin.ts'
+import { type FileRun, fileRuns, importedFiles, stackTraceFiles } from './error-origin.ts'
 import { editedImports, type FileVersion, importCurrent, versionAt } from './file-versions.ts'
 import { findModuleFile, isModulePath, isTypeScript, mounted } from './module-path.ts'
 import { useVersion } from './old-versions.ts'
 import { providePutnext } from './own-package.ts'
-import { followWork } from './stray-faults.ts'
+import { trackAsyncOrigins } from './stray-faults.ts'
 
 /** By the URL of the import. */
 const firstRuns = new Map<string, FileRun>()
@@ -62,7 +62,7 @@ export async function importFile(
   let version: FileVersion | undefined
   onImport?.()
   importedFiles.add(realPathOf(path))
-  followWork()
+  trackAsyncOrigins()
   try {
     const exported = await atTopLevel(() =>
       run(found => {
@@ -87,7 +87,7 @@ export async function importFile(
     }
   } catch (cause) {
     const text = cause instanceof Error ? cause.message : String(cause)
-    const line = cause instanceof Error ? await lineOf(cause, path) : null
+    const line = cause instanceof Error ? await findErrorLine(cause, path) : null
     const where = line === null ? path : `${path}:${line}`
     const hint = (await import('./load-errors.ts')).loadHint(text, version ? editedImports(version) : [])
     throw new StackError('ERR_BAD_CONFIG', `the module file ${where} does not load: ${text}`, {
@@ -178,7 +178,7 @@ export async function loadModuleFile(
   const controls = controlsOf(exported)
   const queues = queuesOf(exported)
   for (const { name } of controls)
-    if (congestionNamed(name) !== undefined)
+    if (findCongestion(name) !== undefined)
       throw new StackError('ERR_BAD_CONFIG', `${path}: ${name} is built in; give your control another name`)
   if (modules.length + controls.length + queues.length === 0)
     throw (await import('./load-errors.ts')).noModuleExported(path, exported)
@@ -199,7 +199,7 @@ export function noModuleFile(name: string, directory: string): StackError {
 }
 
 /** The line of a file that an error refers to; null if it refers to another file, or the line is unknown. */
-async function lineOf(error: Error, path: string): Promise<number | null> {
+async function findErrorLine(error: Error, path: string): Promise<number | null> {
   const named = lineInFile(stackOf(error), realPathOf(path))
   if (named !== null || !(error instanceof SyntaxError) || isTypeScript(path) || mounted.has(path))
     return named
@@ -216,6 +216,6 @@ export function whereThrown(error: unknown, path: string): string {
 function errorLocation(error: unknown, path: string, real: string): string {
   const line = lineInFile(stackOf(error), real)
   if (line !== null) return `${path}:${line}`
-  const [inner] = filesOf(error).users
+  const [inner] = stackTraceFiles(error).users
   return locationOfFrame(fileFrames(stackOf(error)).find(({ file }) => file === inner)) ?? path
 }

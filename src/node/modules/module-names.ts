@@ -8,7 +8,7 @@ import type { NodeConfig } from '../config/config.ts'
 import { loadLazyModule } from './builtin-modules.ts'
 import { findModuleFile, isModulePath } from './module-path.ts'
 
-type Pushing = Pick<NodeConfig, 'links' | 'autopush'>
+type PushConfig = Pick<NodeConfig, 'links' | 'autopush'>
 
 interface ModuleSource {
   readonly registry: Registry
@@ -22,7 +22,10 @@ interface ModuleSource {
  * @throws StackError `ERR_NOT_FOUND` if a file is missing, `ERR_BAD_CONFIG` if a file has several modules; any error
  * from `load`
  */
-export async function nameModules({ links, autopush }: Pushing, source: ModuleSource): Promise<Pushing> {
+export async function nameModules(
+  { links, autopush }: PushConfig,
+  source: ModuleSource,
+): Promise<PushConfig> {
   const names = new Map<string, string>()
   const named = async <T extends PushSpec>(specs: readonly T[]): Promise<T[]> => {
     const found: T[] = []

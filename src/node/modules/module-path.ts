@@ -31,19 +31,19 @@ export function findModuleFile(name: string, directory: string): string | null {
   const path = resolve(directory, name)
   const stat = statSync(path, { throwIfNoEntry: false })
   if (stat?.isFile() === true) return path
-  if (stat?.isDirectory() === true && isModulePath(name) && isPackage(path)) return entryOf(path)
+  if (stat?.isDirectory() === true && isModulePath(name) && isPackage(path)) return resolveEntry(path)
   const [, owner, part = ''] = PACKAGE.exec(name) ?? []
   if (owner === undefined) return null
   const directories = createRequire(join(resolve(directory), 'index.js')).resolve.paths(owner) ?? []
   const folder = directories.map(directory => join(directory, owner)).find(isPackage)
-  return folder === undefined ? null : entryOf(folder, part)
+  return folder === undefined ? null : resolveEntry(folder, part)
 }
 
 const isFile = (path: string): boolean => existsSync(path) && statSync(path).isFile()
 const isPackage = (folder: string): boolean => isFile(join(folder, 'package.json'))
 
 /** @param part - a subpath, as `/fast` */
-function entryOf(folder: string, part = ''): string {
+function resolveEntry(folder: string, part = ''): string {
   const has = (path: string): boolean => isFile(join(folder, path))
   const files = { has, get: (path: string) => (has(path) ? readFileSync(join(folder, path)) : undefined) }
   if (manifestIn(files, '.') === null)

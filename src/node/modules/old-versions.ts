@@ -21,7 +21,7 @@
 import { basename } from 'node:path'
 import type { Runtime } from '../../stack/streams/runtime.ts'
 import { restartAdvice } from './code-owner.ts'
-import { editedImports, type FileVersion, heldByProgram, plainUrl } from './file-versions.ts'
+import { editedImports, type FileVersion, importedByProgram, plainUrl } from './file-versions.ts'
 
 /** A file that a node runs as a service, or for its modules. One file may be both. */
 interface UsedFile extends FileVersion {
@@ -85,7 +85,7 @@ export function useVersion(runtime: Runtime, role: UsedFile['role'], version: Fi
     ...editedImports(file).map(real => oldImport(file, real)),
     ...[...files.values()].flatMap(other => conflicts(file, other)),
   ]
-  if (heldByProgram.has(file.real) && file.url !== plainUrl(file.real))
+  if (importedByProgram.has(file.real) && file.url !== plainUrl(file.real))
     found.push({
       problem: `the program keeps another copy of ${file.real}, which is its main file or was written while it ran`,
       advice: 'to share variables, put them in a file that both import',

@@ -2,8 +2,8 @@
 
 import { basename } from 'node:path'
 import { StackError } from '../../stack/base/errors.ts'
-import { checkResult, endReplaced } from '../../stack/checks/code-failure.ts'
-import { barInspector } from '../../stack/host/process/inspector-bar.ts'
+import { checkResult, clearReplacedFailures } from '../../stack/checks/code-failure.ts'
+import { blockInspector } from '../../stack/host/process/inspector-block.ts'
 import type { Disk } from '../../stack/machine/disk.ts'
 import type { AnyDiscipline } from '../../stack/module/impair/discipline.ts'
 import { registerQueue } from '../../stack/module/impair/disciplines.ts'
@@ -20,10 +20,10 @@ import { signatures } from '../security.ts'
 import { checkAutopushDriver } from './autopush-drivers.ts'
 import { nameModules } from './module-names.ts'
 import type { Reloaded } from './reload.ts'
-import { answersFor, endStrayFailures } from './stray-faults.ts'
+import { attributeErrors, endStrayFailures } from './stray-faults.ts'
 
 /** Largest number of loads that wait for an audit log. */
-const EARLY_MAX = 1_024
+const PENDING_AUDIT_MAX = 1_024
 
 /** The modules of a file that was read. */
 export interface ReadModules {
@@ -47,7 +47,7 @@ export class OwnModules {
   signed: CodeGate | null = null
   private readonly runtime: Runtime
   private readonly disk: Disk
-  private readonly early: AuditAction[] = []
+  private readonly pendingAudit: AuditAction[] = []
   private readonly names = new Set<string>()
   /** The file of each protocol, as it was named. */
   private readonly protocols = new Map<string, { file: string; definition: object }>()
@@ -91,7 +91,7 @@ export class OwnModules {
     const { modules, controls, queues, version } = loaded
     if (this.signed === null)
       runtime.watcher?.mark({ kind: 'service', text: `loads ${basename(file)}, and checks no signature` })
-    const [versions, { keepsData, whenDrained }, { useVersion }, { refuseDuplicateNames }] =
+    const [versions, { bufferedBytes, whenDrained }, { useVersion }, { refuseDuplicateNames }] =
       await Promise.all([
         import('./reload.ts'),
         import('./drain-wait.ts'),
@@ -100,11 +100,11 @@ export class OwnModules {
       ])
     const load = (): string[] => {
       refuseDuplicateNames(modules, name => this.listedElsewhere(name, file))
-      answersFor(runtime, loaded)
+      attributeErrors(runtime, loaded)
       this.register(modules, controls, queues, file)
       useVersion(runtime, 'module', version)
       const names = [...modules, ...controls, ...queues].map(({ name }) => name)
-      this.note({ action: 'code.loaded', detail: { file, modules: names } })
+      this.audit({ action: 'code.loaded', detail: { file, modules: names } })
       return names
     }
     const admit = (): void => {
@@ -114,7 +114,7 @@ export class OwnModules {
           throw new StackError('ERR_ADDR_IN_USE', `${name} is a built-in module: give yours another name`)
       for (const info of modules)
         if (isProtocol(info)) info.checkOptions?.(this.config.protocols?.[info.name])
-      answersFor(runtime, loaded)
+      attributeErrors(runtime, loaded)
     }
     const reload = (): Reloaded[] => {
       admit()
@@ -124,9 +124,9 @@ export class OwnModules {
         ...queues.map(versions.reloadedQueue),
       ]
       this.register(modules, controls, queues, file)
-      for (const info of modules) endReplaced(runtime, 'plain', info, isProtocol(info))
+      for (const info of modules) clearReplacedFailures(runtime, 'plain', info, isProtocol(info))
       endStrayFailures(runtime, [...controls, ...queues])
-      this.note({
+      this.audit({
         action: 'code.replaced',
         detail: { file, modules: reloaded.map(({ module, instances }) => ({ module, instances })) },
       })
@@ -139,7 +139,7 @@ export class OwnModules {
       versions.trySuccessors(runtime, modules)
     }
     const whenIdle = <Result>(act: () => Result): Promise<Result> =>
-      whenDrained(runtime, () => versions.outdatedInstances(runtime, modules), keepsData, act, 'refuse')
+      whenDrained(runtime, () => versions.outdatedInstances(runtime, modules), bufferedBytes, act, 'refuse')
     return { version: `${version.url} ${version.changedMs}`, load, reload, tryReload, whenIdle }
   }
 
@@ -149,9 +149,9 @@ export class OwnModules {
    */
   async setUp(config: NodeConfig, directory = '.'): Promise<NodeConfig['links']> {
     const { runtime, disk } = this
-    const note = this.keepsRecords ? (action: AuditAction) => this.note(action) : null
+    const note = this.keepsRecords ? (action: AuditAction) => this.audit(action) : null
     if (config.signing !== undefined) {
-      barInspector(`${config.name} runs only signed code (modules.trusted)`)
+      blockInspector(`${config.name} runs only signed code (modules.trusted)`)
       this.signed = await signatures(this.features).openGate(config.signing, directory, {
         runtime,
         disk,
@@ -189,16 +189,16 @@ export class OwnModules {
   }
 
   /** Writes to the audit log, which opens only after the first modules were loaded. */
-  private note(action: AuditAction): void {
+  private audit(action: AuditAction): void {
     if (!this.keepsRecords) return
     const audit = auditOf(this.runtime)
     if (audit !== null) audit.record(action).catch(() => {})
-    else if (this.early.length < EARLY_MAX) this.early.push(action)
+    else if (this.pendingAudit.length < PENDING_AUDIT_MAX) this.pendingAudit.push(action)
   }
 
   /** Records the loads that happened before the audit log was open. */
   async recordLoads(): Promise<void> {
-    await Promise.all(this.early.splice(0).map(action => auditOf(this.runtime)?.record(action)))
+    await Promise.all(this.pendingAudit.splice(0).map(action => auditOf(this.runtime)?.record(action)))
   }
 
   private register(

@@ -9,7 +9,7 @@ import { IS_BUNDLED } from '../../stack/host/package-path.ts'
 import { isTypeScript } from './module-path.ts'
 
 /** Matches import specifiers of this package, such as `putnext/streams`. */
-const OURS = /^putnext(?:\/|$)/
+const PUTNEXT_SPECIFIER = /^putnext(?:\/|$)/
 
 /** @param file - path or URL of the file that would import the package */
 export function findsPutnext(file: string): boolean {
@@ -19,7 +19,8 @@ export function findsPutnext(file: string): boolean {
 
 const resolve: ResolveHookSync = (name, context, next) => {
   const { parentURL } = context
-  const isMissing = OURS.test(name) && parentURL?.startsWith('file:') === true && !findsPutnext(parentURL)
+  const isMissing =
+    PUTNEXT_SPECIFIER.test(name) && parentURL?.startsWith('file:') === true && !findsPutnext(parentURL)
   // Resolve from this file instead: a package can import itself by name.
   return next(name, isMissing ? { ...context, parentURL: import.meta.url } : context)
 }

@@ -16,28 +16,28 @@ export function resolveIn(
   files: ResolvedFiles,
   name: string,
   from: string,
-  how: ResolveCondition,
+  condition: ResolveCondition,
 ): string | null {
   if (/^\.\.?(?:\/|$)/.test(name)) return pathIn(files, posix.dirname(from), name)
   const folders = from.split('/').map((_, at, parts) => posix.join('.', ...parts.slice(0, -at - 1)))
-  const scope = folders.find(one => isStore(one) || files.has(posix.join(one, 'package.json'))) ?? '.'
+  const scope = folders.find(one => isNodeModules(one) || files.has(posix.join(one, 'package.json'))) ?? '.'
   const manifest = manifestIn(files, scope)
   if (name.startsWith('#')) {
-    const target = mapped(manifest?.['imports'], name, how)
+    const target = mapped(manifest?.['imports'], name, condition)
     if (target === null || target.startsWith('#')) return null
     if (isBuiltin(target)) return target.replace(/^(?:node:)?/, 'node:')
-    return resolveIn(files, target, posix.join(scope, 'package.json'), how)
+    return resolveIn(files, target, posix.join(scope, 'package.json'), condition)
   }
   const [, owner, part = ''] = /^((?:@[^/]+\/)?[^/]+)(\/.*)?$/.exec(name) ?? []
   if (owner === undefined) return null
-  if (manifest?.['name'] === owner && hasExports(files, scope)) return exported(files, scope, part, how)
-  for (const folder of folders.filter(one => how === 'import' || !isStore(one))) {
+  if (manifest?.['name'] === owner && hasExports(files, scope)) return exported(files, scope, part, condition)
+  for (const folder of folders.filter(one => condition === 'import' || !isNodeModules(one))) {
     const store = posix.join(folder, 'node_modules')
-    if (hasExports(files, `${store}/${owner}`)) return exported(files, `${store}/${owner}`, part, how)
-    const found = pathIn(files, store, how === 'import' && part === '' ? `${name}/` : name)
+    if (hasExports(files, `${store}/${owner}`)) return exported(files, `${store}/${owner}`, part, condition)
+    const found = pathIn(files, store, condition === 'import' && part === '' ? `${name}/` : name)
     if (found !== null) return found
   }
   return null
 }
 
-const isStore = (folder: string): boolean => posix.basename(folder) === 'node_modules'
+const isNodeModules = (folder: string): boolean => posix.basename(folder) === 'node_modules'

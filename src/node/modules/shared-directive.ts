@@ -30,7 +30,7 @@ function hasDirective(text: string): boolean {
 export const declaresShared = (name: string): boolean => hasDirective(readModuleSource(name) ?? '')
 
 /** @returns a message if the file seems to mean the directive, but does not have it */
-export function directiveMistake(name: string): string | null {
+export function directiveProblem(name: string): string | null {
   const text = readModuleSource(name) ?? ''
   const found = hasDirective(text) ? null : LOOK_ALIKE.exec(text)
   if (found === null) return null

@@ -11,7 +11,7 @@
 import { StackError } from '../../stack/base/errors.ts'
 import type { Instant } from '../../stack/base/time.ts'
 import { thrownMessage } from '../../stack/base/user-code.ts'
-import { listFailure, recordFailure, traceOf } from '../../stack/checks/code-failure.ts'
+import { formatTrace, listFailure, recordFailure } from '../../stack/checks/code-failure.ts'
 import { kindOf } from '../../stack/checks/declaration.ts'
 import { isOutdated } from '../../stack/checks/failed-instances.ts'
 import { moduleFault } from '../../stack/checks/faults.ts'
@@ -23,24 +23,24 @@ import type { AnyModule, AnyQueue } from '../../stack/streams/module.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
 import { type InstalledProtocol, isProtocol, protocolHosts } from '../../stack/transport/custom.ts'
 import {
+  AsyncOrigins,
   type FileRun,
   fileRuns,
-  filesOf,
   hasFile,
   importedFiles,
   importUrlsOf,
-  WorkStarters,
+  stackTraceFiles,
 } from './error-origin.ts'
 import type { FileVersion } from './file-versions.ts'
 
 /** Minimum interval between events for errors that remove no module, in µs. */
-const QUIET_US = 60_000_000
+const REPORT_INTERVAL_US = 60_000_000
 
 /** The stream under which a failure is listed if the module has no instance left. */
 const NO_STREAM = 'no-stream'
 
 /** A version of a module file, with its exports. */
-interface Code {
+interface ModuleCode {
   readonly version: FileVersion
   readonly modules: readonly AnyModule[]
   readonly controls: readonly { name: string }[]
@@ -48,22 +48,22 @@ interface Code {
 }
 
 /** A module file of a node. */
-interface Loaded extends Code {
+interface LoadedCode extends ModuleCode {
   readonly runtime: Runtime
 }
 
 /** Files loaded by all nodes of this process: a stack trace names a file, not the node it ran for. */
-const loaded = new Set<Loaded>()
+const loaded = new Set<LoadedCode>()
 /** The runtimes that have loaded a file, also after their end. */
 const loaders = new WeakSet<Runtime>()
 /** When each runtime last logged an error that removed no module. */
 const reportedAt = new WeakMap<Runtime, Instant>()
 
-let starters: WorkStarters<Loaded> | undefined
+let origins: AsyncOrigins<LoadedCode> | undefined
 let isClaiming = false
 
 /** Attributes a file's stray errors to its modules, until their node closes. */
-export function answersFor(runtime: Runtime, code: Code & { readonly run?: FileRun }): void {
+export function attributeErrors(runtime: Runtime, code: ModuleCode & { readonly run?: FileRun }): void {
   const { version, modules, controls, queues, run } = code
   if (run?.failure) {
     const { error } = run.failure
@@ -77,26 +77,26 @@ export function answersFor(runtime: Runtime, code: Code & { readonly run?: FileR
   runtime.ends.add(() => loaded.delete(file))
   if (!isClaiming) claimUncaught(blameInProgram)
   isClaiming = true
-  followWork()
+  trackAsyncOrigins()
 }
 
 export const hasLoadedModules = (runtime: Runtime): boolean => loaders.has(runtime)
 
 /** Begins to follow the work of modules, once the thread has modules and more than one version or file of users. */
-export function followWork(): void {
-  if (starters !== undefined || loaded.size === 0 || !isListening()) return
+export function trackAsyncOrigins(): void {
+  if (origins !== undefined || loaded.size === 0 || !isListening()) return
   const versions = new Set(loaded.values().map(({ version }) => version.url))
-  if (importedFiles.size > 1 || versions.size > 1) starters = new WorkStarters(runningFile)
+  if (importedFiles.size > 1 || versions.size > 1) origins = new AsyncOrigins(runningFile)
 }
 
 /** Work without a known starter began before any reload, so it is that of a file's first version. */
-const firstVersions = (files: readonly Loaded[]): Loaded[] =>
+const firstVersions = (files: readonly LoadedCode[]): LoadedCode[] =>
   files.filter(
     file =>
       file === files.find(one => one.runtime === file.runtime && one.version.real === file.version.real),
   )
 
-function runningFile(): Loaded | undefined {
+function runningFile(): LoadedCode | undefined {
   for (const file of loaded) {
     const info = (file.runtime.arena.running as ModuleSupervisor | null)?.queue?.info
     if (info !== undefined && file.modules.includes(info as AnyModule)) return file
@@ -105,19 +105,23 @@ function runningFile(): Loaded | undefined {
 }
 
 /** Leaves out the versions that import another version of the code that has thrown. */
-function importersOf(urls: readonly unknown[], files: readonly Loaded[]): readonly Loaded[] {
+function importersOf(urls: readonly unknown[], files: readonly LoadedCode[]): readonly LoadedCode[] {
   const exact = files.filter(({ version }) => version.imports.values().some(url => urls.includes(url)))
   return exact.length > 0 ? exact : files
 }
 
 /** The files that an error may come from. Each step is less certain than the one before. */
-function suspectsOf(error: unknown, isRejection: boolean, files: readonly Loaded[]): readonly Loaded[] {
+function findSuspects(
+  error: unknown,
+  isRejection: boolean,
+  files: readonly LoadedCode[],
+): readonly LoadedCode[] {
   const urls = importUrlsOf(error)
-  const { users, hasPutnexts } = filesOf(error)
-  const starter = starters?.current
+  const { users, hasPutnexts } = stackTraceFiles(error)
+  const starter = origins?.current
   const runUrl = fileRuns.getStore()?.url
-  const hasStarted = (file: Loaded): boolean => (starter ? file === starter : file.version.url === runUrl)
-  const narrowed = (named: readonly Loaded[]): Loaded[] =>
+  const hasStarted = (file: LoadedCode): boolean => (starter ? file === starter : file.version.url === runUrl)
+  const narrowed = (named: readonly LoadedCode[]): LoadedCode[] =>
     named.some(hasStarted) ? named.filter(hasStarted) : firstVersions(named)
   const exact = files.filter(({ version }) => urls.includes(version.url))
   const own = exact.length > 0 ? exact : files.filter(({ version }) => users.includes(version.real))
@@ -146,21 +150,21 @@ export function blameModules(error: unknown, isRejection: boolean, only?: Runtim
     return true
   }
   const files = [...loaded].filter(({ runtime }) => runtime === (only ?? runtime))
-  return blame(suspectsOf(error, isRejection, files), error)
+  return blame(findSuspects(error, isRejection, files), error)
 }
 
 /** A user's program keeps its own errors. A module gets only those whose whole stack trace lies in its files. */
 function blameInProgram(error: unknown): boolean {
   const urls = importUrlsOf(error)
-  const { users } = filesOf(error)
+  const { users } = stackTraceFiles(error)
   if (users.length === 0 || users.includes(MAIN_FILE ?? '')) return false
   const files = [...loaded].filter(({ version }) => users.every(file => hasFile(version, file)))
   const exact = files.filter(({ version }) => urls.includes(version.url))
   return blame(exact.length > 0 ? exact : firstVersions(importersOf(urls, files)), error)
 }
 
-function blame(suspects: readonly Loaded[], error: unknown): boolean {
-  const { users } = filesOf(error)
+function blame(suspects: readonly LoadedCode[], error: unknown): boolean {
+  const { users } = stackTraceFiles(error)
   // Code that several modules share is the code of each. Without a stack trace, only one of them is at fault.
   const isSure =
     new Set(suspects.map(({ version }) => version.real)).size === 1 ||
@@ -180,13 +184,13 @@ function blame(suspects: readonly Loaded[], error: unknown): boolean {
   return suspects.length > 0
 }
 
-const codeOf = ({ modules, controls, queues }: Loaded): { name: string }[] => [
+const codeOf = ({ modules, controls, queues }: LoadedCode): { name: string }[] => [
   ...modules,
   ...controls,
   ...queues,
 ]
 
-function instancesOf({ runtime, modules }: Loaded): AnyQueue[] {
+function instancesOf({ runtime, modules }: LoadedCode): AnyQueue[] {
   const queues = [...runtime.streams].flatMap(stream => [
     ...stream.instances().map(({ queue }) => queue),
     ...(modules.includes(stream.driver) ? [stream.bottom] : []),
@@ -195,7 +199,7 @@ function instancesOf({ runtime, modules }: Loaded): AnyQueue[] {
 }
 
 /** The file's protocols that run, and that stop when they fail. */
-function protocolsOf({ runtime, modules }: Loaded): InstalledProtocol[] {
+function protocolsOf({ runtime, modules }: LoadedCode): InstalledProtocol[] {
   const installed = [...(protocolHosts.get(runtime)?.installed.values() ?? [])]
   return installed.filter(
     ({ fail, handlers, definition }) =>
@@ -204,7 +208,7 @@ function protocolsOf({ runtime, modules }: Loaded): InstalledProtocol[] {
 }
 
 /** Lists code that has no instance to stop. The error may have cost a closed one some data. */
-function listFailures(files: readonly Loaded[], error: unknown): void {
+function listFailures(files: readonly LoadedCode[], error: unknown): void {
   for (const file of files)
     for (const info of codeOf(file)) {
       const { runtime } = file
@@ -226,18 +230,23 @@ export function endStrayFailures({ failures }: Runtime, fresh: readonly { name: 
 }
 
 /** Reports an error without removing a module: the module is already removed, or it could be any of several. */
-function reportFault(runtime: Runtime, files: readonly Loaded[], error: unknown): void {
+function reportFault(runtime: Runtime, files: readonly LoadedCode[], error: unknown): void {
   const now = runtime.clock.now()
   const last = reportedAt.get(runtime)
-  if (last !== undefined && now - last < QUIET_US) return
+  if (last !== undefined && now - last < REPORT_INTERVAL_US) return
   reportedAt.set(runtime, now)
   const names = [...new Set(files.flatMap(codeOf).map(({ name }) => name))]
   const subject = names.length === 1 ? names[0] : `one of the modules ${names.join(', ')}`
-  const place = locationOfError(files[0]?.modules[0] ?? {}, error)
-  const failure = { module: names.join(' or '), stream: NO_STREAM, reason: thrownMessage(error), place }
+  const location = locationOfError(files[0]?.modules[0] ?? {}, error)
+  const failure = {
+    module: names.join(' or '),
+    stream: NO_STREAM,
+    reason: thrownMessage(error),
+    place: location,
+  }
   recordFailure(
     runtime,
     { ...failure, kind: 'plain', source: null },
-    `${subject} did not catch an error: ${traceOf(error)}`,
+    `${subject} did not catch an error: ${formatTrace(error)}`,
   )
 }

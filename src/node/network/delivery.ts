@@ -1,11 +1,11 @@
 /** Lets a node that ends, or whose program ends, deliver what its connections still hold. */
 import { after, milliseconds } from '../../stack/base/time.ts'
-import { LeaveDeadline } from '../../stack/ipc/leaving.ts'
+import { FlushDeadline } from '../../stack/ipc/exit-flush.ts'
 import type { Machine } from '../../stack/machine/machine.ts'
 import { deliverBeforeExit } from '../../stack/socket/program-hold.ts'
 import type { Network } from './network.ts'
 
-const timeoutOf = ({ clock }: Machine): LeaveDeadline => new LeaveDeadline(() => clock.now() / 1_000)
+const makeDeadline = ({ clock }: Machine): FlushDeadline => new FlushDeadline(() => clock.now() / 1_000)
 
 /**
  * Delays the exit of the process. Closed connections finish by themselves; open ones delay the exit as long as their
@@ -14,17 +14,17 @@ const timeoutOf = ({ clock }: Machine): LeaveDeadline => new LeaveDeadline(() =>
  */
 export function delayExit(network: Network, machine: Machine): () => void {
   if (!machine.keepsProgram) return () => {}
-  let deadline: LeaveDeadline | null = null
+  let deadline: FlushDeadline | null = null
   return deliverBeforeExit(() => {
     if (network.isDelivering?.()) return true
     const left = network.unacknowledged ?? 0
-    deadline = left === 0 ? null : (deadline ?? timeoutOf(machine))
-    return deadline?.waits(left) === true
+    deadline = left === 0 ? null : (deadline ?? makeDeadline(machine))
+    return deadline?.shouldWait(left) === true
   })
 }
 
 /** Yields a pause as long as data is owed, and its amount keeps changing. */
-export function* pausesWhile(owes: () => number, machine: Machine): Generator<Promise<void>> {
-  for (const deadline = timeoutOf(machine); deadline.waits(owes());)
+export function* pausesWhile(pendingBytes: () => number, machine: Machine): Generator<Promise<void>> {
+  for (const deadline = makeDeadline(machine); deadline.shouldWait(pendingBytes());)
     yield new Promise(resolve => void machine.setAlarm(after(machine.clock.now(), milliseconds(1)), resolve))
 }

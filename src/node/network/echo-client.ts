@@ -1,6 +1,11 @@
 /** Sends a node's echo requests through one "icmp" endpoint, each with a unique sequence number. */
 
-import { destinationOf, formatAddress, fromWords, parseAddress } from '../../stack/base/address/address.ts'
+import {
+  formatAddress,
+  fromWords,
+  parseAddress,
+  resolveDestination,
+} from '../../stack/base/address/address.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { requireTime } from '../../stack/base/require-time.ts'
 import { after, milliseconds } from '../../stack/base/time.ts'
@@ -12,7 +17,7 @@ import { messageFrom } from '../../stack/streams/mblk/pullup.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
 import { Stream } from '../../stack/streams/stream.ts'
 import { takeQueued } from '../../stack/streams/stream-head.ts'
-import { errorMeaning } from '../../stack/transport/path-errors.ts'
+import { describePathError } from '../../stack/transport/path-errors.ts'
 import {
   allocUnitdata,
   ERROR_CODE,
@@ -109,7 +114,7 @@ export class EchoClient {
     const { arena } = this.stream.runtime
     const given = parseAddress(request.address)
     if (given === null) throw new StackError('ERR_BAD_ADDRESS', `"${request.address}" is not an IP address`)
-    const address = destinationOf(given, null)
+    const address = resolveDestination(given, null)
     const payload = Uint8Array.from({ length: request.bytes }, (_, i) => i)
     const mp = allocUnitdata(arena, UNITDATA_REQ)
     const data = mp === null ? null : messageFrom(arena, payload, 0, payload.length, 'edge')
@@ -131,25 +136,25 @@ export class EchoClient {
   private receive(): void {
     const { stream } = this
     for (let mp = takeQueued(stream.topNow); mp !== null; mp = takeQueued(stream.topNow)) {
-      this.take(mp)
+      this.handleMessage(mp)
       freemsg(mp)
     }
   }
 
   /** @param mp - borrowed: an indication or an error */
-  private take(mp: Mblk): void {
+  private handleMessage(mp: Mblk): void {
     const { runtime } = this.stream
     const { words } = runtime.arena
     const at = mp.rptr >> 2
     const key = words[at + REMOTE_PORT]!
     const waiting = this.pending.get(key)
     if (waiting === undefined) {
-      if (words[at + KIND] !== ERROR_IND) this.takeLate(key)
+      if (words[at + KIND] !== ERROR_IND) this.handleLateReply(key)
       return
     }
     const { sequence } = waiting.request
     if (words[at + KIND] === ERROR_IND) {
-      this.settle(key, { kind: 'error', sequence, reason: errorMeaning(words[at + ERROR_CODE]!).text })
+      this.settle(key, { kind: 'error', sequence, reason: describePathError(words[at + ERROR_CODE]!).text })
       return
     }
     const [a, b, c, d] = [0, 1, 2, 3].map(i => words[at + REMOTE + i]!)
@@ -159,7 +164,7 @@ export class EchoClient {
     this.settle(key, { kind: 'reply', sequence, from, bytes, ttl: words[at + HOP_LIMIT]!, milliseconds })
   }
 
-  private takeLate(key: number): void {
+  private handleLateReply(key: number): void {
     const overdue = this.overdue.get(key)
     if (overdue === undefined) return
     this.overdue.delete(key)

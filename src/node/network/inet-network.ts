@@ -33,7 +33,7 @@ import type {
   StreamOptions,
 } from './network.ts'
 
-const tcpOf = ({ tcp }: NodeConfig): NodeConfig['tcp'] => ({ ...tcp, ...limitsForBuffers(tcp) })
+const tcpSettings = ({ tcp }: NodeConfig): NodeConfig['tcp'] => ({ ...tcp, ...limitsForBuffers(tcp) })
 
 export const inetNetwork: NetworkFactory = (runtime, config) => new InetNetwork(runtime, config)
 
@@ -55,7 +55,7 @@ export class InetNetwork implements Network {
   constructor(runtime: Runtime, config: NodeConfig, Switch?: typeof FrameSwitch) {
     this.runtime = runtime
     // The node chooses the congestion control after it has loaded its files.
-    const { congestion: _, ...tcp } = tcpOf(config)
+    const { congestion: _, ...tcp } = tcpSettings(config)
     this.stack = new InetStack(runtime, { ip: ipOptions(config.limits), tcp, replace: config.replace })
     this.stack.setForwarding(config.forwarding)
     if (config.multipath) this.stack.useMultipath(seedOf(config.seed ?? 0, config.name))
@@ -68,7 +68,7 @@ export class InetNetwork implements Network {
   configure(before: NodeConfig, config: NodeConfig): void {
     const { stack } = this
     const { forwarding, limits } = config
-    const [earlier, tcp] = [tcpOf(before), tcpOf(config)]
+    const [earlier, tcp] = [tcpSettings(before), tcpSettings(config)]
     if (forwarding && !before.forwarding) checkForwarding(stack.runtime)
     if (forwarding !== before.forwarding) stack.setForwarding(forwarding)
     if (!isDeepStrictEqual(limits, before.limits))
@@ -114,8 +114,8 @@ export class InetNetwork implements Network {
   }
 
   describe(): unknown {
-    const whole = this.stack.describe()
-    return this.ports === null ? whole : { ...whole, switch: this.ports.describe() }
+    const description = this.stack.describe()
+    return this.ports === null ? description : { ...description, switch: this.ports.describe() }
   }
 
   counters(): PartCounters {
@@ -188,7 +188,7 @@ export class InetNetwork implements Network {
   }
 
   isDelivering(): boolean {
-    if (this.stack.owedByCustom('closed') > 0) return true
+    if (this.stack.customPendingBytes('closed') > 0) return true
     return (this.stack.describe()['tcp'] as { delivering: number }).delivering > 0
   }
 

@@ -33,11 +33,11 @@ export function ownAddress(node: {
 }): string | null {
   const { links } = node.config
   const [configured] = links.flatMap(({ addresses }) => addresses)
-  const given = (): string | undefined => {
+  const dynamic = (): string | undefined => {
     const view = node.network.describe() as InterfacesView
     return links.flatMap(({ name }) => liveAddresses(view, name)).find(isReachable)
   }
-  return (configured ?? given())?.split('/')[0] ?? null
+  return (configured ?? dynamic())?.split('/')[0] ?? null
 }
 
 /** All addresses at which other hosts reach the node, without prefix lengths. */
@@ -47,7 +47,7 @@ export function currentAddresses(node: {
   const { network } = node
   const interfaces = network.describeInterfaces?.() ?? (network.describe() as InterfacesView).interfaces
   const found = interfaces.flatMap(({ addresses }) => addresses.filter(isReachable))
-  return found.map(prefix => prefix.split('/')[0]!).filter(address => !isOwnAlone(address))
+  return found.map(prefix => prefix.split('/')[0]!).filter(address => !isLoopbackAddress(address))
 }
 
 /** The addresses to give to clients. A link that sends from another link's addresses only serves as a path. */
@@ -58,11 +58,11 @@ export function announcedAddresses(node: {
   const all = currentAddresses(node)
   const paths = node.config.links.flatMap(({ source, addresses }) => (source === undefined ? [] : addresses))
   const hidden = new Set(paths.map(prefix => formatAddress(parsePrefix(prefix)!.address)))
-  const shown = all.filter(address => !hidden.has(address))
-  return shown.length > 0 ? shown : all
+  const visible = all.filter(address => !hidden.has(address))
+  return visible.length > 0 ? visible : all
 }
 
-function isOwnAlone(address: string): boolean {
+function isLoopbackAddress(address: string): boolean {
   const parsed = parseAddress(address)
   return parsed !== null && isLoopback(parsed)
 }

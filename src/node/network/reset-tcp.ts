@@ -1,8 +1,8 @@
 /** Resets TCP connections of a node's stack, as a fault. */
 import { addressBytes } from '../../stack/base/address/address-bytes.ts'
-import { type ConnectionChoice, connectionTest } from '../../stack/base/address/connection-choice.ts'
+import { type ConnectionFilter, connectionMatcher } from '../../stack/base/address/connection-filter.ts'
 import { StackError } from '../../stack/base/errors.ts'
-import { resetChosen } from '../../stack/inet/tcp/stream/reset-chosen.ts'
+import { resetMatching } from '../../stack/inet/tcp/stream/reset-matching.ts'
 import type { NodeConfig } from '../config/schema.ts'
 import type { InetNetwork } from './inet-network.ts'
 import type { Network } from './network.ts'
@@ -10,7 +10,7 @@ import type { Network } from './network.ts'
 /** Acts on this processor. @returns the number of connections @throws StackError `ERR_NOT_SUPPORTED` */
 export function resetTcp(
   { network, config }: { readonly network: Network; readonly config: NodeConfig },
-  choice: ConnectionChoice,
+  choice: ConnectionFilter,
 ): number {
   const { stack } = network as Partial<InetNetwork>
   if (stack === undefined || config.replace?.tcp !== undefined)
@@ -21,8 +21,8 @@ export function resetTcp(
         hint: 'reset them at the other node',
       },
     )
-  const isChosen = connectionTest(choice)
-  return resetChosen(stack.cores.transport, (local, remote) =>
-    isChosen(local.port, addressBytes(remote.address)),
+  const isSelected = connectionMatcher(choice)
+  return resetMatching(stack.cores.transport, (local, remote) =>
+    isSelected(local.port, addressBytes(remote.address)),
   )
 }

@@ -39,22 +39,22 @@ export function openStreamSocket(
         ...(localPort === undefined || localPort === 0 ? {} : { localPort }),
       },
     )
-    const giveUp = (): void => {
+    const abort = (): void => {
       socket.destroy(new StackError('ERR_TIMED_OUT', `connecting to ${address} port ${port} was given up`))
     }
     const settle = (act: () => void): void => {
-      signal?.removeEventListener('abort', giveUp)
-      socket.off('error', failed)
+      signal?.removeEventListener('abort', abort)
+      socket.off('error', onError)
       act()
     }
-    const failed = (error: Error): void => settle(() => reject(socketError(error, address, port)))
-    socket.on('error', failed)
+    const onError = (error: Error): void => settle(() => reject(socketError(error, address, port)))
+    socket.on('error', onError)
     socket.on('connect', () => {
       if (isTrusted) explainFailures(socket)
       settle(() => resolve(socket))
     })
-    signal?.addEventListener('abort', giveUp, { once: true })
-    if (signal?.aborted === true) giveUp()
+    signal?.addEventListener('abort', abort, { once: true })
+    if (signal?.aborted === true) abort()
   })
 }
 
@@ -81,7 +81,7 @@ function socketError(error: Error, address: string, port: number): StackError {
   return new StackError('ERR_CONN_REFUSED', `nothing listens on ${address} port ${port}`, { cause: error })
 }
 
-function refused(cause: Error, port: number, address: string | undefined, isHosts: boolean): StackError {
+function listenError(cause: Error, port: number, address: string | undefined, isHosts: boolean): StackError {
   const { code, message } = asStackError(cause)
   if (code === 'ERR_ADDR_IN_USE') {
     if (isHosts) return hostPortInUse(cause, 'tcp', port)
@@ -107,10 +107,10 @@ export function listenForStreams(
     )
     const isHosts =
       listenDriver(runtime, 'tcp', { port, ...(address === undefined ? {} : { address }) }) !== null
-    const failed = (error: Error): void => reject(refused(error, port, address, isHosts))
-    server.once('error', failed)
+    const onError = (error: Error): void => reject(listenError(error, port, address, isHosts))
+    server.once('error', onError)
     server.listen({ port, ...(address === undefined ? {} : { host: address }) }, () => {
-      server.off('error', failed)
+      server.off('error', onError)
       const own = server.address()!
       const listener: StreamListener = {
         address: own.address,

@@ -34,7 +34,7 @@ export function captureAt(
   const end = (): void => {
     if (own !== null && !own.removed && !stream.isClosed) stream.remove(own)
   }
-  const ended = (): void => {
+  const onEnded = (): void => {
     const totals = own === null ? null : (own.state as { totals: CaptureTotals }).totals
     settle(totals ?? { seen: 0, recorded: 0, bytes: 0, notRecorded: 0 })
     // The module itself is closing the sink, so remove the module only after it returns.
@@ -42,7 +42,7 @@ export function captureAt(
   }
   const sink = openSink()
   try {
-    own = insertCapture(stream, above, { ...moduleOptions(request, withEnd(sink, ended)), frames })
+    own = insertCapture(stream, above, { ...moduleOptions(request, withEnd(sink, onEnded)), frames })
   } catch (error) {
     // No module took over the sink, so close it here or its file would leak.
     sink.close?.()

@@ -7,7 +7,7 @@ import type { CaptureTotals } from '../../stack/module/capture/capture-recording
 import { upperOf } from '../config/own-link.ts'
 import type { NodeLink } from '../links/link.ts'
 import type { CapturePoint } from './capture-point.ts'
-import { type PlumbedNode, startCapture } from './joints.ts'
+import { type PlumbedNode, startCapture } from './change-stream.ts'
 import type { CaptureRequest } from './requests.ts'
 
 const CAPTURES_MAX = 64

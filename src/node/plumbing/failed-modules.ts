@@ -3,7 +3,7 @@ import { listedName } from '../../stack/checks/code-failure.ts'
 import {
   dismissFailures,
   failedInstancesOn,
-  standingAbove,
+  queueAbove,
   stopperOf,
 } from '../../stack/checks/failed-instances.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
@@ -15,14 +15,14 @@ import { type FailedModule, type FailureChoice, failureName, isOnLink } from '..
 const REASON_MAX = 1_000
 
 /** True if data may still flow on a stream after one of its modules has failed. */
-const carriesOn = (stream: Stream): boolean =>
+const canStillFlow = (stream: Stream): boolean =>
   stream.isNamed || ['datagram', 'control'].includes(kindOfStream(stream))
 
 /** The failures of one stack, oldest first. */
 export function failedModulesOf(runtime: Runtime): FailedModule[] {
   const failures = runtime.failures.list()
   if (failures.length === 0) return []
-  const failed = [...runtime.streams].flatMap(failedInstancesOn).filter(({ stream }) => carriesOn(stream))
+  const failed = [...runtime.streams].flatMap(failedInstancesOn).filter(({ stream }) => canStillFlow(stream))
   return failures.map(failure => {
     const read = failed.findLast(
       ({ info, stream }) =>
@@ -30,7 +30,7 @@ export function failedModulesOf(runtime: Runtime): FailedModule[] {
     )
     // The list does not know whether a socket without a name is still open.
     const isStopped = failure.isStopped || (read !== undefined && stopperOf(read) !== null)
-    const above = read && standingAbove(read)
+    const above = read && queueAbove(read)
     const instances = read?.stream.instances()
     // A failed module leads to its stopper, which has its position.
     const at = instances?.findIndex(({ queue }) => queue === above) ?? -1
@@ -46,15 +46,15 @@ export function failedModulesOf(runtime: Runtime): FailedModule[] {
 
 /** Forgets failures, and opens the links that they had stopped. @returns them as they were */
 export function dismissOn(runtime: Runtime, choice: FailureChoice): FailedModule[] {
-  const isChosen = ({ stream, module }: Required<FailureChoice>): boolean =>
+  const isSelected = ({ stream, module }: Required<FailureChoice>): boolean =>
     stream === (choice.stream ?? stream) && module === (choice.module ?? module)
-  const chosen = failedModulesOf(runtime).filter(isChosen)
-  dismissFailures(runtime, isChosen)
-  return chosen
+  const selected = failedModulesOf(runtime).filter(isSelected)
+  dismissFailures(runtime, isSelected)
+  return selected
 }
 
 /** Unites the lists of a node's threads. Each thread has the failures of a link, but only its own connections. */
-export function uniteFailures(lists: readonly (readonly FailedModule[])[]): FailedModule[] {
+export function mergeFailures(lists: readonly (readonly FailedModule[])[]): FailedModule[] {
   const united = new Map<string, FailedModule>()
   for (const one of lists.flat()) {
     const key = `${one.noun} ${failureName(one)}`

@@ -6,7 +6,7 @@ import { expect, it, onTestFinished } from 'vitest'
 import { checkNodeConfig, Node } from '../../entry/node.ts'
 import { ControlClient } from '../control/client.ts'
 import { ControlPort } from '../control/control.ts'
-import { changeStream } from './joints.ts'
+import { changeStream } from './change-stream.ts'
 
 async function start() {
   const folder = mkdtempSync(join(tmpdir(), 'putnext-guards-'))

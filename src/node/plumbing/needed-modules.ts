@@ -4,13 +4,13 @@ import type { InstanceView, StreamView } from './plumbing.ts'
 import type { PlumbingRequest } from './requests.ts'
 
 /** For each essential module, what breaks if it is removed from a link. */
-const NEEDED: Readonly<Record<string, string>> = {
+const ESSENTIAL_MODULES: Readonly<Record<string, string>> = {
   ether: 'without it, IP cannot reach any host on the link, and connections over the link stall',
   bypass: 'the other end keeps sending large frames through it, and they get lost',
 }
 
 /** True for a module that a link cannot work without. */
-export const isNeeded = ({ module }: InstanceView): boolean => Object.hasOwn(NEEDED, module)
+export const isEssential = ({ module }: InstanceView): boolean => Object.hasOwn(ESSENTIAL_MODULES, module)
 
 /** True for the instance of `impair` that makes the delay, loss or cut of a lab's link. */
 export const isLabImpairment = ({ module, settings }: InstanceView): boolean =>
@@ -21,7 +21,7 @@ export const isTrafficFault = ({ module, settings }: InstanceView): boolean =>
   module === 'impair' && (settings as { only?: object } | null)?.only !== undefined
 
 /** @throws StackError `ERR_PLUMBING` if the request would leave the link unusable, or pop a lab's impairment */
-export function refuseToCutOff(
+export function refuseBreakingChange(
   { name, instances }: StreamView,
   request: Extract<PlumbingRequest, { op: 'remove' | 'pop' }>,
 ): void {
@@ -37,8 +37,12 @@ export function refuseToCutOff(
     throw new StackError('ERR_PLUMBING', `the topmost module of ${name} is a fault of the lab`, {
       hint: 'remove your module by its name, or end the fault with: putnext lab fault reset',
     })
-  if (isNeeded(leaving))
-    throw new StackError('ERR_PLUMBING', `${name} needs ${leaving.label}: ${NEEDED[leaving.module]}`, {
-      hint: `to remove it anyway, run: putnext plumb NODE remove ${name} ${leaving.label} --force`,
-    })
+  if (isEssential(leaving))
+    throw new StackError(
+      'ERR_PLUMBING',
+      `${name} needs ${leaving.label}: ${ESSENTIAL_MODULES[leaving.module]}`,
+      {
+        hint: `to remove it anyway, run: putnext plumb NODE remove ${name} ${leaving.label} --force`,
+      },
+    )
 }

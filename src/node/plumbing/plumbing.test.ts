@@ -7,7 +7,7 @@ import { M_IOCTL } from '../../stack/streams/mblk/types.ts'
 import type { ModuleInfo } from '../../stack/streams/module.ts'
 import { putnext } from '../../stack/streams/putnext.ts'
 import { Stream } from '../../stack/streams/stream.ts'
-import { describeStream, requestOf } from './plumbing.ts'
+import { describeStream, sendIoctl } from './plumbing.ts'
 
 /** Answers no request. */
 const silent: ModuleInfo = {
@@ -26,11 +26,11 @@ afterEach(finish)
 it('a request that nobody answers ends with its time, or with the stream', async () => {
   const stream = Stream.open(runtime, discardDriver, { name: 's' })
   stream.push(silent)
-  const late = requestOf(runtime, 's', null, 'any')
+  const late = sendIoctl(runtime, 's', null, 'any')
   advance(seconds(5))
   await expect(late).rejects.toMatchObject({ code: 'ERR_TIMED_OUT' })
   expect(stream.instances().map(({ label }) => label)).not.toContain('asker')
-  const asked = requestOf(runtime, 's', null, 'any')
+  const asked = sendIoctl(runtime, 's', null, 'any')
   stream.close()
   await expect(asked).rejects.toMatchObject({ code: 'ERR_STREAM_CLOSED' })
   expect(runtime.timers.idle).toBe(true)

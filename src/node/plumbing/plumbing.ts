@@ -13,7 +13,7 @@ import { isStopper } from '../../stack/checks/failed-instances.ts'
 import { isFirstWarning } from '../../stack/checks/first-warning.ts'
 import { watchLoss } from '../../stack/checks/held-data.ts'
 import { framedStreams, hostedDrivers, trunkCounters } from '../../stack/checks/hosted-driver.ts'
-import { noteOptions } from '../../stack/checks/instance.ts'
+import { recordOptions } from '../../stack/checks/instance.ts'
 import { HookRunner } from '../../stack/checks/runner.ts'
 import { builtIn } from '../../stack/streams/built-in.ts'
 import { makeIoctl, readIoctl } from '../../stack/streams/ioctl.ts'
@@ -77,16 +77,16 @@ const HEAD = 'head'
 const queueView = (q: AnyQueue): QueueView => ({ bytes: q.bytes, full: q.zero.full })
 
 /** Queries a module. If the module throws, returns nothing: the fault affects only that module. */
-function ask<T>(q: AnyQueue, hook: string, question: () => T): T | undefined {
+function queryModule<T>(q: AnyQueue, hook: string, query: () => T): T | undefined {
   const { runtime } = q.stream
   const runner = new HookRunner('plain', q.info, runtime, error =>
     runtime.event('warn', 'stream.describe-fault', `${q.holderName}: ${String(error)}`),
   )
   try {
-    const answer = runner.check(hook, question())
+    const result = runner.check(hook, query())
     // A bigint or a cycle would otherwise throw where the answer is sent or recorded.
-    JSON.stringify(answer)
-    return answer
+    JSON.stringify(result)
+    return result
   } catch (error) {
     runner.fail(error)
     return undefined
@@ -98,7 +98,7 @@ function instanceView(label: string, q: AnyQueue, kind: InstanceView['kind'], is
   const counters =
     kind === 'head'
       ? { ...trunkCounters.get(q.stream) }
-      : { ...ask(q, 'counters', () => info.counters?.(state)) }
+      : { ...queryModule(q, 'counters', () => info.counters?.(state)) }
   const { runtime } = q.stream
   for (const [name, value] of Object.entries(counters))
     if (
@@ -109,7 +109,7 @@ function instanceView(label: string, q: AnyQueue, kind: InstanceView['kind'], is
       runtime.event('warn', 'module.bad-counter', badCounterText(info.name, name))
   Object.assign(counters, runtime.verifier?.counters(q))
   const settings =
-    kind === 'head' || isBrief ? null : (ask(q, 'describe', () => info.describe?.(state)) ?? null)
+    kind === 'head' || isBrief ? null : (queryModule(q, 'describe', () => info.describe?.(state)) ?? null)
   const wrongPacket = runtime.verifier?.reason(q)
   const queues = { read: queueView(q), write: queueView(q.other) }
   return {
@@ -209,13 +209,13 @@ export function findStream(runtime: Runtime, name: string): Stream {
 }
 
 /** Reports an unexpected exception from a module as that module's fault, with its name. */
-function guarded<T>(what: string, act: () => T): T {
+function guarded<T>(subject: string, act: () => T): T {
   try {
     return act()
   } catch (cause) {
     if (cause instanceof StackError) throw cause
     const text = cause instanceof Error ? cause.message : String(cause)
-    throw new StackError('ERR_MODULE_FAULT', `${what}: ${text}`, { cause })
+    throw new StackError('ERR_MODULE_FAULT', `${subject}: ${text}`, { cause })
   }
 }
 
@@ -231,7 +231,7 @@ export function pushModule(
   const before = workingModules(target)
   mustBePushable(runtime, module)
   guarded(`cannot push ${module}`, () => target.push(module, options, onFault))
-  mustHaveStayed(target, module, before)
+  checkStillPushed(target, module, before)
 }
 
 /** Inserts a module directly below another. @param below - label of the other module; `head` for the top */
@@ -248,7 +248,7 @@ export function insertModule(
   const before = workingModules(target)
   mustBePushable(runtime, module)
   guarded(`cannot insert ${module}`, () => target.insert(module, options, above, onFault))
-  mustHaveStayed(target, module, before)
+  checkStillPushed(target, module, before)
 }
 
 /** Throws for an unknown module name. The hint suggests only pushable modules, not drivers or multiplexors. */
@@ -266,7 +266,7 @@ const workingModules = (stream: Stream): number =>
   stream.instances().filter(({ queue }) => !isStopper(queue)).length
 
 /** Throws if a module that was just pushed is already gone, because it threw on its first message and was removed. */
-function mustHaveStayed(target: Stream, module: string, before: number): void {
+function checkStillPushed(target: Stream, module: string, before: number): void {
   if (workingModules(target) > before) return
   const isStopped = target.instances().some(({ queue }) => isStopper(queue))
   const outcome = isStopped ? `; ${target.name} is stopped` : ''
@@ -315,7 +315,7 @@ export function configureModule(runtime: Runtime, stream: string, label: string,
   } finally {
     if (hasLost()) resetConnection(target, `the module ${label} freed data when its settings changed`)
   }
-  noteOptions(q, options)
+  recordOptions(q, options)
 }
 
 /** Time that a module has to answer a request, in ms. */
@@ -345,14 +345,16 @@ function requesterModule(requester: Requester, id: number): ModuleInfo<Requester
         const { argument } = readIoctl(mp)
         const refused = mp.type === M_IOCNAK
         freemsg(mp)
-        q.state.answer(refused ? { error: refusal(argument), value: null } : { error: null, value: argument })
+        q.state.answer(
+          refused ? { error: nakError(argument), value: null } : { error: null, value: argument },
+        )
       },
     },
     write: { put: putnext },
   })
 }
 
-function refusal(argument: unknown): StackError {
+function nakError(argument: unknown): StackError {
   const reported = argument as { code?: StackError['code']; message?: string; hint?: string } | undefined
   const hint = reported?.hint === undefined ? {} : { hint: reported.hint }
   return new StackError(
@@ -362,7 +364,7 @@ function refusal(argument: unknown): StackError {
   )
 }
 
-let requests = 0x4000_0000
+let nextRequestId = 0x4000_0000
 
 /**
  * Sends a control request down a stream, linked or not, and waits for the answer.
@@ -370,7 +372,7 @@ let requests = 0x4000_0000
  * @throws StackError the error it was refused with; `ERR_IOCTL` if no instance knows it, `ERR_TIMED_OUT` if none
  * answers
  */
-export async function requestOf(
+export async function sendIoctl(
   runtime: Runtime,
   stream: string,
   label: string | null,
@@ -379,14 +381,14 @@ export async function requestOf(
 ): Promise<unknown> {
   const target = findStream(runtime, stream)
   const to = label === null ? null : target.find(label)
-  const id = requests++ >>> 0
+  const id = nextRequestId++ >>> 0
   const mp = makeIoctl(runtime.arena, id, command, argument)
   const requester: Requester = { answer: () => {} }
-  const answered = new Promise<unknown>((resolve, reject) => {
+  const reply = new Promise<unknown>((resolve, reject) => {
     requester.answer = ({ error, value }) => (error === null ? resolve(value) : reject(error))
   })
   // Avoid an unhandled rejection: if sending the request fails, this promise is never awaited.
-  answered.catch(() => {})
+  reply.catch(() => {})
   const late = new Timer(() => {
     const error = new StackError('ERR_TIMED_OUT', `no module answered the request "${command}"`)
     requester.answer({ error, value: null })
@@ -398,7 +400,7 @@ export async function requestOf(
   try {
     if (to === null) putnext(WR(own), mp)
     else put(WR(to), mp)
-    return await answered
+    return await reply
   } finally {
     runtime.timers.cancel(late)
     if (!own.removed && !target.isClosed) target.remove(own)

@@ -1,15 +1,15 @@
 /** Changes to the modules of one stream, in two steps, so that several processors make a change all or none. */
 
 import { undoInsert } from '../../stack/checks/failed-instances.ts'
-import { changeInstance, noteOptions, openedWith } from '../../stack/checks/instance.ts'
+import { changeInstance, openedWith, recordOptions } from '../../stack/checks/instance.ts'
 import { openSuccessor, takeOver } from '../../stack/checks/replace.ts'
 import type { LinkFilter } from '../../stack/inet/filter/module.ts'
 import type { AnyQueue } from '../../stack/streams/module.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
 import type { Stream } from '../../stack/streams/stream.ts'
 import { loadLazyModule } from '../modules/builtin-modules.ts'
-import { holdsData, mustNotWait, whenDrained } from '../modules/drain-wait.ts'
-import { refuseToCutOff } from './needed-modules.ts'
+import { drainAndCountBytes, mustNotWait, whenDrained } from '../modules/drain-wait.ts'
+import { refuseBreakingChange } from './needed-modules.ts'
 import {
   configureModule,
   describeStream,
@@ -42,33 +42,33 @@ export async function prepareStreamChange(
   if (change.op === 'push' || change.op === 'insert') await loadLazyModule(runtime.registry, change.module)
   const stream = findStream(runtime, change.stream)
   mustNotWait(stream)
-  if (change.op === 'remove' || change.op === 'pop') refuseToCutOff(describeStream(stream), change)
+  if (change.op === 'remove' || change.op === 'pop') refuseBreakingChange(describeStream(stream), change)
   const set = change.op === 'configure' ? stream.find(change.module) : null
   if (change.op === 'configure' && set?.info.name === 'filter') {
     const { LinkFilter } = await import('../../stack/inet/filter/module.ts')
-    if (set.state instanceof LinkFilter) return settingFilter(set, set.state, change.options)
+    if (set.state instanceof LinkFilter) return prepareFilterChange(set, set.state, change.options)
   }
   const { finish, undo } =
-    set !== null && holdsData(set)
+    set !== null && drainAndCountBytes(set)
       ? await whenDrained(
           runtime,
           () => [set],
-          holdsData,
-          () => begin(stream, change),
+          drainAndCountBytes,
+          () => prepareSteps(stream, change),
           'go on',
         )
-      : begin(stream, change)
+      : prepareSteps(stream, change)
   const commit = (): StreamView | Promise<StreamView> =>
     finish?.()?.then(() => describeStream(stream)) ?? describeStream(stream)
   return undo === undefined ? { commit } : { commit, undo }
 }
 
 /** A new instance cannot undo this change: it would lack the rules that `putnext filter` has added. */
-function settingFilter(q: AnyQueue, filter: LinkFilter, options: unknown): PreparedChange<StreamView> {
+function prepareFilterChange(q: AnyQueue, filter: LinkFilter, options: unknown): PreparedChange<StreamView> {
   const install = filter.prepare(options)
   const commit = (): StreamView => {
     if (!q.removed) install()
-    noteOptions(q, options)
+    recordOptions(q, options)
     return describeStream(q.stream)
   }
   return { commit }
@@ -80,47 +80,51 @@ interface ChangeSteps {
   readonly undo?: () => void
 }
 
-function begin(stream: Stream, change: StreamChange): ChangeSteps {
+function prepareSteps(stream: Stream, change: StreamChange): ChangeSteps {
   const { runtime, name } = stream
   switch (change.op) {
     case 'push':
-      return adding(stream, () => pushModule(runtime, name, change.module, change.options, change.onFault))
+      return prepareAdd(stream, () =>
+        pushModule(runtime, name, change.module, change.options, change.onFault),
+      )
     case 'insert':
-      return adding(stream, () =>
+      return prepareAdd(stream, () =>
         insertModule(runtime, name, change.module, change.below, change.options, change.onFault),
       )
     case 'remove':
-      return removing(stream, stream.find(change.module))
+      return prepareRemove(stream, stream.find(change.module))
     case 'pop': {
       const [topmost] = stream.instances()
-      return topmost === undefined ? { finish: () => void stream.pop() } : removing(stream, topmost.queue)
+      return topmost === undefined
+        ? { finish: () => void stream.pop() }
+        : prepareRemove(stream, topmost.queue)
     }
     case 'configure':
-      return configuring(stream, change.module, change.options)
+      return prepareConfigure(stream, change.module, change.options)
     case 'faults': {
       const { impair } = change
       const isThere = stream.modules.includes(IMPAIR)
-      if (impair === null) return isThere ? removing(stream, stream.find(IMPAIR)) : {}
-      if (isThere) return configuring(stream, IMPAIR, { ...impair, reset: true })
-      return adding(stream, () => pushModule(runtime, name, IMPAIR, impair))
+      if (impair === null) return isThere ? prepareRemove(stream, stream.find(IMPAIR)) : {}
+      if (isThere) return prepareConfigure(stream, IMPAIR, { ...impair, reset: true })
+      return prepareAdd(stream, () => pushModule(runtime, name, IMPAIR, impair))
     }
   }
 }
 
-function adding(stream: Stream, add: () => void): ChangeSteps {
+function prepareAdd(stream: Stream, add: () => void): ChangeSteps {
   const before = stream.instances().map(({ queue }) => queue)
   add()
   const added = stream.instances().find(({ queue }) => !before.includes(queue))!
   return { undo: () => undoInsert(added.queue) }
 }
 
-const removing = (stream: Stream, q: AnyQueue): ChangeSteps => ({
+const prepareRemove = (stream: Stream, q: AnyQueue): ChangeSteps => ({
   finish: () =>
-    holdsData(q)
+    drainAndCountBytes(q)
       ? whenDrained(
           stream.runtime,
           () => [q],
-          holdsData,
+          drainAndCountBytes,
           () => stream.remove(q),
           'refuse',
         )
@@ -128,7 +132,7 @@ const removing = (stream: Stream, q: AnyQueue): ChangeSteps => ({
 })
 
 /** Only a module knows its settings, so the way back is a new instance with the former options, as in a reload. */
-function configuring(stream: Stream, label: string, options: unknown): ChangeSteps {
+function prepareConfigure(stream: Stream, label: string, options: unknown): ChangeSteps {
   const q = stream.find(label)
   const former = openedWith(q)
   const isDriver = q === stream.bottom

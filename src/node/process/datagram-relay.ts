@@ -1,7 +1,7 @@
 /** Relays the datagrams of a port of the host. Each client gets a socket of its own on the node, so that replies find their way back. */
 import type { RemoteInfo, Socket } from 'node:dgram'
 import type { EventEmitter } from 'node:events'
-import type { Entrance } from './entrance.ts'
+import type { PortImpairer } from './port-impairer.ts'
 
 /** Most clients with a socket. The one that has not sent for longest makes room. */
 const CLIENTS_MAX = 1_024
@@ -25,7 +25,7 @@ export interface DatagramTarget {
 export interface RelayPlan {
   readonly open: (sender: RemoteInfo) => Promise<DatagramTarget>
   readonly admits?: (sender: RemoteInfo) => boolean
-  readonly entrance?: Entrance | undefined
+  readonly entrance?: PortImpairer | undefined
 }
 
 class RelayedClient {
@@ -79,7 +79,7 @@ export function relayDatagrams(port: Socket, { open, admits, entrance }: RelayPl
       .catch(() => client.close())
     return client
   }
-  const arrive = (data: Uint8Array, sender: RemoteInfo): void => {
+  const onDatagram = (data: Uint8Array, sender: RemoteInfo): void => {
     const key = `${sender.address} ${sender.port}`
     const known = clients.get(key)
     const client = known === undefined || known.isClosed ? newClient(sender) : known
@@ -91,15 +91,15 @@ export function relayDatagrams(port: Socket, { open, admits, entrance }: RelayPl
     clients.delete(oldest)
     itsClient.close()
   }
-  const forget = (): void => {
+  const closeClients = (): void => {
     for (const client of clients.values()) client.close()
     clients.clear()
   }
   port.on('message', (data, sender) => {
-    if (admits?.(sender) !== false) pass('in', data, () => arrive(data, sender))
+    if (admits?.(sender) !== false) pass('in', data, () => onDatagram(data, sender))
   })
   // A failed send concerns only one datagram.
-  port.on('error', () => {}).on('close', forget)
+  port.on('error', () => {}).on('close', closeClients)
   port.on('close', () => (isOpen = false))
-  return forget
+  return closeClients
 }

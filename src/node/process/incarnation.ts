@@ -2,7 +2,7 @@
 
 import { dirname } from 'node:path'
 import { setImmediate } from 'node:timers/promises'
-import { Uncaught } from '../../stack/host/process/uncaught.ts'
+import { UncaughtListener } from '../../stack/host/process/uncaught.ts'
 import { removeSocketFile } from '../../stack/host/socket-file.ts'
 import type { EventLog } from '../base/event-log.ts'
 import { threadPortPath } from '../base/state-dir.ts'
@@ -74,14 +74,14 @@ export async function runIncarnation(
 ): Promise<IncarnationOutcome> {
   const { config = own, onStarted, onReady, onEnding, ...given } = options
   const onCreated = await earlyWatcher(control)
-  const faults = new Uncaught(blameModules)
+  const faults = new UncaughtListener(blameModules)
   const node = await Node.open(features, config, {
     events,
     directory: dirname(file),
     onCreated,
     ...given,
   }).catch(error => {
-    faults.forget()
+    faults.detach()
     throw error
   })
   node.loop.hold()
@@ -90,7 +90,7 @@ export async function runIncarnation(
   let uncaught: unknown = null
   if (given.signal.aborted) end.resolve()
   given.signal.addEventListener('abort', () => end.resolve(), { once: true })
-  faults.others = error => {
+  faults.onUnknown = error => {
     uncaught ??= error
     end.resolve()
   }
@@ -117,17 +117,17 @@ export async function runIncarnation(
       await setImmediate()
     } finally {
       // Only now: closing aborts sockets, and one without an error listener would hide the first fault.
-      faults.forget()
+      faults.detach()
       process.off('exit', removeSockets)
     }
   }
   const report = await node.close()
   const fault = uncaught === null ? null : String((uncaught as Error).stack ?? uncaught)
   const { name, uptimeSeconds } = node
-  return { name, uptimeSeconds, arenaWhole: report.arenaWhole, fault, leak: leakText(report) }
+  return { name, uptimeSeconds, arenaWhole: report.arenaWhole, fault, leak: formatLeak(report) }
 }
 
-export const leakText = ({ arena }: CloseReport): string =>
+export const formatLeak = ({ arena }: CloseReport): string =>
   `${arena.blocksInUse + arena.viewsInUse + arena.foreignInUse} blocks were not freed: ${arena.holders.join('; ')}`
 
 /** The hook that serves the watchers which wait for the node with this control socket. */

@@ -9,20 +9,20 @@ import { resetSocket } from '../../stack/base/reset-socket.ts'
 import { userOfClient } from '../../stack/host/local-user.ts'
 import { connect } from '../../stack/socket/net/net.ts'
 import { relay } from '../../stack/socket/relay.ts'
-import { configured } from '../config/services.ts'
+import { configuredServices } from '../config/services.ts'
 import { ownAddress } from '../network/live-addresses.ts'
 import type { NodeHost } from '../node-host.ts'
 import { listHostPort } from '../status/port-access.ts'
 import { relayDatagrams } from './datagram-relay.ts'
-import { type Entrance, entranceOfProcess } from './entrance.ts'
-import { markStranger } from './strangers.ts'
+import { type PortImpairer, processPortImpairer } from './port-impairer.ts'
+import { markUntrusted } from './untrusted-clients.ts'
 
 /** Maximum concurrent connections per port. */
 export const PUBLISHED_CONNECTIONS_MAX = 1_024
 
 /** The privileged ports that clients customarily call from. */
 const [LOW_PORT_MIN, LOW_PORT_END] = [665, 1_024]
-const LOW_PORTS_TRIED = 16
+const LOW_PORT_ATTEMPTS = 16
 
 /** A listening socket that the parent process opened, possibly in another namespace. */
 export interface InheritedPort {
@@ -61,11 +61,11 @@ export function forwardConnections(
   target: () => NodeHost | null,
   port: number,
   lookup?: number,
-  entrance?: Entrance,
+  impairer?: PortImpairer,
 ): Server {
   server.maxConnections = PUBLISHED_CONNECTIONS_MAX
   return server.on('connection', socket =>
-    forwardConnection(socket, target(), port, strangerAt(socket, lookup), entrance),
+    forwardConnection(socket, target(), port, untrustedAddress(socket, lookup), impairer),
   )
 }
 
@@ -78,10 +78,10 @@ export const forwardDatagrams = (
   socket: DatagramSocket,
   target: () => NodeHost | null,
   port: number,
-  entrance = entranceOfProcess(port),
+  impairer = processPortImpairer(port),
 ): (() => void) =>
   relayDatagrams(socket, {
-    entrance,
+    entrance: impairer,
     async open() {
       const node = target()
       if (node === null) throw new StackError('ERR_NOT_FOUND', 'the node does not run')
@@ -92,38 +92,38 @@ export const forwardDatagrams = (
   })
 
 /** @returns the address of a client that is neither this user nor root; otherwise undefined */
-export const strangerAt = (socket: Socket, lookup?: number): string | undefined =>
+export const untrustedAddress = (socket: Socket, lookup?: number): string | undefined =>
   userOfClient(socket, lookup) === 'own' ? undefined : (socket.remoteAddress ?? '0.0.0.0')
 
-/** @param stranger - from {@link strangerAt} */
+/** @param untrusted - from {@link untrustedAddress} */
 export function forwardConnection(
   socket: Socket,
   node: NodeHost | null,
   port: number,
-  stranger: string | undefined,
-  entrance = entranceOfProcess(port),
+  untrusted: string | undefined,
+  impairer = processPortImpairer(port),
 ): void {
   if (node === null) return resetSocket(socket)
-  const isPrivileged = stranger === undefined && (socket.remotePort ?? LOW_PORT_END) < LOW_PORT_END
-  const arrive = (client: Duplex): void => {
+  const isPrivileged = untrusted === undefined && (socket.remotePort ?? LOW_PORT_END) < LOW_PORT_END
+  const onClient = (client: Duplex): void => {
     if (isPrivileged) return void forwardPrivileged(client, node, port)
     try {
       const inner = connect(node, { host: publishedHost(node, port), port })
-      if (stranger !== undefined) markStranger(node.runtime, inner, stranger)
+      if (untrusted !== undefined) markUntrusted(node.runtime, inner, untrusted)
       void relay(client, inner)
     } catch {
       // The node has ended while the client waited.
       resetSocket(client)
     }
   }
-  if (entrance === undefined) arrive(socket)
-  else entrance.admit(socket, arrive)
+  if (impairer === undefined) onClient(socket)
+  else impairer.admit(socket, onClient)
 }
 
 /** Calls from a privileged port, as the client did, because NFS believes no others. */
 async function forwardPrivileged(socket: Duplex, node: NodeHost, port: number): Promise<void> {
   socket.on('error', () => {})
-  for (let tried = 0; tried < LOW_PORTS_TRIED; tried++)
+  for (let attempts = 0; attempts < LOW_PORT_ATTEMPTS; attempts++)
     try {
       const localPort = LOW_PORT_MIN + node.runtime.random.below(LOW_PORT_END - LOW_PORT_MIN)
       const inner = connect(node, { host: publishedHost(node, port), port, localPort })
@@ -137,7 +137,7 @@ async function forwardPrivileged(socket: Duplex, node: NodeHost, port: number): 
 
 /** The address to forward a port to: a service's own, or else the node's, which also reaches wildcard listeners. */
 export function publishedHost(node: Pick<NodeHost, 'config' | 'features' | 'network'>, port: number): string {
-  const [address] = configured(node.features, node.config.services).flatMap(
+  const [address] = configuredServices(node.features, node.config.services).flatMap(
     ({ info, options }) => info.addressFor?.(options, port) ?? [],
   )
   return address ?? ownAddress(node) ?? '127.0.0.1'

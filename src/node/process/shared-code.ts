@@ -5,7 +5,7 @@ import { type CodeOwner, codeOwners, TOP_LEVEL } from '../modules/code-owner.ts'
 import { blameModules, hasLoadedModules } from '../modules/stray-faults.ts'
 
 /** Call it once. @param logToAll - adds a line to the log of every node */
-export function followOwners(logToAll: (line: string) => void): void {
+export function trackOwners(logToAll: (line: string) => void): void {
   reportStalls()
   onStall({ runningNode: () => codeOwners.getStore()?.identity?.name, log: logToAll })
   for (const stream of [process.stdout, process.stderr]) printToOwner(stream)

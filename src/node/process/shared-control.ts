@@ -14,7 +14,7 @@ const BACKLOG = 511
 /** Interval between checks for clients that send no request, in ms. Each check of each node wakes the process. */
 const SLOW_CLIENTS_MS = 30_000
 /** The events by which a server takes on work. */
-const WORK = ['connection', 'request', 'upgrade']
+const WORK_EVENTS = ['connection', 'request', 'upgrade']
 
 export class SharedControl implements ControlGate {
   readonly checkConfig: (file: unknown) => Promise<NodeConfig>
@@ -52,7 +52,7 @@ export class SharedControl implements ControlGate {
     server.emit = (name: string, ...args: unknown[]): boolean => {
       const socket = name === 'connection' ? this.adopt(args[0] as Socket) : null
       if (name === 'request') this.onRequest?.()
-      if (!this.machine.isPaused || !WORK.includes(name)) return emit(name, ...args)
+      if (!this.machine.isPaused || !WORK_EVENTS.includes(name)) return emit(name, ...args)
       this.held.push(() => {
         if (socket?.destroyed) return
         emit(name, ...args)
@@ -60,7 +60,7 @@ export class SharedControl implements ControlGate {
       })
       return true
     }
-    this.follow()
+    this.syncPause()
   }
 
   /** Holds back a connection's output during a pause. `cork` would not do: the end of a response undoes it. */
@@ -78,7 +78,7 @@ export class SharedControl implements ControlGate {
   }
 
   /** Call it after the machine has paused or resumed. */
-  follow(): void {
+  syncPause(): void {
     const isPaused = this.machine.isPaused === true
     const maxConnections = this.connectionsMax + (isPaused ? BACKLOG : 0)
     if (this.server !== null) Object.assign(this.server, { pauseOnConnect: isPaused, maxConnections })
@@ -86,7 +86,7 @@ export class SharedControl implements ControlGate {
   }
 
   /** Closes all connections without another byte, as the death of a process does. */
-  cut(): void {
+  destroyAll(): void {
     this.held = []
     for (const socket of this.sockets) socket.destroy()
   }

@@ -7,7 +7,7 @@ import { closeSync, openSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { setImmediate } from 'node:timers/promises'
 import { anyAborted } from '../../stack/base/abort.ts'
-import { traceOf } from '../../stack/checks/code-failure.ts'
+import { formatTrace } from '../../stack/checks/code-failure.ts'
 import { Tun } from '../../stack/driver/tun.ts'
 import { fileLog } from '../../stack/host/process/process-log.ts'
 import type { Shim } from '../../stack/host/shim.ts'
@@ -19,7 +19,7 @@ import { ControlPort } from '../control/control.ts'
 import { type CodeOwner, codeOwners } from '../modules/code-owner.ts'
 import { hasLoadedModules } from '../modules/stray-faults.ts'
 import { type CreationListener, Node } from '../node.ts'
-import { earlyWatcher, leakText } from './incarnation.ts'
+import { earlyWatcher, formatLeak } from './incarnation.ts'
 import type { SharedConfigs } from './shared-config.ts'
 import { SharedControl } from './shared-control.ts'
 import type { LoadedNode } from './shared-load.ts'
@@ -72,7 +72,7 @@ const KILLED = 'signal SIGKILL'
 export class NodeInProcess implements SharedIncarnation, CodeOwner {
   readonly ended: Promise<string>
   identity: CodeOwner['identity'] = null
-  private readonly home: IncarnationHost
+  private readonly host: IncarnationHost
   private readonly memory: NodeMemory
   /** The context in which this node owns the code that runs. Any node may load a user's file later. */
   private readonly scope: AsyncResource
@@ -89,12 +89,12 @@ export class NodeInProcess implements SharedIncarnation, CodeOwner {
   private isPoweredOff = false
   private hasCrashed = false
 
-  constructor(plan: SharedNodePlan, home: IncarnationHost) {
-    this.home = home
-    this.memory = new NodeMemory(home.shim, home.slabs)
+  constructor(plan: SharedNodePlan, host: IncarnationHost) {
+    this.host = host
+    this.memory = new NodeMemory(host.shim, host.slabs)
     this.scope = codeOwners.run(this, () => new AsyncResource('PutnextNode'))
-    this.machine = new SharedMachine(home.shim, this.memory, plan.namespace, () => home.count(), this.scope)
-    this.ended = this.asOwner(() => this.live(plan))
+    this.machine = new SharedMachine(host.shim, this.memory, plan.namespace, () => host.count(), this.scope)
+    this.ended = this.asOwner(() => this.run(plan))
   }
 
   private asOwner<Result>(act: () => Result): Result {
@@ -119,17 +119,17 @@ export class NodeInProcess implements SharedIncarnation, CodeOwner {
   }
 
   crash(error: unknown): void {
-    if (this.hasCrashed || !this.print(`putnext: an uncaught error ended the node: ${traceOf(error)}\n`))
+    if (this.hasCrashed || !this.print(`putnext: an uncaught error ended the node: ${formatTrace(error)}\n`))
       return
     this.hasCrashed = true
     this.ending.abort()
   }
 
-  end(how: SharedEnd): void {
+  end(mode: SharedEnd): void {
     this.ending.abort()
-    if (how === 'stop') return this.resume()
+    if (mode === 'stop') return this.resume()
     if (this.killing.signal.aborted) return
-    this.isPoweredOff = how === 'power-off'
+    this.isPoweredOff = mode === 'power-off'
     this.killing.abort()
     this.asOwner(() => this.die())
   }
@@ -138,29 +138,29 @@ export class NodeInProcess implements SharedIncarnation, CodeOwner {
   endWithNamespace(): void {
     // The kernel waits for each device that it removes. With their namespaces, they go all at once.
     for (const { kind, gone, device } of this.node === null ? [] : devicesOf(this.node))
-      if (kind !== 'ethernet' && !gone) this.home.shim.tunPersist(device.fd, 1)
+      if (kind !== 'ethernet' && !gone) this.host.shim.tunPersist(device.fd, 1)
     this.end('stop')
   }
 
   pause(): void {
     if (this.killing.signal.aborted) return
     this.machine.pause()
-    this.control?.follow()
+    this.control?.syncPause()
   }
 
   resume(): void {
     this.asOwner(() => {
       this.machine.resume()
-      this.control?.follow()
+      this.control?.syncPause()
     })
   }
 
-  private async live(plan: SharedNodePlan): Promise<string> {
+  private async run(plan: SharedNodePlan): Promise<string> {
     let isClean = false
     try {
       this.logFd = openSync(plan.log, 'a', 0o600)
       this.write = fileLog(this.logFd)
-      await this.home.turnToStart()
+      await this.host.turnToStart()
       if (!this.ending.signal.aborted) await this.start(plan)
       await anyAborted(this.ending.signal)
       isClean = await Promise.race([this.stop(), anyAborted(this.killing.signal).then(() => false)])
@@ -175,7 +175,7 @@ export class NodeInProcess implements SharedIncarnation, CodeOwner {
   }
 
   private async start({ file, namespace, hosts }: SharedNodePlan): Promise<void> {
-    const { home, machine } = this
+    const { host: home, machine } = this
     const config = await home.configs.read(file, namespace, hosts)
     const path = config.control === false ? null : (config.control ?? controlSocketPath(config.name))
     if (path !== null) await assertFree(path)
@@ -186,13 +186,13 @@ export class NodeInProcess implements SharedIncarnation, CodeOwner {
       if (name === 'node.no-guard') this.write?.(`${line}\n`)
       else this.log(line)
     })
-    const arena = new Arena({ memory: this.memory.take(config.arena.size & ~63) })
+    const arena = new Arena({ memory: this.memory.allocate(config.arena.size & ~63) })
     const watchEarly = await earlyWatcher(path)
     const onCreated: CreationListener = created => {
       this.identity = { name: config.name, runtime: created.runtime }
       return watchEarly(created)
     }
-    const node = await Node.open(this.home.configs.features, config, {
+    const node = await Node.open(this.host.configs.features, config, {
       machine,
       arena,
       events,
@@ -222,7 +222,7 @@ export class NodeInProcess implements SharedIncarnation, CodeOwner {
     if (node === null) return true
     this.machine.closeInBackground()
     const report = await node.close()
-    this.log(`${node.name} ended: ${report.arenaWhole ? 'the arena is whole' : leakText(report)}`)
+    this.log(`${node.name} ended: ${report.arenaWhole ? 'the arena is whole' : formatLeak(report)}`)
     return report.arenaWhole
   }
 
@@ -230,7 +230,7 @@ export class NodeInProcess implements SharedIncarnation, CodeOwner {
   private die(): void {
     const { node, machine } = this
     machine.closeInBackground()
-    this.control?.cut()
+    this.control?.destroyAll()
     void this.port?.close()
     // `kill` would let an orderly close go on.
     if (this.isPoweredOff) for (const name of [...(node?.links.keys() ?? [])]) node!.removeLink(name)
@@ -246,7 +246,7 @@ export class NodeInProcess implements SharedIncarnation, CodeOwner {
       this.log(`putnext: ${(error as Error).message}`)
     }
     await machine.closed()
-    if (this.killing.signal.aborted) this.control?.cut()
+    if (this.killing.signal.aborted) this.control?.destroyAll()
     // Close the socket last: a client that sees it disappear knows that the node has ended.
     await this.port?.close()
     await setImmediate()

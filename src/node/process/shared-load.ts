@@ -5,7 +5,7 @@ import type { Tun } from '../../stack/driver/tun.ts'
 import type { Machine } from '../../stack/machine/machine.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
 import { LoadBoard } from '../loop/load-board.ts'
-import { between, isHeavy, isSaturated, SHORT_US_MIN, type ThreadTimes } from '../loop/saturation.ts'
+import { between, isHeavy, isSaturated, SHORTFALL_US_MIN, type ThreadTimes } from '../loop/saturation.ts'
 
 /** Interval between two calls of {@link SharedLoad.check}, in ms. */
 export const LOAD_CHECK_MS = 250
@@ -24,14 +24,14 @@ type LoadMachine = Pick<Machine, 'clock' | 'loadBoard'> & Required<Pick<Machine,
 export class SharedLoad {
   private readonly machine: LoadMachine
   private readonly board: LoadBoard | null
-  private readonly seen = new WeakMap<object, { packets: number; bytes: number }>()
+  private readonly lastTraffic = new WeakMap<object, { packets: number; bytes: number }>()
   /** The node in whose verdict the deviation stands, so that a lab's verdict has it once. */
   private reporter: WeakRef<object> | null = null
   private last: { readonly at: number; readonly times: ThreadTimes } | null = null
   private settledAt = 0
   /** Requests to control ports since the last check. */
   private requests = 0
-  private shortUs = 0
+  private shortfallUs = 0
   private reportedUs = 0
 
   constructor(machine: LoadMachine) {
@@ -60,15 +60,15 @@ export class SharedLoad {
     const us = at - last.at
     const nodes = isSaturated(between(last.times, times), us) ? readNodes() : []
     // Requests to all control ports also keep the process busy, but without traffic they falsify nothing.
-    const isOnlyAsked = !this.hasHeavyTraffic(nodes, us) && requests > 0
-    if (isOnlyAsked || nodes.length < 2 || last.at < this.settledAt) {
-      this.shortUs = Math.max(0, Math.min(this.shortUs, SHORT_US_MIN) - us / 2)
-      this.reportedUs = Math.min(this.reportedUs, this.shortUs)
+    const isControlLoadOnly = !this.hasHeavyTraffic(nodes, us) && requests > 0
+    if (isControlLoadOnly || nodes.length < 2 || last.at < this.settledAt) {
+      this.shortfallUs = Math.max(0, Math.min(this.shortfallUs, SHORTFALL_US_MIN) - us / 2)
+      this.reportedUs = Math.min(this.reportedUs, this.shortfallUs)
       return
     }
     this.board?.post('saturated')
-    this.shortUs += us
-    if (this.shortUs >= SHORT_US_MIN) this.report(nodes)
+    this.shortfallUs += us
+    if (this.shortfallUs >= SHORTFALL_US_MIN) this.report(nodes)
   }
 
   /** In the first busy period, this also counts the traffic of the quiet ones before. One period is not reported. */
@@ -77,8 +77,8 @@ export class SharedLoad {
     for (const { counters } of nodes.flatMap(({ devices }) => devices)) {
       const packets = counters['rx-packets'] + counters['tx-packets']
       const bytes = counters['rx-bytes'] + counters['tx-bytes']
-      const before = this.seen.get(counters)
-      this.seen.set(counters, { packets, bytes })
+      const before = this.lastTraffic.get(counters)
+      this.lastTraffic.set(counters, { packets, bytes })
       allPackets += packets - (before?.packets ?? 0)
       allBytes += bytes - (before?.bytes ?? 0)
     }
@@ -94,12 +94,12 @@ export class SharedLoad {
     runtime.deviations.note({
       kind: 'cpu',
       place: 'shared process',
-      count: Math.round((this.shortUs - this.reportedUs) / 1_000),
+      count: Math.round((this.shortfallUs - this.reportedUs) / 1_000),
       unit: 'millisecond',
       text: `without CPU time left, so its ${counted(nodes.length, 'node')} had to wait for each other`,
       remedy:
         'give the busy nodes "ownProcess: true", raise "shareProcesses", or stop other work on the machine',
     })
-    this.reportedUs = this.shortUs
+    this.reportedUs = this.shortfallUs
   }
 }

@@ -58,7 +58,7 @@ function shimOfNode(
   scope: AsyncResource,
 ): Shim {
   const own: Partial<Shim> = {
-    mapForNode: (fd, bytes) => memory.take(bytes, fd),
+    mapForNode: (fd, bytes) => memory.allocate(bytes, fd),
     attach: (fd, arena, desc, clock, ready) =>
       ports.attached(shim.attach(fd, arena, desc, clock, scope.bind(ready)), fd),
     detach: port => ports.detach(port),

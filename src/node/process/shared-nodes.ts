@@ -5,14 +5,14 @@
 import { writeSync } from 'node:fs'
 import { setImmediate } from 'node:timers/promises'
 import { StackError } from '../../stack/base/errors.ts'
-import { Uncaught } from '../../stack/host/process/uncaught.ts'
+import { UncaughtListener } from '../../stack/host/process/uncaught.ts'
 import { loadShim, type Shim, shimHint } from '../../stack/host/shim.ts'
 import { HostMachine } from '../../stack/machine/host.ts'
 import { refuseCapturePipes } from '../../stack/module/capture/capture-file.ts'
 import type { Features } from '../features.ts'
 import { tuneCompiler } from '../loop/tune-v8.ts'
 import { codeOwners } from '../modules/code-owner.ts'
-import { blameOwner, followOwners } from './shared-code.ts'
+import { blameOwner, trackOwners } from './shared-code.ts'
 import { SharedConfigs } from './shared-config.ts'
 import {
   type IncarnationHost,
@@ -27,10 +27,10 @@ export type { SharedIncarnation, SharedNodePlan }
 
 /** An error that nothing catches ends the process, from the constructor until {@link close}, unless it is a module's. */
 export class SharedNodes {
-  private readonly lives = new Set<NodeInProcess>()
-  private readonly home: IncarnationHost
+  private readonly incarnations = new Set<NodeInProcess>()
+  private readonly host: IncarnationHost
   private readonly load: SharedLoad
-  private readonly faults = new Uncaught(blameOwner)
+  private readonly faults = new UncaughtListener(blameOwner)
   /** Also keeps the process alive; null without nodes. */
   private timer: NodeJS.Timeout | null = null
   private lastTurn: Promise<void> = Promise.resolve()
@@ -47,15 +47,15 @@ export class SharedNodes {
         hint: `remove build/putnext.node, or ${shimHint()}`,
       })
     refuseCapturePipes()
-    followOwners(line => this.logToAll(line))
+    trackOwners(line => this.logToAll(line))
     this.load = new SharedLoad(new HostMachine(shim))
-    this.faults.others = error => this.fail(error)
-    this.home = {
+    this.faults.onUnknown = error => this.fail(error)
+    this.host = {
       shim,
       configs: new SharedConfigs(features, sharesModules),
       sharesModules,
       slabs: new SharedSlabs(shim),
-      count: () => this.lives.size,
+      count: () => this.incarnations.size,
       turnToStart: () => this.turnToStart(),
       onRequest: () => this.load.noteRequest(),
       onStarted: () => {
@@ -67,12 +67,12 @@ export class SharedNodes {
 
   /** Starts a node. A failure goes to its log, and ends its life. */
   start(node: SharedNodePlan): SharedIncarnation {
-    const incarnation = new NodeInProcess(node, this.home)
-    this.lives.add(incarnation)
+    const incarnation = new NodeInProcess(node, this.host)
+    this.incarnations.add(incarnation)
     this.timer ??= setInterval(() => this.checkLoad(), LOAD_CHECK_MS)
     void incarnation.ended.then(() => {
-      this.lives.delete(incarnation)
-      if (this.lives.size > 0) return
+      this.incarnations.delete(incarnation)
+      if (this.incarnations.size > 0) return
       clearInterval(this.timer!)
       this.timer = null
     })
@@ -84,12 +84,12 @@ export class SharedNodes {
    * @param keepDevices - faster, but only right if the namespaces are removed afterwards
    */
   async close(keepDevices = false): Promise<void> {
-    const incarnations = [...this.lives]
+    const incarnations = [...this.incarnations]
     for (const incarnation of incarnations)
       if (keepDevices) incarnation.endWithNamespace()
       else incarnation.end('stop')
     await Promise.all(incarnations.map(({ ended }) => ended))
-    this.faults.forget()
+    this.faults.detach()
   }
 
   /** One node starts in each turn of the event loop, so that the running ones are served in between. */
@@ -99,11 +99,11 @@ export class SharedNodes {
   }
 
   private checkLoad(): void {
-    this.load.check(() => [...this.lives].flatMap(({ load }) => load ?? []))
+    this.load.check(() => [...this.incarnations].flatMap(({ load }) => load ?? []))
   }
 
   private logToAll(line: string): void {
-    for (const incarnation of this.lives) incarnation.log(line)
+    for (const incarnation of this.incarnations) incarnation.log(line)
   }
 
   /** The error may have left variables of the process in any state, so no node can go on. */

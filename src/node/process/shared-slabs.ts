@@ -21,7 +21,7 @@ export class SharedSlabs {
   }
 
   /** @returns zeroed whole pages, with at least this many bytes @throws StackError */
-  cut(bytes: number): Uint8Array {
+  allocate(bytes: number): Uint8Array {
     const size = Math.ceil(bytes / ALIGNMENT) * ALIGNMENT
     if (this.rest.length < size) this.rest = this.reserve(size)
     const pages = this.rest.subarray(0, size)
@@ -50,8 +50,8 @@ export class NodeMemory {
   }
 
   /** @param fd - a file of at least this size to map; without it the memory is zeroed @throws StackError */
-  take(bytes: number, fd?: number): Uint8Array {
-    const pages = this.slabs.cut(bytes)
+  allocate(bytes: number, fd?: number): Uint8Array {
+    const pages = this.slabs.allocate(bytes)
     this.parts.push(pages)
     if (fd !== undefined) orThrow(this.shim.memoryReplace(pages, fd), 'map shared memory')
     return pages.subarray(0, bytes)

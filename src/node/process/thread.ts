@@ -1,8 +1,8 @@
 /** The entry of the thread of each processor but the first. It runs a `Node` without the parts that must be one. */
 
 import { parentPort, workerData } from 'node:worker_threads'
-import { sentError } from '../../stack/base/sent-error.ts'
-import { Uncaught } from '../../stack/host/process/uncaught.ts'
+import { serializeError } from '../../stack/base/serialized-error.ts'
+import { UncaughtListener } from '../../stack/host/process/uncaught.ts'
 import { mapSharedMemory } from '../../stack/host/shared-memory.ts'
 import type { MailMemory } from '../../stack/inet/share/mail.ts'
 import { deliverBeforeExit } from '../../stack/socket/program-hold.ts'
@@ -12,7 +12,7 @@ import { MEMORY_BYTES } from '../guard/plan.ts'
 import { SharedConnections } from '../guard/shared-connections.ts'
 import { blameModules } from '../modules/stray-faults.ts'
 import { Node } from '../node.ts'
-import { hideThread, runExitListeners, showDescriptors } from '../processors/as-process.ts'
+import { exposeDescriptors, hideThread, runExitListeners } from '../processors/as-process.ts'
 import { servePrograms } from '../processors/program-tasks.ts'
 import {
   ADD_LINK,
@@ -25,10 +25,10 @@ import {
   JOIN_GROUPS,
   LOG,
   REMOVE_LINK,
-  RUN_OUT,
   SHARE,
   START,
   THROW,
+  UNTIL_DRAINED,
 } from '../processors/stack-tasks.ts'
 import { ProcessorGroup } from '../tasks/group.ts'
 import { SharedState } from '../tasks/shared-state.ts'
@@ -42,16 +42,16 @@ const { index, count } = workerData as { index: number; count: number }
 const group = new ProcessorGroup(count, index)
 group.connect(0, parentPort!)
 hideThread()
-showDescriptors()
+exposeDescriptors()
 // Until the first processor ends this thread.
 const alive = setInterval(() => {}, 2 ** 31 - 1)
 
 let errorsWaiting = 0
-new Uncaught((error, isRejection) => {
+new UncaughtListener((error, isRejection) => {
   if (blameModules(error, isRejection) || errorsWaiting === WAITING_MAX) return true
   // The process decides, as with one processor. If it goes on or closes the node, it needs this thread.
   errorsWaiting++
-  void group.call(0, THROW, { error: sentError(error), isRejection }).finally(() => errorsWaiting--)
+  void group.call(0, THROW, { error: serializeError(error), isRejection }).finally(() => errorsWaiting--)
   return true
 })
 
@@ -69,11 +69,11 @@ group.handle(SHARE, numbers => {
 
 export function runProcessor(features: Features): void {
   group.handle(START, async ({ config, directory, mail }) => {
-    await Node.open(features, config, { directory, events, follows: node => follows(node, mail) })
+    await Node.open(features, config, { directory, events, follows: node => joinFirstProcessor(node, mail) })
   })
 }
 
-async function follows(node: Node, mail: MailMemory): Promise<void> {
+async function joinFirstProcessor(node: Node, mail: MailMemory): Promise<void> {
   const { loop, network } = node
   node.processors = group
   servePrograms(node)
@@ -103,17 +103,17 @@ async function follows(node: Node, mail: MailMemory): Promise<void> {
     loop.shim!.fdClose(fd)
     network.mirrorTo!(new SharedConnections(memory, node.runtime.identity.int32()), () => {})
   })
-  group.handle(RUN_OUT, runOut)
+  group.handle(UNTIL_DRAINED, untilDrained)
   group.handle(CLOSE_SERVICES, () => node.services.close())
   group.handle(DELIVER, async () => {
-    node.ipc?.shut()
+    node.ipc?.stopAccepting()
     for (const pause of node.deliver()) await pause
   })
   group.handle(END, delivers => (delivers ? node.close().finally(runExitListeners) : node.kill()))
 }
 
 /** The node's own check comes before this one, so its connections have delivered their data by then. */
-function runOut(): Promise<void> {
+function untilDrained(): Promise<void> {
   alive.unref()
   return new Promise(resolve => {
     const forget = deliverBeforeExit(() => {

@@ -17,7 +17,7 @@ export function hideThread(): void {
 }
 
 /** Members by which loggers choose colours and widths, and move the cursor. */
-const OF_TERMINAL = [
+const TTY_MEMBERS = [
   'isTTY',
   'columns',
   'rows',
@@ -31,12 +31,12 @@ const OF_TERMINAL = [
 ] as const
 
 /** Gives the standard streams the descriptors of the process, which loggers write to, and the members of a terminal. */
-export function showDescriptors(): void {
+export function exposeDescriptors(): void {
   for (const [fd, stream] of [process.stdin, process.stdout, process.stderr].entries()) {
     Object.assign(stream, { fd })
     if (fd === 0 || !isatty(fd)) continue
     const terminal = new WriteStream(fd)
-    for (const name of OF_TERMINAL) Object.assign(stream, { [name]: terminal[name] })
+    for (const name of TTY_MEMBERS) Object.assign(stream, { [name]: terminal[name] })
   }
 }
 

@@ -7,16 +7,16 @@ import {
   PCAPNG_SECTION,
   statisticsBlock,
 } from '../../stack/module/capture/pcapng.ts'
-import { blocksOf, type CaptureChunk } from './capture-source.ts'
+import { type CaptureChunk, parseBlocks } from './capture-source.ts'
 
 /** Positions in a packet's block. */
-const TIME_AT = 12
-const CAPTURED_AT = 20
+const TIME_OFFSET = 12
+const CAPTURED_OFFSET = 20
 /** Clock difference in µs above which the time of day is taken to have been set. */
-const PARTED_US = 1_000_000
+const CLOCK_STEP_US = 1_000_000
 
 /** One processor's answer. Every packet of its later answers is younger than `nowUs`. */
-export interface CaptureAnswer {
+export interface CaptureReply {
   readonly nowUs: number
   readonly piece: CaptureChunk | null
 }
@@ -50,22 +50,22 @@ export class CaptureMerge {
     return this.waiting.length > 0 && this.limits?.ring === 0
   }
 
-  /** Writes the packets that no processor can precede any more. @param answers - of all processors, by their numbers */
-  add(answers: readonly CaptureAnswer[]): void {
-    for (const [index, { piece }] of answers.entries()) {
+  /** Writes the packets that no processor can precede any more. @param replies - of all processors, by their numbers */
+  add(replies: readonly CaptureReply[]): void {
+    for (const [index, { piece }] of replies.entries()) {
       if (piece === null) continue
       this.limits ??= piece.limits
       this.counts.set(index, { seen: piece.seen, notRecorded: piece.notRecorded })
       for (const chunk of piece.chunks) this.read(chunk)
     }
     this.waiting.sort((one, other) => one.timeUs - other.timeUs)
-    if (this.limits?.ring === 0) this.write(Math.min(...answers.map(({ nowUs }) => nowUs)))
+    if (this.limits?.ring === 0) this.write(Math.min(...replies.map(({ nowUs }) => nowUs)))
   }
 
   /** Follows the time of day if it was set. */
   align(nowUs: number): void {
     const offsetUs = (this.sink.wallClockUs?.() ?? nowUs + this.offsetUs) - nowUs
-    if (Math.abs(offsetUs - this.offsetUs) > PARTED_US) this.offsetUs = Math.round(offsetUs)
+    if (Math.abs(offsetUs - this.offsetUs) > CLOCK_STEP_US) this.offsetUs = Math.round(offsetUs)
   }
 
   /** Writes the rest and the totals. */
@@ -89,10 +89,10 @@ export class CaptureMerge {
   }
 
   private read(chunk: Uint8Array): void {
-    for (const { type, block } of blocksOf(chunk)) {
+    for (const { type, block } of parseBlocks(chunk)) {
       if (this.headers.delete(type)) this.put(block)
       if (type !== PCAPNG_PACKET) continue
-      const timeUs = block.readUInt32LE(TIME_AT) * 2 ** 32 + block.readUInt32LE(TIME_AT + 4)
+      const timeUs = block.readUInt32LE(TIME_OFFSET) * 2 ** 32 + block.readUInt32LE(TIME_OFFSET + 4)
       // Older packets belong to a former capture into the same file.
       if (timeUs >= this.startUs) this.waiting.push({ timeUs, block })
     }
@@ -104,11 +104,11 @@ export class CaptureMerge {
     for (const { timeUs, block } of waiting) {
       if (timeUs > untilUs || this.isFull) break
       const wallUs = timeUs + this.offsetUs
-      block.writeUInt32LE(Math.floor(wallUs / 2 ** 32), TIME_AT)
-      block.writeUInt32LE(wallUs % 2 ** 32, TIME_AT + 4)
+      block.writeUInt32LE(Math.floor(wallUs / 2 ** 32), TIME_OFFSET)
+      block.writeUInt32LE(wallUs % 2 ** 32, TIME_OFFSET + 4)
       blocks.push(block)
       totals.recorded++
-      totals.bytes += block.readUInt32LE(CAPTURED_AT)
+      totals.bytes += block.readUInt32LE(CAPTURED_OFFSET)
     }
     this.waiting = this.isFull ? [] : waiting.slice(blocks.length)
     if (blocks.length > 0) this.put(Buffer.concat(blocks))

@@ -15,7 +15,7 @@ export interface CaptureChunk {
   readonly hasEnded: boolean
 }
 
-export function* blocksOf(chunk: Uint8Array): Generator<{ type: number; block: Buffer }> {
+export function* parseBlocks(chunk: Uint8Array): Generator<{ type: number; block: Buffer }> {
   const bytes = Buffer.from(chunk.buffer, chunk.byteOffset, chunk.length)
   for (let at = 0; at < bytes.length;) {
     const end = at + bytes.readUInt32LE(at + 4)
@@ -45,7 +45,7 @@ export class CaptureSource implements CaptureSink {
 
   write(bytes: Uint8Array): void {
     if (this.waitingBytes > WAITING_BYTES_MAX) {
-      for (const { type } of blocksOf(bytes)) if (type === PCAPNG_PACKET) this.lost++
+      for (const { type } of parseBlocks(bytes)) if (type === PCAPNG_PACKET) this.lost++
       return
     }
     this.chunks.push(bytes.slice())

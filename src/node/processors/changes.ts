@@ -29,7 +29,7 @@ const PREPARE = processorTask<{ kind: string; argument: unknown }, { version: st
 const COMMIT = processorTask<void, unknown>('view.commit')
 const UNDO = processorTask('view.undo')
 
-export class JointChanges {
+export class TwoPhaseChanges {
   private readonly share: NodeShare
   private readonly kinds = new Map<string, ChangePreparer<never, unknown>>()
   private prepared: PreparedShare<unknown> | null = null
@@ -79,12 +79,12 @@ export class JointChanges {
     try {
       this.take()?.undo?.()
     } catch (error) {
-      this.differs(`thread ${this.share.processors.index} could not roll back a change`, error)
+      this.reportDivergence(`thread ${this.share.processors.index} could not roll back a change`, error)
     }
   }
 
-  private differs(what: string, error: unknown): void {
-    this.share.node.events.add('error', 'processor.differs', `${what}: ${(error as Error).message}`)
+  private reportDivergence(problem: string, error: unknown): void {
+    this.share.node.events.add('error', 'processor.differs', `${problem}: ${(error as Error).message}`)
   }
 
   private async run(kind: string, argument: unknown): Promise<ChangeResults<unknown>> {
@@ -94,44 +94,46 @@ export class JointChanges {
     const results: ChangeResults<unknown> = []
     let ready: number[]
     try {
-      const answers = await all(
-        others.map(index => bounded(index, processors.call(index, PREPARE, { kind, argument }))),
+      const replies = await settleAll(
+        others.map(index => withTimeout(index, processors.call(index, PREPARE, { kind, argument }))),
       )
-      ready = others.filter((_, at) => answers[at] !== null)
-      if (own !== null && answers.some(answer => answer !== null && answer.version !== own.version))
+      ready = others.filter((_, at) => replies[at] !== null)
+      if (own !== null && replies.some(reply => reply !== null && reply.version !== own.version))
         throw new StackError('ERR_BUSY', 'the file changed while the threads read it', {
           hint: 'try again',
         })
       if (own !== null) results.push({ index: 0, result: await this.take()!.commit() })
     } catch (error) {
       this.undo()
-      await Promise.allSettled(others.map(index => bounded(index, processors.call(index, UNDO, undefined))))
+      await Promise.allSettled(
+        others.map(index => withTimeout(index, processors.call(index, UNDO, undefined))),
+      )
       throw error
     }
     const commit = async (index: number): Promise<void> => {
       try {
-        results.push({ index, result: await bounded(index, processors.call(index, COMMIT, undefined)) })
+        results.push({ index, result: await withTimeout(index, processors.call(index, COMMIT, undefined)) })
       } catch (error) {
         if (own === null && ready.length === 1) throw error
-        this.differs(`a change (${kind}) failed on thread ${index} alone`, error)
+        this.reportDivergence(`a change (${kind}) failed on thread ${index} alone`, error)
         throw new StackError((error as StackError).code, (error as Error).message, {
           hint: 'other threads may have made the change: repeat it, or undo it',
         })
       }
     }
-    await all(ready.map(commit))
+    await settleAll(ready.map(commit))
     return results.sort((one, other) => one.index - other.index)
   }
 }
 
 /** As `Promise.all`, but it fails only after all have ended. */
-async function all<Result>(work: readonly Promise<Result>[]): Promise<Result[]> {
+async function settleAll<Result>(work: readonly Promise<Result>[]): Promise<Result[]> {
   await Promise.allSettled(work)
   return Promise.all(work)
 }
 
 /** Bounds the wait for another processor, and names it in errors. */
-export async function bounded<Result>(index: number, call: Promise<Result>): Promise<Result> {
+export async function withTimeout<Result>(index: number, call: Promise<Result>): Promise<Result> {
   try {
     if (await endsWithin(STEP_MS, call)) return await call
   } catch (cause) {

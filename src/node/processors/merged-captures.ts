@@ -10,16 +10,16 @@ import { type CaptureTotals, noteFailure } from '../../stack/module/capture/capt
 import type { Runtime } from '../../stack/streams/runtime.ts'
 import type { CapturePoint } from '../plumbing/capture-point.ts'
 import { processorTask } from '../tasks/tasks.ts'
-import { type CaptureAnswer, CaptureMerge } from './capture-merge.ts'
+import { CaptureMerge, type CaptureReply } from './capture-merge.ts'
 import { CaptureSource } from './capture-source.ts'
 import type { NodeShare } from './node-share.ts'
 
 /** Time until the processors are asked again for packets that had to wait, in ms. */
-const AGAIN_MS = 20
+const RETRY_MS = 20
 /** Longest wait for the last packets of a capture that ends, in ms. */
 const END_MS = 3_000
 
-const TAKE = processorTask<{ key: string; stops: boolean }, CaptureAnswer>('view.capture-take')
+const TAKE = processorTask<{ key: string; stops: boolean }, CaptureReply>('view.capture-take')
 const READY = processorTask<string>('view.capture-ready')
 
 export class MergedCaptures {
@@ -57,7 +57,7 @@ export class MergedCaptures {
   collect(key: string, sink: CaptureSink, sinceUs?: number): MergedCapture {
     const { processors, node } = this.share
     this.files.get(key)?.finish()
-    const ask = async (stops: boolean): Promise<CaptureAnswer[]> => [
+    const ask = async (stops: boolean): Promise<CaptureReply[]> => [
       this.take(key, stops),
       ...(await processors.callOthers(TAKE, { key, stops })),
     ]
@@ -80,10 +80,10 @@ export class MergedCaptures {
     return this.source(key)
   }
 
-  private take(key: string, stops: boolean): CaptureAnswer {
-    const piece = this.sources.get(key)?.take(stops) ?? null
-    if (piece === null || piece.hasEnded) this.sources.delete(key)
-    return { nowUs: this.share.node.runtime.clock.now(), piece }
+  private take(key: string, stops: boolean): CaptureReply {
+    const chunk = this.sources.get(key)?.take(stops) ?? null
+    if (chunk === null || chunk.hasEnded) this.sources.delete(key)
+    return { nowUs: this.share.node.runtime.clock.now(), piece: chunk }
   }
 }
 
@@ -92,17 +92,17 @@ class MergedCapture implements CapturePoint {
   private readonly runtime: Runtime
   private readonly sink: CaptureSink
   private readonly merge: CaptureMerge
-  private readonly ask: (stops: boolean) => Promise<CaptureAnswer[]>
+  private readonly fetch: (stops: boolean) => Promise<CaptureReply[]>
   private readonly result = Promise.withResolvers<CaptureTotals>()
   private state: 'idle' | 'asking' | 'finished' = 'idle'
-  private isWanted = false
+  private needsRound = false
   /** Set once the capture is to end. */
   private ending: NodeJS.Timeout | null = null
 
-  constructor(runtime: Runtime, sink: CaptureSink, ask: MergedCapture['ask'], sinceUs?: number) {
+  constructor(runtime: Runtime, sink: CaptureSink, ask: MergedCapture['fetch'], sinceUs?: number) {
     this.runtime = runtime
     this.sink = sink
-    this.ask = ask
+    this.fetch = ask
     this.merge = new CaptureMerge(sink, runtime.clock.now(), sinceUs)
     this.done = this.result.promise
   }
@@ -114,7 +114,7 @@ class MergedCapture implements CapturePoint {
   }
 
   wake(): void {
-    this.isWanted = true
+    this.needsRound = true
     if (this.state !== 'idle') return
     this.state = 'asking'
     // A module may be in the middle of a write.
@@ -134,17 +134,17 @@ class MergedCapture implements CapturePoint {
   private async round(): Promise<void> {
     const { merge } = this
     if (this.state !== 'asking') return
-    this.isWanted = false
-    const answers = await this.ask(this.ending !== null).catch(() => null)
+    this.needsRound = false
+    const replies = await this.fetch(this.ending !== null).catch(() => null)
     if (this.state !== 'asking') return
-    if (answers === null) return this.finish()
+    if (replies === null) return this.finish()
     this.state = 'idle'
     merge.align(this.runtime.clock.now())
-    this.guarded(() => merge.add(answers))
-    if (answers.every(({ piece }) => piece?.hasEnded ?? true)) this.finish()
+    this.guarded(() => merge.add(replies))
+    if (replies.every(({ piece }) => piece?.hasEnded ?? true)) this.finish()
     else if (merge.totals.failure !== undefined || merge.isFull) this.end()
-    else if (this.isWanted) this.wake()
-    else if (merge.holdsPackets) setTimeout(() => this.wake(), AGAIN_MS).unref()
+    else if (this.needsRound) this.wake()
+    else if (merge.holdsPackets) setTimeout(() => this.wake(), RETRY_MS).unref()
   }
 
   /** A failure such as a full disk ends the capture, not the node. */

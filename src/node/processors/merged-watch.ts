@@ -1,7 +1,7 @@
 /** A watch of a node with several processors: each has a probe, and the first merges their readings. */
 import { sumCounters } from '../../stack/base/counters.ts'
 import { withFailures } from '../base/failed-module.ts'
-import { uniteFailures } from '../plumbing/failed-modules.ts'
+import { mergeFailures } from '../plumbing/failed-modules.ts'
 import { processorTask } from '../tasks/tasks.ts'
 import type { ConnectionEntry, EventEntry, PlumbingStream } from '../watch/entries.ts'
 import type { EventTap, TapOptions } from '../watch/event-tap.ts'
@@ -10,11 +10,11 @@ import type { LinkCounts } from '../watch/link-meter.ts'
 import type { OtherProbes } from '../watch/node-watch.ts'
 import { type PlumbingSnapshot, SEARCHED_STREAMS } from '../watch/plumbing-snapshot.ts'
 import { type ProbeReading, StackProbe } from '../watch/stack-probe.ts'
+import { mergeStreams } from './merge.ts'
 import { asJson, endsWithin, isCommon, type NodeShare } from './node-share.ts'
-import { uniteStreams } from './unite.ts'
 
 /** Longest wait for a busy processor, in ms. Its entries then come later, with the time of the batch before. */
-const ANSWER_MS = 250
+const REPLY_TIMEOUT_MS = 250
 
 interface WatchStart extends Omit<TapOptions, 'nowUs' | 'promptSink'> {
   readonly id: number
@@ -26,7 +26,7 @@ type SharedSnapshot = PlumbingSnapshot & { readonly common: readonly string[] }
 
 const OPEN = processorTask<WatchStart>('watch.open')
 const READ = processorTask<number, ProbeReading>('watch.read')
-const LOOK = processorTask<undefined, SharedSnapshot>('watch.look')
+const SNAPSHOT = processorTask<undefined, SharedSnapshot>('watch.look')
 const CLOSE = processorTask<number>('watch.close')
 
 function withCommon({ node, links }: NodeShare, snapshot: PlumbingSnapshot): SharedSnapshot {
@@ -37,13 +37,13 @@ function withCommon({ node, links }: NodeShare, snapshot: PlumbingSnapshot): Sha
 /** Sets up the part of a further processor. */
 export function serveWatches(share: NodeShare): void {
   const { processors, node, links } = share
-  const probe = (): StackProbe => StackProbe.of({ runtime: node.runtime, links })
+  const probe = (): StackProbe => StackProbe.forStack({ runtime: node.runtime, links })
   const taps = new Map<number, EventTap>()
   processors.handle(OPEN, ({ id, offsetUs, ...options }) => {
     taps.set(id, probe().open({ ...options, nowUs: () => hostNowUs() + offsetUs, promptSink: null }))
   })
   processors.handle(READ, id => probe().read(taps.get(id)!))
-  processors.handle(LOOK, () => withCommon(share, asJson(probe().snapshot())))
+  processors.handle(SNAPSHOT, () => withCommon(share, asJson(probe().snapshot())))
   processors.handle(CLOSE, id => {
     probe().close(taps.get(id)!)
     taps.delete(id)
@@ -84,7 +84,7 @@ export class MergedWatch implements OtherProbes {
   }
 
   async read(own: ProbeReading): Promise<ProbeReading> {
-    await this.ask(READ, async other => {
+    await this.queryOthers(READ, async other => {
       const { events, counts, queues } = await this.share.processors.call(other.index, READ, this.id)
       for (const event of events) this.held.push({ ...event, us: Math.max(event.us, this.releasedUs) })
       other.counts = counts
@@ -108,11 +108,11 @@ export class MergedWatch implements OtherProbes {
 
   async snapshot(own: PlumbingSnapshot): Promise<PlumbingSnapshot> {
     const first = withCommon(this.share, own)
-    await this.ask(LOOK, async other => {
-      other.look = await this.share.processors.call(other.index, LOOK, undefined)
+    await this.queryOthers(SNAPSHOT, async other => {
+      other.look = await this.share.processors.call(other.index, SNAPSHOT, undefined)
     })
     const all = [first, ...this.others.map(({ look }) => look)]
-    const united = uniteStreams(
+    const united = mergeStreams(
       all.map(snapshot => snapshot && { views: snapshot.streams, common: snapshot.common }),
     )
     const known = all.filter(snapshot => snapshot !== undefined)
@@ -122,7 +122,7 @@ export class MergedWatch implements OtherProbes {
       more: united.reduce((left, { processors }) => left - processors!.length, open),
       copied: sumCounters(known.map(({ copied }) => copied)),
       ...(known.some(({ isEstimate }) => isEstimate) && { isEstimate: true }),
-      ...withFailures(uniteFailures(known.map(({ failedModules = [] }) => failedModules))),
+      ...withFailures(mergeFailures(known.map(({ failedModules = [] }) => failedModules))),
     }
   }
 
@@ -131,13 +131,13 @@ export class MergedWatch implements OtherProbes {
   }
 
   /** A call fails only if its processor has ended, which has its own event. */
-  private async ask(task: object, call: (other: OtherProbe) => Promise<void>): Promise<void> {
+  private async queryOthers(task: object, call: (other: OtherProbe) => Promise<void>): Promise<void> {
     const calls = this.others
       .filter(({ pending }) => !pending.has(task))
       .map(other => {
         other.pending.add(task)
         return call(other).finally(() => other.pending.delete(task))
       })
-    await endsWithin(ANSWER_MS, Promise.allSettled(calls))
+    await endsWithin(REPLY_TIMEOUT_MS, Promise.allSettled(calls))
   }
 }

@@ -33,7 +33,7 @@ const ORDINAL = 5
 const ROW_WORDS = 6
 
 const REUSES = 1
-const ONLY_HOLDS = 2
+const RESERVES_ONLY = 2
 const REUSE_PORT = 4
 const UDP = 1 << 16
 const ANY_ADDRESS = 0
@@ -106,7 +106,7 @@ export class PortTable implements PortClaims {
     const protocol = claim.protocol === 'udp' ? UDP : 0
     const address = addressWord(claim.address)
     const flags =
-      (claim.reuses ? REUSES : 0) | (claim.reusePort ? REUSE_PORT : 0) | (claim.onlyHolds ? ONLY_HOLDS : 0)
+      (claim.reuses ? REUSES : 0) | (claim.reusePort ? REUSE_PORT : 0) | (claim.onlyHolds ? RESERVES_ONLY : 0)
     let owner = ownerWord(claim.owner)
     const { ordinal, port: wanted } =
       claim.port === 0 && !claim.owner.isAlone ? this.anyPort(owner) : { ordinal: 0, port: claim.port }
@@ -130,7 +130,7 @@ export class PortTable implements PortClaims {
     const { words } = this
     const its = words[row + FLAGS]!
     if (words[row + OWNER] === owner || (its & flags & (REUSES | REUSE_PORT)) !== 0) return false
-    return words[row + PROCESSOR] !== this.processor || ((its | flags) & ONLY_HOLDS) !== 0
+    return words[row + PROCESSOR] !== this.processor || ((its | flags) & RESERVES_ONLY) !== 0
   }
 
   /** As in `node:cluster`, the n-th listener on any port gets the port of the other instances' n-th one. */

@@ -1,6 +1,6 @@
 /** The tasks with which the first processor has the others run services and programs. */
 
-import { keepLog } from '../../stack/host/process/process-log.ts'
+import { installProcessLog } from '../../stack/host/process/process-log.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
 import { callTallies } from '../../stack/transport/call-tally.ts'
 import { setPortClaims } from '../../stack/transport/port-claims.ts'
@@ -66,7 +66,7 @@ export function servePrograms(node: ProgramNode): void {
   if (callTallies.has(runtime)) reportHealth(node, processors)
   // Only the first processor knows the name servers that DHCP and routers have given.
   node.findName = (name, family = 0) => processors.call(0, FIND_NAME, [name, family]).catch(() => null)
-  keepLog()
+  installProcessLog()
   exitAsProcess(code => void processors.call(0, END_PROCESS, code).catch(() => {}))
 }
 

@@ -20,7 +20,7 @@ import {
 } from './program-tasks.ts'
 
 /** Call it once the other processors are set up, and before anything listens. */
-export async function leadPrograms(node: ProgramNode): Promise<void> {
+export async function coordinatePrograms(node: ProgramNode): Promise<void> {
   const processors = node.processors!
   const memory = makePortMemory()
   setPortClaims(node.runtime, new PortTable(memory, 0))

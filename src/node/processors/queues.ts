@@ -32,7 +32,7 @@ export function openQueues(shim: Shim | null, { config, stream }: NodeLink, coun
 }
 
 /** A link as the other processors open it: without all that the first one owns. */
-export function followersLink({ config }: NodeLink): LinkConfig {
+export function secondaryLinkConfig({ config }: NodeLink): LinkConfig {
   return {
     ...config,
     addresses: [],

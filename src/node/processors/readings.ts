@@ -10,8 +10,8 @@ import { stackFamilies } from '../status/node-metrics.ts'
 import { stackStatus } from '../status/node-status.ts'
 import { listeningPorts } from '../status/port-access.ts'
 import { processorTask } from '../tasks/tasks.ts'
+import type { ProcessorStreams } from './merge.ts'
 import { asJson, countersOf, endsWithin, isCommon, type NodeShare } from './node-share.ts'
-import type { ShownStreams } from './unite.ts'
 
 /** Longest wait for a processor's report, in ms. */
 const REPORT_MS = 1_000
@@ -21,7 +21,7 @@ const READERS = {
     ...stackStatus(node),
     busySeconds: Math.round(performance.eventLoopUtilization().active) / 1_000,
   }),
-  streams: ({ node: { runtime } }: NodeShare): ShownStreams => ({
+  streams: ({ node: { runtime } }: NodeShare): ProcessorStreams => ({
     views: asJson(describePlumbing(runtime)),
     common: [...runtime.streams].filter(isCommon).map(({ name }) => name),
   }),
@@ -67,7 +67,7 @@ export function serveReadings(share: NodeShare): void {
 }
 
 /** The first processor's knowledge of another. */
-interface ReadProcessor {
+interface ProcessorState {
   readonly index: number
   readonly last: Partial<ProcessorReadings>
   /** It has not answered in time, and is not asked again until it has. So a busy one holds up the first only once. */
@@ -75,7 +75,7 @@ interface ReadProcessor {
 }
 
 export class OtherReadings {
-  readonly others: readonly ReadProcessor[]
+  readonly others: readonly ProcessorState[]
   private readonly share: NodeShare
   /** The topics that {@link during} has just collected. */
   private fresh: readonly ReadingTopic[] = []
@@ -90,11 +90,11 @@ export class OtherReadings {
     }))
   }
 
-  /** Collects reports while this processor goes on working, and runs `read`, in which {@link of} does not block. */
+  /** Collects reports while this processor goes on working, and runs `read`, in which {@link get} does not block. */
   async during<Result>(topics: readonly ReadingTopic[], read: () => Result): Promise<Result> {
     await Promise.all(
-      this.askable.map(async other => {
-        if (!(await endsWithin(REPORT_MS, this.ask(other, { topics })))) other.isLate = true
+      this.responsive.map(async other => {
+        if (!(await endsWithin(REPORT_MS, this.request(other, { topics })))) other.isLate = true
       }),
     )
     this.fresh = topics
@@ -106,7 +106,7 @@ export class OtherReadings {
   }
 
   /** The reports of the other processors. Outside {@link during}, this thread sleeps until they have answered. */
-  of<Topic extends ReadingTopic>(topic: Topic): (ProcessorReadings[Topic] | undefined)[] {
+  get<Topic extends ReadingTopic>(topic: Topic): (ProcessorReadings[Topic] | undefined)[] {
     if (!this.fresh.includes(topic)) this.block(topic)
     return this.others.map(({ last }) => last[topic])
   }
@@ -116,26 +116,26 @@ export class OtherReadings {
     this.isClosed = true
   }
 
-  private get askable(): ReadProcessor[] {
+  private get responsive(): ProcessorState[] {
     return this.isClosed ? [] : this.others.filter(({ isLate }) => !isLate)
   }
 
   private block(topic: ReadingTopic): void {
     const until = performance.now() + REPORT_MS
-    const asked = this.askable.map(other => {
+    const requests = this.responsive.map(other => {
       const { port1, port2: port } = new MessageChannel()
       const done = new Int32Array(new SharedArrayBuffer(4))
-      void this.ask(other, { topics: [topic], blocked: { port, done } })
+      void this.request(other, { topics: [topic], blocked: { port, done } })
       return { other, done, port: port1 }
     })
-    for (const { other, done, port } of asked) {
+    for (const { other, done, port } of requests) {
       other.isLate = Atomics.wait(done, 0, 0, Math.max(0, until - performance.now())) === 'timed-out'
       Object.assign(other.last, receiveMessageOnPort(port)?.message)
       port.close()
     }
   }
 
-  private async ask(other: ReadProcessor, request: ReadingRequest): Promise<void> {
+  private async request(other: ProcessorState, request: ReadingRequest): Promise<void> {
     const { processors, node } = this.share
     try {
       Object.assign(

@@ -3,7 +3,7 @@
  *
  * The further threads listen on `PATH.1`, `PATH.2` and so on, where `PATH` is the node's IPC port.
  */
-import type { SharePlaces } from '../../stack/ipc/node/port.ts'
+import type { InstancePlacement } from '../../stack/ipc/node/port.ts'
 import { threadPortPath } from '../base/state-dir.ts'
 import type { Processors } from '../tasks/tasks.ts'
 import { OPEN_PORT, SHARE_ENDED } from './program-tasks.ts'
@@ -38,7 +38,7 @@ export class ShareCounts {
 }
 
 /** @param path - of this processor's port */
-export function sharePlaces(processors: Processors, path: string): SharePlaces {
+export function sharePlacement(processors: Processors, path: string): InstancePlacement {
   if (processors.index > 0)
     return { place: () => null, ended: name => void processors.call(0, SHARE_ENDED, name).catch(() => {}) }
   const counts = new ShareCounts(processors.count)

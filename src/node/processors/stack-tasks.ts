@@ -1,5 +1,5 @@
 /** The tasks by which the first processor starts the others, gives them links and tables, and ends them. */
-import type { SentError } from '../../stack/base/sent-error.ts'
+import type { SerializedError } from '../../stack/base/serialized-error.ts'
 import type { MailMemory } from '../../stack/inet/share/mail.ts'
 import type { OwnedTables, StackTables } from '../../stack/inet/share/tables.ts'
 import type { StackEvent } from '../../stack/streams/runtime.ts'
@@ -18,7 +18,7 @@ export const COPY_TABLES = processorTask<OwnedTables>('copy-tables')
 /** With a descriptor of the memory in which the node's guard finds the connections. The other processor closes it. */
 export const GUARD = processorTask<number>('guard')
 /** Ends when that thread has nothing more to do, as a process would. */
-export const RUN_OUT = processorTask('run-out')
+export const UNTIL_DRAINED = processorTask('run-out')
 /** The steps of a close before {@link END}. All processors end one before any begins the next. */
 export const CLOSE_SERVICES = processorTask('close-services')
 export const DELIVER = processorTask('deliver')
@@ -27,10 +27,10 @@ export const END = processorTask<boolean, CloseReport>('end')
 
 /** To the first processor. */
 export const LOG = processorTask<Omit<StackEvent, 'at'>>('log')
-export const THROW = processorTask<{ error: SentError; isRejection: boolean }>('throw')
+export const THROW = processorTask<{ error: SerializedError; isRejection: boolean }>('throw')
 export const JOIN_GROUPS = processorTask<readonly GroupMember[]>('join-groups')
 
-export interface FollowedTable {
+export interface ReplicatedTable {
   /** Sends the table now, if it has changed. */
   update(): void
   /** Sends it with the next update even if it is the same, since the receiver has lost parts of it. */
@@ -42,7 +42,7 @@ export function follow<Table>(
   tables: StackTables,
   read: () => Table,
   send: (table: Table) => void,
-): FollowedTable {
+): ReplicatedTable {
   let sent = ''
   let isDue = false
   const update = (): void => {

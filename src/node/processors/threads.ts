@@ -2,7 +2,7 @@
 
 import { pathToFileURL } from 'node:url'
 import { Worker } from 'node:worker_threads'
-import { receivedError } from '../../stack/base/sent-error.ts'
+import { deserializeError } from '../../stack/base/serialized-error.ts'
 import { distFile } from '../../stack/host/package-path.ts'
 import { makeMailMemory } from '../../stack/inet/share/mail.ts'
 import { deliverBeforeExit } from '../../stack/socket/program-hold.ts'
@@ -17,28 +17,28 @@ import { makeNumberTable } from '../tasks/shared-numbers.ts'
 import { SharedState } from '../tasks/shared-state.ts'
 import type { ProcessorTask } from '../tasks/tasks.ts'
 import type { ProgramNode } from './program-tasks.ts'
-import { leadPrograms } from './programs.ts'
-import { followersLink, openQueues } from './queues.ts'
+import { coordinatePrograms } from './programs.ts'
+import { openQueues, secondaryLinkConfig } from './queues.ts'
 import {
   ADD_LINK,
   CLOSE_SERVICES,
   COPY_TABLES,
   DELIVER,
   END,
-  type FollowedTable,
   follow,
   GUARD,
   JOIN_GROUPS,
   LOG,
   REMOVE_LINK,
-  RUN_OUT,
+  type ReplicatedTable,
   SHARE,
   START,
   THROW,
+  UNTIL_DRAINED,
 } from './stack-tasks.ts'
 
 /** Time in ms that a closing node waits for a processor that has stopped answering. */
-const SILENCE_MS = 10_000
+const HANG_TIMEOUT_MS = 10_000
 
 /** Longest wait for the others to close their queues of a device, in ms. */
 const REMOVAL_MS = 1_000
@@ -58,7 +58,7 @@ export class ProcessorThreads {
   readonly group: ProcessorGroup
   private readonly node: FirstNode
   private readonly workers: Worker[] = []
-  private tables: FollowedTable | null = null
+  private tables: ReplicatedTable | null = null
   /** Settles when the others have done all that they were sent. */
   private sent: Promise<unknown> = Promise.resolve()
   private state: 'starting' | 'running' | 'ending' = 'starting'
@@ -87,10 +87,10 @@ export class ProcessorThreads {
       node.events.add(level, name, `thread ${from}: ${text}`),
     )
     group.handle(THROW, ({ error, isRejection }) => {
-      if (isRejection) void Promise.reject(receivedError(error))
+      if (isRejection) void Promise.reject(deserializeError(error))
       else
         setImmediate(() => {
-          throw receivedError(error)
+          throw deserializeError(error)
         })
     })
     group.handle(JOIN_GROUPS, (members, from) => tables.joinFor(from, members))
@@ -101,7 +101,7 @@ export class ProcessorThreads {
       .catch(error => {
         throw this.failure ?? error
       })
-    await leadPrograms(node)
+    await coordinatePrograms(node)
   }
 
   private spawn(index: number): void {
@@ -119,11 +119,11 @@ export class ProcessorThreads {
     worker.on('exit', code => {
       channel.end()
       if (this.state !== 'running') return
-      const why = this.failure === null ? `code ${code}` : String(this.failure)
-      this.node.events.add('error', 'processor.ended', `thread ${index} has ended with ${why}`)
+      const reason = this.failure === null ? `code ${code}` : String(this.failure)
+      this.node.events.add('error', 'processor.ended', `thread ${index} has ended with ${reason}`)
       // No thread reads its ring, so the node cannot go on, even if the process does.
       void this.node.close()
-      throw this.failure ?? new Error(`thread ${index} of ${this.node.config.name} has ended with ${why}`)
+      throw this.failure ?? new Error(`thread ${index} of ${this.node.config.name} has ended with ${reason}`)
     })
   }
 
@@ -147,7 +147,7 @@ export class ProcessorThreads {
   /** Gives each processor a queue of a link that the first has opened. @throws StackError */
   addLink(open: NodeLink): void {
     const { group } = this
-    const link = followersLink(open)
+    const link = secondaryLinkConfig(open)
     if (link.driver === 'wire') return this.send(group.callOthers(ADD_LINK, { link }))
     for (const [i, descriptor] of openQueues(this.node.loop.shim, open, group.count - 1).entries())
       this.send(group.call(i + 1, ADD_LINK, { link, descriptor }))
@@ -182,7 +182,7 @@ export class ProcessorThreads {
       haveRunOut = false
       if (waits)
         void this.group
-          .callOthers(RUN_OUT, undefined)
+          .callOthers(UNTIL_DRAINED, undefined)
           .catch(() => {})
           .then(() => (haveRunOut = true))
       return waits
@@ -216,7 +216,7 @@ export class ProcessorThreads {
     this.allowExit()
     return Promise.all(
       this.workers.map(async (worker, i) => {
-        const watch = this.stopWhenSilent(worker, i + 1)
+        const watch = this.stopWhenHung(worker, i + 1)
         const result = await this.group.call(i + 1, task, argument).catch(() => null)
         clearInterval(watch)
         return result
@@ -225,7 +225,7 @@ export class ProcessorThreads {
   }
 
   /** A thread that still delivers data turns its event loop, and one that hangs in a program does not. */
-  private stopWhenSilent(worker: Worker, index: number): NodeJS.Timeout {
+  private stopWhenHung(worker: Worker, index: number): NodeJS.Timeout {
     const { events } = this.node
     let before = -1
     return setInterval(() => {
@@ -235,6 +235,6 @@ export class ProcessorThreads {
         void worker.terminate()
       }
       before = idle
-    }, SILENCE_MS / 2)
+    }, HANG_TIMEOUT_MS / 2)
   }
 }

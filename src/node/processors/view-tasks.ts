@@ -1,7 +1,7 @@
 /** Every processor reports about itself and takes part in each change, so that people see one node. */
 
-import type { ConnectionChoice } from '../../stack/base/address/connection-choice.ts'
-import { isStopper, takeOff } from '../../stack/checks/failed-instances.ts'
+import type { ConnectionFilter } from '../../stack/base/address/connection-filter.ts'
+import { isStopper, removeFailedInstance } from '../../stack/checks/failed-instances.ts'
 import type { FilterTally } from '../../stack/inet/filter/filter.ts'
 import type { FilterTraceLine } from '../../stack/inet/filter/traces.ts'
 import type { StreamUse } from '../../stack/module/impair/use-meters.ts'
@@ -14,7 +14,7 @@ import { captureAt } from '../plumbing/capture-point.ts'
 import { dismissOn } from '../plumbing/failed-modules.ts'
 import { findFilter } from '../plumbing/find-filter.ts'
 import { type Injected, injectPackets } from '../plumbing/inject.ts'
-import { requestOf } from '../plumbing/plumbing.ts'
+import { sendIoctl } from '../plumbing/plumbing.ts'
 import type {
   CaptureRequest,
   FilterRequest,
@@ -26,7 +26,7 @@ import { prepareStreamChange, type StreamChange } from '../plumbing/stream-chang
 import { applySettings } from '../running/apply-settings.ts'
 import { processorTask } from '../tasks/tasks.ts'
 import type { LinkUseRequest } from '../watch/link-use.ts'
-import { JointChanges } from './changes.ts'
+import { TwoPhaseChanges } from './changes.ts'
 import { MergedCaptures } from './merged-captures.ts'
 import { asJson, isCommon, type NodeShare } from './node-share.ts'
 import { serveReadings } from './readings.ts'
@@ -61,7 +61,7 @@ export const SETTINGS = processorTask<ConfigChange>('view.settings')
 export const LINK_NAMES = processorTask<void, string[]>('view.link-names')
 export const LINK_USE = processorTask<LinkUseRequest, StreamUse[] | null>('view.link-use')
 export const STALLS = processorTask<StallRequest>('view.stalls')
-export const RESET_TCP = processorTask<ConnectionChoice, number>('view.reset-tcp')
+export const RESET_TCP = processorTask<ConnectionFilter, number>('view.reset-tcp')
 const FAILED = processorTask<FailedInstance>('view.fallen')
 
 export const streamNamed = ({ node }: NodeShare, name: string): Stream | undefined =>
@@ -77,13 +77,13 @@ const instancesOf = (stream: Stream, module: string): ReturnType<Stream['instanc
 export function serveView(share: NodeShare) {
   const { node, processors } = share
   const { runtime } = node
-  const changes = new JointChanges(share)
+  const changes = new TwoPhaseChanges(share)
   const captures = new MergedCaptures(share)
   runtime.siblings = {
     index: processors.index,
     number: name => processors.shared.number(name),
     memory: (name, bytes) => processors.shared.memory(name, bytes),
-    onFault: followFaults(share, changes),
+    onFault: propagateFaults(share, changes),
   }
   serveReadings(share)
   processors.handle(INJECT, request =>
@@ -109,7 +109,7 @@ export function serveView(share: NodeShare) {
   return { changes, captures, ...plumbingChanges(share, changes, captures), ...filterChanges(share, changes) }
 }
 
-function plumbingChanges(share: NodeShare, changes: JointChanges, captures: MergedCaptures) {
+function plumbingChanges(share: NodeShare, changes: TwoPhaseChanges, captures: MergedCaptures) {
   const { runtime } = share.node
   const read = ({ file, directory, allowsOlder }: ModuleFileRequest) =>
     share.modules.read(file, directory, allowsOlder)
@@ -125,7 +125,7 @@ function plumbingChanges(share: NodeShare, changes: JointChanges, captures: Merg
         const found = streamNamed(share, stream)
         if (found === undefined) return null
         if (module !== undefined) found.find(module)
-        return { commit: () => requestOf(runtime, stream, module ?? null, command, argument) }
+        return { commit: () => sendIoctl(runtime, stream, module ?? null, command, argument) }
       },
     ),
     dismiss: changes.define('dismiss', (choice: FailureChoice) => ({
@@ -152,7 +152,7 @@ function plumbingChanges(share: NodeShare, changes: JointChanges, captures: Merg
   }
 }
 
-function filterChanges({ node, processors }: NodeShare, changes: JointChanges) {
+function filterChanges({ node, processors }: NodeShare, changes: TwoPhaseChanges) {
   const traces = new Map<number, () => void>()
   processors.handle(FILTER_TALLY, async link => (await findFilter(node, link)).tally())
   processors.handle(TRACE_STOP, id => {
@@ -179,7 +179,7 @@ function filterChanges({ node, processors }: NodeShare, changes: JointChanges) {
 }
 
 /** A module that throws on one processor is taken off on all, as it would be on a node with one. */
-function followFaults(share: NodeShare, changes: JointChanges): SiblingStacks['onFault'] {
+function propagateFaults(share: NodeShare, changes: TwoPhaseChanges): SiblingStacks['onFault'] {
   const { node, processors } = share
   const takeOffOnAll = changes.define(
     'fault',
@@ -190,12 +190,12 @@ function followFaults(share: NodeShare, changes: JointChanges): SiblingStacks['o
         const queue = same.length === among ? same.find(one => one.label === label)?.queue : undefined
         // A stopper has the name of the module that it stands in for.
         if (queue === undefined || isStopper(queue)) return false
-        takeOff(queue, reason, place)
+        removeFailedInstance(queue, reason, place)
         return true
       },
     }),
   )
-  const follow = async (failed: FailedInstance): Promise<void> => {
+  const propagate = async (failed: FailedInstance): Promise<void> => {
     const { index, label, stream } = failed
     if ((await takeOffOnAll(failed)).some(({ result }) => result))
       node.events.add(
@@ -204,8 +204,8 @@ function followFaults(share: NodeShare, changes: JointChanges): SiblingStacks['o
         `${label} on ${stream} threw on thread ${index}, and was removed on all threads`,
       )
   }
-  processors.handle(FAILED, follow)
-  return (read, reason = 'it threw on another thread', place = null) => {
+  processors.handle(FAILED, propagate)
+  return (read, reason = 'it threw on another thread', location = null) => {
     const { stream, info } = read
     if (!isCommon(stream)) return
     const same = instancesOf(stream, info.name)
@@ -217,9 +217,9 @@ function followFaults(share: NodeShare, changes: JointChanges): SiblingStacks['o
       label,
       among: same.length,
       reason,
-      place,
+      place: location,
     }
     // It fails only if a processor has ended or hangs, which has its own event.
-    ;(processors.index === 0 ? follow(failed) : processors.call(0, FAILED, failed)).catch(() => {})
+    ;(processors.index === 0 ? propagate(failed) : processors.call(0, FAILED, failed)).catch(() => {})
   }
 }

@@ -2,7 +2,7 @@
 
 import type { BaseIssue, GenericSchema } from 'valibot'
 import type { SigningConfig } from '../base/code-source.ts'
-import type { Contradiction } from '../config/meaning.ts'
+import type { SemanticError } from '../config/semantic-checks.ts'
 import type { ServicesConfig } from '../config/services.ts'
 import type { Features } from '../features.ts'
 import { importFile, noModuleFile, trialCode } from '../modules/module-loader.ts'
@@ -17,8 +17,8 @@ export async function checkOwnServices(
   { own }: ServicesConfig,
   directory: string,
   signing?: SigningConfig,
-): Promise<Contradiction[]> {
-  const found: Contradiction[] = []
+): Promise<SemanticError[]> {
+  const found: SemanticError[] = []
   for (const [name, given] of Object.entries(own ?? {})) {
     const entry = ['services', 'own', name]
     if (findModuleFile(given.module, directory) === null) {
@@ -31,9 +31,9 @@ export async function checkOwnServices(
     const { service, problems } = await loadOwn(given, file => importFile(file, directory, code))
     const schema = service.options as GenericSchema
     for (const { path, issue } of problems) {
-      const { messageOf } = await import('../config/yaml-reader.ts')
+      const { formatIssue } = await import('../config/yaml-reader.ts')
       const isValibot = schema['~standard'].vendor === 'valibot'
-      const message = isValibot ? messageOf(issue as BaseIssue<unknown>, path, schema) : issue.message
+      const message = isValibot ? formatIssue(issue as BaseIssue<unknown>, path, schema) : issue.message
       found.push({ path: [...entry, ...path], message })
     }
   }

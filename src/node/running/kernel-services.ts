@@ -19,14 +19,14 @@ import type { Runtime } from '../../stack/streams/runtime.ts'
 import { kernelPorts } from '../../stack/transport/kernel-ports.ts'
 import { trustOf } from '../../stack/transport/trust.ts'
 import type { NodeConfig } from '../config/config.ts'
-import { type PlacedService, placedServices, portsOf } from '../config/services.ts'
+import { type PlacedService, portsOf, serviceInstances } from '../config/services.ts'
 import type { Features } from '../features.ts'
 import { hostPortInUse, rethrowKernelError } from '../network/port-in-use.ts'
 import { kernelAddressOf } from '../services/options.ts'
 import type { RunningServices } from './running-services.ts'
 
 /** A socket loop with empty hooks, because a node's loop wakes by itself when a callback queues work. */
-const loopOf = (runtime: Runtime): SocketLoop => ({
+const makeSocketLoop = (runtime: Runtime): SocketLoop => ({
   runtime,
   enter() {},
   leave() {},
@@ -51,17 +51,20 @@ export class KernelServices {
       })
     this.machine = machine
     this.hasTrust = trustOf(runtime) !== null
-    this.services = placedServices(features, services).filter(({ entry }) => kernelAddressOf(entry) !== null)
-    this.sockets = new KernelSockets(loopOf(runtime))
+    this.services = serviceInstances(features, services).filter(
+      ({ entry }) => kernelAddressOf(entry) !== null,
+    )
+    this.sockets = new KernelSockets(makeSocketLoop(runtime))
     checkUsersOn(runtime)
     this.drivers = {
       tcp: builtIn({ ...tcpDriver(this.sockets), name: 'kernel-tcp', isSocket: false }),
       udp: builtIn({ ...udpDriver(this.sockets), name: 'kernel-udp', isSocket: false }),
     }
-    for (const service of this.services) if (service.info.listenAgain === undefined) this.lead(service)
+    for (const service of this.services)
+      if (service.info.listenAgain === undefined) this.routeToKernel(service)
   }
 
-  private lead({ info, options, entry }: PlacedService): void {
+  private routeToKernel({ info, options, entry }: PlacedService): void {
     const address = kernelAddressOf(entry)!
     for (const { protocol, port } of portsOf(info, options, this.hasTrust))
       for (const each of info.usesUdpToo === true ? (['tcp', 'udp'] as const) : [protocol])
@@ -72,11 +75,11 @@ export class KernelServices {
    * After the services have started: waits until all listen.
    * @throws StackError `ERR_ADDR_IN_USE`, `ERR_ADDR_NOT_AVAILABLE`, `ERR_ACCESS`
    */
-  async opened(started: Pick<RunningServices, 'hostedBy' | 'find'>): Promise<void> {
+  async untilListening(started: Pick<RunningServices, 'hostedBy' | 'find'>): Promise<void> {
     for (const service of this.services) {
       const { info, hosted, options } = service
       if (info.listenAgain === undefined) continue
-      this.lead(service)
+      this.routeToKernel(service)
       // A kernel above the stack has the same ports, and the service has these on the stack already.
       for (const { port } of portsOf(info, options, this.hasTrust))
         kernelPorts.get(this.sockets.runtime)?.handOver(port)

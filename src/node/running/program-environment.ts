@@ -4,14 +4,14 @@ import { controlSocketPath, defaultPortPath, portPathBeside } from '../base/stat
 import type { NodeConfig } from '../config/config.ts'
 import type { Processors } from '../tasks/tasks.ts'
 
-interface ProgramHome {
+interface ProgramHost {
   readonly name: string
   readonly config: NodeConfig
   readonly processors?: Processors | null
   openPrograms(path: string): Promise<{ readonly path: string }>
 }
 
-export async function programEnvironment(node: ProgramHome): Promise<Record<string, string>> {
+export async function programEnvironment(node: ProgramHost): Promise<Record<string, string>> {
   const control = node.config.control ?? controlSocketPath(node.name)
   const port = control === false ? defaultPortPath(node.name) : portPathBeside(control)
   const { path } = await node.openPrograms(port)

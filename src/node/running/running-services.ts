@@ -3,7 +3,7 @@
 import { resolve } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import { thrownMessage } from '../../stack/base/user-code.ts'
-import { noteCodeFailure } from '../../stack/checks/code-failure.ts'
+import { recordCodeDeviation } from '../../stack/checks/code-failure.ts'
 import { locationOfError } from '../../stack/checks/open-error.ts'
 import type { Machine } from '../../stack/machine/machine.ts'
 import type { ListenOptions } from '../../stack/socket/stream-listener.ts'
@@ -12,7 +12,7 @@ import type { ServiceCalls } from '../../stack/transport/call-tally.ts'
 import { admitsPlainText, gateOf } from '../../stack/transport/trust.ts'
 import type { CodeGate } from '../base/code-source.ts'
 import { runningProtocol, runningStates } from '../base/find-running.ts'
-import { configured, portsOf, type ServicesConfig } from '../config/services.ts'
+import { configuredServices, portsOf, type ServicesConfig } from '../config/services.ts'
 import { hooksOf } from '../features.ts'
 import { announcedAddresses, currentAddresses, ownAddress } from '../network/live-addresses.ts'
 import type { PartCounters } from '../network/network.ts'
@@ -35,7 +35,7 @@ interface ServiceUnit {
   readonly isOpen: boolean | null
 }
 
-interface Started extends ServiceUnit {
+interface StartedService extends ServiceUnit {
   readonly running: RunningService
   /** The services that it has looked for. It is restarted with them. */
   readonly uses: ReadonlySet<object>
@@ -50,7 +50,7 @@ export interface ServicesHealth {
 }
 
 /** A service that runs on the first processor. */
-export type SpreadService = Pick<Started, 'info' | 'options' | 'running'> & { readonly key: string }
+export type SpreadService = Pick<StartedService, 'info' | 'options' | 'running'> & { readonly key: string }
 
 /** The services of the other processors, as the first sees them. */
 export interface ServiceSpread {
@@ -76,7 +76,7 @@ export class RunningServices {
   private readonly node: ServicesHost
   private readonly machine: Partial<Machine>
   /** In the order of the declarations. */
-  private started: Started[] = []
+  private started: StartedService[] = []
   /** Base directory for relative paths; null until the services are started. */
   private directory: string | null = null
   private isEnded = false
@@ -118,7 +118,7 @@ export class RunningServices {
   }
 
   async keepOnly(keys: readonly string[]): Promise<void> {
-    for (const service of this.lastFirst()) if (!keys.includes(keyOf(service))) await this.stopOne(service)
+    for (const service of this.inStopOrder()) if (!keys.includes(keyOf(service))) await this.stopOne(service)
   }
 
   /** Lets the features prepare for these services. */
@@ -148,7 +148,7 @@ export class RunningServices {
     const changed = new Set<object>(
       wanted.filter(unit => !isAmong(this.started, unit)).map(({ info }) => info),
     )
-    const stale: Started[] = []
+    const stale: StartedService[] = []
     for (const old of this.started) {
       if (isAmong(wanted, old) && ![...old.uses].some(info => changed.has(info))) continue
       changed.add(old.info)
@@ -176,7 +176,7 @@ export class RunningServices {
 
   private unitsOf(services: ServicesConfig): ServiceUnit[] {
     const { network, runtime } = this.node
-    const units = configured(this.node.features, services).flatMap(
+    const units = configuredServices(this.node.features, services).flatMap(
       ({ name, info, options }): ServiceUnit[] => {
         if (network.startServices !== undefined && info.belongsToNetwork === true) return []
         if (info.split !== undefined)
@@ -198,8 +198,8 @@ export class RunningServices {
     const { name, hosted, info, options } = unit
     const uses = new Set<object>()
     if (this.machine.isDryRun && (info.dryRun || info.needsRealTime || info.loadsCode))
-      return void (await info.dryRun?.(options, this.contextOf(name, uses)))
-    const start = async () => info.start(options, this.contextOf(name, uses, signal))
+      return void (await info.dryRun?.(options, this.makeContext(name, uses)))
+    const start = async () => info.start(options, this.makeContext(name, uses, signal))
     await this.machine.atRest?.()
     if (this.isEnded) return
     // A user's service may wait for other nodes, so virtual time must go on.
@@ -209,7 +209,7 @@ export class RunningServices {
     running.release?.()
   }
 
-  private async stopOne(service: Started): Promise<void> {
+  private async stopOne(service: StartedService): Promise<void> {
     const { running } = service
     if (this.isEnded) return
     this.started = this.started.filter(each => each !== service)
@@ -225,11 +225,17 @@ export class RunningServices {
       }
   }
 
-  private reportCloseFault({ name, hosted, running }: Started, error: unknown): void {
+  private reportCloseFault({ name, hosted, running }: StartedService, error: unknown): void {
     const { runtime } = this.node
-    const [reason, place] = [thrownMessage(error), locationOfError(running, error)]
+    const [reason, location] = [thrownMessage(error), locationOfError(running, error)]
     if (hosted !== null)
-      noteCodeFailure(runtime, { noun: 'service', module: hosted, stream: 'services', reason, place })
+      recordCodeDeviation(runtime, {
+        noun: 'service',
+        module: hosted,
+        stream: 'services',
+        reason,
+        place: location,
+      })
     runtime.event('error', `${name}.ended`, reason)
   }
 
@@ -239,7 +245,7 @@ export class RunningServices {
     return this.startsLate && this.machine.still !== undefined ? this.machine.still(work) : work()
   }
 
-  private contextOf(service: string, uses: Set<object>, startSignal?: AbortSignal): ServiceContext {
+  private makeContext(service: string, uses: Set<object>, startSignal?: AbortSignal): ServiceContext {
     const directory = this.directory!
     const { node } = this
     const { name, disk, processors = null } = node
@@ -258,7 +264,7 @@ export class RunningServices {
       },
       protocol: protocol => runningProtocol(node.runtime, protocol) as never,
       instances: (module, link) => runningStates(node.runtime, module, link) as never,
-      forService: hosted => this.contextOf(hosted, uses, startSignal),
+      forService: hosted => this.makeContext(hosted, uses, startSignal),
       warn: (event, text) => node.runtime.event('warn', event, text),
       path: relative => resolve(directory, relative),
       address: () => ownAddress(node),
@@ -321,7 +327,7 @@ export class RunningServices {
     const sum = { problems: [] as string[], services: [] as ServiceCalls[], ...this.stopped }
     for (const service of this.started) {
       const name = service.hosted ?? service.name
-      const problem = problemOf(service, () => sum.services.push({ name, calls: count(sum, service) }))
+      const problem = healthProblem(service, () => sum.services.push({ name, calls: count(sum, service) }))
       if (problem !== null) sum.problems.push(`the service ${name} is unhealthy: ${problem}`)
     }
     for (const other of this.spread?.health ?? []) {
@@ -335,7 +341,7 @@ export class RunningServices {
 
   /** The problem of each unhealthy service on this processor, by the service's name. */
   unhealthy(): Record<string, string> {
-    const all = this.started.map(service => [service.hosted ?? service.name, problemOf(service)])
+    const all = this.started.map(service => [service.hosted ?? service.name, healthProblem(service)])
     return Object.fromEntries(all.filter(([, problem]) => problem !== null))
   }
 
@@ -343,7 +349,7 @@ export class RunningServices {
   async close(): Promise<void> {
     if (this.isEnded) return
     this.isEnded = true
-    for (const service of this.lastFirst())
+    for (const service of this.inStopOrder())
       try {
         for (const work of this.closing(service.info)) await work
         await service.running.close?.()
@@ -359,23 +365,23 @@ export class RunningServices {
 
   abandon(): void {
     this.isEnded = true
-    for (const { info, running } of this.lastFirst()) {
+    for (const { info, running } of this.inStopOrder()) {
       const released = running.abandon?.()
       if (info.locksFiles) this.unlocked = Promise.allSettled([this.unlocked, released])
     }
   }
 
   release(): void {
-    for (const { running } of this.lastFirst()) running.release?.()
+    for (const { running } of this.inStopOrder()) running.release?.()
   }
 
-  private lastFirst(): Started[] {
+  private inStopOrder(): StartedService[] {
     return this.started.toReversed()
   }
 }
 
 /** @param first - other use of the service, which may throw as well if it is a user's */
-function problemOf({ running }: Started, first?: () => void): string | null {
+function healthProblem({ running }: StartedService, first?: () => void): string | null {
   return checkHealth(() => {
     first?.()
     return running.health?.()
@@ -388,7 +394,7 @@ function problemOf({ running }: Started, first?: () => void): string | null {
  */
 function count(
   sum: { calls: number; errors: number },
-  { info, running: { counters = {} } }: Started,
+  { info, running: { counters = {} } }: StartedService,
 ): number {
   const total = (names: readonly string[]): number =>
     names
@@ -404,11 +410,11 @@ function count(
 /** Views of a node whose sockets follow the rule of one service, and share its ports with other processors. */
 function socketsOf(node: ServicesHost, service: string): Pick<ServiceContext, 'host' | 'network'> {
   const listenStreams = (options: ListenOptions) => node.network.listenStreams({ service, ...options })
-  return { host: viewOf(node, { service }), network: viewOf(node.network, { listenStreams }) }
+  return { host: overlay(node, { service }), network: overlay(node.network, { listenStreams }) }
 }
 
 /** Returns an object that has the properties of `own`, and passes all else on to `target`. */
-function viewOf<T extends object>(target: T, own: object): T {
+function overlay<T extends object>(target: T, own: object): T {
   return new Proxy(target, {
     get(_, key) {
       const value: unknown = Reflect.get(Object.hasOwn(own, key) ? own : target, key)

@@ -22,7 +22,7 @@ export const endsOfSocket = (socket: StreamSocket): CallEnds => ({
   stream: socket instanceof Socket ? (socket._handle?.tcp?.connection.stream ?? null) : null,
 })
 
-export const refusalText = ({ message, hint }: StackError): string =>
+export const formatRefusal = ({ message, hint }: StackError): string =>
   hint === undefined ? message : `${message}: ${hint}`
 
 /**
@@ -43,7 +43,7 @@ export function admitRequest(request: IncomingMessage, response: ServerResponse)
   if (admission === null) return null
   const refusal = admission.refusal()
   if (refusal !== null || admission.leftMs() <= RECONNECT_MS) response.shouldKeepAlive = false
-  return refusal === null ? null : refusalText(refusal)
+  return refusal === null ? null : formatRefusal(refusal)
 }
 
 /** Checks the clients that a proxy names in a request. @returns the reason for the client; null if it may call */
@@ -53,7 +53,7 @@ export function admitForwarded(
 ): string | null {
   const clients = clientsOfRequest(headers['x-forwarded-for']?.toString(), headers[OUTSIDE_FIELD]?.toString())
   const refusal = gate.refusalOfClients(clients)
-  return refusal === null ? null : refusalText(refusal)
+  return refusal === null ? null : formatRefusal(refusal)
 }
 
 /** Most refused connections that stay open to hear the reason. */

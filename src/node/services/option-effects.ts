@@ -6,7 +6,7 @@ import type { DeclarationHooks, OptionEffects } from './hooks.ts'
 type TreePath = readonly string[]
 
 /** Keys below the two lists of modules to push. */
-const pushed = (key: string): string[] => [`links.*.modules.*.${key}`, `autopush.*.*.${key}`]
+const pushedModuleKeys = (key: string): string[] => [`links.*.modules.*.${key}`, `autopush.*.*.${key}`]
 
 const CORE_EFFECTS: OptionEffects = {
   // It would open a console that the local file keeps to the node itself.
@@ -14,8 +14,8 @@ const CORE_EFFECTS: OptionEffects = {
   writes: [
     'links.*.leaseFile',
     'links.*.memory.folder',
-    ...pushed('capture.file'),
-    ...pushed('bypass.folder'),
+    ...pushedModuleKeys('capture.file'),
+    ...pushedModuleKeys('bypass.folder'),
   ],
   serves: ['services.files.directory', 'services.files.hidden', 'services.files.symlinks'],
   harmless: [
@@ -39,7 +39,7 @@ const CORE_EFFECTS: OptionEffects = {
     'services.own.*',
   ],
   secret: ['services.app.args'],
-  foreign: [...pushed('*'), 'links.*.driver', 'protocols.*', 'services.own.*'],
+  foreign: [...pushedModuleKeys('*'), 'links.*.driver', 'protocols.*', 'services.own.*'],
 }
 
 const effectTable = perFeatures(features => {

@@ -29,12 +29,12 @@ export const size = (min: number, max: number) =>
     v.description('A size as 64MiB, or a number of bytes'),
   )
 
-const PORT = 'must be 1 to 65535'
+const PORT_MESSAGE = 'must be 1 to 65535'
 export const portNumber = v.pipe(
-  v.number(PORT),
-  v.integer(PORT),
-  v.minValue(1, PORT),
-  v.maxValue(65_535, PORT),
+  v.number(PORT_MESSAGE),
+  v.integer(PORT_MESSAGE),
+  v.minValue(1, PORT_MESSAGE),
+  v.maxValue(65_535, PORT_MESSAGE),
 )
 
 /** A port with a default. @param text - for the manual */

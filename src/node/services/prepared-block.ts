@@ -6,7 +6,7 @@ import { assert } from '../../stack/base/assert.ts'
 import { allocb, freemsg } from '../../stack/streams/mblk/alloc.ts'
 import type { Arena } from '../../stack/streams/mblk/arena.ts'
 import type { Mblk } from '../../stack/streams/mblk/mblk.ts'
-import { dupToSend, keepToSend } from '../../stack/streams/mblk/only-sent.ts'
+import { dupToSend, markSendOnly } from '../../stack/streams/mblk/only-sent.ts'
 
 /** Most bytes in one block: the arena's largest, with no room for headers. */
 export const PREPARED_BYTES_MAX = 65_536
@@ -36,7 +36,7 @@ export class PreparedBlock {
     if (block === null) return null
     write(block.dblk.bytes, block.rptr, size)
     block.wptr += size
-    keepToSend(block)
+    markSendOnly(block)
     return new PreparedBlock(block)
   }
 

@@ -31,12 +31,12 @@ export function gauge(
 const escapeHelp = (text: string): string => text.replace(/\\/g, '\\\\').replace(/\n/g, '\\n')
 const escapeValue = (text: string): string => escapeHelp(text).replace(/"/g, '\\"')
 
-function sampleText(name: string, { labels, value }: Sample): string {
+function formatSample(name: string, { labels, value }: Sample): string {
   const pairs = Object.entries(labels).map(([key, text]) => `${key}="${escapeValue(text)}"`)
-  return `${name}${pairs.length === 0 ? '' : `{${pairs.join(',')}}`} ${numberText(value)}`
+  return `${name}${pairs.length === 0 ? '' : `{${pairs.join(',')}}`} ${formatNumber(value)}`
 }
 
-function numberText(value: number): string {
+function formatNumber(value: number): string {
   if (Number.isNaN(value)) return 'NaN'
   if (!Number.isFinite(value)) return value > 0 ? '+Inf' : '-Inf'
   return String(value)
@@ -49,7 +49,7 @@ export function formatMetrics(families: readonly MetricFamily[]): string {
     .map(
       ({ name, help, type, samples }) =>
         `# HELP ${name} ${escapeHelp(help)}\n# TYPE ${name} ${type}\n${samples
-          .map(sample => `${sampleText(name, sample)}\n`)
+          .map(sample => `${formatSample(name, sample)}\n`)
           .join('')}`,
     )
     .join('')

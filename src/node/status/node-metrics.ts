@@ -131,8 +131,8 @@ function plumbingFamilies(streams: readonly StreamView[], network: PartCounters)
   for (const { name: stream, instances } of streams) {
     for (const { label: module, kind, counters: own, read, write } of instances) {
       // A multiplexor reports the same counters on each of its streams; count it once, as a part of the network.
-      const shown = kind === 'driver' && module in network ? {} : own
-      for (const [counter, value] of Object.entries(shown))
+      const exported = kind === 'driver' && module in network ? {} : own
+      for (const [counter, value] of Object.entries(exported))
         counters.push({ labels: { stream, module, counter }, value })
       if (kind === 'head') continue
       queued.push({ labels: { stream, module, direction: 'read' }, value: read.bytes })

@@ -30,7 +30,7 @@ export interface PortAccess extends ListeningPort {
 export const ANYONE = ['anyone']
 
 /** The callers that every gate admits. */
-export const ownCallers = (isKernel: boolean): string[] =>
+export const implicitCallers = (isKernel: boolean): string[] =>
   isKernel ? ["the node's user", 'root'] : ['the node itself']
 
 /** The callers of a sealed port are left empty: the rules of the node's configuration name them. */
@@ -59,10 +59,10 @@ export function listHostPort(
 const isOnKernel = ({ driver }: Stream): boolean =>
   driver.name === 'kernel-tcp' || driver.name === 'kernel-udp'
 
-function callersAt(stream: Stream): readonly string[] {
+function allowedCallers(stream: Stream): readonly string[] {
   const gate = listenerGates.get(stream)
   if (gate === undefined || gate.from === 'anyone') return ANYONE
-  return [...ownCallers(isOnKernel(stream)), ...(gate.hasMembers ? ['its members'] : []), ...gate.from]
+  return [...implicitCallers(isOnKernel(stream)), ...(gate.hasMembers ? ['its members'] : []), ...gate.from]
 }
 
 function endpointOf(
@@ -73,22 +73,22 @@ function endpointOf(
   return { port, kernel: null, ...(address !== '::' && address !== '0.0.0.0' && { address }) }
 }
 
-const ownProtocol = ({ runtime, driver: { name } }: Stream): { transport?: string } =>
+const customProtocol = ({ runtime, driver: { name } }: Stream): { transport?: string } =>
   protocolHosts.get(runtime)?.installed.has(name) ? { transport: name } : {}
 
 /** The port of a listener or of a bound UDP endpoint; none for any other stream. */
 function openPorts(stream: Stream): PortAccess[] {
   const end = datagramEndOf(stream)
-  const open = { service: 'program', state: 'open', callers: callersAt(stream) } as const
+  const open = { service: 'program', state: 'open', callers: allowedCallers(stream) } as const
   if (end !== null) {
     const { local, remote } = end.names
-    const own = ownProtocol(stream)
+    const own = customProtocol(stream)
     return local === null || remote !== null
       ? []
       : [{ ...open, protocol: 'udp', ...endpointOf(stream, local), ...own }]
   }
   if (kindOfStream(stream) !== 'listener') return []
-  const own = ownProtocol(stream)
+  const own = customProtocol(stream)
   const endpoint = {
     protocol: 'tcp',
     ...endpointOf(stream, (stream.driverState as ListeningEnd).local),

@@ -4,7 +4,7 @@ import type { SharedNumber } from '../../stack/base/shared-number.ts'
 import { sharedNumber } from './shared-numbers.ts'
 
 /** Bits of an offer's number that hold its maker. The others count the offers under its name. */
-const MAKER_MASK = 0xff
+const CREATOR_MASK = 0xff
 
 /** Null takes an offer back. */
 type Offer = readonly [key: string, memory: SharedArrayBuffer | null]
@@ -16,7 +16,7 @@ export class SharedState {
   /** The last offer of each other processor under each name, until it is taken. */
   private readonly offers = new Map<string, SharedArrayBuffer>()
   /** By name, the number of the offer that this processor took last. */
-  private readonly taken = new Map<string, number>()
+  private readonly acceptedOffers = new Map<string, number>()
 
   /** All processors must have made theirs before one calls {@link memory}. @param numbers - the node's table */
   constructor(numbers: SharedArrayBuffer, index: number) {
@@ -25,7 +25,7 @@ export class SharedState {
     const id = this.number('channel').value
     id[0] ||= Math.random()
     this.channel = new BroadcastChannel(`putnext ${id[0]}`)
-    this.channel.onmessage = event => this.note((event as { data: Offer }).data)
+    this.channel.onmessage = event => this.recordOffer((event as { data: Offer }).data)
     this.channel.unref()
   }
 
@@ -37,19 +37,19 @@ export class SharedState {
     const name = `${purpose} ${bytes}`
     const { buffer, byteOffset } = this.number(name).value
     const latest = new Int32Array(buffer, byteOffset, 1)
-    const old = this.taken.get(name) ?? 0
+    const old = this.acceptedOffers.get(name) ?? 0
     const made = new SharedArrayBuffer(bytes)
-    const own = (old | MAKER_MASK) + 1 + this.index
+    const own = (old | CREATOR_MASK) + 1 + this.index
     // An offer is sent before it can win, so the others find it in their queues.
     this.channel.postMessage([`${this.index} ${name}`, made])
     const found = Atomics.compareExchange(latest, 0, old, own)
-    this.taken.set(name, found === old ? own : found)
+    this.acceptedOffers.set(name, found === old ? own : found)
     if (found === old) return made
     this.channel.postMessage([`${this.index} ${name}`, null])
     const port = this.channel as unknown as MessagePort
     for (let one = receiveMessageOnPort(port); one !== undefined; one = receiveMessageOnPort(port))
-      this.note(one.message)
-    const key = `${found & MAKER_MASK} ${name}`
+      this.recordOffer(one.message)
+    const key = `${found & CREATOR_MASK} ${name}`
     const memory = this.offers.get(key) ?? made
     this.offers.delete(key)
     return memory
@@ -59,7 +59,7 @@ export class SharedState {
     this.channel.close()
   }
 
-  private note([key, memory]: Offer): void {
+  private recordOffer([key, memory]: Offer): void {
     if (memory === null) this.offers.delete(key)
     else this.offers.set(key, memory)
   }

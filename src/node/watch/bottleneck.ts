@@ -4,7 +4,7 @@ import { OTHER_TRAFFIC, type Outline, type OutlineLink, type RateQueueEntry } fr
 /** Bytes from which a queue holds more than the packet that is leaving. */
 const STANDING_BYTES = 1_600
 /** The load from which a link counts as full. */
-export const FULL = 0.85
+export const FULL_LOAD = 0.85
 
 export interface QueueLoad {
   readonly samples: readonly RateQueueEntry[]
@@ -43,13 +43,13 @@ export interface KnownQueue {
 }
 
 /** The packets of one flow at a queue, during the span. */
-interface FlowUse {
+interface FlowUsage {
   bytes: number
   readonly dropsUs: number[]
 }
 
 /** The mean of a value over time. Each sample holds until the next. */
-export function meanOf<Sample extends { readonly us: number }>(
+export function timeWeightedMean<Sample extends { readonly us: number }>(
   samples: readonly Sample[],
   read: (sample: Sample) => number | boolean,
 ): number {
@@ -72,27 +72,27 @@ export function queuesOnPath(
       const link =
         links.find(({ ends }) => ends.some(end => end.node === node && end.interfaces.includes(name))) ??
         links.find(one => one.name === name)
-      const uses = usesOf(samples)
+      const uses = usageByFlow(samples)
       const ports = [...delivery.ports, OTHER_TRAFFIC].find(
         one => (uses.get(one)?.bytes ?? 0) > delivery.bytes / 3,
       )
-      if (ports === undefined || (link !== undefined && !leadsThere(links, link, node, delivery))) return []
+      if (ports === undefined || (link !== undefined && !isOnPath(links, link, node, delivery))) return []
       return {
         link,
         isSeen: ports !== OTHER_TRAFFIC,
-        queue: loadOf(samples, link, uses, ports, delivery),
+        queue: computeQueueLoad(samples, link, uses, ports, delivery),
       }
     },
   )
   // In a tunnel, or among many others, a flow is a part of the other traffic. Then only the topology and its round
   // trip can rule out a queue.
   const isHidden = !candidates.some(({ isSeen }) => isSeen)
-  const isPassed = ({ link, isSeen, queue }: (typeof candidates)[number]): boolean =>
+  const isTraversed = ({ link, isSeen, queue }: (typeof candidates)[number]): boolean =>
     isSeen ||
     (link !== undefined && isOnlyPath(links, link, delivery)) ||
     (isHidden && queue.leastWaitUs <= delivery.rttUs)
   return candidates
-    .filter(isPassed)
+    .filter(isTraversed)
     .map(({ queue }) => queue)
     .sort(tightestFirst)
 }
@@ -106,10 +106,10 @@ export function knownQueues(
   return queues
     .flatMap(({ samples, rivals }) => {
       if (samples.length < 2) return []
-      const uses = usesOf(samples)
+      const uses = usageByFlow(samples)
       if (!(uses.get(OTHER_TRAFFIC)!.bytes > delivery.bytes / 3)) return []
       const link = outline?.links.find(({ name }) => name === samples[0]!.link)
-      return loadOf(samples, link, uses, OTHER_TRAFFIC, delivery, {
+      return computeQueueLoad(samples, link, uses, OTHER_TRAFFIC, delivery, {
         rivals: Math.max(1, rivals),
         hasMeans: true,
       })
@@ -118,9 +118,9 @@ export function knownQueues(
 }
 
 const tightestFirst = (one: QueueLoad, other: QueueLoad): number =>
-  Math.min(one.load, other.load) >= FULL ? one.room - other.room : other.load - one.load
+  Math.min(one.load, other.load) >= FULL_LOAD ? one.room - other.room : other.load - one.load
 
-function totalsOf({ flows, bytes, dropped }: RateQueueEntry): Map<number, readonly [number, number]> {
+function flowTotals({ flows, bytes, dropped }: RateQueueEntry): Map<number, readonly [number, number]> {
   const list = flows ?? [OTHER_TRAFFIC, bytes, dropped]
   const totals = new Map<number, readonly [bytes: number, dropped: number]>()
   for (let at = 0; at + 2 < list.length; at += 3) {
@@ -131,11 +131,11 @@ function totalsOf({ flows, bytes, dropped }: RateQueueEntry): Map<number, readon
   return totals
 }
 
-function usesOf(samples: readonly RateQueueEntry[]): Map<number, FlowUse> {
-  const uses = new Map<number, FlowUse>()
-  let before = totalsOf(samples[0]!)
+function usageByFlow(samples: readonly RateQueueEntry[]): Map<number, FlowUsage> {
+  const uses = new Map<number, FlowUsage>()
+  let before = flowTotals(samples[0]!)
   for (const sample of samples) {
-    const totals = totalsOf(sample)
+    const totals = flowTotals(sample)
     for (const [ports, [bytes, dropped]] of totals) {
       const [bytesBefore, droppedBefore] = before.get(ports) ?? [0, 0]
       const use = uses.get(ports) ?? { bytes: 0, dropsUs: [] }
@@ -149,10 +149,10 @@ function usesOf(samples: readonly RateQueueEntry[]): Map<number, FlowUse> {
   return uses
 }
 
-function loadOf(
+function computeQueueLoad(
   samples: readonly RateQueueEntry[],
   link: OutlineLink | undefined,
-  uses: ReadonlyMap<number, FlowUse>,
+  uses: ReadonlyMap<number, FlowUsage>,
   ports: number,
   delivery: Delivery,
   { rivals, hasMeans } = { rivals: 1, hasMeans: false },
@@ -164,18 +164,18 @@ function loadOf(
   const carried = (passed * 8) / seconds
   const rate = Math.max(
     1,
-    meanOf(samples, one => one.rate),
+    timeWeightedMean(samples, one => one.rate),
   )
-  const waiting = hasMeans ? 0 : meanOf(samples, ({ queued }) => queued > STANDING_BYTES)
+  const waiting = hasMeans ? 0 : timeWeightedMean(samples, ({ queued }) => queued > STANDING_BYTES)
   const load = Math.max(carried / rate, waiting)
   const { bytes, dropsUs } = uses.get(ports)!
   const own = ports === OTHER_TRAFFIC ? Math.min(bytes, delivery.bytes) : bytes
-  const others = [...uses].flatMap(([key, use]) =>
+  const otherDemands = [...uses].flatMap(([key, use]) =>
     key === ports ? new Array<number>(rivals).fill((use.bytes - own) / rivals) : use.bytes,
   )
   // A queue that always has packets shows what the link can really carry.
   const capacity = load > 0.98 ? passed : (rate * seconds) / 8
-  const waitOf = (queued: number): number => (queued * 8e6) / Math.max(rate, carried)
+  const queueDelayUs = (queued: number): number => (queued * 8e6) / Math.max(rate, carried)
   const isFair = Object.values(link?.impair ?? {}).includes('fq_codel')
   const leastQueued = samples.reduce((least, one) => Math.min(least, one.queued), samples[0]!.queued)
   return {
@@ -183,9 +183,9 @@ function loadOf(
     name: link?.name ?? samples[0]!.link,
     carried,
     load,
-    waitUs: waitOf(meanOf(samples, one => one.queued)),
-    leastWaitUs: isFair ? 0 : waitOf(leastQueued),
-    room: fairShare(capacity, others) / Math.max(1, own),
+    waitUs: queueDelayUs(timeWeightedMean(samples, one => one.queued)),
+    leastWaitUs: isFair ? 0 : queueDelayUs(leastQueued),
+    room: fairShare(capacity, otherDemands) / Math.max(1, own),
     dropsUs,
   }
 }
@@ -202,7 +202,7 @@ function fairShare(capacity: number, demands: readonly number[]): number {
 }
 
 /** The nodes that can be reached without one link, and without passing one node. */
-function reach(
+function reachableNodes(
   links: readonly OutlineLink[],
   without: OutlineLink,
   start: string,
@@ -218,16 +218,16 @@ function reach(
 }
 
 /** Flows between other nodes may have the same ports. */
-function leadsThere(
+function isOnPath(
   links: readonly OutlineLink[],
   link: OutlineLink,
   sender: string,
   { from, to }: Delivery,
 ): boolean {
-  if (from !== undefined && !reach(links, link, from, to).has(sender)) return false
-  const behind = to === undefined ? undefined : reach(links, link, to, sender)
-  return behind === undefined || link.ends.some(({ node }) => behind.has(node))
+  if (from !== undefined && !reachableNodes(links, link, from, to).has(sender)) return false
+  const downstream = to === undefined ? undefined : reachableNodes(links, link, to, sender)
+  return downstream === undefined || link.ends.some(({ node }) => downstream.has(node))
 }
 
 const isOnlyPath = (links: readonly OutlineLink[], link: OutlineLink, { from, to }: Delivery): boolean =>
-  from !== undefined && to !== undefined && !reach(links, link, from).has(to)
+  from !== undefined && to !== undefined && !reachableNodes(links, link, from).has(to)

@@ -8,18 +8,18 @@ import type { ConnectionEntry } from './entries.ts'
 
 /** Most samples of open connections in one report. Half go to the busiest, half to those that have waited longest. */
 export const REPORTED_MAX = 32
-/** A connection that has moved fewer bytes than this is reported only after {@link QUIET_US}. */
+/** A connection that has moved fewer bytes than this is reported only after {@link IDLE_REPORT_US}. */
 const BUSY_BYTES = 2_048
-const QUIET_US = 450_000
+const IDLE_REPORT_US = 450_000
 /** Usual time between two samples, in µs. */
 const SAMPLE_US = 100_000
 
 const keyOf = ({ local, remote }: TcpSample): string => `${local} ${remote}`
-const totalOf = ({ sent, acked, received }: TcpSample): number => sent + acked + received
+const totalBytes = ({ sent, acked, received }: TcpSample): number => sent + acked + received
 
 export class ConnectionReports {
   private readonly node: string
-  private readonly hidden: string
+  private readonly hiddenSuffix: string
   private readonly names: ConnectionLabels | undefined
   private readonly reported = new Map<string, ConnectionEntry>()
 
@@ -27,7 +27,7 @@ export class ConnectionReports {
   constructor(node: string, hiddenPort: number, names?: ConnectionLabels) {
     this.names = names
     this.node = node
-    this.hidden = `:${hiddenPort}`
+    this.hiddenSuffix = `:${hiddenPort}`
   }
 
   /** Lets idle connections be reported once more. */
@@ -36,18 +36,18 @@ export class ConnectionReports {
   }
 
   take({ samples, isPartial }: TcpSamples, us: number): ConnectionEntry[] {
-    const { node, hidden, reported } = this
+    const { node, hiddenSuffix: hidden, reported } = this
     const due = samples.flatMap(sample => {
       const last = reported.get(keyOf(sample))
       if (sample.local.endsWith(hidden) || sample.remote.endsWith(hidden) || !isDue(sample, last, us))
         return []
-      return { sample, moved: totalOf(sample) - (last ? totalOf(last) : 0), lastUs: last?.us ?? -1 }
+      return { sample, moved: totalBytes(sample) - (last ? totalBytes(last) : 0), lastUs: last?.us ?? -1 }
     })
     const isCrowded = isPartial || due.length > 4 * REPORTED_MAX
     const busiest = due.sort((one, other) => other.moved - one.moved).splice(0, REPORTED_MAX / 2)
     const oldest = due.sort((one, other) => one.lastUs - other.lastUs).slice(0, REPORTED_MAX / 2)
     const entries = [...busiest, ...oldest].map(({ sample }): ConnectionEntry => {
-      const flow = this.names?.of(sample) ?? reported.get(keyOf(sample))?.flow
+      const flow = this.names?.get(sample) ?? reported.get(keyOf(sample))?.flow
       return {
         type: 'connection',
         node,
@@ -74,7 +74,7 @@ function isDue(now: TcpSample, last: ConnectionEntry | undefined, us: number): b
   // Otherwise an end that sends once in each long round trip would only be seen just after it has sent.
   const { sinceSentUs = 0 } = now
   if (now.sent > now.acked && sinceSentUs >= SAMPLE_US && sinceSentUs < now.rttUs) return true
-  const moved = Math.abs(totalOf(now) - totalOf(last))
+  const moved = Math.abs(totalBytes(now) - totalBytes(last))
   const isPending = now.sent + now.unsent > now.acked || now.unread !== last.unread
-  return moved >= BUSY_BYTES || (us - last.us >= QUIET_US && (moved > 0 || isPending))
+  return moved >= BUSY_BYTES || (us - last.us >= IDLE_REPORT_US && (moved > 0 || isPending))
 }

@@ -12,7 +12,7 @@ interface EarlyWatch {
   sink: EntrySink
 }
 
-const waiting = new WeakMap<WatchedNode, EarlyWatch[]>()
+const earlyWatches = new WeakMap<WatchedNode, EarlyWatch[]>()
 
 /** Call it as soon as the node is created. The budgets of a watch bound the entries that wait. */
 export function watchEarly(node: WatchedNode, count: number): void {
@@ -21,7 +21,7 @@ export function watchEarly(node: WatchedNode, count: number): void {
     const early: EarlyWatch = { watch, sink: () => {} }
     return early
   })
-  waiting.set(node, watches)
+  earlyWatches.set(node, watches)
   setTimeout(() => {
     for (const { watch } of watches.splice(0)) watch.close()
   }, WAIT_MS).unref()
@@ -29,7 +29,7 @@ export function watchEarly(node: WatchedNode, count: number): void {
 
 /** Takes over an early watch, or begins a new one. @throws StackError `ERR_BUSY` */
 export function openWatch(node: WatchedNode, sink: EntrySink, hasPackets = true): NodeWatch {
-  const early = waiting.get(node)?.pop()
+  const early = earlyWatches.get(node)?.pop()
   if (early !== undefined) {
     early.sink = sink
     early.watch.tapPackets(hasPackets)

@@ -8,7 +8,7 @@ import { connectionNamesOf } from '../base/connection-names.ts'
 import { ConnectionReports } from './connection-reports.ts'
 import type { ConnectionEntry, EntrySink, EventEntry, MarkEntry } from './entries.ts'
 import { type BudgetSize, FairBudget } from './fair-budget.ts'
-import { flowOf, HIDDEN, PACKET_FLOWS } from './packet-flow.ts'
+import { classifyFlow, HIDDEN_FLOW, PACKET_FLOWS } from './packet-flow.ts'
 import { PacketRing } from './packet-ring.ts'
 
 type TapBudgets = Readonly<Record<'packets' | 'marks', BudgetSize>>
@@ -51,7 +51,7 @@ export class EventTap {
   private readonly ring: PacketRing
   /** Each waiting mark, with the number of waiting packets that came before it. */
   private marks: { readonly after: number; readonly entry: MarkEntry }[] = []
-  private leftOut = 0
+  private omitted = 0
 
   constructor(runtime: Runtime, options: TapOptions) {
     const { promptSink, processors } = options
@@ -67,18 +67,18 @@ export class EventTap {
     this.hasPackets = options.hasPackets ?? true
     this.packetBudget = share(packets, PACKET_FLOWS)
     this.markBudget = share(marks, ROLE_FLOW + 1)
-    this.sampler = TcpSampler.of(runtime)
+    this.sampler = TcpSampler.forRuntime(runtime)
     this.reports = new ConnectionReports(options.node, options.hiddenPort, connectionNamesOf(runtime))
     this.ring = new PacketRing(promptSink === null ? packets.burst : 1, runtime.arena.memory)
   }
 
   /** @param mp - borrowed @param isInner - the packet stays within the node, so it is not kept */
   packet(link: string, mp: Mblk, isSent: boolean, isInner = false): void {
-    if (!isSent) this.sampler?.notice(mp)
+    if (!isSent) this.sampler?.onPacket(mp)
     if (!this.hasPackets || isInner) return
     reader.read(mp)
-    const flow = flowOf(reader, isSent, this.options.hiddenPort)
-    if (flow !== HIDDEN && this.admits(this.packetBudget, flow)) this.keep(link, mp, isSent)
+    const flow = classifyFlow(reader, isSent, this.options.hiddenPort)
+    if (flow !== HIDDEN_FLOW && this.admits(this.packetBudget, flow)) this.capture(link, mp, isSent)
   }
 
   mark(mark: Mark): void {
@@ -104,9 +104,9 @@ export class EventTap {
       entries.push(entry)
     }
     while (slot < ring.count) entries.push(ring.entry(slot++, node))
-    if (this.leftOut > 0) entries.push({ type: 'gap', node, us: nowUs(), count: this.leftOut })
+    if (this.omitted > 0) entries.push({ type: 'gap', node, us: nowUs(), count: this.omitted })
     this.marks = []
-    this.leftOut = ring.count = 0
+    this.omitted = ring.count = 0
     if (promptSink === null)
       for (const budget of [this.packetBudget, this.markBudget]) budget.refill(runtime.clock.now())
     return entries
@@ -123,11 +123,11 @@ export class EventTap {
       budget.refill(budget === this.markBudget ? this.runtime.clock.now() : this.runtime.recent[0]!)
       if (budget.admits(flow)) return true
     }
-    this.leftOut++
+    this.omitted++
     return false
   }
 
-  private keep(link: string, mp: Mblk, isSent: boolean): void {
+  private capture(link: string, mp: Mblk, isSent: boolean): void {
     const { node, nowUs, promptSink } = this.options
     this.ring.add(link, mp, isSent, nowUs())
     if (promptSink === null) return

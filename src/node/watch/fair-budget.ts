@@ -8,7 +8,7 @@ const ITEM = 256
 /** Shortest time between two refills, in µs. */
 const REFILL_US = 20_000
 /** A flood gets its items back this many times more slowly. Its samples tell little, and each takes the node's time. */
-const FLOOD_SLOWER = 5
+const FLOOD_SLOWDOWN = 5
 
 export interface BudgetSize {
   /** Items that all flows together can spend at once. */
@@ -25,7 +25,7 @@ export class FairBudget {
   /** The flows that have spent something are the first `activeCount`. */
   private readonly active: Int32Array
   private activeCount = 0
-  private left: number
+  private remaining: number
   private refilledUs: number
 
   constructor(size: BudgetSize, flows: number, nowUs: number) {
@@ -33,19 +33,19 @@ export class FairBudget {
     this.spent = new Int32Array(flows)
     this.refused = new Int32Array(flows)
     this.active = new Int32Array(flows)
-    this.left = size.burst * ITEM
+    this.remaining = size.burst * ITEM
     this.refilledUs = nowUs
   }
 
   /** Spends one item. @returns false if the flow has had its share */
   admits(flow: number): boolean {
-    if (this.spent[flow]! + ITEM > this.left) {
+    if (this.spent[flow]! + ITEM > this.remaining) {
       this.refused[flow]!++
       return false
     }
     if (this.spent[flow] === 0) this.active[this.activeCount++] = flow
     this.spent[flow]! += ITEM
-    this.left -= ITEM
+    this.remaining -= ITEM
     return true
   }
 
@@ -55,13 +55,13 @@ export class FairBudget {
     const { spent, refused, active, activeCount, size } = this
     const back = ((nowUs - this.refilledUs) / 1e6) * size.perSecond
     this.refilledUs = nowUs
-    this.left = size.burst * ITEM
+    this.remaining = size.burst * ITEM
     this.activeCount = 0
     for (let at = 0; at < activeCount; at++) {
       const flow = active[at]!
       spent[flow]! *=
-        size.burst / (size.burst + (refused[flow]! > size.burst / 2 ? back / FLOOD_SLOWER : back))
-      this.left -= spent[flow]!
+        size.burst / (size.burst + (refused[flow]! > size.burst / 2 ? back / FLOOD_SLOWDOWN : back))
+      this.remaining -= spent[flow]!
       if (spent[flow] !== 0) active[this.activeCount++] = flow
     }
     refused.fill(0)

@@ -21,7 +21,7 @@ const LOSSES: ReadonlyMap<string, RegExp> = new Map([
 const readQueues = (stream: Stream): AnyQueue[] =>
   stream.isClosed ? [] : [stream.top, ...stream.instances().map(({ queue }) => queue), stream.bottom]
 
-function lostBy({ info, state }: AnyQueue): number {
+function countLosses({ info, state }: AnyQueue): number {
   const names = LOSSES.get(info.name)
   let lost = 0
   if (names !== undefined)
@@ -30,7 +30,7 @@ function lostBy({ info, state }: AnyQueue): number {
   return lost
 }
 
-function queuedIn({ info, state, bytes, other }: AnyQueue): number {
+function queuedBytes({ info, state, bytes, other }: AnyQueue): number {
   if (info.name !== 'impair') return bytes + other.bytes
   const { waiting } = info.describe!(state) as { waiting: Record<'in' | 'out', { bytes: number }> }
   return bytes + other.bytes + waiting.in.bytes + waiting.out.bytes
@@ -41,20 +41,20 @@ export class LinkMeter {
   bytes = 0
   lost = 0
   /** The losses of each instance that are in `lost` already. So they stay when `impair` is taken off. */
-  private readonly known = new WeakMap<AnyQueue, number>()
+  private readonly countedLosses = new WeakMap<AnyQueue, number>()
 
   /** @param stream - the link, if it may have lost packets before the watch began */
   constructor(stream?: Stream) {
-    if (stream !== undefined) for (const q of readQueues(stream)) this.known.set(q, lostBy(q))
+    if (stream !== undefined) for (const q of readQueues(stream)) this.countedLosses.set(q, countLosses(q))
   }
 
   read(stream: Stream): LinkCounts {
     let queued = 0
     for (const q of readQueues(stream)) {
-      const lost = lostBy(q)
-      this.lost += Math.max(0, lost - (this.known.get(q) ?? 0))
-      this.known.set(q, lost)
-      queued += queuedIn(q)
+      const lost = countLosses(q)
+      this.lost += Math.max(0, lost - (this.countedLosses.get(q) ?? 0))
+      this.countedLosses.set(q, lost)
+      queued += queuedBytes(q)
     }
     return { packets: this.packets, bytes: this.bytes, lost: this.lost, queued }
   }

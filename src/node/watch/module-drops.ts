@@ -5,18 +5,21 @@ import type { PlumbingInstance } from './entries.ts'
 export const IMPAIR_LOSSES = /^(in|out)-(lost|partitioned|dropped-)/
 
 /** The counters of modules whose losses add up. */
-const SUMMED: ReadonlyMap<string, RegExp> = new Map([
+const SUMMED_COUNTERS: ReadonlyMap<string, RegExp> = new Map([
   ['impair', IMPAIR_LOSSES],
   ['filter', /^(dropped-by-|rejected$)/],
 ])
 
 export const isDropCounter = (module: string, name: string): boolean =>
-  (SUMMED.get(module) ?? /drop/i).test(name)
+  (SUMMED_COUNTERS.get(module) ?? /drop/i).test(name)
 
-export function dropsOf({ module, counters, dropped }: PlumbingInstance): number {
+export function countDrops({ module, counters, dropped }: PlumbingInstance): number {
   const counts = Object.entries(counters).flatMap(([name, count]) =>
     isDropCounter(module, name) ? count : [],
   )
   // One counter of a user's module may be the total of others.
-  return dropped ?? (SUMMED.has(module) ? counts.reduce((sum, one) => sum + one, 0) : Math.max(0, ...counts))
+  return (
+    dropped ??
+    (SUMMED_COUNTERS.has(module) ? counts.reduce((sum, one) => sum + one, 0) : Math.max(0, ...counts))
+  )
 }

@@ -70,7 +70,7 @@ export class NodeWatch {
   private readonly queues = new QueueReports()
   private reportedUs: number
   /** Null with one processor. */
-  private readonly others: OtherProbes | null
+  private readonly otherProbes: OtherProbes | null
   private isWaitingForOthers = false
   private isClosed = false
   private hasWarned = false
@@ -84,9 +84,9 @@ export class NodeWatch {
     const tapOptions: TapOptions = { node: node.name, nowUs, hiddenPort, processors, promptSink, hasPackets }
     this.node = node
     this.options = options
-    this.probe = StackProbe.of(node)
+    this.probe = StackProbe.forStack(node)
     this.tap = this.probe.open(tapOptions)
-    this.others = node.whole?.watch(tapOptions) ?? null
+    this.otherProbes = node.whole?.watch(tapOptions) ?? null
     this.reportedUs = nowUs()
     this.stopListening = node.events.listen(({ name, text }) => {
       if (MARKED_EVENTS.has(name) || name.startsWith('tls.')) return
@@ -98,11 +98,11 @@ export class NodeWatch {
   report(): void {
     if (this.isClosed || this.isWaitingForOthers) return
     const own = this.probe.read(this.tap)
-    if (this.others === null) return this.pass(own)
+    if (this.otherProbes === null) return this.emitReading(own)
     this.isWaitingForOthers = true
-    void this.others.read(own).then(all => {
+    void this.otherProbes.read(own).then(all => {
       this.isWaitingForOthers = false
-      this.pass(all)
+      this.emitReading(all)
     })
   }
 
@@ -111,8 +111,8 @@ export class NodeWatch {
     if (this.isClosed) return
     this.report()
     const own = this.probe.snapshot()
-    if (this.others === null) this.passPlumbing(own)
-    else void this.others.snapshot(own).then(all => this.passPlumbing(all))
+    if (this.otherProbes === null) this.emitPlumbing(own)
+    else void this.otherProbes.snapshot(own).then(all => this.emitPlumbing(all))
   }
 
   /** Begins or ends the tapping of packets. Further processors keep the setting with which the watch began. */
@@ -131,25 +131,25 @@ export class NodeWatch {
   close(): void {
     if (this.isClosed) return
     this.isClosed = true
-    this.others?.close()
+    this.otherProbes?.close()
     this.stopListening()
     this.probe.close(this.tap)
   }
 
-  private pass({ us, events, counts, queues }: ProbeReading): void {
+  private emitReading({ us, events, counts, queues }: ProbeReading): void {
     const changed = [...counts]
       .filter(([link, now]) => !isSame(now, this.reported.get(link)))
       .map(([link, now]): CountsEntry => ({ type: 'counts', node: this.node.name, us, link, ...now }))
     this.reported = counts
     this.reportedUs = us
     const entries: TimelineEntry[] = [...events, ...changed, ...this.queues.take(this.node.name, us, queues)]
-    if (!this.hasWarned) entries.push(...this.unsampled(us))
+    if (!this.hasWarned) entries.push(...this.unsampledFindings(us))
     this.hasWarned = true
     if (entries.length > 0) this.options.sink(entries)
   }
 
   /** Without this warning, a node with a user's TCP would seem to have no connections. */
-  private unsampled(us: number): FindingEntry[] {
+  private unsampledFindings(us: number): FindingEntry[] {
     const { name, runtime } = this.node
     const replace = protocolHosts.get(runtime)?.replace
     if (replace?.tcp === undefined) return []
@@ -157,7 +157,7 @@ export class NodeWatch {
     return [{ type: 'finding', us, text, isProblem: true, isWarning: true, key: unsampledKey(name) }]
   }
 
-  private passPlumbing(snapshot: PlumbingSnapshot): void {
+  private emitPlumbing(snapshot: PlumbingSnapshot): void {
     const { name, runtime } = this.node
     const us = this.reportedUs
     this.options.sink([{ type: 'plumbing', node: name, us, ...snapshot, modules: pushableModules(runtime) }])

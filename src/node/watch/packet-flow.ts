@@ -5,16 +5,16 @@ import type { PacketCursor } from '../../stack/packet/reader.ts'
 const FLOW_BITS = 12
 export const PACKET_FLOWS = 1 << FLOW_BITS
 /** The flow of packets that are not shown. */
-export const HIDDEN = -1
+export const HIDDEN_FLOW = -1
 
 /**
  * A flow is all traffic between two hosts with the same lower port, which is usually the server's. So a client with a
  * thousand connections counts once.
  * @param packet - has just read the packet, which may be malformed
  * @param hiddenPort - a TCP port of this node; -1 for none
- * @returns a number below {@link PACKET_FLOWS}, or {@link HIDDEN}
+ * @returns a number below {@link PACKET_FLOWS}, or {@link HIDDEN_FLOW}
  */
-export function flowOf(packet: PacketCursor, isSent: boolean, hiddenPort: number): number {
+export function classifyFlow(packet: PacketCursor, isSent: boolean, hiddenPort: number): number {
   const { family, sourceAt } = packet
   if (family === 0) return 0
   const addressesEnd = sourceAt + (family === 4 ? 8 : 32)
@@ -26,7 +26,7 @@ export function flowOf(packet: PacketCursor, isSent: boolean, hiddenPort: number
   const hasPorts = (protocol === IPPROTO_TCP || protocol === IPPROTO_UDP) && packet.destinationPort >= 0
   const source = hasPorts ? packet.sourcePort : 0
   const destination = hasPorts ? packet.destinationPort : 0
-  if (protocol === IPPROTO_TCP && (isSent ? source : destination) === hiddenPort) return HIDDEN
+  if (protocol === IPPROTO_TCP && (isSent ? source : destination) === hiddenPort) return HIDDEN_FLOW
   const port = Math.min(source, destination)
   return Math.imul(Math.imul(hosts, 0x2c1b3c6d) ^ (port << 8) ^ protocol, 0x9e3779b1) >>> (32 - FLOW_BITS)
 }

@@ -59,11 +59,11 @@ export function lookAtPlumbing(
   links: readonly Stream[],
   meter: QueueMeter,
 ): PlumbingSnapshot {
-  const shown = shownStreams(runtime, links)
-  const queues = shown.map(readQueues)
-  meter.cover(queues.flat().flatMap(read => [read, read.other]))
-  const streams = describeStreams(shown, isCostly).map((view, index): PlumbingStream => {
-    const driver: DriverInfo = shown[index]!.driver
+  const streamsToShow = shownStreams(runtime, links)
+  const queues = streamsToShow.map(readQueues)
+  meter.track(queues.flat().flatMap(read => [read, read.other]))
+  const streams = describeStreams(streamsToShow, isCostly).map((view, index): PlumbingStream => {
+    const driver: DriverInfo = streamsToShow[index]!.driver
     const instances = view.instances.map(({ wrongPacket: _, ...instance }, at) => {
       const read = queues[index]![at]!
       return {
@@ -74,12 +74,12 @@ export function lookAtPlumbing(
         ...packetDrops(read),
       }
     })
-    return { ...view, over: isLinkStream(shown[index]!) ? null : driver.name, instances }
+    return { ...view, over: isLinkStream(streamsToShow[index]!) ? null : driver.name, instances }
   })
-  const copied = Object.entries(runtime.arena.copies).map(([place, { bytes }]) => [place, bytes] as const)
+  const copied = Object.entries(runtime.arena.copies).map(([site, { bytes }]) => [site, bytes] as const)
   return {
     streams,
-    more: runtime.streams.size - shown.length,
+    more: runtime.streams.size - streamsToShow.length,
     copied: Object.fromEntries(copied),
     ...withFailures(failedModulesOf(runtime)),
   }

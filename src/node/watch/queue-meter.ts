@@ -19,8 +19,8 @@ class MeteredQueue {
   readonly own: Procedures
   wrapped: Procedures
 
-  constructor({ stream, put, service }: AnyQueue, places: number) {
-    this.copied = new Float64Array(places)
+  constructor({ stream, put, service }: AnyQueue, siteCount: number) {
+    this.copied = new Float64Array(siteCount)
     this.stream = stream
     this.own = this.wrapped = { put, service }
   }
@@ -28,7 +28,7 @@ class MeteredQueue {
 
 export class QueueMeter {
   private readonly copies: CopyCounts
-  private readonly places: CopyCounts[keyof CopyCounts][]
+  private readonly copySites: CopyCounts[keyof CopyCounts][]
   private queues = new Map<AnyQueue, MeteredQueue>()
   /** Bytes by place that have been charged. */
   private readonly charged: Float64Array
@@ -42,12 +42,12 @@ export class QueueMeter {
 
   constructor(copies: CopyCounts) {
     this.copies = copies
-    this.places = Object.values(copies)
-    this.charged = new Float64Array(this.places.length)
+    this.copySites = Object.values(copies)
+    this.charged = new Float64Array(this.copySites.length)
   }
 
   /** Counts for these queues from now on, and for no others. */
-  cover(queues: readonly AnyQueue[]): void {
+  track(queues: readonly AnyQueue[]): void {
     const before = this.queues
     if (this.isPaused) this.exchange('own', 'wrapped')
     this.isPaused = false
@@ -64,15 +64,15 @@ export class QueueMeter {
     for (const metered of this.queues.values()) metered.begun = [metered.messages, ...metered.copied]
   }
 
-  /** Stops counting until the next {@link cover}, and keeps the counts. */
+  /** Stops counting until the next {@link track}, and keeps the counts. */
   pause(): void {
     this.exchange('wrapped', 'own')
     this.isPaused = true
   }
 
-  /** Multiplies all that was counted since the last {@link cover}, as an estimate for the pause. */
+  /** Multiplies all that was counted since the last {@link track}, as an estimate for the pause. */
   scale(factor: number): void {
-    const scaled = (now: number, begun: number): number => begun + Math.round((now - begun) * factor)
+    const scaled = (now: number, baseline: number): number => baseline + Math.round((now - baseline) * factor)
     for (const metered of this.queues.values()) {
       metered.messages = scaled(metered.messages, metered.begun[0]!)
       metered.copied.set(metered.copied.map((bytes, at) => scaled(bytes, metered.begun[at + 1]!)))
@@ -100,13 +100,13 @@ export class QueueMeter {
     if (this.isPaused || this.queues.size === 0 || stream.isResting) return
     const metered = this.queues.get(stream.topNow)
     if (metered === undefined) return
-    const edge = this.places.indexOf(this.copies.edge)
+    const edge = this.copySites.indexOf(this.copies.edge)
     metered.copied[edge]! += bytes
     this.charged[edge]! += bytes
   }
 
   private wrap(q: AnyQueue): MeteredQueue {
-    const metered = new MeteredQueue(q, this.places.length)
+    const metered = new MeteredQueue(q, this.copySites.length)
     const { put, service } = metered.own
     metered.wrapped = {
       put: (q, mp) => {
@@ -153,7 +153,7 @@ export class QueueMeter {
   }
 
   private charge(metered: MeteredQueue | null): void {
-    const { places, charged } = this
+    const { copySites: places, charged } = this
     for (let at = 0; at < places.length; at++) {
       const { bytes } = places[at]!
       if (metered !== null) metered.copied[at]! += bytes - charged[at]!

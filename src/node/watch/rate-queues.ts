@@ -13,7 +13,7 @@ export const INBOUND = ' (in)'
 const DROPS = ['dropped-limit', 'dropped-codel', 'dropped-early', 'dropped-queue-fault']
 
 /** @param described - the result of `describe` of an `impair` @returns null if that side has no rate */
-export function rateQueueOf(
+export function readRateQueue(
   described: unknown,
   counters: Readonly<Record<string, number>>,
   side: 'in' | 'out',
@@ -27,14 +27,14 @@ export function rateQueueOf(
   return { rate, queued, bytes: count('bytes'), dropped, marked }
 }
 
-export function rateQueuesOf(
+export function readRateQueues(
   links: ReadonlyMap<string, { readonly stream: Stream }>,
 ): Map<string, RateQueue> {
   const queues = new Map<string, RateQueue>()
   for (const [link, { stream }] of links)
     for (const { info, state } of stream.isClosed ? [] : stream.instances().map(({ queue }) => queue))
       for (const side of info.name === 'impair' ? (['in', 'out'] as const) : []) {
-        const queue = rateQueueOf(info.describe!(state), info.counters!(state), side)
+        const queue = readRateQueue(info.describe!(state), info.counters!(state), side)
         if (queue === null) continue
         const flows = flowsAt((state as Impair)[side], stream.runtime.clock.now())
         queues.set(side === 'in' ? link + INBOUND : link, { ...queue, flows })

@@ -15,7 +15,7 @@ import { EventTap, type TapOptions } from './event-tap.ts'
 import { type LinkCounts, LinkMeter } from './link-meter.ts'
 import { lookAtPlumbing, type PlumbingSnapshot } from './plumbing-snapshot.ts'
 import { QueueMeter } from './queue-meter.ts'
-import { type RateQueue, rateQueuesOf } from './rate-queues.ts'
+import { type RateQueue, readRateQueues } from './rate-queues.ts'
 
 export const WATCHES_MAX = 8
 /** Time for which messages and copies are counted after a look at the plumbing, in µs. */
@@ -47,7 +47,7 @@ export class StackProbe implements StackWatcher {
   private lastLink = ''
   private lastMeter = new LinkMeter()
   private readonly queueMeter: QueueMeter
-  private lookedUs = 0
+  private lastSnapshotUs = 0
   /** Packets and frames since the last look, and those of them that passed before the counting paused. */
   private packets = 0
   private countedPackets = 0
@@ -64,7 +64,7 @@ export class StackProbe implements StackWatcher {
     return this.stack.openLinks ?? this.stack.links
   }
 
-  static of(stack: ProbedStack): StackProbe {
+  static forStack(stack: ProbedStack): StackProbe {
     const { watcher } = stack.runtime
     return watcher instanceof StackProbe ? watcher : new StackProbe(stack)
   }
@@ -88,7 +88,7 @@ export class StackProbe implements StackWatcher {
     this.taps = this.taps.filter(one => one !== tap)
     if (this.taps.length > 0) return
     this.stack.runtime.watcher = null
-    this.queueMeter.cover([])
+    this.queueMeter.track([])
   }
 
   read(tap: EventTap): ProbeReading {
@@ -101,14 +101,14 @@ export class StackProbe implements StackWatcher {
     this.markFailures()
     const events = tap.take()
     const us = tap.options.nowUs()
-    return { events: [...events, ...tap.takeConnections(us)], counts, queues: rateQueuesOf(links), us }
+    return { events: [...events, ...tap.takeConnections(us)], counts, queues: readRateQueues(links), us }
   }
 
   /** Counting costs a busy stack 4 % of its packets. So it counts briefly after each look, and estimates the rest. */
   snapshot(): PlumbingSnapshot {
     const { links } = this
     const { runtime } = this.stack
-    this.lookedUs = runtime.clock.now()
+    this.lastSnapshotUs = runtime.clock.now()
     const isEstimate = this.queueMeter.isPaused && this.packets > this.countedPackets
     if (isEstimate) this.queueMeter.scale(this.packets / this.countedPackets)
     this.packets = 0
@@ -166,8 +166,8 @@ export class StackProbe implements StackWatcher {
 
   private limitCounting(nowUs: number): void {
     const { queueMeter, packets } = this
-    if (nowUs - this.lookedUs > PLUMBING_US) {
-      queueMeter.cover([])
+    if (nowUs - this.lastSnapshotUs > PLUMBING_US) {
+      queueMeter.track([])
       this.packets = 0
     } else if (packets >= COUNTED_PACKETS && !queueMeter.isPaused) {
       queueMeter.pause()

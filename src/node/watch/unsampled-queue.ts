@@ -6,7 +6,7 @@
  */
 
 import { parseTime } from '../../stack/base/text/units.ts'
-import { FULL, meanOf, type QueueLoad } from './bottleneck.ts'
+import { FULL_LOAD, type QueueLoad, timeWeightedMean } from './bottleneck.ts'
 import type { ConnectionEntry, FaultEntry, Outline } from './entries.ts'
 
 /** A `long` queue makes up most of the round trip. A `short` one explains losses, but not a full window. */
@@ -16,13 +16,13 @@ export type UnsampledQueue = 'long' | 'short' | null
 const REORDER_US = 50_000
 
 /** A bare number means ms. */
-const usOf = (time: string): number => parseTime(time, 1) || Number(time) * 1_000 || 0
+const parseDelayUs = (time: string): number => parseTime(time, 1) || Number(time) * 1_000 || 0
 
 /**
  * @param rate - the flow's throughput, in bit/s
  * @param sampled - the queues on its way there and back
  */
-export function unsampledQueueOf(
+export function inferUnsampledQueue(
   sender: readonly ConnectionEntry[],
   rate: number,
   sampled: readonly QueueLoad[],
@@ -30,13 +30,13 @@ export function unsampledQueueOf(
   outline: Outline | undefined,
 ): UnsampledQueue {
   if (outline?.mode !== 'netns' || sender.length < 2) return null
-  if (sampled.some(({ load, dropsUs }) => load >= FULL || dropsUs.length > 0)) return null
+  if (sampled.some(({ load, dropsUs }) => load >= FULL_LOAD || dropsUs.length > 0)) return null
   const changes = faults.flatMap(({ action, options }) =>
     action === 'impair' ? Object.entries(options) : [],
   )
   const settings = [...outline.links.flatMap(({ impair }) => Object.entries(impair ?? {})), ...changes]
   const sumUs = (entries: typeof settings, key: RegExp): number =>
-    entries.reduce((sum, [name, value]) => sum + (key.test(name) ? usOf(value) : 0), 0)
+    entries.reduce((sum, [name, value]) => sum + (key.test(name) ? parseDelayUs(value) : 0), 0)
   const isSet = (key: RegExp): boolean =>
     settings.some(([name, value]) => key.test(name) && Number.parseFloat(value) !== 0)
   // In each direction, jitter lowers the least delay and raises the usual one.
@@ -47,7 +47,7 @@ export function unsampledQueueOf(
     (isSet(/reorder$/) ? REORDER_US : 0)
   // Delayed ACKs lengthen the round trips of a small window too, but hold back hardly any data.
   const holds = (share: number, segments: number): boolean =>
-    meanOf(sender, ({ rttUs, minRttUs, mss }) => {
+    timeWeightedMean(sender, ({ rttUs, minRttUs, mss }) => {
       const waitUs = rttUs - minRttUs - explainedUs
       return waitUs > share * minRttUs + 3_000 && (rate * waitUs) / 8e6 >= segments * mss
     }) > 0.6

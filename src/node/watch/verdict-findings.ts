@@ -10,7 +10,7 @@ const GROWTH = 4
 export class VerdictFindings {
   private readonly rules: VerdictRules
   /** The count with which each deviation was last shown. */
-  private readonly shown = new Map<string, number>()
+  private readonly shownCounts = new Map<string, number>()
 
   constructor(rules: VerdictRules) {
     this.rules = rules
@@ -20,9 +20,9 @@ export class VerdictFindings {
   news(verdict: Verdict, isLast = false): Omit<FindingEntry, 'type' | 'us'>[] {
     const { failures, warnings } = judgeVerdict(verdict, this.rules)
     return [...failures, ...warnings].flatMap(deviation => {
-      const shown = this.shown.get(deviationKey(deviation)) ?? 0
-      if (deviation.count <= shown || (!isLast && deviation.count < GROWTH * shown)) return []
-      this.shown.set(deviationKey(deviation), deviation.count)
+      const shownCount = this.shownCounts.get(deviationKey(deviation)) ?? 0
+      if (deviation.count <= shownCount || (!isLast && deviation.count < GROWTH * shownCount)) return []
+      this.shownCounts.set(deviationKey(deviation), deviation.count)
       const text = `${deviationText(deviation)}; ${deviation.remedy}`
       const isWarning = warnings.includes(deviation)
       return { text, isProblem: true, key: keyOf(deviation), deviation, ...(isWarning && { isWarning }) }

@@ -5,17 +5,17 @@ export async function unlessAborted<T>(
   work: T | PromiseLike<T>,
   ...signals: readonly (AbortSignal | undefined)[]
 ): Promise<T> {
-  let giveUp = (): void => {}
+  let onAbort = (): void => {}
   const aborted = new Promise<never>((_, reject) => {
-    giveUp = () => reject(signals.find(signal => signal?.aborted)?.reason)
+    onAbort = () => reject(signals.find(signal => signal?.aborted)?.reason)
   })
   for (const signal of signals)
-    if (signal?.aborted) giveUp()
-    else signal?.addEventListener('abort', giveUp)
+    if (signal?.aborted) onAbort()
+    else signal?.addEventListener('abort', onAbort)
   try {
     return await Promise.race([aborted, work])
   } finally {
-    for (const signal of signals) signal?.removeEventListener('abort', giveUp)
+    for (const signal of signals) signal?.removeEventListener('abort', onAbort)
   }
 }
 

@@ -5,7 +5,7 @@
 import type { ReadonlyBytes } from './checksum.ts'
 
 const views = new WeakMap<ReadonlyBytes, DataView>()
-let viewed: ReadonlyBytes | null = null
+let lastBytes: ReadonlyBytes | null = null
 let lastView: DataView = new DataView(new ArrayBuffer(0))
 
 /**
@@ -14,14 +14,14 @@ let lastView: DataView = new DataView(new ArrayBuffer(0))
  * signed methods and put no condition in their arguments. Otherwise V8 may call the method instead of inlining it.
  */
 export function viewOf(bytes: ReadonlyBytes): DataView {
-  return bytes === viewed ? lastView : otherView(bytes as Uint8Array)
+  return bytes === lastBytes ? lastView : switchView(bytes as Uint8Array)
 }
 
-function otherView(bytes: Uint8Array): DataView {
+function switchView(bytes: Uint8Array): DataView {
   const known = views.get(bytes)
   lastView = known ?? new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
   if (known === undefined) views.set(bytes, lastView)
-  viewed = bytes
+  lastBytes = bytes
   return lastView
 }
 

@@ -8,7 +8,7 @@ import type { Deviation, DeviationKind } from './verdict.ts'
 /** Counts no drop. Work that is tried again is none. */
 export const TALLY = 'tally'
 /** A setting, a fault or the user's code asked for it, or the caller gets an error. */
-export const ASKED = 'asked'
+export const REQUESTED = 'asked'
 /** Any host would do the same. This includes a bound that is at least Linux's default, and is reached as on Linux. */
 export const PROTOCOL = 'protocol'
 /** Has several causes. Where the cause is a limit, the code also increments a counter of that limit. */
@@ -17,7 +17,7 @@ export const SPLIT = 'split'
 /** A limit of Putnext: the fields of its deviation that do not depend on the place. */
 export type CounterLimit = Pick<Deviation, 'kind' | 'unit' | 'text' | 'remedy'>
 
-export type CounterClass = typeof TALLY | typeof ASKED | typeof PROTOCOL | typeof SPLIT | CounterLimit
+export type CounterClass = typeof TALLY | typeof REQUESTED | typeof PROTOCOL | typeof SPLIT | CounterLimit
 
 /**
  * @param kind - `cap` fails every measurement, so a limit that a busy machine reaches sooner is `overrun` or `memory`
@@ -69,7 +69,7 @@ export const plainCounters = <Name extends string>({
 }: DeclaredCounters<Name, never>): Counters<Name> => makeCounters(names)
 
 /** Gives one class to a list of reasons, for spreading into a declaration. */
-export const allAs = <Name extends string, const Class extends CounterClass>(
+export const classifyAll = <Name extends string, const Class extends CounterClass>(
   names: readonly Name[],
   one: Class,
 ): Record<Name, Class> => Object.fromEntries(names.map(name => [name, one])) as Record<Name, Class>

@@ -12,9 +12,9 @@ export function makeCounters<Name extends string>(names: readonly Name[]): Count
 
 /** Returns the non-zero counters, for display and tests. */
 export function nonZero(counters: Readonly<Counters>): Record<string, number> {
-  const shown: Record<string, number> = {}
-  for (const [name, value] of Object.entries(counters)) if (value !== 0) shown[name] = value
-  return shown
+  const result: Record<string, number> = {}
+  for (const [name, value] of Object.entries(counters)) if (value !== 0) result[name] = value
+  return result
 }
 
 /** The value of a counter for two processors together. One whose name ends in `-max` or `-peak` is a maximum. */
@@ -31,11 +31,11 @@ export function sumCounters<Name extends string>(all: readonly Readonly<Counters
 }
 
 /** Most counters of a user's driver or protocol. Names that come from packets would otherwise fill the memory. */
-const OWN_COUNTERS_MAX = 64
+const CUSTOM_COUNTERS_MAX = 64
 
 /** Increments a counter that a user's code names. */
 export function countByName(counters: Counters, name: string): void {
   if (Object.hasOwn(counters, name)) counters[name]!++
-  else if (Object.keys(counters).length < OWN_COUNTERS_MAX) counters[name] = 1
+  else if (Object.keys(counters).length < CUSTOM_COUNTERS_MAX) counters[name] = 1
   else counters['other'] = (counters['other'] ?? 0) + 1
 }

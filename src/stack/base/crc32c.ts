@@ -23,7 +23,7 @@ function fill(table: Int32Array): void {
 }
 
 /** @param view - a multiple of sixteen bytes */
-function ofWords(view: DataView, crc: number): number {
+function crcWords(view: DataView, crc: number): number {
   const t = TABLE
   for (let at = 0, end = view.byteLength; at < end; at += 16) {
     const a = view.getInt32(at, true) ^ crc
@@ -63,7 +63,7 @@ export function crc32c(bytes: Uint8Array, from = 0, to = bytes.length, start = 0
   let at = from
   if (to - from >= VIEW_BYTES) {
     at = to - ((to - from) & 15)
-    crc = ofWords(new DataView(bytes.buffer, bytes.byteOffset + from, at - from), crc)
+    crc = crcWords(new DataView(bytes.buffer, bytes.byteOffset + from, at - from), crc)
   }
   for (const end = to - 7; at < end; at += 8) {
     crc ^= bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24)

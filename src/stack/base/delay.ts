@@ -49,7 +49,7 @@ export const backoff = (first: number, max: number, earlierFailures: number): nu
  * @param act - must be safe to run twice
  * @param mayRepeat - bounds the loop: an error for which it returns false is thrown
  */
-export async function untilAnswered<T>(
+export async function retryUntilSuccess<T>(
   time: TimeSource,
   pauseMs: number,
   act: () => Promise<T>,

@@ -107,10 +107,10 @@ export function readOptionField(
     const size = i + 1 < end ? bytes[i + 1]! : end
     if (i + 2 + size > end) return false
     const before = options.get(bytes[i]!) ?? new Uint8Array()
-    const whole = new Uint8Array(before.length + size)
-    whole.set(before)
-    for (let j = 0; j < size; j++) whole[before.length + j] = bytes[i + 2 + j]!
-    options.set(bytes[i]!, whole)
+    const joined = new Uint8Array(before.length + size)
+    joined.set(before)
+    for (let j = 0; j < size; j++) joined[before.length + j] = bytes[i + 2 + j]!
+    options.set(bytes[i]!, joined)
     i += 2 + size
   }
   return true

@@ -5,10 +5,10 @@ import { didYouMean, nearest } from './text/did-you-mean.ts'
 import { readWord } from './text/json.ts'
 
 /** The errors that a wrong call of a reader has caused, and not the options that were given. */
-export const readerMistakes = new WeakSet<Error>()
+export const misuseErrors = new WeakSet<Error>()
 
-function mistake(error: Error): Error {
-  readerMistakes.add(error)
+function markMisuse(error: Error): Error {
+  misuseErrors.add(error)
   return error
 }
 
@@ -126,7 +126,7 @@ export class PacketModuleOptions {
   ): Choice {
     const given = this.value(key) ?? fallback
     if (!Array.isArray(choices) || choices.length === 0)
-      throw mistake(
+      throw markMisuse(
         new TypeError(`"${key}" needs a list of choices, as in options.choice('mode', ['drop', 'mark'])`),
       )
     const isPlain = given !== undefined && typeof given !== 'object'
@@ -144,14 +144,14 @@ export class PacketModuleOptions {
   list<Item>(key: string, read: (item: string) => Item, fallback?: readonly NoInfer<Item>[]): Item[] {
     const value = this.value(key) ?? undefined
     if (typeof read !== 'function')
-      throw mistake(
+      throw markMisuse(
         new TypeError(`"${key}" needs a reader, as in options.list('names', item => options.text(item))`),
       )
     if (value === undefined) return [...(fallback ?? this.refuseMissing(key, 'a list, such as a,b'))]
     const text = typeof value === 'string' || Array.isArray(value) ? value : this.words.get(key)
     const given: unknown[] =
       typeof text === 'string' ? splitList(text) : Array.isArray(value) ? value : [value]
-    const shown: unknown[] = []
+    const displayValues: unknown[] = []
     const items = given.map((one, index) => {
       const item = `${key}[${index}]`
       if (typeof text === 'string') this.words.set(item, one as string)
@@ -159,17 +159,17 @@ export class PacketModuleOptions {
       this.unread.add(item)
       const result = read(item)
       if (this.unread.delete(item))
-        throw mistake(
+        throw markMisuse(
           new TypeError(
             `the reader of "${key}" gets an item's name, not its value: write item => options.text(item), or use another method`,
           ),
         )
-      if (item in this.shown) shown.push(this.shown[item])
+      if (item in this.shown) displayValues.push(this.shown[item])
       delete this.shown[item]
       this.items.delete(item)
       return result
     })
-    if (shown.length === items.length) this.shown[key] = shown
+    if (displayValues.length === items.length) this.shown[key] = displayValues
     return items
   }
 
@@ -188,8 +188,8 @@ export class PacketModuleOptions {
     } catch (error) {
       this.refuse(`"${key}" must be an IP address, or one of each family: ${(error as Error).message}`)
     }
-    if (like !== undefined && familiesOf(like) !== familiesOf(address))
-      this.refuse(`"${key}" must have ${familiesOf(like)}, like the address that it goes with`)
+    if (like !== undefined && describeFamilies(like) !== describeFamilies(address))
+      this.refuse(`"${key}" must have ${describeFamilies(like)}, like the address that it goes with`)
     this.shown[key] = value
     return address
   }
@@ -214,7 +214,7 @@ export class PacketModuleOptions {
     if ((this.value(key) ?? null) !== null) this.refuse(text)
     if (fallback === undefined) this.refuseMissing(key, rule)
     const blame = `its default in the code, ${String(fallback)}, is not, so correct that`
-    throw mistake(new StackError('ERR_BAD_CONFIG', `${this.module}: ${text}; ${blame}`))
+    throw markMisuse(new StackError('ERR_BAD_CONFIG', `${this.module}: ${text}; ${blame}`))
   }
 
   /** Throws `ERR_BAD_CONFIG` if an option was given that the module has not read. @internal */
@@ -294,7 +294,7 @@ export function defineOptions<Options extends object>(
 
 function checkLimits(key: string, min: number, max: number, example: string): void {
   if (![min, max].every(limit => limit === undefined || (typeof limit === 'number' && !Number.isNaN(limit))))
-    throw mistake(new TypeError(`the limits of "${key}" must be numbers, as in options.${example}`))
+    throw markMisuse(new TypeError(`the limits of "${key}" must be numbers, as in options.${example}`))
 }
 
 /** JavaScript may leave limits out. A single number is often meant as the default. */
@@ -311,5 +311,5 @@ function splitList(text: string): string[] {
   return inner.trim() === '' ? [] : inner.split(',').map(word => word.trim())
 }
 
-const familiesOf = ({ v4, v6 }: PacketAddress): string =>
+const describeFamilies = ({ v4, v6 }: PacketAddress): string =>
   v4 === null ? 'IPv6 only' : v6 === null ? 'IPv4 only' : 'IPv4 and IPv6'

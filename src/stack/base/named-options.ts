@@ -34,10 +34,10 @@ export function defaultsProblem(defaults: unknown = {}): string | null {
 }
 
 /** @returns undefined if the text is not of the default's type */
-function optionValue(text: string, usual: unknown): OptionValue | undefined {
+function optionValue(text: string, defaultValue: unknown): OptionValue | undefined {
   // An attached program knows only the defaults, and leaves a list to the node.
-  if (typeof usual === 'string' || typeof usual === 'object') return text
-  if (typeof usual === 'boolean') return text === 'true' ? true : text === 'false' ? false : undefined
+  if (typeof defaultValue === 'string' || typeof defaultValue === 'object') return text
+  if (typeof defaultValue === 'boolean') return text === 'true' ? true : text === 'false' ? false : undefined
   return text.trim() !== '' && Number.isFinite(Number(text)) ? Number(text) : undefined
 }
 
@@ -63,10 +63,13 @@ export function readNamedOptions(
       })
     words[key] = written
     if (reader) continue
-    const usual = options[key]
-    const value = optionValue(written, usual)
+    const defaultValue = options[key]
+    const value = optionValue(written, defaultValue)
     if (value === undefined)
-      throw new StackError(code, `${owner} needs a ${typeof usual} for ${key}, as in ${key}=${usual}`)
+      throw new StackError(
+        code,
+        `${owner} needs a ${typeof defaultValue} for ${key}, as in ${key}=${defaultValue}`,
+      )
     options[key] = value
   }
   return Object.freeze(reader ? (reader.read(words, owner) as NamedOptions) : options)

@@ -13,14 +13,14 @@ export interface TraceFrame {
 
 const FRAME = /^\s+at (?:async )?(\S.*?)(?: \{)?$/
 /** A frame without a function starts with its file, whose path may have parentheses. */
-const NAMED = /^(?!\/|file:\/\/)(.*?) \((.*)\)$/
+const NAMED_FRAME = /^(?!\/|file:\/\/)(.*?) \((.*)\)$/
 /** Evaluated code has no file, so it belongs to the line that evaluated it. */
-const EVALUATED = /^(?:eval at .*? \()+(.+?:\d+:\d+)\)+, /
+const EVAL_FRAME = /^(?:eval at .*? \()+(.+?:\d+:\d+)\)+, /
 const POSITION = /^(.*?):(\d+)(?::(\d+))?$/
 
 export const isFrameLine = (text: string): boolean => FRAME.test(text)
 
-function pathOf(script: string): string {
+function scriptPath(script: string): string {
   // In a path, a question mark is part of a name unless a loader's query follows.
   if (!script.startsWith('file://')) return script.replace(/\?\w+=[^/]*$/, '')
   const path = script.slice('file://'.length).replace(/[?#].*/, '')
@@ -31,10 +31,11 @@ function pathOf(script: string): string {
   }
 }
 
-function frameOf(call: string): TraceFrame {
-  const [, name = '', location = call] = call.startsWith('eval at ') ? [] : (NAMED.exec(call) ?? [])
-  const [, script = '', line = 0, column = 0] = POSITION.exec(EVALUATED.exec(location)?.[1] ?? location) ?? []
-  return { name, file: pathOf(script), line: Number(line), column: Number(column) }
+function parseFrame(call: string): TraceFrame {
+  const [, name = '', location = call] = call.startsWith('eval at ') ? [] : (NAMED_FRAME.exec(call) ?? [])
+  const [, script = '', line = 0, column = 0] =
+    POSITION.exec(EVAL_FRAME.exec(location)?.[1] ?? location) ?? []
+  return { name, file: scriptPath(script), line: Number(line), column: Number(column) }
 }
 
 /** @returns the empty text for a thrown value that is no error */
@@ -44,7 +45,7 @@ export const stackOf = (error: unknown): string => (error instanceof Error ? Str
 export const traceFrames = (stack: string): TraceFrame[] =>
   stack.split('\n').flatMap(text => {
     const call = FRAME.exec(text)?.[1]
-    return call === undefined ? [] : frameOf(call)
+    return call === undefined ? [] : parseFrame(call)
   })
 
 /** The calls that are in files, and not in Node itself. */
@@ -57,7 +58,7 @@ export const locationOfFrame = (frame: TraceFrame | undefined): string | null =>
 
 /** The innermost line of a file in a trace, or in the heading that Node gives to a syntax error. */
 export function lineInFile(stack: string, path: string): number | null {
-  const heading = frameOf(stack.split('\n', 1)[0]!)
+  const heading = parseFrame(stack.split('\n', 1)[0]!)
   return [heading, ...traceFrames(stack)].find(({ file }) => file === path)?.line ?? null
 }
 

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
 import { Prng } from './prng.ts'
-import { atOnce, Pacer, type Steps, sortInSteps } from './steps.ts'
+import { Pacer, runStepsSync, type Steps, sortInSteps } from './steps.ts'
 import type { Clock, Instant } from './time.ts'
 import { Timers } from './timers.ts'
 
@@ -9,7 +9,7 @@ it('sorts as Array.sort does, equal items in their order', () => {
   const items = Array.from({ length: 20_000 }, (_, place) => ({ place, number: random.below(500) }))
   const compare = (a: { number: number }, b: { number: number }): number => a.number - b.number
   const placesOf = (sorted: typeof items): string => sorted.map(({ place }) => place).join()
-  expect(placesOf(atOnce(sortInSteps(items, compare)))).toBe(placesOf([...items].sort(compare)))
+  expect(placesOf(runStepsSync(sortInSteps(items, compare)))).toBe(placesOf([...items].sort(compare)))
   expect([...sortInSteps(items, compare)].length).toBeGreaterThan(4)
 })
 

@@ -34,7 +34,7 @@ interface Time {
 
 /** Runs a node's computations round-robin, so that many computations block the node no longer than a single one. */
 export class Pacer {
-  private static readonly ofNodes = new WeakMap<Timers, Pacer>()
+  private static readonly byTimers = new WeakMap<Timers, Pacer>()
   private readonly time: Time
   /** Pending computations. Each call runs one step and returns whether more remain. */
   private readonly tasks = new Set<() => boolean>()
@@ -45,7 +45,7 @@ export class Pacer {
   }
 
   static of(time: Time): Pacer {
-    return Pacer.ofNodes.getOrInsertComputed(time.timers, () => new Pacer(time))
+    return Pacer.byTimers.getOrInsertComputed(time.timers, () => new Pacer(time))
   }
 
   /**
@@ -93,7 +93,7 @@ export class Pacer {
 }
 
 /** Runs all steps now. */
-export function atOnce<T>(steps: Steps<T>): T {
+export function runStepsSync<T>(steps: Steps<T>): T {
   for (;;) {
     const step = steps.next()
     if (step.done === true) return step.value

@@ -68,7 +68,7 @@ export class Timers {
   /** Sets or moves a timer. @see qtimeout(9F) */
   arm(timer: Timer, at: Instant): void {
     // A deadline that is no number would break the order of all timers.
-    if (typeof at !== 'number' || Number.isNaN(at) || !(timer.index >= -1)) throw wrongTimer(at)
+    if (typeof at !== 'number' || Number.isNaN(at) || !(timer.index >= -1)) throw badDeadlineError(at)
     const earlier = timer.index >= 0 && at < timer.at
     timer.at = at
     timer.sequence = ++this.armed
@@ -76,11 +76,11 @@ export class Timers {
       if (timer.owner !== null) timer.owner.armedTimers++
       timer.index = this.size
       this.heap[this.size++] = timer
-      this.up(timer)
+      this.siftUp(timer)
     } else if (earlier) {
-      this.up(timer)
+      this.siftUp(timer)
     } else {
-      this.down(timer)
+      this.siftDown(timer)
     }
     if (timer.index === 0) this.wake()
   }
@@ -97,8 +97,8 @@ export class Timers {
     if (last === timer) return
     last.index = index
     this.heap[index] = last
-    this.up(last)
-    this.down(last)
+    this.siftUp(last)
+    this.siftDown(last)
   }
 
   /**
@@ -120,7 +120,7 @@ export class Timers {
     }
   }
 
-  private up(timer: Timer): void {
+  private siftUp(timer: Timer): void {
     while (timer.index > 0) {
       const parent = this.heap[(timer.index - 1) >> 1]!
       if (isEarlier(parent, timer)) return
@@ -128,7 +128,7 @@ export class Timers {
     }
   }
 
-  private down(timer: Timer): void {
+  private siftDown(timer: Timer): void {
     for (;;) {
       const left = 2 * timer.index + 1
       if (left >= this.size) return
@@ -156,7 +156,7 @@ function isEarlier(a: Timer, b: Timer): boolean {
 /** Placeholder for unused heap slots, so that the array keeps a single element kind. */
 const IDLE = new Timer(() => {})
 
-function wrongTimer(at: unknown): TypeError {
+function badDeadlineError(at: unknown): TypeError {
   const example = 'arm(timer, after(runtime.clock.now(), milliseconds(50)))'
   return new TypeError(
     `arm needs the result of runtime.timer and a time, as in ${example}; the time was ${String(at)}`,

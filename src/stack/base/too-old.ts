@@ -9,7 +9,7 @@ export const UPGRADE_HINT = `upgrade one release at a time: this one works with 
 export const tooOldText = (peer: string, version?: string): string =>
   `${peer} runs a release of Putnext that is too old${version === undefined ? '' : ` (${version})`}`
 
-export class TooOld extends StackError {
+export class PeerTooOldError extends StackError {
   /** @param peer - as in "the node web1" */
   constructor(peer: string, version?: string, hint: string = UPGRADE_HINT) {
     super('ERR_NOT_SUPPORTED', tooOldText(peer, version), { hint })
@@ -17,9 +17,9 @@ export class TooOld extends StackError {
 }
 
 /** Orders releases by their first two numbers. It is NaN for any other text. */
-function rankOf(version: string): number {
+function versionRank(version: string): number {
   const [, major, minor] = /^(\d+)\.(\d+)\./.exec(version) ?? []
   return Number(major) * 1_000 + Number(minor)
 }
 
-export const isTooOld = (version: string): boolean => rankOf(version) < rankOf(OLDEST_PEER)
+export const isTooOld = (version: string): boolean => versionRank(version) < versionRank(OLDEST_PEER)

@@ -7,7 +7,7 @@ import { fileFrames, locationOfFrame, stackOf } from './stack-trace.ts'
 const sites = sharedTable<object, string>('definitionSites')
 
 /** Remembers where the user called `define`. @returns `definition` */
-export function noteSite<Definition extends object>(
+export function recordSite<Definition extends object>(
   definition: Definition,
   define: (...args: never[]) => unknown,
 ): Definition {
@@ -25,16 +25,17 @@ export function copySite<Copy extends object>(original: object, copy: Copy): Cop
 
 export const hasSite = (definition: object): boolean => sites.has(definition)
 
-const fileOf = (definition: object): string | undefined => fileFrames(sites.get(definition) ?? '')[0]?.file
+const definitionFile = (definition: object): string | undefined =>
+  fileFrames(sites.get(definition) ?? '')[0]?.file
 
 /** Whether an error has passed through the definition's file. */
 export const isInSiteFile = (definition: object, error: unknown): boolean =>
-  fileFrames(stackOf(error)).some(({ file }) => file === fileOf(definition))
+  fileFrames(stackOf(error)).some(({ file }) => file === definitionFile(definition))
 
 /** Whether two definitions come from two versions of one file. An edited file is imported with a query. */
 export function isReloadOf(former: object, definition: object): boolean {
   const [before, now] = [former, definition].map(one => sites.get(one)?.match(/\?[^:]*/)?.[0])
-  return before !== now && fileOf(former) === fileOf(definition)
+  return before !== now && definitionFile(former) === definitionFile(definition)
 }
 
 /** Ends a stack trace with the definition, since it may have no other line of the user's, as after `then(send)`. */
@@ -52,7 +53,7 @@ export function resultError(definition: object, text: string): TypeError {
 }
 
 /** @returns the error's line in the definition's file, or else where it was thrown; null if neither is known */
-export function locationIn(definition: object, error: unknown): string | null {
+export function errorLocation(definition: object, error: unknown): string | null {
   const [site] = fileFrames(sites.get(definition) ?? '')
   const frames = fileFrames(stackOf(error))
   return locationOfFrame(frames.find(({ file }) => file === site?.file) ?? frames[0] ?? site)

@@ -55,7 +55,7 @@ const missingVerdict = (
 ): Verdict => ({ deviations: [{ count: 1, unit: 'report', ...fields }], lateness: [] })
 
 /** Stands for the verdict of a process that no longer runs, so that its absence is not taken for a clean verdict. */
-export const goneVerdict = (lastMs: number, place = UNREAD_PLACE): Verdict =>
+export const exitedVerdict = (lastMs: number, place = UNREAD_PLACE): Verdict =>
   missingVerdict({
     kind: 'skipped',
     place,
@@ -85,11 +85,11 @@ export function deviationTexts(deviations: readonly Deviation[]): string[] {
   const byRemedy = new Map<string, string[]>()
   // The first of each kind is shown even in a list that is cut.
   const firsts = DEVIATION_KINDS.flatMap(kind => deviations.find(one => one.kind === kind) ?? [])
-  const shown = new Set([...new Set([...firsts, ...deviations])].slice(0, SHOWN_MAX))
-  for (const one of deviations.filter(one => shown.has(one)))
+  const listed = new Set([...new Set([...firsts, ...deviations])].slice(0, SHOWN_MAX))
+  for (const one of deviations.filter(one => listed.has(one)))
     byRemedy.set(one.remedy, [...(byRemedy.get(one.remedy) ?? []), deviationText(one)])
   const texts = [...byRemedy].map(([remedy, lines]) => [...lines, `hint: ${remedy}`].join('\n  '))
-  const more = deviations.length - shown.size
+  const more = deviations.length - listed.size
   return more === 0 ? texts : [...texts, `and ${counted(more, 'more deviation')}; --json lists all`]
 }
 

@@ -4,7 +4,7 @@ import type { Deviation, Verdict } from './verdict.ts'
 import { addLateness, deviationKey, placeKey, UNREAD_PLACE, withStalls } from './verdict-sum.ts'
 
 /** Names the node or machine in each entry. */
-export const verdictAt = (where: Pick<Deviation, 'node' | 'machine'>, verdict: Verdict): Verdict => ({
+export const locateVerdict = (where: Pick<Deviation, 'node' | 'machine'>, verdict: Verdict): Verdict => ({
   deviations: verdict.deviations.map(one => ({ ...where, ...one })),
   lateness: verdict.lateness.map(one => ({ ...where, ...one })),
   ...withStalls((verdict.stalls ?? []).map(one => ({ ...where, ...one }))),

@@ -14,7 +14,7 @@ export const placeKey = ({ machine, node, place }: Deviation | LinkLateness | Pr
 /** Identifies a deviation while its count grows. */
 export const deviationKey = (one: Deviation): string => `${one.kind} ${one.unit} ${placeKey(one)}`
 
-function summed<T>(all: readonly T[], keyOf: (one: T) => string, add: (a: T, b: T) => T): T[] {
+function sumByKey<T>(all: readonly T[], keyOf: (one: T) => string, add: (a: T, b: T) => T): T[] {
   const sums = new Map<string, T>()
   for (const one of all) {
     const sum = sums.get(keyOf(one))
@@ -40,18 +40,18 @@ export const withStalls = (stalls: readonly ProcessStall[]): Pick<Verdict, 'stal
 
 /** Adds up the entries of the same kind and place. The latest occurrence gives the text. */
 export const uniteVerdicts = (verdicts: readonly Partial<Verdict>[]): Verdict => ({
-  deviations: summed(
+  deviations: sumByKey(
     verdicts.flatMap(({ deviations = [] }) => deviations),
     deviationKey,
     (a, b) => ({ ...(a.lastMs > b.lastMs ? a : b), count: a.count + b.count }),
   ),
-  lateness: summed(
+  lateness: sumByKey(
     verdicts.flatMap(({ lateness = [] }) => lateness),
     placeKey,
     addLateness,
   ),
   ...withStalls(
-    summed(
+    sumByKey(
       verdicts.flatMap(({ stalls = [] }) => stalls),
       placeKey,
       (a, b) => ((a.sinceMs - b.sinceMs || a.longestMs - b.longestMs) > 0 ? a : b),

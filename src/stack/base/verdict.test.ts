@@ -3,13 +3,13 @@ import type { Deviation, DeviationKind, Verdict } from './verdict.ts'
 import {
   DEVIATION_KINDS,
   deviationTexts,
-  goneVerdict,
+  exitedVerdict,
   judgeVerdict,
   unreadVerdict,
   type VerdictRules,
   verdictError,
 } from './verdict-rules.ts'
-import { verdictAt, verdictBetween } from './verdict-span.ts'
+import { locateVerdict, verdictBetween } from './verdict-span.ts'
 import { CLEAN_VERDICT, uniteVerdicts } from './verdict-sum.ts'
 
 const deviation = (kind: DeviationKind, count: number, more?: Partial<Deviation>): Deviation => ({
@@ -33,7 +33,7 @@ describe('sums of verdicts', () => {
 
   it('keeps nodes and machines apart', () => {
     const places = [{ node: 'a' }, { node: 'b' }, { node: 'b', machine: 'm2' }]
-    const { deviations } = uniteVerdicts(places.map(place => verdictAt(place, of(deviation('cpu', 1)))))
+    const { deviations } = uniteVerdicts(places.map(place => locateVerdict(place, of(deviation('cpu', 1)))))
     expect(deviationTexts(deviations)).toEqual([
       'a: a--b: 1 packet lost\n  b: a--b: 1 packet lost\n  b of m2: a--b: 1 packet lost\n  hint: try less',
     ])
@@ -81,7 +81,7 @@ describe('the rules of a verdict', () => {
   it('fails a measurement for a process that has gone, but not for one that is slow to answer', () => {
     const failuresOf = (verdict: Verdict): number =>
       judgeVerdict(verdict, { measures: 'real' }).failures.length
-    expect([goneVerdict(0), unreadVerdict(0)].map(failuresOf)).toEqual([1, 0])
+    expect([exitedVerdict(0), unreadVerdict(0)].map(failuresOf)).toEqual([1, 0])
   })
 
   it('names failed code first', () => {

@@ -27,7 +27,7 @@ export const listedName = (stream: AnyQueue['stream']): string =>
   stream.isNamed ? stream.name : stream.driver.name
 
 /** Describes an exception from a procedure of a queue's module. */
-export const failureOf = ({ stream, info }: AnyQueue, error: unknown): CodeFailure => ({
+export const describeFailure = ({ stream, info }: AnyQueue, error: unknown): CodeFailure => ({
   module: info.name,
   stream: listedName(stream),
   reason: thrownMessage(error),
@@ -35,7 +35,7 @@ export const failureOf = ({ stream, info }: AnyQueue, error: unknown): CodeFailu
 })
 
 /** Modules of the three kinds that are pushed on streams can replace each other, so their failures have no noun. */
-const nounOf = (kind: KindName): string | undefined =>
+const kindNoun = (kind: KindName): string | undefined =>
   KINDS[kind].noun.endsWith('module') ? undefined : KINDS[kind].noun
 
 /** One failure of a user's code. */
@@ -46,7 +46,7 @@ export interface CodeFault extends Pick<ModuleFailure, 'module' | 'stream' | 're
 }
 
 /** The text of an error for the log. */
-export const traceOf = (error: unknown): string =>
+export const formatTrace = (error: unknown): string =>
   (error instanceof Error && error.stack) || thrownMessage(error)
 
 /**
@@ -60,12 +60,12 @@ export function recordFailure(
   error: unknown = fault.reason,
 ): void {
   const { kind, module, stream } = fault
-  const noun = nounOf(kind)
+  const noun = kindNoun(kind)
   const hasSameName = runtime.failures
     .list()
     .some(one => one.module === module && one.stream === stream && one.noun !== noun)
   runtime.counters['module-faults']++
-  noteCodeFailure(runtime, { ...fault, noun: noun ?? 'module' }, hasSameName)
+  recordCodeDeviation(runtime, { ...fault, noun: noun ?? 'module' }, hasSameName)
   listFailure(runtime, fault)
   if (text !== null)
     runtime.event('error', kind === 'queue' ? 'impair.queue-fault' : 'stream.module-fault', text, { error })
@@ -92,7 +92,7 @@ export function checkResult(
     recordFailure(
       runtime,
       { ...failure, kind: 'plain', source: null },
-      `${info.name}: ${traceOf(error)}`,
+      `${info.name}: ${formatTrace(error)}`,
       error,
     )
   }).check(hook, result)
@@ -104,7 +104,7 @@ export function listFailure(
   { kind, source, module, stream, reason, place }: CodeFault,
   isStopped = false,
 ): void {
-  const noun = nounOf(kind)
+  const noun = kindNoun(kind)
   const stops = kind === 'queue' || kind === 'driver' ? { kind, isStopped: true } : { isStopped }
   if (source !== null)
     failures.add(
@@ -114,7 +114,7 @@ export function listFailure(
 }
 
 /** Ends the failures of the versions that `code` has replaced. @param isRestarted - also those of this version */
-export function endReplaced(
+export function clearReplacedFailures(
   { failures }: Pick<Recorder, 'failures'>,
   kind: KindName,
   code: { readonly name: string },
@@ -122,7 +122,7 @@ export function endReplaced(
 ): void {
   failures.end(
     (source, { module, noun }) =>
-      module === code.name && noun === nounOf(kind) && (isRestarted || source !== code),
+      module === code.name && noun === kindNoun(kind) && (isRestarted || source !== code),
   )
 }
 
@@ -130,7 +130,7 @@ export function endReplaced(
  * Tells only the verdict, which keeps a failure also after a fix or a dismissal.
  * @param hasSameName - code of another kind has failed under the same name
  */
-export function noteCodeFailure(
+export function recordCodeDeviation(
   { deviations }: Pick<Recorder, 'deviations'>,
   failure: CodeFailure,
   hasSameName = false,
@@ -158,8 +158,8 @@ export function recordInstanceFault(
   isListed: boolean,
   outcome = '',
 ): CodeFailure {
-  const failure = failureOf(q, error)
-  const text = error instanceof Error ? traceOf(error) : `module ${q.info.name} failed: ${failure.reason}`
+  const failure = describeFailure(q, error)
+  const text = error instanceof Error ? formatTrace(error) : `module ${q.info.name} failed: ${failure.reason}`
   const source = isListed ? q.info : null
   recordFailure(
     q.stream.runtime,
@@ -172,6 +172,6 @@ export function recordInstanceFault(
 
 /** Reports an exception of an instance that is closing. There is nothing left to stop, or to list. */
 export function reportCloseFault(q: AnyQueue, error: unknown, noun = 'module'): void {
-  noteCodeFailure(q.stream.runtime, { ...failureOf(q, error), noun })
-  q.stream.runtime.event('error', 'stream.close-fault', `${q.holderName}: ${traceOf(error)}`, { error })
+  recordCodeDeviation(q.stream.runtime, { ...describeFailure(q, error), noun })
+  q.stream.runtime.event('error', 'stream.close-fault', `${q.holderName}: ${formatTrace(error)}`, { error })
 }

@@ -4,9 +4,9 @@ import type { AnyModule } from '../streams/module.ts'
 import {
   checkDefinition,
   type DefinitionMembers,
+  formatMissing,
   isObject,
-  type Lack,
-  lacksText,
+  type MissingMember,
   missingHooks,
   policyProblem,
   refusal,
@@ -29,32 +29,32 @@ export const madeFrom = <Info extends object>(kind: KindName, definition: object
 
 export const originOf = (info: object): Origin | undefined => (info as { [ORIGIN]?: Origin })[ORIGIN]
 
-const VALUES: readonly Lack[] = [
+const REQUIRED_VALUES: readonly MissingMember[] = [
   ['name', 'string', "name: 'mine'"],
   ['hiwat', 'number', 'hiwat: 65_536'],
   ['lowat', 'number', 'lowat: 16_384'],
 ]
 
-const lacksOf = (value: object): Lack[] => [
-  ...VALUES.filter(([key, type]) => typeof (value as DefinitionMembers)[key] !== type),
+const findMissingMembers = (value: object): MissingMember[] => [
+  ...REQUIRED_VALUES.filter(([key, type]) => typeof (value as DefinitionMembers)[key] !== type),
   ...missingHooks(KINDS.plain.hooks, value),
 ]
 
 /** True for a value with the shape of a `ModuleInfo` or `DriverInfo`. */
 export const isModuleInfo = (value: unknown): value is AnyModule =>
-  isObject(value) && lacksOf(value).length === 0
+  isObject(value) && findMissingMembers(value).length === 0
 
 /** Returns true if a value looks like a module, but lacks a few required members. */
 export function isIncompleteModule(value: unknown): value is object {
   if (!isObject(value) || !(isObject(value['read']) || isObject(value['write']))) return false
-  const { length } = lacksOf(value)
+  const { length } = findMissingMembers(value)
   return length > 0 && length <= 4
 }
 
 /** @returns the end of a sentence that names the missing members and the remedy; null if none is missing */
 export function missingMembers(value: object): string | null {
-  const lacks = lacksOf(value)
-  return lacks.length === 0 ? null : lacksText(lacks)
+  const missing = findMissingMembers(value)
+  return missing.length === 0 ? null : formatMissing(missing)
 }
 
 /** The kind of an export of a user's file; null if it is none of ours. */

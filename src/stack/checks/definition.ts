@@ -36,7 +36,7 @@ export const hooksOf = (kind: DefinitionRules, definition: object): Hooks =>
   (definition as DefinitionMembers)['driver'] === true ? { ...kind.hooks, ...kind.driverHooks } : kind.hooks
 
 /** The members that an object has or inherits. Getters are not run. */
-function valuesOf(object: object): Map<string, unknown> {
+function allMembers(object: object): Map<string, unknown> {
   const values = new Map<string, unknown>()
   for (let one = object; one !== null; one = Object.getPrototypeOf(one)) {
     const members = Object.getOwnPropertyDescriptors(one)
@@ -50,56 +50,56 @@ export const codeOf = (value: unknown): string =>
   typeof value === 'function' ? Function.prototype.toString.call(value) : ''
 
 /** True if the code has `.key` after the given text, which is a regular expression. */
-const names = (code: string, before: string, key: string): boolean =>
+const mentionsMember = (code: string, before: string, key: string): boolean =>
   new RegExp(`${before}\\.${RegExp.escape(key)}(?![\\w$])`).test(code)
 
-const mayName = (code: string, key: string): boolean =>
-  names(code, '', key) || /this\[|= this\s*[;,\n]/.test(code)
+const mayMention = (code: string, key: string): boolean =>
+  mentionsMember(code, '', key) || /this\[|= this\s*[;,\n]/.test(code)
 
 /** True for an object such as `{ put }` or `{ link, unlink }`. */
 const holdsHooks = (value: unknown): boolean =>
   isObject(value) &&
   !('name' in value) &&
-  ['put', 'unlink'].some(key => codeOf(valuesOf(value).get(key)) !== '')
+  ['put', 'unlink'].some(key => codeOf(allMembers(value).get(key)) !== '')
 
 /** Names for the handling of traffic, such as `filter`, `outbound` or `onPacket`. */
-const TRAFFIC =
+const TRAFFIC_HOOK_NAME =
   /^(on|handle|process|filter)?_?((in|out)(put|bound|coming|going)?|(up|down)(stream|wards?|p|n)?|ingress|egress|[rt]x|recv|receive|send|transmit|forward)?_?(packet|data|message|frame)?$/i
 
 /** Names that may be guessed hooks, but are just as usual for a function that other files call. */
-const LIFE_CYCLE = /^(destroy|dispose|teardown|cleanup|stop|end|exit|on[A-Z].*)$/
+const LIFECYCLE_HOOK_NAME = /^(destroy|dispose|teardown|cleanup|stop|end|exit|on[A-Z].*)$/
 
 const looksLikeHook = (key: string): boolean =>
-  (key !== 'on' && TRAFFIC.test(key)) ||
+  (key !== 'on' && TRAFFIC_HOOK_NAME.test(key)) ||
   Object.values(KINDS).some(({ hooks, driverHooks }) =>
     Object.keys({ ...hooks, ...driverHooks }).some(path => path.split('.').includes(key)),
   )
 
-interface Stranger extends UnusedMember {
+interface UnknownMember extends UnusedMember {
   readonly key: string
 }
 
 /** The known word of which `key` is a slip of the pen. */
-function misspelt(key: string, known: readonly string[]): string | null {
+function intendedWord(key: string, known: readonly string[]): string | null {
   const near = nearest(key, known)
   return near === null || (near !== key.toLowerCase() && synonymsOf(key).includes(near)) ? null : near
 }
 
 /** @param hooks - their paths, relative to `object` */
-function strangersIn(
+function findUnknownMembers(
   object: object,
   hooks: readonly string[],
   settings: readonly string[],
   prefix = '',
-): Stranger[] {
+): UnknownMember[] {
   const keys = hooks.map(path => path.split('.')[0]!)
-  return [...valuesOf(object)].flatMap(([key, value]) => {
+  return [...allMembers(object)].flatMap(([key, value]) => {
     const inner = hooks.flatMap(path => (path.startsWith(`${key}.`) ? path.slice(key.length + 1) : []))
-    if (inner.length > 0 && isObject(value)) return strangersIn(value, inner, [], `${prefix}${key}.`)
+    if (inner.length > 0 && isObject(value)) return findUnknownMembers(value, inner, [], `${prefix}${key}.`)
     if ([...keys, ...settings, 'constructor'].includes(key) || value === undefined) return []
     const isFunction = typeof value === 'function'
     const isSide = holdsHooks(value)
-    const near = misspelt(key, isFunction || isSide ? keys : settings.filter(one => !(one in object)))
+    const near = intendedWord(key, isFunction || isSide ? keys : settings.filter(one => !(one in object)))
     const isMistake = near !== null || isSide || (isFunction && looksLikeHook(key))
     return { path: prefix + key, near, isMistake, key, value }
   })
@@ -117,7 +117,7 @@ export function unusedMembers(
   settings: readonly string[],
   isOpen = true,
   callers = '',
-): Stranger[] {
+): UnknownMember[] {
   const present = Object.keys(hooks).filter(path => memberAt(object, path))
   // Without a hook that does any work, each other function was meant as one.
   const isIdle = Object.keys(hooks).every(path => path === 'open' || memberAt(object, path) === undefined)
@@ -127,13 +127,14 @@ export function unusedMembers(
   const parts = present.map(path => memberAt(object, path))
   for (let one = object; one !== null; one = Object.getPrototypeOf(one)) parts.push(one.constructor)
   let code = parts.map(codeOf).join('\n')
-  let rest = strangersIn(object, Object.keys(hooks), settings).map(one =>
+  let rest = findUnknownMembers(object, Object.keys(hooks), settings).map(one =>
     isIdle && typeof one.value === 'function' ? { ...one, isMistake: true } : one,
   )
-  const isUsed = ({ key, isMistake }: Stranger): boolean =>
-    names(code.replace(self, 'this'), '\\bthis', key) ||
-    names(callers, '', key) ||
-    (isOpen && (key.startsWith('_') || (!isMistake && !LIFE_CYCLE.test(key) && mayName(code, key))))
+  const isUsed = ({ key, isMistake }: UnknownMember): boolean =>
+    mentionsMember(code.replace(self, 'this'), '\\bthis', key) ||
+    mentionsMember(callers, '', key) ||
+    (isOpen &&
+      (key.startsWith('_') || (!isMistake && !LIFECYCLE_HOOK_NAME.test(key) && mayMention(code, key))))
   for (let used = rest.filter(isUsed); used.length > 0; used = rest.filter(isUsed)) {
     rest = rest.filter(one => !used.includes(one))
     code += used.map(({ value }) => `\n${codeOf(value)}`).join('')
@@ -149,10 +150,10 @@ export const refusal = (kind: DefinitionRules, name: string, text: string): Stac
   new StackError(kind.code, `the ${kind.noun} ${name}: ${text}`)
 
 /** A missing member: its path, its type, and how to write it. */
-export type Lack = readonly [path: string, type: string, example: string]
+export type MissingMember = readonly [path: string, type: string, example: string]
 
 /** The hooks that are required and absent. Those of `lower` are required only with it. */
-export const missingHooks = (hooks: Hooks, definition: object): Lack[] =>
+export const missingHooks = (hooks: Hooks, definition: object): MissingMember[] =>
   Object.entries(hooks).flatMap(([path, { required }]) =>
     required === undefined ||
     typeof memberAt(definition, path) === 'function' ||
@@ -161,9 +162,9 @@ export const missingHooks = (hooks: Hooks, definition: object): Lack[] =>
       : [[path, 'function', required] as const],
   )
 
-export function lacksText(lacks: readonly Lack[]): string {
-  const names = lacks.map(([path, type]) => `the ${type} "${path}"`).join(' and ')
-  return `lacks ${names}; add, for example: ${lacks.map(([, , example]) => example).join(', ')}`
+export function formatMissing(missing: readonly MissingMember[]): string {
+  const names = missing.map(([path, type]) => `the ${type} "${path}"`).join(' and ')
+  return `lacks ${names}; add, for example: ${missing.map(([, , example]) => example).join(', ')}`
 }
 
 function hookProblem(kind: DefinitionRules, hooks: Hooks, definition: object): string | null {
@@ -213,7 +214,7 @@ const withMember = (error: Error, { path }: UnusedMember): UnusedMemberError =>
   Object.assign(error, { unusedMember: path.split('.').at(-1)! })
 
 /** @param ignored - the members that a `define…` function has made, and that the user has only copied */
-function strangerProblem(
+function unknownMemberProblem(
   kind: DefinitionRules,
   hooks: Hooks,
   definition: object,
@@ -253,12 +254,12 @@ export function checkDefinition(
   const { name } = definition
   if (!kind.runsUnregistered) mustBeName(kind.noun, name)
   const hooks = hooksOf(kind, definition)
-  const lacks = missingHooks(hooks, definition)
+  const missing = missingHooks(hooks, definition)
   const problem =
     hookProblem(kind, hooks, definition) ??
     (kind.settings.includes('onFault') ? policyKeyProblem(definition) : null) ??
-    strangerProblem(kind, hooks, definition, ignored) ??
-    (lacks.length > 0 ? `it ${lacksText(lacks)}` : null)
+    unknownMemberProblem(kind, hooks, definition, ignored) ??
+    (missing.length > 0 ? `it ${formatMissing(missing)}` : null)
   if (typeof problem === 'string') throw refusal(kind, name, problem)
   if (problem !== null) throw withMember(refusal(kind, name, unusedText(hooks, problem)), problem)
 }
@@ -288,11 +289,11 @@ export function frozenCopy<Definition extends object>(
 }
 
 /** The definitions whose handlers have passed. A transport returns new ones for every connection. */
-const soundHandlers = new WeakSet<object>()
+const validatedHandlers = new WeakSet<object>()
 
 /** @throws TypeError if a protocol or transport has returned a handler that Putnext would never call */
 export function refuseUnusedHandlers(kind: Kind, definition: object, handlers: object): void {
-  if (soundHandlers.has(definition)) return
+  if (validatedHandlers.has(definition)) return
   const callers = Object.keys(kind.hooks).map(hook => codeOf(memberAt(definition, hook)))
   // Handlers are often the object that holds a connection's state, with methods that other code calls.
   const unused = unusedMembers(handlers, kind.handlers!, [], true, callers.join('\n')).find(
@@ -303,5 +304,5 @@ export function refuseUnusedHandlers(kind: Kind, definition: object, handlers: o
   )
   if (unused !== undefined)
     throw withMember(resultError(definition, unusedText(kind.handlers!, unused)), unused)
-  soundHandlers.add(definition)
+  validatedHandlers.add(definition)
 }

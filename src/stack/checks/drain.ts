@@ -48,12 +48,12 @@ export function resetConnection(stream: Stream, reason: string | null, isClosing
 }
 
 /** Bytes of a connection that a user's module may still have for this queue, also in a buffer of its own. */
-const owedOn = (q: AnyQueue): number =>
+const outstandingBytes = (q: AnyQueue): number =>
   q.keeper !== null && isByteStream(q.stream) ? q.keeper.balance(q, M_DATA) : 0
 
-const hasWork = (q: AnyQueue): boolean => !q.removed && (q.first !== null || owedOn(q) > 0)
+const hasWork = (q: AnyQueue): boolean => !q.removed && (q.first !== null || outstandingBytes(q) > 0)
 
-function serve(q: AnyQueue): void {
+function runService(q: AnyQueue): void {
   if (q.service === null || !hasWork(q)) return
   try {
     if (q.keeper === null) q.service(q)
@@ -69,18 +69,18 @@ function serve(q: AnyQueue): void {
  * Runs a service procedure as if the next queue had room. Only the module knows whether its queued messages are input
  * or output, so they cannot simply be moved. The next queue grows by what this one holds, at most.
  */
-function serveRegardless(q: AnyQueue): void {
+function forceService(q: AnyQueue): void {
   for (let left = q.messages + QUEUE_MESSAGES_MAX; left > 0 && hasWork(q); left--) {
     const { forward } = q.next!
     const { first, count } = q
-    const owed = owedOn(q)
+    const owed = outstandingBytes(q)
     if (!forward.full) return
     forward.full = false
     forward.wantsWriter = true
-    serve(q)
+    runService(q)
     // A queue that has made room meanwhile has cleared `wantsWriter`.
     if (forward.wantsWriter) forward.full = true
-    if (q.first === first && q.count === count && owedOn(q) === owed) return
+    if (q.first === first && q.count === count && outstandingBytes(q) === owed) return
   }
 }
 
@@ -92,15 +92,15 @@ export function drain(read: AnyQueue, isForced: boolean): void {
   // A module may change the plumbing right after its `putnext`.
   lastPassed.mp = null
   for (const q of [read, read.other]) {
-    serve(q)
-    if (isForced && isByteStream(q.stream)) serveRegardless(q)
+    runService(q)
+    if (isForced && isByteStream(q.stream)) forceService(q)
   }
 }
 
 /** Has all modules of a stream pass down their queued messages, as far as flow control allows. */
 export function drainWritten(stream: Stream): void {
   lastPassed.mp = null
-  for (const { queue } of stream.instances()) serve(queue.other)
+  for (const { queue } of stream.instances()) runService(queue.other)
 }
 
 /** Gives the messages on one queue to the same queue of the module's next version. */

@@ -1,6 +1,6 @@
 /** Remembers modules that failed and were removed from their streams, so that a fixed version can take their place. */
 
-import { ASKED, declareCounters, plainCounters } from '../base/counter-classes.ts'
+import { declareCounters, plainCounters, REQUESTED } from '../base/counter-classes.ts'
 import { builtIn } from '../streams/built-in.ts'
 import type { ModuleFailure } from '../streams/health/failures.ts'
 import { closeModule } from '../streams/instance.ts'
@@ -13,10 +13,10 @@ import { detach, flushRemoved, place, plumbingChanged } from '../streams/plumbin
 import { putnext } from '../streams/putnext.ts'
 import { makePair } from '../streams/queue.ts'
 import { listedName, listFailure } from './code-failure.ts'
-import { changeInstance, instanceOf, notePolicy, openedWith, policyOf } from './instance.ts'
+import { changeInstance, instanceOf, openedWith, policyOf, recordPolicy } from './instance.ts'
 
 const COUNTERS = declareCounters({
-  'dropped-module-fault': ASKED,
+  'dropped-module-fault': REQUESTED,
 })
 
 type Stream = AnyQueue['stream']
@@ -24,12 +24,12 @@ type Stream = AnyQueue['stream']
 /** Most failed modules remembered for one stream, beside those that stop it. The oldest are forgotten first. */
 const FAILED_MAX = 24
 const NONE: readonly AnyQueue[] = []
-const failed = new WeakMap<Stream, readonly AnyQueue[]>()
+const failedInstances = new WeakMap<Stream, readonly AnyQueue[]>()
 const stoppers = new WeakSet<AnyModule>()
 
 /** @returns the read queues of the stream's failed modules, in the order in which they threw */
 export function failedInstancesOn(stream: Stream): readonly AnyQueue[] {
-  return failed.get(stream) ?? NONE
+  return failedInstances.get(stream) ?? NONE
 }
 
 export const isStopper = ({ info }: AnyQueue): boolean => stoppers.has(info)
@@ -38,7 +38,7 @@ export const isStopper = ({ info }: AnyQueue): boolean => stoppers.has(info)
 export const stopperOf = (read: AnyQueue): AnyQueue | null => instanceOf(read).stopper
 
 /** @param read - read queue of the instance that was just removed */
-function noteFailed(
+function recordFailedInstance(
   read: AnyQueue,
   stopper: AnyQueue | null,
   cause: Pick<ModuleFailure, 'reason' | 'place'>,
@@ -46,7 +46,7 @@ function noteFailed(
   const { stream } = read
   if (stopper !== null) changeInstance(read, { stopper })
   const all = [...failedInstancesOn(stream), read]
-  failed.set(
+  failedInstances.set(
     stream,
     all.filter((one, at) => at >= all.length - FAILED_MAX || stopperOf(one) !== null),
   )
@@ -66,29 +66,31 @@ export const isOutdated = ({ registry }: Stream['runtime'], info: AnyModule): bo
   registry.has(info.name) && registry.find(info.name) !== info
 
 /** Forgets the failures of some modules on a named stream, unless they last on another socket of that name. */
-export function forgetFailures(stream: Stream, isGone: (failure: ModuleFailure) => boolean): void {
+export function clearFailures(stream: Stream, shouldClear: (failure: ModuleFailure) => boolean): void {
   const { runtime, name } = stream
-  const lastsOn = (other: Stream, module: string): boolean =>
+  const persistsOn = (other: Stream, module: string): boolean =>
     other !== stream &&
     failedInstancesOn(other).some(({ info }) => info.name === module) &&
     listedName(other) === name
   runtime.failures.forget(
     one =>
-      one.stream === name && isGone(one) && ![...runtime.streams].some(other => lastsOn(other, one.module)),
+      one.stream === name &&
+      shouldClear(one) &&
+      ![...runtime.streams].some(other => persistsOn(other, one.module)),
   )
 }
 
 /** Forgets failed modules that were replaced or dismissed. Data passes their positions again. */
-export function forgetFailed(stream: Stream, isGone: (read: AnyQueue) => boolean): void {
-  const gone = failedInstancesOn(stream).filter(isGone)
-  if (gone.length === 0) return
-  const left = failedInstancesOn(stream).filter(read => !gone.includes(read))
-  failed.set(stream, left)
+export function clearFailedInstances(stream: Stream, shouldClear: (read: AnyQueue) => boolean): void {
+  const cleared = failedInstancesOn(stream).filter(shouldClear)
+  if (cleared.length === 0) return
+  const left = failedInstancesOn(stream).filter(read => !cleared.includes(read))
+  failedInstances.set(stream, left)
   const has = (queues: readonly AnyQueue[], name: string): boolean => queues.some(q => q.info.name === name)
   if (stream.isNamed)
-    forgetFailures(stream, ({ module, noun }) => !noun && has(gone, module) && !has(left, module))
+    clearFailures(stream, ({ module, noun }) => !noun && has(cleared, module) && !has(left, module))
   // This comes last, because it sends messages, at which a module may fail again.
-  for (const stopper of gone.map(stopperOf)) if (stopper !== null) stream.remove(stopper)
+  for (const stopper of cleared.map(stopperOf)) if (stopper !== null) stream.remove(stopper)
 }
 
 function optionsText(read: AnyQueue): string | undefined {
@@ -108,12 +110,12 @@ export function replaceFailed(read: AnyQueue): void {
   const failed = failedInstancesOn(stream).filter(one => one.info.name === info.name)
   if (failed.length === 0) return
   const old = failed.findLast(one => optionsText(one) === optionsText(read)) ?? failed.at(-1)!
-  notePolicy(read, instanceOf(read).policy ?? instanceOf(old).policy)
+  recordPolicy(read, instanceOf(read).policy ?? instanceOf(old).policy)
   const failure = stream.runtime.failures
     .list()
     .find(one => !one.noun && one.module === info.name && one.stream === stream.name)
   if (failure !== undefined) changeInstance(read, { replaced: failure })
-  forgetFailed(stream, one => one === old)
+  clearFailedInstances(stream, one => one === old)
 }
 
 /**
@@ -121,7 +123,7 @@ export function replaceFailed(read: AnyQueue): void {
  * unless it asked for `remove`.
  * @param where - the file and line of the failure, if they are known
  */
-export function takeOff(read: AnyQueue, reason: string, where: string | null = null): void {
+export function removeFailedInstance(read: AnyQueue, reason: string, where: string | null = null): void {
   const { stream } = read
   const isStopped = policyOf(read) === 'stop'
   const stopper = isStopped ? makePair<unknown>(stream, makeStopper(read.info.name, reason), null) : null
@@ -137,7 +139,7 @@ export function takeOff(read: AnyQueue, reason: string, where: string | null = n
     closeModule(read)
   } else detach(read)
   flushRemoved(read)
-  noteFailed(read, stopper, { reason, place: where })
+  recordFailedInstance(read, stopper, { reason, place: where })
   stream.runtime.reclaimLater(read)
   plumbingChanged(stream)
 }
@@ -146,8 +148,8 @@ export function takeOff(read: AnyQueue, reason: string, where: string | null = n
 export function undoInsert(read: AnyQueue): void {
   const failure = instanceOf(read).replaced
   if (failure === undefined || read.removed) return read.stream.remove(read)
-  if (failure.isStopped) notePolicy(read, 'stop')
-  takeOff(read, failure.reason, failure.place)
+  if (failure.isStopped) recordPolicy(read, 'stop')
+  removeFailedInstance(read, failure.reason, failure.place)
 }
 
 /**
@@ -158,20 +160,20 @@ export function dismissFailures(
   runtime: Stream['runtime'],
   isChosen: (failure: ModuleFailure) => boolean,
 ): ModuleFailure[] {
-  const chosen = runtime.failures.list().filter(isChosen)
+  const matching = runtime.failures.list().filter(isChosen)
   for (const stream of [...runtime.streams])
-    forgetFailed(stream, ({ info }) =>
-      chosen.some(one => one.module === info.name && one.stream === listedName(stream)),
+    clearFailedInstances(stream, ({ info }) =>
+      matching.some(one => one.module === info.name && one.stream === listedName(stream)),
     )
-  runtime.failures.forget(one => chosen.includes(one))
-  return chosen
+  runtime.failures.forget(one => matching.includes(one))
+  return matching
 }
 
 /**
  * The queue that is now above a removed instance's position. Its original neighbour may have been removed or replaced
  * too.
  */
-export function standingAbove(read: AnyQueue): AnyQueue {
+export function queueAbove(read: AnyQueue): AnyQueue {
   let above = read.next!
   while (above.removed) above = above.next!
   return above

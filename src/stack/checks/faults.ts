@@ -7,7 +7,7 @@ import { failIoctls, Head } from '../streams/stream-head.ts'
 import { type AnnouncingEnd, kindOfStream } from '../streams/stream-kinds.ts'
 import { recordInstanceFault, reportCloseFault } from './code-failure.ts'
 import { isByteStream, resetConnection } from './drain.ts'
-import { isOutdated, takeOff } from './failed-instances.ts'
+import { isOutdated, removeFailedInstance } from './failed-instances.ts'
 import { policyOf } from './instance.ts'
 
 const OUTCOMES = {
@@ -40,7 +40,7 @@ export function moduleFault(q: AnyQueue, error: unknown): void {
   const above = read.next!
   if (isModule) {
     stream.runtime.siblings?.onFault(read, reason, place)
-    takeOff(read, reason, place)
+    removeFailedInstance(read, reason, place)
   }
   announceFault(above, `module ${q.info.name} failed: ${reason}`, isModule)
 }

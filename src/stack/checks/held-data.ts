@@ -14,7 +14,7 @@ import { isByteStream } from './drain.ts'
 import type { ModuleSupervisor } from './module-supervisor.ts'
 
 /** Bytes of a user's chain, as far as it is intact. */
-function keptSize(mp: Mblk): number {
+function intactChainBytes(mp: Mblk): number {
   const seen = new Set<Mblk>()
   for (let bp: Mblk | null = mp; bp?.live && bp.keeper === mp.keeper && !seen.has(bp); bp = bp.cont)
     seen.add(bp)
@@ -22,7 +22,7 @@ function keptSize(mp: Mblk): number {
 }
 
 /** The message that a module is working on, if the module itself makes the change. It can still pass that one on. */
-function inHand(supervisor: ModuleSupervisor | null): Mblk | null {
+function currentMessage(supervisor: ModuleSupervisor | null): Mblk | null {
   if (supervisor === null || supervisor.queue.stream.runtime.arena.running !== supervisor) return null
   const { latest } = supervisor
   return latest?.live && latest.keeper === supervisor && !latest.queued && latest.type <= M_PROTO
@@ -44,9 +44,9 @@ class Flow {
     this.queues = isEnding ? [q] : [q, q.other]
     this.types = isEnding ? [M_DATA] : [M_DATA, M_PROTO]
     this.keeper = q.keeper as ModuleSupervisor | null
-    this.inHand = inHand(this.keeper)
+    this.inHand = currentMessage(this.keeper)
     this.inHandBytes =
-      this.inHand !== null && this.types.includes(this.inHand.type) ? keptSize(this.inHand) : 0
+      this.inHand !== null && this.types.includes(this.inHand.type) ? intactChainBytes(this.inHand) : 0
   }
 
   get queuedBytes(): number {
@@ -88,13 +88,13 @@ class Flow {
     const missing = this.owedBytes - this.queuedBytes
     const { arena, leaks } = keeper.queue.stream.runtime
     if (missing <= 0 && !leaks.isNeeded) return 0
-    let [arrived, made] = [0, 0]
+    let [arrived, allocated] = [0, 0]
     for (const mp of arena.keptMessages()) {
       if (mp.keeper !== keeper || mp.queued || mp === this.inHand || !types.includes(mp.type)) continue
-      if (queues.includes(mp.at as AnyQueue)) arrived += keptSize(mp)
-      else if (mp.at === keeper || mp.at?.isProgram) made += keptSize(mp)
+      if (queues.includes(mp.at as AnyQueue)) arrived += intactChainBytes(mp)
+      else if (mp.at === keeper || mp.at?.isProgram) allocated += intactChainBytes(mp)
     }
-    return arrived + made === missing ? missing : arrived
+    return arrived + allocated === missing ? missing : arrived
   }
 
   /** Bytes that the module certainly has. */
@@ -109,7 +109,7 @@ class Flow {
 }
 
 /** Bytes of a connection that an instance keeps as messages outside its queues. */
-export const keptBytes = (read: AnyQueue): number => new Flow(read, false).keptBytes
+export const retainedBytes = (read: AnyQueue): number => new Flow(read, false).keptBytes
 
 /** Bytes of a connection that an instance has yet to pass on. */
 export const heldBytes = (read: AnyQueue): number => new Flow(read, false).heldBytes
@@ -147,9 +147,9 @@ function warnOfState(read: AnyQueue): void {
 }
 
 /** Called after a change. @returns true if bytes of the connection were lost */
-type HasLost = () => boolean
+type LossCheck = () => boolean
 
-const NO_LOSS: HasLost = () => false
+const NO_LOSS: LossCheck = () => false
 
 /**
  * Watches a module that holds `held` bytes.
@@ -164,7 +164,7 @@ function watchSending(flow: Flow, held: number): (bytes: number) => boolean {
 }
 
 /** A `close` must leave the queues empty, and pass on what the module held. @param warn - of hidden bytes */
-function watchClose(flow: Flow, held: number, warn: (bytes: number) => void): HasLost {
+function watchClose(flow: Flow, held: number, warn: (bytes: number) => void): LossCheck {
   const hasSent = watchSending(flow, held)
   return () => {
     if (flow.queuedBytes > 0 || (held > 0 && !hasSent(held))) return true
@@ -174,18 +174,18 @@ function watchClose(flow: Flow, held: number, warn: (bytes: number) => void): Ha
 }
 
 /** The instance goes on after `configure`, so it must pass on only what it no longer has. */
-function watchSet(flow: Flow): HasLost {
+function watchConfigure(flow: Flow): LossCheck {
   const held = flow.visibleBytes
   if (held === 0) return NO_LOSS
   const hasSent = watchSending(flow, held)
   return () => {
-    const gone = held - flow.visibleBytes
-    return gone > 0 && !hasSent(gone)
+    const releasedBytes = held - flow.visibleBytes
+    return releasedBytes > 0 && !hasSent(releasedBytes)
   }
 }
 
 /** Built-in code has no account, so only its queues tell. */
-function watchBuiltIn(read: AnyQueue): HasLost {
+function watchBuiltIn(read: AnyQueue): LossCheck {
   const flow = new Flow(read, false)
   return () => {
     warnOfState(read)
@@ -197,7 +197,7 @@ function watchBuiltIn(read: AnyQueue): HasLost {
  * Call it before an instance is closed, or before its settings change.
  * @param change - `close` if the whole stream closes
  */
-export function watchLoss(read: AnyQueue, change: 'pop' | 'reload' | 'close' | 'set'): HasLost {
+export function watchLoss(read: AnyQueue, change: 'pop' | 'reload' | 'close' | 'set'): LossCheck {
   const { keeper, stream, info } = read
   if (!isByteStream(stream)) return NO_LOSS
   // Built-in modules frame their data, so the peer notices if a close cuts it short.
@@ -209,7 +209,7 @@ export function watchLoss(read: AnyQueue, change: 'pop' | 'reload' | 'close' | '
   const warnOnce = (bytes: number): void => warnAtEnd(read.other, bytes)
   switch (change) {
     case 'set':
-      return watchSet(flow)
+      return watchConfigure(flow)
     case 'pop':
       return watchClose(flow, flow.heldBytes, warn)
     case 'reload':

@@ -40,8 +40,8 @@ export const isLinkStream = (stream: Stream): boolean =>
 export const hasNoPackets = (stream: Stream): boolean =>
   stream.driver.streamKind !== undefined && !isLinkStream(stream)
 
-/** @param what - says that a module works on IP packets */
-export const needsLink = (what: string, driver: string): StackError =>
-  new StackError('ERR_BAD_CONFIG', `${what}, and the streams of ${driver} carry no IP packets`, {
+/** @param reason - says that a module works on IP packets */
+export const needsLinkError = (reason: string, driver: string): StackError =>
+  new StackError('ERR_BAD_CONFIG', `${reason}, and the streams of ${driver} carry no IP packets`, {
     hint: 'push it on a link, such as tun0',
   })

@@ -38,7 +38,7 @@ const isRecord = (value: unknown): value is object =>
 export const openedWith = (read: AnyQueue): unknown => instanceOf(read).options
 
 /** Merges `options` into the instance's recorded options. */
-export function noteOptions(read: AnyQueue, options: unknown): void {
+export function recordOptions(read: AnyQueue, options: unknown): void {
   if (options === undefined) return
   const before = openedWith(read)
   changeInstance(read, {
@@ -46,7 +46,7 @@ export function noteOptions(read: AnyQueue, options: unknown): void {
   })
 }
 
-export function notePolicy(read: AnyQueue, policy: FaultPolicy | undefined): void {
+export function recordPolicy(read: AnyQueue, policy: FaultPolicy | undefined): void {
   if (policy !== undefined) changeInstance(read, { policy })
 }
 

@@ -6,9 +6,9 @@
 import { StackError } from '../base/errors.ts'
 import type { Arena } from '../streams/mblk/arena.ts'
 import type { Mblk } from '../streams/mblk/mblk.ts'
-import { wholeBlock } from '../streams/mblk/mblk.ts'
+import { parentBlock } from '../streams/mblk/mblk.ts'
 import type { AnyQueue } from '../streams/module.ts'
-import { failureOf, noteCodeFailure } from './code-failure.ts'
+import { describeFailure, recordCodeDeviation } from './code-failure.ts'
 import { moduleFault } from './faults.ts'
 import type { ModuleSupervisor } from './module-supervisor.ts'
 
@@ -33,7 +33,7 @@ function isIdle({ at, keeper, queued }: Mblk): boolean {
 function exhausts(arena: Arena, messages: readonly Mblk[]): boolean {
   const blocks = new Set<Mblk>(messages)
   for (const { cont } of blocks) if (cont?.live) blocks.add(cont)
-  const memory = [...new Set([...blocks].map(({ dblk }) => wholeBlock(dblk)))]
+  const memory = [...new Set([...blocks].map(({ dblk }) => parentBlock(dblk)))]
   return arena.classes.some(
     size =>
       2 * size.blockBytes * memory.filter(one => one.sizeClass === size).length >= size.limit - size.base,
@@ -71,13 +71,13 @@ export class LeakWatch {
     runtime.leaks.isNeeded = held.size > 0
     for (const [holder, stale] of held) {
       const suspect = this.suspects.getOrInsertComputed(holder, () => new Suspect())
-      judge(runtime, suspect, stale)
+      checkSuspect(runtime, suspect, stale)
     }
   }
 }
 
 /** @param stale - the messages that the suspect already held at the last check */
-function judge(runtime: Runtime, suspect: Suspect, stale: readonly Mblk[]): void {
+function checkSuspect(runtime: Runtime, suspect: Suspect, stale: readonly Mblk[]): void {
   const before = suspect.stale
   suspect.stale = stale.length
   // A delay line has given up its oldest messages since the last check.
@@ -91,7 +91,7 @@ function judge(runtime: Runtime, suspect: Suspect, stale: readonly Mblk[]): void
     const error = new StackError('ERR_MODULE_FAULT', `memory is full: the module ${text}`)
     error.stack = `${error.name}: ${error.message}`
     if (!queue.removed) return moduleFault(queue, error)
-    noteCodeFailure(runtime, failureOf(queue, error))
+    recordCodeDeviation(runtime, describeFailure(queue, error))
     runtime.event('error', 'module.leak', `memory is full, so Putnext frees them: ${queue.info.name} ${text}`)
     for (const mp of oldest) runtime.arena.salvage(mp)
   } else if (stale.length > before && (queue.removed || !isBlocked(queue)) && ++suspect.growths >= GROWTHS) {

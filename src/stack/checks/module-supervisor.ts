@@ -109,11 +109,11 @@ export class ModuleSupervisor extends InstanceRecord implements InstanceSupervis
     try {
       result = q.put(q, mp)
     } catch (error) {
-      throw supervisor.leaveWith(error, outer)
+      throw supervisor.leaveWithError(error, outer)
     }
     supervisor.leave(outer)
     if (mp.live === true && mp.keeper === supervisor) q.stream.runtime.leaks.isNeeded = true
-    if (result !== undefined || supervisor.violation !== null) supervisor.review('put', result)
+    if (result !== undefined || supervisor.violation !== null) supervisor.checkResult('put', result)
   }
 
   run<Argument, Result>(
@@ -130,10 +130,10 @@ export class ModuleSupervisor extends InstanceRecord implements InstanceSupervis
     try {
       result = work.call(self, argument)
     } catch (error) {
-      throw this.leaveWith(error, outer)
+      throw this.leaveWithError(error, outer)
     }
     this.leave(outer)
-    if (result !== undefined || this.violation !== null) this.review(hook, result)
+    if (result !== undefined || this.violation !== null) this.checkResult(hook, result)
     return result
   }
 
@@ -144,7 +144,7 @@ export class ModuleSupervisor extends InstanceRecord implements InstanceSupervis
   }
 
   /** @returns the reason of the failure: a misuse comes before the exception, which may only be its consequence */
-  private leaveWith(error: unknown, outer: BlockOwner | null): unknown {
+  private leaveWithError(error: unknown, outer: BlockOwner | null): unknown {
     const reason = this.takeViolation() ?? error
     this.leave(outer)
     return reason
@@ -171,7 +171,7 @@ export class ModuleSupervisor extends InstanceRecord implements InstanceSupervis
     return violation
   }
 
-  private review(hook: string, result: unknown): void {
+  private checkResult(hook: string, result: unknown): void {
     if (isPromise(result)) {
       this.isAsync ||= PROCEDURES.includes(hook)
       runnerOf('plain', this.queue).review(hook, result)

@@ -7,9 +7,9 @@ import type { Stream } from '../streams/stream.ts'
 import { callModule } from '../streams/supervisor.ts'
 import { admit } from './declaration.ts'
 import { drain, moveQueued, resetConnection } from './drain.ts'
-import { failedInstancesOn, forgetFailed, standingAbove } from './failed-instances.ts'
+import { clearFailedInstances, failedInstancesOn, queueAbove } from './failed-instances.ts'
 import { watchLoss } from './held-data.ts'
-import { instanceOf, noteOptions, notePolicy } from './instance.ts'
+import { instanceOf, recordOptions, recordPolicy } from './instance.ts'
 import { locateOpenError } from './open-error.ts'
 
 /**
@@ -22,7 +22,7 @@ export function openSuccessor(old: AnyQueue, info: AnyModule): AnyQueue {
   const { stream } = old
   drain(old, false)
   const read = makePair<unknown>(stream, info, undefined)
-  read.next = standingAbove(old)
+  read.next = queueAbove(old)
   read.other.next = old.removed ? read.next.other.next : old.other.next
   try {
     admit(info)
@@ -30,8 +30,8 @@ export function openSuccessor(old: AnyQueue, info: AnyModule): AnyQueue {
     const { options, policy } = instanceOf(old)
     const former = old.removed ? undefined : callModule(old, 'handOver', () => old.info.handOver?.(old))
     openInstance(read, options, former)
-    noteOptions(read, options)
-    notePolicy(read, policy)
+    recordOptions(read, options)
+    recordPolicy(read, policy)
     return read
   } catch (error) {
     retire(read)
@@ -44,16 +44,16 @@ export function takeOver(old: AnyQueue, read: AnyQueue): void {
   const { stream } = old
   const hasFailed = failedInstancesOn(stream).includes(old)
   if (old.removed && !hasFailed) return dismiss(read)
-  const above = standingAbove(old)
+  const above = queueAbove(old)
   place(read, (hasFailed ? above : old).other.next!.other, above)
-  if (closeInFavourOf(old, read, hasFailed))
+  if (closeReplaced(old, read, hasFailed))
     resetConnection(stream, `the module ${old.info.name} was replaced while it held data`)
-  if (hasFailed) forgetFailed(stream, one => one === old)
+  if (hasFailed) clearFailedInstances(stream, one => one === old)
   plumbingChanged(stream)
 }
 
 /** Closes an instance whose successor is in place, and gives that its queued messages. @returns true if data was lost */
-function closeInFavourOf(old: AnyQueue, read: AnyQueue, isClosed: boolean): boolean {
+function closeReplaced(old: AnyQueue, read: AnyQueue, isClosed: boolean): boolean {
   const sides = [
     [old, read],
     [old.other, read.other],

@@ -13,7 +13,7 @@ interface Frame {
   readonly place: string | null
 }
 
-export function framesOf(stack: string): Frame[] {
+export function parseFrames(stack: string): Frame[] {
   const frames = fileFrames(stack).map(frame => ({
     name: frame.name,
     place: OWN_FILE.test(frame.file) ? null : locationOfFrame(frame),
@@ -24,4 +24,4 @@ export function framesOf(stack: string): Frame[] {
 
 /** @returns the file and line of the innermost call in the user's code */
 export const locationInStack = (stack = ''): string | null =>
-  framesOf(stack).find(({ place }) => place !== null)?.place ?? null
+  parseFrames(stack).find(({ place }) => place !== null)?.place ?? null

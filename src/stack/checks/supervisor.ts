@@ -5,14 +5,14 @@ import { type AnyModule, type AnyQueue, type FaultPolicy, isDriver } from '../st
 import type { Runtime } from '../streams/runtime.ts'
 import type { Stream } from '../streams/stream.ts'
 import type { StreamSupervisor } from '../streams/supervisor.ts'
-import { checkSent, handOn } from './calls/sent.ts'
+import { checkSent, transferOwnership } from './calls/sent.ts'
 import { checkResult } from './code-failure.ts'
 import { admit, mustBePolicy } from './declaration.ts'
 import { drain, resetConnection } from './drain.ts'
-import { forgetFailed, forgetFailures, replaceFailed, stopperOf } from './failed-instances.ts'
+import { clearFailedInstances, clearFailures, replaceFailed, stopperOf } from './failed-instances.ts'
 import { closeFault, moduleFault } from './faults.ts'
 import { watchLoss } from './held-data.ts'
-import { noteOptions, notePolicy } from './instance.ts'
+import { recordOptions, recordPolicy } from './instance.ts'
 import { LeakWatch } from './leak-watch.ts'
 import { ModuleSupervisor } from './module-supervisor.ts'
 import { locateOpenError } from './open-error.ts'
@@ -56,8 +56,8 @@ export class Checks implements StreamSupervisor {
     } catch (error) {
       throw locateOpenError(info, stream.name, error)
     }
-    noteOptions(read, options)
-    notePolicy(read, onFault)
+    recordOptions(read, options)
+    recordPolicy(read, onFault)
   }
 
   leaving(read: AnyQueue, isClosing: boolean): () => void {
@@ -68,16 +68,16 @@ export class Checks implements StreamSupervisor {
     return () => {
       if (hasLost())
         resetConnection(stream, `the module ${info.name} was removed while it held data`, isClosing)
-      if (!isClosing) forgetFailed(stream, one => stopperOf(one) === read)
+      if (!isClosing) clearFailedInstances(stream, one => stopperOf(one) === read)
     }
   }
 
   closed(stream: Stream): void {
-    forgetFailures(stream, () => true)
+    clearFailures(stream, () => true)
   }
 
   sent(mp: Mblk): void {
-    handOn(mp, this.runtime.arena.running)
+    transferOwnership(mp, this.runtime.arena.running)
   }
 
   fault(q: AnyQueue, error: unknown): void {

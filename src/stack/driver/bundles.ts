@@ -18,17 +18,17 @@ import { getq, type Queue } from '../streams/queue.ts'
 import { READ_PACKETS } from '../streams/read-bound.ts'
 import {
   addEntry,
+  allocDoorbell,
   type Bundler,
   type Bypass,
+  deliverOrDefer,
   ENTRY_BYTES,
-  isNote,
-  noteFor,
-  offer,
-  putBack,
+  isDoorbell,
+  requeue,
   toDevice,
 } from './bypass.ts'
 import { hasNestedOffload } from './nested-offload.ts'
-import { QdiscWatch, QUIET_US, type ReadQdisc } from './qdisc-watch.ts'
+import { IDLE_US, QdiscWatch, type ReadQdisc } from './qdisc-watch.ts'
 import { BUNDLE_WORDS, READER, SLOTS, slotAt } from './slots.ts'
 import { Tun } from './tun.ts'
 import { readVirtioHeader, VIRTIO_HEADER_SIZE, writeVirtioHeader } from './virtio.ts'
@@ -43,7 +43,7 @@ const COUNT = 0
 const FROM = 4
 const TO = 8
 /** Size of that note, as the driver counts it. */
-const NOTE_BYTES = VIRTIO_HEADER_SIZE + ETHERNET_HEADER_SIZE + ENTRY_BYTES
+const DOORBELL_BYTES = VIRTIO_HEADER_SIZE + ETHERNET_HEADER_SIZE + ENTRY_BYTES
 /** Time in microseconds between tries to get memory for the ring. */
 const RING_PAUSE_US = 1_000_000
 /** Largest frame in a bundle, in bytes. The driver carries longer ones, for which the two copies cost more. */
@@ -74,7 +74,7 @@ function isSmall(mp: Mblk): boolean {
 }
 
 /** Whether a frame may travel under the MAC addresses of `first`. */
-function joins(first: Mblk, mp: Mblk | null): mp is Mblk {
+function canBundleWith(first: Mblk, mp: Mblk | null): mp is Mblk {
   if (mp === null || !isSmall(mp)) return false
   for (let i = 0; i < ADDRESS_BYTES; i++)
     if (mp.bytes[mp.rptr + i] !== first.bytes[first.rptr + i]) return false
@@ -84,7 +84,7 @@ function joins(first: Mblk, mp: Mblk | null): mp is Mblk {
 /** Whether a frame and those from `next` on are worth a bundle. */
 function beginsBundle(first: Mblk, next: Mblk | null): boolean {
   for (let count = 1, mp = next; count < FRAMES_MIN; count++, mp = mp.next)
-    if (!joins(first, mp)) return false
+    if (!canBundleWith(first, mp)) return false
   return isSmall(first)
 }
 
@@ -102,8 +102,8 @@ class Backlog {
   private bytes = 0
   private laterBytes = 0
   private isAwaiting = false
-  private awaited = 0
-  private notedAt = 0
+  private awaitedPosition = 0
+  private notifiedAt = 0
 
   /** Counts a frame or note that goes through the device. */
   add(size: number): void {
@@ -113,17 +113,17 @@ class Backlog {
   }
 
   /** Call it for each bundle, with the position of its end. */
-  noted(position: number, now: number): void {
-    this.notedAt = now
+  recordBundle(position: number, now: number): void {
+    this.notifiedAt = now
     if (this.isAwaiting) return
     this.isAwaiting = true
-    this.awaited = position
+    this.awaitedPosition = position
     this.laterBytes = 0
   }
 
   /** @param read - the receiver's position */
   isShort(read: number): boolean {
-    if (this.isAwaiting && ((read - this.awaited) | 0) >= 0) {
+    if (this.isAwaiting && ((read - this.awaitedPosition) | 0) >= 0) {
       this.isAwaiting = false
       this.bytes = this.laterBytes
     }
@@ -131,13 +131,13 @@ class Backlog {
   }
 
   /** Assumes a full socket until a new probe has been read. */
-  doubt(): void {
+  assumeFull(): void {
     this.isAwaiting = false
     this.bytes = BACKLOG_BYTES
   }
 
   wantsProbe(now: number): boolean {
-    return !this.isAwaiting || now - this.notedAt >= PROBE_US
+    return !this.isAwaiting || now - this.notifiedAt >= PROBE_US
   }
 }
 
@@ -171,7 +171,7 @@ export class Bundles implements Bundler {
   /** Times of the last burst, of the check for captures that a pause calls for, and of the last note taken. */
   private burstAt = Number.NEGATIVE_INFINITY
   private checkAt = Number.POSITIVE_INFINITY
-  private takenAt = Number.NEGATIVE_INFINITY
+  private receivedAt = Number.NEGATIVE_INFINITY
 
   constructor(up: Queue<Bypass>, readQdisc?: ReadQdisc) {
     this.up = up
@@ -198,14 +198,14 @@ export class Bundles implements Bundler {
 
   /** Counts the frames of a note that the kernel has refused, as on a cut link, as errors and not as sent. */
   private countRefused({ counters }: Tun, note: Mblk): void {
-    const count = framesOf(note)
+    const count = bundleFrameCount(note)
     if (count < 0) return
     counters['tx-errors'] += count - 1
     counters['tx-packets'] -= count - 1
-    counters['tx-bytes'] -= ((field(note, TO) - field(note, FROM)) | 0) - count * SIZE_BYTES - NOTE_BYTES
+    counters['tx-bytes'] -= ((field(note, TO) - field(note, FROM)) | 0) - count * SIZE_BYTES - DOORBELL_BYTES
   }
 
-  passes(mp: Mblk): void {
+  countDeviceSend(mp: Mblk): void {
     this.backlog.add(messageBytes(mp))
   }
 
@@ -221,7 +221,7 @@ export class Bundles implements Bundler {
     const now = q.stream.runtime.recent[0]!
     const written = words[WRITTEN]!
     const fits = backlog.isShort(read) && hasRoom(written, read)
-    const note = fits || backlog.wantsProbe(now) ? noteFor(q, first) : null
+    const note = fits || backlog.wantsProbe(now) ? allocDoorbell(q, first) : null
     if (note === null) return false
     // A probe skips a byte, so that the receiver's position shows when it has been read.
     const from = fits ? written : (written + 1) | 0
@@ -231,15 +231,15 @@ export class Bundles implements Bundler {
       const size = this.write(to, mp)
       to = (to + SIZE_BYTES + size) | 0
       device['tx-bytes'] += size
-      mp = ++count < READ_PACKETS && hasRoom(to, read) && joins(note, q.first) ? getq(q) : null
+      mp = ++count < READ_PACKETS && hasRoom(to, read) && canBundleWith(note, q.first) ? getq(q) : null
     }
     Atomics.store(words, WRITTEN, to)
     counters['bundled-out'] += count
     device['tx-packets'] += count - 1
-    device['tx-bytes'] -= NOTE_BYTES
+    device['tx-bytes'] -= DOORBELL_BYTES
     addEntry(note, ~count, from, to)
     toDevice(q, note)
-    backlog.noted(to, now)
+    backlog.recordBundle(to, now)
     return fits
   }
 
@@ -249,13 +249,13 @@ export class Bundles implements Bundler {
    */
   private isWarm(): boolean {
     const now = this.up.stream.runtime.recent[0]!
-    if (now - this.burstAt > QUIET_US) this.checkAt = now + WARM_UP_US
+    if (now - this.burstAt > IDLE_US) this.checkAt = now + WARM_UP_US
     this.burstAt = now
     if (this.checkAt === Number.POSITIVE_INFINITY) return true
     if (now < this.checkAt) return false
     this.checkAt = Number.POSITIVE_INFINITY
     this.up.state.checkCapture(this.up)
-    this.backlog.doubt()
+    this.backlog.assumeFull()
     return true
   }
 
@@ -272,8 +272,8 @@ export class Bundles implements Bundler {
 
   /** A refusal is not reported, since small frames lose little without a ring. */
   private makeRing(now: number): void {
-    const { memories, out, outgoing } = this.up.state
-    const slot = outgoing.unused(one => memories.reserve(out, one))
+    const { mappedFiles: memories, out, outgoing } = this.up.state
+    const slot = outgoing.findFree(one => memories.reserve(out, one))
     if (slot >= 0) outgoing.ring = slot
     this.ringAt = now + RING_PAUSE_US
   }
@@ -296,11 +296,11 @@ export class Bundles implements Bundler {
   }
 
   take(note: Mblk): boolean {
-    const count = framesOf(note)
+    const count = bundleFrameCount(note)
     if (count < 0) return false
     const now = this.up.stream.runtime.recent[0]!
-    if (count === 0 && now - this.takenAt > QUIET_US / 2) this.up.state.checkCapture(this.up)
-    this.takenAt = now
+    if (count === 0 && now - this.receivedAt > IDLE_US / 2) this.up.state.checkCapture(this.up)
+    this.receivedAt = now
     if (!this.isPlain) this.announce()
     const { counters, incoming } = this.up.state
     const { ring, words } = incoming
@@ -311,7 +311,7 @@ export class Bundles implements Bundler {
     const isUnread = ((from - words[READ]!) | 0) >= 0 && ((Atomics.load(words, WRITTEN) - to) | 0) >= 0
     if (isUnread && size >= 0 && size <= RING_BYTES && ring >= 0 && ring < SLOTS) {
       this.device['rx-packets']--
-      this.device['rx-bytes'] -= NOTE_BYTES
+      this.device['rx-bytes'] -= DOORBELL_BYTES
       if (!this.passUp(ring, to, size)) counters['bundle-malformed']++
       Atomics.store(words, READ, to)
     } else counters['bundle-malformed']++
@@ -329,9 +329,9 @@ export class Bundles implements Bundler {
       if (SIZE_BYTES + size > left || frameBytes < ETHERNET_HEADER_SIZE || frameBytes > SMALL_BYTES) break
       left -= SIZE_BYTES + size
       const mp = this.read(at + SIZE_BYTES, size)
-      if (mp !== null) lastWaiting = offer(this.up, mp, lastWaiting)
+      if (mp !== null) lastWaiting = deliverOrDefer(this.up, mp, lastWaiting)
     }
-    putBack(this.up, lastWaiting)
+    requeue(this.up, lastWaiting)
     return left === 0
   }
 
@@ -364,5 +364,5 @@ const recordAt = (ring: number, position: number): number => slotAt(ring) + (pos
 const field = ({ bytes, rptr }: Mblk, at: number): number => i32le(bytes, rptr + ETHERNET_HEADER_SIZE + at)
 
 /** The number of frames that a bundle's note announces; negative for any other message. */
-const framesOf = (mp: Mblk): number =>
-  isNote(mp) && mp.wptr - mp.rptr >= ETHERNET_HEADER_SIZE + ENTRY_BYTES ? ~field(mp, COUNT) : -1
+const bundleFrameCount = (mp: Mblk): number =>
+  isDoorbell(mp) && mp.wptr - mp.rptr >= ETHERNET_HEADER_SIZE + ENTRY_BYTES ? ~field(mp, COUNT) : -1

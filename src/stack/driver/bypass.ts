@@ -43,18 +43,18 @@ const RESERVE_PAUSE = milliseconds(1_000)
 
 const TYPE = 12
 /** High byte of a note's EtherType: IEEE 802 local experimental, which no kernel parses. */
-const NOTE_TYPE_HIGH = 0x88
-const NOTE_TYPE_LOW = 0xb5
+const DOORBELL_TYPE_HIGH = 0x88
+const DOORBELL_TYPE_LOW = 0xb5
 /** Most frames announced by one note. */
 const FRAMES_MAX = 16
 /** Maximum notes processed per batch. */
-const NOTES_MAX = 4
+const DOORBELLS_MAX = 4
 // Offsets in each frame's entry, which follows the note's header: place (file and slot), frame number, frame size.
 const SLOT = 0
 const NUMBER = 4
 const SIZE = 8
 export const ENTRY_BYTES = 12
-const NOTE_BYTES_MAX = ETHERNET_HEADER_SIZE + FRAMES_MAX * ENTRY_BYTES
+const DOORBELL_BYTES_MAX = ETHERNET_HEADER_SIZE + FRAMES_MAX * ENTRY_BYTES
 
 const COUNTERS = declareCounters({
   'frames-out': TALLY,
@@ -80,7 +80,7 @@ export interface BypassOptions {
 }
 
 /** The mapped files of one folder, by number. */
-class Memories {
+class MappedFiles {
   readonly all: (Slots | undefined)[] = []
   /** Frees a slot. `slot` is file number * SLOTS + slot, as stored in a block's `cookie`. */
   readonly release = (_bytes: Uint8Array, slot: number): void =>
@@ -132,7 +132,7 @@ export interface Bundler {
   /** Sends a frame with those that wait behind it. @returns false if it must go through the device */
   send(first: Mblk): boolean
   /** Counts a message that goes through the device. */
-  passes(mp: Mblk): void
+  countDeviceSend(mp: Mblk): void
   /** Consumes a note and passes its frames up. @returns false if it is not a bundle's */
   take(note: Mblk): boolean
   /** Tells the other end whether this one takes bundles now. */
@@ -158,7 +158,7 @@ export async function addBundles(stream: Stream, load: LoadBundles): Promise<voi
 }
 
 export class Bypass {
-  readonly memories: Memories
+  readonly mappedFiles: MappedFiles
   readonly incoming: Slots
   readonly outgoing: Slots
   /** File number of `outgoing`. */
@@ -168,7 +168,7 @@ export class Bypass {
   readonly watch: CaptureWatch | null
   readonly checkTimer: Timer
   /** Frames passed up in this run, as `readCost` counts them. */
-  passed = 0
+  framesPassed = 0
   /** Time for which the last queued message had waited in the kernel, in µs. */
   waitUs = 0
   bundler: Bundler | null = null
@@ -177,9 +177,9 @@ export class Bypass {
   private readonly stream: Stream
   private reserveAt = 0
 
-  constructor(q: Queue<Bypass>, memories: Memories, options: BypassOptions, watchOf: WatchOf) {
+  constructor(q: Queue<Bypass>, memories: MappedFiles, options: BypassOptions, watchOf: OpenCaptureWatch) {
     this.counters = q.stream.runtime.drops.counters(COUNTERS, q)
-    this.memories = memories
+    this.mappedFiles = memories
     this.out = options.out
     this.stream = q.stream
     const [outgoing, incoming] = [memories.open(options.out), memories.open(options.in)]
@@ -196,7 +196,7 @@ export class Bypass {
   readonly reserve = (slot: number): boolean => {
     const now = this.stream.runtime.clock.now()
     if (now < this.reserveAt) return false
-    if (this.memories.reserve(this.out, slot)) return true
+    if (this.mappedFiles.reserve(this.out, slot)) return true
     this.reserveAt = after(now, RESERVE_PAUSE)
     this.reportRefusal()
     return false
@@ -209,7 +209,7 @@ export class Bypass {
       count: 1,
       unit: 'request',
       text: 'for shared memory refused, so large frames went through the device, which is slower',
-      remedy: `make room in the file system of ${this.memories.folder}; in Docker, use --shm-size=1g`,
+      remedy: `make room in the file system of ${this.mappedFiles.folder}; in Docker, use --shm-size=1g`,
     })
   }
 
@@ -223,7 +223,7 @@ export class Bypass {
 }
 
 /** Opens the watch for the device of a stream. */
-type WatchOf = (stream: Stream) => CaptureWatch | null
+type OpenCaptureWatch = (stream: Stream) => CaptureWatch | null
 
 function checkOptions(options: unknown): BypassOptions {
   const { folder, out, in: incoming } = (options ?? {}) as Partial<BypassOptions>
@@ -235,8 +235,8 @@ function checkOptions(options: unknown): BypassOptions {
 }
 
 /** Creates one module for all streams of a runtime, so that they can forward frames to each other. */
-export function bypassModule(files: SharedFiles, watchOf: WatchOf = () => null): ModuleInfo<Bypass> {
-  const folders = new Map<string, Memories>()
+export function bypassModule(files: SharedFiles, watchOf: OpenCaptureWatch = () => null): ModuleInfo<Bypass> {
+  const folders = new Map<string, MappedFiles>()
   return builtIn({
     name: 'bypass',
     packets: 'none',
@@ -248,7 +248,7 @@ export function bypassModule(files: SharedFiles, watchOf: WatchOf = () => null):
       // Schedule this queue like a device, so that frames already read from memory are handled before more are read.
       q.level = q.scheduler.devices
       const options = checkOptions(given)
-      const memories = folders.getOrInsertComputed(options.folder, folder => new Memories(files, folder))
+      const memories = folders.getOrInsertComputed(options.folder, folder => new MappedFiles(files, folder))
       return new Bypass(q, memories, options, watchOf)
     },
     close: ({ state, stream }) => {
@@ -277,7 +277,7 @@ function writePut(q: Queue<Bypass>, mp: Mblk): void {
 }
 
 export function toDevice(q: Queue<Bypass>, mp: Mblk): void {
-  q.state.bundler?.passes(mp)
+  q.state.bundler?.countDeviceSend(mp)
   putnext(q, mp)
 }
 
@@ -290,7 +290,7 @@ function isLarge(mp: Mblk): boolean {
 function writeService(q: Queue<Bypass>): void {
   const { counters, incoming, outgoing } = q.state
   const isCaptured = incoming.isCaptured || outgoing.isCaptured
-  let note: UniqueMblk | null = null
+  let doorbell: UniqueMblk | null = null
   for (let mp = getq(q); mp !== null; mp = getq(q)) {
     if (!canputnext(q)) {
       putbq(q, mp)
@@ -299,44 +299,44 @@ function writeService(q: Queue<Bypass>): void {
     const large = isLarge(mp)
     if (large && (isCaptured || q.state.bundler?.qdisc.isShaped())) counters['frames-captured']++
     else if (large && outgoing.isRead) {
-      note ??= noteFor(q, mp)
-      if (note !== null && postNote(q, note, mp)) {
-        if (note.wptr - note.rptr < NOTE_BYTES_MAX) continue
-        toDevice(q, note)
-        note = null
+      doorbell ??= allocDoorbell(q, mp)
+      if (doorbell !== null && postFrame(q, doorbell, mp)) {
+        if (doorbell.wptr - doorbell.rptr < DOORBELL_BYTES_MAX) continue
+        toDevice(q, doorbell)
+        doorbell = null
         continue
       }
     }
     // Frames already in the note must go first.
-    if (note !== null) sendNote(q, note)
-    note = null
+    if (doorbell !== null) sendDoorbell(q, doorbell)
+    doorbell = null
     if (isCaptured || !q.state.bundler?.send(mp)) toDevice(q, mp)
   }
-  if (note !== null) sendNote(q, note)
+  if (doorbell !== null) sendDoorbell(q, doorbell)
 }
 
-export function addEntry(note: UniqueMblk, slot: number, number: number, size: number): void {
-  const { bytes } = note.dblk
-  putI32le(bytes, note.wptr + SLOT, slot)
-  putI32le(bytes, note.wptr + NUMBER, number)
-  putI32le(bytes, note.wptr + SIZE, size)
-  note.wptr += ENTRY_BYTES
+export function addEntry(doorbell: UniqueMblk, slot: number, number: number, size: number): void {
+  const { bytes } = doorbell.dblk
+  putI32le(bytes, doorbell.wptr + SLOT, slot)
+  putI32le(bytes, doorbell.wptr + NUMBER, number)
+  putI32le(bytes, doorbell.wptr + SIZE, size)
+  doorbell.wptr += ENTRY_BYTES
 }
 
-function sendNote(q: Queue<Bypass>, note: UniqueMblk): void {
-  if (note.wptr - note.rptr > ETHERNET_HEADER_SIZE) toDevice(q, note)
-  else freemsg(note)
+function sendDoorbell(q: Queue<Bypass>, doorbell: UniqueMblk): void {
+  if (doorbell.wptr - doorbell.rptr > ETHERNET_HEADER_SIZE) toDevice(q, doorbell)
+  else freemsg(doorbell)
 }
 
 /** Allocates an empty note addressed to the frame's receiver. @returns null if no block is free */
-export function noteFor(q: Queue<Bypass>, mp: Mblk): UniqueMblk | null {
-  const note = allocb(q.stream.runtime.arena, NOTE_BYTES_MAX, HEADROOM_BYTES)
-  if (note === null) return null
-  const { bytes } = note.dblk
-  for (let i = 0; i < TYPE; i++) bytes[note.wptr++] = mp.bytes[mp.rptr + i]!
-  bytes[note.wptr++] = NOTE_TYPE_HIGH
-  bytes[note.wptr++] = NOTE_TYPE_LOW
-  return note
+export function allocDoorbell(q: Queue<Bypass>, mp: Mblk): UniqueMblk | null {
+  const doorbell = allocb(q.stream.runtime.arena, DOORBELL_BYTES_MAX, HEADROOM_BYTES)
+  if (doorbell === null) return null
+  const { bytes } = doorbell.dblk
+  for (let i = 0; i < TYPE; i++) bytes[doorbell.wptr++] = mp.bytes[mp.rptr + i]!
+  bytes[doorbell.wptr++] = DOORBELL_TYPE_HIGH
+  bytes[doorbell.wptr++] = DOORBELL_TYPE_LOW
+  return doorbell
 }
 
 /**
@@ -344,17 +344,17 @@ export function noteFor(q: Queue<Bypass>, mp: Mblk): UniqueMblk | null {
  * @param mp - consumed on success
  * @returns false if there is no room: the frame goes through the device
  */
-function postNote(q: Queue<Bypass>, note: UniqueMblk, mp: Mblk): boolean {
-  const { counters, memories, out, outgoing } = q.state
+function postFrame(q: Queue<Bypass>, doorbell: UniqueMblk, mp: Mblk): boolean {
+  const { counters, mappedFiles: memories, out, outgoing } = q.state
   const size = messageBytes(mp)
   let slotIndex = slotOf(memories, mp)
   let number: number
   if (slotIndex >= 0) {
-    number = passOn(memories, slotIndex, mp)
+    number = forwardInPlace(memories, slotIndex, mp)
     counters['frames-passed-on']++
   } else {
     const now = q.stream.runtime.recent[0]!
-    const slot = outgoing.free(now, q.state.reserve)
+    const slot = outgoing.allocate(now, q.state.reserve)
     if (slot < 0) {
       counters['no-slot']++
       return false
@@ -364,7 +364,7 @@ function postNote(q: Queue<Bypass>, note: UniqueMblk, mp: Mblk): boolean {
     number = outgoing.send(slot, now)
   }
   freemsg(mp)
-  addEntry(note, slotIndex, number, size)
+  addEntry(doorbell, slotIndex, number, size)
   counters['frames-out']++
   return true
 }
@@ -391,16 +391,16 @@ function fill(q: Queue<Bypass>, slot: number, mp: Mblk): void {
  * slot, except for its first headers.
  * @returns -1 otherwise
  */
-function slotOf(memories: Memories, mp: Mblk): number {
+function slotOf(mappedFiles: MappedFiles, mp: Mblk): number {
   const body = mp.cont ?? mp
   const { dblk } = body
-  if (dblk.freeRoutine !== memories.release || dblk.ref !== 1 || body.cont !== null) return -1
+  if (dblk.freeRoutine !== mappedFiles.release || dblk.ref !== 1 || body.cont !== null) return -1
   const headBytes = body === mp ? 0 : mp.wptr - mp.rptr
   return body.rptr - headBytes - VIRTIO_HEADER_SIZE === dblk.base ? dblk.cookie : -1
 }
 
 /** Writes new headers in front of the payload in place, and passes the slot to the next node. */
-function passOn(memories: Memories, slot: number, mp: Mblk): number {
+function forwardInPlace(mappedFiles: MappedFiles, slot: number, mp: Mblk): number {
   const body = mp.cont ?? mp
   const { dblk } = body
   const to = dblk.bytes
@@ -409,11 +409,11 @@ function passOn(memories: Memories, slot: number, mp: Mblk): number {
       to[at] = mp.bytes[from]!
   mp.csumStart += VIRTIO_HEADER_SIZE
   writeVirtioHeader(to, dblk.base, mp)
-  dblk.freeRoutine = stays
-  return memories.all[Math.floor(slot / SLOTS)]!.passOn(slot % SLOTS)
+  dblk.freeRoutine = noop
+  return mappedFiles.all[Math.floor(slot / SLOTS)]!.forward(slot % SLOTS)
 }
 
-const stays = (): void => {}
+const noop = (): void => {}
 
 // ---- in
 
@@ -422,7 +422,7 @@ function readPut(q: Queue<Bypass>, mp: Mblk): void {
     if (mp.type === M_FLUSH) flushAsAsked(q, mp)
     return putnext(q, mp)
   }
-  if (q.first === null && !isNote(mp) && canputnext(q)) return putnext(q, mp)
+  if (q.first === null && !isDoorbell(mp) && canputnext(q)) return putnext(q, mp)
   q.state.waitUs = q.stream.runtime.pace?.inputWaitUs ?? 0
   putq(q, mp)
 }
@@ -431,7 +431,7 @@ function readPut(q: Queue<Bypass>, mp: Mblk): void {
 function readService(q: Queue<Bypass>): void {
   const { pace } = q.stream.runtime
   if (pace !== null) pace.inputWaitUs = q.state.waitUs
-  passWaiting(q)
+  deliverQueued(q)
   if (pace !== null) pace.inputWaitUs = 0
 }
 
@@ -439,20 +439,20 @@ function readService(q: Queue<Bypass>): void {
  * Reads the frames of only a few notes at a time. The resulting output is sent before more are read, so that all nodes
  * on the path work in parallel. A node that lags thus sends fewer acknowledgements, and fewer notes to the next node.
  */
-function passWaiting(q: Queue<Bypass>): void {
+function deliverQueued(q: Queue<Bypass>): void {
   if (holdsRead(q)) return
   const { state } = q
   let notes = 0
-  state.passed = 0
+  state.framesPassed = 0
   for (let mp = getq(q); mp !== null; mp = getq(q)) {
     if (!canputnext(q)) return putbq(q, mp)
-    if (isNote(mp)) {
+    if (isDoorbell(mp)) {
       if (state.isLoading) return putbq(q, mp)
-      if (!state.bundler?.take(mp)) takeFrames(q, mp)
+      if (!state.bundler?.take(mp)) receiveFrames(q, mp)
       notes++
     } else if (admits(state, mp)) putnext(q, mp)
     else putbq(q, mp)
-    if (notes < NOTES_MAX && state.passed < READ_PACKETS) continue
+    if (notes < DOORBELLS_MAX && state.framesPassed < READ_PACKETS) continue
     q.wantsReader = true
     if (q.first !== null) qenable(q)
     return
@@ -462,24 +462,24 @@ function passWaiting(q: Queue<Bypass>): void {
 /** Counts a frame against the bound of this run. */
 function admits(state: Bypass, mp: Mblk): boolean {
   const cost = readCost(mp, true)
-  state.passed += cost
-  return fitsRead(state.passed, cost)
+  state.framesPassed += cost
+  return fitsRead(state.framesPassed, cost)
 }
 
 /** Passes a note's frames up. Those beyond the bound take the note's place on the queue. */
-function takeFrames(q: Queue<Bypass>, note: Mblk): void {
-  const { bytes, wptr } = note
+function receiveFrames(q: Queue<Bypass>, doorbell: Mblk): void {
+  const { bytes, wptr } = doorbell
   let lastWaiting: Mblk | null = null
-  for (let at = note.rptr + ETHERNET_HEADER_SIZE; at + ENTRY_BYTES <= wptr; at += ENTRY_BYTES) {
-    const mp = takeFrame(q, i32le(bytes, at + SLOT), i32le(bytes, at + NUMBER), i32le(bytes, at + SIZE))
-    if (mp !== null) lastWaiting = offer(q, mp, lastWaiting)
+  for (let at = doorbell.rptr + ETHERNET_HEADER_SIZE; at + ENTRY_BYTES <= wptr; at += ENTRY_BYTES) {
+    const mp = receiveFrame(q, i32le(bytes, at + SLOT), i32le(bytes, at + NUMBER), i32le(bytes, at + SIZE))
+    if (mp !== null) lastWaiting = deliverOrDefer(q, mp, lastWaiting)
   }
-  putBack(q, lastWaiting)
-  freemsg(note)
+  requeue(q, lastWaiting)
+  freemsg(doorbell)
 }
 
 /** Passes a frame up, or adds it to the frames that must wait. @returns the last of these; `next` leads back */
-export function offer(q: Queue<Bypass>, mp: Mblk, lastWaiting: Mblk | null): Mblk | null {
+export function deliverOrDefer(q: Queue<Bypass>, mp: Mblk, lastWaiting: Mblk | null): Mblk | null {
   if (admits(q.state, mp) && lastWaiting === null && canputnext(q)) {
     putnext(q, mp)
     return null
@@ -488,24 +488,24 @@ export function offer(q: Queue<Bypass>, mp: Mblk, lastWaiting: Mblk | null): Mbl
   return mp
 }
 
-export function putBack(q: Queue<Bypass>, lastWaiting: Mblk | null): void {
+export function requeue(q: Queue<Bypass>, lastWaiting: Mblk | null): void {
   for (let mp = lastWaiting; mp !== null; mp = lastWaiting) {
     lastWaiting = mp.next
     putbq(q, mp)
   }
 }
 
-export const isNote = ({ type, bytes, rptr, wptr }: Mblk): boolean =>
+export const isDoorbell = ({ type, bytes, rptr, wptr }: Mblk): boolean =>
   type === M_DATA &&
   wptr - rptr >= ETHERNET_HEADER_SIZE &&
-  bytes[rptr + TYPE] === NOTE_TYPE_HIGH &&
-  bytes[rptr + TYPE + 1] === NOTE_TYPE_LOW
+  bytes[rptr + TYPE] === DOORBELL_TYPE_HIGH &&
+  bytes[rptr + TYPE + 1] === DOORBELL_TYPE_LOW
 
-function takeFrame(q: Queue<Bypass>, slotIndex: number, number: number, size: number): Mblk | null {
-  const { counters, memories } = q.state
+function receiveFrame(q: Queue<Bypass>, slotIndex: number, number: number, size: number): Mblk | null {
+  const { counters, mappedFiles: memories } = q.state
   const memory = memories.find(Math.floor(slotIndex / SLOTS))
   const slot = slotIndex % SLOTS
-  if (memory === null || !memory.take(slot, number)) {
+  if (memory === null || !memory.claim(slot, number)) {
     counters['note-unknown']++
     return null
   }
@@ -516,10 +516,10 @@ function takeFrame(q: Queue<Bypass>, slotIndex: number, number: number, size: nu
     memory.giveBack(slot)
     return null
   }
-  const whole = Math.min(Math.max(size, 0) + VIRTIO_HEADER_SIZE, SLOT_BYTES)
+  const totalBytes = Math.min(Math.max(size, 0) + VIRTIO_HEADER_SIZE, SLOT_BYTES)
   mp.rptr = start
-  mp.wptr = start + whole
-  const fault = readVirtioHeader(mp, whole, ETHERNET_HEADER_SIZE)
+  mp.wptr = start + totalBytes
+  const fault = readVirtioHeader(mp, totalBytes, ETHERNET_HEADER_SIZE)
   if (fault !== null) {
     counters[fault]++
     freemsg(mp)

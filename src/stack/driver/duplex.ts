@@ -124,8 +124,8 @@ function attach(q: Queue<DuplexLink>, duplex: Duplex, info: LinkInfo, headerByte
     link.waiting = false
     qenable(q.other)
   }
-  const onEnd = (): void => down(q, link, null)
-  const onError = (error: Error): void => down(q, link, error)
+  const onEnd = (): void => markDown(q, link, null)
+  const onError = (error: Error): void => markDown(q, link, error)
   const detach = (): void => {
     duplex.off('data', onData).off('drain', onDrain)
     duplex.off('end', onEnd).off('close', onEnd).off('error', onError)
@@ -146,7 +146,7 @@ function attach(q: Queue<DuplexLink>, duplex: Duplex, info: LinkInfo, headerByte
 }
 
 /** The duplex ended or failed: the stream is notified once, from the run queue. */
-function down(q: Queue<DuplexLink>, link: DuplexLink, error: Error | null): void {
+function markDown(q: Queue<DuplexLink>, link: DuplexLink, error: Error | null): void {
   if (link.gone) return
   link.gone = true
   const { arena } = q.stream.runtime

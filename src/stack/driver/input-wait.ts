@@ -24,10 +24,10 @@ export class InputWait {
    * @param mayHoldMore - the read ended at its limit
    * @returns the wait of the packets that were read, in µs
    */
-  note(packets: number, mayHoldMore: boolean, now: number, awaySince: number): number {
+  recordRead(packets: number, mayHoldMore: boolean, now: number, unpolledSince: number): number {
     if (this.run === 0) {
       this.runSince = now
-      this.stallUs = Math.max(0, now - Math.max(this.emptyAt, awaySince))
+      this.stallUs = Math.max(0, now - Math.max(this.emptyAt, unpolledSince))
     }
     this.run += packets
     if (this.run >= LONG_RUN) this.mayHaveDropped = true

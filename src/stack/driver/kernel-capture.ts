@@ -152,11 +152,11 @@ function libpcapSocket(options: KernelCaptureOptions): CapSocket {
       },
     )
   const { Cap } = loaded.exports as { Cap: new () => CapSocket }
-  return countingDrops(new Cap())
+  return withDropCount(new Cap())
 }
 
 /** Adds `drops`. `cap` hides its descriptor, so we look for the packet socket that `open` adds to the process. */
-function countingDrops(cap: CapSocket): CapSocket {
+function withDropCount(cap: CapSocket): CapSocket {
   const shim = tryShim()
   if (shim === null) return cap
   const open = cap.open.bind(cap)
@@ -183,7 +183,7 @@ function openSocket(options: KernelCaptureOptions, packet: Buffer): CapSocket {
     linkName = socket.open(options.interface, filter, bufferBytes, packet)
   } catch (cause) {
     options.socket?.close()
-    throw cause instanceof StackError ? cause : refusal(options.interface, cause as Error)
+    throw cause instanceof StackError ? cause : captureError(options.interface, cause as Error)
   }
   // Deliver each packet immediately instead of in batches.
   socket.setMinBytes?.(0)
@@ -195,7 +195,7 @@ function openSocket(options: KernelCaptureOptions, packet: Buffer): CapSocket {
 }
 
 /** Classifies a libpcap error by its message, because libpcap reports errors only as text. */
-function refusal(name: string, cause: Error): StackError {
+function captureError(name: string, cause: Error): StackError {
   const text = `capture on ${name}: ${cause.message}`
   if (/permi/i.test(cause.message))
     return new StackError('ERR_PERMISSION', text, { cause, hint: 'this needs CAP_NET_RAW: run it as root' })

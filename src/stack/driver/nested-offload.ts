@@ -38,7 +38,7 @@ import {
 } from '../streams/mblk/mblk.ts'
 import { messageBytes } from '../streams/mblk/message.ts'
 import { pullupmsg } from '../streams/mblk/pullup.ts'
-import { segmentOf } from '../streams/mblk/segments.ts'
+import { buildSegment } from '../streams/mblk/segments.ts'
 
 const GRE_BYTES = 4
 const GRE_HAS_CHECKSUM = 0x80
@@ -84,7 +84,7 @@ export class NestedOffload {
   /** @param mp - consumed: a packet for which {@link hasNestedOffload} is true @returns the drop reason, or null */
   finish(mp: Mblk, linkBytes: number): NestedDrop | null {
     if ((mp.offload & OFFLOAD_GSO) !== 0) {
-      const drop = this.cut(mp, linkBytes)
+      const drop = this.segment(mp, linkBytes)
       freemsg(mp)
       return drop
     }
@@ -94,13 +94,13 @@ export class NestedOffload {
     return null
   }
 
-  /** @param whole - borrowed */
-  private cut(whole: Mblk, linkBytes: number): NestedDrop | null {
-    const { bytes, rptr, csumStart, gsoSize, offload } = whole
-    const size = messageBytes(whole)
+  /** @param packet - borrowed */
+  private segment(packet: Mblk, linkBytes: number): NestedDrop | null {
+    const { bytes, rptr, csumStart, gsoSize, offload } = packet
+    const size = messageBytes(packet)
     const isUdp = (offload & OFFLOAD_GSO_UDP) !== 0
     const headerBytes = csumStart + (isUdp ? UDP_HEADER_SIZE : 4 * (bytes[rptr + csumStart + 12]! >> 4))
-    if (headerBytes > whole.wptr - rptr || !this.findLayers(whole, linkBytes, size))
+    if (headerBytes > packet.wptr - rptr || !this.findLayers(packet, linkBytes, size))
       return 'virtio-gso-header'
     const innermost = this.layers - 1
     if (this.protocols[innermost] !== (isUdp ? IPPROTO_UDP : IPPROTO_TCP)) return 'virtio-gso-header'
@@ -108,9 +108,9 @@ export class NestedOffload {
     if ((offload & (isV4 ? OFFLOAD_GSO_TCP6 : OFFLOAD_GSO_TCP4)) !== 0) return 'virtio-gso-version'
     for (let start = headerBytes, number = 0; start < size; start += gsoSize, number++) {
       const part = Math.min(gsoSize, size - start)
-      const segment = segmentOf(whole, headerBytes, start, part, size)
+      const segment = buildSegment(packet, headerBytes, start, part, size)
       if (segment === null) return 'rx-no-buffers'
-      this.adapt(segment, number, headerBytes + part, size - headerBytes - part)
+      this.fixHeaders(segment, number, headerBytes + part, size - headerBytes - part)
       const finished = completeChecksum(segment)
       if (finished === null) return 'rx-no-buffers'
       this.emit(finished)
@@ -122,11 +122,11 @@ export class NestedOffload {
    * Finds the IP headers before the transport header. UDP tunnels use any port and their headers carry no packet
    * length, so they are not parsed. Instead, this scans for an IP header whose length reaches the packet's end.
    */
-  private findLayers(whole: BorrowedMblk, linkBytes: number, size: number): boolean {
-    const { csumStart } = whole
+  private findLayers(packet: BorrowedMblk, linkBytes: number, size: number): boolean {
+    const { csumStart } = packet
     this.layers = 0
     for (let at = linkBytes; at + IPV4_HEADER_SIZE <= csumStart && this.layers < LAYERS_MAX;) {
-      if (!this.readLayer(whole, at, size)) {
+      if (!this.readLayer(packet, at, size)) {
         at += 2
         continue
       }
@@ -166,7 +166,7 @@ export class NestedOffload {
    * @param size - segment size in bytes
    * @param shorter - super-packet size minus segment size
    */
-  private adapt(segment: UniqueMblk, number: number, size: number, shorter: number): void {
+  private fixHeaders(segment: UniqueMblk, number: number, size: number, shorter: number): void {
     const { bytes } = segment.dblk
     const { rptr } = segment
     const transport = rptr + segment.csumStart
@@ -188,20 +188,20 @@ export class NestedOffload {
           putU16(
             bytes,
             payload + UDP_CSUM_OFFSET,
-            checksumOf(bytes, payload, UDP_CSUM_OFFSET, transport, start) || 0xffff,
+            recomputeChecksum(bytes, payload, UDP_CSUM_OFFSET, transport, start) || 0xffff,
           )
         }
       } else if (protocol === IPPROTO_GRE && (bytes[payload]! & GRE_HAS_CHECKSUM) !== 0)
         putU16(
           bytes,
           payload + GRE_CHECKSUM,
-          checksumOf(bytes, payload, GRE_CHECKSUM, transport, transportSum),
+          recomputeChecksum(bytes, payload, GRE_CHECKSUM, transport, transportSum),
         )
       if (bytes[at]! >> 4 === 6) putU16(bytes, at + 4, rptr + size - at - IPV6_HEADER_SIZE)
       else {
         putU16(bytes, at + 2, rptr + size - at)
         putU16(bytes, at + 4, u16(bytes, at + 4) + number)
-        putU16(bytes, at + IPV4_CHECKSUM, checksumOf(bytes, at, IPV4_CHECKSUM, payload, 0))
+        putU16(bytes, at + IPV4_CHECKSUM, recomputeChecksum(bytes, at, IPV4_CHECKSUM, payload, 0))
       }
     }
   }
@@ -214,7 +214,13 @@ const isExtension = (protocol: number): boolean =>
  * Clears the checksum field, then checksums the bytes from `start` to `end`.
  * @param sum - partial sum of any other data that the checksum covers
  */
-function checksumOf(bytes: Uint8Array, start: number, field: number, end: number, sum: number): number {
+function recomputeChecksum(
+  bytes: Uint8Array,
+  start: number,
+  field: number,
+  end: number,
+  sum: number,
+): number {
   putU16(bytes, start + field, 0)
   return ~fold(sumBytes(bytes, start, end, sum)) & 0xffff
 }
@@ -225,15 +231,15 @@ function checksumOf(bytes: Uint8Array, start: number, field: number, end: number
  * @returns null if no block is free
  */
 function completeSctp(mp: Mblk): Mblk | null {
-  const whole = pullupmsg(mp, -1)
-  if (whole === null) return null
-  const { bytes } = whole.dblk
-  const start = whole.rptr + whole.csumStart
+  const packet = pullupmsg(mp, -1)
+  if (packet === null) return null
+  const { bytes } = packet.dblk
+  const start = packet.rptr + packet.csumStart
   const field = start + SCTP_CHECKSUM
-  const end = Math.min(field + 4, whole.wptr)
+  const end = Math.min(field + 4, packet.wptr)
   bytes.fill(0, field, end)
-  const crc = crc32c(bytes, start, whole.wptr)
+  const crc = crc32c(bytes, start, packet.wptr)
   for (let at = field; at < end; at++) bytes[at] = crc >>> (8 * (at - field))
-  whole.offload = 0
-  return whole
+  packet.offload = 0
+  return packet
 }

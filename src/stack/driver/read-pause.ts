@@ -33,7 +33,7 @@ export class ReadPause {
   }
 
   /** @param isEmpty - the read left nothing in the device */
-  noteRead(bytes: number, isEmpty: boolean): void {
+  recordRead(bytes: number, isEmpty: boolean): void {
     this.credit = Math.min(this.credit + bytes, 2 * STREAM_BYTES)
     if (this.phase !== 'burst') return
     this.phase = bytes > BURST_BYTES && isEmpty ? 'ack' : 'off'
@@ -41,7 +41,7 @@ export class ReadPause {
   }
 
   /** The node sends data, so a peer may be waiting for more of it. */
-  noteDataSent(): void {
+  recordDataSent(): void {
     this.credit = 0
   }
 }

@@ -15,11 +15,11 @@ const NATIVE_BYTES = 256
 export function shimMemory(shim: ShimMemory, arena: Arena, arenaId: number): Memory {
   return {
     move(to, toOffset, from, fromOffset, length) {
-      const isWithin = to === arena.bytes && from === arena.bytes
-      if (isWithin && length <= SHORT_BYTES && length >= 4 && Math.abs(toOffset - fromOffset) >= length)
+      const isWithinArena = to === arena.bytes && from === arena.bytes
+      if (isWithinArena && length <= SHORT_BYTES && length >= 4 && Math.abs(toOffset - fromOffset) >= length)
         copyWords(arena.view, toOffset, fromOffset, length)
       else if (length < NATIVE_BYTES) portableMemory.move(to, toOffset, from, fromOffset, length)
-      else if (isWithin) shim.copyWithin(arenaId, toOffset, fromOffset, length)
+      else if (isWithinArena) shim.copyWithin(arenaId, toOffset, fromOffset, length)
       else shim.copyBytes(to, toOffset, from as Uint8Array, fromOffset, length)
     },
     sum(bytes, start, end, sum) {

@@ -11,7 +11,7 @@ export const SLOTS = 128
 /** Slot size in bytes: a virtio header plus the largest frame. */
 export const SLOT_BYTES = 68 * 1024
 /** Words per cache line. Each slot's state gets its own cache line, because several processes write the states. */
-const WORDS_A_LINE = 16
+const WORDS_PER_LINE = 16
 export const READER = 0
 /** Index of the word that is 1 while a kernel tool such as tcpdump captures the reader's end of the link. */
 const CAPTURED = 1
@@ -21,7 +21,7 @@ const RESERVED = 2
 const RING = 3
 /** Index of the first of the words that bundles.ts uses. */
 export const BUNDLE_WORDS = 4
-const FIRST_STATE = WORDS_A_LINE
+const FIRST_STATE = WORDS_PER_LINE
 /** Word offset of the frame's number within a slot's cache line. */
 const NUMBER = 1
 /** Size of the states, in bytes, which come before the first slot. */
@@ -31,7 +31,7 @@ export const SLOTS_BYTES = STATES_BYTES + SLOTS * SLOT_BYTES
 /** State of a free slot. A used slot's state is the frame's number, or the negated id of the process that took it. */
 const FREE = 0
 /** State of the ring's slot: as if the first process held it, which never dies. */
-const KEPT = -1
+const PINNED = -1
 const NUMBERS = 0x3fff_ffff
 /**
  * Time in microseconds after which a frame that no receiver took counts as lost. Also the interval between checks for
@@ -39,7 +39,7 @@ const NUMBERS = 0x3fff_ffff
  */
 const LOST_US = 1_000_000
 
-const stateOf = (slot: number): number => FIRST_STATE + slot * WORDS_A_LINE
+const stateIndex = (slot: number): number => FIRST_STATE + slot * WORDS_PER_LINE
 export const slotAt = (slot: number): number => STATES_BYTES + slot * SLOT_BYTES
 
 /** This process's id, and a liveness check for other processes. */
@@ -83,7 +83,7 @@ export class Slots {
 
   /** Makes a free slot the ring, for good. */
   set ring(slot: number) {
-    Atomics.store(this.words, stateOf(slot), KEPT)
+    Atomics.store(this.words, stateIndex(slot), PINNED)
     Atomics.store(this.words, RING, slot + 1)
   }
 
@@ -101,10 +101,10 @@ export class Slots {
    * @param reserve - gives memory to a slot before its first use, or returns false
    * @returns -1 if there is none
    */
-  unused(reserve: (slot: number) => boolean): number {
+  findFree(reserve: (slot: number) => boolean): number {
     const { words } = this
     for (let slot = 0; slot < SLOTS; slot++) {
-      if (Atomics.load(words, stateOf(slot)) !== FREE) continue
+      if (Atomics.load(words, stateIndex(slot)) !== FREE) continue
       if (slot < words[RESERVED]!) return slot
       if (!reserve(slot)) break
       words[RESERVED] = slot + 1
@@ -114,22 +114,22 @@ export class Slots {
   }
 
   /** As {@link unused}, but also takes back the slot of a lost frame or a dead process. */
-  free(now: number, reserve: (slot: number) => boolean): number {
+  allocate(now: number, reserve: (slot: number) => boolean): number {
     const { words, sentAt } = this
-    const unused = this.unused(reserve)
+    const unused = this.findFree(reserve)
     if (unused >= 0) return unused
     // Old frames are given up last, since their receiver may only have stalled.
     for (let slot = 0; slot < SLOTS; slot++) {
-      const state = Atomics.load(words, stateOf(slot))
-      if (state > 0 && now - sentAt[slot]! > LOST_US && this.recover(slot, state)) return slot
+      const state = Atomics.load(words, stateIndex(slot))
+      if (state > 0 && now - sentAt[slot]! > LOST_US && this.reclaim(slot, state)) return slot
     }
     if (now - this.sweptAt < LOST_US) return -1
     this.sweptAt = now
     return this.sweep()
   }
 
-  private recover(slot: number, state: number): boolean {
-    return Atomics.compareExchange(this.words, stateOf(slot), state, FREE) === state
+  private reclaim(slot: number, state: number): boolean {
+    return Atomics.compareExchange(this.words, stateIndex(slot), state, FREE) === state
   }
 
   /** Frees slots held by dead processes. */
@@ -137,8 +137,8 @@ export class Slots {
     let found = -1
     for (let slot = 0; slot < SLOTS; slot++) {
       if (slot === this.ring) continue
-      const state = Atomics.load(this.words, stateOf(slot))
-      if (state < 0 && !this.processes.isAlive(-state) && this.recover(slot, state)) found = slot
+      const state = Atomics.load(this.words, stateIndex(slot))
+      if (state < 0 && !this.processes.isAlive(-state) && this.reclaim(slot, state)) found = slot
     }
     return found
   }
@@ -148,8 +148,8 @@ export class Slots {
     const { words } = this
     this.number = (this.number & NUMBERS) + 1
     this.sentAt[slot] = now
-    words[stateOf(slot) + NUMBER] = this.number
-    Atomics.store(words, stateOf(slot), this.number)
+    words[stateIndex(slot) + NUMBER] = this.number
+    Atomics.store(words, stateIndex(slot), this.number)
     return this.number
   }
 
@@ -157,19 +157,19 @@ export class Slots {
    * Claims a sent frame. @returns false if there is no such frame: it was given up as lost, or another sender announced
    * it
    */
-  take(slot: number, number: number): boolean {
+  claim(slot: number, number: number): boolean {
     if (slot < 0 || slot >= SLOTS || number <= 0) return false
-    return Atomics.compareExchange(this.words, stateOf(slot), number, -this.processes.own) === number
+    return Atomics.compareExchange(this.words, stateIndex(slot), number, -this.processes.own) === number
   }
 
   /** Passes a frame that was taken on to the next node. @returns the number to announce with it */
-  passOn(slot: number): number {
-    const number = this.words[stateOf(slot) + NUMBER]!
-    Atomics.store(this.words, stateOf(slot), number)
+  forward(slot: number): number {
+    const number = this.words[stateIndex(slot) + NUMBER]!
+    Atomics.store(this.words, stateIndex(slot), number)
     return number
   }
 
   giveBack(slot: number): void {
-    Atomics.store(this.words, stateOf(slot), FREE)
+    Atomics.store(this.words, stateIndex(slot), FREE)
   }
 }

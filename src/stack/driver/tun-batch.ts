@@ -2,7 +2,7 @@
  * The two batches of an exchange (one native call that writes and reads): packet fragments to write, and blocks to read
  * into. All arrays are allocated once. See `src/stack/host/shim.ts` for the layout of the descriptor array.
  */
-import { partsOf } from '../base/quotient.ts'
+import { ceilDiv } from '../base/quotient.ts'
 import {
   DESC_HEAD_CAPACITY,
   DESC_RX_BASE,
@@ -75,7 +75,7 @@ class ReadBlocks {
   }
 }
 
-const blocksOf = new WeakMap<Arena, ReadBlocks>()
+const readBlocksByArena = new WeakMap<Arena, ReadBlocks>()
 
 function freeAll(list: (Mblk | null)[]): void {
   for (let i = 0; i < list.length; i++) {
@@ -112,7 +112,7 @@ export class TunBatch {
     this.vnet = vnet
     this.headsMax = isSocket ? SOCKET_PACKETS : BATCH_PACKETS
     this.spillsMax = isSocket ? SOCKET_PACKETS : SPILL_BLOCKS
-    this.blocks = blocksOf.getOrInsertComputed(arena, () => new ReadBlocks())
+    this.blocks = readBlocksByArena.getOrInsertComputed(arena, () => new ReadBlocks())
     this.blocks.devices++
     const { desc } = this
     desc[DESC_HEAD_CAPACITY] = HEAD_CAPACITY
@@ -125,7 +125,7 @@ export class TunBatch {
   }
 
   /** Sets the shim port on which memory from outside the arena is pinned. */
-  use(port: number): void {
+  setPort(port: number): void {
     this.port = port
   }
 
@@ -179,7 +179,7 @@ export class TunBatch {
     if (packet === null) return false
     this.describe(packet)
     if (this.isSplit(packet)) {
-      this.txPackets += partsOf(messageBytes(packet), packet.gsoSize)
+      this.txPackets += ceilDiv(messageBytes(packet), packet.gsoSize)
       if (hasOtherReaders(packet)) this.desc[DESC_SPLIT] = SPLIT_READ_ONLY
     } else this.txPackets++
     this.sending[this.txCount++] = packet
@@ -271,7 +271,7 @@ export class TunBatch {
   }
 
   /** True if a packet of this size may have lost its tail. Later exchanges then offer large blocks. */
-  noteIfCut(size: number): boolean {
+  detectTruncation(size: number): boolean {
     if (size < HEAD_CAPACITY || this.desc[DESC_SPILL_COUNT] !== 0) return false
     this.expectLong()
     return true

@@ -50,7 +50,7 @@ const PLAIN_IPV4 = 0x45
 const TCP_ACKNOWLEDGMENT = 8
 
 /** Whether a packet is a single TCP segment with an unfinished checksum. */
-const isOpenSegment = (mp: Mblk): boolean =>
+const isPartialCsumSegment = (mp: Mblk): boolean =>
   mp.offload === OFFLOAD_CSUM_NEEDED && mp.csumOffset === TCP_CSUM_OFFSET
 
 /** The state of the device that decides what may be joined. */
@@ -70,7 +70,7 @@ export class SegmentJoiner {
   private tail: Mblk | null = null
   private headerBytes = 0
   /** Bytes of payload in its first segment. */
-  private each = 0
+  private segmentBytes = 0
   private segments = 0
   private blocks = 0
   /** The sum of its pseudo-header, without the length. */
@@ -86,7 +86,7 @@ export class SegmentJoiner {
    */
   join(q: AnyQueue, mp: Mblk): boolean {
     const { last } = q
-    const canGrow = last !== null && isOpenSegment(mp) && (last === this.first || this.begin(last))
+    const canGrow = last !== null && isPartialCsumSegment(mp) && (last === this.first || this.begin(last))
     const isJoined = canGrow && this.add(q, last, mp)
     if (!isJoined) this.end()
     return isJoined
@@ -99,18 +99,18 @@ export class SegmentJoiner {
 
   /** @returns whether the packet can be the first segment of a GSO packet */
   private begin(first: Mblk): boolean {
-    if (!isOpenSegment(first)) return false
+    if (!isPartialCsumSegment(first)) return false
     const { linkBytes, capabilities, options } = this.device
     const size = first.queuedBytes
     const headerBytes = headerBytesOf(first)
     // A bridge forwards a GSO packet whatever the size of its segments.
     if (size - headerBytes < PAYLOAD_BYTES_MIN || size - linkBytes > options.mtu) return false
-    if (!canLead(first, linkBytes, headerBytes, capabilities)) return false
+    if (!canStartGso(first, linkBytes, headerBytes, capabilities)) return false
     this.pseudoSum = pseudoHeaderSum(first.bytes, first.rptr + linkBytes, IPPROTO_TCP, 0)
     if (!isIntact(first, linkBytes, size, this.pseudoSum)) return false
     this.first = first
     this.headerBytes = headerBytes
-    this.each = size - headerBytes
+    this.segmentBytes = size - headerBytes
     this.segments = this.blocks = 1
     this.findTail(first)
     return true
@@ -118,7 +118,7 @@ export class SegmentJoiner {
 
   /** @param next - consumed if the result is true */
   private add(q: AnyQueue, first: Mblk, next: Mblk): boolean {
-    const { headerBytes, each, pseudoSum } = this
+    const { headerBytes, segmentBytes: each, pseudoSum } = this
     const { linkBytes } = this.device
     const { csumStart, queuedBytes: before } = first
     const part = messageBytes(next) - headerBytes
@@ -163,7 +163,7 @@ export class SegmentJoiner {
 const isIpv4 = ({ csumStart }: Mblk, linkBytes: number): boolean => csumStart - linkBytes === IPV4_HEADER_SIZE
 
 /** Whether the headers may be changed, and are those of plain data that the device can segment. */
-function canLead(mp: Mblk, linkBytes: number, headerBytes: number, capabilities: number): boolean {
+function canStartGso(mp: Mblk, linkBytes: number, headerBytes: number, capabilities: number): boolean {
   const { bytes, rptr, csumStart, dblk } = mp
   if (dblk.ref !== 1 || dblk.sizeClass === null) return false
   if (headerBytes === csumStart || mp.wptr - rptr < headerBytes) return false

@@ -31,7 +31,7 @@ import { allocb, dupb, esballoc, freemsg } from '../streams/mblk/alloc.ts'
 import type { Mblk } from '../streams/mblk/mblk.ts'
 import { OFFLOAD_CSUM_NEEDED, OFFLOAD_GSO_TCP4, OFFLOAD_GSO_UDP } from '../streams/mblk/mblk.ts'
 import { messageBytes } from '../streams/mblk/message.ts'
-import { dupToSend, keepToSend, turnUp } from '../streams/mblk/only-sent.ts'
+import { clearSendOnly, dupToSend, markSendOnly } from '../streams/mblk/only-sent.ts'
 import { Stream } from '../streams/stream.ts'
 import { type Tun, tunDriver } from './tun.ts'
 import { VIRTIO_HEADER_SIZE } from './virtio.ts'
@@ -288,11 +288,11 @@ describe('driver/tun on a device that does what kernels do rarely', () => {
     expect(splitOf(esballoc(test.arena, new Uint8Array(4_000), () => {})!)).toBe(SPLIT_READ_ONLY)
     const block = allocb(test.arena, 4_000)!
     block.wptr += 4_000
-    keepToSend(block)
+    markSendOnly(block)
     expect(splitOf(dupToSend(block)!)).toBe(SPLIT_IN_PLACE)
     expect(splitOf(dupb(block)!)).toBe(SPLIT_READ_ONLY)
-    keepToSend(block)
-    turnUp(block)
+    markSendOnly(block)
+    clearSendOnly(block)
     expect(splitOf(dupToSend(block)!)).toBe(SPLIT_READ_ONLY)
     expect(splitOf(block)).toBe(SPLIT_IN_PLACE)
   })

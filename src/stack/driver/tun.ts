@@ -150,7 +150,7 @@ export class Tun {
   /** Null unless the owner follows the interface. */
   seen: InterfaceState | null = null
   /** Whether the link's report could not be sent for lack of a block. */
-  owesInfo = false
+  isLinkInfoPending = false
   private readonly writeQueue: Queue<Tun>
   /** Packets passed up in this run, as `readCost` counts them. Those beyond the bound wait on the read queue. */
   passed = 0
@@ -179,7 +179,7 @@ export class Tun {
     const up = q.isRead ? q : q.other
     this.writeQueue = WR(q)
     WR(q).level = q.scheduler.devices
-    this.nested = new NestedOffload(mp => offer(up, mp))
+    this.nested = new NestedOffload(mp => deliverOrDefer(up, mp))
     this.device = this.openDevice()
     const runtime = q.stream.runtime
     const hasHeader = this.device.vnetHeaderBytes !== 0
@@ -194,14 +194,14 @@ export class Tun {
     if (port < 0) {
       host.shim.fdClose(this.device.fd)
       this.batch.close()
-      throw new StackError('ERR_HOST', `cannot attach ${nameOf(this)}: ${errnoName(-port)}`)
+      throw new StackError('ERR_HOST', `cannot attach ${describeDevice(this)}: ${errnoName(-port)}`)
     }
     this.port = port
-    this.batch.use(port)
+    this.batch.setPort(port)
     this.retry = runtime.timer(q, () => {
       this.waitingToWrite = false
       host.shim.pollStart(this.port, POLL_READABLE)
-      if (this.owesInfo) sendLinkInfo(WR(q))
+      if (this.isLinkInfoPending) sendLinkInfo(WR(q))
       qenable(WR(q))
     })
     host.shim.pollStart(port, POLL_READABLE)
@@ -213,8 +213,8 @@ export class Tun {
   }
 
   /** Sets the interface's state before the first exchange, and before any module has asked for it. */
-  beginWith(state: InterfaceState): void {
-    this.note(state)
+  initState(state: InterfaceState): void {
+    this.applyState(state)
     if (this.kind !== 'ethernet' && this.device.offloads === 0)
       this.batch.expectAtMost(this.linkBytes + state.deviceMtu)
   }
@@ -222,7 +222,7 @@ export class Tun {
   /** Reports a change of the interface upstream. Call it from the event loop, since it runs the stack. */
   follow(state: InterfaceState): void {
     const hasChanged = state.isUsable !== this.seen?.isUsable || state.mtu !== this.options.mtu
-    this.note(state)
+    this.applyState(state)
     if (!hasChanged) return
     sendLinkInfo(this.writeQueue)
     this.host.onReady(this.writeQueue)
@@ -234,7 +234,7 @@ export class Tun {
     this.host.onReady(this.writeQueue)
   }
 
-  private note(state: InterfaceState): void {
+  private applyState(state: InterfaceState): void {
     // The kernel sends packets up to the device's MTU, and none of them may be cut.
     if (state.deviceMtu > Math.min(this.options.mtu, state.mtu)) this.batch.expectLong()
     this.options.mtu = state.mtu
@@ -259,7 +259,7 @@ export class Tun {
   private ready(q: Queue<Tun>, status: number): void {
     // libuv reports every socket error as EBADF, even if the interface is only down for now. A later read shows the
     // cause.
-    if (status < 0 && this.kind === 'ethernet') this.rest(q)
+    if (status < 0 && this.kind === 'ethernet') this.backOff(q)
     else if (status < 0) this.fail(q, -status)
     if (this.waitingToWrite) {
       this.waitingToWrite = false
@@ -270,7 +270,7 @@ export class Tun {
   }
 
   /** Stops polling and retries after a delay. */
-  rest(q: Queue<Tun>): void {
+  backOff(q: Queue<Tun>): void {
     if (this.gone) return
     this.host.shim.pollStop(this.port)
     const { clock, timers } = q.stream.runtime
@@ -283,7 +283,7 @@ export class Tun {
     this.gone = true
     this.host.shim.pollStop(this.port)
     const arena = q.stream.runtime.arena
-    const text = `${nameOf(this)}: ${errnoName(errno)}`
+    const text = `${describeDevice(this)}: ${errnoName(errno)}`
     q.stream.runtime.event('error', 'tun.gone', text)
     const error = makeError(arena, 'ERR_DEVICE_GONE', text)
     if (error !== null) putnext(q.isRead ? q : q.other, error)
@@ -292,7 +292,7 @@ export class Tun {
   }
 }
 
-const nameOf = ({ device, kind }: Tun): string =>
+const describeDevice = ({ device, kind }: Tun): string =>
   kind === 'ethernet' ? `interface ${device.name}` : `${kind.toUpperCase()} device ${device.name}`
 
 /**
@@ -367,8 +367,8 @@ function sendLinkInfo(q: Queue<Tun>): void {
   const info = { mtu: tun.options.mtu, capabilities, up: !tun.gone && tun.seen?.isUsable !== false }
   const mp = makeLinkInfo(q.stream.runtime.arena, info)
   // IP would never learn that the link is up again, so retry.
-  tun.owesInfo = mp === null
-  if (mp === null) tun.rest(q)
+  tun.isLinkInfoPending = mp === null
+  if (mp === null) tun.backOff(q)
   else qreply(q, mp)
 }
 
@@ -385,32 +385,32 @@ function service(q: Queue<Tun>): void {
   if (q.first !== null) gather(q, tun)
   // Any output caused by the packets read in this exchange enables this procedure again.
   q.wantsReader = true
-  const room = batch.fill()
-  if (room === 0) waitForBuffers(q, tun)
+  const rxCapacity = batch.fill()
+  if (rxCapacity === 0) waitForBuffers(q, tun)
   const readsOne = expectsOne(q, tun)
   const passes = q.scheduler.waitingReaders === 0 || tun.polled || isTimerDue(q)
   tun.polled = false
-  const isBehind = q.other.first !== null
-  const reads = tun.pause.allowsRead(batch.txCount > 0) && !isBehind && passes
-  const rxMax = reads ? Math.min(room, readsOne ? 1 : isUnderLoad(q, tun) ? LOAD_READS : room) : 0
+  const hasBacklog = q.other.first !== null
+  const reads = tun.pause.allowsRead(batch.txCount > 0) && !hasBacklog && passes
+  const rxMax = reads ? Math.min(rxCapacity, readsOne ? 1 : isUnderLoad(q, tun) ? LOAD_READS : rxCapacity) : 0
   // The kernel handles each packet within the write. After an ACK, it even sends a local peer's next segments on this
   // CPU, which makes a node that has fallen behind its sender slower still.
   const got = tun.host.shim.exchange(tun.port, batch.txCount, rxMax, 0)
   counters.exchanges++
   if (got < 0) return tun.fail(q, -got)
-  const written = batch.txCount === 0 ? 0 : settleWrites(q, tun)
+  const written = batch.txCount === 0 ? 0 : completeWrites(q, tun)
   tun.passed = 0
   const { pace, recent } = q.stream.runtime
   if (pace !== null && rxMax > 0)
-    pace.inputWaitUs = tun.wait.note(got, got > 0 && batch.rxErrno === 0, recent[0]!, pace.awaySince)
+    pace.inputWaitUs = tun.wait.recordRead(got, got > 0 && batch.rxErrno === 0, recent[0]!, pace.awaySince)
   if (got > 0) deliver(q, tun, got)
-  else if (isBehind && passes) passWaiting(q.other, tun)
+  else if (hasBacklog && passes) deliverQueued(q.other, tun)
   if (pace !== null) pace.inputWaitUs = 0
-  if (isBehind) qenable(q)
+  if (hasBacklog) qenable(q)
   tun.sparse = reads && (readsOne ? got === 0 : got <= 1)
   if (written + got > 0) tun.active = true
   const ended = batch.rxErrno
-  tun.pause.noteRead(batch.rxBytes, ended === EAGAIN)
+  tun.pause.recordRead(batch.rxBytes, ended === EAGAIN)
   if (ended !== 0 && ended !== EAGAIN && ended !== EINTR) return readFailed(q, tun, ended)
   // After a lone short packet, do not read again now. The exchange that sends the answer, or else the next poll, reads.
   const readsOn = got > 0 && got === rxMax && !(readsOne && batch.rxBytes <= SHORT_BYTES)
@@ -434,25 +434,25 @@ function gather(q: Queue<Tun>, tun: Tun): void {
   tun.joiner.end()
   while (q.first !== null && batch.fits(q.first)) {
     const mp = getq(q)!
-    if (mp.cont !== null || mp.wptr - mp.rptr > ACK_BYTES) tun.pause.noteDataSent()
+    if (mp.cont !== null || mp.wptr - mp.rptr > ACK_BYTES) tun.pause.recordDataSent()
     if (mp.rptr === mp.wptr && messageBytes(mp) === 0) {
       // The exchange would treat an empty packet as a descriptor error.
       counters['tx-empty']++
       freemsg(mp)
-    } else if (!batch.vnet && !plain(mp)) {
+    } else if (!batch.vnet && !needsNoVirtioHeader(mp)) {
       counters['tx-refused-offload']++
       freemsg(mp)
     } else if (!batch.add(mp)) {
       counters['tx-no-buffers']++
     }
   }
-  if (batch.txCount > 1 && (tun.capabilities & (LINK_USO | LINK_FRAMES)) === LINK_USO) noteLoad(q, tun)
+  if (batch.txCount > 1 && (tun.capabilities & (LINK_USO | LINK_FRAMES)) === LINK_USO) updateLoad(q, tun)
 }
 
 const isUnderLoad = (q: Queue<Tun>, { load }: Tun): boolean => q.stream.runtime.recent[0]! < load.until
 
 /** The kernel's captures and filters see joined datagrams as one packet, so a link must ask, and be under load. */
-function noteLoad(q: Queue<Tun>, { batch, load, options }: Tun): void {
+function updateLoad(q: Queue<Tun>, { batch, load, options }: Tun): void {
   const now = q.stream.runtime.recent[0]!
   load.packets += batch.txCount
   if (load.packets >= LOAD_PACKETS) {
@@ -464,9 +464,9 @@ function noteLoad(q: Queue<Tun>, { batch, load, options }: Tun): void {
 }
 
 /** Whether a packet can be sent without a virtio header. */
-const plain = (mp: Mblk): boolean => (mp.offload & ~OFFLOAD_CSUM_VALID) === 0
+const needsNoVirtioHeader = (mp: Mblk): boolean => (mp.offload & ~OFFLOAD_CSUM_VALID) === 0
 
-function settleWrites(q: Queue<Tun>, tun: Tun): number {
+function completeWrites(q: Queue<Tun>, tun: Tun): number {
   const { batch, counters } = tun
   const { written: done, packetsWritten, txBytes } = batch
   const copies = q.stream.runtime.arena.copies.kernel
@@ -524,7 +524,7 @@ function deliver(q: Queue<Tun>, tun: Tun, got: number): void {
     copies.calls++
     const mp = batch.take(i, size)
     if (mp.cont !== null) counters['rx-super']++
-    const drop = faultOf(tun, mp, size)
+    const drop = pullHeader(tun, mp, size)
     if (drop === null) receive(q.other, tun, mp, batch.tagOf(i))
     else {
       counters[drop]++
@@ -534,8 +534,8 @@ function deliver(q: Queue<Tun>, tun: Tun, got: number): void {
 }
 
 /** Takes off the virtio header. @returns the reason to drop the packet, if there is one */
-function faultOf({ batch, linkBytes }: Tun, mp: Mblk, size: number): keyof TunCounters | null {
-  if (batch.noteIfCut(size)) return 'rx-cut'
+function pullHeader({ batch, linkBytes }: Tun, mp: Mblk, size: number): keyof TunCounters | null {
+  if (batch.detectTruncation(size)) return 'rx-cut'
   return batch.vnet ? readVirtioHeader(mp, size, linkBytes) : size === 0 ? 'rx-empty' : null
 }
 
@@ -544,7 +544,7 @@ function receive(up: Queue<Tun>, tun: Tun, mp: Mblk, tag: number): void {
   const { counters, linkBytes } = tun
   const packet = tag === 0 ? mp : restoreTag(mp, tag)
   if (packet === null) counters['rx-no-buffers']++
-  else if (!hasNestedOffload(packet, linkBytes) || isForOthers(tun, packet)) offer(up, packet)
+  else if (!hasNestedOffload(packet, linkBytes) || isOtherHost(tun, packet)) deliverOrDefer(up, packet)
   else {
     counters['rx-finished-here']++
     const drop = tun.nested.finish(packet, linkBytes)
@@ -556,7 +556,7 @@ function receive(up: Queue<Tun>, tun: Tun, mp: Mblk, tag: number): void {
  * Whether a frame is for another MAC address, such as kernel tunnel traffic on a shared interface. "ether" drops these,
  * so skip their offload work.
  */
-function isForOthers({ mac }: Tun, { bytes, rptr }: Mblk): boolean {
+function isOtherHost({ mac }: Tun, { bytes, rptr }: Mblk): boolean {
   if (mac === null) return false
   const high = (bytes[rptr]! << 8) | bytes[rptr + 1]!
   const low = (bytes[rptr + 2]! << 24) | (bytes[rptr + 3]! << 16) | (bytes[rptr + 4]! << 8) | bytes[rptr + 5]!
@@ -564,7 +564,7 @@ function isForOthers({ mac }: Tun, { bytes, rptr }: Mblk): boolean {
 }
 
 /** Passes a packet up, or makes it wait if this run has reached its bound. */
-function offer(up: Queue<Tun>, mp: Mblk): void {
+function deliverOrDefer(up: Queue<Tun>, mp: Mblk): void {
   const tun = up.state
   const cost = mp.gsoSize === 0 && mp.cont === null ? 1 : readCost(mp, tun.linkBytes !== 0)
   tun.passed += cost
@@ -578,7 +578,7 @@ function offer(up: Queue<Tun>, mp: Mblk): void {
 }
 
 /** Takes the place of a read while packets of an earlier one wait. */
-function passWaiting(up: Queue<Tun>, tun: Tun): void {
+function deliverQueued(up: Queue<Tun>, tun: Tun): void {
   while (up.first !== null) {
     const cost = readCost(up.first, tun.linkBytes !== 0)
     tun.passed += cost
@@ -600,7 +600,7 @@ function readFailed(q: Queue<Tun>, tun: Tun, errno: number): void {
   // These errors are transient: the interface is down (EIO) or memory is short. Any other (EBADFD) is fatal.
   const passes = errno === EIO || errno === ENOBUFS || errno === ENOMEM
   // A packet socket reports ENETDOWN instead of EIO.
-  if (passes || (tun.kind === 'ethernet' && errno === ENETDOWN)) tun.rest(q)
+  if (passes || (tun.kind === 'ethernet' && errno === ENETDOWN)) tun.backOff(q)
   else if (tun.kind === 'ethernet' && errno === EINVAL) skipUndescribed(q, tun)
   else tun.fail(q, errno)
 }

@@ -5,7 +5,7 @@
  */
 
 import { putU16, viewOf } from '../base/bytes.ts'
-import { allAs, limit } from '../base/counter-classes.ts'
+import { classifyAll, limit } from '../base/counter-classes.ts'
 import {
   IPPROTO_TCP,
   IPPROTO_UDP,
@@ -175,7 +175,7 @@ export function writeVirtioHeader(to: Uint8Array, at: number, mp: Mblk): void {
 }
 
 /** The kernel's own stack would have taken these packets. */
-export const VIRTIO_COUNTERS = allAs(
+export const VIRTIO_COUNTERS = classifyAll(
   VIRTIO_DROPS,
   limit(
     'skipped',

@@ -4,7 +4,7 @@
  * control spans the wire: a full far end stops the writer, and enables the writer again after draining.
  */
 
-import { ASKED, declareCounters, PROTOCOL, plainCounters, SPLIT, TALLY } from '../base/counter-classes.ts'
+import { declareCounters, PROTOCOL, plainCounters, REQUESTED, SPLIT, TALLY } from '../base/counter-classes.ts'
 import type { Counters } from '../base/counters.ts'
 import { StackError } from '../base/errors.ts'
 import { ETHERNET_HEADER_SIZE, MTU_MAX, MTU_MIN, UDP_CSUM_OFFSET } from '../base/wire.ts'
@@ -26,7 +26,7 @@ import type { Arena } from '../streams/mblk/arena.ts'
 import { freeTagBytes } from '../streams/mblk/datagrams.ts'
 import type { Mblk } from '../streams/mblk/mblk.ts'
 import { messageBytes } from '../streams/mblk/message.ts'
-import { turnUp } from '../streams/mblk/only-sent.ts'
+import { clearSendOnly } from '../streams/mblk/only-sent.ts'
 import { copymsg } from '../streams/mblk/pullup.ts'
 import { isHighPriority, M_DATA, M_FLUSH, M_PCPROTO, M_PROTO } from '../streams/mblk/types.ts'
 import type { AnyDriver, AnyQueue, DriverInfo } from '../streams/module.ts'
@@ -77,7 +77,7 @@ export interface WireOptions {
 
 const COUNTERS = declareCounters({
   'messages-out': TALLY,
-  'dropped-no-peer': ASKED,
+  'dropped-no-peer': REQUESTED,
   'dropped-too-long': PROTOCOL,
   'dropped-overrun': SPLIT,
   'dropped-no-buffers': SPLIT,
@@ -157,29 +157,30 @@ const linkInfo = (end: WireEnd): LinkInfo => ({
 })
 
 function openEnd(end: WireEnd, q: Queue<WireEnd>): WireEnd {
-  const far = end.peer!.q
+  const peerQueue = end.peer!.q
   if (end.q !== null)
     throw new StackError('ERR_BUSY', 'this end of the wire is open already: a wire has two ends')
   if (end.peer!.hungUp)
     throw new StackError('ERR_BUSY', 'the other end of the wire has hung up: close it, then open both')
   const { arena } = q.stream.runtime
-  const farArena = far?.stream.runtime.arena ?? arena
-  end.copiesTo = farArena === arena ? null : farArena
-  end.peer!.copiesTo = farArena === arena ? null : arena
+  const peerArena = peerQueue?.stream.runtime.arena ?? arena
+  end.copiesTo = peerArena === arena ? null : peerArena
+  end.peer!.copiesTo = peerArena === arena ? null : arena
   end.q = q
   end.hungUp = end.peer!.isPeerHeld = end.peer!.isPeerPaused = false
-  if (far !== null && !end.alwaysUp) sendUp(far, makeLinkInfo(far.stream.runtime.arena, linkInfo(end.peer!)))
+  if (peerQueue !== null && !end.alwaysUp)
+    sendUp(peerQueue, makeLinkInfo(peerQueue.stream.runtime.arena, linkInfo(end.peer!)))
   return end
 }
 
 function closeEnd(end: WireEnd): void {
-  const far = end.peer!.q
+  const peerQueue = end.peer!.q
   end.q = null
   end.hungUp = false
-  if (far === null) return
+  if (peerQueue === null) return
   if (!end.alwaysUp) {
     end.peer!.hungUp = true
-    sendUp(far, makeHangup(far.stream.runtime.arena))
+    sendUp(peerQueue, makeHangup(peerQueue.stream.runtime.arena))
   }
   enableWriter(end.peer!)
 }
@@ -191,8 +192,8 @@ export function holdWireEnd({ bottom }: AnyQueue['stream']): void {
 }
 
 /** Queues a message on an end's read queue. That end's run queue passes the message up later. */
-function sendUp(far: Queue<WireEnd>, mp: Mblk | null): void {
-  if (mp !== null) putq(far, mp)
+function sendUp(peerQueue: Queue<WireEnd>, mp: Mblk | null): void {
+  if (mp !== null) putq(peerQueue, mp)
 }
 
 function writePut(q: Queue<WireEnd>, mp: Mblk): void {
@@ -210,43 +211,44 @@ function writePut(q: Queue<WireEnd>, mp: Mblk): void {
     default:
       return driverControl(q, mp, linkInfo(end))
   }
-  const far = end.peer!.q
-  if (far === null) return drop(end, mp, 'dropped-no-peer')
+  const peerQueue = end.peer!.q
+  if (peerQueue === null) return drop(end, mp, 'dropped-no-peer')
   if (isHighPriority(mp)) {
-    if (far.zero.messages >= QUEUE_MESSAGES_MAX) {
+    if (peerQueue.zero.messages >= QUEUE_MESSAGES_MAX) {
       if (!end.isPeerHeld) q.stream.runtime.drops.at(SHORTAGES, q.stream.name).overrun++
       return drop(end, mp, 'dropped-overrun')
     }
-  } else if (q.first !== null || !bcanput(far, mp.band)) return putq(q, mp)
-  send(end, far, mp)
+  } else if (q.first !== null || !bcanput(peerQueue, mp.band)) return putq(q, mp)
+  send(end, peerQueue, mp)
 }
 
 function writeService(q: Queue<WireEnd>): void {
   const end = q.state
   for (let mp = getq(q); mp !== null; mp = getq(q)) {
-    const far = end.peer!.q
-    if (far === null) drop(end, mp, 'dropped-no-peer')
-    else if (bcanput(far, mp.band)) send(end, far, mp)
+    const peerQueue = end.peer!.q
+    if (peerQueue === null) drop(end, mp, 'dropped-no-peer')
+    else if (bcanput(peerQueue, mp.band)) send(end, peerQueue, mp)
     else return putbq(q, mp)
   }
 }
 
-function send(end: WireEnd, far: Queue<WireEnd>, mp: Mblk): void {
+function send(end: WireEnd, peerQueue: Queue<WireEnd>, mp: Mblk): void {
   const { copiesTo } = end
   if (copiesTo !== null) {
     const copy = copymsg(mp, 'stack', copiesTo)
     if (copy === null) {
       // The memory is the receiver's. A paused node frees none.
-      if (!end.isPeerPaused) far.stream.runtime.drops.at(SHORTAGES, far.stream.name)['no-buffers']++
+      if (!end.isPeerPaused)
+        peerQueue.stream.runtime.drops.at(SHORTAGES, peerQueue.stream.name)['no-buffers']++
       return drop(end, mp, 'dropped-no-buffers')
     }
     freemsg(mp)
     mp = copy
-  } else turnUp(mp)
+  } else clearSendOnly(mp)
   // A mark is no part of the packet, so no link carries it.
   for (let bp: Mblk | null = mp; bp !== null; bp = bp.cont) bp.markBits = 0
   end.counters['messages-out']++
-  putq(far, mp)
+  putq(peerQueue, mp)
 }
 
 function drop(end: WireEnd, mp: Mblk, reason: (typeof COUNTERS.names)[number]): void {
@@ -281,10 +283,10 @@ function readService(q: Queue<WireEnd>): void {
 
 /** Back-enables this end's writer if the band that it waits for has drained in the far queue. */
 function enableWriter(end: WireEnd): void {
-  const far = end.peer!.q
+  const peerQueue = end.peer!.q
   const waiting = end.q?.other.first ?? null
   if (waiting === null) return
-  if (far === null || !bandOf(far, waiting.band).wantsWriter) qenable(end.q!.other)
+  if (peerQueue === null || !bandOf(peerQueue, waiting.band).wantsWriter) qenable(end.q!.other)
 }
 
 /** VLAN tags do not count against the MTU. */

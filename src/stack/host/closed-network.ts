@@ -10,12 +10,12 @@ import { connect, createServer, type Socket } from 'node:net'
 import { tmpdir } from 'node:os'
 import { delimiter, join, resolve } from 'node:path'
 import { StackError } from '../base/errors.ts'
-import { enterWords, tryActions } from './enter.ts'
-import { type DoorAnswer, type DoorRequest, isThisHost, readLine } from './host-door.ts'
+import { enterArgv, tryActions } from './enter.ts'
+import { type HostProxyReply, type HostProxyRequest, isThisHost, readLine } from './host-proxy.ts'
 import { explainNamespaceFailure } from './namespace-failure.ts'
 import { findProgram } from './privilege.ts'
 
-const DOING = "keep the program off this machine's network"
+const PURPOSE = "keep the program off this machine's network"
 /** Longest time of a trial, in ms. */
 const TRIAL_MS = 60_000
 
@@ -23,18 +23,17 @@ const TRIAL_MS = 60_000
  * @returns the words before a command that shall run in such a network. It keeps its user and its process id.
  * @throws StackError with a hint, where namespaces are barred
  */
-export function closedNetworkWords(): string[] {
+export function closedNetworkArgv(): string[] {
   const [uid, gid] = [process.geteuid!(), process.getegid!()]
-  if (uid === 0 && tryActions(['network'], ['loopback']) === null)
-    return enterWords(['network'], ['loopback'])
+  if (uid === 0 && tryActions(['network'], ['loopback']) === null) return enterArgv(['network'], ['loopback'])
   // Only root of a user namespace can start the loopback. In a second one, the program is its own user again.
   const asUser = [findProgram(['unshare']) ?? 'unshare', `--map-user=${uid}`, `--map-group=${gid}`, '--']
-  const [helper, ...words] = [...enterWords(['user'], ['loopback']), ...(uid === 0 ? [] : asUser)]
+  const [helper, ...words] = [...enterArgv(['user'], ['loopback']), ...(uid === 0 ? [] : asUser)]
   const { status, stderr } = spawnSync(helper!, [...words, 'true'], { encoding: 'utf8', timeout: TRIAL_MS })
   if (status === 0) return [helper!, ...words]
   const failure = tryActions(['user'], ['loopback'])
-  if (failure !== null) throw explainNamespaceFailure(DOING, failure, 'exec')
-  throw new StackError('ERR_NOT_SUPPORTED', `cannot ${DOING}: ${stderr.split('\n')[0]}`, {
+  if (failure !== null) throw explainNamespaceFailure(PURPOSE, failure, 'exec')
+  throw new StackError('ERR_NOT_SUPPORTED', `cannot ${PURPOSE}: ${stderr.split('\n')[0]}`, {
     hint: 'install unshare(1) of util-linux 2.35 or later',
   })
 }
@@ -50,13 +49,13 @@ export function execErrno(program: string, searchPath = '/usr/bin:/bin', cwd = '
   return paths.some(path => existsSync(path)) ? 'EACCES' : 'ENOENT'
 }
 
-export interface Door {
+export interface HostProxy {
   readonly path: string
   close(): void
 }
 
 /** The socket is in a directory that only this user can enter. */
-export async function serveDoor(): Promise<Door> {
+export async function serveHostProxy(): Promise<HostProxy> {
   const directory = mkdtempSync(join(tmpdir(), 'putnext-'))
   const path = join(directory, 'door')
   const server = createServer({ allowHalfOpen: true }, near => void serve(near).catch(() => near.destroy()))
@@ -71,25 +70,25 @@ export async function serveDoor(): Promise<Door> {
   return { path, close }
 }
 
-async function serve(near: Socket): Promise<void> {
+async function serve(client: Socket): Promise<void> {
   // A program's descendants may outlive it, and must not hold the command up.
-  const request = await readLine<DoorRequest>(near.unref())
-  const line = (answer: DoorAnswer): string => `${JSON.stringify(answer)}\n`
+  const request = await readLine<HostProxyRequest>(client.unref())
+  const line = (reply: HostProxyReply): string => `${JSON.stringify(reply)}\n`
   try {
     if (request.kind === 'lookup') {
       const { name, family, hints } = request
       const found = await lookup(name, { family, hints, all: true, order: 'verbatim' })
-      return void near.end(line({ addresses: found.map(({ address }) => address) }))
+      return void client.end(line({ addresses: found.map(({ address }) => address) }))
     }
     const { address, port } = request.to
-    if (!isThisHost(address)) return void near.destroy()
-    const far = connect({ host: address, port, allowHalfOpen: true, noDelay: true }).unref()
-    near.on('error', () => far.destroy())
-    await once(far, 'connect')
-    near.write(line({ local: { address: far.localAddress!, port: far.localPort! } }))
-    far.on('error', () => near.destroy())
-    near.pipe(far).pipe(near)
+    if (!isThisHost(address)) return void client.destroy()
+    const upstream = connect({ host: address, port, allowHalfOpen: true, noDelay: true }).unref()
+    client.on('error', () => upstream.destroy())
+    await once(upstream, 'connect')
+    client.write(line({ local: { address: upstream.localAddress!, port: upstream.localPort! } }))
+    upstream.on('error', () => client.destroy())
+    client.pipe(upstream).pipe(client)
   } catch (error) {
-    near.end(line({ errno: (error as NodeJS.ErrnoException).errno ?? -1 }))
+    client.end(line({ errno: (error as NodeJS.ErrnoException).errno ?? -1 }))
   }
 }

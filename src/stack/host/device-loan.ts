@@ -62,7 +62,7 @@ export function inheritLoan(loan: DeviceLoan, namespace: string): DeviceLoan {
 /** The guard has another working directory. */
 const absolute = (namespace: string): string => namespace && resolve(namespace)
 
-function entriesOf(control: LinkControl, name: string): DeviceEntries {
+function readDeviceEntries(control: LinkControl, name: string): DeviceEntries {
   const routes = control.routes().filter(({ device, origin }) => device === name && origin !== 'connected')
   return { addresses: control.addresses(name), routes: routes.map(({ message }) => message) }
 }
@@ -84,7 +84,7 @@ export function borrowDevice(shim: Shim, control: LinkControl, link: KernelLink)
     flags,
     offloads: features.reduce((bits, feature) => bits | OFFLOADS[feature]!, 0),
     headerBytes,
-    found: { master, up, mtu, transmitQueueLength, ...entriesOf(control, name) },
+    found: { master, up, mtu, transmitQueueLength, ...readDeviceEntries(control, name) },
     changed: {},
     addedAddresses: [],
     addedRoutes: [],
@@ -136,7 +136,7 @@ function resetKernelSide(control: LinkControl, loan: DeviceLoan, link: KernelLin
   if (Object.keys(changed).length + addedAddresses.length + addedRoutes.length === 0) return
   for (const { to, gateway } of addedRoutes.toReversed())
     attempt(() => control.removeRoute({ to, device: name, ...(gateway && { via: gateway }) }))
-  const before = entriesOf(control, name)
+  const before = readDeviceEntries(control, name)
   // Removing a subnet's first address removes the later ones too.
   for (const address of addedAddresses.toReversed().filter(one => before.addresses.includes(one)))
     attempt(() =>
@@ -153,11 +153,11 @@ function resetKernelSide(control: LinkControl, loan: DeviceLoan, link: KernelLin
   // Linux drops the user's own entries as a side effect: IPv6 addresses when the device goes down or its MTU is too
   // small for IPv6, and IPv4 routes with the last address.
   const early = changed.mtu !== undefined && changed.mtu < 1_280 ? found : { addresses: [], routes: [] }
-  const isUsers = (address: string): boolean =>
+  const isUserAddress = (address: string): boolean =>
     !addedAddresses.includes(address) && (!address.startsWith('fe80:') || found.addresses.includes(address))
-  const left = entriesOf(control, name)
+  const left = readDeviceEntries(control, name)
   for (const address of new Set([...before.addresses, ...early.addresses]))
-    if (isUsers(address) && !left.addresses.includes(address))
+    if (isUserAddress(address) && !left.addresses.includes(address))
       attempt(() => control.addAddress(name, address))
   for (const route of new Set([...before.routes, ...early.routes]))
     try {

@@ -71,7 +71,7 @@ function helperPath(): string {
  * privilege or else with 126.
  * @returns the words before a command that shall run after these actions
  */
-export function enterWords(...actions: readonly EnterAction[]): [string, ...string[]] {
+export function enterArgv(...actions: readonly EnterAction[]): [string, ...string[]] {
   return [helperPath(), ...actions.flat(), '--']
 }
 
@@ -81,7 +81,7 @@ export function tryActions(...actions: readonly EnterAction[]): NamespaceFailure
     throw new StackError('ERR_PERMISSION', 'this Node may not start processes', {
       hint: 'add --allow-child-process',
     })
-  const [helper, ...words] = enterWords(...actions)
+  const [helper, ...words] = enterArgv(...actions)
   const { status, signal, stdout, error } = spawnSync(helper, words, { encoding: 'utf8', timeout: TRIAL_MS })
   if (status === 0) return null
   // A seccomp filter may kill the caller instead of refusing the call, as systemd's does by default.

@@ -40,24 +40,24 @@ const request = (family: number, command: number, flags: number): NetlinkWriter 
   })
 
 /** Sends one request to the family "ethtool". @returns undefined if the kernel lacks it, as those before 5.6 do */
-function ask(
+function queryEthtool(
   shim: ShimNamespaces & ShimPorts,
   namespace: string,
   encode: (family: number) => NetlinkWriter,
 ): NetlinkMessage | undefined {
   const fd = shim.netlinkOpen(namespace, NETLINK_GENERIC)
   if (fd < 0) return undefined
-  const talk = (writer: NetlinkWriter): NetlinkMessage | undefined => {
+  const transact = (writer: NetlinkWriter): NetlinkMessage | undefined => {
     const reply = new Uint8Array(REPLY_BYTES)
     return parseMessages(reply.subarray(0, Math.max(0, shim.netlinkTalk(fd, writer.finish(), reply))))[0]
   }
   try {
-    const found = talk(request(CONTROLLER, GET_FAMILY, 0).string(FAMILY_NAME, 'ethtool'))
+    const found = transact(request(CONTROLLER, GET_FAMILY, 0).string(FAMILY_NAME, 'ethtool'))
     const id =
       found?.type === CONTROLLER
         ? parseAttributes(found.body, GENERIC_HEADER_BYTES).get(FAMILY_ID)
         : undefined
-    return id && talk(encode(id.getUint16(0, LITTLE_ENDIAN)))
+    return id && transact(encode(id.getUint16(0, LITTLE_ENDIAN)))
   } finally {
     shim.fdClose(fd)
   }
@@ -74,7 +74,7 @@ export function turnOffFeature(
   device: string,
   feature: string,
 ): boolean {
-  const answer = ask(shim, namespace, family =>
+  const reply = queryEthtool(shim, namespace, family =>
     request(family, SET_FEATURES, NLM_F_ACK)
       .nested(HEADER, header => header.string(HEADER_DEVICE, device).u32(HEADER_FLAGS, OMIT_REPLY))
       // A bit that is named without a value is cleared.
@@ -82,7 +82,7 @@ export function turnOffFeature(
         set.nested(BITS, bits => bits.nested(BIT, bit => bit.string(BIT_NAME, feature))),
       ),
   )
-  return answer?.type === NLMSG_ERROR && parseAcknowledgement(answer).errno === 0
+  return reply?.type === NLMSG_ERROR && parseAcknowledgement(reply).errno === 0
 }
 
 /** Needs no privilege. @returns those of `features` that are on; none if the kernel does not say */
@@ -92,12 +92,12 @@ export function activeFeatures(
   device: string,
   features: readonly string[],
 ): string[] {
-  const answer = ask(shim, namespace, family =>
+  const reply = queryEthtool(shim, namespace, family =>
     request(family, GET_FEATURES, 0).nested(HEADER, header => header.string(HEADER_DEVICE, device)),
   )
-  if (answer === undefined || answer.type === NLMSG_ERROR) return []
+  if (reply === undefined || reply.type === NLMSG_ERROR) return []
   // This attribute names only the features that are on, each with a closing zero byte.
-  const active = parseAttributes(answer.body, GENERIC_HEADER_BYTES).get(ACTIVE)
+  const active = parseAttributes(reply.body, GENERIC_HEADER_BYTES).get(ACTIVE)
   const names = Buffer.from(active === undefined ? [] : attributeBytes(active))
   return features.filter(feature => names.includes(`${feature}\0`))
 }

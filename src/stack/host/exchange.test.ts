@@ -26,7 +26,7 @@ import {
   type Shim,
 } from './shim.ts'
 import { setSysctl } from './sysctl.ts'
-import { shim as loaded, missing, titled } from './testing/requirements.ts'
+import { shim as loaded, missing, titleWithSkipReason } from './testing/requirements.ts'
 import { OFFLOAD_USO4, openTun, probeOffload, VNET_HEADER_SIZE } from './tun.ts'
 
 const EBADF = 9
@@ -166,224 +166,226 @@ function superSegmentHeaders(bytes: number): Uint8Array {
   return frame
 }
 
-describe.skipIf(reason !== '')(titled('host/shim exchange over two TUNs of one namespace', reason), () => {
-  const shim = loaded as Shim
-  const name = `pnx-exchange-${process.pid}`
-  let namespace = ''
-  let a: End
-  let b: End
+describe.skipIf(reason !== '')(
+  titleWithSkipReason('host/shim exchange over two TUNs of one namespace', reason),
+  () => {
+    const shim = loaded as Shim
+    const name = `pnx-exchange-${process.pid}`
+    let namespace = ''
+    let a: End
+    let b: End
 
-  beforeEach(() => {
-    namespace = createNamespace(shim, name)
-    setSysctl(shim, namespace, 'net.ipv6.conf.default.disable_ipv6', 1)
-    setSysctl(shim, namespace, 'net.ipv4.ip_forward', 1)
-    a = new End(namespace, 'a0')
-    b = new End(namespace, 'b0')
-    const links = new LinkControl(shim, namespace)
-    links.addAddress('a0', '10.81.1.1/24')
-    links.addAddress('b0', '10.81.2.1/24')
-    links.setUp('a0')
-    links.setUp('b0')
-    links.close()
-  })
-  afterEach(() => {
-    a.close()
-    b.close()
-    deleteNamespace(shim, name)
-  })
+    beforeEach(() => {
+      namespace = createNamespace(shim, name)
+      setSysctl(shim, namespace, 'net.ipv6.conf.default.disable_ipv6', 1)
+      setSysctl(shim, namespace, 'net.ipv4.ip_forward', 1)
+      a = new End(namespace, 'a0')
+      b = new End(namespace, 'b0')
+      const links = new LinkControl(shim, namespace)
+      links.addAddress('a0', '10.81.1.1/24')
+      links.addAddress('b0', '10.81.2.1/24')
+      links.setUp('a0')
+      links.setUp('b0')
+      links.close()
+    })
+    afterEach(() => {
+      a.close()
+      b.close()
+      deleteNamespace(shim, name)
+    })
 
-  it('moves a batch and keeps its order and bytes', () => {
-    const texts = ['one', 'two', 'three']
-    expect(a.send(texts.map(datagram))).toBe(0)
-    expect(a.desc[DESC_TX_DONE]).toBe(3)
-    expect(a.desc[DESC_TX_ERRNO]).toBe(0)
-    expect(a.desc[DESC_TX_BYTES]).toBe(3 * (VNET_HEADER_SIZE + 28) + 11)
-    expect(b.receive(8, 1, 500_000)).toBe(3)
-    const got = texts.map((_, i) => new TextDecoder().decode(b.head(i).slice(VNET_HEADER_SIZE + 28)))
-    expect(got).toEqual(texts)
-    expect(b.head(0)[VNET_HEADER_SIZE + 8]).toBe(63) // the kernel forwarded it: TTL 64 - 1
-    expect(b.desc[DESC_RX_ERRNO]).toBe(EAGAIN)
-    expect(b.desc[DESC_SPILL_USED]).toBe(0)
-    expect(b.desc[DESC_RX_BYTES]).toBe(a.desc[DESC_TX_BYTES])
-  })
+    it('moves a batch and keeps its order and bytes', () => {
+      const texts = ['one', 'two', 'three']
+      expect(a.send(texts.map(datagram))).toBe(0)
+      expect(a.desc[DESC_TX_DONE]).toBe(3)
+      expect(a.desc[DESC_TX_ERRNO]).toBe(0)
+      expect(a.desc[DESC_TX_BYTES]).toBe(3 * (VNET_HEADER_SIZE + 28) + 11)
+      expect(b.receive(8, 1, 500_000)).toBe(3)
+      const got = texts.map((_, i) => new TextDecoder().decode(b.head(i).slice(VNET_HEADER_SIZE + 28)))
+      expect(got).toEqual(texts)
+      expect(b.head(0)[VNET_HEADER_SIZE + 8]).toBe(63) // the kernel forwarded it: TTL 64 - 1
+      expect(b.desc[DESC_RX_ERRNO]).toBe(EAGAIN)
+      expect(b.desc[DESC_SPILL_USED]).toBe(0)
+      expect(b.desc[DESC_RX_BYTES]).toBe(a.desc[DESC_TX_BYTES])
+    })
 
-  it.for([4, 6])('joined datagrams of IPv%i leave the kernel as single ones do', (family, { skip }) => {
-    if ((probeOffload(shim, b.fd) & OFFLOAD_USO4) === 0) skip('the kernel has no USO')
-    if (family === 6) {
-      using links = new LinkControl(shim, namespace)
-      setSysctl(shim, namespace, 'net.ipv6.conf.all.forwarding', 1)
-      setSysctl(shim, namespace, 'net.ipv6.conf.all.disable_ipv6', 0)
-      links.addAddress('b0', 'fd81:2::1/64')
-    }
-    const forward = (packets: Uint8Array[], mode: number) => {
-      a.desc[DESC_SPLIT] = mode
-      a.send(packets)
-      const all = Array.from({ length: b.receive(64, 4) }, (_, i) => Buffer.from(b.head(i)))
-      const udp = all.filter(packet => packet[VNET_HEADER_SIZE + (family === 4 ? 9 : 6)] === 17)
-      const counts = [DESC_TX_DONE, DESC_TX_PACKETS, DESC_TX_BYTES, DESC_TX_ERRNO].map(word => a.desc[word])
-      return { counts, got: udp.map(packet => packet.toString('hex', VNET_HEADER_SIZE)) }
-    }
-    const flow = (sizes: number[]): Uint8Array[] => sizes.map((bytes, n) => ofFlow(family, n, bytes))
-    const [mixed, long] = [flow([5, 5, 5, 6, 6, 5, 0, 0]), flow(Array(50).fill(1_400))]
-    expect(forward(mixed, JOIN_DATAGRAMS).got).toHaveLength(5)
-    expect(forward(long, JOIN_DATAGRAMS).got).toHaveLength(2)
-    if (family === 4) {
-      const withoutDf = [0, 1, 2].map(n => ofFlow(4, n, 5, 6, 0x40))
-      expect(forward(withoutDf, JOIN_DATAGRAMS).got).toHaveLength(3)
-    }
-    shim.tunOffload(b.fd, 0)
-    const withOddOne = Array.from({ length: family === 4 ? 28 : 48 }, (_, changed) =>
-      [0, 1, 2, 3, 4].map(n => ofFlow(family, n, 5, n === 2 ? changed : -1)),
-    )
-    for (const packets of [mixed, long, ...withOddOne])
-      expect(forward(packets, JOIN_DATAGRAMS)).toEqual(forward(packets, 0))
-  })
-
-  it('without spill blocks, a packet that was cut ends the batch, so the next arrives whole', () => {
-    const long = 'x'.repeat(HEAD)
-    const links = new LinkControl(shim, namespace)
-    links.setMtu('b0', 9_000)
-    links.close()
-    expect(a.send(['short', long, long].map(datagram))).toBe(0)
-    expect([b.receive(8, 0, 500_000), b.desc[RX + 1]]).toEqual([2, HEAD])
-    expect([b.receive(8, 1, 500_000), b.desc[RX]]).toEqual([1, VNET_HEADER_SIZE + 28 + HEAD])
-  })
-
-  it('gathers a super-segment from arena and pinned memory and reads it into head and spill', () => {
-    const payload = new Uint8Array(1460 * 44).map((_, i) => (i * 7) & 0xff)
-    const headers = superSegmentHeaders(payload.length)
-    a.memory.set(headers, TX_BYTES)
-    a.desc.set([3, 0, TX_BYTES, headers.length, 9, 0, 1460, 9, 1460, payload.length - 1460], TX)
-    expect(shim.pin(a.port, 9, payload)).toBe(0)
-    expect(shim.exchange(a.port, 1, 0, 0)).toBe(0)
-    expect([a.desc[DESC_TX_DONE], a.desc[DESC_TX_ERRNO]]).toEqual([1, 0])
-
-    expect(b.receive(8, 2, 500_000)).toBe(1)
-    const length = b.desc[RX]!
-    expect(length).toBe(headers.length + payload.length)
-    expect(b.desc[DESC_SPILL_USED]).toBe(1)
-    const whole = Buffer.concat([b.head(0), b.memory.slice(SPILL_BLOCKS, SPILL_BLOCKS + length - HEAD)])
-    expect(whole.subarray(headers.length).equals(payload)).toBe(true)
-    expect(whole[1]).toBe(1) // still one GSO frame
-  })
-
-  it('a pin is good for one exchange', () => {
-    a.desc.set([1, 9, 0, 4], TX)
-    expect(shim.pin(a.port, 9, new Uint8Array(4))).toBe(0)
-    shim.exchange(a.port, 1, 0, 0)
-    expect(shim.exchange(a.port, 1, 0, 0)).toBe(-EINVAL)
-    expect(shim.pin(a.port, 0, new Uint8Array(4))).toBe(-EINVAL)
-    expect(shim.pin(a.port, 64, new Uint8Array(4))).toBe(-EINVAL)
-  })
-
-  it('a packet that the device refuses stops the batch at its index, and the rest can follow', () => {
-    const packets = [datagram('good'), new Uint8Array(30), datagram('later')]
-    a.send(packets)
-    expect([a.desc[DESC_TX_DONE], a.desc[DESC_TX_ERRNO]]).toEqual([1, EINVAL])
-    a.desc[DESC_TX_BASE] = TX + 8
-    expect(shim.exchange(a.port, 1, 0, 0)).toBe(0)
-    expect([a.desc[DESC_TX_DONE], a.desc[DESC_TX_ERRNO]]).toEqual([1, 0])
-    expect(b.receive(8, 0, 500_000)).toBe(2)
-  })
-
-  it('reading a dry device says EAGAIN, and waits no longer than asked', () => {
-    expect(b.receive(4)).toBe(0)
-    expect(b.desc[DESC_RX_ERRNO]).toBe(EAGAIN)
-    const start = shim.now()
-    expect(b.receive(4, 0, 20_000)).toBe(0)
-    expect(shim.now() - start).toBeGreaterThanOrEqual(20_000)
-    expect(b.clock[0]).toBeGreaterThanOrEqual(start + 20_000)
-    expect(b.clock[0]).toBeLessThanOrEqual(shim.now())
-  })
-
-  it('bad descriptors give EINVAL', () => {
-    b.desc[DESC_RX_BASE] = 3
-    expect(b.receive(1)).toBe(-EINVAL)
-    b.desc[DESC_RX_BASE] = RX
-    b.desc[RX] = b.memory.length - HEAD + 1
-    expect(shim.exchange(b.port, 0, 1, 0)).toBe(-EINVAL)
-    b.desc.set([1, 0, b.memory.length, 1], TX)
-    expect(shim.exchange(b.port, 1, 0, 0)).toBe(-EINVAL)
-    expect(shim.exchange(b.port, -1, 0, 0)).toBe(-EINVAL)
-    expect(shim.exchange(b.port, 0, 2_000_000_000, 0)).toBe(-EINVAL)
-  })
-
-  it('enters JavaScript once per readiness, however many packets wait', async () => {
-    expect(shim.pollStart(b.port, POLL_READABLE)).toBe(0)
-    const counts: number[] = []
-    const done = new Promise<void>(resolve => {
-      b.ready = () => {
-        counts.push(b.receive(16))
-        resolve()
+    it.for([4, 6])('joined datagrams of IPv%i leave the kernel as single ones do', (family, { skip }) => {
+      if ((probeOffload(shim, b.fd) & OFFLOAD_USO4) === 0) skip('the kernel has no USO')
+      if (family === 6) {
+        using links = new LinkControl(shim, namespace)
+        setSysctl(shim, namespace, 'net.ipv6.conf.all.forwarding', 1)
+        setSysctl(shim, namespace, 'net.ipv6.conf.all.disable_ipv6', 0)
+        links.addAddress('b0', 'fd81:2::1/64')
       }
+      const forward = (packets: Uint8Array[], mode: number) => {
+        a.desc[DESC_SPLIT] = mode
+        a.send(packets)
+        const all = Array.from({ length: b.receive(64, 4) }, (_, i) => Buffer.from(b.head(i)))
+        const udp = all.filter(packet => packet[VNET_HEADER_SIZE + (family === 4 ? 9 : 6)] === 17)
+        const counts = [DESC_TX_DONE, DESC_TX_PACKETS, DESC_TX_BYTES, DESC_TX_ERRNO].map(word => a.desc[word])
+        return { counts, got: udp.map(packet => packet.toString('hex', VNET_HEADER_SIZE)) }
+      }
+      const flow = (sizes: number[]): Uint8Array[] => sizes.map((bytes, n) => ofFlow(family, n, bytes))
+      const [mixed, long] = [flow([5, 5, 5, 6, 6, 5, 0, 0]), flow(Array(50).fill(1_400))]
+      expect(forward(mixed, JOIN_DATAGRAMS).got).toHaveLength(5)
+      expect(forward(long, JOIN_DATAGRAMS).got).toHaveLength(2)
+      if (family === 4) {
+        const withoutDf = [0, 1, 2].map(n => ofFlow(4, n, 5, 6, 0x40))
+        expect(forward(withoutDf, JOIN_DATAGRAMS).got).toHaveLength(3)
+      }
+      shim.tunOffload(b.fd, 0)
+      const withOddOne = Array.from({ length: family === 4 ? 28 : 48 }, (_, changed) =>
+        [0, 1, 2, 3, 4].map(n => ofFlow(family, n, 5, n === 2 ? changed : -1)),
+      )
+      for (const packets of [mixed, long, ...withOddOne])
+        expect(forward(packets, JOIN_DATAGRAMS)).toEqual(forward(packets, 0))
     })
-    a.send(['1', '2', '3', '4', '5'].map(datagram))
-    await done
-    await new Promise(resolve => setTimeout(resolve, 20))
-    expect(counts).toEqual([5])
-    expect(b.events).toEqual([[0, POLL_READABLE]])
-    expect(shim.pollStop(b.port)).toBe(0)
-    a.send([datagram('unheard')])
-    await new Promise(resolve => setTimeout(resolve, 20))
-    expect(b.events.length).toBe(1)
-  })
 
-  it('a device deleted while open ends polling with an error, and nothing crashes', async () => {
-    const ended = new Promise<number>(resolve => {
-      b.ready = status => resolve(status)
+    it('without spill blocks, a packet that was cut ends the batch, so the next arrives whole', () => {
+      const long = 'x'.repeat(HEAD)
+      const links = new LinkControl(shim, namespace)
+      links.setMtu('b0', 9_000)
+      links.close()
+      expect(a.send(['short', long, long].map(datagram))).toBe(0)
+      expect([b.receive(8, 0, 500_000), b.desc[RX + 1]]).toEqual([2, HEAD])
+      expect([b.receive(8, 1, 500_000), b.desc[RX]]).toEqual([1, VNET_HEADER_SIZE + 28 + HEAD])
     })
-    expect(shim.pollStart(b.port, POLL_READABLE)).toBe(0)
-    const links = new LinkControl(shim, namespace)
-    links.remove('b0')
-    links.close()
-    expect(await ended).toBe(-EBADF)
-    expect(b.receive(4, 0, 1000)).toBe(0)
-    expect([0, EAGAIN]).not.toContain(b.desc[DESC_RX_ERRNO])
-    b.send([datagram('gone')])
-    expect(b.desc[DESC_TX_DONE]).toBe(0)
-    expect([0, EAGAIN]).not.toContain(b.desc[DESC_TX_ERRNO])
-  })
 
-  it('a port owns its descriptor; after detach the number is dead and the device gone', () => {
-    expect(shim.fdClose(b.fd)).toBe(-EBUSY)
-    expect(shim.releaseArena(b.arena)).toBe(-EBUSY)
-    expect(shim.attach(b.fd, b.arena, b.desc, b.clock, () => {})).toBe(-17)
-    expect(shim.detach(b.port)).toBe(0)
-    const calls = [
-      shim.detach(b.port),
-      shim.exchange(b.port, 0, 0, 0),
-      shim.pollStart(b.port, POLL_READABLE),
-      shim.pollStop(b.port),
-      shim.portRef(b.port, 1),
-      shim.stayAwake(b.port, 1),
-      shim.pin(b.port, 1, b.memory),
-    ]
-    expect(calls).toEqual(calls.map(() => -EBADF))
-    const links = new LinkControl(shim, namespace)
-    expect(links.find('b0')).toBeNull()
-    links.close()
-  })
+    it('gathers a super-segment from arena and pinned memory and reads it into head and spill', () => {
+      const payload = new Uint8Array(1460 * 44).map((_, i) => (i * 7) & 0xff)
+      const headers = superSegmentHeaders(payload.length)
+      a.memory.set(headers, TX_BYTES)
+      a.desc.set([3, 0, TX_BYTES, headers.length, 9, 0, 1460, 9, 1460, payload.length - 1460], TX)
+      expect(shim.pin(a.port, 9, payload)).toBe(0)
+      expect(shim.exchange(a.port, 1, 0, 0)).toBe(0)
+      expect([a.desc[DESC_TX_DONE], a.desc[DESC_TX_ERRNO]]).toEqual([1, 0])
 
-  it('detach inside the callback is allowed', async () => {
-    const detached = new Promise<number>(resolve => {
-      b.ready = () => resolve(shim.detach(b.port))
+      expect(b.receive(8, 2, 500_000)).toBe(1)
+      const length = b.desc[RX]!
+      expect(length).toBe(headers.length + payload.length)
+      expect(b.desc[DESC_SPILL_USED]).toBe(1)
+      const whole = Buffer.concat([b.head(0), b.memory.slice(SPILL_BLOCKS, SPILL_BLOCKS + length - HEAD)])
+      expect(whole.subarray(headers.length).equals(payload)).toBe(true)
+      expect(whole[1]).toBe(1) // still one GSO frame
     })
-    shim.pollStart(b.port, POLL_READABLE)
-    a.send([datagram('x')])
-    expect(await detached).toBe(0)
-  })
 
-  it('refuses events and descriptors that cannot be polled', () => {
-    expect(shim.pollStart(b.port, 0)).toBe(-EINVAL)
-    expect(shim.pollStart(b.port, 64)).toBe(-EINVAL)
-    expect(shim.attach(-1, b.arena, b.desc, b.clock, () => {})).toBeLessThan(0)
-    expect(shim.attach(9_999, b.arena, b.desc, b.clock, () => {})).toBeLessThan(0)
-    expect(shim.attach(b.fd, 77, b.desc, b.clock, () => {})).toBe(-EBADF)
-    expect(shim.attach(b.fd, b.arena, b.desc.subarray(0, 8), b.clock, () => {})).toBe(-EINVAL)
-  })
+    it('a pin is good for one exchange', () => {
+      a.desc.set([1, 9, 0, 4], TX)
+      expect(shim.pin(a.port, 9, new Uint8Array(4))).toBe(0)
+      shim.exchange(a.port, 1, 0, 0)
+      expect(shim.exchange(a.port, 1, 0, 0)).toBe(-EINVAL)
+      expect(shim.pin(a.port, 0, new Uint8Array(4))).toBe(-EINVAL)
+      expect(shim.pin(a.port, 64, new Uint8Array(4))).toBe(-EINVAL)
+    })
 
-  it('an error thrown in the callback is an uncaught one, and the port ends with its worker', async () => {
-    const source = `
+    it('a packet that the device refuses stops the batch at its index, and the rest can follow', () => {
+      const packets = [datagram('good'), new Uint8Array(30), datagram('later')]
+      a.send(packets)
+      expect([a.desc[DESC_TX_DONE], a.desc[DESC_TX_ERRNO]]).toEqual([1, EINVAL])
+      a.desc[DESC_TX_BASE] = TX + 8
+      expect(shim.exchange(a.port, 1, 0, 0)).toBe(0)
+      expect([a.desc[DESC_TX_DONE], a.desc[DESC_TX_ERRNO]]).toEqual([1, 0])
+      expect(b.receive(8, 0, 500_000)).toBe(2)
+    })
+
+    it('reading a dry device says EAGAIN, and waits no longer than asked', () => {
+      expect(b.receive(4)).toBe(0)
+      expect(b.desc[DESC_RX_ERRNO]).toBe(EAGAIN)
+      const start = shim.now()
+      expect(b.receive(4, 0, 20_000)).toBe(0)
+      expect(shim.now() - start).toBeGreaterThanOrEqual(20_000)
+      expect(b.clock[0]).toBeGreaterThanOrEqual(start + 20_000)
+      expect(b.clock[0]).toBeLessThanOrEqual(shim.now())
+    })
+
+    it('bad descriptors give EINVAL', () => {
+      b.desc[DESC_RX_BASE] = 3
+      expect(b.receive(1)).toBe(-EINVAL)
+      b.desc[DESC_RX_BASE] = RX
+      b.desc[RX] = b.memory.length - HEAD + 1
+      expect(shim.exchange(b.port, 0, 1, 0)).toBe(-EINVAL)
+      b.desc.set([1, 0, b.memory.length, 1], TX)
+      expect(shim.exchange(b.port, 1, 0, 0)).toBe(-EINVAL)
+      expect(shim.exchange(b.port, -1, 0, 0)).toBe(-EINVAL)
+      expect(shim.exchange(b.port, 0, 2_000_000_000, 0)).toBe(-EINVAL)
+    })
+
+    it('enters JavaScript once per readiness, however many packets wait', async () => {
+      expect(shim.pollStart(b.port, POLL_READABLE)).toBe(0)
+      const counts: number[] = []
+      const done = new Promise<void>(resolve => {
+        b.ready = () => {
+          counts.push(b.receive(16))
+          resolve()
+        }
+      })
+      a.send(['1', '2', '3', '4', '5'].map(datagram))
+      await done
+      await new Promise(resolve => setTimeout(resolve, 20))
+      expect(counts).toEqual([5])
+      expect(b.events).toEqual([[0, POLL_READABLE]])
+      expect(shim.pollStop(b.port)).toBe(0)
+      a.send([datagram('unheard')])
+      await new Promise(resolve => setTimeout(resolve, 20))
+      expect(b.events.length).toBe(1)
+    })
+
+    it('a device deleted while open ends polling with an error, and nothing crashes', async () => {
+      const ended = new Promise<number>(resolve => {
+        b.ready = status => resolve(status)
+      })
+      expect(shim.pollStart(b.port, POLL_READABLE)).toBe(0)
+      const links = new LinkControl(shim, namespace)
+      links.remove('b0')
+      links.close()
+      expect(await ended).toBe(-EBADF)
+      expect(b.receive(4, 0, 1000)).toBe(0)
+      expect([0, EAGAIN]).not.toContain(b.desc[DESC_RX_ERRNO])
+      b.send([datagram('gone')])
+      expect(b.desc[DESC_TX_DONE]).toBe(0)
+      expect([0, EAGAIN]).not.toContain(b.desc[DESC_TX_ERRNO])
+    })
+
+    it('a port owns its descriptor; after detach the number is dead and the device gone', () => {
+      expect(shim.fdClose(b.fd)).toBe(-EBUSY)
+      expect(shim.releaseArena(b.arena)).toBe(-EBUSY)
+      expect(shim.attach(b.fd, b.arena, b.desc, b.clock, () => {})).toBe(-17)
+      expect(shim.detach(b.port)).toBe(0)
+      const calls = [
+        shim.detach(b.port),
+        shim.exchange(b.port, 0, 0, 0),
+        shim.pollStart(b.port, POLL_READABLE),
+        shim.pollStop(b.port),
+        shim.portRef(b.port, 1),
+        shim.stayAwake(b.port, 1),
+        shim.pin(b.port, 1, b.memory),
+      ]
+      expect(calls).toEqual(calls.map(() => -EBADF))
+      const links = new LinkControl(shim, namespace)
+      expect(links.find('b0')).toBeNull()
+      links.close()
+    })
+
+    it('detach inside the callback is allowed', async () => {
+      const detached = new Promise<number>(resolve => {
+        b.ready = () => resolve(shim.detach(b.port))
+      })
+      shim.pollStart(b.port, POLL_READABLE)
+      a.send([datagram('x')])
+      expect(await detached).toBe(0)
+    })
+
+    it('refuses events and descriptors that cannot be polled', () => {
+      expect(shim.pollStart(b.port, 0)).toBe(-EINVAL)
+      expect(shim.pollStart(b.port, 64)).toBe(-EINVAL)
+      expect(shim.attach(-1, b.arena, b.desc, b.clock, () => {})).toBeLessThan(0)
+      expect(shim.attach(9_999, b.arena, b.desc, b.clock, () => {})).toBeLessThan(0)
+      expect(shim.attach(b.fd, 77, b.desc, b.clock, () => {})).toBe(-EBADF)
+      expect(shim.attach(b.fd, b.arena, b.desc.subarray(0, 8), b.clock, () => {})).toBe(-EINVAL)
+    })
+
+    it('an error thrown in the callback is an uncaught one, and the port ends with its worker', async () => {
+      const source = `
       const { workerData } = require('node:worker_threads')
       const shim = require(workerData.path)
       const fd = shim.tunOpen(workerData.namespace, 'e0', 0x1001)
@@ -393,26 +395,26 @@ describe.skipIf(reason !== '')(titled('host/shim exchange over two TUNs of one n
       link.onmessage = () => shim.pollStart(port, 2)
       link.postMessage('open')
     `
-    const path = fileURLToPath(new URL('../../../build/putnext.node', import.meta.url))
-    const link = new BroadcastChannel(namespace)
-    const opened = new Promise<void>(resolve => {
-      link.onmessage = () => resolve()
+      const path = fileURLToPath(new URL('../../../build/putnext.node', import.meta.url))
+      const link = new BroadcastChannel(namespace)
+      const opened = new Promise<void>(resolve => {
+        link.onmessage = () => resolve()
+      })
+      const worker = new Worker(source, { eval: true, workerData: { path, namespace } })
+      const thrown = new Promise<Error>(resolve => worker.once('error', resolve))
+      await opened
+      const links = new LinkControl(shim, namespace)
+      links.setUp('e0') // only a device that is up can be written to
+      link.postMessage('go')
+      expect((await thrown).message).toBe('mine')
+      link.close()
+      await worker.terminate()
+      expect(links.find('e0')).toBeNull()
+      links.close()
     })
-    const worker = new Worker(source, { eval: true, workerData: { path, namespace } })
-    const thrown = new Promise<Error>(resolve => worker.once('error', resolve))
-    await opened
-    const links = new LinkControl(shim, namespace)
-    links.setUp('e0') // only a device that is up can be written to
-    link.postMessage('go')
-    expect((await thrown).message).toBe('mine')
-    link.close()
-    await worker.terminate()
-    expect(links.find('e0')).toBeNull()
-    links.close()
-  })
 
-  it('a worker that ends with an active port takes its device with it', async () => {
-    const source = `
+    it('a worker that ends with an active port takes its device with it', async () => {
+      const source = `
       const { parentPort, workerData } = require('node:worker_threads')
       const shim = require(workerData.path)
       const fd = shim.tunOpen(workerData.namespace, 'w0', 0x1001)
@@ -420,22 +422,23 @@ describe.skipIf(reason !== '')(titled('host/shim exchange over two TUNs of one n
       const port = shim.attach(fd, arena, new Int32Array(64), new Float64Array(1), () => {})
       parentPort.postMessage([fd, port, shim.pollStart(port, 1)])
     `
-    const path = fileURLToPath(new URL('../../../build/putnext.node', import.meta.url))
-    const worker = new Worker(source, { eval: true, workerData: { path, namespace } })
-    const [fd, port, started] = await new Promise<number[]>((resolve, reject) => {
-      worker.once('message', resolve)
-      worker.once('error', reject)
+      const path = fileURLToPath(new URL('../../../build/putnext.node', import.meta.url))
+      const worker = new Worker(source, { eval: true, workerData: { path, namespace } })
+      const [fd, port, started] = await new Promise<number[]>((resolve, reject) => {
+        worker.once('message', resolve)
+        worker.once('error', reject)
+      })
+      expect([fd! >= 0, port! >= 0, started]).toEqual([true, true, 0])
+      const links = new LinkControl(shim, namespace)
+      expect(links.find('w0')).not.toBeNull()
+      await worker.terminate()
+      expect(links.find('w0')).toBeNull()
+      links.close()
     })
-    expect([fd! >= 0, port! >= 0, started]).toEqual([true, true, 0])
-    const links = new LinkControl(shim, namespace)
-    expect(links.find('w0')).not.toBeNull()
-    await worker.terminate()
-    expect(links.find('w0')).toBeNull()
-    links.close()
-  })
-})
+  },
+)
 
-describe.skipIf(reason !== '')(titled('host/shim devices in several namespaces', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('host/shim devices in several namespaces', reason), () => {
   it('one process holds a device of the same name in each of two namespaces', () => {
     const shim = loaded as Shim
     const names = [`pnx-left-${process.pid}`, `pnx-right-${process.pid}`]

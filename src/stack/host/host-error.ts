@@ -53,7 +53,7 @@ export interface ErrnoAdvice {
 export type Advice = Readonly<Record<string, ErrnoAdvice>>
 
 /** A refusal by the host that keeps its errno, since several errnos share a code. */
-export class HostRefusal extends StackError {
+export class HostErrnoError extends StackError {
   readonly #errno: number
 
   constructor(positive: number, code: ErrorCode, message: string, options?: StackErrorOptions) {
@@ -61,9 +61,9 @@ export class HostRefusal extends StackError {
     this.#errno = positive
   }
 
-  /** Returns true if `error` is a `HostRefusal` with one of the named errnos. */
+  /** Returns true if `error` is a `HostErrnoError` with one of the named errnos. */
   static is(error: unknown, ...names: readonly (keyof typeof errno)[]): boolean {
-    return error instanceof HostRefusal && names.some(name => errno[name] === error.#errno)
+    return error instanceof HostErrnoError && names.some(name => errno[name] === error.#errno)
   }
 }
 
@@ -82,7 +82,7 @@ export function hostError(action: string, positive: number, advice: Advice = {})
   const known = advice[name] ?? (name === 'EMFILE' ? TOO_MANY_FILES : undefined)
   const code = known?.code ?? CODES.get(positive) ?? 'ERR_HOST'
   const message = `cannot ${action}: ${known === undefined ? name : `${known.meaning} (${name})`}`
-  return new HostRefusal(positive, code, message, known?.hint === undefined ? {} : { hint: known.hint })
+  return new HostErrnoError(positive, code, message, known?.hint === undefined ? {} : { hint: known.hint })
 }
 
 /**

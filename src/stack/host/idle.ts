@@ -5,7 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 const PROBE_MS = 2
 
 /** The time for which this process has computed or slept, in ms. Waiting for a processor does not count. */
-function ownMs(): number {
+function cpuAndIdleMs(): number {
   const { user, system } = process.cpuUsage()
   return (user + system) / 1_000 + performance.eventLoopUtilization().idle
 }
@@ -15,8 +15,8 @@ function ownMs(): number {
  * @param maxMs - longest wait, in the process's own time, so that a loaded machine gets as much work done in it
  */
 export async function untilIdle(isReady: () => boolean, maxMs: number, signal: AbortSignal): Promise<void> {
-  const end = ownMs() + maxMs
-  while (!signal.aborted && ownMs() < end) {
+  const end = cpuAndIdleMs() + maxMs
+  while (!signal.aborted && cpuAndIdleMs() < end) {
     const wasReady = isReady()
     const { idle } = performance.eventLoopUtilization()
     await sleep(PROBE_MS)

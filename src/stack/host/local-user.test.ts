@@ -2,11 +2,11 @@ import { once } from 'node:events'
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { callingUser, userOfClient } from './local-user.ts'
-import { missing, skipFor, titled } from './testing/requirements.ts'
+import { missing, skipFor, titleWithSkipReason } from './testing/requirements.ts'
 
 const reason = process.platform === 'linux' ? '' : 'not Linux'
 
-describe.skipIf(reason !== '')(titled('the user of a caller', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('the user of a caller', reason), () => {
   it.for([
     ['127.0.0.1', '127.0.0.1'],
     ['127.0.0.1', '::ffff:127.0.0.1'],

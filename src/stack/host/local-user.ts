@@ -23,26 +23,26 @@ let addon: Shim | null | undefined
 const shimOnce = (): Shim | null => (addon === undefined ? (addon = tryShim()) : addon)
 
 /** Without a zone, and a mapped address as IPv4. */
-const plain = ({ address, port }: TcpEnd): TcpEnd => ({
+const normalizeEnd = ({ address, port }: TcpEnd): TcpEnd => ({
   address: address.replace(/^::ffff:(?=.*\.)|%.*/gi, ''),
   port,
 })
 
-const raw = ({ address, port }: TcpEnd): RawEnd => ({ address: addressBytes(address), port })
+const toRawEnd = ({ address, port }: TcpEnd): RawEnd => ({ address: addressBytes(address), port })
 
-const isOfMachine = (address: string, called: string): boolean =>
-  address === called ||
+const isLocalAddress = (address: string, destination: string): boolean =>
+  address === destination ||
   address === '::1' ||
   address.startsWith('127.') ||
   Object.values(networkInterfaces()).some(all => all?.some(one => one.address === address))
 
 /** @returns undefined if the kernel gives no answer */
-function askKernel<T>(ask: (shim: Shim, fd: number) => T, diag?: number): T | undefined {
+function queryKernel<T>(query: (shim: Shim, fd: number) => T, diag?: number): T | undefined {
   const shim = shimOnce()
   if (shim === null) return undefined
   const fd = diag ?? openSocketDiag(shim)
   try {
-    return fd < 0 ? undefined : ask(shim, fd)
+    return fd < 0 ? undefined : query(shim, fd)
   } catch {
     return undefined
   } finally {
@@ -50,18 +50,18 @@ function askKernel<T>(ask: (shim: Shim, fd: number) => T, diag?: number): T | un
   }
 }
 
-function userOfConnection(caller: TcpEnd, called: TcpEnd, diag?: number): CallingUser {
+function userOfConnection(caller: TcpEnd, destination: TcpEnd, diag?: number): CallingUser {
   const ownerOf = (local: TcpEnd, remote: TcpEnd): number | null | undefined =>
-    askKernel((shim, fd) => connectionOwner(shim, fd, raw(local), raw(remote)), diag)
-  let owner = ownerOf(caller, called)
+    queryKernel((shim, fd) => connectionOwner(shim, fd, toRawEnd(local), toRawEnd(remote)), diag)
+  let owner = ownerOf(caller, destination)
   if (owner === undefined) {
-    if (!isOfMachine(caller.address, called.address)) return 'remote'
+    if (!isLocalAddress(caller.address, destination.address)) return 'remote'
     // The slow table also has sockets that are bound to a device, and needs no addon.
-    owner = diag === undefined ? socketOwner(caller, called) : null
+    owner = diag === undefined ? socketOwner(caller, destination) : null
   }
   if (owner === null) return 'other'
   // In a user namespace, this process has another ID outside: that of its own end.
-  return isOwnUser(owner) || (diag !== undefined && owner === ownerOf(called, caller)) ? 'own' : 'other'
+  return isOwnUser(owner) || (diag !== undefined && owner === ownerOf(destination, caller)) ? 'own' : 'other'
 }
 
 /** The first port that every user may bind. Containers often have 0. */
@@ -79,19 +79,23 @@ function firstUnprivilegedPort(): number {
  * The kernel does not record who sent a datagram, and its socket may be gone by now. So only a privileged port proves
  * anything. The owners of that port are checked too, since a user's program may have the capability to bind it.
  */
-function userOfDatagram(caller: TcpEnd, called: TcpEnd): CallingUser {
-  if (!isOfMachine(caller.address, called.address)) return 'remote'
+function userOfDatagram(caller: TcpEnd, destination: TcpEnd): CallingUser {
+  if (!isLocalAddress(caller.address, destination.address)) return 'remote'
   if (!(caller.port < firstUnprivilegedPort())) return 'other'
-  const owners = askKernel((shim, fd) => udpPortOwners(shim, fd, raw(caller))) ?? udpOwners(caller.port)
+  const owners =
+    queryKernel((shim, fd) => udpPortOwners(shim, fd, toRawEnd(caller))) ?? udpOwners(caller.port)
   return owners.length > 0 && owners.every(isOwnUser) ? 'own' : 'other'
 }
 
 /** @param diag - for a TCP socket of another network namespace: a descriptor of {@link openUserLookup} from there */
 export function callingUser(protocol: 'tcp' | 'udp', from: TcpEnd, to: TcpEnd, diag?: number): CallingUser {
-  const [caller, called] = [plain(from), plain(to)]
+  const [caller, destination] = [normalizeEnd(from), normalizeEnd(to)]
   try {
-    if (process.platform !== 'linux') return isOfMachine(caller.address, called.address) ? 'own' : 'remote'
-    return protocol === 'tcp' ? userOfConnection(caller, called, diag) : userOfDatagram(caller, called)
+    if (process.platform !== 'linux')
+      return isLocalAddress(caller.address, destination.address) ? 'own' : 'remote'
+    return protocol === 'tcp'
+      ? userOfConnection(caller, destination, diag)
+      : userOfDatagram(caller, destination)
   } catch {
     // The process has no descriptor left to ask with.
     return 'other'
@@ -101,13 +105,13 @@ export function callingUser(protocol: 'tcp' | 'udp', from: TcpEnd, to: TcpEnd, d
 /** @returns the client for which the proxy of a published port makes this TCP connection; null for none */
 export function relayedClient(from: TcpEnd, to: TcpEnd): string | null {
   if (!mayBeRelayed(from.port)) return null
-  const [caller, called] = [plain(from), plain(to)]
+  const [caller, destination] = [normalizeEnd(from), normalizeEnd(to)]
   try {
-    if (!isOfMachine(caller.address, called.address)) return null
+    if (!isLocalAddress(caller.address, destination.address)) return null
     const clients = clientsRelayedFrom(caller.port)
     if (clients.length === 0) return null
     // Another user, or a second name, must not choose the address that is judged.
-    const isSure = clients.length === 1 && userOfConnection(caller, called) === 'own'
+    const isSure = clients.length === 1 && userOfConnection(caller, destination) === 'own'
     return isSure && isIP(clients[0]!) !== 0 ? clients[0]! : UNKNOWN_CLIENT
   } catch {
     return UNKNOWN_CLIENT
@@ -119,9 +123,9 @@ export function userOfClient(socket: Socket, diag?: number): CallingUser {
   const { remoteAddress, remotePort = 0, localAddress, localPort = 0 } = socket
   if (remoteAddress === undefined || localAddress === undefined) return 'other'
   const caller = { address: remoteAddress, port: remotePort }
-  const called = { address: localAddress, port: localPort }
-  if (diag === undefined && relayedClient(caller, called) !== null) return 'other'
-  return callingUser('tcp', caller, called, diag)
+  const destination = { address: localAddress, port: localPort }
+  if (diag === undefined && relayedClient(caller, destination) !== null) return 'other'
+  return callingUser('tcp', caller, destination, diag)
 }
 
 /** Opens a descriptor with which one process in another namespace can name this one's users. @returns -1 if it cannot */

@@ -17,7 +17,7 @@ import {
 } from './namespace.ts'
 import type { Shim } from './shim.ts'
 import { getSysctl, setSysctl, sysctlPath } from './sysctl.ts'
-import { shim as loaded, missing, titled } from './testing/requirements.ts'
+import { shim as loaded, missing, titleWithSkipReason } from './testing/requirements.ts'
 
 describe('host/namespace names', () => {
   it.each(['', '.', '..', 'a/b', 'a\0b', 'x'.repeat(256)])('refuses %j', name => {
@@ -43,7 +43,7 @@ describe('host/sysctl names', () => {
 
 const reason = missing('shim', 'namespaces', 'ip')
 
-describe.skipIf(reason !== '')(titled('host/namespace on this kernel', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('host/namespace on this kernel', reason), () => {
   const shim = loaded as Shim
   const name = `pnx-ns-${process.pid}`
   const own = () => readlinkSync('/proc/thread-self/ns/net')
@@ -137,7 +137,7 @@ describe.skipIf(reason !== '')(titled('host/namespace on this kernel', reason), 
 })
 
 describe.skipIf(reason !== '')(
-  titled('host/namespace: /run/netns in a mount namespace of our own', reason),
+  titleWithSkipReason('host/namespace: /run/netns in a mount namespace of our own', reason),
   () => {
     const file = (name: string): string =>
       fileURLToPath(new URL(`../../../dist/host/${name}.js`, import.meta.url))

@@ -46,16 +46,16 @@ export function distFile(path: string): string {
  * @returns a relative path if the file is under `cwd`, otherwise an absolute one
  */
 export function packagePath(path: string, cwd: string = process.cwd()): string {
-  const whole = join(PACKAGE_ROOT, path)
-  const near = relative(cwd, whole)
-  return near.startsWith('..') || isAbsolute(near) ? whole : near
+  const absolute = join(PACKAGE_ROOT, path)
+  const near = relative(cwd, absolute)
+  return near.startsWith('..') || isAbsolute(near) ? absolute : near
 }
 
-const NAMED = /(?<![\w./-])(?:docs|scripts)\/[\w./-]*\w/g
+const PACKAGE_PATH_PATTERN = /(?<![\w./-])(?:docs|scripts)\/[\w./-]*\w/g
 
 /** Rewrites package paths in a text, such as `docs/examples`, so that they work from the user's directory. */
 export function withPackagePaths(text: string, cwd?: string): string {
-  return text.replace(NAMED, path => packagePath(path, cwd))
+  return text.replace(PACKAGE_PATH_PATTERN, path => packagePath(path, cwd))
 }
 
 /** The file that this thread was started with. `services.app` later puts its own in `process.argv`. */

@@ -56,7 +56,7 @@ export class PacketTap {
   /** A frame is read behind room for its VLAN tag, which the kernel reports separately. */
   private readonly memory = Buffer.alloc(TAG_BYTES + TAPPED_BYTES_MAX)
   private readonly frame = this.memory.subarray(TAG_BYTES)
-  private readonly facts = new Int32Array(FACTS)
+  private readonly metadata = new Int32Array(FACTS)
 
   /** @throws StackError */
   constructor(shim: Shim, { namespace, index = 0, name, advice, onFrame }: PacketTapOptions) {
@@ -109,7 +109,7 @@ export class PacketTap {
   }
 
   private read(): boolean {
-    const { facts, memory } = this
+    const { metadata: facts, memory } = this
     const length = this.shim.packetCapture(this.fd, this.frame, facts)
     if (length < 0) return false
     const tagBytes = (facts[STATUS]! & TP_STATUS_VLAN_VALID) === 0 ? 0 : TAG_BYTES

@@ -4,11 +4,11 @@ import { StackError } from '../base/errors.ts'
 import { PACKAGE_ROOT } from './package-path.ts'
 import { shimHint } from './shim.ts'
 
-/** @param need - the start of the error's message, such as "real servers need" */
-export function findPreloadLibrary(name: string, need: string): string {
+/** @param errorPrefix - the start of the error's message, such as "real servers need" */
+export function findPreloadLibrary(name: string, errorPrefix: string): string {
   const paths = [`build/${name}`, `prebuilds/linux-${process.arch}-glibc/${name}`]
   const found = paths.map(path => PACKAGE_ROOT + path).find(path => existsSync(path))
   if (found !== undefined) return found
   const hint = shimHint()
-  throw new StackError('ERR_SHIM_MISSING', `${need} ${name}; ${hint}`, { hint })
+  throw new StackError('ERR_SHIM_MISSING', `${errorPrefix} ${name}; ${hint}`, { hint })
 }

@@ -9,9 +9,9 @@ import {
   isOwnUserNamespace,
   parseCapabilities,
   readPrivileges,
-  userNamespaceBar,
+  userNamespaceRestriction,
 } from './privilege.ts'
-import { titled } from './testing/requirements.ts'
+import { titleWithSkipReason } from './testing/requirements.ts'
 
 describe('host/privilege', () => {
   it('capabilities(7): reads the effective set, not the others', () => {
@@ -29,15 +29,17 @@ describe('host/privilege', () => {
   it('names the setting that bars user namespaces', () => {
     const files = (changes: Record<string, string>) => (path: string) =>
       ({ '/proc/self/uid_map': '0 0 4294967295', ...changes })[path] ?? ''
-    expect(userNamespaceBar(files({}))).toBe('')
-    expect(userNamespaceBar(files({ '/proc/sys/user/max_user_namespaces': '0' }))).toContain(
+    expect(userNamespaceRestriction(files({}))).toBe('')
+    expect(userNamespaceRestriction(files({ '/proc/sys/user/max_user_namespaces': '0' }))).toContain(
       'max_user_namespaces',
     )
-    expect(userNamespaceBar(files({ '/proc/sys/kernel/unprivileged_userns_clone': '0' }))).toContain('clone')
+    expect(userNamespaceRestriction(files({ '/proc/sys/kernel/unprivileged_userns_clone': '0' }))).toContain(
+      'clone',
+    )
     expect(
-      userNamespaceBar(files({ '/proc/sys/kernel/apparmor_restrict_unprivileged_userns': '1' })),
+      userNamespaceRestriction(files({ '/proc/sys/kernel/apparmor_restrict_unprivileged_userns': '1' })),
     ).toContain('apparmor')
-    expect(userNamespaceBar(() => '')).toContain('kernel')
+    expect(userNamespaceRestriction(() => '')).toContain('kernel')
   })
 
   it('looks at the device node without making a device', () => {
@@ -76,7 +78,7 @@ describe('host/privilege', () => {
   })
 
   it.runIf(process.platform === 'linux')(
-    titled('reads this machine', process.platform === 'linux' ? '' : 'not Linux'),
+    titleWithSkipReason('reads this machine', process.platform === 'linux' ? '' : 'not Linux'),
     () => {
       const facts = readPrivileges()
       expect(facts.uid).toBe(process.geteuid?.())

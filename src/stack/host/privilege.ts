@@ -63,7 +63,7 @@ export function readText(path: string): string {
 }
 
 /** @param read - returns a file's text, or '' if it does not exist */
-export function userNamespaceBar(read: (path: string) => string = readText): string {
+export function userNamespaceRestriction(read: (path: string) => string = readText): string {
   if (read('/proc/self/uid_map') === '') return 'a kernel without user namespaces'
   if (read('/proc/sys/user/max_user_namespaces') === '0') return 'user.max_user_namespaces = 0'
   if (read('/proc/sys/kernel/unprivileged_userns_clone') === '0')
@@ -74,7 +74,7 @@ export function userNamespaceBar(read: (path: string) => string = readText): str
 }
 
 /** Maps open errors to device node states. open(2) returns EACCES for the file mode and EPERM for the device cgroup. */
-const REFUSALS: Readonly<Record<string, TunNodeState>> = {
+const STATE_BY_ERRNO: Readonly<Record<string, TunNodeState>> = {
   EACCES: 'denied',
   EPERM: 'barred',
   ERR_ACCESS_DENIED: 'restricted',
@@ -92,7 +92,7 @@ export function inspectTunNode(path = TUN_PATH, open: (path: string) => void = o
     open(path)
     return { state: 'ok', mode }
   } catch (error) {
-    return { state: REFUSALS[(error as NodeJS.ErrnoException).code ?? ''] ?? 'dead', mode }
+    return { state: STATE_BY_ERRNO[(error as NodeJS.ErrnoException).code ?? ''] ?? 'dead', mode }
   }
 }
 
@@ -154,7 +154,7 @@ export function readPrivileges(): Privileges {
     uid: process.geteuid?.() ?? -1,
     capabilities: parseCapabilities(readText('/proc/self/status')),
     inUserNamespace: isOwnUserNamespace(readText('/proc/self/uid_map')),
-    userNamespacesBarredBy: userNamespaceBar(),
+    userNamespacesBarredBy: userNamespaceRestriction(),
     tun: inspectTunNode(),
     compiler: findProgram(['cc', 'gcc', 'clang']),
   }

@@ -2,11 +2,11 @@ import { once } from 'node:events'
 import { type AddressInfo, connect, createServer } from 'node:net'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { hasTcpTable, socketOwner } from './proc-tcp.ts'
-import { titled } from './testing/requirements.ts'
+import { titleWithSkipReason } from './testing/requirements.ts'
 
 const reason = hasTcpTable() ? '' : 'no /proc/net/tcp'
 
-describe.skipIf(reason !== '')(titled('the owner of a TCP socket', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('the owner of a TCP socket', reason), () => {
   it('is known only while a program has the socket open', async () => {
     const address = '127.0.0.1'
     const server = createServer({ allowHalfOpen: true }).listen(0, address)

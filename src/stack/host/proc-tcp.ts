@@ -15,33 +15,36 @@ export interface TcpEnd {
 const hex = (value: number, digits: number): string => value.toString(16).toUpperCase().padStart(digits, '0')
 
 /** An end as the tables write it: words in the machine's byte order, in hexadecimal. */
-export function procEnd({ address, port }: TcpEnd, prefix: readonly number[] = []): string {
+export function formatProcEndpoint({ address, port }: TcpEnd, prefix: readonly number[] = []): string {
   const words = new Uint32Array(Uint8Array.from([...prefix, ...addressBytes(address)]).buffer)
   return `${Array.from(words, word => hex(word, 8)).join('')}:${hex(port, 4)}`
 }
 
 export const hasTcpTable = (): boolean => existsSync(TABLE)
 
-const rowsOf = (table: string): string[][] =>
+const readRows = (table: string): string[][] =>
   (existsSync(table) ? readFileSync(table, 'latin1').split('\n') : []).map(line => line.trim().split(/ +/))
 
-function ownerIn(table: string, local: string, remote: string): number | null {
+function findOwner(table: string, local: string, remote: string): number | null {
   // A socket that its program has closed has no inode, and the table may list it as root's.
-  const row = rowsOf(table).find(row => row[LOCAL] === local && row[REMOTE] === remote && row[INODE] !== '0')
+  const row = readRows(table).find(
+    row => row[LOCAL] === local && row[REMOTE] === remote && row[INODE] !== '0',
+  )
   return row === undefined ? null : Number(row[USER])
 }
 
 /** @returns the user ID of the socket with these ends, or null if no program of this network namespace has it open */
 export function socketOwner(local: TcpEnd, remote: TcpEnd): number | null {
-  if (local.address.includes(':')) return ownerIn(`${TABLE}6`, procEnd(local), procEnd(remote))
+  if (local.address.includes(':'))
+    return findOwner(`${TABLE}6`, formatProcEndpoint(local), formatProcEndpoint(remote))
   return (
-    ownerIn(TABLE, procEnd(local), procEnd(remote)) ??
-    ownerIn(`${TABLE}6`, procEnd(local, MAPPED), procEnd(remote, MAPPED))
+    findOwner(TABLE, formatProcEndpoint(local), formatProcEndpoint(remote)) ??
+    findOwner(`${TABLE}6`, formatProcEndpoint(local, MAPPED), formatProcEndpoint(remote, MAPPED))
   )
 }
 
 /** @returns the user IDs of all UDP sockets with this port, on any address */
 export const udpOwners = (port: number): number[] =>
   ['/proc/net/udp', '/proc/net/udp6']
-    .flatMap(rowsOf)
+    .flatMap(readRows)
     .flatMap(row => (row[LOCAL]?.endsWith(`:${hex(port, 4)}`) ? Number(row[USER]) : []))

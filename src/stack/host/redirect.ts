@@ -66,7 +66,7 @@ export function encodeFilter(
 ): Uint8Array {
   const writer = message(RTM_NEWTFILTER, sequence, link, hook, priority).string(TCA_KIND, 'u32')
   writer.nested(TCA_OPTIONS, () => {
-    writer.bytes(TCA_U32_SEL, selectorOf(('to' in rule && rule.keys) || []))
+    writer.bytes(TCA_U32_SEL, encodeSelector(('to' in rule && rule.keys) || []))
     if ('from' in rule) writer.string(TCA_U32_INDEV, rule.from)
     else writer.nested(TCA_U32_ACT, () => writer.nested(1, () => writeMirred(writer, rule)))
   })
@@ -74,7 +74,7 @@ export function encodeFilter(
 }
 
 /** A selector without keys matches every frame. */
-function selectorOf(keys: readonly FilterKey[]): Uint8Array {
+function encodeSelector(keys: readonly FilterKey[]): Uint8Array {
   const selector = new Uint8Array(SELECTOR_SIZE + KEY_SIZE * keys.length)
   selector.set([TC_U32_TERMINAL, 0, keys.length])
   for (const [i, { at, value, mask }] of keys.entries()) {

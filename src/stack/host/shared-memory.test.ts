@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { sharedFiles } from './shared-memory.ts'
-import { missing, shim, titled } from './testing/requirements.ts'
+import { missing, shim, titleWithSkipReason } from './testing/requirements.ts'
 
 /** A multiple of every page size. */
 const PIECE = 65_536
@@ -20,7 +20,7 @@ function smallFolder(options: string): string {
   return folder
 }
 
-describe.skipIf(reason !== '')(titled('host/shared-memory', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('host/shared-memory', reason), () => {
   it('leaves half of a small file system to others, and keeps its reserved part when they fill it', () => {
     const folder = smallFolder(`size=${8 * PIECE}`)
     const [files, path] = [sharedFiles(shim!), join(folder, '0')]

@@ -19,7 +19,7 @@ import type { Shim } from './shim.ts'
 /** Linux's in-memory file system for all users; see shm_overview(7). */
 export const MEMORY_DIRECTORY = '/dev/shm'
 /** Shared files leave half of their file system to other programs, but no more than this many bytes. */
-const SPARED_BYTES_MAX = 256 * 2 ** 20
+const HEADROOM_BYTES_MAX = 256 * 2 ** 20
 const OPEN = constants.O_RDWR | constants.O_NOFOLLOW
 
 export interface SharedMemory {
@@ -55,7 +55,7 @@ export function mapSharedMemory(shim: Shim, fd: number, size: number): Uint8Arra
 function reserve(path: string, flags: number, offset: number, size: number): boolean {
   const { blocks, bavail, bsize } = statfsSync(dirname(path))
   // A file system without a limit reports no blocks.
-  if (blocks > 0 && bavail * bsize - size < Math.min((blocks * bsize) / 2, SPARED_BYTES_MAX)) return false
+  if (blocks > 0 && bavail * bsize - size < Math.min((blocks * bsize) / 2, HEADROOM_BYTES_MAX)) return false
   const fd = openSync(path, OPEN | flags, 0o600)
   try {
     return writeSync(fd, new Uint8Array(size), 0, size, offset) === size

@@ -8,7 +8,7 @@ import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest'
 import { StackError } from '../base/errors.ts'
 import * as shimFile from './shim.ts'
 import { libcName, loadShim, type Shim, shimCandidates, tryShim } from './shim.ts'
-import { shim as loaded, missing, titled } from './testing/requirements.ts'
+import { shim as loaded, missing, titleWithSkipReason } from './testing/requirements.ts'
 
 const EBADF = -9
 const EINVAL = -22
@@ -44,24 +44,27 @@ describe('host/shim loader', () => {
   })
 
   const noMounts = missing('shim', 'root', 'namespaces')
-  it.skipIf(noMounts !== '')(titled('advises no compiler for a binary on a noexec mount', noMounts), () => {
-    const file = fileURLToPath(new URL('../../../dist/host/shim.js', import.meta.url))
-    const program = `import('${file}').then(({ loadShim }) => loadShim('${root}')).catch(error => console.log(error.hint))`
-    const script =
-      'mount -t tmpfs -o noexec none "$0" && mkdir "$0/build" && cp "$1" "$0/build" && "$2" -e "$3"'
-    const binary = [...shimCandidates()].find(existsSync)!
-    const { stdout } = spawnSync('unshare', [
-      '-m',
-      'sh',
-      '-c',
-      script,
-      root,
-      binary,
-      process.execPath,
-      program,
-    ])
-    expect(String(stdout)).toBe('install Putnext on a file system that is not mounted with noexec\n')
-  })
+  it.skipIf(noMounts !== '')(
+    titleWithSkipReason('advises no compiler for a binary on a noexec mount', noMounts),
+    () => {
+      const file = fileURLToPath(new URL('../../../dist/host/shim.js', import.meta.url))
+      const program = `import('${file}').then(({ loadShim }) => loadShim('${root}')).catch(error => console.log(error.hint))`
+      const script =
+        'mount -t tmpfs -o noexec none "$0" && mkdir "$0/build" && cp "$1" "$0/build" && "$2" -e "$3"'
+      const binary = [...shimCandidates()].find(existsSync)!
+      const { stdout } = spawnSync('unshare', [
+        '-m',
+        'sh',
+        '-c',
+        script,
+        root,
+        binary,
+        process.execPath,
+        program,
+      ])
+      expect(String(stdout)).toBe('install Putnext on a file system that is not mounted with noexec\n')
+    },
+  )
 
   it('prefers what a clone has built to the prebuilt one for this processor and C library', () => {
     expect([...shimCandidates(root)]).toEqual([
@@ -110,7 +113,7 @@ describe('host/shim loader', () => {
 
 const reason = missing('shim')
 
-describe.skipIf(reason !== '')(titled('host/shim memory', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('host/shim memory', reason), () => {
   const shim = loaded as Shim
   const arena = new Uint8Array(70_000)
   let id = -1
@@ -196,10 +199,15 @@ describe.skipIf(reason !== '')(titled('host/shim memory', reason), () => {
   // A time namespace whose uptime is a day more, as after a day of sleep.
   const asleep = ['--time', '--boottime', '86400', '--fork']
   const cannot = spawnSync('unshare', [...asleep, 'true']).status === 0 ? '' : 'no time namespaces'
-  it.skipIf(cannot !== '')(titled('the clock has gone on while the machine slept', cannot), () => {
-    const file = [...shimCandidates()].find(candidate => existsSync(candidate))
-    const script = `console.log(require(${JSON.stringify(file)}).now())`
-    const { stdout } = spawnSync('unshare', [...asleep, process.execPath, '-e', script], { encoding: 'utf8' })
-    expect(Number(stdout) / 1e6 - uptime()).toBeGreaterThan(86_000)
-  })
+  it.skipIf(cannot !== '')(
+    titleWithSkipReason('the clock has gone on while the machine slept', cannot),
+    () => {
+      const file = [...shimCandidates()].find(candidate => existsSync(candidate))
+      const script = `console.log(require(${JSON.stringify(file)}).now())`
+      const { stdout } = spawnSync('unshare', [...asleep, process.execPath, '-e', script], {
+        encoding: 'utf8',
+      })
+      expect(Number(stdout) / 1e6 - uptime()).toBeGreaterThan(86_000)
+    },
+  )
 })

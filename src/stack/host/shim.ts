@@ -389,7 +389,7 @@ export function* shimCandidates(root: string = PACKAGE_ROOT): Generator<string> 
 }
 
 /** Node's error for loading an addon under its permission model without `--allow-addons`. */
-const ADDONS_BARRED = 'ERR_DLOPEN_DISABLED'
+const ADDONS_DISABLED = 'ERR_DLOPEN_DISABLED'
 const ADDONS_HINT = 'start Node with --allow-addons, or without --permission'
 /** The words of glibc and musl for a file that may not be mapped as code. */
 const NOT_EXECUTABLE = /failed to map segment|Operation not permitted/
@@ -427,7 +427,7 @@ export function loadShim(root: string = PACKAGE_ROOT): Shim {
     try {
       return createRequire(import.meta.url)(path) as Shim
     } catch (error) {
-      if ((error as NodeJS.ErrnoException).code === ADDONS_BARRED)
+      if ((error as NodeJS.ErrnoException).code === ADDONS_DISABLED)
         throw new StackError('ERR_PERMISSION', 'this Node may not load the native addon', {
           hint: ADDONS_HINT,
           cause: error,

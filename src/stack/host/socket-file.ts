@@ -83,7 +83,7 @@ export async function makeSocketFile<T>(path: string, listen: () => T): Promise<
 }
 
 /** Restricts the socket to its owner, even if the umask could not be set. */
-export const closeToOthers = (path: string): void => chmodSync(path, MODE)
+export const restrictToOwner = (path: string): void => chmodSync(path, MODE)
 
 /** Listens on a socket file. @throws StackError as {@link makeSocketFile} */
 export async function listenOnSocket(server: Server, path: string): Promise<void> {
@@ -91,7 +91,7 @@ export async function listenOnSocket(server: Server, path: string): Promise<void
   await listening.done
   // A failed accept (EMFILE) must not end the node.
   server.on('error', () => {})
-  closeToOthers(path)
+  restrictToOwner(path)
 }
 
 function listen(server: Server, path: string): Promise<void> {

@@ -8,7 +8,7 @@ const SSH_FILES_MAX = 256
 const SSH_FILE_BYTES_MAX = 2 ** 20
 const WRITABLE_BY_OTHERS = 0o022
 
-function unlessFailed<T>(read: () => T): T | undefined {
+function tryOrUndefined<T>(read: () => T): T | undefined {
   try {
     return read()
   } catch {
@@ -24,17 +24,17 @@ function expand(pattern: string, base = ''): string[] {
   const [, plain, part, rest = ''] = /^([^*?[]*\/)([^/]*[*?[][^/]*)(.*)/.exec(pattern) ?? []
   if (part === undefined) return [base + pattern]
   const folder = base + plain
-  const names = existsSync(folder) ? (unlessFailed(() => readdirSync(folder)) ?? []) : []
+  const names = existsSync(folder) ? (tryOrUndefined(() => readdirSync(folder)) ?? []) : []
   if (names.length === 0) return []
   const source = part
     .replace(/[.+^$(){}|\\]/g, '\\$&')
     .replace(/\[!|[*?]/g, sign => (sign === '*' ? '.*' : sign === '?' ? '.' : '[^'))
-  const wanted = unlessFailed(() => new RegExp(`^${source}$`))
+  const wanted = tryOrUndefined(() => new RegExp(`^${source}$`))
   return names.flatMap(name => (wanted?.test(name) ? expand(rest, folder + name) : []))
 }
 
 /** The patterns of a file's `Include` lines. A token such as `%h` can be anything. @see ssh_config(5) */
-function includesOf(text: string, home: string): string[] {
+function parseIncludes(text: string, home: string): string[] {
   return [...text.matchAll(/^[ \t]*include[ \t=]+(.*)/gim)]
     .flatMap(([, words]) => words!.replace(/\s#.*/, '').match(/(?:"[^"]*"|'[^']*'|\S)+/g) ?? [])
     .map(word =>
@@ -55,7 +55,7 @@ export function sshSettings(): Record<string, string> {
   const copies: Record<string, string> = {}
   if (process.geteuid!() === 0) return copies
   const seen = new Set<string>()
-  const home = unlessFailed(() => userInfo().homedir) ?? '/nonexistent'
+  const home = tryOrUndefined(() => userInfo().homedir) ?? '/nonexistent'
   const visit = (path: string, base: string): void => {
     if (!existsSync(path)) return
     const file = statSync(path)
@@ -68,9 +68,9 @@ export function sshSettings(): Record<string, string> {
       file.uid === 0 && (file.mode & WRITABLE_BY_OTHERS) === 0 && !/\0|PRIVATE KEY-/.test(text)
     // ssh does not check the owner of the system's main file.
     if (isAccepted && !SSH_CONFIGS.includes(path)) copies[real] = text
-    for (const pattern of includesOf(text, home))
-      for (const included of expand(resolve(base, pattern))) unlessFailed(() => visit(included, base))
+    for (const pattern of parseIncludes(text, home))
+      for (const included of expand(resolve(base, pattern))) tryOrUndefined(() => visit(included, base))
   }
-  for (const path of [...SSH_CONFIGS, `${home}/.ssh/config`]) unlessFailed(() => visit(path, dirname(path)))
+  for (const path of [...SSH_CONFIGS, `${home}/.ssh/config`]) tryOrUndefined(() => visit(path, dirname(path)))
   return copies
 }

@@ -10,8 +10,8 @@ import { formatMac, localMac } from '../base/address/mac.ts'
 export function stableMac(namespace: string, device: string, node: string): string {
   // A missing namespace is reported by the code that opens it.
   const stats = statSync(namespace === '' ? '/proc/self/ns/net' : namespace, { throwIfNoEntry: false })
-  const whole = JSON.stringify([hostname(), machineId(), stats?.ino, device, node])
-  const digest = process.getBuiltinModule('node:crypto').createHash('sha256').update(whole).digest()
+  const identity = JSON.stringify([hostname(), machineId(), stats?.ino, device, node])
+  const digest = process.getBuiltinModule('node:crypto').createHash('sha256').update(identity).digest()
   const { high, low } = localMac(digest.readUInt16BE(0), digest.readInt32BE(2))
   return formatMac(high, low)
 }

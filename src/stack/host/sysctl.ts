@@ -61,15 +61,15 @@ function refuseAlgorithm(
   value: string | number,
 ): void {
   if (name !== CONGESTION_CONTROL) return
-  const known = (which: string): string[] => {
+  const readAlgorithms = (which: string): string[] => {
     const bytes = new Uint8Array(VALUE_MAX_BYTES)
     const path = sysctlPath(`net.ipv4.tcp_${which}_congestion_control`)
     const length = shim.nsFile(namespace, path, bytes, 0)
     return length < 0 ? [] : new TextDecoder().decode(bytes.subarray(0, length)).trim().split(/\s+/)
   }
-  const available = known('available')
+  const available = readAlgorithms('available')
   if (available.length === 0) return
-  const allowed = known('allowed')
+  const allowed = readAlgorithms('allowed')
   if (available.includes(String(value))) {
     throw new StackError('ERR_NOT_SUPPORTED', `namespaces may not use the congestion control ${value}`, {
       hint: `they may use: ${allowed.join(', ')}; root can add to net.ipv4.tcp_allowed_congestion_control`,

@@ -7,7 +7,7 @@ export type TlsHandle = object
 /** Index in the status array: bytes of input that the call consumed. */
 export const STATUS_CONSUMED = 0
 /** Index in the status array: bytes that wait for `tlsOutput`. */
-export const STATUS_KEPT = 1
+export const STATUS_PENDING = 1
 /** Index in the status array: 1 if `tlsDecrypt` may have more to report without new input. */
 export const STATUS_MORE = 2
 export const STATUS_WORDS = 3

@@ -2,7 +2,7 @@ import { constants } from 'node:os'
 import { describe, expect, it } from 'vitest'
 import { errnoName, hostError, orThrow } from './host-error.ts'
 import type { Shim } from './shim.ts'
-import { shim as loaded, missing, titled } from './testing/requirements.ts'
+import { shim as loaded, missing, titleWithSkipReason } from './testing/requirements.ts'
 import {
   IFF_MULTI_QUEUE,
   IFF_NO_PI,
@@ -134,7 +134,7 @@ describe('host/tun', () => {
 
 const reason = missing('shim', 'namespaces', 'tun')
 
-describe.skipIf(reason !== '')(titled('host/tun on this kernel', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('host/tun on this kernel', reason), () => {
   const shim = loaded as Shim
 
   it('opens, says what it got, and a name in use is refused', () => {

@@ -32,7 +32,7 @@ export const TAP_MTU_MAX = 65_521
 
 export const OFFLOAD_TSO = OFFLOAD_CSUM | OFFLOAD_TSO4 | OFFLOAD_TSO6
 /** Offload sets to try, best first. The kernel requires both USO bits together, and CSUM with any other offload. */
-const OFFLOAD_LADDER: readonly number[] = [
+const OFFLOAD_CANDIDATES: readonly number[] = [
   OFFLOAD_TSO | OFFLOAD_USO4 | OFFLOAD_USO6,
   OFFLOAD_TSO,
   OFFLOAD_CSUM,
@@ -126,10 +126,10 @@ export function isDeviceName(name: string): boolean {
  * @returns `OFFLOAD_` bits, 0 if it accepts none
  */
 export function probeOffload(shim: Pick<ShimTun, 'tunOffload'>, fd: number): number {
-  return OFFLOAD_LADDER.find(bits => shim.tunOffload(fd, bits) === 0) ?? 0
+  return OFFLOAD_CANDIDATES.find(bits => shim.tunOffload(fd, bits) === 0) ?? 0
 }
 
-function flagsOf(options: TunOptions, vnetHeader: boolean): number {
+function tunFlags(options: TunOptions, vnetHeader: boolean): number {
   return (
     (options.kind === 'tap' ? IFF_TAP : IFF_TUN) |
     IFF_NO_PI |
@@ -156,9 +156,9 @@ function openFd(
   }
   const namespace = options.namespace ?? ''
   const vnetHeader = options.vnetHeader ?? true
-  let fd = shim.tunOpen(namespace, options.name, flagsOf(options, vnetHeader))
+  let fd = shim.tunOpen(namespace, options.name, tunFlags(options, vnetHeader))
   if (fd === -constants.errno.EINVAL && options.vnetHeader === undefined) {
-    fd = shim.tunOpen(namespace, options.name, flagsOf(options, false))
+    fd = shim.tunOpen(namespace, options.name, tunFlags(options, false))
     if (fd >= 0) return { fd, vnetHeader: false }
   }
   if (fd < 0) throw hostError(`open the ${kindName(options)} device ${options.name}`, -fd, adviceFor(inspect))

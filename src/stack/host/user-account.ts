@@ -4,7 +4,7 @@ import { suggestion } from '../base/text/did-you-mean.ts'
 import type { EnterAction } from './enter.ts'
 import { readText } from './privilege.ts'
 
-const rowsOf = (path: string): string[][] =>
+const readRows = (path: string): string[][] =>
   readText(path)
     .split('\n')
     .filter(line => line.includes(':'))
@@ -16,7 +16,7 @@ const rowsOf = (path: string): string[][] =>
  * @throws StackError `ERR_NOT_FOUND`
  */
 export function asUser(user: string): { readonly action: EnterAction; readonly env: Record<string, string> } {
-  const accounts = rowsOf('/etc/passwd')
+  const accounts = readRows('/etc/passwd')
   const names = accounts.map(([name]) => name!)
   const isNumber = /^\d{1,10}$/.test(user) && Number(user) < 2 ** 32 - 1
   const account = accounts.find(([name, , uid]) => (isNumber ? uid : name) === user)
@@ -25,7 +25,7 @@ export function asUser(user: string): { readonly action: EnterAction; readonly e
       hint: `write a name such as nobody, or a number${suggestion(user, names)}`,
     })
   const [name = user, , uid = user, gid = user, , home = '/'] = account ?? []
-  const groups = rowsOf('/etc/group').flatMap(([, , id, members = '']) =>
+  const groups = readRows('/etc/group').flatMap(([, , id, members = '']) =>
     members.split(',').includes(name) ? id! : [],
   )
   return { action: ['become', uid, [gid, ...groups].join()], env: { USER: name, LOGNAME: name, HOME: home } }

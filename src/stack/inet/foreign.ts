@@ -29,7 +29,7 @@ import { drop, indicate } from './ip/input/deliver.ts'
 import { DEST_KIND } from './ip/routing/destinations.ts'
 import type { InetStack } from './stack.ts'
 import { type HeldSyn, type HeldSynOptions, HeldSyns, type UnreachableKind } from './tcp/stream/held-syns.ts'
-import { resetChosen } from './tcp/stream/reset-chosen.ts'
+import { resetMatching } from './tcp/stream/reset-matching.ts'
 import { emitIpv4 } from './wire/ipv4.ts'
 import { emitIpv6, putIpv6Destination, putIpv6Source } from './wire/ipv6.ts'
 
@@ -55,7 +55,7 @@ const QUOTED_BYTES = 8
 const byStack = new WeakMap<InetStack, ForeignAddresses>()
 
 /** The first call turns foreign addresses on, for the rest of the stack's life. */
-export function foreignOf(stack: InetStack): ForeignAddresses {
+export function enableForeignAddresses(stack: InetStack): ForeignAddresses {
   return byStack.getOrInsertComputed(stack, () => new ForeignAddresses(stack))
 }
 
@@ -81,10 +81,10 @@ export class ForeignAddresses {
     transport.tcp.settings.keepIdleMs = KEEP_IDLE_MS
     transport.paths = { ...transport.paths, isForeign: address => this.has(address) }
     listeners.divert = (found, words, at, port) =>
-      port === 0 || (found !== null && !this.isAt(words, at + LOCAL)) ? found : listeners.everyPort
+      port === 0 || (found !== null && !this.isAt(words, at + LOCAL)) ? found : listeners.catchAll
     udp.demux.divert = (found, words, at) => {
       if (words[at + LOCAL_PORT] === 0 || (found !== null && !this.isAt(words, at + LOCAL))) return found
-      const { everyPort } = udp.demux
+      const { catchAll: everyPort } = udp.demux
       return everyPort?.q.stream.isClosed ? null : everyPort
     }
   }
@@ -94,9 +94,9 @@ export class ForeignAddresses {
     const { ip } = this.cores
     const addresses = neighbours.map(text => parseAddress(text)!)
     for (const route of [...ip.routes.all]) {
-      const kept = addresses.filter(address => prefixContains(route.prefix, address))
-      if (kept.length > 0) ip.routes.remove(each => each === route)
-      for (const address of kept)
+      const retained = addresses.filter(address => prefixContains(route.prefix, address))
+      if (retained.length > 0) ip.routes.remove(each => each === route)
+      for (const address of retained)
         ip.routes.add({ ...route, prefix: { address, length: addressBits(address.family) } })
     }
     ip.destinations.invalidate()
@@ -116,7 +116,7 @@ export class ForeignAddresses {
   /** Holds each SYN to a foreign address, or to a port of the stack that has no listener. */
   listen(onSyn: (syn: HeldSyn) => void, options: HeldSynOptions = {}): HeldSyns {
     const sendError = (syn: HeldSyn, kind: UnreachableKind, sequence: number): void =>
-      this.sendError(quoteOf(IPPROTO_TCP, syn.remote, syn.local, sequence), kind)
+      this.sendError(buildQuote(IPPROTO_TCP, syn.remote, syn.local, sequence), kind)
     return new HeldSyns(this.cores.transport, { onSyn, sendError }, options)
   }
 
@@ -125,14 +125,14 @@ export class ForeignAddresses {
    * requests to foreign addresses, with their ICMP header.
    * @param stream - an endpoint of both families, bound to any address
    */
-  takeEveryPort(stream: Stream): void {
+  bindAllPorts(stream: Stream): void {
     const { demux, endpoints } = this.cores.udp
-    demux.everyPort = [...endpoints].find(each => each.q.stream === stream)!
+    demux.catchAll = [...endpoints].find(each => each.q.stream === stream)!
   }
 
   /** Resets the TCP connections with a chosen local end, at both ends. @returns their number */
-  resetConnections(isChosen: (local: FlowEnd) => boolean): number {
-    return resetChosen(this.cores.transport, isChosen)
+  resetConnections(matches: (local: FlowEnd) => boolean): number {
+    return resetMatching(this.cores.transport, matches)
   }
 
   private sendError(packet: Uint8Array, kind: UnreachableKind): void {
@@ -148,7 +148,7 @@ export class ForeignAddresses {
     const entry = ip.destinations.find(destination0, destination1, destination2, destination3, 0)
     if (ip.destinations.table[entry + DEST_KIND] !== KIND_FOREIGN) return false
     const family = mp.bytes[mp.rptr]! >> 4
-    const q = udp.demux.everyPort?.q
+    const q = udp.demux.catchAll?.q
     if (q === undefined || q.stream.isClosed) drop(ip, mp, 'icmp-echo-unclaimed')
     else indicate(ip, q, from, mp, family, family === 4 ? IPPROTO_ICMP : IPPROTO_ICMPV6, headerBytes, false)
     return true
@@ -156,7 +156,7 @@ export class ForeignAddresses {
 }
 
 /** Rebuilds the beginning of a flow's packet. @param rest - the four bytes behind the ports */
-function quoteOf(protocol: number, source: FlowEnd, destination: FlowEnd, rest: number): Uint8Array {
+function buildQuote(protocol: number, source: FlowEnd, destination: FlowEnd, rest: number): Uint8Array {
   const from = parseAddress(source.address)!
   const to = parseAddress(destination.address)!
   const at = from.family === 4 ? IPV4_HEADER_SIZE : IPV6_HEADER_SIZE

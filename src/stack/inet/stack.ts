@@ -15,11 +15,11 @@ import { integer } from '../transport/arguments.ts'
 import { congestionControlsOf } from '../transport/congestion/controls.ts'
 import {
   type InstalledProtocol,
-  type OwingConnections,
   protocolHosts,
   type Replaceable,
   type Replacements,
   requireBuiltIn,
+  type UndeliveredScope,
 } from '../transport/custom.ts'
 import { EPHEMERAL_FIRST, EPHEMERAL_LAST } from '../transport/ephemeral-ports.ts'
 import type { LinkAddresses } from '../transport/link-addresses.ts'
@@ -47,13 +47,13 @@ import {
   clearPathMtu,
   describeIp,
   describeRoutes,
-  doubtPath,
   hasRoute,
   interfaceAddresses,
   isBroadcast,
   isOwnAddress,
   linkAddresses,
   linkMtu,
+  negativeAdvice,
   pathMtu,
   removeAddress,
   removeRoute,
@@ -64,14 +64,14 @@ import {
   sourceFor,
   withZone,
 } from './ip/control.ts'
+import { IpFastPath } from './ip/fast-path.ts'
 import type { Ip, IpOptions } from './ip/ip.ts'
 import { plumbIp } from './ip/plumb.ts'
 import { lowerPathMtu } from './ip/routing/lower-path-mtu.ts'
 import { Multipath } from './ip/routing/multipath.ts'
 import { OwnedRoutes } from './ip/routing/owned-routes.ts'
 import type { RouteOptions } from './ip/routing/route-options.ts'
-import type { PlacedRoute } from './ip/routing/routes.ts'
-import { StraightPath } from './ip/straight-path.ts'
+import type { InstalledRoute } from './ip/routing/routes.ts'
 import type { MailMemory } from './share/mail.ts'
 import type { StackShare } from './share/share.ts'
 import { unacknowledged, unfinished } from './tcp/close/unfinished.ts'
@@ -106,7 +106,7 @@ export type StackCounters = Readonly<Record<string, Readonly<Counters>>>
 export interface StackView {
   readonly addresses: readonly OwnAddress[]
   /** Routes through links that are up, best first. */
-  readonly routes: readonly PlacedRoute[]
+  readonly routes: readonly InstalledRoute[]
   /** Hardware addresses by the name of the link; null for a link without frames. */
   readonly macs: ReadonlyMap<string, string | null>
 }
@@ -185,7 +185,7 @@ export class InetStack {
         linkMtu(ip, family, w0, w1, w2, w3),
       lowerPathMtu: (family: number, w0: number, w1: number, w2: number, w3: number, mtu: number) =>
         lowerPathMtu(ip, family, w0, w1, w2, w3, mtu),
-      doubtPath: (w0: number, w1: number, w2: number, w3: number) => doubtPath(ip, w0, w1, w2, w3),
+      negativeAdvice: (w0: number, w1: number, w2: number, w3: number) => negativeAdvice(ip, w0, w1, w2, w3),
     }
     const { replace = {} } = options
     this.replace = replace
@@ -205,7 +205,7 @@ export class InetStack {
       runtime.registry.register(driver)
       const upper = Stream.open(runtime, driver.name, { name })
       ipStreams.push(below(`ip-${driver.name}`, protocol))
-      upper.link(ipStreams.at(-1)!, { ...parts, straight: new StraightPath(ip, protocol) })
+      upper.link(ipStreams.at(-1)!, { ...parts, straight: new IpFastPath(ip, protocol) })
       return upper
     }
     if (replace.tcp === undefined) this.controls.tcp = plumb(tcpDriver(tcp), 'tcp', IPPROTO_TCP, { paths })
@@ -220,9 +220,9 @@ export class InetStack {
     this.below = [...ipStreams, ipForIcmp, control, loopback]
   }
 
-  /** @param what - the feature that needs it @throws StackError `ERR_NOT_SUPPORTED` if it is replaced */
-  private builtIn(protocol: Replaceable, what: string): Stream {
-    requireBuiltIn(this.runtime, protocol, what)
+  /** @param feature - the feature that needs it @throws StackError `ERR_NOT_SUPPORTED` if it is replaced */
+  private builtIn(protocol: Replaceable, feature: string): Stream {
+    requireBuiltIn(this.runtime, protocol, feature)
     return this.controls[protocol]!
   }
 
@@ -438,17 +438,21 @@ export class InetStack {
    */
   get unfinished(): number {
     const state = this.controls.tcp?.bottom.state
-    return this.owedByCustom('shut') + (state instanceof TcpControl ? unfinished(state.transport.tcp) : 0)
+    return (
+      this.customPendingBytes('shut') + (state instanceof TcpControl ? unfinished(state.transport.tcp) : 0)
+    )
   }
 
   /** Bytes written by programs and not yet acknowledged, including on open connections. @internal */
   get unacknowledged(): number {
     const state = this.controls.tcp?.bottom.state
-    return this.owedByCustom('all') + (state instanceof TcpControl ? unacknowledged(state.transport.tcp) : 0)
+    return (
+      this.customPendingBytes('all') + (state instanceof TcpControl ? unacknowledged(state.transport.tcp) : 0)
+    )
   }
 
   /** Bytes that users' transports have yet to deliver. @internal */
-  owedByCustom(by: OwingConnections): number {
+  customPendingBytes(by: UndeliveredScope): number {
     return [...this.custom.values()].reduce((sum, each) => sum + (each.owed?.(by) ?? 0), 0)
   }
 

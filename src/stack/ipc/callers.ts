@@ -16,10 +16,10 @@ const NO_CALLERS: readonly string[] = []
 /** So many fit into a frame. The hosts of a longer list are refused with the line to add. */
 const FROM_MAX = 1_000
 
-const fitting = (from: Callers): Callers => (from === 'anyone' ? from : from.slice(0, FROM_MAX))
+const truncateCallers = (from: Callers): Callers => (from === 'anyone' ? from : from.slice(0, FROM_MAX))
 
 /** The node's side, for one program. */
-export class CallerTeller {
+export class CallerReporter {
   private readonly runtime: Runtime
   private reported: Callers = NO_CALLERS
 
@@ -33,7 +33,7 @@ export class CallerTeller {
     const isNew = from !== this.reported
     this.reported = from
     const outside = ends && relayedCallers.get(this.runtime)?.({ protocol: 'tcp', ...ends })
-    return { from: isNew ? fitting(from) : undefined, outside: outside ?? undefined }
+    return { from: isNew ? truncateCallers(from) : undefined, outside: outside ?? undefined }
   }
 }
 
@@ -43,17 +43,20 @@ const keyOf = ({ local, remote }: Ends): string => `${remote.address} ${remote.p
 export class ReceivedCallers {
   private from: Callers = NO_CALLERS
   /** An entry stays until the next connection with its ports, since a server may read calls after the close. */
-  private readonly strangers = new Map<string, string>()
+  private readonly externalCallers = new Map<string, string>()
 
   constructor(runtime: Runtime) {
     nodeCallers.set(runtime, { from: () => this.from, addresses: () => NO_CALLERS })
-    relayedCallers.set(runtime, ends => (ends.protocol === 'tcp' && this.strangers.get(keyOf(ends))) || null)
+    relayedCallers.set(
+      runtime,
+      ends => (ends.protocol === 'tcp' && this.externalCallers.get(keyOf(ends))) || null,
+    )
   }
 
-  hear({ from, outside }: CallerUpdate, ends?: Ends): void {
+  apply({ from, outside }: CallerUpdate, ends?: Ends): void {
     this.from = from ?? this.from
     if (ends === undefined) return
-    if (outside !== undefined) this.strangers.set(keyOf(ends), outside)
-    else if (this.strangers.size > 0) this.strangers.delete(keyOf(ends))
+    if (outside !== undefined) this.externalCallers.set(keyOf(ends), outside)
+    else if (this.externalCallers.size > 0) this.externalCallers.delete(keyOf(ends))
   }
 }

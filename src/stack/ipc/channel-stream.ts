@@ -13,17 +13,17 @@ import type { Runtime } from '../streams/runtime.ts'
 import { Stream } from '../streams/stream.ts'
 
 /** The object that does the work when the stream is served. */
-interface Served {
+interface StreamService {
   serve(): void
   readonly counters: Readonly<Counters>
   describe(): unknown
 }
 
-interface Seat {
-  served: Served | null
+interface ServiceSlot {
+  served: StreamService | null
 }
 
-const driver: DriverInfo<Seat> = builtIn({
+const driver: DriverInfo<ServiceSlot> = builtIn({
   name: 'ipc',
   driver: true,
   hiwat: 1,
@@ -50,6 +50,6 @@ export function openChannelStream(runtime: Runtime, name: string): { stream: Str
 }
 
 /** Sets the object that the stream's service procedure calls. */
-export function seat(stream: Stream, served: Served): void {
-  ;(stream.bottom.state as Seat).served = served
+export function setStreamService(stream: Stream, service: StreamService): void {
+  ;(stream.bottom.state as ServiceSlot).served = service
 }

@@ -4,10 +4,10 @@
  */
 
 import { StackError } from '../base/errors.ts'
-import { type ErrorSummary, receivedStackError } from '../base/sent-error.ts'
+import { deserializeStackError, type ErrorSummary } from '../base/serialized-error.ts'
 import { after, milliseconds } from '../base/time.ts'
 import type { Timer } from '../base/timers.ts'
-import { isTooOld, TooOld } from '../base/too-old.ts'
+import { isTooOld, PeerTooOldError } from '../base/too-old.ts'
 import { freemsg } from '../streams/mblk/alloc.ts'
 import type { Mblk } from '../streams/mblk/mblk.ts'
 import type { AnyQueue } from '../streams/module.ts'
@@ -19,19 +19,19 @@ import { CONNECTION_SETTINGS, type ConnectionSettings } from '../transport/setti
 import { type CallerUpdate, ReceivedCallers } from './callers.ts'
 import type { Channel, ChannelEnd, ChannelUser } from './channel.ts'
 import { CreditBudget } from './credit.ts'
-import type { MappedText } from './mapped-node.ts'
-import { type FoundAddresses, NameQuestions } from './name-questions.ts'
+import type { MappedLayout } from './mapped-node.ts'
+import { NameQueries, type ResolvedAddresses } from './name-queries.ts'
 import {
   ABORT,
-  FOUND,
   INCOMING,
+  LOOKUP_RESULT,
   nextStreamNumber,
   REFUSED,
   takeText,
   textMessage,
   WELCOME,
 } from './protocol.ts'
-import { ANY_MEMORY, Cutter, type SendMemory } from './send-data.ts'
+import { ANY_MEMORY, BodySplitter, type SendMemory } from './send-data.ts'
 
 /** A stream whose other half is in the node. */
 export interface RemoteStream {
@@ -56,7 +56,7 @@ export interface Welcome extends CallerUpdate {
   /** The defaults of the options of each of them. */
   readonly controlOptions: readonly object[]
   /** Layout of the memory, for a mapped client. */
-  readonly mapped: MappedText | null
+  readonly mapped: MappedLayout | null
   /** Whether the node resolves names. Absent if it does not. */
   readonly findsNames?: boolean
   /** The user's transport that carries the node's RPC. Absent for TCP. */
@@ -67,7 +67,7 @@ export interface Welcome extends CallerUpdate {
 
 const RETRY = milliseconds(10)
 
-const outlines = (names: readonly string[], options: readonly object[]): KnownControls =>
+const controlStubs = (names: readonly string[], options: readonly object[]): KnownControls =>
   new Map(names.map((name, i) => [name, { ...CONGESTION_CONTROLS.get(name), name, options: options[i]! }]))
 
 export class ClientPort implements ChannelUser {
@@ -78,23 +78,23 @@ export class ClientPort implements ChannelUser {
   /** The congestion controls that the node had at the welcome. */
   controls: KnownControls = new Map()
   /** Called with the node's welcome, or with the error that ended the port. */
-  onAnswer: ((answer: Welcome | StackError) => void) | null = null
+  onWelcome: ((answer: Welcome | StackError) => void) | null = null
   onDown: ((error: StackError) => void) | null = null
   private readonly streams = new Map<number, RemoteStream>()
   private readonly waiting = new Set<RemoteStream>()
   private readonly starved = new Set<AnyQueue>()
   /** Streams whose data waits for blocks. */
-  private readonly blockless = new Set<RemoteStream>()
+  private readonly waitingForBlocks = new Set<RemoteStream>()
   private readonly retry: Timer
   private ownId = -1
   private error: StackError | null = null
 
-  readonly names = new NameQuestions((kind, number, question) => {
+  readonly names = new NameQueries((kind, number, query) => {
     if (this.error !== null) throw this.error
-    this.sendText(0, kind, number, question)
+    this.sendText(0, kind, number, query)
   })
   readonly memory: SendMemory
-  readonly cutter: Cutter
+  readonly splitter: BodySplitter
   readonly credits: CreditBudget
   readonly callers: ReceivedCallers
 
@@ -104,14 +104,14 @@ export class ClientPort implements ChannelUser {
     this.credits = new CreditBudget(creditBytes)
     this.callers = new ReceivedCallers(runtime)
     this.memory = memory
-    this.cutter = new Cutter(memory)
-    this.retry = runtime.timer(q, () => this.feed())
+    this.splitter = new BodySplitter(memory)
+    this.retry = runtime.timer(q, () => this.retryStarved())
   }
 
   // ---- streams
 
   /** Allocates a number for a stream that this side opens. @throws StackError if the port is gone */
-  number(): number {
+  allocateId(): number {
     if (this.error !== null) throw this.error
     this.ownId = nextStreamNumber(this.ownId, this.streams)
     return this.ownId
@@ -121,11 +121,11 @@ export class ClientPort implements ChannelUser {
     this.streams.set(id, stream)
   }
 
-  forget(id: number): void {
+  remove(id: number): void {
     const stream = this.streams.get(id)
     if (stream === undefined) return
     this.waiting.delete(stream)
-    this.blockless.delete(stream)
+    this.waitingForBlocks.delete(stream)
     this.streams.delete(id)
   }
 
@@ -171,26 +171,26 @@ export class ClientPort implements ChannelUser {
       return true
     }
     const text = takeText(mp)
-    if (kind === FOUND) {
-      this.names.answer(detail, text as FoundAddresses)
+    if (kind === LOOKUP_RESULT) {
+      this.names.answer(detail, text as ResolvedAddresses)
       return true
     }
-    if (kind === WELCOME) this.onAnswer?.(this.accept(text as Welcome))
-    else if (kind === REFUSED) this.onAnswer?.(receivedStackError(text as ErrorSummary))
+    if (kind === WELCOME) this.onWelcome?.(this.accept(text as Welcome))
+    else if (kind === REFUSED) this.onWelcome?.(deserializeStackError(text as ErrorSummary))
     return kind === WELCOME || kind === REFUSED
   }
 
   private accept(welcome: Welcome): Welcome | StackError {
     const { name, nodeVersion } = welcome
-    if (isTooOld(nodeVersion)) return new TooOld(`the node ${name}`, nodeVersion)
-    this.welcomed(welcome)
+    if (isTooOld(nodeVersion)) return new PeerTooOldError(`the node ${name}`, nodeVersion)
+    this.applyWelcome(welcome)
     return welcome
   }
 
-  welcomed({ settings, controls, controlOptions, from }: Welcome): void {
-    this.callers.hear({ from })
+  applyWelcome({ settings, controls, controlOptions, from }: Welcome): void {
+    this.callers.apply({ from })
     this.settings = settings
-    this.controls = outlines(controls, controlOptions)
+    this.controls = controlStubs(controls, controlOptions)
   }
 
   drained(): void {
@@ -215,7 +215,7 @@ export class ClientPort implements ChannelUser {
     for (const stream of [...this.streams.values()]) stream.over('aborted', error)
     this.streams.clear()
     this.names.end()
-    this.onAnswer?.(error)
+    this.onWelcome?.(error)
     this.onDown?.(error)
   }
 
@@ -229,16 +229,16 @@ export class ClientPort implements ChannelUser {
 
   /** Calls the stream's `drained` when blocks may be free to copy its data into. */
   waitForBlocks(stream: RemoteStream): void {
-    this.blockless.add(stream)
+    this.waitingForBlocks.add(stream)
     this.retrySoon()
   }
 
   isStarved(stream: RemoteStream): boolean {
-    return this.blockless.has(stream)
+    return this.waitingForBlocks.has(stream)
   }
 
-  count(what: 'no-views' | 'no-buffers'): void {
-    if (this.channel !== null) this.channel.counters[what]++
+  count(counter: 'no-views' | 'no-buffers'): void {
+    if (this.channel !== null) this.channel.counters[counter]++
   }
 
   private retrySoon(): void {
@@ -247,27 +247,27 @@ export class ClientPort implements ChannelUser {
   }
 
   /** Called when the node has returned a block that a stream sent. */
-  returned(stream: number, bytes: number): void {
+  onBlockReturned(stream: number, bytes: number): void {
     this.streams.get(stream)?.returned?.(bytes)
-    this.feed()
+    this.retryStarved()
   }
 
   /** Wakes the queues and streams that were waiting for blocks. */
-  feed(): void {
+  retryStarved(): void {
     if (this.starved.size > 0) {
       const list = [...this.starved]
       this.starved.clear()
       for (const q of list) qenable(q)
     }
-    if (this.blockless.size === 0) return
-    const list = [...this.blockless]
-    this.blockless.clear()
+    if (this.waitingForBlocks.size === 0) return
+    const list = [...this.waitingForBlocks]
+    this.waitingForBlocks.clear()
     for (const stream of list) stream.drained()
   }
 
   stop(): void {
     this.runtime.timers.cancel(this.retry)
     this.starved.clear()
-    this.blockless.clear()
+    this.waitingForBlocks.clear()
   }
 }

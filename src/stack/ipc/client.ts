@@ -10,11 +10,11 @@ import { Arena } from '../streams/mblk/arena.ts'
 import type { Keepalive, Runtime } from '../streams/runtime.ts'
 import { rpcTransports } from '../transport/rpc-transport.ts'
 import type { Channel } from './channel.ts'
-import { openChannelStream, seat } from './channel-stream.ts'
+import { openChannelStream, setStreamService } from './channel-stream.ts'
 import { ClientLoop } from './client-loop.ts'
 import { ClientPort, type Welcome } from './client-port.ts'
+import { type ExitFlusher, FlushDeadline, registerExitFlush, unregisterExitFlush } from './exit-flush.ts'
 import type { AttachOptions, IpcClient, PortCounters } from './interface.ts'
-import { attached, detached, LeaveDeadline, type Leaver } from './leaving.ts'
 import { MappedChannel } from './mapped-channel.ts'
 import { MappedClientSide } from './mapped-client.ts'
 import { datagramDriver, portDriver } from './port-driver.ts'
@@ -31,10 +31,10 @@ const TIMEOUT_MS = 5_000
 /** Longest delay of a timer. */
 const TIMEOUT_MS_MAX = 0x7fff_ffff
 /** Divisor for the credit budget: the share of own or node-lent memory for data in flight beyond the initial credit. */
-const CREDITS_PART = 8
+const CREDITS_DIVISOR = 8
 const MAPPED_CREDITS_BYTES = 4 * 1024 * 1024
 
-class Client implements IpcClient, Leaver {
+class Client implements IpcClient, ExitFlusher {
   readonly runtime: Runtime
   readonly mapped: boolean
   readonly node: IpcClient['node']
@@ -60,15 +60,15 @@ class Client implements IpcClient, Leaver {
     this.node = { name, version: nodeVersion, pid }
     if (rpcTransport !== undefined) rpcTransports.set(loop.runtime, rpcTransport)
     if (findsNames === true)
-      this.findName = (name, family = 0) => port.names.ask({ name, family }, this.keepalive)
-    port.onAnswer = null
+      this.findName = (name, family = 0) => port.names.lookUp({ name, family }, this.keepalive)
+    port.onWelcome = null
     // The port alone must not keep the program running; its sockets do.
     channel.ref(false)
     port.onDown = error => {
-      detached(this)
+      unregisterExitFlush(this)
       callGuarded(() => this.onDown?.(error))
     }
-    attached(this)
+    registerExitFlush(this)
   }
 
   get counters(): PortCounters {
@@ -98,11 +98,11 @@ class Client implements IpcClient, Leaver {
     this.closeStreams()
     this.loop.run()
     // Wait while the node accepts the remaining data of gracefully closed streams.
-    for (const deadline = new LeaveDeadline(); deadline.waits(this.left); this.loop.run()) await delay(1)
+    for (const deadline = new FlushDeadline(); deadline.shouldWait(this.left); this.loop.run()) await delay(1)
     // The caller may be `onDown` or a listener, within a turn. No other turn can run until that has ended.
     await Promise.resolve()
-    detached(this)
-    shut(this.loop, port, channel)
+    unregisterExitFlush(this)
+    teardown(this.loop, port, channel)
   }
 
   private closeStreams(): void {
@@ -130,7 +130,7 @@ class Client implements IpcClient, Leaver {
   }
 }
 
-function shut(loop: ClientLoop, port: ClientPort, channel: Channel | null): void {
+function teardown(loop: ClientLoop, port: ClientPort, channel: Channel | null): void {
   const { runtime } = loop
   channel?.close()
   port.end(new StackError('ERR_STREAM_CLOSED', 'the port was closed'))
@@ -181,12 +181,12 @@ async function attachAt(path: string, options: AttachOptions): Promise<IpcClient
   const shim = options.shim ?? loadShim()
   const { mapped = false, timeoutMs = TIMEOUT_MS, share, exclusive = false } = options
   const fd = connect(shim, path)
-  const memory = await descriptorOf(shim, fd, timeoutMs)
+  const memory = await receiveMemoryFd(shim, fd, timeoutMs)
   if (!mapped && memory >= 0) shim.fdClose(memory)
   const sizeBytes = mapped ? BELL_ARENA_BYTES : (options.arenaBytes ?? ARENA_BYTES)
   const loop = new ClientLoop(shim, new Arena({ sizeBytes }))
   const { stream, q } = openChannelStream(loop.runtime, `ipc:${path}`)
-  const port = new ClientPort(loop.runtime, q, Math.floor(sizeBytes / CREDITS_PART))
+  const port = new ClientPort(loop.runtime, q, Math.floor(sizeBytes / CREDITS_DIVISOR))
   let channel: SocketChannel | null = null
   try {
     channel = new SocketChannel(
@@ -196,21 +196,21 @@ async function attachAt(path: string, options: AttachOptions): Promise<IpcClient
       port,
     )
     port.channel = channel
-    seat(stream, served(channel))
-    const welcome = await greet(
+    setStreamService(stream, channelService(channel))
+    const welcome = await sendHello(
       port,
       { mapped, ...(share === undefined ? {} : { share, exclusive }) },
       timeoutMs,
     )
     if (welcome.movesTo !== undefined) {
-      shut(loop, port, channel)
+      teardown(loop, port, channel)
       return welcome.movesTo
     }
     if (welcome.mapped !== null && mapped) return mappedClient(shim, loop, port, channel, memory, welcome)
     registerDrivers(loop.runtime, port)
     return new Client(loop, port, channel, false, welcome)
   } catch (error) {
-    shut(loop, port, channel)
+    teardown(loop, port, channel)
     throw error
   } finally {
     if (mapped && memory >= 0) shim.fdClose(memory)
@@ -221,16 +221,16 @@ async function attachAt(path: string, options: AttachOptions): Promise<IpcClient
 function assertOptions(path: unknown, { mapped, arenaBytes, timeoutMs, share }: AttachOptions): void {
   if (share !== undefined && !isShareName(share))
     throw new StackError('ERR_BAD_ARGUMENT', `"share" is a name of 1 to ${SHARE_NAME_MAX} characters`)
-  const isIn = (value: unknown, least: number, most: number): boolean =>
+  const isInRange = (value: unknown, least: number, most: number): boolean =>
     value === undefined || (typeof value === 'number' && value >= least && value <= most)
   const wrong =
     typeof path !== 'string' || path === ''
       ? 'the path of a port is text'
       : mapped !== undefined && typeof mapped !== 'boolean'
         ? '"mapped" is true or false'
-        : !isIn(arenaBytes, ARENA_BYTES_MIN, ARENA_BYTES_MAX) || !Number.isInteger(arenaBytes ?? 0)
+        : !isInRange(arenaBytes, ARENA_BYTES_MIN, ARENA_BYTES_MAX) || !Number.isInteger(arenaBytes ?? 0)
           ? '"arenaBytes" is 1 MiB to 2 GiB'
-          : isIn(timeoutMs, 1, TIMEOUT_MS_MAX)
+          : isInRange(timeoutMs, 1, TIMEOUT_MS_MAX)
             ? null
             : '"timeoutMs" is 1 to 2147483647'
   if (wrong !== null) throw new StackError('ERR_BAD_ARGUMENT', wrong)
@@ -240,11 +240,11 @@ function assertOptions(path: unknown, { mapped, arenaBytes, timeoutMs, share }: 
  * Receives the descriptor of the node's shared memory, which comes with its first byte. @returns negative if the node
  * shares none
  */
-async function descriptorOf(shim: Shim, fd: number, timeoutMs: number): Promise<number> {
+async function receiveMemoryFd(shim: Shim, fd: number, timeoutMs: number): Promise<number> {
   const peer = new Int32Array(2)
   const own = process.geteuid?.() ?? -1
   // Read the peer's credentials now, because the node refuses other users by closing the socket.
-  const isStranger = shim.unixPeer(fd, peer) === 0 && peer[1] !== own && own !== 0
+  const isOtherUser = shim.unixPeer(fd, peer) === 0 && peer[1] !== own && own !== 0
   for (const end = performance.now() + timeoutMs; ;) {
     const memory = shim.receiveDescriptor(fd)
     if (memory >= 0 || memory === -ERRNO.EBADMSG) return memory
@@ -252,8 +252,8 @@ async function descriptorOf(shim: Shim, fd: number, timeoutMs: number): Promise<
     if (memory === -ERRNO.EAGAIN && !late) await delay(1)
     else {
       shim.fdClose(fd)
-      if (late) throw noAnswer(timeoutMs)
-      if (isStranger) throw new StackError('ERR_ACCESS', "the port is another user's", { hint: OWNER_HINT })
+      if (late) throw timeoutError(timeoutMs)
+      if (isOtherUser) throw new StackError('ERR_ACCESS', "the port is another user's", { hint: OWNER_HINT })
       throw new StackError('ERR_BUSY', 'the node has no room for one more client')
     }
   }
@@ -274,16 +274,16 @@ function mappedClient(
   const { stream, q } = openChannelStream(loop.runtime, 'ipc')
   const side = new MappedClientSide(arena)
   const port = new ClientPort(loop.runtime, q, MAPPED_CREDITS_BYTES, side)
-  port.welcomed(welcome)
+  port.applyWelcome(welcome)
   const context = { words: arena.words, now: () => shim.now(), run: () => loop.run() }
   const rings = { writer: new RingWriter(arena.words, toNode), reader: new RingReader(arena.words, toClient) }
   const channel = new MappedChannel(context, bell, q, rings, side, port)
-  side.onReturn = () => channel.returns()
-  side.onBlock = (stream, bytes) => port.returned(stream, bytes)
+  side.onReturn = () => channel.scheduleReturns()
+  side.onBlock = (stream, bytes) => port.onBlockReturned(stream, bytes)
   port.channel = channel
-  seat(stream, served(channel))
+  setStreamService(stream, channelService(channel))
   registerDrivers(loop.runtime, port)
-  loop.onClose = () => shut(bellLoop, bellPort, bell)
+  loop.onClose = () => teardown(bellLoop, bellPort, bell)
   return new Client(loop, port, channel, true, welcome)
 }
 
@@ -292,7 +292,7 @@ function registerDrivers({ registry }: Runtime, port: ClientPort): void {
   registry.register(datagramDriver(port))
 }
 
-function served(channel: Channel): Parameters<typeof seat>[1] {
+function channelService(channel: Channel): Parameters<typeof setStreamService>[1] {
   return {
     serve: () => channel.serve(),
     counters: channel.counters,
@@ -320,20 +320,20 @@ function connect(shim: Shim, path: string): number {
 
 const OWNER_HINT = 'run as the user who started the node'
 
-function noAnswer(timeoutMs: number): StackError {
+function timeoutError(timeoutMs: number): StackError {
   return new StackError('ERR_TIMED_OUT', `the node did not answer within ${timeoutMs} ms`, {
     hint: 'is the path the one of "--ipc", not of the control port, and does the node run?',
   })
 }
 
 /** Says hello, and waits for the answer. */
-function greet(port: ClientPort, hello: Omit<Hello, 'version'>, timeoutMs: number): Promise<Welcome> {
+function sendHello(port: ClientPort, hello: Omit<Hello, 'version'>, timeoutMs: number): Promise<Welcome> {
   return new Promise((resolve, reject) => {
-    const late = setTimeout(() => reject(noAnswer(timeoutMs)), timeoutMs)
-    port.onAnswer = answer => {
+    const late = setTimeout(() => reject(timeoutError(timeoutMs)), timeoutMs)
+    port.onWelcome = reply => {
       clearTimeout(late)
-      if (answer instanceof StackError) reject(answer)
-      else resolve(answer)
+      if (reply instanceof StackError) reject(reply)
+      else resolve(reply)
     }
     port.sendText(0, HELLO, 0, { version: PROTOCOL_VERSION, ...hello })
   })

@@ -7,19 +7,19 @@ const KIB = 1024
 describe('ipc/credit', () => {
   it('a stream that nobody reads has its first credit, and is given back what was taken', () => {
     const granter = new CreditGranter(new CreditBudget(10 * CREDIT_BYTES))
-    expect(granter.took(10 * KIB, false)).toBe(0)
-    expect(granter.took(10 * KIB, false)).toBe(20 * KIB)
-    expect(granter.took(1, false)).toBe(0)
+    expect(granter.consume(10 * KIB, false)).toBe(0)
+    expect(granter.consume(10 * KIB, false)).toBe(20 * KIB)
+    expect(granter.consume(1, false)).toBe(0)
   })
 
   it('a sender has credit as long as less than that is under way or waits to be told', () => {
     const granter = new CreditGranter(new CreditBudget(10 * CREDIT_BYTES))
-    expect(granter.leavesSome(64 * KIB - 1)).toBe(true)
-    expect(granter.leavesSome(64 * KIB)).toBe(false)
-    granter.took(10 * KIB, false)
-    expect(granter.leavesSome(54 * KIB)).toBe(false)
-    granter.took(10 * KIB, false)
-    expect(granter.leavesSome(54 * KIB)).toBe(true)
+    expect(granter.senderHasCredit(64 * KIB - 1)).toBe(true)
+    expect(granter.senderHasCredit(64 * KIB)).toBe(false)
+    granter.consume(10 * KIB, false)
+    expect(granter.senderHasCredit(54 * KIB)).toBe(false)
+    granter.consume(10 * KIB, false)
+    expect(granter.senderHasCredit(54 * KIB)).toBe(true)
   })
 
   it('one that is read may have twice as much under way with each step, up to the most', () => {
@@ -27,7 +27,7 @@ describe('ipc/credit', () => {
     let window = FIRST_CREDIT_BYTES
     for (const grown of [128, 256, 512, 1024, 1024]) {
       const cost = window / 4
-      window += granter.took(cost, true) - cost
+      window += granter.consume(cost, true) - cost
       expect(window).toBe(grown * KIB)
     }
     expect(window).toBe(CREDIT_BYTES)
@@ -36,14 +36,14 @@ describe('ipc/credit', () => {
   it('all of a port grow from one budget, and what is over gives its part back, once', () => {
     const budget = new CreditBudget(100 * KIB)
     const [one, other] = [new CreditGranter(budget), new CreditGranter(budget)]
-    expect(one.took(64 * KIB, true)).toBe(128 * KIB)
-    expect(other.took(64 * KIB, true)).toBe(100 * KIB)
+    expect(one.consume(64 * KIB, true)).toBe(128 * KIB)
+    expect(other.consume(64 * KIB, true)).toBe(100 * KIB)
     expect(budget.left).toBe(0)
-    expect(other.took(64 * KIB, true)).toBe(64 * KIB)
+    expect(other.consume(64 * KIB, true)).toBe(64 * KIB)
     one.close()
     one.close()
     expect(budget.left).toBe(64 * KIB)
-    expect(other.took(64 * KIB, true)).toBe(128 * KIB)
+    expect(other.consume(64 * KIB, true)).toBe(128 * KIB)
     other.close()
     expect(budget.left).toBe(100 * KIB)
   })

@@ -21,7 +21,7 @@ export class CreditGranter {
   private readonly budget: CreditBudget
   /** Bytes that may be in flight. */
   private window = FIRST_CREDIT_BYTES
-  private taken = 0
+  private consumed = 0
 
   constructor(budget: CreditBudget) {
     this.budget = budget
@@ -32,23 +32,23 @@ export class CreditGranter {
    * @param mayGrow - the reader keeps up
    * @returns credit to be given now; 0 if it is too little to be worth sending
    */
-  took(cost: number, mayGrow: boolean): number {
-    this.taken += cost
-    if (this.taken * STEPS < this.window) return 0
+  consume(cost: number, mayGrow: boolean): number {
+    this.consumed += cost
+    if (this.consumed * STEPS < this.window) return 0
     const more = mayGrow ? Math.min(this.window, CREDIT_BYTES - this.window, this.budget.left) : 0
-    const given = this.taken + more
-    this.taken = 0
+    const given = this.consumed + more
+    this.consumed = 0
     this.window += more
     this.budget.left -= more
     return given
   }
 
   /**
-   * @param underWay - cost of data received but not yet consumed
+   * @param inFlight - cost of data received but not yet consumed
    * @returns whether the sender still has credit, and so has no data waiting for more
    */
-  leavesSome(underWay: number): boolean {
-    return this.taken + underWay < this.window
+  senderHasCredit(inFlight: number): boolean {
+    return this.consumed + inFlight < this.window
   }
 
   /** Returns the stream's extra credit to the shared budget. Idempotent. */

@@ -40,19 +40,19 @@ export function strip(mp: Mblk): void {
  * @param mp - consumed; must satisfy {@link isDatagram}
  * @returns null if no block is free
  */
-export function unitdataOf(arena: Arena, mp: Mblk): Mblk | null {
+export function toUnitdata(arena: Arena, mp: Mblk): Mblk | null {
   if (mp.bytes !== arena.bytes || (mp.rptr & 3) !== 0 || mp.wptr - mp.rptr !== UNITDATA_BYTES)
-    return ownUnitdata(arena, mp)
+    return toUnsharedUnitdata(arena, mp)
   mp.type = M_PROTO
   return mp
 }
 
 /**
- * Like {@link unitdataOf}, but always allocates a new, unshared control block.
+ * Like {@link toUnitdata}, but always allocates a new, unshared control block.
  * @param mp - consumed
  * @returns null when no block is left
  */
-export function ownUnitdata(arena: Arena, mp: Mblk): Mblk | null {
+export function toUnsharedUnitdata(arena: Arena, mp: Mblk): Mblk | null {
   const block = allocUnitdata(arena, UNITDATA_REQ)
   if (block === null) {
     freemsg(mp)
@@ -60,12 +60,12 @@ export function ownUnitdata(arena: Arena, mp: Mblk): Mblk | null {
   }
   readMessage(mp, 0, arena.bytes, block.rptr, UNITDATA_BYTES, 'ipc')
   adjmsg(mp, UNITDATA_BYTES)
-  block.cont = dataOf(mp)
+  block.cont = dropEmptyBlocks(mp)
   return block
 }
 
 /** Frees the leading blocks left empty after the control block was read. @param mp - consumed */
-function dataOf(mp: Mblk): Mblk | null {
+function dropEmptyBlocks(mp: Mblk): Mblk | null {
   let data: Mblk | null = mp
   while (data !== null && data.rptr === data.wptr) {
     const next: Mblk | null = data.cont
@@ -78,9 +78,9 @@ function dataOf(mp: Mblk): Mblk | null {
 
 /**
  * Sanitizes a client's request by clearing flags that only the stack may set. @param mp - borrowed: a result of
- * {@link ownUnitdata}
+ * {@link toUnsharedUnitdata}
  */
-export function cleanRequest(mp: Mblk, flags: number): void {
+export function sanitizeRequest(mp: Mblk, flags: number): void {
   const { words } = mp.dblk.arena
   const at = mp.rptr >> 2
   words[at] = UNITDATA_REQ

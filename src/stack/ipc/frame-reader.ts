@@ -11,36 +11,36 @@ import { BODY_BYTES_MAX, DATA, DATAGRAM, HEADER_BYTES, TEXT_BYTES_MAX } from './
 const SMALL_BYTES = FRAME_BLOCK_BYTES - HEADROOM_BYTES
 
 /** @returns false if nothing more is to be read: the channel ended */
-type TakeFrame = (stream: number, kind: number, detail: number, mp: Mblk | null) => boolean
+type FrameHandler = (stream: number, kind: number, detail: number, mp: Mblk | null) => boolean
 
 export class IpcFrameReader {
   private readonly arena: Arena
-  private readonly take: TakeFrame
+  private readonly onFrame: FrameHandler
   private readonly header = new Int32Array(HEADER_BYTES / 4)
   private readonly headerBytes = new Uint8Array(this.header.buffer)
   /** Header bytes received so far. */
-  private have = 0
+  private headerFill = 0
   /** Bytes of the body that are still to come. */
-  private need = 0
+  private bodyRemaining = 0
   /** The part of the body received so far. */
   private body: Mblk | null = null
   private last: Mblk | null = null
   /** The body's own block, if the body is being copied. */
-  private own: UniqueMblk | null = null
+  private copyBlock: UniqueMblk | null = null
 
-  constructor(arena: Arena, take: TakeFrame) {
+  constructor(arena: Arena, take: FrameHandler) {
     this.arena = arena
-    this.take = take
+    this.onFrame = take
   }
 
   /** Whether a frame is partially received. */
-  get isWithin(): boolean {
-    return this.have > 0
+  get isMidFrame(): boolean {
+    return this.headerFill > 0
   }
 
   /** Whether the next bytes are program data. */
   get isInData(): boolean {
-    return this.need > 0 && (this.header[1] === DATA || this.header[1] === DATAGRAM)
+    return this.bodyRemaining > 0 && (this.header[1] === DATA || this.header[1] === DATAGRAM)
   }
 
   /**
@@ -50,14 +50,14 @@ export class IpcFrameReader {
   read(block: UniqueMblk, at: number, end: number): boolean {
     const { bytes } = block
     while (at < end) {
-      while (this.have < HEADER_BYTES && at < end) this.headerBytes[this.have++] = bytes[at++]!
-      if (this.have < HEADER_BYTES) return true
-      if (this.need === 0 && this.body === null && !this.begin()) return false
-      const part = Math.min(this.need, end - at)
+      while (this.headerFill < HEADER_BYTES && at < end) this.headerBytes[this.headerFill++] = bytes[at++]!
+      if (this.headerFill < HEADER_BYTES) return true
+      if (this.bodyRemaining === 0 && this.body === null && !this.begin()) return false
+      const part = Math.min(this.bodyRemaining, end - at)
       if (part > 0 && !this.append(block, at, part)) return false
       at += part
-      this.need -= part
-      if (this.need === 0 && !this.deliver()) return false
+      this.bodyRemaining -= part
+      if (this.bodyRemaining === 0 && !this.deliver()) return false
     }
     return true
   }
@@ -67,16 +67,16 @@ export class IpcFrameReader {
     const kind = this.header[1]
     const max = kind === DATA || kind === DATAGRAM ? BODY_BYTES_MAX : TEXT_BYTES_MAX
     if (length < 0 || length > max) return false
-    this.need = length
+    this.bodyRemaining = length
     if (length === 0 || length > SMALL_BYTES) return true
     // If no small block is free, fall back to a view of the large one.
-    this.own = allocb(this.arena, length, HEADROOM_BYTES)
-    this.body = this.own
+    this.copyBlock = allocb(this.arena, length, HEADROOM_BYTES)
+    this.body = this.copyBlock
     return true
   }
 
   private append(block: UniqueMblk, at: number, part: number): boolean {
-    const { own } = this
+    const { copyBlock: own } = this
     if (own !== null) {
       copyBytes(this.arena, 'ipc', own.dblk.bytes, own.wptr, block.bytes, at, part)
       own.wptr += part
@@ -101,15 +101,15 @@ export class IpcFrameReader {
 
   private deliver(): boolean {
     const { header, body } = this
-    this.have = 0
-    this.body = this.last = this.own = null
-    return this.take(header[0]!, header[1]!, header[3]!, body)
+    this.headerFill = 0
+    this.body = this.last = this.copyBlock = null
+    return this.onFrame(header[0]!, header[1]!, header[3]!, body)
   }
 
   /** Frees a partially received frame. */
   clear(): void {
     if (this.body !== null) freemsg(this.body)
-    this.body = this.last = this.own = null
-    this.have = this.need = 0
+    this.body = this.last = this.copyBlock = null
+    this.headerFill = this.bodyRemaining = 0
   }
 }

@@ -6,7 +6,7 @@ import type { Arena } from '../streams/mblk/arena.ts'
 import type { Mblk } from '../streams/mblk/mblk.ts'
 import type { Runtime } from '../streams/runtime.ts'
 import type { ChannelUser } from './channel.ts'
-import { openChannelStream, seat } from './channel-stream.ts'
+import { openChannelStream, setStreamService } from './channel-stream.ts'
 import { type BlockSide, KIND, LENGTH, MappedChannel, NOTHING, SPACE } from './mapped-channel.ts'
 import { DATA } from './protocol.ts'
 import { RING_BYTES, RING_ENTRIES, RingReader, RingWriter } from './ring.ts'
@@ -16,10 +16,10 @@ const bell = { user: null, send: () => {}, serve: () => {}, close: () => {}, ref
 const noSide: BlockSide = {
   describe: () => 0,
   resolve: () => null,
-  returned: () => false,
+  onReturned: () => false,
   nextReturn: () => -1,
-  isStrained: false,
-  mayReadOn: true,
+  isUnderPressure: false,
+  canReadAfterExit: true,
   close: () => {},
 }
 
@@ -54,7 +54,7 @@ function open(side: Partial<BlockSide>, user: Partial<ChannelUser>): MappedChann
     { ...noSide, ...side },
     { frame: () => true, drained: () => {}, down: () => {}, ...user },
   )
-  seat(stream, { serve: () => channel.serve(), counters: {}, describe: () => null })
+  setStreamService(stream, { serve: () => channel.serve(), counters: {}, describe: () => null })
   return channel
 }
 

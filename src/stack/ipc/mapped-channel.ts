@@ -47,11 +47,11 @@ export const GRANTED = 2
 const LINGER_US = 40
 /**
  * Polling credit. A successful poll earns one unit, up to `CREDIT_MAX`, and a failed one costs `CREDIT_LOSS`. Below
- * zero, polling stops for `REST_SLEEPS` sleeps.
+ * zero, polling stops for `BACKOFF_SLEEPS` sleeps.
  */
 const CREDIT_MAX = 16
 const CREDIT_LOSS = 4
-const REST_SLEEPS = 256
+const BACKOFF_SLEEPS = 256
 /** Maximum full rings read before yielding to other work. */
 const READ_TURNS = 4
 /** Retry delay when no block is free for a body. */
@@ -71,13 +71,13 @@ export interface BlockSide {
   /** @returns the block that an entry describes, or null if the entry is invalid */
   resolve(space: number, number: number, offset: number, length: number, tag: number): Mblk | null
   /** Handles a block returned by the other side. @returns false if that side did not hold it */
-  returned(number: number): boolean
+  onReturned(number: number): boolean
   /** Dequeues the number of the next block to return to the other side; -1 if there is none. */
   nextReturn(): number
   /** Whether the other side holds so many blocks that data should wait. */
-  readonly isStrained: boolean
+  readonly isUnderPressure: boolean
   /** Whether blocks stay valid when the other side is gone. */
-  readonly mayReadOn: boolean
+  readonly canReadAfterExit: boolean
   close(): void
 }
 
@@ -91,7 +91,7 @@ interface MappedChannelContext {
 export class MappedChannel implements Channel, ChannelUser {
   readonly counters = makeChannelCounters()
   private readonly context: MappedChannelContext
-  private readonly bell: SocketChannel
+  private readonly doorbell: SocketChannel
   private readonly q: AnyQueue
   private readonly user: ChannelUser
   private readonly writer: RingWriter
@@ -115,11 +115,11 @@ export class MappedChannel implements Channel, ChannelUser {
   private wasFull = false
   isCut = false
   private inspect = 0
-  private looking = false
+  private isPolling = false
   /** Whether a poll has found nothing since the last entry arrived. */
-  private idled = false
-  private credit = CREDIT_MAX
-  private restSleeps = 0
+  private hadEmptyPoll = false
+  private pollCredit = CREDIT_MAX
+  private backoffSleeps = 0
   /** Retry timer for a body that found no free block. */
   private readonly retry: Timer
 
@@ -132,7 +132,7 @@ export class MappedChannel implements Channel, ChannelUser {
     user: ChannelUser,
   ) {
     this.context = context
-    this.bell = bell
+    this.doorbell = bell
     this.q = q
     this.writer = rings.writer
     this.reader = rings.reader
@@ -144,7 +144,7 @@ export class MappedChannel implements Channel, ChannelUser {
   }
 
   get isFull(): boolean {
-    if (this.queue.cost < CHANNEL_HIWAT && !this.side.isStrained) return false
+    if (this.queue.cost < CHANNEL_HIWAT && !this.side.isUnderPressure) return false
     this.wasFull = true
     return true
   }
@@ -156,7 +156,7 @@ export class MappedChannel implements Channel, ChannelUser {
   }
 
   get waitingBytes(): number {
-    return this.queue.bytes + this.queue.count + this.restBytes + (RING_ENTRIES - this.writer.room)
+    return this.queue.bytes + this.queue.count + this.restBytes + (RING_ENTRIES - this.writer.freeEntries)
   }
 
   send(stream: number, kind: number, detail: number, mp: Mblk | null): void {
@@ -171,12 +171,12 @@ export class MappedChannel implements Channel, ChannelUser {
   }
 
   /** Schedules the return of blocks to the other side. */
-  returns(): void {
+  scheduleReturns(): void {
     if (!this.closed) qenable(this.q)
   }
 
   recheck(): void {
-    this.bell.recheck()
+    this.doorbell.recheck()
     if (!this.closed) qenable(this.q)
   }
 
@@ -195,13 +195,13 @@ export class MappedChannel implements Channel, ChannelUser {
   down(end: ChannelEnd): void {
     // The other side may have published more entries than it signalled.
     this.paused = false
-    if (end === 'gone' && this.side.mayReadOn) this.readAll()
+    if (end === 'gone' && this.side.canReadAfterExit) this.readAll()
     this.end(end)
   }
 
-  private ring(): void {
+  private ringDoorbell(): void {
     this.counters.wakes++
-    this.bell.send(0, WAKE, 0, null)
+    this.doorbell.send(0, WAKE, 0, null)
   }
 
   // ---- service
@@ -215,13 +215,13 @@ export class MappedChannel implements Channel, ChannelUser {
 
   serve(): void {
     if (this.closed) return
-    this.bell.serve()
+    this.doorbell.serve()
     if (this.closed) return
     const hasReceived = this.readAll()
     if (this.closed) return
     this.writeAll()
     if (this.closed) return
-    this.bell.serve()
+    this.doorbell.serve()
     if (this.closed) return
     if (this.wasFull && this.hasRoom) {
       this.wasFull = false
@@ -232,26 +232,26 @@ export class MappedChannel implements Channel, ChannelUser {
 
   private get hasRoom(): boolean {
     const { cost, textBytes } = this.queue
-    return cost < CHANNEL_LOWAT && textBytes < TEXT_LOWAT && !this.side.isStrained
+    return cost < CHANNEL_LOWAT && textBytes < TEXT_LOWAT && !this.side.isUnderPressure
   }
 
   /** Polls again soon, or sleeps until the bell rings. */
   private linger(hasReceived: boolean): void {
     const now = this.context.now()
     if (hasReceived) {
-      if (this.idled && this.credit < CREDIT_MAX) this.credit++
-      this.idled = false
+      if (this.hadEmptyPoll && this.pollCredit < CREDIT_MAX) this.pollCredit++
+      this.hadEmptyPoll = false
       this.inspect = now
     }
-    if (this.looking || this.paused) return
-    if (now - this.inspect >= (this.restSleeps > 0 ? 0 : LINGER_US)) {
-      this.account()
+    if (this.isPolling || this.paused) return
+    if (now - this.inspect >= (this.backoffSleeps > 0 ? 0 : LINGER_US)) {
+      this.chargeEmptyPoll()
       if (this.reader.sleep()) return
     }
-    this.idled = !hasReceived
-    this.looking = true
+    this.hadEmptyPoll = !hasReceived
+    this.isPolling = true
     setImmediate(() => {
-      this.looking = false
+      this.isPolling = false
       if (this.closed) return
       qenable(this.q)
       this.context.run()
@@ -259,13 +259,13 @@ export class MappedChannel implements Channel, ChannelUser {
   }
 
   /** Charges a failed poll. If both sides share a processor, polling keeps the other from running. */
-  private account(): void {
-    if (this.restSleeps > 0) this.restSleeps--
-    else if (this.idled) this.credit -= CREDIT_LOSS
-    this.idled = false
-    if (this.credit >= 0) return
-    this.credit = 0
-    this.restSleeps = REST_SLEEPS
+  private chargeEmptyPoll(): void {
+    if (this.backoffSleeps > 0) this.backoffSleeps--
+    else if (this.hadEmptyPoll) this.pollCredit -= CREDIT_LOSS
+    this.hadEmptyPoll = false
+    if (this.pollCredit >= 0) return
+    this.pollCredit = 0
+    this.backoffSleeps = BACKOFF_SLEEPS
   }
 
   // ---- writing
@@ -274,8 +274,8 @@ export class MappedChannel implements Channel, ChannelUser {
     const { writer, queue, credits, side } = this
     const { timers, clock } = this.q.stream.runtime
     for (;;) {
-      if (writer.room <= 0) {
-        if (writer.publish()) this.ring()
+      if (writer.freeEntries <= 0) {
+        if (writer.publish()) this.ringDoorbell()
         if (writer.await()) return
       }
       // Block returns and credit must not wait behind a blocked body.
@@ -290,7 +290,7 @@ export class MappedChannel implements Channel, ChannelUser {
       } else if (queue.count > 0) this.begin()
       else break
     }
-    if (writer.publish()) this.ring()
+    if (writer.publish()) this.ringDoorbell()
     if (queue.count + credits.count > WAITING_FRAMES_MAX) this.end('overrun')
   }
 
@@ -340,9 +340,9 @@ export class MappedChannel implements Channel, ChannelUser {
       return false
     }
     // A block may be sent in parts. Its remainder stays at the front.
-    const isWhole = described === size
-    const rest = isWhole ? dropEmpty(next) : bp
-    if (!isWhole) bp.cont = next
+    const isComplete = described === size
+    const rest = isComplete ? dropEmpty(next) : bp
+    if (!isComplete) bp.cont = next
     words[entry + STREAM] = this.restStream
     words[entry + KIND] = this.restKind | (rest === null ? 0 : MORE)
     words[entry + DETAIL] = this.restDetail
@@ -374,25 +374,25 @@ export class MappedChannel implements Channel, ChannelUser {
         const { entry } = reader
         // Advance first, so that an entry that throws is not processed twice.
         reader.next()
-        if (!this.take(entry)) {
+        if (!this.readEntry(entry)) {
           this.end('malformed')
           return true
         }
         if (this.closed) return true
       }
-      if (reader.release()) this.ring()
+      if (reader.release()) this.ringDoorbell()
     }
   }
 
   /** @returns false if the entry is invalid */
-  private take(entry: number): boolean {
+  private readEntry(entry: number): boolean {
     const { words } = this.context
     // Read each word only once, because the other side could still modify it.
     const stream = words[entry + STREAM]!
     const kind = words[entry + KIND]!
     const detail = words[entry + DETAIL]!
     const space = words[entry + SPACE]!
-    if (kind === RETURN) return this.side.returned(detail)
+    if (kind === RETURN) return this.side.onReturned(detail)
     // A credit frame may arrive between the parts of a body.
     if (kind === CREDIT) {
       this.counters['frames-in']++
@@ -435,13 +435,13 @@ export class MappedChannel implements Channel, ChannelUser {
   }
 
   ref(on: boolean): void {
-    this.bell.ref(on)
+    this.doorbell.ref(on)
   }
 
-  private end(why: ChannelEnd): void {
+  private end(reason: ChannelEnd): void {
     if (this.closed) return
     this.release()
-    this.user.down(why)
+    this.user.down(reason)
   }
 
   close(): void {
@@ -454,7 +454,7 @@ export class MappedChannel implements Channel, ChannelUser {
     this.closed = true
     this.isCut = this.body !== null
     this.q.stream.runtime.timers.cancel(this.retry)
-    this.bell.close()
+    this.doorbell.close()
     this.queue.clear()
     this.credits.clear()
     for (const mp of [this.rest, this.body]) if (mp !== null) freemsg(mp)

@@ -23,7 +23,7 @@ export class MappedClientSide implements BlockSide, SendMemory {
   private readonly senders: number[] = []
   private readonly freeTags: number[] = []
   private readonly toReturn: number[] = []
-  private returned_ = 0
+  private returnIndex = 0
   private closed = false
   /** Called when there are blocks to return to the node. */
   onReturn: (() => void) | null = null
@@ -43,9 +43,9 @@ export class MappedClientSide implements BlockSide, SendMemory {
     this.shareBytes = SHARE * (limit - base)
   }
 
-  readonly isStrained = false
+  readonly isUnderPressure = false
   /** Do not read on after the node is gone: the blocks are the node's, and it may have reused them. */
-  readonly mayReadOn = false
+  readonly canReadAfterExit = false
 
   takes(bp: Mblk): boolean {
     const { dblk } = bp
@@ -57,7 +57,7 @@ export class MappedClientSide implements BlockSide, SendMemory {
     return this.arena.spares(size) ? copyPart(this.arena, bp) : null
   }
 
-  shareOf(body: Mblk): number {
+  sharedBytes(body: Mblk): number {
     let bytes = 0
     for (let bp: Mblk | null = body; bp !== null; bp = bp.cont)
       if (bp.rptr < bp.wptr) bytes += bp.dblk.sizeClass?.blockBytes ?? 0
@@ -92,7 +92,7 @@ export class MappedClientSide implements BlockSide, SendMemory {
     return length
   }
 
-  returned(tag: number): boolean {
+  onReturned(tag: number): boolean {
     const block = tag >= 0 && tag < this.sent.length ? this.sent[tag]! : null
     if (block === null) return false
     this.sent[tag] = null
@@ -111,11 +111,11 @@ export class MappedClientSide implements BlockSide, SendMemory {
   }
 
   nextReturn(): number {
-    if (this.returned_ === this.toReturn.length) {
-      this.toReturn.length = this.returned_ = 0
+    if (this.returnIndex === this.toReturn.length) {
+      this.toReturn.length = this.returnIndex = 0
       return -1
     }
-    return this.toReturn[this.returned_++]!
+    return this.toReturn[this.returnIndex++]!
   }
 
   close(): void {

@@ -21,7 +21,7 @@ afterEach(() => {
 /** Lends a block. @returns its number and where its bytes are */
 function lend(): { number: number; offset: number; length: number } {
   const mp = messageFrom(arena, new Uint8Array(100), 0, 100, 'edge')!
-  const entry = side.text.toClient >> 2
+  const entry = side.layout.toClient >> 2
   expect(side.describe(mp, entry)).toBeGreaterThan(0)
   const { words } = arena
   return { number: words[entry + NUMBER]!, offset: words[entry + OFFSET]!, length: words[entry + LENGTH]! }
@@ -30,24 +30,24 @@ function lend(): { number: number; offset: number; length: number } {
 describe('ipc/mapped-node', () => {
   it('a block that the client gives back is free, once', () => {
     const { number } = lend()
-    expect(side.returned(number)).toBe(true)
-    expect(side.returned(number)).toBe(false)
-    for (const wrong of [-1, 1, 4_711, 0x7fffffff]) expect(side.returned(wrong)).toBe(false)
+    expect(side.onReturned(number)).toBe(true)
+    expect(side.onReturned(number)).toBe(false)
+    for (const wrong of [-1, 1, 4_711, 0x7fffffff]) expect(side.onReturned(wrong)).toBe(false)
   })
 
   it('a large block counts whole, once; views of one that others have, too, by a part of it', () => {
     side.close()
     arena = new Arena({ sizeBytes: 64 * 1024 * 1024 })
     side = MappedNodeSide.open(arena)!
-    const entry = side.text.toClient >> 2
+    const entry = side.layout.toClient >> 2
     const block = allocb(arena, 60_000)!
     block.wptr = block.rptr + 1
     const views = 2_000
     for (let i = 0; i < views; i++) side.describe(dupb(block)!, entry)
     freemsg(block)
-    expect(side.isStrained).toBe(false)
+    expect(side.isUnderPressure).toBe(false)
     const numbers: number[] = []
-    while (!side.isStrained) {
+    while (!side.isUnderPressure) {
       const alone = allocb(arena, 60_000)!
       alone.wptr = alone.rptr + 1
       side.describe(alone, entry)
@@ -57,11 +57,11 @@ describe('ipc/mapped-node', () => {
     expect(numbers.length).toBeGreaterThan(90)
     expect(numbers.length).toBeLessThan(180)
     // Each is given back at what it was lent for.
-    for (let slot = 0; slot < views; slot++) expect(side.returned(slot)).toBe(true)
-    for (const number of numbers.slice(1)) expect(side.returned(number)).toBe(true)
+    for (let slot = 0; slot < views; slot++) expect(side.onReturned(slot)).toBe(true)
+    for (const number of numbers.slice(1)) expect(side.onReturned(number)).toBe(true)
     const held = numbers.length
     let more = 0
-    while (!side.isStrained) {
+    while (!side.isUnderPressure) {
       const alone = allocb(arena, 60_000)!
       alone.wptr = alone.rptr + 1
       side.describe(alone, entry)
@@ -89,13 +89,13 @@ describe('ipc/mapped-node', () => {
     expect(side.resolve(LENT, number + 1, offset, length, 0)).toBeNull()
     expect(side.resolve(LENT, -1, offset, length, 0)).toBeNull()
     // Given back while the stack still sends it: it lives until then.
-    expect(side.returned(number)).toBe(true)
+    expect(side.onReturned(number)).toBe(true)
     freemsg(part)
     freemsg(whole)
   })
 
   it('what was granted may be sent from, each tag once at a time, and comes back when the stack is done', () => {
-    const [offset, bytes] = side.text.grants[0]!
+    const [offset, bytes] = side.layout.grants[0]!
     const mp = side.resolve(GRANTED, 0, offset + 8, 16, 3) as Mblk
     expect(mp.dblk.bytes).toBe(arena.bytes)
     expect(side.resolve(GRANTED, 0, offset, 16, 3)).toBeNull()
@@ -119,7 +119,7 @@ describe('ipc/mapped-node', () => {
   })
 
   it('a client that has most of its blocks under way gets them back at once: what they hold is copied', () => {
-    const { grants } = side.text
+    const { grants } = side.layout
     const large = grants.length - 1
     const [offset, bytes] = grants[large]!
     arena.bytes[offset] = 7
@@ -140,7 +140,7 @@ describe('ipc/mapped-node', () => {
   it('a client that is gone: what it had comes home, what the stack still sends stays until it is sent', () => {
     lend()
     lend()
-    const [offset] = side.text.grants[0]!
+    const [offset] = side.layout.grants[0]!
     const mp = side.resolve(GRANTED, 0, offset, 16, 0) as Mblk
     side.close()
     expect(arena.state().blocksInUse).toBe(1)
@@ -151,7 +151,7 @@ describe('ipc/mapped-node', () => {
   it('memory that the client does not map is copied in parts', () => {
     const foreign = arena.wrap(new Uint8Array(100_000), () => {})!
     foreign.wptr = 100_000
-    const entry = side.text.toClient >> 2
+    const entry = side.layout.toClient >> 2
     let total = 0
     while (foreign.live) {
       expect(side.describe(foreign, entry)).toBeGreaterThan(0)

@@ -19,7 +19,7 @@ import { clearRing, RING_BYTES, RingReader, RingWriter } from './ring.ts'
 const LENT_MAX = 32_768
 const LENT_BYTES_MAX = 16 * 1024 * 1024
 /** A view of a shared block is charged at least the block's size divided by this. */
-const SHARED_PART = 16
+const SHARED_COST_DIVISOR = 16
 /** Blocks that a client may fill: enough for a send buffer of 2 MiB, and 512 small datagrams. */
 const GRANTS = [
   { bytes: HEADER_BLOCK_BYTES, count: 512 },
@@ -31,10 +31,10 @@ const GRANTS = [
  * once. Otherwise connections whose peers read nothing would hold all blocks, and a client that talks to itself would
  * deadlock.
  */
-const KEPT_PART = 5 / 8
+const RETAINED_FRACTION = 5 / 8
 
 /** The layout of the memory, as a client needs it. */
-export interface MappedText {
+export interface MappedLayout {
   readonly arenaBytes: number
   /** Byte offsets of the rings. */
   readonly toClient: number
@@ -48,10 +48,10 @@ export class MappedNodeSide implements BlockSide {
   private readonly rings: UniqueMblk[] = []
   private readonly grants: UniqueMblk[] = []
   /** For each granted block, the number of views that the stack still holds. */
-  private readonly uses: number[] = []
+  private readonly refCounts: number[] = []
   /** Each grant's index in {@link GRANTS}, and per index the number of grants that the stack holds views of. */
   private readonly sizes: number[] = []
-  private readonly kept: number[] = GRANTS.map(() => 0)
+  private readonly retained: number[] = GRANTS.map(() => 0)
   private readonly lent: (Mblk | null)[] = []
   private readonly freeSlots: number[] = []
   private lentCount = 0
@@ -61,11 +61,11 @@ export class MappedNodeSide implements BlockSide {
   /** The grant that each tag refers to, or -1 if the tag is free. */
   private readonly tags = new Int16Array(TAGS_MAX).fill(-1)
   private readonly toReturn: number[] = []
-  private returned_ = 0
+  private returnIndex = 0
   private closed = false
   /** Called when there are blocks to return to the client. */
   onReturn: (() => void) | null = null
-  private readonly release = (_bytes: Uint8Array, tag: number): void => this.released(tag)
+  private readonly release = (_bytes: Uint8Array, tag: number): void => this.onReleased(tag)
 
   private constructor(arena: Arena) {
     this.arena = arena
@@ -91,13 +91,13 @@ export class MappedNodeSide implements BlockSide {
         const block = this.arena.spares(bytes) ? allocb(this.arena, bytes) : null
         if (block === null) return false
         this.grants.push(block)
-        this.uses.push(0)
+        this.refCounts.push(0)
         this.sizes.push(size)
       }
     return true
   }
 
-  get text(): MappedText {
+  get layout(): MappedLayout {
     const [toClient, toNode] = this.rings as [UniqueMblk, UniqueMblk]
     return {
       arenaBytes: this.arena.bytes.length,
@@ -108,7 +108,7 @@ export class MappedNodeSide implements BlockSide {
   }
 
   makeRings(): { writer: RingWriter; reader: RingReader } {
-    const { toClient, toNode } = this.text
+    const { toClient, toNode } = this.layout
     return {
       writer: new RingWriter(this.arena.words, toClient),
       reader: new RingReader(this.arena.words, toNode),
@@ -117,9 +117,9 @@ export class MappedNodeSide implements BlockSide {
 
   // ---- to the client
 
-  readonly mayReadOn = true
+  readonly canReadAfterExit = true
 
-  get isStrained(): boolean {
+  get isUnderPressure(): boolean {
     return 4 * this.lentCount > 3 * LENT_MAX || this.lentBytes > LENT_BYTES_MAX
   }
 
@@ -144,7 +144,7 @@ export class MappedNodeSide implements BlockSide {
     return length
   }
 
-  returned(slot: number): boolean {
+  onReturned(slot: number): boolean {
     const bp = slot >= 0 && slot < this.lent.length ? this.lent[slot]! : null
     if (bp === null) return false
     this.lent[slot] = null
@@ -190,12 +190,12 @@ export class MappedNodeSide implements BlockSide {
     mp.wptr = offset + length
     this.tags[tag] = number
     const size = this.sizes[number]!
-    if (this.uses[number]!++ === 0) this.kept[size]!++
-    return this.kept[size]! > KEPT_PART * GRANTS[size]!.count ? this.copied(mp) : mp
+    if (this.refCounts[number]!++ === 0) this.retained[size]!++
+    return this.retained[size]! > RETAINED_FRACTION * GRANTS[size]!.count ? this.tryCopy(mp) : mp
   }
 
   /** @param mp - consumed @returns a copy, or `mp` itself if the node has no memory to spare */
-  private copied(mp: Mblk): Mblk {
+  private tryCopy(mp: Mblk): Mblk {
     const copy = this.arena.spares(mp.wptr - mp.rptr) ? copyPart(this.arena, mp) : null
     if (copy === null) return mp
     freeb(mp)
@@ -203,21 +203,21 @@ export class MappedNodeSide implements BlockSide {
   }
 
   /** Called when the stack releases data that a client sent. */
-  private released(tag: number): void {
+  private onReleased(tag: number): void {
     const number = this.tags[tag]!
     this.tags[tag] = -1
-    if (--this.uses[number]! === 0) this.kept[this.sizes[number]!]!--
+    if (--this.refCounts[number]! === 0) this.retained[this.sizes[number]!]!--
     if (this.closed) return this.freeGrant(number)
     this.toReturn.push(tag)
     this.onReturn?.()
   }
 
   nextReturn(): number {
-    if (this.returned_ === this.toReturn.length) {
-      this.toReturn.length = this.returned_ = 0
+    if (this.returnIndex === this.toReturn.length) {
+      this.toReturn.length = this.returnIndex = 0
       return -1
     }
-    return this.toReturn[this.returned_++]!
+    return this.toReturn[this.returnIndex++]!
   }
 
   /** Frees a departed client's blocks. Blocks that the stack is still sending are freed once they are sent. */
@@ -232,8 +232,8 @@ export class MappedNodeSide implements BlockSide {
   }
 
   private freeGrant(number: number): void {
-    if (this.uses[number] !== 0) return
-    this.uses[number] = -1
+    if (this.refCounts[number] !== 0) return
+    this.refCounts[number] = -1
     freeb(this.grants[number]!)
   }
 }
@@ -244,6 +244,6 @@ export class MappedNodeSide implements BlockSide {
  * the block.
  */
 function costOfLoan({ dblk, rptr, wptr }: Mblk): number {
-  const whole = dblk.lim - dblk.base
-  return dblk.ref === 1 ? whole : Math.max(wptr - rptr, whole / SHARED_PART)
+  const blockBytes = dblk.lim - dblk.base
+  return dblk.ref === 1 ? blockBytes : Math.max(wptr - rptr, blockBytes / SHARED_COST_DIVISOR)
 }

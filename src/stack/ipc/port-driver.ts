@@ -12,7 +12,7 @@ import type { AnyQueue, DriverInfo } from '../streams/module.ts'
 import { putnext } from '../streams/putnext.ts'
 import type { Queue } from '../streams/queue.ts'
 import type { ListeningEnd } from '../transport/ends.ts'
-import { nameText, type SocketName } from '../transport/names.ts'
+import { formatSocketName, type SocketName } from '../transport/names.ts'
 import { readConnectionSettings } from '../transport/setting-ranges.ts'
 import { splitAboveUdp } from '../transport/split-unitdata.ts'
 import type { TcpConnectOptions, TcpListenOptions } from '../transport/tcp-options.ts'
@@ -47,11 +47,11 @@ export function portDriver(port: ClientPort): DriverInfo<PortStream> {
         if (q.state instanceof RemoteConnection) q.state.serveWrite()
       },
     },
-    describe: state => ({ local: nameText(state.local), id: state.id }),
+    describe: state => ({ local: formatSocketName(state.local), id: state.id }),
     streamName: state =>
       state instanceof RemoteConnection
-        ? `tcp:${nameText(state.local)}-${nameText(state.remote)}`
-        : `tcp:${nameText(state.local)}`,
+        ? `tcp:${formatSocketName(state.local)}-${formatSocketName(state.remote)}`
+        : `tcp:${formatSocketName(state.local)}`,
   })
 }
 
@@ -76,7 +76,7 @@ export function datagramDriver(port: ClientPort): DriverInfo<RemoteEndpoint> {
 }
 
 function openEndpoint(port: ClientPort, q: AnyQueue, options: unknown): RemoteEndpoint {
-  const id = port.number()
+  const id = port.allocateId()
   port.sendText(id, ENDPOINT, 0, options ?? {})
   const endpoint = new RemoteEndpoint(q, port, id)
   port.add(id, endpoint)
@@ -103,16 +103,21 @@ function openStream(port: ClientPort, q: AnyQueue, options: PortOpenOptions | un
   if ('listen' in options) {
     const { address = '::', port: number, settings } = options.listen
     readConnectionSettings(settings ?? {}, port.settings, port.controls)
-    const id = port.number()
+    const id = port.allocateId()
     port.sendText(id, LISTEN, 0, options.listen)
-    const listening = new RemoteListening(q, port, id, nameOf(address === '' ? '::' : address, number))
+    const listening = new RemoteListening(
+      q,
+      port,
+      id,
+      parseSocketName(address === '' ? '::' : address, number),
+    )
     port.add(id, listening)
     return listening
   }
   const { address, port: number } = options.connect
-  const remote = nameOf(address, number)
+  const remote = parseSocketName(address, number)
   const settings = readConnectionSettings(options.connect.settings ?? {}, port.settings, port.controls)
-  const id = port.number()
+  const id = port.allocateId()
   port.sendText(id, CONNECT, 0, options.connect)
   const local = { address: remote.family === 4 ? '0.0.0.0' : '::', family: remote.family, port: 0 }
   const connection = new RemoteConnection(q, port, id, { local, remote, settings }, 'SYN-SENT')
@@ -121,7 +126,7 @@ function openStream(port: ClientPort, q: AnyQueue, options: PortOpenOptions | un
 }
 
 /** @throws StackError `ERR_BAD_ADDRESS` */
-function nameOf(text: string, port: number): SocketName {
+function parseSocketName(text: string, port: number): SocketName {
   const address = parseAddress(text)
   if (address === null)
     throw new StackError('ERR_BAD_ADDRESS', `${JSON.stringify(text)} is not an IP address`)

@@ -59,8 +59,8 @@ export const SET = 24
 export const REQUEST = 25
 /** JSON: opens a UDP endpoint. It is controlled by REQUESTs. */
 export const ENDPOINT = 26
-/** A `NameQuestion` as JSON, on stream 0. Detail: its number. Sent only if the node's WELCOME had `findsNames`. */
-export const FIND = 27
+/** A `NameQuery` as JSON, on stream 0. Detail: its number. Sent only if the node's WELCOME had `findsNames`. */
+export const LOOKUP = 27
 
 /** Frames to the client. WELCOME, REFUSED, NAMES, INCOMING, OVER, ANSWER and REFUSAL have a JSON body. */
 export const WELCOME = 32
@@ -77,11 +77,11 @@ export const URGENT = 38
 /** Detail: see TROUBLE_IND. */
 export const TROUBLE = 39
 /** The stream has ended. Sent after its data. */
-export const OVER = 40
-export const ANSWER = 41
-export const REFUSAL = 42
+export const STREAM_CLOSED = 40
+export const REPLY = 41
+export const ERROR_REPLY = 42
 /** The result of the FIND with this number, as JSON on stream 0. */
-export const FOUND = 43
+export const LOOKUP_RESULT = 43
 /**
  * The connection failed, so writes fail from now on. JSON body as for OVER. Earlier data and OVER follow as credit
  * allows.

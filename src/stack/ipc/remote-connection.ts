@@ -5,7 +5,7 @@
  */
 
 import { StackError } from '../base/errors.ts'
-import { type ErrorSummary, receivedStackError } from '../base/sent-error.ts'
+import { deserializeStackError, type ErrorSummary } from '../base/serialized-error.ts'
 import { nakIoctl } from '../streams/ioctl.ts'
 import { freemsg } from '../streams/mblk/alloc.ts'
 import { FRAME_BLOCK_BYTES, HEADROOM_BYTES, SUPER_BLOCK_BYTES } from '../streams/mblk/arena.ts'
@@ -37,7 +37,6 @@ import type { ClientPort, RemoteStream } from './client-port.ts'
 import { CreditGranter } from './credit.ts'
 import {
   ABORT,
-  ANSWER,
   BODY_BYTES_MAX,
   BROKEN,
   CLOSE,
@@ -46,18 +45,19 @@ import {
   costOf,
   DATA,
   END,
+  ERROR_REPLY,
   FIRST_CREDIT_BYTES,
   NAMES,
-  OVER,
-  REFUSAL,
+  REPLY,
   readText,
   SET,
   SHUTDOWN,
+  STREAM_CLOSED,
   TROUBLE,
   URGENT,
   URGENT_DATA,
 } from './protocol.ts'
-import { RemoteRequests, streamOver } from './remote-requests.ts'
+import { RemoteRequests, streamClosedError } from './remote-requests.ts'
 import { bodyCost } from './send-data.ts'
 
 /** Limit on unread bytes at the stream head. Small, because all connections share this memory. */
@@ -66,7 +66,7 @@ const HEAD_BYTES = 128 * 1024
  * Bytes that may be sent beyond the credit: the one extra body that the node tolerates, less a margin for a copied
  * block.
  */
-const LAST_BYTES = BODY_BYTES_MAX - SUPER_BLOCK_BYTES
+const CLOSE_ALLOWANCE_BYTES = BODY_BYTES_MAX - SUPER_BLOCK_BYTES
 
 export interface StreamNames {
   readonly local: SocketName
@@ -74,7 +74,7 @@ export interface StreamNames {
   readonly settings: ConnectionSettings
 }
 
-interface OverText {
+interface StreamClosedBody {
   readonly reason: CloseReason
   readonly error: ErrorSummary | null
 }
@@ -110,14 +110,14 @@ export class RemoteConnection implements ConnectionEnd, RemoteStream {
   private received = 0
   private urgentEnd = 0
   /** Frames that arrived before the stream was fully set up. They are deferred so that modules can be pushed first. */
-  private readonly early: { kind: number; detail: number; mp: Mblk | null }[] = []
+  private readonly earlyFrames: { kind: number; detail: number; mp: Mblk | null }[] = []
   /** Primitives to be delivered after the data. */
-  private readonly ends: number[] = []
+  private readonly pendingPrimitives: number[] = []
   /** Data that had no credit yet when the program closed the connection. */
   private readonly leftover: Mblk[] = []
   private closing = false
   /** The node has dropped the stream. A failure sets `reason` earlier, while the node may still hold unread data. */
-  private isOver = false
+  private isClosed = false
   private readonly requests: RemoteRequests
 
   constructor(q: AnyQueue, port: ClientPort, id: number, names: StreamNames, state: StateName) {
@@ -146,22 +146,22 @@ export class RemoteConnection implements ConnectionEnd, RemoteStream {
   // ---- from the node
 
   frame(kind: number, detail: number, mp: Mblk | null): void {
-    if (this.early.length > 0) this.early.push({ kind, detail, mp })
-    else this.take(kind, detail, mp)
+    if (this.earlyFrames.length > 0) this.earlyFrames.push({ kind, detail, mp })
+    else this.handleFrame(kind, detail, mp)
   }
 
   /** @param mp - consumed */
-  private take(kind: number, detail: number, mp: Mblk | null): void {
+  private handleFrame(kind: number, detail: number, mp: Mblk | null): void {
     switch (kind) {
       case DATA:
         if (mp !== null) this.data(mp)
         return
       case CREDIT:
         this.credit += detail
-        if (this.credit > 0) this.mayGoOn()
+        if (this.credit > 0) this.resumeSending()
         break
       case NAMES:
-        this.named(readText(mp) as StreamNames)
+        this.applyNames(readText(mp) as StreamNames)
         break
       case CONNECTED:
         this.stateName = 'ESTABLISHED'
@@ -181,15 +181,15 @@ export class RemoteConnection implements ConnectionEnd, RemoteStream {
         this.interrupt(TROUBLE_IND, detail)
         break
       case BROKEN:
-      case OVER: {
-        const text = readText(mp) as OverText
-        const error = text.error === null ? null : receivedStackError(text.error)
-        if (kind === OVER) this.over(text.reason, error)
-        else this.broken(text.reason, error)
+      case STREAM_CLOSED: {
+        const text = readText(mp) as StreamClosedBody
+        const error = text.error === null ? null : deserializeStackError(text.error)
+        if (kind === STREAM_CLOSED) this.over(text.reason, error)
+        else this.markBroken(text.reason, error)
         break
       }
-      case ANSWER:
-      case REFUSAL:
+      case REPLY:
+      case ERROR_REPLY:
         this.requests.answer(kind, detail, mp)
         break
     }
@@ -200,7 +200,7 @@ export class RemoteConnection implements ConnectionEnd, RemoteStream {
    * Applies the addresses and settings that the node reported, keeping any settings that the program has changed
    * meanwhile.
    */
-  private named({ local, remote, settings }: StreamNames): void {
+  private applyNames({ local, remote, settings }: StreamNames): void {
     this.local = local
     this.remote = remote
     this.settings = { ...settings, ...this.changed }
@@ -208,7 +208,7 @@ export class RemoteConnection implements ConnectionEnd, RemoteStream {
 
   /** Queues the frames that arrived before the program accepted the connection. */
   replay(frames: readonly { kind: number; detail: number; mp: Mblk | null }[]): void {
-    for (const { kind, detail, mp } of frames) this.early.push({ kind, detail, mp })
+    for (const { kind, detail, mp } of frames) this.earlyFrames.push({ kind, detail, mp })
     qenable(this.q)
   }
 
@@ -224,11 +224,11 @@ export class RemoteConnection implements ConnectionEnd, RemoteStream {
   private up(mp: Mblk): void {
     const cost = costOf(messageBytes(mp))
     putnext(this.q, mp)
-    if (this.isOver) return
-    const { read } = this
+    if (this.isClosed) return
+    const { readBytes: read } = this
     // Grow the credit only if the program has read data since the last grant. Data that only reached the stream head
     // does not count.
-    const given = this.granter.took(cost, read !== this.readThen)
+    const given = this.granter.consume(cost, read !== this.readThen)
     if (given === 0) return
     this.readThen = read
     this.port.send(this.id, CREDIT, given, null)
@@ -236,8 +236,8 @@ export class RemoteConnection implements ConnectionEnd, RemoteStream {
 
   /** The read queue's service procedure: there is room above. */
   serveRead(): void {
-    for (let next = this.early.shift(); next !== undefined; next = this.early.shift())
-      this.take(next.kind, next.detail, next.mp)
+    for (let next = this.earlyFrames.shift(); next !== undefined; next = this.earlyFrames.shift())
+      this.handleFrame(next.kind, next.detail, next.mp)
     while (this.q.first !== null) {
       if (!canputnext(this.q)) return
       this.up(getq(this.q)!)
@@ -246,20 +246,20 @@ export class RemoteConnection implements ConnectionEnd, RemoteStream {
   }
 
   private sendUp(primitive: number): void {
-    this.ends.push(primitive)
+    this.pendingPrimitives.push(primitive)
     if (this.q.first === null) this.reportEnds()
   }
 
   private reportEnds(): void {
     const { arena } = this.q.stream.runtime
-    while (this.ends.length > 0 && !this.silent) {
-      const [kind] = this.ends as [number]
+    while (this.pendingPrimitives.length > 0 && !this.silent) {
+      const [kind] = this.pendingPrimitives as [number]
       const mp =
         kind === CONN_CON || kind === ORDREL_IND
           ? makePrimitive(arena, kind)
           : makeDisconnect(arena, this.reason!)
       if (mp === null) return this.retryLater(this.q)
-      this.ends.shift()
+      this.pendingPrimitives.shift()
       putnext(this.q, mp)
     }
   }
@@ -272,52 +272,52 @@ export class RemoteConnection implements ConnectionEnd, RemoteStream {
   }
 
   /** Marks the connection as unable to send. A writer gets the error immediately, even if the program does not read. */
-  private broken(reason: CloseReason, error: StackError | null): void {
+  private markBroken(reason: CloseReason, error: StackError | null): void {
     if (this.reason !== null) return
     this.reason = reason
     this.error = error
     this.stateName = 'CLOSED'
     for (const mp of this.leftover) freemsg(mp)
     this.leftover.length = 0
-    this.requests.fail(error ?? streamOver())
+    this.requests.fail(error ?? streamClosedError())
     if (this.closing) this.abort()
     else flushq(this.q.other, FLUSHALL)
   }
 
   /** Marks the connection as ended. A reader sees that after the remaining data. */
   over(reason: CloseReason, error: StackError | null): void {
-    if (this.isOver) return
-    this.isOver = true
+    if (this.isClosed) return
+    this.isClosed = true
     this.granter.close()
-    this.port.forget(this.id)
-    this.broken(reason, error)
+    this.port.remove(this.id)
+    this.markBroken(reason, error)
     if (!this.closing) this.sendUp(0)
   }
 
   // ---- to the node
 
   /** Resumes sending after credit or room became available. */
-  private mayGoOn(): void {
+  private resumeSending(): void {
     if (this.closing) this.sendLeftover()
     else if (this.q.other.first !== null) qenable(this.q.other)
   }
 
   private get maySend(): boolean {
-    if (this.closing) return this.lastBytes > 0
+    if (this.closing) return this.closeAllowanceBytes > 0
     return this.credit > 0 && this.shared < this.port.memory.shareBytes && !this.port.isFull(this)
   }
 
   returned(bytes: number): void {
     this.shared -= bytes
-    this.mayGoOn()
+    this.resumeSending()
   }
 
   /**
    * Bytes that may still be sent after the program closed the connection: the credit plus the excess that the node
    * tolerates.
    */
-  private get lastBytes(): number {
-    return this.credit + LAST_BYTES
+  private get closeAllowanceBytes(): number {
+    return this.credit + CLOSE_ALLOWANCE_BYTES
   }
 
   /** @param mp - consumed: M_DATA, an ORDREL_REQ or an URGENT_REQ */
@@ -325,7 +325,7 @@ export class RemoteConnection implements ConnectionEnd, RemoteStream {
     const wq = this.q.other
     if (this.reason !== null) freemsg(mp)
     else if (wq.first === null && (mp.type !== M_DATA || this.maySend)) {
-      const rest = this.pass(mp)
+      const rest = this.transmit(mp)
       if (rest !== null) putq(wq, rest)
     } else putq(wq, mp)
   }
@@ -334,7 +334,7 @@ export class RemoteConnection implements ConnectionEnd, RemoteStream {
     const wq = this.q.other
     while (wq.first !== null) {
       if (this.reason === null && wq.first.type === M_DATA && !this.maySend) return
-      const rest = this.pass(getq(wq)!)
+      const rest = this.transmit(getq(wq)!)
       if (rest === null) continue
       putbq(wq, rest)
       if (this.port.isStarved(this)) return
@@ -345,40 +345,40 @@ export class RemoteConnection implements ConnectionEnd, RemoteStream {
    * @param mp - consumed: a primitive, or data if {@link maySend} is true
    * @returns the data that exceeds the credit; the node would disconnect a client that sent it
    */
-  private pass(mp: Mblk): Mblk | null {
+  private transmit(mp: Mblk): Mblk | null {
     if (this.reason === null && mp.type === M_DATA) {
-      const { cutter } = this.port
+      const { splitter: cutter } = this.port
       let rest: Mblk | null = mp
       do {
         const most = this.closing
-          ? Math.min(BODY_BYTES_MAX, this.lastBytes)
+          ? Math.min(BODY_BYTES_MAX, this.closeAllowanceBytes)
           : Math.min(BODY_BYTES_MAX, Math.max(this.credit, FIRST_CREDIT_BYTES))
-        const result = cutter.cut(rest, most)
+        const result = cutter.splitOff(rest, most)
         rest = cutter.rest
         if (result === 'no-block') {
           this.port.waitForBlocks(this)
           return rest
         }
-        if (result === 'no-view') return this.giveUp(rest!)
+        if (result === 'no-view') return this.abortOnLoss(rest!)
         this.credit -= bodyCost(cutter.body!)
-        this.shared += this.port.memory.shareOf(cutter.body!)
+        this.shared += this.port.memory.sharedBytes(cutter.body!)
         this.port.send(this.id, DATA, 0, cutter.body)
       } while (rest !== null && this.maySend)
       return rest
     }
-    this.obey(mp)
+    this.handlePrimitive(mp)
     return null
   }
 
   /** Aborts the connection, because a byte stream must not lose data. @param mp - consumed */
-  private giveUp(mp: Mblk): null {
+  private abortOnLoss(mp: Mblk): null {
     freemsg(mp)
     this.port.count('no-views')
     this.reset(new StackError('ERR_NO_BUFFERS', 'too many views of blocks are alive'))
     return null
   }
 
-  private obey(mp: Mblk): void {
+  private handlePrimitive(mp: Mblk): void {
     if (this.reason !== null) return freemsg(mp)
     const primitive = primitiveOf(mp)
     freemsg(mp)
@@ -394,7 +394,7 @@ export class RemoteConnection implements ConnectionEnd, RemoteStream {
 
   /** The channel has room again. */
   drained(): void {
-    this.mayGoOn()
+    this.resumeSending()
   }
 
   shutdownNow(): boolean {
@@ -407,7 +407,7 @@ export class RemoteConnection implements ConnectionEnd, RemoteStream {
   // ---- the end
 
   abort(): void {
-    if (!this.isOver) this.reset(new StackError('ERR_CONN_ABORTED', 'this side aborted the connection'))
+    if (!this.isClosed) this.reset(new StackError('ERR_CONN_ABORTED', 'this side aborted the connection'))
   }
 
   private reset(error: StackError): void {
@@ -420,9 +420,9 @@ export class RemoteConnection implements ConnectionEnd, RemoteStream {
     this.silent = true
     const { q } = this
     if (this.reason !== null) return this.abort()
-    for (const { mp } of this.early) if (mp !== null) freemsg(mp)
-    const unread = this.early.length > 0
-    this.early.length = 0
+    for (const { mp } of this.earlyFrames) if (mp !== null) freemsg(mp)
+    const unread = this.earlyFrames.length > 0
+    this.earlyFrames.length = 0
     // RFC 2525 §2.17: unread data causes a reset after the written data. Check now, because the head's queue is freed
     // next.
     this.losesData ||= unread || q.first !== null || q.stream.top.first?.type === M_DATA
@@ -434,27 +434,27 @@ export class RemoteConnection implements ConnectionEnd, RemoteStream {
   private sendLeftover(): void {
     while (this.leftover.length > 0) {
       if (this.leftover[0]!.type === M_DATA && !this.maySend) return
-      const rest = this.pass(this.leftover.shift()!)
+      const rest = this.transmit(this.leftover.shift()!)
       if (rest !== null) this.leftover.unshift(rest)
       if (this.reason !== null || this.port.isStarved(this)) return
     }
     this.port.send(this.id, CLOSE, this.losesData ? 1 : 0, null)
     this.reason = 'done'
-    this.isOver = true
+    this.isClosed = true
     this.stateName = 'CLOSED'
     this.granter.close()
-    this.port.forget(this.id)
+    this.port.remove(this.id)
   }
 
   // ---- what the program asks
 
   /** Bytes that the program has read from the stream head. */
-  private get read(): number {
+  private get readBytes(): number {
     return this.received - this.q.count - this.q.stream.top.count
   }
 
   get urgentAhead(): number {
-    return this.reason !== null ? 0 : Math.max(0, this.urgentEnd - this.read)
+    return this.reason !== null ? 0 : Math.max(0, this.urgentEnd - this.readBytes)
   }
 
   change(given: Partial<ConnectionSettings>): void {
@@ -474,7 +474,7 @@ export class RemoteConnection implements ConnectionEnd, RemoteStream {
 
   /** Forwards an M_IOCTL to the node, which replies later. @param mp - consumed */
   request(mp: Mblk): void {
-    if (this.reason !== null) nakIoctl(this.q.other, mp, this.error ?? streamOver())
-    else this.requests.ask(mp)
+    if (this.reason !== null) nakIoctl(this.q.other, mp, this.error ?? streamClosedError())
+    else this.requests.send(mp)
   }
 }

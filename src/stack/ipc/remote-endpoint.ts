@@ -6,10 +6,10 @@
  */
 
 import { readZone } from '../base/address/zone.ts'
-import { ASKED, declareCounters, plainCounters } from '../base/counter-classes.ts'
+import { declareCounters, plainCounters, REQUESTED } from '../base/counter-classes.ts'
 import type { Counters } from '../base/counters.ts'
 import type { StackError } from '../base/errors.ts'
-import { type ErrorSummary, receivedStackError } from '../base/sent-error.ts'
+import { deserializeStackError, type ErrorSummary } from '../base/serialized-error.ts'
 import { makeError, makeHangup } from '../streams/condition.ts'
 import { nakIoctl, readIoctl } from '../streams/ioctl.ts'
 import { freeb, freemsg } from '../streams/mblk/alloc.ts'
@@ -33,27 +33,27 @@ import {
 import { BARRIER_REQUEST, type DatagramEnd, type EndpointNames } from '../transport/datagram-end.ts'
 import { allocUnitdata, KIND, UNITDATA_BYTES, UNITDATA_REQ } from '../transport/unitdata.ts'
 import type { ClientPort, RemoteStream } from './client-port.ts'
-import { isDatagram, strip, unitdataOf } from './datagram-body.ts'
+import { isDatagram, strip, toUnitdata } from './datagram-body.ts'
 import {
-  ANSWER,
   CLOSE,
   CREDIT,
   costOf,
   DATAGRAM,
   DATAGRAM_CREDIT_BYTES,
   DATAGRAM_CREDIT_STEP_BYTES,
+  ERROR_REPLY,
   NAMES,
-  OVER,
-  REFUSAL,
+  REPLY,
   readText,
+  STREAM_CLOSED,
 } from './protocol.ts'
-import { RemoteRequests, streamOver } from './remote-requests.ts'
+import { RemoteRequests, streamClosedError } from './remote-requests.ts'
 
 /** Least credit that is returned along with a datagram, where it needs no write of its own. */
-const RIDING_CREDIT_BYTES = DATAGRAM_CREDIT_STEP_BYTES / 4
+const PIGGYBACK_CREDIT_BYTES = DATAGRAM_CREDIT_STEP_BYTES / 4
 
 const COUNTERS = declareCounters({
-  'request-malformed': ASKED,
+  'request-malformed': REQUESTED,
 })
 
 export class RemoteEndpoint implements DatagramEnd, RemoteStream {
@@ -67,8 +67,8 @@ export class RemoteEndpoint implements DatagramEnd, RemoteStream {
   private readonly requests: RemoteRequests
   private credit = DATAGRAM_CREDIT_BYTES
   /** Credit not yet returned to the node. */
-  private handedOn = 0
-  private isOver = false
+  private unreturnedCredit = 0
+  private isClosed = false
   private error: StackError | null = null
   /** The end of the stream has not been reported to the program yet, because no block was free. */
   private unreported = false
@@ -100,13 +100,13 @@ export class RemoteEndpoint implements DatagramEnd, RemoteStream {
         this.names = names
         break
       }
-      case OVER: {
+      case STREAM_CLOSED: {
         const { error } = readText(mp) as { error: ErrorSummary }
-        this.over('aborted', receivedStackError(error))
+        this.over('aborted', deserializeStackError(error))
         break
       }
-      case ANSWER:
-      case REFUSAL:
+      case REPLY:
+      case ERROR_REPLY:
         this.requests.answer(kind, detail, mp)
         break
     }
@@ -117,10 +117,10 @@ export class RemoteEndpoint implements DatagramEnd, RemoteStream {
     const { arena } = this.q.stream.runtime
     const cost = costOf(messageBytes(mp))
     if (this.silent || !isDatagram(mp)) return freemsg(mp)
-    const message = unitdataOf(arena, mp)
+    const message = toUnitdata(arena, mp)
     if (message === null) {
       this.port.count('no-buffers')
-      return this.giveBack(cost)
+      return this.addCredit(cost)
     }
     if (this.q.first === null && canputnext(this.q)) this.up(message)
     else putq(this.q, message)
@@ -130,18 +130,18 @@ export class RemoteEndpoint implements DatagramEnd, RemoteStream {
   private up(mp: Mblk): void {
     const cost = costOf(messageBytes(mp))
     putnext(this.q, mp)
-    this.giveBack(cost)
+    this.addCredit(cost)
   }
 
-  private giveBack(cost: number): void {
-    this.handedOn += cost
+  private addCredit(cost: number): void {
+    this.unreturnedCredit += cost
     this.returnCredit(DATAGRAM_CREDIT_STEP_BYTES)
   }
 
   private returnCredit(leastBytes: number): void {
-    if (this.handedOn < leastBytes || this.isOver) return
-    this.port.send(this.id, CREDIT, this.handedOn, null)
-    this.handedOn = 0
+    if (this.unreturnedCredit < leastBytes || this.isClosed) return
+    this.port.send(this.id, CREDIT, this.unreturnedCredit, null)
+    this.unreturnedCredit = 0
   }
 
   /** The read queue's service procedure. Runs when there is room above or a block is free. */
@@ -154,11 +154,11 @@ export class RemoteEndpoint implements DatagramEnd, RemoteStream {
   }
 
   over(_reason: 'aborted', error: StackError | null): void {
-    if (this.isOver) return
-    this.isOver = true
+    if (this.isClosed) return
+    this.isClosed = true
     this.error = error
-    this.port.forget(this.id)
-    this.requests.fail(error ?? streamOver())
+    this.port.remove(this.id)
+    this.requests.fail(error ?? streamClosedError())
     flushq(this.q.other, FLUSHALL)
     releaseq(this.q.other)
     this.unreported = !this.silent
@@ -178,9 +178,9 @@ export class RemoteEndpoint implements DatagramEnd, RemoteStream {
   /** @param mp - consumed: an UNITDATA_REQ, or data for the connected peer */
   write(mp: Mblk): void {
     const wq = this.q.other
-    if (this.isOver) freemsg(mp)
+    if (this.isClosed) freemsg(mp)
     else {
-      const rest = wq.first === null ? this.pass(mp) : mp
+      const rest = wq.first === null ? this.transmit(mp) : mp
       if (rest !== null) putq(wq, rest)
     }
   }
@@ -188,7 +188,7 @@ export class RemoteEndpoint implements DatagramEnd, RemoteStream {
   serveWrite(): void {
     const wq = this.q.other
     for (let mp = getq(wq); mp !== null; mp = getq(wq)) {
-      const rest = this.pass(mp)
+      const rest = this.transmit(mp)
       if (rest !== null) return putbq(wq, rest)
     }
   }
@@ -197,9 +197,9 @@ export class RemoteEndpoint implements DatagramEnd, RemoteStream {
    * @param mp - consumed
    * @returns the message, owned by the caller, if it must be queued; null if it was sent or is invalid
    */
-  private pass(mp: Mblk): Mblk | null {
+  private transmit(mp: Mblk): Mblk | null {
     if (mp.type === M_IOCTL) {
-      this.requests.ask(mp)
+      this.requests.send(mp)
       return null
     }
     if (!this.silent && (this.credit <= 0 || this.port.isFull(this))) return mp
@@ -216,7 +216,7 @@ export class RemoteEndpoint implements DatagramEnd, RemoteStream {
     strip(request)
     this.credit -= costOf(messageBytes(request))
     this.port.send(this.id, DATAGRAM, 0, request)
-    this.returnCredit(RIDING_CREDIT_BYTES)
+    this.returnCredit(PIGGYBACK_CREDIT_BYTES)
     // Block the write queue while blocks are scarce, so that a writer that checks for room first can always allocate
     // one.
     if (this.q.stream.runtime.arena.spares(FRAME_BLOCK_BYTES)) return null
@@ -257,7 +257,7 @@ export class RemoteEndpoint implements DatagramEnd, RemoteStream {
   /** Resumes sending after credit, room or blocks became available. */
   drained(): void {
     const wq = this.q.other
-    if (this.isOver || this.silent) return
+    if (this.isClosed || this.silent) return
     if (wq.first !== null) qenable(wq)
     else if (this.q.stream.runtime.arena.spares(FRAME_BLOCK_BYTES)) releaseq(wq)
     else this.port.waitForBlocks(this)
@@ -265,25 +265,25 @@ export class RemoteEndpoint implements DatagramEnd, RemoteStream {
 
   /** Forwards an M_IOCTL to the node, which replies later. @param mp - consumed */
   request(mp: Mblk): void {
-    if (this.isOver) nakIoctl(this.q.other, mp, this.error ?? streamOver())
+    if (this.isClosed) nakIoctl(this.q.other, mp, this.error ?? streamClosedError())
     else if (readIoctl(mp).command === BARRIER_REQUEST) this.write(mp)
-    else this.requests.ask(mp)
+    else this.requests.send(mp)
   }
 
   /** The program closed its stream. The one datagram that may wait for credit counts as sent, so it goes without. */
   close(): void {
     this.silent = true
-    if (this.isOver) return
-    this.passLast()
-    this.isOver = true
-    this.requests.fail(streamOver())
+    if (this.isClosed) return
+    this.flushOnClose()
+    this.isClosed = true
+    this.requests.fail(streamClosedError())
     this.port.send(this.id, CLOSE, 0, null)
-    this.port.forget(this.id)
+    this.port.remove(this.id)
   }
 
-  private passLast(): void {
+  private flushOnClose(): void {
     const wq = this.q.other
-    const rest = wq.first === null || wq.first.type === M_IOCTL ? null : this.pass(getq(wq)!)
+    const rest = wq.first === null || wq.first.type === M_IOCTL ? null : this.transmit(getq(wq)!)
     if (rest === null) return
     this.port.count('no-buffers')
     freemsg(rest)

@@ -4,22 +4,22 @@
  */
 
 import type { StackError } from '../base/errors.ts'
-import { type ErrorSummary, receivedStackError } from '../base/sent-error.ts'
+import { deserializeStackError, type ErrorSummary } from '../base/serialized-error.ts'
 import { freemsg } from '../streams/mblk/alloc.ts'
 import type { Mblk } from '../streams/mblk/mblk.ts'
 import type { AnyQueue } from '../streams/module.ts'
-import { Arrivals } from '../transport/arrivals.ts'
+import { AcceptQueue } from '../transport/accept-queue.ts'
 import type { ListeningEnd } from '../transport/ends.ts'
 import type { SocketName } from '../transport/names.ts'
 import { readConnectionSettings } from '../transport/setting-ranges.ts'
 import { CONNECTION_SETTINGS, type ConnectionSettings } from '../transport/settings.ts'
 import type { CallerUpdate } from './callers.ts'
 import type { ClientPort, RemoteStream } from './client-port.ts'
-import { ABORT, ACCEPTED, CLOSE, INCOMING, NAMES, OVER, SET, takeText } from './protocol.ts'
+import { ABORT, ACCEPTED, CLOSE, INCOMING, NAMES, SET, STREAM_CLOSED, takeText } from './protocol.ts'
 import type { StreamNames } from './remote-connection.ts'
 
 /** A connection that the program has not accepted yet. Its frames are buffered. */
-class Incoming implements RemoteStream {
+class PendingConnection implements RemoteStream {
   readonly id: number
   readonly names: StreamNames
   readonly frames: { kind: number; detail: number; mp: Mblk | null }[] = []
@@ -52,15 +52,15 @@ export class RemoteListening implements ListeningEnd, RemoteStream {
   local: SocketName
   isOpen = false
   error: StackError | null = null
-  private over_ = false
-  private readonly arrivals: Arrivals<Incoming>
+  private isClosed = false
+  private readonly arrivals: AcceptQueue<PendingConnection>
 
   constructor(q: AnyQueue, port: ClientPort, id: number, local: SocketName) {
     this.q = q
     this.port = port
     this.id = id
     this.local = local
-    this.arrivals = new Arrivals(q, queue => port.retryLater(queue))
+    this.arrivals = new AcceptQueue(q, queue => port.retryLater(queue))
   }
 
   frame(kind: number, detail: number, mp: Mblk | null): void {
@@ -71,28 +71,28 @@ export class RemoteListening implements ListeningEnd, RemoteStream {
       this.arrivals.opened()
     } else if (kind === INCOMING) {
       const names = text as StreamNames & CallerUpdate
-      this.port.callers.hear(names, names)
-      const incoming = new Incoming(detail, names)
+      this.port.callers.apply(names, names)
+      const incoming = new PendingConnection(detail, names)
       this.port.add(detail, incoming)
       this.arrivals.add(incoming)
-    } else if (kind === OVER) {
-      this.over('aborted', receivedStackError((text as { error: ErrorSummary }).error))
+    } else if (kind === STREAM_CLOSED) {
+      this.over('aborted', deserializeStackError((text as { error: ErrorSummary }).error))
     }
   }
 
   drained(): void {}
 
   over(_reason: 'aborted', error: StackError | null): void {
-    if (this.over_) return
-    this.over_ = true
+    if (this.isClosed) return
+    this.isClosed = true
     this.error = error
-    this.port.forget(this.id)
+    this.port.remove(this.id)
     this.arrivals.ended()
   }
 
   change(settings: Partial<ConnectionSettings>): void {
     readConnectionSettings(settings, CONNECTION_SETTINGS, this.port.controls)
-    if (!this.over_) this.port.sendText(this.id, SET, 0, settings)
+    if (!this.isClosed) this.port.sendText(this.id, SET, 0, settings)
   }
 
   serveRead(): void {
@@ -112,9 +112,9 @@ export class RemoteListening implements ListeningEnd, RemoteStream {
   }
 
   /** Takes the next connection. */
-  take(): Incoming | null {
+  take(): PendingConnection | null {
     const incoming = this.arrivals.take()
-    if (incoming !== null && !this.over_) this.port.send(this.id, ACCEPTED, 1, null)
+    if (incoming !== null && !this.isClosed) this.port.send(this.id, ACCEPTED, 1, null)
     return incoming
   }
 
@@ -122,11 +122,11 @@ export class RemoteListening implements ListeningEnd, RemoteStream {
     for (let incoming = this.arrivals.take(); incoming !== null; incoming = this.arrivals.take()) {
       incoming.clear()
       this.port.send(incoming.id, ABORT, 0, null)
-      this.port.forget(incoming.id)
+      this.port.remove(incoming.id)
     }
-    if (this.over_) return
-    this.over_ = true
+    if (this.isClosed) return
+    this.isClosed = true
     this.port.send(this.id, CLOSE, 0, null)
-    this.port.forget(this.id)
+    this.port.remove(this.id)
   }
 }

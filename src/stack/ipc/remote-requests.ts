@@ -1,12 +1,12 @@
 /** Forwards a stream's ioctl requests to the modules and stack in the node, and delivers the replies. */
 
 import { StackError } from '../base/errors.ts'
-import { type ErrorSummary, receivedStackError } from '../base/sent-error.ts'
+import { deserializeStackError, type ErrorSummary } from '../base/serialized-error.ts'
 import { ackIoctl, nakIoctl, readIoctl } from '../streams/ioctl.ts'
 import type { Mblk } from '../streams/mblk/mblk.ts'
 import type { AnyQueue } from '../streams/module.ts'
 import type { ClientPort } from './client-port.ts'
-import { ANSWER, REQUEST, readText } from './protocol.ts'
+import { REPLY, REQUEST, readText } from './protocol.ts'
 
 export class RemoteRequests {
   private readonly port: ClientPort
@@ -14,7 +14,7 @@ export class RemoteRequests {
   /** Write queue of the driver's end. */
   private readonly wq: AnyQueue
   /** M_IOCTLs that wait for their answers, by number. */
-  private readonly waiting = new Map<number, Mblk>()
+  private readonly pending = new Map<number, Mblk>()
   private next = 1
 
   constructor(port: ClientPort, id: number, wq: AnyQueue) {
@@ -24,7 +24,7 @@ export class RemoteRequests {
   }
 
   /** @param mp - consumed: an M_IOCTL */
-  ask(mp: Mblk): void {
+  send(mp: Mblk): void {
     const { command, argument } = readIoctl(mp)
     const number = this.next++ | 0
     try {
@@ -32,24 +32,24 @@ export class RemoteRequests {
     } catch (error) {
       return nakIoctl(this.wq, mp, error as StackError)
     }
-    this.waiting.set(number, mp)
+    this.pending.set(number, mp)
   }
 
   /** @param body - borrowed */
   answer(kind: number, number: number, body: Mblk | null): void {
-    const mp = this.waiting.get(number)
+    const mp = this.pending.get(number)
     if (mp === undefined) return
-    this.waiting.delete(number)
+    this.pending.delete(number)
     const text = readText(body)
-    if (kind === ANSWER) ackIoctl(this.wq, mp, text)
-    else nakIoctl(this.wq, mp, receivedStackError(text as ErrorSummary))
+    if (kind === REPLY) ackIoctl(this.wq, mp, text)
+    else nakIoctl(this.wq, mp, deserializeStackError(text as ErrorSummary))
   }
 
   /** Fails all pending requests. */
   fail(error: StackError): void {
-    for (const mp of this.waiting.values()) nakIoctl(this.wq, mp, error)
-    this.waiting.clear()
+    for (const mp of this.pending.values()) nakIoctl(this.wq, mp, error)
+    this.pending.clear()
   }
 }
 
-export const streamOver = (): StackError => new StackError('ERR_STREAM_CLOSED', 'the stream is over')
+export const streamClosedError = (): StackError => new StackError('ERR_STREAM_CLOSED', 'the stream is over')

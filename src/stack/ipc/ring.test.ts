@@ -15,7 +15,7 @@ describe('ipc/ring', () => {
     let next = 0
     let expected = 0
     for (let round = 0; round < 50; round++) {
-      const count = Math.min(writer.room, 1 + ((round * 977) % RING_ENTRIES))
+      const count = Math.min(writer.freeEntries, 1 + ((round * 977) % RING_ENTRIES))
       for (let i = 0; i < count; i++) {
         words[writer.entry] = next
         words[writer.entry + ENTRY_WORDS - 1] = ~next++
@@ -54,13 +54,13 @@ describe('ipc/ring', () => {
     expect(writer.await()).toBe(false)
     for (let i = 0; i < RING_ENTRIES; i++) writer.next()
     writer.publish()
-    expect(writer.room).toBe(0)
+    expect(writer.freeEntries).toBe(0)
     expect(writer.await()).toBe(true)
     reader.next()
     expect(reader.release()).toBe(true)
     reader.next()
     expect(reader.release()).toBe(false)
-    expect(writer.room).toBe(2)
+    expect(writer.freeEntries).toBe(2)
   })
 
   it('indices wrap at 2^31', () => {
@@ -73,6 +73,6 @@ describe('ipc/ring', () => {
     for (let i = 0; i < 3; i++) writer.next()
     writer.publish()
     expect(reader.waiting).toBe(3)
-    expect(writer.room).toBe(RING_ENTRIES - 3)
+    expect(writer.freeEntries).toBe(RING_ENTRIES - 3)
   })
 })

@@ -50,11 +50,11 @@ export class RingWriter extends Ring {
   private tail = 0
 
   /** Number of free entries. */
-  get room(): number {
+  get freeEntries(): number {
     return RING_ENTRIES - ((this.tail - this.load(HEAD)) | 0)
   }
 
-  /** The word index of the next entry, to be filled before {@link next}. There must be {@link room}. */
+  /** The word index of the next entry, to be filled before {@link next}. There must be {@link freeEntries}. */
   get entry(): number {
     return this.entries + (this.tail & (RING_ENTRIES - 1)) * ENTRY_WORDS
   }
@@ -74,7 +74,7 @@ export class RingWriter extends Ring {
   /** Asks the reader to ring the bell when there is room. @returns false if there already is */
   await(): boolean {
     this.store(WAITING, 1)
-    if (this.room <= 0) return true
+    if (this.freeEntries <= 0) return true
     this.store(WAITING, 0)
     return false
   }

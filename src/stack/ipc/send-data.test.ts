@@ -6,7 +6,7 @@ import type { Mblk } from '../streams/mblk/mblk.ts'
 import { messageBytes } from '../streams/mblk/message.ts'
 import { copyPart } from './copy-part.ts'
 import { BODY_BYTES_MAX } from './protocol.ts'
-import { ANY_MEMORY, Cutter } from './send-data.ts'
+import { ANY_MEMORY, BodySplitter } from './send-data.ts'
 
 let arena: Arena
 afterEach(() => arena.assertWhole())
@@ -24,10 +24,10 @@ function own(size: number): Mblk {
 }
 
 /** Sizes of the bodies until nothing is left. */
-function sizes(cutter: Cutter, mp: Mblk): number[] {
+function sizes(cutter: BodySplitter, mp: Mblk): number[] {
   const list: number[] = []
   for (let rest: Mblk | null = mp; rest !== null; rest = cutter.rest) {
-    expect(['sent', 'more']).toContain(cutter.cut(rest))
+    expect(['sent', 'more']).toContain(cutter.splitOff(rest))
     list.push(messageBytes(cutter.body!))
     freemsg(cutter.body!)
   }
@@ -37,18 +37,18 @@ function sizes(cutter: Cutter, mp: Mblk): number[] {
 describe('ipc/send-data', () => {
   it('what is longer than a body goes in bodies', () => {
     arena = new Arena({ sizeBytes: 1024 * 1024 })
-    const cutter = new Cutter(ANY_MEMORY)
+    const cutter = new BodySplitter(ANY_MEMORY)
     expect(sizes(cutter, foreign(BODY_BYTES_MAX))).toEqual([BODY_BYTES_MAX])
     expect(sizes(cutter, foreign(2 * BODY_BYTES_MAX + 7))).toEqual([BODY_BYTES_MAX, BODY_BYTES_MAX, 7])
   })
 
   it('memory that the other end does not have is copied as far as there are blocks, and none waits in line without one', () => {
     arena = new Arena({ sizeBytes: 1024 * 1024 })
-    const cutter = new Cutter({
+    const cutter = new BodySplitter({
       takes: bp => bp.bytes === arena.bytes,
       copyFront: bp => (arena.spares(1_000) ? copyPart(arena, bp) : null),
       shareBytes: Infinity,
-      shareOf: () => 0,
+      sharedBytes: () => 0,
     })
     const mp = own(10)
     mp.cont = foreign(100_000)
@@ -58,7 +58,7 @@ describe('ipc/send-data', () => {
     for (let bp = allocb(arena, 60_000); bp !== null; bp = allocb(arena, 60_000)) held.push(bp)
     for (let bp = allocb(arena, 2_000); bp !== null; bp = allocb(arena, 2_000)) held.push(bp)
     const waits = foreign(5_000)
-    expect(cutter.cut(waits)).toBe('no-block')
+    expect(cutter.splitOff(waits)).toBe('no-block')
     expect(cutter.rest).toBe(waits)
     expect(messageBytes(waits)).toBe(5_000)
     for (const bp of held) freeb(bp)
@@ -67,10 +67,10 @@ describe('ipc/send-data', () => {
 
   it('a message that cannot be cut for want of views is told, and whole', () => {
     arena = new Arena({ sizeBytes: 1024 * 1024, viewLimit: 1 })
-    const cutter = new Cutter(ANY_MEMORY)
+    const cutter = new BodySplitter(ANY_MEMORY)
     const mp = foreign(BODY_BYTES_MAX)
     mp.cont = own(1)
-    expect(cutter.cut(mp)).toBe('no-view')
+    expect(cutter.splitOff(mp)).toBe('no-view')
     expect(cutter.rest).toBe(mp)
     expect(messageBytes(mp)).toBe(BODY_BYTES_MAX + 1)
     freemsg(mp)

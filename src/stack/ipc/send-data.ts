@@ -17,7 +17,7 @@ export interface SendMemory {
   /** Maximum bytes of shared memory per connection. */
   readonly shareBytes: number
   /** @param body - borrowed @returns bytes of shared memory that the body occupies until the other end releases it */
-  shareOf(body: Mblk): number
+  sharedBytes(body: Mblk): number
 }
 
 /** A socket can send from any memory. */
@@ -25,17 +25,17 @@ export const ANY_MEMORY: SendMemory = {
   takes: () => true,
   copyFront: () => null,
   shareBytes: Infinity,
-  shareOf: () => 0,
+  sharedBytes: () => 0,
 }
 
 /**
  * `sent`: no data is left. `more`: data remains. `no-block`: wait for a block to be returned. `no-view`: the message
  * can be neither split nor sent.
  */
-type CutResult = 'sent' | 'more' | 'no-block' | 'no-view'
+type SplitResult = 'sent' | 'more' | 'no-block' | 'no-view'
 
 /** Splits frame bodies off the front of messages. One instance serves a whole port. */
-export class Cutter {
+export class BodySplitter {
   private readonly memory: SendMemory
   /** The part that was cut off, owned by the caller; null unless the answer was `sent` or `more`. */
   body: Mblk | null = null
@@ -47,7 +47,7 @@ export class Cutter {
   }
 
   /** Splits off one body. @param mp - consumed; not empty @param most - maximum body size in bytes */
-  cut(mp: Mblk, most = BODY_BYTES_MAX): CutResult {
+  splitOff(mp: Mblk, most = BODY_BYTES_MAX): SplitResult {
     this.body = null
     this.rest = mp
     let end: Mblk | null = mp
@@ -64,9 +64,9 @@ export class Cutter {
     return result === 'sent' ? 'more' : result
   }
 
-  private copy(mp: Mblk, most: number): CutResult {
+  private copy(mp: Mblk, most: number): SplitResult {
     if (mp.rptr === mp.wptr && mp.cont !== null) {
-      return this.cut(dropEmptyHead(mp), most)
+      return this.splitOff(dropEmptyHead(mp), most)
     }
     const body = this.memory.copyFront(mp)
     if (body === null) return 'no-block'
@@ -78,7 +78,7 @@ export class Cutter {
     return this.rest === null ? 'sent' : 'more'
   }
 
-  private split(mp: Mblk, most: number): CutResult {
+  private split(mp: Mblk, most: number): SplitResult {
     const size = messageBytes(mp)
     if (size <= most) {
       this.body = mp

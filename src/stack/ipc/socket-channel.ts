@@ -44,7 +44,7 @@ const READ_TURN_BYTES = 1024 * 1024
 /** Maximum frames per write, so that their headers fit in one block. */
 const WRITE_FRAMES = FRAME_BLOCK_BYTES / HEADER_BYTES
 /** Word index of the fragments in the descriptor array. */
-const AT = DESC_WORDS
+const FRAGMENTS_AT = DESC_WORDS
 /** Most service calls for which frames without a body wait while other queues have work. */
 const DEFERRALS_MAX = 4
 const RETRY = milliseconds(5)
@@ -89,9 +89,9 @@ export class SocketChannel implements Channel {
   private starved = false
   private paused = false
   /** The other process has finished sending. Its remaining data is read to the end, even if reading is paused. */
-  private isLast = false
+  private hasPeerFinished = false
   /** The other process closed its end. Nothing more can be sent, and polling no longer reports its remaining data. */
-  private isGone = false
+  private isPeerClosed = false
   private wasFull = false
   isCut = false
 
@@ -148,7 +148,7 @@ export class SocketChannel implements Channel {
   }
 
   send(stream: number, kind: number, detail: number, mp: Mblk | null): void {
-    if (this.closed || this.isGone) {
+    if (this.closed || this.isPeerClosed) {
       if (mp !== null) freemsg(mp)
       return
     }
@@ -161,9 +161,9 @@ export class SocketChannel implements Channel {
     if (this.closed) return
     // The other process closed with data unread. The kernel reports an error along with the last data; libuv reports it
     // once and stops polling.
-    if (status < 0) this.left()
-    else if ((events & POLL_DISCONNECT) !== 0 && !this.isLast) {
-      this.isLast = true
+    if (status < 0) this.onPeerClosed()
+    else if ((events & POLL_DISCONNECT) !== 0 && !this.hasPeerFinished) {
+      this.hasPeerFinished = true
       this.poll()
     }
     this.wake()
@@ -171,8 +171,8 @@ export class SocketChannel implements Channel {
   }
 
   /** Called when the other process has closed. Only its remaining data is still processed. */
-  private left(): void {
-    this.isGone = this.isLast = true
+  private onPeerClosed(): void {
+    this.isPeerClosed = this.hasPeerFinished = true
     this.shim.pollStop(this.port)
     this.blocked = false
     this.queue.clear()
@@ -195,7 +195,7 @@ export class SocketChannel implements Channel {
 
   /** Polls for the events that the channel currently needs. */
   private poll(): void {
-    if (this.isGone) return
+    if (this.isPeerClosed) return
     const reading = this.starved ? 0 : this.isPaused ? POLL_DISCONNECT : POLL_READABLE
     const events = reading | (this.blocked ? POLL_WRITABLE : 0)
     if (events === 0) this.shim.pollStop(this.port)
@@ -203,7 +203,7 @@ export class SocketChannel implements Channel {
   }
 
   private get isPaused(): boolean {
-    return this.paused && !this.isLast
+    return this.paused && !this.hasPeerFinished
   }
 
   serve(): void {
@@ -234,9 +234,9 @@ export class SocketChannel implements Channel {
     const copies = runtime.arena.copies['ipc-kernel']
     while (queue.count > 0) {
       const count = this.describe()
-      const written = this.shim.streamWrite(this.port, AT, count)
+      const written = this.shim.streamWrite(this.port, FRAGMENTS_AT, count)
       if (written < 0) {
-        if (written === -ERRNO.EPIPE || written === -ERRNO.ECONNRESET) return this.left()
+        if (written === -ERRNO.EPIPE || written === -ERRNO.ECONNRESET) return this.onPeerClosed()
         if (written !== -ERRNO.EAGAIN) return this.end('gone')
         this.blocked = true
         this.poll()
@@ -290,7 +290,7 @@ export class SocketChannel implements Channel {
   }
 
   private put(index: number, region: number, offset: number, length: number): void {
-    const at = AT + 3 * index
+    const at = FRAGMENTS_AT + 3 * index
     this.desc[at] = region
     this.desc[at + 1] = offset
     this.desc[at + 2] = length
@@ -314,45 +314,45 @@ export class SocketChannel implements Channel {
     const { counters, runtime } = this
     const copies = runtime.arena.copies['ipc-kernel']
     for (let left = READ_TURN_BYTES; left > 0 && !this.closed && !this.isPaused;) {
-      const offered = this.offer()
-      if (offered === 0) return this.wait()
-      const got = this.shim.streamRead(this.port, AT, this.blocks.length)
+      const offered = this.prepareRead()
+      if (offered === 0) return this.waitForBlocks()
+      const got = this.shim.streamRead(this.port, FRAGMENTS_AT, this.blocks.length)
       if (got <= 0) {
-        if (got === -ERRNO.EAGAIN && !this.isGone) return
+        if (got === -ERRNO.EAGAIN && !this.isPeerClosed) return
         return this.end('gone')
       }
       counters.reads++
       counters['bytes-in'] += got
       copies.bytes += got
       copies.calls++
-      this.take(got)
-      if (got < offered && !this.isGone) return
+      this.consume(got)
+      if (got < offered && !this.isPeerClosed) return
       left -= got
     }
     // Polling stops reporting data once the other end is gone, so schedule the next read ourselves.
-    if (this.isGone && !this.closed) this.wake()
+    if (this.isPeerClosed && !this.closed) this.wake()
   }
 
   /** Fills the descriptor array with blocks to read into. @returns their capacity in bytes */
-  private offer(): number {
+  private prepareRead(): number {
     const { blocks, runtime } = this
     while (blocks.length < READ_BLOCKS && runtime.arena.spares(SUPER_BLOCK_BYTES)) {
       const block = allocb(runtime.arena, SUPER_BLOCK_BYTES)
       if (block === null) break
-      this.offerBlock(block)
+      this.addReadBlock(block)
     }
-    if (blocks.length === 0) this.offerSmall()
-    let room = 0
+    if (blocks.length === 0) this.addSmallReadBlock()
+    let capacity = 0
     for (let i = 0; i < blocks.length; i++) {
       const { base, lim } = blocks[i]!.dblk
       const from = i === 0 ? this.fill : base
       this.put(i, 0, from, lim - from)
-      room += lim - from
+      capacity += lim - from
     }
-    return room
+    return capacity
   }
 
-  private offerBlock(block: UniqueMblk): void {
+  private addReadBlock(block: UniqueMblk): void {
     if (this.blocks.length === 0) this.fill = block.dblk.base
     this.blocks.push(block)
   }
@@ -361,21 +361,21 @@ export class SocketChannel implements Channel {
    * Reads into a small block, since programs that do not read may hold all large ones. Program data must leave the last
    * small blocks for other frames, which may free blocks or be a greeting.
    */
-  private offerSmall(): void {
+  private addSmallReadBlock(): void {
     const { arena } = this.runtime
     if (this.reader.isInData && !arena.spares(FRAME_BLOCK_BYTES)) return
     const block = allocb(arena, FRAME_BLOCK_BYTES)
-    if (block !== null) this.offerBlock(block)
+    if (block !== null) this.addReadBlock(block)
   }
 
   /** Pauses reading until blocks are free. Unread data stays in the socket and blocks the sender. */
-  private wait(): void {
+  private waitForBlocks(): void {
     this.starved = true
     this.poll()
     this.runtime.timers.arm(this.retry, after(this.runtime.clock.now(), RETRY))
   }
 
-  private take(got: number): void {
+  private consume(got: number): void {
     const { blocks } = this
     while (got > 0) {
       const block = blocks[0]!
@@ -403,10 +403,10 @@ export class SocketChannel implements Channel {
 
   // ---- the end
 
-  private end(why: ChannelEnd): void {
+  private end(reason: ChannelEnd): void {
     if (this.closed) return
     this.release()
-    this.user.down(why)
+    this.user.down(reason)
   }
 
   pause(on: boolean): void {
@@ -428,7 +428,7 @@ export class SocketChannel implements Channel {
 
   private release(): void {
     this.closed = true
-    this.isCut = this.reader.isWithin
+    this.isCut = this.reader.isMidFrame
     this.runtime.timers.cancel(this.retry)
     this.shim.detach(this.port)
     this.queue.clear()

@@ -27,7 +27,7 @@ export class AddressCache {
   }
 
   /** Parses an address from Node. A v4-mapped address becomes IPv4. */
-  wordsOf(text: string): IpAddress {
+  parseCached(text: string): IpAddress {
     if (text !== this.inText) {
       this.inAddress = this.parse(text)
       this.inText = text

@@ -40,7 +40,7 @@ import type { ConnectionSettings } from '../transport/settings.ts'
 import type { StateName } from '../transport/states.ts'
 import type { TcpInfo } from '../transport/tcp-info.ts'
 import { closeReasonOf, kernelError } from './errors.ts'
-import type { Gatherer } from './loop.ts'
+import type { WriteBatcher } from './loop.ts'
 import { KernelConnectionOutbox } from './outbox.ts'
 import type { KernelSockets } from './sockets.ts'
 import { applySettings, readKernelSettings } from './tcp-options.ts'
@@ -53,7 +53,7 @@ export interface ConnectionNames {
   readonly remote: SocketName
 }
 
-export class KernelConnection implements ConnectionEnd, Gatherer {
+export class KernelConnection implements ConnectionEnd, WriteBatcher {
   readonly q: AnyQueue
   readonly isClient: boolean
   stateName: StateName
@@ -77,15 +77,15 @@ export class KernelConnection implements ConnectionEnd, Gatherer {
   private paused = false
   /** The write queue counts as full. */
   private held = false
-  private gathering = false
-  private endAsked = false
+  private isFlushScheduled = false
+  private isEndRequested = false
   private endSent = false
   /** The program has closed the connection, which stays open until its written data is sent. */
   private closing = false
   /** The program closed the connection with unread data. */
   losesData = false
   /** Primitives to be delivered after the data. 0 stands for the disconnect indication. */
-  private readonly ends: number[] = []
+  private readonly pendingPrimitives: number[] = []
 
   constructor(
     q: AnyQueue,
@@ -120,11 +120,11 @@ export class KernelConnection implements ConnectionEnd, Gatherer {
         loop.leave()
       }
     })
-    onOrderlyEnd(socket, () => loop.within(() => this.ended()))
+    onOrderlyEnd(socket, () => loop.within(() => this.onEnd()))
     socket.on('error', error => {
       this.error ??= kernelError(error)
     })
-    socket.on('close', () => loop.within(() => this.closed()))
+    socket.on('close', () => loop.within(() => this.onClose()))
   }
 
   /** Called by Node when the handshake completes. */
@@ -138,11 +138,11 @@ export class KernelConnection implements ConnectionEnd, Gatherer {
   // ---- up
 
   private data(chunk: Buffer): void {
-    this.sockets.kernelCopied(chunk.length)
+    this.sockets.countKernelCopy(chunk.length)
     if (this.closing) return this.reset()
     if (this.silent || this.reason !== null) return
     const { q } = this
-    const mp = this.unwrapped.length > 0 ? null : esballoc(q.stream.runtime.arena, chunk, released)
+    const mp = this.unwrapped.length > 0 ? null : esballoc(q.stream.runtime.arena, chunk, noopFree)
     if (mp === null) {
       this.unwrapped.push(chunk)
       this.pause()
@@ -181,7 +181,7 @@ export class KernelConnection implements ConnectionEnd, Gatherer {
     const { unwrapped, q } = this
     while (unwrapped.length > 0) {
       if (!canputnext(q)) return false
-      const mp = esballoc(q.stream.runtime.arena, unwrapped[0]!, released)
+      const mp = esballoc(q.stream.runtime.arena, unwrapped[0]!, noopFree)
       if (mp === null) {
         this.sockets.retryLater(q)
         return false
@@ -192,7 +192,7 @@ export class KernelConnection implements ConnectionEnd, Gatherer {
     return true
   }
 
-  private ended(): void {
+  private onEnd(): void {
     if (this.stateName === 'ESTABLISHED') this.stateName = 'CLOSE-WAIT'
     else if (this.stateName === 'FIN-WAIT-1' || this.stateName === 'FIN-WAIT-2') this.stateName = 'TIME-WAIT'
     this.sendUp(ORDREL_IND)
@@ -200,13 +200,13 @@ export class KernelConnection implements ConnectionEnd, Gatherer {
 
   private sendUp(primitive: number): void {
     if (this.closing || this.silent) return
-    this.ends.push(primitive)
+    this.pendingPrimitives.push(primitive)
     this.reportEnds()
   }
 
   private reportEnds(): void {
     const { arena } = this.q.stream.runtime
-    const { ends, q } = this
+    const { pendingPrimitives: ends, q } = this
     while (ends.length > 0 && !this.silent) {
       const kind = ends[0]!
       // Deliver events after the queued data, except for the connect confirmation.
@@ -219,19 +219,19 @@ export class KernelConnection implements ConnectionEnd, Gatherer {
   }
 
   /** Node is done with the socket. */
-  private closed(): void {
+  private onClose(): void {
     this.sockets.remove(this.socket)
     this.outbox.clear()
     const error =
-      this.error ?? (this.orderly ? null : new StackError('ERR_CONN_RESET', 'the connection broke'))
-    this.over(error === null ? 'done' : closeReasonOf(error), error)
+      this.error ?? (this.isGracefulClose ? null : new StackError('ERR_CONN_RESET', 'the connection broke'))
+    this.finish(error === null ? 'done' : closeReasonOf(error), error)
   }
 
-  private get orderly(): boolean {
+  private get isGracefulClose(): boolean {
     return this.socket.readableEnded && this.socket.writableFinished
   }
 
-  private over(reason: CloseReason, error: StackError | null): void {
+  private finish(reason: CloseReason, error: StackError | null): void {
     if (this.reason !== null) return
     this.reason = reason
     this.error = error
@@ -246,7 +246,7 @@ export class KernelConnection implements ConnectionEnd, Gatherer {
   // ---- down
 
   private get maySend(): boolean {
-    return this.reason === null && !this.endAsked
+    return this.reason === null && !this.isEndRequested
   }
 
   private get isFull(): boolean {
@@ -265,7 +265,7 @@ export class KernelConnection implements ConnectionEnd, Gatherer {
   private take(mp: Mblk): void {
     if (mp.type === M_DATA) {
       this.outbox.put(mp, messageBytes(mp))
-      this.gather()
+      this.scheduleFlush()
       if (this.isFull && !this.held && !this.closing) {
         this.held = true
         holdq(this.q.other)
@@ -273,21 +273,21 @@ export class KernelConnection implements ConnectionEnd, Gatherer {
       return
     }
     // Ignore urgency. It is only a hint, and Node's sockets have no call for it.
-    if (primitiveOf(mp) === ORDREL_REQ) this.askEnd()
+    if (primitiveOf(mp) === ORDREL_REQ) this.requestEnd()
     freemsg(mp)
   }
 
-  private gather(): void {
-    if (this.gathering) return
-    this.gathering = true
+  private scheduleFlush(): void {
+    if (this.isFlushScheduled) return
+    this.isFlushScheduled = true
     this.sockets.loop.gathers(this)
   }
 
   flush(): void {
-    this.gathering = false
+    this.isFlushScheduled = false
     if (this.socket.destroyed) return this.outbox.clear()
     this.outbox.flush()
-    if (!this.endAsked || this.endSent) return
+    if (!this.isEndRequested || this.endSent) return
     this.endSent = true
     this.socket.end()
   }
@@ -300,7 +300,7 @@ export class KernelConnection implements ConnectionEnd, Gatherer {
       this.release()
       if (q.other.first !== null) qenable(q.other)
     }
-    this.sockets.feed()
+    this.sockets.retryStarved()
   }
 
   private release(): void {
@@ -322,18 +322,18 @@ export class KernelConnection implements ConnectionEnd, Gatherer {
     }
   }
 
-  private askEnd(): void {
-    if (this.endAsked) return
-    this.endAsked = true
+  private requestEnd(): void {
+    if (this.isEndRequested) return
+    this.isEndRequested = true
     if (this.stateName === 'ESTABLISHED') this.stateName = 'FIN-WAIT-1'
     else if (this.stateName === 'CLOSE-WAIT') this.stateName = 'LAST-ACK'
-    this.gather()
+    this.scheduleFlush()
   }
 
   shutdownNow(): boolean {
     const wq = this.q.other
     if (wq.first !== null || this.q.stream.top.other.next !== wq) return false
-    if (this.reason === null) this.askEnd()
+    if (this.reason === null) this.requestEnd()
     return true
   }
 
@@ -342,7 +342,7 @@ export class KernelConnection implements ConnectionEnd, Gatherer {
   abort(): void {
     if (this.reason !== null) return
     this.reset()
-    this.over('aborted', new StackError('ERR_CONN_ABORTED', 'this side aborted the connection'))
+    this.finish('aborted', new StackError('ERR_CONN_ABORTED', 'this side aborted the connection'))
   }
 
   private reset(): void {
@@ -373,8 +373,8 @@ export class KernelConnection implements ConnectionEnd, Gatherer {
     // The kernel finishes the close on its own, and answers any later data with a reset.
     if (socket.writableFinished) socket.destroy()
     else socket.once('finish', () => socket.destroy())
-    this.endAsked = true
-    if (!this.endSent) this.gather()
+    this.isEndRequested = true
+    if (!this.endSent) this.scheduleFlush()
     if (this.paused) socket.resume()
   }
 
@@ -386,7 +386,7 @@ export class KernelConnection implements ConnectionEnd, Gatherer {
   private resetLast(): void {
     const { socket } = this
     if (this.outbox.bytes > 0) return
-    if (!this.endAsked) this.reset()
+    if (!this.isEndRequested) this.reset()
     else if (socket.writableFinished) socket.destroy()
     else socket.once('finish', () => socket.destroy())
   }
@@ -423,4 +423,4 @@ export class KernelConnection implements ConnectionEnd, Gatherer {
 }
 
 /** Does nothing: the garbage collector frees Node's memory. */
-function released(): void {}
+function noopFree(): void {}

@@ -32,7 +32,7 @@ import {
   UNITDATA_REQ,
 } from '../transport/unitdata.ts'
 import type { AddressCache } from './address-cache.ts'
-import type { DatagramLine } from './datagram-line.ts'
+import type { KernelUdpSocket } from './datagram-socket.ts'
 import { indicationOf } from './errors.ts'
 import type { KernelSockets } from './sockets.ts'
 
@@ -52,7 +52,7 @@ interface Sender {
   readonly remotePort: number
   bind(address: IpAddress | null, port: number): void
   /** The socket that a request leaves by. */
-  lineFor(words: Int32Array, at: number): DatagramLine
+  lineFor(words: Int32Array, at: number): KernelUdpSocket
 }
 
 export class DatagramOutbox {
@@ -87,7 +87,7 @@ export class DatagramOutbox {
 
   /** @param mp - consumed */
   private send(given: Mblk): void {
-    const mp = this.requestOf(given)
+    const mp = this.toRequest(given)
     if (mp === null) return
     const { words } = mp.dblk.arena
     const at = mp.rptr >> 2
@@ -111,7 +111,7 @@ export class DatagramOutbox {
   }
 
   /** @param mp - freed if it is not a valid request */
-  private requestOf(mp: Mblk): Mblk | null {
+  private toRequest(mp: Mblk): Mblk | null {
     if (mp.type !== M_DATA) {
       const isRequest = isUnitdata(mp) && mp.dblk.arena.words[(mp.rptr >> 2) + KIND] === UNITDATA_REQ
       if (isRequest && (mp.cont === null || mp.cont.type === M_DATA)) return mp
@@ -156,7 +156,7 @@ export class DatagramOutbox {
     else this.refuse(mp, code)
     const wq = this.end.q.other
     if (wq.first !== null && this.bytes < SEND_HIWAT / 2) qenable(wq)
-    this.sockets.feed()
+    this.sockets.retryStarved()
   }
 
   /** Frees the pending requests of a closed socket. @param first - consumed: a list linked by `next` */

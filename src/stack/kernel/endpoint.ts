@@ -31,17 +31,17 @@ import {
   UNITDATA_IND,
 } from '../transport/unitdata.ts'
 import { AddressCache } from './address-cache.ts'
-import { DatagramLine } from './datagram-line.ts'
 import { DatagramOutbox } from './datagram-outbox.ts'
+import { KernelUdpSocket } from './datagram-socket.ts'
 import { errnoOf, indicationOf, kernelError } from './errors.ts'
 import type { HostAddress } from './host-addresses.ts'
 import { lookupLiteral } from './ipv6.ts'
-import { LocalLines } from './local-lines.ts'
+import { LocalSockets } from './local-sockets.ts'
 import type { KernelSockets } from './sockets.ts'
 import { readUdpSettings } from './udp-options.ts'
 
 /** Attempts to bind a port chosen by the kernel. */
-const PORT_TRIES = 3
+const PORT_ATTEMPTS = 3
 
 export class KernelEndpoint implements DatagramEnd {
   readonly q: AnyQueue
@@ -57,11 +57,11 @@ export class KernelEndpoint implements DatagramEnd {
   private readonly peers: AddressCache
   private readonly outbox: DatagramOutbox
   /** The primary socket, bound to the wildcard or to a single address. */
-  private main: DatagramLine
+  private main: KernelUdpSocket
   /** Extra sockets, one per local address, for a server bound to the wildcard. */
-  private locals: LocalLines | null = null
+  private locals: LocalSockets | null = null
   /** The error of the call in progress. */
-  private met: Error | null = null
+  private callError: Error | null = null
   private calling = false
   private closed = false
 
@@ -73,11 +73,11 @@ export class KernelEndpoint implements DatagramEnd {
     this.settings = readUdpSettings(options, null)
     this.options = options
     this.outbox = new DatagramOutbox(this, sockets, this.peers)
-    this.main = this.makeLine(options.reuseAddress === true, null)
-    if (this.settings.receiveBytes !== HEAD_HIWAT) this.boundReceiving()
+    this.main = this.makeSocket(options.reuseAddress === true, null)
+    if (this.settings.receiveBytes !== HEAD_HIWAT) this.applyReceiveLimit()
   }
 
-  private makeLine(reuseAddr: boolean, local: IpAddress | null): DatagramLine {
+  private makeSocket(reuseAddr: boolean, local: IpAddress | null): KernelUdpSocket {
     const { sockets, options } = this
     const socket = onKernel(() =>
       createSocket({
@@ -88,25 +88,25 @@ export class KernelEndpoint implements DatagramEnd {
         lookup: lookupLiteral as never,
       }),
     )
-    const line = new DatagramLine(sockets, socket, local, mp => this.outbox.done(mp))
-    this.listen(socket, line)
+    const udpSocket = new KernelUdpSocket(sockets, socket, local, mp => this.outbox.done(mp))
+    this.listen(socket, udpSocket)
     sockets.add(socket)
-    return line
+    return udpSocket
   }
 
-  private listen(socket: Socket, line: DatagramLine): void {
+  private listen(socket: Socket, udpSocket: KernelUdpSocket): void {
     const { sockets } = this
     const { loop } = sockets
     socket.on('message', (data: Buffer, from: RemoteInfo) => {
       loop.enter()
       try {
-        this.datagram(data, from, line)
+        this.datagram(data, from, udpSocket)
       } finally {
         loop.leave()
       }
     })
     socket.on('error', error => {
-      if (this.calling) this.met = error
+      if (this.calling) this.callError = error
       else loop.within(() => this.indicate(error))
     })
     socket.on('close', () => sockets.remove(socket))
@@ -137,18 +137,18 @@ export class KernelEndpoint implements DatagramEnd {
 
   // ---- up
 
-  private datagram(data: Buffer, { address, port }: RemoteInfo, line: DatagramLine): void {
+  private datagram(data: Buffer, { address, port }: RemoteInfo, udpSocket: KernelUdpSocket): void {
     const { q, sockets } = this
     const { counters } = sockets
-    sockets.kernelCopied(data.length)
+    sockets.countKernelCopy(data.length)
     if (!canputnext(q)) {
       counters['receive-full']++
       return
     }
-    const remote = this.peers.wordsOf(address)
-    const local = line.local ?? this.calledAddress(remote)
+    const remote = this.peers.parseCached(address)
+    const local = udpSocket.local ?? this.guessLocalAddress(remote)
     const mp = this.control(UNITDATA_IND, remote, port, local)
-    const body = mp === null ? null : esballoc(q.stream.runtime.arena, data, released)
+    const body = mp === null ? null : esballoc(q.stream.runtime.arena, data, noopFree)
     if (mp === null || body === null) {
       if (mp !== null) freemsg(mp)
       counters['no-buffers']++
@@ -163,14 +163,14 @@ export class KernelEndpoint implements DatagramEnd {
    * Guesses the local address of a datagram that arrived on the wildcard socket. If a rescan finds exactly one new
    * address of the machine in that family, the datagram was sent to that address.
    */
-  private calledAddress({ family }: IpAddress): IpAddress | null {
+  private guessLocalAddress({ family }: IpAddress): IpAddress | null {
     if (this.remote !== null) return this.local
-    const opened = this.locals?.follow().filter(({ local }) => local!.family === family)
+    const opened = this.locals?.rescan().filter(({ local }) => local!.family === family)
     return opened?.length === 1 ? opened[0]!.local : this.local
   }
 
   /** Picks the socket that sends a request. @param at - first word of its control block */
-  lineFor(words: Int32Array, at: number): DatagramLine {
+  lineFor(words: Int32Array, at: number): KernelUdpSocket {
     return this.locals?.find(words, at + LOCAL) ?? this.main
   }
 
@@ -217,7 +217,7 @@ export class KernelEndpoint implements DatagramEnd {
 
   /** Runs a Node call whose events fire synchronously. @throws StackError */
   private call(action: () => void): void {
-    this.met = null
+    this.callError = null
     this.calling = true
     try {
       action()
@@ -226,35 +226,35 @@ export class KernelEndpoint implements DatagramEnd {
     } finally {
       this.calling = false
     }
-    if (this.met !== null) throw kernelError(this.met)
+    if (this.callError !== null) throw kernelError(this.callError)
   }
 
   /**
    * Binds the endpoint.
    * @param address - null for the wildcard
-   * @param isCalled - the endpoint is a server: if bound to the wildcard, it must reply from the address that the
+   * @param isServer - the endpoint is a server: if bound to the wildcard, it must reply from the address that the
    * client used
    * @throws StackError `ERR_ADDR_IN_USE`, `ERR_ADDR_NOT_AVAILABLE`, `ERR_BAD_ARGUMENT` …
    */
-  bind(address: IpAddress | null, port: number, isCalled = false): void {
+  bind(address: IpAddress | null, port: number, isServer = false): void {
     if (this.local !== null) throw new StackError('ERR_BAD_ARGUMENT', 'bind: the endpoint is bound already')
     if (address !== null) this.checkFamily('bind', address)
     const text = address === null ? (this.family === 4 ? '0.0.0.0' : '::') : this.formatForFamily(address)
-    for (let left = PORT_TRIES; ; left--) {
+    for (let left = PORT_ATTEMPTS; ; left--) {
       try {
-        this.bindLine(this.main, text, port)
-        if (isCalled && (address === null || isUnspecified(address))) this.bindLocals(text)
+        this.bindSocket(this.main, text, port)
+        if (isServer && (address === null || isUnspecified(address))) this.bindLocals(text)
         break
       } catch (error) {
         // Retry if another socket took the kernel-chosen port between our two bind calls.
         if (port !== 0 || left === 0) throw error
       }
     }
-    this.learnNames()
+    this.refreshNames()
     this.apply(readUdpSettings({}, null), this.main)
   }
 
-  private bindLine({ socket }: DatagramLine, address: string, port: number): void {
+  private bindSocket({ socket }: KernelUdpSocket, address: string, port: number): void {
     this.call(() => socket.bind({ address, port, exclusive: true }))
   }
 
@@ -262,36 +262,36 @@ export class KernelEndpoint implements DatagramEnd {
   private bindLocals(any: string): void {
     const { port } = this.main.socket.address()
     if (this.options.reuseAddress !== true) {
-      this.shut(this.main)
-      this.main = this.makeLine(true, null)
-      this.bindLine(this.main, any, port)
+      this.closeSocket(this.main)
+      this.main = this.makeSocket(true, null)
+      this.bindSocket(this.main, any, port)
     }
-    this.locals = new LocalLines(
+    this.locals = new LocalSockets(
       address => this.openLocal(address, port),
-      line => this.shut(line),
+      line => this.closeSocket(line),
     )
-    this.locals.follow()
+    this.locals.rescan()
   }
 
   /** @returns null if this endpoint does not accept the address, or binding fails */
-  private openLocal({ text, family }: HostAddress, port: number): DatagramLine | null {
+  private openLocal({ text, family }: HostAddress, port: number): KernelUdpSocket | null {
     const isTaken = family === 4 ? this.options.ipv6Only !== true : this.family === 6
     const address = isTaken ? parseAddress(text) : null
     if (address === null) return null
-    const line = this.makeLine(true, address)
+    const udpSocket = this.makeSocket(true, address)
     try {
-      this.bindLine(line, this.formatForFamily(address), port)
-      this.apply(readUdpSettings({}, null), line)
-      return line
+      this.bindSocket(udpSocket, this.formatForFamily(address), port)
+      this.apply(readUdpSettings({}, null), udpSocket)
+      return udpSocket
     } catch {
       // The address is not ready yet, or descriptors ran out. The wildcard socket receives its datagrams instead.
-      this.shut(line)
+      this.closeSocket(udpSocket)
       return null
     }
   }
 
-  private shut(line: DatagramLine): void {
-    this.outbox.drop(line.close())
+  private closeSocket(udpSocket: KernelUdpSocket): void {
+    this.outbox.drop(udpSocket.close())
   }
 
   /** @throws StackError `ERR_NETWORK_UNREACHABLE`, `ERR_BAD_ADDRESS`, and what {@link bind} throws */
@@ -312,7 +312,7 @@ export class KernelEndpoint implements DatagramEnd {
     const peer = this.main.socket.remoteAddress()
     this.remote = this.peers.parse(peer.address)
     this.remotePort = peer.port
-    this.learnNames()
+    this.refreshNames()
   }
 
   private isConnected(): boolean {
@@ -331,8 +331,8 @@ export class KernelEndpoint implements DatagramEnd {
     this.call(() => this.main.socket.disconnect())
     this.remote = null
     this.remotePort = 0
-    this.learnNames()
-    this.locals?.follow()
+    this.refreshNames()
+    this.locals?.rescan()
   }
 
   private checkFamily(command: string, address: IpAddress): void {
@@ -340,7 +340,7 @@ export class KernelEndpoint implements DatagramEnd {
       throw new StackError('ERR_BAD_ADDRESS', `${command}: ${formatAddress(address)} at an IPv4 endpoint`)
   }
 
-  private learnNames(): void {
+  private refreshNames(): void {
     const { address, port } = this.main.socket.address()
     this.local = this.peers.parse(address)
     this.localPort = port
@@ -352,37 +352,37 @@ export class KernelEndpoint implements DatagramEnd {
   change(given: EndpointSettings): void {
     const before = this.settings
     this.settings = readUdpSettings(given, before)
-    if (this.settings.receiveBytes !== before.receiveBytes) this.boundReceiving()
+    if (this.settings.receiveBytes !== before.receiveBytes) this.applyReceiveLimit()
     if (this.local !== null) this.applyToAll(before)
   }
 
-  private boundReceiving(): void {
+  private applyReceiveLimit(): void {
     const { receiveBytes } = this.settings
     this.q.stream.setReadLimits(receiveBytes, receiveBytes >> 2)
   }
 
   private applyToAll(before: Required<EndpointSettings>): void {
     this.apply(before, this.main)
-    for (const line of this.locals?.all ?? []) this.apply(before, line)
+    for (const udpSocket of this.locals?.all ?? []) this.apply(before, udpSocket)
   }
 
   /**
    * Joins or leaves a multicast group.
    * @throws StackError with the kernel's error; `ERR_BAD_ARGUMENT` if the endpoint is not bound
    */
-  group(how: 'join' | 'leave', group: string, at?: string, source?: string): void {
+  group(action: 'join' | 'leave', group: string, at?: string, source?: string): void {
     const { socket } = this.main
-    if (this.local === null) throw new StackError('ERR_BAD_ARGUMENT', `${how}: the endpoint is not bound`)
+    if (this.local === null) throw new StackError('ERR_BAD_ARGUMENT', `${action}: the endpoint is not bound`)
     this.call(() => {
-      if (how === 'join' && source === undefined) socket.addMembership(group, at)
-      else if (how === 'join') socket.addSourceSpecificMembership(source!, group, at)
+      if (action === 'join' && source === undefined) socket.addMembership(group, at)
+      else if (action === 'join') socket.addSourceSpecificMembership(source!, group, at)
       else if (source === undefined) socket.dropMembership(group, at)
       else socket.dropSourceSpecificMembership(source, group, at)
     })
   }
 
   /** Applies changed settings to a socket, which must be bound. */
-  private apply(before: Required<EndpointSettings>, { socket }: DatagramLine): void {
+  private apply(before: Required<EndpointSettings>, { socket }: KernelUdpSocket): void {
     const { settings } = this
     const { ttl, broadcast, receiveBytes, multicastInterface, multicastLoopback, multicastTtl } = settings
     if (ttl !== before.ttl) this.call(() => socket.setTTL(ttl || 64))
@@ -404,7 +404,7 @@ export class KernelEndpoint implements DatagramEnd {
   close(): void {
     if (this.closed) return
     this.closed = true
-    this.shut(this.main)
+    this.closeSocket(this.main)
     this.locals?.close()
   }
 
@@ -423,4 +423,4 @@ export class KernelEndpoint implements DatagramEnd {
 function ignore(): void {}
 
 /** Does nothing: the garbage collector frees Node's memory. */
-function released(): void {}
+function noopFree(): void {}

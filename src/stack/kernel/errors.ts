@@ -13,7 +13,7 @@ import {
 } from '../transport/path-errors.ts'
 
 /** Errno names that map to several of our codes, or to none. */
-const OWN: Readonly<Record<string, ErrorCode>> = {
+const CODE_OVERRIDES: Readonly<Record<string, ErrorCode>> = {
   EAFNOSUPPORT: 'ERR_NOT_SUPPORTED',
   EDESTADDRREQ: 'ERR_DEST_REQUIRED',
   EINVAL: 'ERR_BAD_ARGUMENT',
@@ -28,7 +28,7 @@ const OWN: Readonly<Record<string, ErrorCode>> = {
 
 const BY_NAME = new Map<string, ErrorCode>()
 for (const [code, name] of Object.entries(ERROR_CODES)) BY_NAME.set(name, code as ErrorCode)
-for (const [name, code] of Object.entries(OWN)) BY_NAME.set(name, code)
+for (const [name, code] of Object.entries(CODE_OVERRIDES)) BY_NAME.set(name, code)
 
 /** The errno name of a Node error, or EIO if it has none. */
 export function errnoOf(error: unknown): string {

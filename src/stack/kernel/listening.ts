@@ -8,18 +8,18 @@ import { formatAddress } from '../base/address/address.ts'
 import type { StackError } from '../base/errors.ts'
 import { onKernel } from '../base/on-kernel.ts'
 import type { AnyQueue } from '../streams/module.ts'
-import { Arrivals } from '../transport/arrivals.ts'
+import { AcceptQueue } from '../transport/accept-queue.ts'
 import type { ListeningEnd } from '../transport/ends.ts'
 import type { SocketName } from '../transport/names.ts'
 import { readConnectionSettings } from '../transport/setting-ranges.ts'
 import type { ConnectionSettings } from '../transport/settings.ts'
-import type { ListenOrder } from '../transport/socket-requests.ts'
+import type { ListenParams } from '../transport/socket-requests.ts'
 import { kernelError } from './errors.ts'
 import { hasIpv6Sockets } from './ipv6.ts'
 import type { KernelSockets } from './sockets.ts'
 import { nodeName, socketName } from './tcp-options.ts'
 
-function hostOf({ address, ipv6Only }: ListenOrder): string {
+function hostOf({ address, ipv6Only }: ListenParams): string {
   const host = formatAddress(address)
   return host === '::' && !ipv6Only && !hasIpv6Sockets() ? '0.0.0.0' : host
 }
@@ -33,21 +33,21 @@ export class KernelListening implements ListeningEnd {
   private readonly sockets: KernelSockets
   private readonly server: Server
   private readonly backlog: number
-  private readonly arrivals: Arrivals<Socket>
+  private readonly arrivals: AcceptQueue<Socket>
   private closed = false
 
-  constructor(q: AnyQueue, sockets: KernelSockets, request: ListenOrder) {
+  constructor(q: AnyQueue, sockets: KernelSockets, request: ListenParams) {
     const { loop } = sockets
     this.q = q
     this.sockets = sockets
     this.settings = request.settings
     this.backlog = Math.max(1, request.backlog)
-    this.arrivals = new Arrivals(q, queue => sockets.retryLater(queue))
+    this.arrivals = new AcceptQueue(q, queue => sockets.retryLater(queue))
     this.local = socketName(request.address, request.port)
     this.server = createServer({ allowHalfOpen: true, pauseOnConnect: true })
-    this.server.on('connection', socket => loop.within(() => this.arrived(socket)))
-    this.server.on('listening', () => loop.within(() => this.listens()))
-    this.server.on('error', error => loop.within(() => this.failed(kernelError(error))))
+    this.server.on('connection', socket => loop.within(() => this.onConnection(socket)))
+    this.server.on('listening', () => loop.within(() => this.onListening()))
+    this.server.on('error', error => loop.within(() => this.onError(kernelError(error))))
     this.server.on('close', () => sockets.remove(this.server))
     sockets.add(this.server)
     onKernel(() =>
@@ -66,7 +66,7 @@ export class KernelListening implements ListeningEnd {
     this.settings = readConnectionSettings(settings, this.settings)
   }
 
-  private listens(): void {
+  private onListening(): void {
     // The listener was closed before listening completed.
     if (this.closed) return void this.server.close()
     const address = this.server.address()
@@ -76,7 +76,7 @@ export class KernelListening implements ListeningEnd {
     this.arrivals.opened()
   }
 
-  private failed(error: StackError): void {
+  private onError(error: StackError): void {
     // This error concerns one connection that could not be accepted; others still may be.
     if (this.isOpen && this.server.listening) return
     this.error = error
@@ -84,7 +84,7 @@ export class KernelListening implements ListeningEnd {
     if (!this.closed) this.arrivals.ended()
   }
 
-  private arrived(socket: Socket): void {
+  private onConnection(socket: Socket): void {
     const { counters } = this.sockets
     // Ignore the socket's errors for now: it has no error listener until it gets a stream.
     socket.on('error', ignore)

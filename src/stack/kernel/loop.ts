@@ -7,7 +7,7 @@ import { TICKS_MAX, TickLoop } from '../machine/tick-loop.ts'
 import type { Arena } from '../streams/mblk/arena.ts'
 
 /** Batches the writes of one turn. */
-export interface Gatherer {
+export interface WriteBatcher {
   /** Called at the end of the turn. */
   flush(): void
 }
@@ -16,7 +16,7 @@ export interface Gatherer {
 export type SocketLoop = Pick<KernelLoop, 'runtime' | 'enter' | 'leave' | 'within' | 'gathers'>
 
 export class KernelLoop extends TickLoop {
-  private readonly gatherers: Gatherer[] = []
+  private readonly batchers: WriteBatcher[] = []
   /** Nesting depth of Node callbacks, counted by {@link enter} and {@link leave}. */
   private depth = 0
 
@@ -37,7 +37,7 @@ export class KernelLoop extends TickLoop {
   leave(): void {
     if (--this.depth > 0) return
     // Most callbacks only report a completed write, and nothing waits for that.
-    if (this.runtime.scheduler.idle && this.gatherers.length === 0) this.deadline.set()
+    if (this.runtime.scheduler.idle && this.batchers.length === 0) this.deadline.set()
     else if (this.ticks > TICKS_MAX) this.wake()
     else this.go()
   }
@@ -52,9 +52,9 @@ export class KernelLoop extends TickLoop {
     }
   }
 
-  /** Schedules one flush of `gatherer` at the end of the turn. */
-  gathers(gatherer: Gatherer): void {
-    this.gatherers.push(gatherer)
+  /** Schedules one flush of `batcher` at the end of the turn. */
+  gathers(batcher: WriteBatcher): void {
+    this.batchers.push(batcher)
     this.wake()
   }
 
@@ -63,7 +63,7 @@ export class KernelLoop extends TickLoop {
   }
 
   protected override turned(): void {
-    const { gatherers } = this
+    const { batchers: gatherers } = this
     for (let i = 0; i < gatherers.length; i++) gatherers[i]!.flush()
     gatherers.length = 0
   }

@@ -65,15 +65,15 @@ export class KernelConnectionOutbox {
     if (error || this.writes.length === 0) return
     loop.enter(true)
     try {
-      this.taken()
+      this.completeWrite()
     } finally {
       loop.leave()
     }
   }
 
-  private taken(): void {
+  private completeWrite(): void {
     const { last, bytes } = this.writes.shift()!
-    this.sockets.kernelCopied(bytes)
+    this.sockets.countKernelCopy(bytes)
     this.bytes -= bytes
     for (let mp = this.first!; ;) {
       const next = mp.next

@@ -1,6 +1,6 @@
 /** State shared by all sockets of one kernel host: its loop, and the waiters for memory. */
 
-import { ASKED, declareCounters, NO_MEMORY, PROTOCOL, TALLY } from '../base/counter-classes.ts'
+import { declareCounters, NO_MEMORY, PROTOCOL, REQUESTED, TALLY } from '../base/counter-classes.ts'
 import type { Counters } from '../base/counters.ts'
 import { after, milliseconds } from '../base/time.ts'
 import { Timer } from '../base/timers.ts'
@@ -18,7 +18,7 @@ const COUNTERS = declareCounters({
   'out-datagrams': TALLY,
   'receive-full': PROTOCOL,
   'no-buffers': NO_MEMORY,
-  'send-refused': ASKED,
+  'send-refused': REQUESTED,
 })
 
 const RETRY = milliseconds(5)
@@ -58,7 +58,7 @@ export class KernelSockets {
     this.counters = loop.runtime.drops.counters(COUNTERS, 'sockets')
     this.loop = loop
     this.runtime = loop.runtime
-    this.retry = new Timer(() => this.feed())
+    this.retry = new Timer(() => this.retryStarved())
   }
 
   /**
@@ -104,7 +104,7 @@ export class KernelSockets {
   }
 
   /** Re-enables the queues that were waiting for blocks. */
-  feed(): void {
+  retryStarved(): void {
     if (this.starved.size === 0) return
     const list = [...this.starved]
     this.starved.clear()
@@ -112,7 +112,7 @@ export class KernelSockets {
   }
 
   /** Counts a copy that the kernel made. */
-  kernelCopied(bytes: number): void {
+  countKernelCopy(bytes: number): void {
     const { kernel } = this.runtime.arena.copies
     kernel.bytes += bytes
     kernel.calls++

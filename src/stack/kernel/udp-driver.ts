@@ -116,8 +116,8 @@ function request(endpoint: KernelEndpoint, command: string, argument: unknown): 
       const given = fields(command, argument, ['group', 'interface', 'source'])
       const text = (name: string): string | undefined =>
         given[name] === undefined ? undefined : String(given[name])
-      const how = command === 'udp.join' ? 'join' : 'leave'
-      endpoint.group(how, text('group') ?? '', text('interface'), text('source'))
+      const action = command === 'udp.join' ? 'join' : 'leave'
+      endpoint.group(action, text('group') ?? '', text('interface'), text('source'))
       return endpoint.names
     }
     default:

@@ -32,22 +32,22 @@ export function readUdpSettings(
   before: Required<EndpointSettings> | null,
 ): Required<EndpointSettings> {
   const was = before ?? DEFAULTS
-  const asked = given as Readonly<Record<string, unknown>>
+  const fields = given as Readonly<Record<string, unknown>>
   const number = (
     name: 'ttl' | 'trafficClass' | 'receiveBytes' | 'multicastTtl',
     min: number,
     max: number,
-  ): number => (asked[name] === undefined ? was[name] : integer('set', name, asked[name], min, max))
+  ): number => (fields[name] === undefined ? was[name] : integer('set', name, fields[name], min, max))
   const settings = {
     ttl: number('ttl', 0, 255),
     trafficClass: number('trafficClass', 0, 255),
-    broadcast: flag(asked, 'broadcast', was.broadcast),
+    broadcast: flag(fields, 'broadcast', was.broadcast),
     multicastTtl: number('multicastTtl', 0, 255),
-    multicastLoopback: flag(asked, 'multicastLoopback', was.multicastLoopback),
-    multicastInterface: text(asked, 'multicastInterface', was.multicastInterface),
-    dontFragment: flag(asked, 'dontFragment', was.dontFragment),
+    multicastLoopback: flag(fields, 'multicastLoopback', was.multicastLoopback),
+    multicastInterface: text(fields, 'multicastInterface', was.multicastInterface),
+    dontFragment: flag(fields, 'dontFragment', was.dontFragment),
     // Accepted but without effect: kernel sockets never deliver super-datagrams here.
-    superDatagrams: flag(asked, 'superDatagrams', was.superDatagrams),
+    superDatagrams: flag(fields, 'superDatagrams', was.superDatagrams),
     receiveBytes: number('receiveBytes', RECEIVE_BYTES_MIN, RECEIVE_BYTES_MAX),
   }
   const refused = settings.trafficClass !== 0 ? 'trafficClass' : settings.dontFragment ? 'dontFragment' : null

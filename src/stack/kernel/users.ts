@@ -7,7 +7,7 @@ import { KernelConnection } from './connection.ts'
 import { KernelEndpoint } from './endpoint.ts'
 
 /** A connection that has lost its stream may have been one of the kernel. */
-const isOfKernel = ({ stream }: CallEnds): boolean =>
+const isKernelConnection = ({ stream }: CallEnds): boolean =>
   stream === null ||
   stream.driverState instanceof KernelConnection ||
   stream.driverState instanceof KernelEndpoint
@@ -15,9 +15,9 @@ const isOfKernel = ({ stream }: CallEnds): boolean =>
 export function checkUsersOn(runtime: Runtime): void {
   kernelUsers.set(runtime, {
     relayedFor: ends =>
-      ends.protocol === 'tcp' && isOfKernel(ends) ? relayedClient(ends.remote, ends.local) : null,
+      ends.protocol === 'tcp' && isKernelConnection(ends) ? relayedClient(ends.remote, ends.local) : null,
     userOf(ends) {
-      if (!isOfKernel(ends)) return null
+      if (!isKernelConnection(ends)) return null
       const { protocol, remote, local } = ends
       // The stack calls from an address that the kernel has too, but with no socket whose user the kernel could name.
       if (protocol === 'tcp' && callsOfStack.get(runtime)?.(remote, local) === true) return 'own'

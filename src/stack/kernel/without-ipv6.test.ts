@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { expect, it, onTestFinished } from 'vitest'
-import { missing, missingProgram, titled } from '../host/testing/requirements.ts'
+import { missing, missingProgram, titleWithSkipReason } from '../host/testing/requirements.ts'
 
 const ROOT = fileURLToPath(new URL('../../../', import.meta.url))
 const reason = missing('linux') || missingProgram('cc', 'setpriv')
@@ -32,7 +32,7 @@ console.log(JSON.stringify({
 process.exit()`
 
 it.skipIf(reason !== '')(
-  titled('sockets for both families cover IPv4, and those for IPv6 fail', reason),
+  titleWithSkipReason('sockets for both families cover IPv4, and those for IPv6 fail', reason),
   () => {
     const folder = mkdtempSync(join(tmpdir(), 'putnext-ipv6-'))
     onTestFinished(() => rmSync(folder, { recursive: true }))

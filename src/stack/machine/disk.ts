@@ -88,7 +88,7 @@ const FOLDER_MODE = 0o700
  * Synced writes run synchronously while they take less than this many ms, saving a thread pool call (about 50 us).
  * Slower ones use the pool, so that they do not block the event loop.
  */
-const SPOT_MS_MAX = 0.4
+const INLINE_MS_MAX = 0.4
 
 /** Only Linux opens a file anew through one of its descriptors. */
 const CAN_REOPEN = process.platform === 'linux' && fs.existsSync('/proc/self/fd')
@@ -115,7 +115,7 @@ const ADVICE: Advice = {
 
 /** Requests of all disks that have not returned. */
 let pending = 0
-let hasGivenUp = false
+let hasAbandoned = false
 
 export class HostDisk implements Disk {
   private readonly shim: Shim | null
@@ -126,31 +126,31 @@ export class HostDisk implements Disk {
   }
 
   open(path: string, mode: OpenMode): Promise<DiskFile> {
-    return asked(`open ${path}`, async () => {
+    return diskRequest(`open ${path}`, async () => {
       const fd = await promisify(fs.open)(path, FLAGS[mode], FILE_MODE)
       return new HostFile(path, fd, mode !== 'read')
     })
   }
 
   rename(from: string, to: string): Promise<void> {
-    return asked(`rename ${from} to ${to}`, () => fs.promises.rename(from, to))
+    return diskRequest(`rename ${from} to ${to}`, () => fs.promises.rename(from, to))
   }
 
   link(from: string, to: string): Promise<void> {
-    return asked(`link ${from} to ${to}`, () => fs.promises.link(from, to))
+    return diskRequest(`link ${from} to ${to}`, () => fs.promises.link(from, to))
   }
 
   remove(path: string): Promise<void> {
-    return asked(`remove ${path}`, () => fs.promises.unlink(path))
+    return diskRequest(`remove ${path}`, () => fs.promises.unlink(path))
   }
 
   makeFolder(path: string): Promise<void> {
-    return asked(`make the folder ${path}`, async () => {
-      const whole = resolve(path)
-      const first = await fs.promises.mkdir(whole, { recursive: true, mode: FOLDER_MODE })
+    return diskRequest(`make the folder ${path}`, async () => {
+      const absolute = resolve(path)
+      const first = await fs.promises.mkdir(absolute, { recursive: true, mode: FOLDER_MODE })
       if (first === undefined) return
       const top = dirname(first)
-      for (let folder = dirname(whole); folder.length >= top.length; folder = dirname(folder)) {
+      for (let folder = dirname(absolute); folder.length >= top.length; folder = dirname(folder)) {
         await this.syncFolder(folder)
         if (folder === top) break
       }
@@ -158,11 +158,11 @@ export class HostDisk implements Disk {
   }
 
   list(folder: string): Promise<string[]> {
-    return asked(`list ${folder}`, async () => (await fs.promises.readdir(folder)).sort())
+    return diskRequest(`list ${folder}`, async () => (await fs.promises.readdir(folder)).sort())
   }
 
   syncFolder(path: string): Promise<void> {
-    return asked(`sync the folder ${path}`, async () => {
+    return diskRequest(`sync the folder ${path}`, async () => {
       const folder = await fs.promises.open(path, O_RDONLY)
       try {
         await folder.sync()
@@ -183,12 +183,12 @@ export class HostDisk implements Disk {
 
   /** Node joins its thread pool at exit, and so would wait for a request that hangs. Only a signal ends it then. */
   giveUp(): void {
-    if (!hasGivenUp) onProcessExit(() => pending > 0 && process.kill(process.pid, 'SIGKILL'))
-    hasGivenUp = true
+    if (!hasAbandoned) onProcessExit(() => pending > 0 && process.kill(process.pid, 'SIGKILL'))
+    hasAbandoned = true
   }
 
   lock(path: string): Promise<DiskLock> {
-    return asked(`lock ${path}`, async () => {
+    return diskRequest(`lock ${path}`, async () => {
       const file = await lockFile(path, FILE_MODE, this.shim ?? tryShim())
       return { release: () => file.close() }
     })
@@ -202,15 +202,15 @@ class HostFile implements DiskFile {
   private syncedFd = -1
   /** Durations of the last two synced writes. One slow write alone does not predict the next. */
   private lastMs = 0
-  private beforeMs = 0
+  private previousMs = 0
   private readonly isWritable: boolean
   /**
    * Number of operations in progress. `close` waits for them, since the descriptor's number could be reused for another
    * file.
    */
-  private uses = 0
+  private pendingOps = 0
   private isClosed = false
-  private unused: (() => void) | null = null
+  private onIdle: (() => void) | null = null
 
   constructor(path: string, fd: number, isWritable: boolean) {
     this.path = path
@@ -239,11 +239,11 @@ class HostFile implements DiskFile {
       if (this.syncedFd === -1 && this.isWritable)
         this.syncedFd = fs.openSync(`/proc/self/fd/${this.fd}`, O_RDWR | O_DSYNC)
       const start = performance.now()
-      if (Math.min(this.lastMs, this.beforeMs) < SPOT_MS_MAX) {
+      if (Math.min(this.lastMs, this.previousMs) < INLINE_MS_MAX) {
         for (let done = 0; done < data.length;)
           done += fs.writeSync(this.syncedFd, data, done, data.length - done, position + done)
       } else await writeAll(this.syncedFd, data, position)
-      this.beforeMs = this.lastMs
+      this.previousMs = this.lastMs
       this.lastMs = performance.now() - start
     })
   }
@@ -262,11 +262,11 @@ class HostFile implements DiskFile {
 
   private async use<T>(action: string, act: () => Promise<T>): Promise<T> {
     if (this.isClosed) throw new StackError('ERR_STREAM_CLOSED', `cannot ${action}: it is closed`)
-    this.uses++
+    this.pendingOps++
     try {
-      return await asked(action, act)
+      return await diskRequest(action, act)
     } finally {
-      if (--this.uses === 0) this.unused?.()
+      if (--this.pendingOps === 0) this.onIdle?.()
     }
   }
 
@@ -274,9 +274,9 @@ class HostFile implements DiskFile {
   async close(): Promise<void> {
     if (this.isClosed) return
     this.isClosed = true
-    if (this.uses > 0)
+    if (this.pendingOps > 0)
       await new Promise<void>(resolve => {
-        this.unused = resolve
+        this.onIdle = resolve
       })
     if (this.syncedFd !== -1) await close(this.syncedFd)
     await close(this.fd)
@@ -289,7 +289,7 @@ async function writeAll(fd: number, data: Uint8Array, position: number): Promise
 }
 
 /** Runs `act`, and adds the description `action` to any error. */
-async function asked<T>(action: string, act: () => Promise<T>): Promise<T> {
+async function diskRequest<T>(action: string, act: () => Promise<T>): Promise<T> {
   pending++
   try {
     return await act()

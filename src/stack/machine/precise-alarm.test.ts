@@ -2,7 +2,7 @@ import { readdirSync, readlinkSync } from 'node:fs'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { instant } from '../base/time.ts'
 import { Timer, Timers } from '../base/timers.ts'
-import { missing, titled } from '../host/testing/requirements.ts'
+import { missing, titleWithSkipReason } from '../host/testing/requirements.ts'
 import { Deadline } from './deadline.ts'
 import { HostMachine } from './host.ts'
 import { PausableHost } from './pausable-host.ts'
@@ -19,7 +19,7 @@ function isTimer(fd: string): boolean {
 const openTimers = (): number => readdirSync('/proc/self/fd').filter(isTimer).length
 
 it.skipIf(reason !== '').each([() => new HostMachine(), () => new PausableHost(null)])(
-  titled(
+  titleWithSkipReason(
     "a precise deadline needs none of Node's timers, and a descriptor only from its first use: %#",
     reason,
   ),

@@ -23,11 +23,11 @@ export class PreciseAlarm {
   private readonly clock: Clock
   /** A port needs an arena, even if it moves no data. */
   private readonly arenaId: number
-  private readonly ring: () => void
+  private readonly onAlarm: () => void
   private readonly fd: number
   private port: number
   private at = Number.POSITIVE_INFINITY
-  private rangAt = 0
+  private firedAt = 0
   /** Estimate of the median time that waking takes, in µs. */
   lead: number
   private readonly leadMax: number
@@ -41,7 +41,7 @@ export class PreciseAlarm {
     this.lead = this.leadMax / 4
     this.shim = shim
     this.clock = clock
-    this.ring = ring
+    this.onAlarm = ring
     shortenSlice(shim)
     this.arenaId = shim.bindArena(new Uint8Array(new SharedArrayBuffer(1)))
     this.fd = shim.timerOpen()
@@ -57,13 +57,13 @@ export class PreciseAlarm {
 
   /** Rings at `due`, unless it is set to ring earlier. @returns false if the host has no descriptor left for it */
   set(due: Instant): boolean {
-    const at = Math.max(due, this.rangAt + GAP_US)
+    const at = Math.max(due, this.firedAt + GAP_US)
     if (at >= this.at) return true
     if (this.port < 0) return false
     const now = this.clock.now()
     this.at = Math.min(at, now + SLEEP_US_MAX)
     // Between rings that follow each other closely, spinning would take the whole core.
-    const lead = at - this.rangAt > GAP_US + LEAD_US_MAX ? this.lead : 0
+    const lead = at - this.firedAt > GAP_US + LEAD_US_MAX ? this.lead : 0
     const sleep = Math.ceil(this.at - now - lead)
     this.isLeading = lead > 0 && sleep > 0
     this.shim.timerSet(this.fd, Math.max(1, sleep))
@@ -76,9 +76,9 @@ export class PreciseAlarm {
     if (this.isLeading) this.lead = towardsMedian(this.lead, this.lead + now - at, LEAD_US_MAX)
     if (now < at && at - now <= this.leadMax) this.spunUs += at - now
     while (now < at && at - now <= this.leadMax) now = clock.now()
-    this.rangAt = now
+    this.firedAt = now
     this.at = Number.POSITIVE_INFINITY
-    this.ring()
+    this.onAlarm()
     // The descriptor stays readable until its timer is set again.
     if (this.at === Number.POSITIVE_INFINITY && this.port >= 0) shim.timerSet(this.fd, 0)
   }

@@ -4,7 +4,7 @@ import { Deadline } from './deadline.ts'
 import type { Machine } from './machine.ts'
 
 /** Creates timers driven by the machine's alarms. */
-export function timersOf(machine: Machine): Timers {
+export function createTimers(machine: Machine): Timers {
   const timers = new Timers(() => deadline.set())
   const deadline: Deadline = new Deadline(machine, timers, () => {
     timers.expire(machine.clock.now())

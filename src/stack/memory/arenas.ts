@@ -18,14 +18,14 @@ const SIZES_MAX = 4
 /** The value of `vm.overcommit_memory` with which Linux reserves memory for every address. */
 const NO_OVERCOMMIT = '2'
 
-interface Stock {
+interface SparePool {
   taken: number
   readonly spares: Uint8Array[]
 }
 
 /** By size. The one that was used last is last. */
-const stocks = new Map<number, Stock>()
-let maySpare: boolean | undefined
+const pools = new Map<number, SparePool>()
+let canPreallocate: boolean | undefined
 
 /**
  * @param sizeBytes - rounded down to a multiple of 64
@@ -33,31 +33,31 @@ let maySpare: boolean | undefined
  */
 export function takeArenaMemory(sizeBytes: number): Uint8Array {
   const bytes = sizeBytes & ~63
-  const stock = stockOf(bytes)
+  const stock = poolFor(bytes)
   const batch = Math.min(GROWTH * stock.taken++, BATCH_ARENAS, Math.floor(BATCH_BYTES / bytes))
   if (stock.spares.length === 0 && batch > 1) {
-    maySpare ??= !hasMemoryLimit()
-    if (maySpare) fill(stock, bytes, batch)
+    canPreallocate ??= !hasMemoryLimit()
+    if (canPreallocate) fill(stock, bytes, batch)
   }
   return stock.spares.pop() ?? new Uint8Array(bytes)
 }
 
-function stockOf(bytes: number): Stock {
-  const stock = stocks.get(bytes) ?? { taken: 0, spares: [] }
-  stocks.delete(bytes)
-  stocks.set(bytes, stock)
-  if (stocks.size > SIZES_MAX) stocks.delete(stocks.keys().next().value!)
+function poolFor(bytes: number): SparePool {
+  const stock = pools.get(bytes) ?? { taken: 0, spares: [] }
+  pools.delete(bytes)
+  pools.set(bytes, stock)
+  if (pools.size > SIZES_MAX) pools.delete(pools.keys().next().value!)
   return stock
 }
 
-function fill({ spares }: Stock, bytes: number, count: number): void {
+function fill({ spares }: SparePool, bytes: number, count: number): void {
   try {
     while (spares.length < count) spares.push(new Uint8Array(bytes))
   } catch {
     // The machine is short of memory, and the program needs the rest.
-    maySpare = false
+    canPreallocate = false
     spares.length = 0
-    stocks.clear()
+    pools.clear()
   }
 }
 

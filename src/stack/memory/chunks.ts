@@ -13,7 +13,7 @@ import { getHeapStatistics } from 'node:v8'
 import { changeV8Flag, findCollector } from './v8-flags.ts'
 
 /** Chunk bytes after which tuning pays off. */
-const MUCH_BYTES = 64 * 1024 * 1024
+const TUNE_AFTER_BYTES = 64 * 1024 * 1024
 /**
  * Just below glibc's DEFAULT_MMAP_THRESHOLD_MAX. Freeing a block of this size raises glibc's mmap threshold to this
  * size and its trim threshold to twice that, so smaller blocks stay in the process (mallopt(3), "dynamic mmap
@@ -32,21 +32,21 @@ const GROWING_PERCENT = 300
  */
 const YOUNG_BYTES = 16 * 1024 * 1024
 /** Bytes added to the heap, so that this growth has room for all chunks between two collections of young garbage. */
-const WEIGHT_BYTES = 12 * 1024 * 1024
-const BYTES_EACH = 8
+const BALLAST_BYTES = 12 * 1024 * 1024
+const ELEMENT_BYTES = 8
 /** Larger heaps are left to V8: such growth would cost them too much memory. */
 const SMALL_HEAP_BYTES = 64 * 1024 * 1024
-/** Time without {@link MUCH_BYTES} after which V8 chooses the growth again, in ms. */
-const QUIET_MS = 1_000
+/** Time without {@link TUNE_AFTER_BYTES} after which V8 chooses the growth again, in ms. */
+const IDLE_MS = 1_000
 const MINOR = { type: 'minor' } as const
 
-let seen = 0
-let young = 0
+let bytesSinceTune = 0
+let youngBytes = 0
 let collect: ReturnType<typeof findCollector>
-let keepsPages = false
+let retainsPages = false
 let isTuned = false
-let hasFlowed = false
-let weight: readonly number[] | null = null
+let wasActive = false
+let ballast: readonly number[] | null = null
 
 /** An uninitialized chunk. A short one is a part of Node's shared pool. */
 export function newChunk(bytes: number): Buffer {
@@ -68,41 +68,41 @@ export function zeroedChunk(bytes: number): Buffer {
 
 /** Counts a chunk that was made elsewhere, such as by an encoding of text. */
 export function countChunk(bytes: number): void {
-  seen += bytes
-  if (seen > MUCH_BYTES) tune()
+  bytesSinceTune += bytes
+  if (bytesSinceTune > TUNE_AFTER_BYTES) tune()
   if (collect === undefined || !isTuned) return
-  young += bytes
-  if (young < YOUNG_BYTES) return
-  young = 0
+  youngBytes += bytes
+  if (youngBytes < YOUNG_BYTES) return
+  youngBytes = 0
   collect(MINOR)
 }
 
 function tune(): void {
-  seen = 0
-  if (!keepsPages) keepPages()
+  bytesSinceTune = 0
+  if (!retainsPages) retainPages()
   if (getHeapStatistics().used_heap_size >= SMALL_HEAP_BYTES) return
   // An array of non-integers is one block of doubles, which the collector need not scan.
-  weight ??= new Array<number>(WEIGHT_BYTES / BYTES_EACH).fill(0.5)
+  ballast ??= new Array<number>(BALLAST_BYTES / ELEMENT_BYTES).fill(0.5)
   collect ??= findCollector()
-  hasFlowed = true
-  if (!isTuned) review()
+  wasActive = true
+  if (!isTuned) checkIdle()
 }
 
-function keepPages(): void {
-  keepsPages = true
+function retainPages(): void {
+  retainsPages = true
   // Left to the collector, the block may wait for a full collection.
   Buffer.allocUnsafeSlow(UNMAPPED_BYTES).buffer.transfer(0)
 }
 
 /** Keeps the growth tuned for as long as chunks flow. */
-function review(): void {
-  if (isTuned !== hasFlowed) changeV8Flag('heap-growing-percent', hasFlowed ? GROWING_PERCENT : 0)
-  isTuned = hasFlowed
-  hasFlowed = false
-  if (isTuned) setTimeout(review, QUIET_MS).unref()
+function checkIdle(): void {
+  if (isTuned !== wasActive) changeV8Flag('heap-growing-percent', wasActive ? GROWING_PERCENT : 0)
+  isTuned = wasActive
+  wasActive = false
+  if (isTuned) setTimeout(checkIdle, IDLE_MS).unref()
 }
 
 /** Bytes that {@link countChunk} added to the heap of the process. */
 export function heapWeight(): number {
-  return (weight?.length ?? 0) * BYTES_EACH
+  return (ballast?.length ?? 0) * ELEMENT_BYTES
 }

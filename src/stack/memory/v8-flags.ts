@@ -3,12 +3,12 @@ import { setFlagsFromString } from 'node:v8'
 
 const fixed = new Set<string>()
 
-const isUsers = (name: string): boolean =>
+const isSetByUser = (name: string): boolean =>
   process.execArgv.some(option => option.replaceAll('_', '-').split('=')[0] === `--${name}`)
 
 /** Sets a flag until the next call. After a change of flags, V8 rejects cached code. */
 export function changeV8Flag(name: string, value: number): void {
-  if (!fixed.has(name) && !isUsers(name)) setFlagsFromString(`--${name}=${value}`)
+  if (!fixed.has(name) && !isSetByUser(name)) setFlagsFromString(`--${name}=${value}`)
 }
 
 type Collector = (options?: { readonly type: 'minor' | 'major' }) => void

@@ -1,6 +1,6 @@
 /** Moves a connection module's data out of messages and back into them. The module never sees the arena's memory. */
 import { newChunk, zeroedChunk } from '../memory/chunks.ts'
-import { ADOPT_BYTES, adopt, pieceBytes } from '../streams/mblk/adopt.ts'
+import { ADOPT_BYTES, adopt, nextBlockBytes } from '../streams/mblk/adopt.ts'
 import { allocb, esballoc, freemsg } from '../streams/mblk/alloc.ts'
 import { type Arena, HEADROOM_BYTES, SUPER_BLOCK_BYTES } from '../streams/mblk/arena.ts'
 import { copyBytes } from '../streams/mblk/copy.ts'
@@ -53,7 +53,9 @@ export function messageOfParts(arena: Arena, parts: readonly Uint8Array[]): Mblk
         size += parts[end++]!.length
     if (size === 0) continue
     const mp =
-      end === first + 1 ? messageOf(arena, parts[first]!) : gather(arena, parts.slice(first, end), size)
+      end === first + 1
+        ? messageFromBytes(arena, parts[first]!)
+        : gather(arena, parts.slice(first, end), size)
     if (mp === null) {
       if (head !== null) freemsg(head)
       return null
@@ -65,10 +67,10 @@ export function messageOfParts(arena: Arena, parts: readonly Uint8Array[]): Mblk
   return head
 }
 
-function messageOf(arena: Arena, bytes: Uint8Array): Mblk | null {
+function messageFromBytes(arena: Arena, bytes: Uint8Array): Mblk | null {
   let head: Mblk | null = null
   for (let end = bytes.length; end > 0;) {
-    const start = end - pieceBytes(end)
+    const start = end - nextBlockBytes(end)
     const mp = adopt(arena, bytes, start, end) ?? messageFrom(arena, bytes, start, end, 'stack')
     if (mp === null) {
       if (head !== null) freemsg(head)

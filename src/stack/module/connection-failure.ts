@@ -3,7 +3,7 @@
 import type { ErrorCode } from '../base/errors.ts'
 import { recordInstanceFault } from '../checks/code-failure.ts'
 import { resetConnection } from '../checks/drain.ts'
-import { standingAbove } from '../checks/failed-instances.ts'
+import { queueAbove } from '../checks/failed-instances.ts'
 import { makeError } from '../streams/condition.ts'
 import type { AnyQueue } from '../streams/module.ts'
 import { put } from '../streams/putnext.ts'
@@ -14,7 +14,7 @@ export function resetWith(read: AnyQueue, code: ErrorCode, text: string): void {
   const { stream } = read
   if (stream.isClosed || kindOfStream(stream) === 'listener') return
   const mp = makeError(stream.runtime.arena, code, text)
-  if (mp !== null) put(standingAbove(read), mp)
+  if (mp !== null) put(queueAbove(read), mp)
   // A module above may have swallowed the error.
   resetConnection(stream, null)
 }

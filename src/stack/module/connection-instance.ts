@@ -22,7 +22,7 @@ import { putnext } from '../streams/putnext.ts'
 import { canputnext, getq, holdq, putq, qenable, releaseq } from '../streams/queue.ts'
 import { kindOfStream } from '../streams/stream-kinds.ts'
 import type { ConnectionEnd } from '../transport/ends.ts'
-import { nameText, type SocketName } from '../transport/names.ts'
+import { formatSocketName, type SocketName } from '../transport/names.ts'
 import { ORDREL_IND, ORDREL_REQ, primitiveOf } from '../transport/primitives.ts'
 import { appendInput, messageOfParts, type UnusedBytes } from './connection-bytes.ts'
 import { checkUsed, copyArgument, isRefusal, readReadiness } from './connection-checks.ts'
@@ -147,7 +147,7 @@ export class ConnectionInstance<S> {
       },
       reply,
       [INSPECT]: (): string =>
-        `ModuleConnection { ${nameText(connection.local)} to ${nameText(connection.remote)} }`,
+        `ModuleConnection { ${formatSocketName(connection.local)} to ${formatSocketName(connection.remote)} }`,
     }
     this.connection = connection
   }
@@ -304,8 +304,8 @@ export class ConnectionInstance<S> {
     if (progress.hasFailed) return true
     if (!progress.hasStarted || !definition.isReady) return progress.hasStarted
     try {
-      const answer = definition.isReady(this.state, this.connection)
-      if (readReadiness(this.runner, answer, progress.hasWaited)) return true
+      const result = definition.isReady(this.state, this.connection)
+      if (readReadiness(this.runner, result, progress.hasWaited)) return true
       progress.hasWaited = true
       return false
     } catch (error) {
@@ -368,30 +368,30 @@ export class ConnectionInstance<S> {
 
   /** Reports the end of one direction to the module, once: by `isLast` or by its function for the end. */
   private end(q: AnyQueue): void {
-    const way = directionOf(q)
-    const flow = this.progress[way]
+    const direction = directionOf(q)
+    const flow = this.progress[direction]
     if (flow.isEnded) return
     this.convert(q, true)
     if (!q.isRead) this.sendToPeer()
     flow.isEnded = true
-    if (!flow.sawLast) this.call(q, `${way}End`, this.definition[`${way}End`])
+    if (!flow.sawLast) this.call(q, `${direction}End`, this.definition[`${direction}End`])
     if (q.isRead && !this.mayWrite())
       this.fail(q, this.protocolError("the peer's data ends within the handshake"))
   }
 
   /** Sends one message: of one received record, or of all written ones. @returns whether bytes were used */
   private convert(q: AnyQueue, isLast: boolean): boolean {
-    const way = directionOf(q)
-    const flow = this.progress[way]
-    const converter = this.definition[way]
+    const direction = directionOf(q)
+    const flow = this.progress[direction]
+    const converter = this.definition[direction]
     if (flow.unused.length === 0) return false
     if (isLast && converter !== undefined) flow.sawLast = true
     let used = 0
-    this.call(q, way, (send, state, connection) => {
+    this.call(q, direction, (send, state, connection) => {
       do {
         const bytes = flow.unused
         used = (converter ?? unchanged)(bytes, send, state, isLast, connection)
-        checkUsed(this.runner, way, used, bytes.length)
+        checkUsed(this.runner, direction, used, bytes.length)
         if (used === 0 && isLast) throw this.protocolError('the data ends within a record')
         if (used === 0 && bytes.length > RECORD_BYTES_MAX)
           throw new StackError(
@@ -399,7 +399,7 @@ export class ConnectionInstance<S> {
             `${q.info.name}: a record exceeds ${RECORD_BYTES_MAX} bytes`,
           )
         flow.unused = used === bytes.length ? EMPTY : bytes.subarray(used)
-        this.counters[`${way}-in`] += used
+        this.counters[`${direction}-in`] += used
         flow.absorbed += used
       } while (used > 0 && flow.unused.length > 0 && !q.isRead && !this.progress.hasFailed)
     })
@@ -409,13 +409,13 @@ export class ConnectionInstance<S> {
   /** Calls a function of the module, and passes its output on as one message. */
   private call(q: AnyQueue, hook: string, sender: ByteSender<S> | undefined): void {
     if (!sender || this.progress.hasFailed) return
-    const way = directionOf(q)
-    const flow = this.progress[way]
+    const direction = directionOf(q)
+    const flow = this.progress[direction]
     const outer = flow.output
     const output = q.isRead ? [] : this.progress.unsent
     flow.output = output
     try {
-      this.runner.check(hook, sender(this.senders[way], this.state, this.connection))
+      this.runner.check(hook, sender(this.senders[direction], this.state, this.connection))
     } catch (error) {
       return this.fail(q, error)
     } finally {

@@ -8,11 +8,11 @@ import type { Counters } from '../base/counters.ts'
 import { StackError } from '../base/errors.ts'
 import { isPromise } from '../base/is-promise.ts'
 import { PacketModuleOptions } from '../base/module-options.ts'
-import { noteSite } from '../base/user-code.ts'
+import { recordSite } from '../base/user-code.ts'
 import type { Converter } from '../checks/converter.ts'
 import { madeFrom } from '../checks/declaration.ts'
 import { boundMembers, checkDefinition } from '../checks/definition.ts'
-import { notePolicy } from '../checks/instance.ts'
+import { recordPolicy } from '../checks/instance.ts'
 import { KINDS } from '../checks/kinds.ts'
 import { builtIn } from '../streams/built-in.ts'
 import type { ModuleInfo } from '../streams/module.ts'
@@ -79,7 +79,7 @@ export function defineConnectionModule<S>(
   module: ConnectionModuleDefinition<S>,
 ): ModuleInfo<ConnectionInstance<S>> & { readonly '~state'?: S } {
   checkDefinition(KINDS.connection, module)
-  const definition = boundMembers(KINDS.connection, noteSite(module, defineConnectionModule))
+  const definition = boundMembers(KINDS.connection, recordSite(module, defineConnectionModule))
   const needsBytes = (driver: string): StackError =>
     new StackError(
       'ERR_BAD_CONFIG',
@@ -108,7 +108,7 @@ export function defineConnectionModule<S>(
       if (former !== undefined) qenable(q)
       const instance = new ConnectionInstance(q, definition, state, former)
       // Without a connection to reset, data would pass unconverted after a fault.
-      if (!instance.isOnSocket) notePolicy(q, 'stop')
+      if (!instance.isOnSocket) recordPolicy(q, 'stop')
       instance.runner.check('open', state)
       return instance satisfies Converter
     },

@@ -3,7 +3,7 @@
 import type { IpPrefix } from '../base/address/address-bytes.ts'
 import type { MacAddress } from '../base/address/mac.ts'
 import type { Random } from '../base/prng.ts'
-import { partsOf } from '../base/quotient.ts'
+import { ceilDiv } from '../base/quotient.ts'
 import { IPV4_DESTINATION, IPV4_SOURCE, IPV6_DESTINATION, IPV6_SOURCE } from '../base/wire.ts'
 import { freemsg } from '../streams/mblk/alloc.ts'
 import { byteAt } from '../streams/mblk/byte-at.ts'
@@ -25,7 +25,7 @@ const FRAME_SOURCE = 6
 export function packetsIn(mp: BorrowedMblk): number {
   if ((mp.offload & OFFLOAD_GSO) === 0 || (mp.offload & OFFLOAD_CSUM_NEEDED) === 0) return 1
   const payload = messageBytes(mp) - headerBytesOf(mp)
-  return Math.max(1, partsOf(payload, mp.gsoSize))
+  return Math.max(1, ceilDiv(payload, mp.gsoSize))
 }
 
 /** The bytes that a message of so many packets gains when it is cut into them. @param mp - borrowed */
@@ -34,13 +34,13 @@ export const repeatedBytes = (mp: BorrowedMblk, packets: number): number =>
 
 /** Whether the address at `offset` is in a prefix of its family. @param mp - borrowed */
 export function hasPrefix(mp: BorrowedMblk, offset: number, { address, length }: IpPrefix): boolean {
-  const whole = length >> 3
-  for (let i = 0; i < whole; i++) if (byteAt(mp, offset + i) !== address[i]) return false
+  const fullBytes = length >> 3
+  for (let i = 0; i < fullBytes; i++) if (byteAt(mp, offset + i) !== address[i]) return false
   const bits = length & 7
   if (bits === 0) return true
   const mask = (0xff << (8 - bits)) & 0xff
-  const byte = byteAt(mp, offset + whole)
-  return byte >= 0 && (byte & mask) === (address[whole]! & mask)
+  const byte = byteAt(mp, offset + fullBytes)
+  return byte >= 0 && (byte & mask) === (address[fullBytes]! & mask)
 }
 
 /**

@@ -19,11 +19,11 @@ export const outboundModule: ModuleInfo<boolean> = builtIn({
   lowat: 16_384,
   open: (_, options) => options === true,
   close: () => {},
-  read: { put: leadPast },
+  read: { put: bypass },
   write: { put: putnext },
 })
 
-function leadPast(q: Queue<boolean>, mp: Mblk): void {
+function bypass(q: Queue<boolean>, mp: Mblk): void {
   let upper: AnyQueue | null = q.state && mp.type === M_DATA ? q.next : null
   while (upper !== null && upper.info !== outboundModule) upper = upper.next
   putnext(upper ?? q, mp)

@@ -4,7 +4,7 @@
  * docs/reference/congestion.md.
  */
 
-import { noteSite } from '../base/user-code.ts'
+import { recordSite } from '../base/user-code.ts'
 import type { QueueDiscipline, QueueOptions } from './impair/discipline.ts'
 import { checkedQueue } from './impair/disciplines.ts'
 
@@ -37,4 +37,4 @@ export { fqCodel } from './impair/fq-codel.ts'
  */
 export const defineQueue = <State, Options = QueueOptions>(
   discipline: QueueDiscipline<State, Options>,
-): QueueDiscipline<State, Options> => noteSite(checkedQueue(discipline), defineQueue)
+): QueueDiscipline<State, Options> => recordSite(checkedQueue(discipline), defineQueue)

@@ -57,7 +57,7 @@ const padded = (bytes: ArrayLike<number>, unit: number): Uint8Array =>
 const optionSpace = (bytes: ArrayLike<number>): Uint8Array =>
   bytes.length > OPTION_BYTES_MAX ? refuse('the options are longer than 40 bytes') : padded(bytes, 4)
 const isIpv6 = (spec: PacketSpec): boolean => spec.source.includes(':')
-const checksumOf = (spec: PacketSpec) => spec.checksum ?? (spec.gsoSize ? 'unfinished' : 'finished')
+const checksumMode = (spec: PacketSpec) => spec.checksum ?? (spec.gsoSize ? 'unfinished' : 'finished')
 const checksumOffset = ({ tcp, udp }: PacketSpec): number =>
   tcp ? wire.TCP_CSUM_OFFSET : udp ? wire.UDP_CSUM_OFFSET : 2
 
@@ -74,7 +74,7 @@ export function patternBytes(length: number, position = 0): Uint8Array {
 
 function check(spec: PacketSpec): void {
   if (!spec.source || !spec.destination) refuse('a packet needs a source and a destination')
-  const isUnfinished = checksumOf(spec) === 'unfinished'
+  const isPartial = checksumMode(spec) === 'unfinished'
   if (isIpv6(spec) !== spec.destination.includes(':'))
     refuse('source and destination are of different families')
   if ([spec.arp, spec.tcp, spec.udp, spec.icmp].filter(Boolean).length > 1)
@@ -83,8 +83,8 @@ function check(spec: PacketSpec): void {
   if (!isIpv6(spec) && spec.extensions?.length) refuse('extensions need IPv6 addresses')
   if (spec.checksum !== undefined && !CHECKSUMS.includes(spec.checksum))
     refuse(`checksum must be one of ${CHECKSUMS.join(', ')}`)
-  if (isUnfinished && !spec.tcp && !spec.udp) refuse('only tcp and udp can leave work to the device')
-  if (spec.gsoSize && !isUnfinished) refuse('the checksum of a GSO packet must be unfinished')
+  if (isPartial && !spec.tcp && !spec.udp) refuse('only tcp and udp can leave work to the device')
+  if (spec.gsoSize && !isPartial) refuse('the checksum of a GSO packet must be unfinished')
 }
 
 function protocolOf(spec: PacketSpec): number {
@@ -152,13 +152,13 @@ function ipPayload(spec: PacketSpec): Uint8Array {
   const all = join(transportHeader(spec, data.length), data)
   const ends = join(addressBytes(spec.source), finalDestination(spec))
   const protocol = protocolOf(spec)
-  const unfinished =
+  const partialSum =
     protocol === wire.IPPROTO_ICMP ? 0 : sumBytes(ends, 0, ends.length, fold(protocol + all.length))
-  const finished = ~sumBytes(all, 0, all.length, unfinished) & 0xffff || (spec.udp ? 0xffff : 0)
+  const finished = ~sumBytes(all, 0, all.length, partialSum) & 0xffff || (spec.udp ? 0xffff : 0)
   putU16(
     all,
     checksumOffset(spec),
-    { finished, unfinished, none: 0, wrong: finished ^ 0x5555 }[checksumOf(spec)],
+    { finished, unfinished: partialSum, none: 0, wrong: finished ^ 0x5555 }[checksumMode(spec)],
   )
   return all
 }
@@ -204,17 +204,17 @@ function macBytes(text: string): Uint8Array {
 
 /** The Ethernet header with its tags, and the message if it is ARP. */
 function linkHeader(spec: PacketSpec): Uint8Array {
-  const asks = spec.arp === 'request'
+  const isRequest = spec.arp === 'request'
   const from = macBytes(spec.ethernet?.source ?? '02:00:00:00:00:01')
-  const to = macBytes(spec.ethernet?.destination ?? (asks ? 'ff:ff:ff:ff:ff:ff' : '02:00:00:00:00:02'))
+  const to = macBytes(spec.ethernet?.destination ?? (isRequest ? 'ff:ff:ff:ff:ff:ff' : '02:00:00:00:00:02'))
   const vlans = spec.ethernet?.vlans ?? []
   const tags = vlans.map((tag, i) => join(field(2, i < vlans.length - 1 ? 0x88a8 : 0x8100), field(2, tag)))
   const type = field(2, isIpv6(spec) ? wire.ETHERTYPE_IPV6 : wire.ETHERTYPE_IPV4)
   if (!spec.arp) return join(to, from, ...tags, type)
   return join(
     join(to, from, ...tags, field(2, wire.ETHERTYPE_ARP)),
-    join(field(2, 1), type, [6, 4], field(2, asks ? wire.ARP_REQUEST : wire.ARP_REPLY)),
-    join(from, addressBytes(spec.source), asks ? new Uint8Array(6) : to, addressBytes(spec.destination)),
+    join(field(2, 1), type, [6, 4], field(2, isRequest ? wire.ARP_REQUEST : wire.ARP_REPLY)),
+    join(from, addressBytes(spec.source), isRequest ? new Uint8Array(6) : to, addressBytes(spec.destination)),
   )
 }
 
@@ -237,7 +237,7 @@ export const buildPacket = (spec: PacketSpec): Uint8Array => withHeaders(spec, i
  * all options and extension headers.
  */
 export function buildFragments(spec: PacketSpec, mtu: number): Uint8Array[] {
-  if (checksumOf(spec) === 'unfinished') refuse('a device cannot finish the checksum of fragments')
+  if (checksumMode(spec) === 'unfinished') refuse('a device cannot finish the checksum of fragments')
   const payload = ipPayload(spec)
   if (ipHeader(spec, 0).length + payload.length <= mtu) return [withHeaders(spec, payload)]
   const step = (mtu - ipHeader(spec, 0, 0).length) & ~7
@@ -272,7 +272,7 @@ export function buildMessage(
   const mp = parts[0]!
   for (const part of parts.slice(1)) linkb(mp, part)
   byProgram(mp)
-  if (packet instanceof Uint8Array || checksumOf(packet) !== 'unfinished') return mp
+  if (packet instanceof Uint8Array || checksumMode(packet) !== 'unfinished') return mp
   const ofTcp = isIpv6(packet) ? OFFLOAD_GSO_TCP6 : OFFLOAD_GSO_TCP4
   mp.offload = OFFLOAD_CSUM_NEEDED
   mp.csumStart = withHeaders(packet, join()).length

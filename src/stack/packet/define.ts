@@ -7,7 +7,7 @@ import { shown } from '../checks/calls/misuse.ts'
 import { listedName } from '../checks/code-failure.ts'
 import { madeFrom } from '../checks/declaration.ts'
 import { boundMembers, checkDefinition, refusal } from '../checks/definition.ts'
-import { hasNoPackets, needsLink } from '../checks/hosted-driver.ts'
+import { hasNoPackets, needsLinkError } from '../checks/hosted-driver.ts'
 import {
   CTL_LINK_INFO,
   controlCode,
@@ -112,7 +112,7 @@ export function definePacketModule<S = undefined, Former = any>(
   if (split && ![true, 'up', 'down'].includes(split))
     throw refusal(KINDS.packet, module.name, `"split" must be true, 'up' or 'down', not ${shown(split)}`)
   const limits = checkHoldLimits(module.name, holdLimits)
-  const stateOf = (q: Queue<Instance<S>>, options: PacketModuleOptions, former: unknown): S => {
+  const createState = (q: Queue<Instance<S>>, options: PacketModuleOptions, former: unknown): S => {
     const state = open?.(options, former as Former) as S
     if (isPromise(state)) runnerOf('packet', q).review('open', state)
     options.refuseUnknown()
@@ -125,19 +125,20 @@ export function definePacketModule<S = undefined, Former = any>(
     lowat: 16_384,
     ...declared,
     checkDriver(driver) {
-      if (SOCKET_DRIVERS.includes(driver)) throw needsLink(`${module.name} is a packet module`, driver)
+      if (SOCKET_DRIVERS.includes(driver)) throw needsLinkError(`${module.name} is a packet module`, driver)
     },
     open(q, given, handed) {
-      if (hasNoPackets(q.stream)) throw needsLink(`${module.name} is a packet module`, q.stream.driver.name)
+      if (hasNoPackets(q.stream))
+        throw needsLinkError(`${module.name} is a packet module`, q.stream.driver.name)
       const former = handed as Partial<Instance<unknown>> | undefined
       const options = new PacketModuleOptions(module.name, given)
-      return makeInstance(q, stateOf(q, options, former?.state), options, limits, former)
+      return makeInstance(q, createState(q, options, former?.state), options, limits, former)
     },
     handOver: q => q.state,
     close: q => q.state.held.close(),
     configure(q, given) {
       const options = new PacketModuleOptions(module.name, given, q.state.options)
-      q.state.state = stateOf(q, options, q.state.state)
+      q.state.state = createState(q, options, q.state.state)
       q.state.options = options
       const query = overhead === undefined ? null : makeLinkQuery(q.stream.runtime.arena)
       if (query !== null) putnext(WR(q), query)
@@ -148,8 +149,8 @@ export function definePacketModule<S = undefined, Former = any>(
       const holding = 'held' in all || held.size > 0 ? { holding: held.size } : {}
       return { ...all, ...holding, ...(state as { counters?: Counters } | undefined)?.counters } as Counters
     },
-    read: { put: putOf(up, split === true || split === 'up', true, passUp) },
-    write: { put: putOf(down, split === true || split === 'down', false, pass) },
+    read: { put: makePut(up, split === true || split === 'up', true, passUp) },
+    write: { put: makePut(down, split === true || split === 'down', false, pass) },
   }
   return madeFrom('packet', module, info) as unknown as ModuleInfo<PacketModuleInstance<S>>
 }
@@ -173,7 +174,7 @@ function makeInstance<S>(
   return { state, options, framed, packet: new Packet(), seen, drops, tally, held, up, down }
 }
 
-function putOf<S>(
+function makePut<S>(
   work: PacketModule<S>['up'],
   splits: boolean,
   isUp: boolean,

@@ -84,8 +84,8 @@ export class PacketEditor extends PacketCursor {
     if (this.outer !== null) return this.outer.drop(reason)
     if (this.message !== null) freemsg(this.take()!)
     this.dropped ??= reason
-    this.forget()
-    this.inner?.forget()
+    this.clearView()
+    this.inner?.clearView()
     return false
   }
 
@@ -139,17 +139,17 @@ export class PacketEditor extends PacketCursor {
     this.headerDamage = headerDamageOf(this, this.message)
     // A damaged segment's length may be wrong, and its receiver drops it anyway.
     const isIntact = this.damage === 0 && this.headerDamage === 0
-    this.tcpBytes = isIntact && this.isWholeTcp ? this.payloadBytes : NOT_NOTED
+    this.tcpBytes = isIntact && this.isCompleteTcp ? this.payloadBytes : NOT_NOTED
     this.tcpSequence = this.sequence
   }
 
-  private get isWholeTcp(): boolean {
+  private get isCompleteTcp(): boolean {
     return this.protocol === IPPROTO_TCP && this.fault === null && !this.isFragment
   }
 
   /** True if the segment of {@link noteDamage} has another number of bytes now. A reset's payload is no data. */
   get isTcpResized(): boolean {
-    if (this.tcpBytes === NOT_NOTED || !this.isWholeTcp || (this.tcpFlags & RST) !== 0) return false
+    if (this.tcpBytes === NOT_NOTED || !this.isCompleteTcp || (this.tcpFlags & RST) !== 0) return false
     return this.sequence === this.tcpSequence && this.payloadBytes !== this.tcpBytes
   }
 
@@ -230,15 +230,16 @@ export class PacketEditor extends PacketCursor {
     const low = (this.u8(at) ^ 0xffff) + (value & 0xff)
     this.data.setUint8(this.base + at, value)
     const delta = (at & 1) === 1 ? low : swapSum(low)
-    this.outer?.mendTransport(at, delta)
+    this.outer?.adjustTransportSum(at, delta)
     if (this.family === 0 || at < this.networkAt || at >= this.limit) return true
     if ((at & ~1) === this.checksumAt) {
       if (this.message !== null) this.message.offload &= ~OFFLOAD_CSUM_VALID
-    } else if (at >= (this.transportAt < 0 ? this.payloadAt : this.transportAt)) this.mendTransport(at, delta)
-    else if ((at & ~1) !== this.networkAt + IPV4_CHECKSUM) this.mendIp(delta)
+    } else if (at >= (this.transportAt < 0 ? this.payloadAt : this.transportAt))
+      this.adjustTransportSum(at, delta)
+    else if ((at & ~1) !== this.networkAt + IPV4_CHECKSUM) this.adjustIpSum(delta)
     const address = at < this.destinationAt ? this.sourceAt : this.finalDestinationAt
     if (address < 0 || at < address || at >= address + this.destinationAt - this.sourceAt) return true
-    return this.mendPseudoHeader((address & 1) === 0 ? delta : swapSum(delta))
+    return this.adjustPseudoSum((address & 1) === 0 ? delta : swapSum(delta))
   }
 
   set16(at: number, value: number): boolean {
@@ -252,7 +253,7 @@ export class PacketEditor extends PacketCursor {
   /** A faster {@link set16} for a field of the transport header. */
   protected setField(at: number, value: number): boolean {
     if ((at & 1) === 1 || !this.writable(at + 2)) return this.set16(at, value)
-    this.mendWord(at, value & 0xffff)
+    this.adjustSumForWord(at, value & 0xffff)
     this.store(at, value & 0xffff)
     return true
   }
@@ -269,24 +270,24 @@ export class PacketEditor extends PacketCursor {
       data.setInt32(to, word)
       delta = (delta + (before >>> 16) + (before & 0xffff) + (word >>> 16) + (word & 0xffff)) | 0
     }
-    this.mendIp(delta)
-    this.outer?.mendTransport(at, delta)
-    return !isInPseudoHeader || this.mendPseudoHeader(delta)
+    this.adjustIpSum(delta)
+    this.outer?.adjustTransportSum(at, delta)
+    return !isInPseudoHeader || this.adjustPseudoSum(delta)
   }
 
-  private mendIp(delta: number): void {
+  private adjustIpSum(delta: number): void {
     if (this.family !== 4) return
     const at = this.networkAt + IPV4_CHECKSUM
     this.store(at, fold((this.data.getUint16(this.base + at) ^ 0xffff) + delta) ^ 0xffff)
   }
 
-  private mendPseudoHeader(delta: number): boolean {
+  private adjustPseudoSum(delta: number): boolean {
     const { checksumAt: at, message: mp } = this
     if (at < 0) return mp === null || this.dropIfTiny()
     if (this.protocol === IPPROTO_ICMP) return true
     if (mp !== null && (mp.offload & OFFLOAD_CSUM_NEEDED) !== 0 && mp.csumStart === this.transportAt)
       this.store(at, fold(this.data.getUint16(this.base + at) + delta))
-    else this.mendFinished(delta)
+    else this.adjustFinishedSum(delta)
     return true
   }
 
@@ -301,14 +302,14 @@ export class PacketEditor extends PacketCursor {
   }
 
   /** @param at - offset of the change. From `csumStart` on, the device will sum it */
-  private mendTransport(at: number, delta: number): void {
+  private adjustTransportSum(at: number, delta: number): void {
     const mp = this.message
     const isLeft = mp !== null && (mp.offload & OFFLOAD_CSUM_NEEDED) !== 0 && at >= mp.csumStart
-    if (!isLeft && this.checksumAt >= 0) this.mendFinished(delta)
+    if (!isLeft && this.checksumAt >= 0) this.adjustFinishedSum(delta)
   }
 
   /** Adjusts the transport's finished checksum. The headers must be writable. */
-  mendFinished(delta: number): void {
+  adjustFinishedSum(delta: number): void {
     const before = this.data.getUint16(this.base + this.checksumAt)
     const isUdp = this.protocol === IPPROTO_UDP
     if (isUdp && before === 0) return
@@ -319,13 +320,13 @@ export class PacketEditor extends PacketCursor {
 
   /** Writes a word at an even offset, and mends only the ICMP error around the packet. */
   private store(at: number, word: number): void {
-    if (this.outer !== null) this.outer.mendWord(at, word)
+    if (this.outer !== null) this.outer.adjustSumForWord(at, word)
     this.data.setUint16(this.base + at, word)
   }
 
   /** Mends the transport's sum for a word that is about to be written. */
-  private mendWord(at: number, word: number): void {
-    this.mendTransport(at, (this.data.getUint16(this.base + at) ^ 0xffff) + word)
+  private adjustSumForWord(at: number, word: number): void {
+    this.adjustTransportSum(at, (this.data.getUint16(this.base + at) ^ 0xffff) + word)
   }
 
   private copyFront(mp: Mblk, size: number): boolean {
@@ -348,7 +349,7 @@ export class PacketEditor extends PacketCursor {
     return true
   }
 
-  private forget(): void {
+  private clearView(): void {
     this.view(this.bytes, 0, 0, null)
     this.reset(0, 0)
   }

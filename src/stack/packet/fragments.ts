@@ -18,7 +18,7 @@ export function nextIdentification(arena: Arena): number {
   return count | 0x2000_0000
 }
 
-function identificationOf(packet: PacketWriter): number {
+function chooseIdentification(packet: PacketWriter): number {
   // RFC 6864 §4.1: the field has no meaning if "don't fragment" is set.
   const hasOwn = packet.isFragment || (packet.family === 4 && !packet.dontFragment)
   const id = hasOwn ? packet.identification : nextIdentification(packet.message!.dblk.arena)
@@ -51,7 +51,7 @@ export function fragmentPacket(packet: PacketWriter, mtu: number, emit: (mp: Mbl
   if (link?.save(packet) === false) return packet.drop('header-size')
   const headerBytes = (packet.transportAt < 0 ? packet.payloadAt : packet.transportAt) - packet.networkAt
   if (headerBytes + 2 * wire.FRAGMENT_HEADER_SIZE > mtu && family === 6) return packet.drop('too-big')
-  const id = identificationOf(packet)
+  const id = chooseIdentification(packet)
   if (packet.end < packet.size) adjmsg(packet.message, packet.end - packet.size)
   const each = link === null ? emit : framing(link, emit)
   const count = fragment(unprepend(packet.take()!, packet.networkAt), family, mtu, id, each)

@@ -3,7 +3,7 @@
 import type { PacketAddress } from '../base/address/packet-address.ts'
 import { putI32, putU16, u16 } from '../base/bytes.ts'
 import { fold } from '../base/checksum.ts'
-import { partsOf } from '../base/quotient.ts'
+import { ceilDiv } from '../base/quotient.ts'
 import * as wire from '../base/wire.ts'
 import { NEXT_HOP_UNKNOWN } from '../inet/wire/ethernet.ts'
 import { emitIpv4 } from '../inet/wire/ipv4.ts'
@@ -71,7 +71,7 @@ export function emitIpv6Between(
 }
 
 /** IP found the old destination on the link, but the new one may need a gateway. */
-export function routeAgain(mp: Mblk): void {
+export function reroute(mp: Mblk): void {
   if (mp.nextHop === 0) mp.nextHop = NEXT_HOP_UNKNOWN
 }
 
@@ -145,7 +145,7 @@ export function popHeaders(packet: PacketWriter, size: number, framed = false): 
     packet.poppedLink ??= new LinkHeader()
     packet.isUnframed = packet.poppedLink.save(packet)
   }
-  if (isTranslated) routeAgain(mp)
+  if (isTranslated) reroute(mp)
   if ((mp.offload & OFFLOAD_CSUM_NEEDED) !== 0 && mp.csumStart > size) mp.csumStart -= size
   else if ((mp.offload & OFFLOAD_GSO) !== 0) return packet.drop('super-packet')
   else mp.offload &= ~OFFLOAD_CSUM_NEEDED
@@ -202,10 +202,10 @@ export function splitPacket(packet: PacketWriter, emit: (mp: Mblk) => void): boo
     return true
   }
   const { gsoSize, csumStart } = mp
-  const isSound = csumStart === packet.transportAt && csumStart + mp.csumOffset === packet.checksumAt
+  const isValid = csumStart === packet.transportAt && csumStart + mp.csumOffset === packet.checksumAt
   if (
     packet.fault !== null ||
-    !isSound ||
+    !isValid ||
     gsoSize < 1 ||
     packet.payloadBytes === 0 ||
     packet.finalDestinationAt < 0
@@ -214,7 +214,7 @@ export function splitPacket(packet: PacketWriter, emit: (mp: Mblk) => void): boo
   if (packet.end < packet.size) adjmsg(mp, packet.end - packet.size)
   packet.open(mp, packet.etherType >= 0)
   if (!packet.writable()) return false
-  const parts = partsOf(packet.payloadBytes, gsoSize)
+  const parts = ceilDiv(packet.payloadBytes, gsoSize)
   const each = packet.finalDestinationAt === packet.destinationAt ? emit : withFinalDestination(packet, emit)
   return segment(packet.take()!, packet.networkAt, packet.size, each) === parts || packet.drop('no-memory')
 }

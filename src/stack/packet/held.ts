@@ -136,8 +136,8 @@ export class HeldPackets implements Holder {
     }
   }
 
-  private overflow(access: PacketAccess, reason: string, why: PacketLimit = 'hold-limit'): void {
-    this.tally.report(why)
+  private overflow(access: PacketAccess, reason: string, limit: PacketLimit = 'hold-limit'): void {
+    this.tally.report(limit)
     this.discard(access, 'hold-full')
     this.warn('hold-full', `${reason}. Hold fewer packets, or change holdLimits`)
   }

@@ -17,13 +17,13 @@ const UNCOUNTED: CopyContext = { copies: makeCopyCounts(), memory: portableMemor
 /** The reason for dropping a TCP segment whose payload was to change its length. */
 export const TCP_LENGTH = 'tcp-length'
 
-const isWholeUdp = (packet: PacketWriter): boolean =>
+const isCompleteUdp = (packet: PacketWriter): boolean =>
   packet.protocol === wire.IPPROTO_UDP && packet.fault === null && !packet.isFragment
 
 /** Bytes of the payload that are present. A receiver ignores those beyond UDP's own length. */
 export function presentPayloadBytes(packet: PacketWriter): number {
   const { transportAt } = packet
-  const end = isWholeUdp(packet) ? transportAt + packet.u16(transportAt + wire.UDP_LENGTH) : packet.end
+  const end = isCompleteUdp(packet) ? transportAt + packet.u16(transportAt + wire.UDP_LENGTH) : packet.end
   return Math.max(0, Math.min(end, packet.size) - packet.payloadAt)
 }
 
@@ -56,7 +56,7 @@ export function finishInnerChecksum(packet: PacketWriter): boolean {
 }
 
 /** @param growth - bytes by which the payload grows. @returns the reason to drop the packet, or null */
-function obstacleOf(packet: PacketWriter, growth: number): string | null {
+function findDropReason(packet: PacketWriter, growth: number): string | null {
   if (packet.fault !== null || packet.family === 0) return packet.fault ?? 'not-ip'
   // Only the first fragment has the checksum, and the others have fixed offsets.
   if (packet.isFragment && (growth !== 0 || packet.fragmentOffset > 0)) return 'fragment'
@@ -80,7 +80,7 @@ function fixHeaders(packet: PacketWriter, tail: Mblk | null, after: number): voi
   const { payloadAt, transportAt, networkAt } = packet
   const before = presentPayloadBytes(packet)
   const headerBytes = payloadAt - transportAt
-  if (isWholeUdp(packet)) packet.set16(transportAt + wire.UDP_LENGTH, headerBytes + after)
+  if (isCompleteUdp(packet)) packet.set16(transportAt + wire.UDP_LENGTH, headerBytes + after)
   const lengthAt = networkAt + (packet.family === 4 ? wire.IPV4_TOTAL_LENGTH : wire.IPV6_PAYLOAD_LENGTH)
   packet.set16(lengthAt, ipLength(packet, after))
   if (packet.checksumAt < 0 || isPartial(mp)) return
@@ -88,7 +88,7 @@ function fixHeaders(packet: PacketWriter, tail: Mblk | null, after: number): voi
     (fold(sumMessage(mp, payloadAt, before)) ^ 0xffff) + (tail === null ? 0 : sumMessage(tail, 0, after))
   // The pseudo-header has the length too, and ICMP over IPv4 has no pseudo-header.
   if (packet.protocol !== wire.IPPROTO_ICMP) delta += ((headerBytes + before) ^ 0xffff) + headerBytes + after
-  packet.mendFinished(fold(delta))
+  packet.adjustFinishedSum(fold(delta))
 }
 
 /**
@@ -101,8 +101,8 @@ export function replacePayload(packet: PacketWriter, bytes: Uint8Array, mayResiz
   // The user may have changed a length or a protocol with `set16`.
   if (packet.family !== 0) packet.read(packet.message, packet.etherType >= 0)
   const { length } = bytes
-  const obstacle = obstacleOf(packet, length - presentPayloadBytes(packet))
-  if (obstacle !== null) return packet.drop(obstacle)
+  const dropReason = findDropReason(packet, length - presentPayloadBytes(packet))
+  if (dropReason !== null) return packet.drop(dropReason)
   if (packet.protocol === wire.IPPROTO_TCP && length !== presentPayloadBytes(packet) && !mayResizeTcp)
     return packet.drop(TCP_LENGTH)
   if (!finishInnerChecksum(packet)) return packet.drop('super-packet')

@@ -23,17 +23,17 @@ const ICMP_NAMES: Readonly<Record<number, Readonly<Record<number, string>>>> = {
   },
 }
 
-const list = (...facts: readonly (string | false | null)[]): string => facts.filter(Boolean).join(', ')
+const list = (...parts: readonly (string | false | null)[]): string => parts.filter(Boolean).join(', ')
 
-function endText(address: IpAddress, port: number): string {
+function formatEndpoint(address: IpAddress, port: number): string {
   const host = formatAddress(address)
   return port < 0 ? host : address.family === 4 ? `${host}:${port}` : `[${host}]:${port}`
 }
 
-const endsText = (p: PacketWriter): string =>
-  `${endText(p.source()!, p.sourcePort)} > ${endText(p.destination()!, p.destinationPort)}`
+const formatEndpoints = (p: PacketWriter): string =>
+  `${formatEndpoint(p.source()!, p.sourcePort)} > ${formatEndpoint(p.destination()!, p.destinationPort)}`
 
-function tcpText(p: PacketWriter): string {
+function formatTcp(p: PacketWriter): string {
   if (p.window < 0) return ''
   return list(
     `flags [${[...FLAG_LETTERS].filter((_, bit) => p.tcpFlags & (1 << bit)).join('')}]`,
@@ -44,7 +44,7 @@ function tcpText(p: PacketWriter): string {
   )
 }
 
-function icmpText(p: PacketWriter): string {
+function formatIcmp(p: PacketWriter): string {
   if (p.icmpType < 0 || p.payloadAt < p.transportAt + wire.ICMP_HEADER_SIZE) return ''
   const name = ICMP_NAMES[p.family]![p.icmpType] ?? `type ${p.icmpType}`
   return list(
@@ -53,17 +53,21 @@ function icmpText(p: PacketWriter): string {
   )
 }
 
-function summaryOf(p: PacketWriter): string {
+function formatSummary(p: PacketWriter): string {
   const length = `length ${p.payloadBytes}`
   if (p.sourceAt < 0)
     return list(p.etherType < 0 ? 'not IP' : `EtherType 0x${p.etherType.toString(16)}`, length)
-  if (p.family === 0) return `ARP ${p.arpOperation === wire.ARP_REQUEST ? 'request' : 'reply'} ${endsText(p)}`
-  if (p.isIcmp) return list(`ICMP${p.family === 6 ? 'v6' : ''} ${endsText(p)}`, icmpText(p), length)
-  if (p.protocol === wire.IPPROTO_TCP) return list(`TCP ${endsText(p)}`, tcpText(p), length)
-  return list(`${p.protocol === wire.IPPROTO_UDP ? 'UDP' : `protocol ${p.protocol}`} ${endsText(p)}`, length)
+  if (p.family === 0)
+    return `ARP ${p.arpOperation === wire.ARP_REQUEST ? 'request' : 'reply'} ${formatEndpoints(p)}`
+  if (p.isIcmp) return list(`ICMP${p.family === 6 ? 'v6' : ''} ${formatEndpoints(p)}`, formatIcmp(p), length)
+  if (p.protocol === wire.IPPROTO_TCP) return list(`TCP ${formatEndpoints(p)}`, formatTcp(p), length)
+  return list(
+    `${p.protocol === wire.IPPROTO_UDP ? 'UDP' : `protocol ${p.protocol}`} ${formatEndpoints(p)}`,
+    length,
+  )
 }
 
-function payloadText(p: PacketWriter): string {
+function formatPayload(p: PacketWriter): string {
   const size = presentPayloadBytes(p)
   const bytes = Array.from({ length: Math.min(size, BYTES_SHOWN_MAX) }, (_, i) => p.u8(p.payloadAt + i))
   const hex = bytes.map(byte => byte.toString(16).padStart(2, '0')).join(' ')
@@ -81,7 +85,7 @@ export function packetLines(p: PacketWriter, mp: BorrowedMblk | null, status: st
   const mac = (at: number): string => formatMac(p.u16(at), p.i32(at + 2))
   const { quoted } = p
   return [
-    list(summaryOf(p), p.fault !== null && `malformed: ${p.fault}`, status),
+    list(formatSummary(p), p.fault !== null && `malformed: ${p.fault}`, status),
     list(
       `${p.size} bytes`,
       p.etherType >= 0 && `${mac(ethernet.SOURCE)} > ${mac(ethernet.DESTINATION)}`,
@@ -92,6 +96,6 @@ export function packetLines(p: PacketWriter, mp: BorrowedMblk | null, status: st
       mp !== null && (mp.offload & OFFLOAD_CSUM_NEEDED) !== 0 && 'partial checksum',
       mp !== null && mp.gsoSize > 0 && `GSO segments of ${mp.gsoSize}`,
     ),
-    quoted === null ? payloadText(p) : `quotes: ${summaryOf(quoted)}`,
+    quoted === null ? formatPayload(p) : `quotes: ${formatSummary(quoted)}`,
   ].filter(line => line !== '')
 }

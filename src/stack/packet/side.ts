@@ -50,7 +50,7 @@ export class PacketSide implements PacketOwner {
     this.turn = turn
     let packet = this.ring[turn] as Packet | null
     // A hook that is still running has sent something, and the answers have come around.
-    if (packet === null || packet['access'].isOver === false || packet['access'].isHeld === true)
+    if (packet === null || packet['access'].isPassedOn === false || packet['access'].isHeld === true)
       packet = this.replacePacket()
     packet['access'].begin(mp, framed)
     return packet
@@ -67,11 +67,11 @@ export class PacketSide implements PacketOwner {
   finish(packet: Packet, result: unknown): void {
     const access = packet['access']
     const { keeper } = this.queue
-    if (result !== undefined && isPromise(result)) this.reviewPromise(access, result)
+    if (result !== undefined && isPromise(result)) this.checkPromise(access, result)
     // The hook has caught the error of a wrong call, so its verdict cannot be trusted.
     if (keeper !== null && keeper.violation !== null) return this.abandon(packet)
-    if (access.isHeld === true || access.isOver === true) return
-    access.isOver = true
+    if (access.isHeld === true || access.isPassedOn === true) return
+    access.isPassedOn = true
     access.mustOwn(definePacketModule)
     if (access.cursor.isUnframed === true) restoreFrame(access.cursor)
     const mp = access.cursor.take()
@@ -81,7 +81,7 @@ export class PacketSide implements PacketOwner {
 
   private countLoss(access: PacketAccess): void {
     this.tally.countDrop(access.cursor.dropped)
-    if (access.isTakenAndKept) this.warnOfTake()
+    if (access.isHeldByUser) this.warnOfTake()
   }
 
   /** It is no fault, because the module may pass the message on or free it later. */
@@ -99,16 +99,16 @@ export class PacketSide implements PacketOwner {
     const access = packet['access']
     if (access.isHeld) return
     access.abandon()
-    access.isOver = true
+    access.isPassedOn = true
   }
 
-  private reviewPromise(access: PacketAccess, promise: PromiseLike<unknown>): void {
+  private checkPromise(access: PacketAccess, promise: PromiseLike<unknown>): void {
     const { queue } = this
     const isStrict = policyOf(RD(queue)) === 'stop'
     const outcome = isStrict ? 'the packet is dropped' : 'the packet has passed'
     const hook = queue.isRead ? 'up' : 'down'
     runnerOf('packet', queue).review(hook, promise, access.isHeld, `${ADVICE}. As it is, ${outcome}`)
-    if (isStrict && !access.isHeld && !access.isOver) access.drop(definePacketModule, 'async-hook')
+    if (isStrict && !access.isHeld && !access.isPassedOn) access.drop(definePacketModule, 'async-hook')
   }
 
   fail(error: unknown): void {
@@ -131,7 +131,7 @@ export class PacketSide implements PacketOwner {
     this.held.remove(access)
     const mp = access.cursor.take()
     if (mp === null) return false
-    access.isOver = access.isAccepted = true
+    access.isPassedOn = access.isAccepted = true
     this.send(this.queue, mp)
     return true
   }
@@ -140,11 +140,11 @@ export class PacketSide implements PacketOwner {
     if (access.cursor.isUnframed) restoreFrame(access.cursor)
     // An answer may reach the module while one is sent, so all are made first.
     const fragments: Mblk[] = []
-    const isMade = fragmentPacket(access.cursor, mtu, mp => fragments.push(mp))
+    const isFragmented = fragmentPacket(access.cursor, mtu, mp => fragments.push(mp))
     this.held.remove(access)
-    if (isMade) access.isOver = access.isAccepted = true
+    if (isFragmented) access.isPassedOn = access.isAccepted = true
     for (const mp of fragments) this.send(this.queue, mp)
-    return isMade
+    return isFragmented
   }
 
   sendBack(mp: Mblk | null): boolean {

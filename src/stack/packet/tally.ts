@@ -1,6 +1,6 @@
 import { declareCounters, limit, NO_MEMORY, plainCounters, TALLY } from '../base/counter-classes.ts'
 import type { Counters } from '../base/counters.ts'
-import type { UnaskedDrops } from '../streams/health/drops.ts'
+import type { UnintendedDrops } from '../streams/health/drops.ts'
 
 const COUNTERS = declareCounters({
   up: TALLY,
@@ -26,18 +26,18 @@ export class PacketTally {
   readonly seen: Counters<'up' | 'down'> = plainCounters(COUNTERS)
   readonly drops = new Map<string, number>()
   /** The counters that Putnext names. Each appears with its first event. */
-  private readonly others = new Map<string, number>()
-  private readonly unasked: UnaskedDrops
+  private readonly builtInCounts = new Map<string, number>()
+  private readonly unintended: UnintendedDrops
   private readonly place: string
 
-  constructor(unasked: UnaskedDrops, place: string) {
-    this.unasked = unasked
+  constructor(unintended: UnintendedDrops, place: string) {
+    this.unintended = unintended
     this.place = place
   }
 
   /** Counts a drop that the module did not ask for. */
   report(name: PacketLimit): void {
-    this.unasked.at(LIMITS, this.place)[name]++
+    this.unintended.at(LIMITS, this.place)[name]++
   }
 
   /** @param reason - null if the module has taken the packet's message */
@@ -50,12 +50,12 @@ export class PacketTally {
   }
 
   count(name: string): void {
-    this.others.set(name, (this.others.get(name) ?? 0) + 1)
+    this.builtInCounts.set(name, (this.builtInCounts.get(name) ?? 0) + 1)
   }
 
   all(): Counters {
     const all: Counters = { ...this.seen, ...Object.fromEntries(this.drops) }
-    for (const [name, count] of this.others) all[name] = (all[name] ?? 0) + count
+    for (const [name, count] of this.builtInCounts) all[name] = (all[name] ?? 0) + count
     return all
   }
 }

@@ -11,7 +11,7 @@ import { adjmsg, prepend, unprepend } from '../streams/mblk/message.ts'
 import { sumMessage } from '../streams/mblk/sum.ts'
 import { hasNoUdpChecksum, headerDamageOf } from './damage.ts'
 import { nextIdentification } from './fragments.ts'
-import { emitIpv6Between, routeAgain } from './headers.ts'
+import { emitIpv6Between, reroute } from './headers.ts'
 import { isExtension } from './layout.ts'
 import { LinkHeader } from './link-header.ts'
 import type { PacketCursor } from './reader.ts'
@@ -63,8 +63,8 @@ function emitIp(
   const { trafficClass, hopLimit, isFragment, fragmentOffset, moreFragments } = p
   if (p.family === 6) {
     const total = wire.IPV4_HEADER_SIZE + length
-    const whole = total > FRAGMENTABLE_BYTES_MAX ? wire.IPV4_DF : 0
-    const flags = isFragment ? (fragmentOffset >> 3) | (moreFragments ? wire.IPV4_MF : 0) : whole
+    const dontFragment = total > FRAGMENTABLE_BYTES_MAX ? wire.IPV4_DF : 0
+    const flags = isFragment ? (fragmentOffset >> 3) | (moreFragments ? wire.IPV4_MF : 0) : dontFragment
     const protocol = p.isIcmp ? wire.IPPROTO_ICMP : p.protocol
     const number = (isFragment ? p.identification : id) & 0xffff
     emitIpv4(front, at, trafficClass, total & 0xffff, number, flags, hopLimit, protocol, from[0]!, to[0]!)
@@ -127,7 +127,7 @@ const isPartial = (p: PacketCursor, mp: Mblk): boolean =>
   (mp.offload & OFFLOAD_CSUM_NEEDED) !== 0 && mp.csumStart === p.transportAt
 
 /** @returns the reason to drop the packet, or null */
-function obstacleOf(p: PacketWriter, mp: Mblk): string | null {
+function findDropReason(p: PacketWriter, mp: Mblk): string | null {
   if (p.fault !== null || p.family === 0) return p.fault ?? 'not-ip'
   // IPv6 has no header checksum that could show the damage, and IPv4 would accept a UDP checksum of 0.
   const isUnchecked = hasNoUdpChecksum(p) && !isPartial(p, mp)
@@ -142,19 +142,19 @@ function obstacleOf(p: PacketWriter, mp: Mblk): string | null {
     : null
 }
 
-/** Replaces all before `keptAt` by the link header and `size` bytes of {@link front}, and cuts the packet at `end`. */
-function replaceFront(packet: PacketWriter, keptAt: number, end: number, size: number): boolean {
+/** Replaces all before `restAt` by the link header and `size` bytes of {@link front}, and cuts the packet at `end`. */
+function replaceFront(packet: PacketWriter, restAt: number, end: number, size: number): boolean {
   if (!link.save(packet)) return packet.drop('header-size')
   const old = packet.take()!
   const { offload, csumStart, gsoSize } = old
   if (end < packet.size) adjmsg(old, end - packet.size)
-  const mp = prepend(unprepend(old, keptAt), size)
+  const mp = prepend(unprepend(old, restAt), size)
   if (mp === null) return packet.drop('no-memory')
   for (let i = 0; i < size; i++) mp.dblk.bytes[mp.rptr + i] = front[i]!
   mp.offload = offload & ~OFFLOAD_CSUM_VALID
-  mp.csumStart = (offload & OFFLOAD_CSUM_NEEDED) === 0 ? 0 : csumStart - keptAt + size
+  mp.csumStart = (offload & OFFLOAD_CSUM_NEEDED) === 0 ? 0 : csumStart - restAt + size
   mp.gsoSize = gsoSize
-  routeAgain(mp)
+  reroute(mp)
   const frame = link.prependTo(mp)
   if (frame === null) return packet.drop('no-memory')
   packet.reopen(frame, packet.etherType >= 0)
@@ -178,15 +178,15 @@ export function translateIp(
   if (packet.isIcmp) packet.finishChecksum()
   const mp = packet.message
   if (mp === null) return packet.drop('untranslatable')
-  const obstacle = obstacleOf(packet, mp)
-  if (obstacle !== null) return packet.drop(obstacle)
+  const dropReason = findDropReason(packet, mp)
+  if (dropReason !== null) return packet.drop(dropReason)
   const { quoted } = packet
   const from = wordsFor(packet, source)
   const to = wordsFor(packet, destination)
   const quotedTo = quoted === null ? from : wordsFor(packet, quotedDestination)
   if (from === null || to === null || quotedTo === null) return packet.drop('address-family')
   const last = quoted ?? packet
-  const keptAt = dataAt(last) + transportBytes(last)
+  const restAt = dataAt(last) + transportBytes(last)
   let size = newIpBytes(packet) + transportBytes(packet)
   let { end } = packet
   if (quoted !== null) {
@@ -194,12 +194,12 @@ export function translateIp(
     if (!emitTransport(quoted, mp, size)) return packet.drop('untranslatable')
     size += newIpBytes(quoted) + transportBytes(quoted)
     const room = (packet.family === 4 ? wire.IPV6_MTU_MIN : ICMP4_ERROR_BYTES_MAX) - size
-    end = Math.max(keptAt, Math.min(quoteEnd(packet), keptAt + room))
+    end = Math.max(restAt, Math.min(quoteEnd(packet), restAt + room))
   }
   const id = packet.family === 6 ? nextIdentification(mp.dblk.arena) : 0
-  emitIp(packet, 0, from, to, size - newIpBytes(packet) + end - keptAt, id)
+  emitIp(packet, 0, from, to, size - newIpBytes(packet) + end - restAt, id)
   if (!emitTransport(packet, mp, 0)) return packet.drop('untranslatable')
   const needsSum = quoted !== null || (hasNoUdpChecksum(packet) && !isPartial(packet, mp))
   if (needsSum) packet.noteDamage()
-  return replaceFront(packet, keptAt, end, size) && (!needsSum || packet.computeChecksum())
+  return replaceFront(packet, restAt, end, size) && (!needsSum || packet.computeChecksum())
 }

@@ -32,12 +32,12 @@ interface SocketRoutes {
 }
 
 const NodeSocket = net.Socket
-let isTaken = false
+let isInstalled = false
 /** The methods `_listen2` that a routed `listen` gave to servers. */
 const routedListens = new WeakSet<object>()
 
 /** Node passes arguments that it has read already as a list. */
-const optionsOf = (args: readonly unknown[]): Options =>
+const parseOptions = (args: readonly unknown[]): Options =>
   readCall<Options>(Array.isArray(args[0]) ? args[0] : args).options
 
 export function isForKernel(options: Options): boolean {
@@ -56,12 +56,12 @@ const overrides = (object: object, base: object, method: string): boolean =>
  * @returns a function that gives Node's modules their sockets back
  * @throws StackError `ERR_ALREADY` if another stack is behind them
  */
-export function putBehindNode(host: SocketHost, onServer: (server: Server) => void): () => void {
-  if (isTaken)
+export function interceptNodeSockets(host: SocketHost, onServer: (server: Server) => void): () => void {
+  if (isInstalled)
     throw new StackError('ERR_ALREADY', 'another node of this process runs a program already', {
       hint: 'give each node with "services.app" a process of its own',
     })
-  isTaken = true
+  isInstalled = true
   const undo: (() => void)[] = []
   const set = (object: object, key: string, value: unknown): void => {
     const old: unknown = Reflect.get(object, key)
@@ -70,7 +70,7 @@ export function putBehindNode(host: SocketHost, onServer: (server: Server) => vo
   }
   routeSockets({
     hostOf: options => (isForKernel(options) ? undefined : host),
-    refuse: ways => coded(Error, 'ENOTSUP', `in "services.app" ${ways}: use "putnext run"`),
+    refuse: calls => coded(Error, 'ENOTSUP', `in "services.app" ${calls}: use "putnext run"`),
     onServer,
     set,
   })
@@ -82,7 +82,7 @@ export function putBehindNode(host: SocketHost, onServer: (server: Server) => vo
   return () => {
     for (const step of undo.splice(0)) step()
     syncBuiltinESMExports()
-    isTaken = false
+    isInstalled = false
   }
 }
 
@@ -102,15 +102,15 @@ function bindPathOnly(
 
 /** Replaces the functions of Node that open sockets. */
 export function routeSockets({ hostOf, onServer, refuse, set }: SocketRoutes): void {
-  /** @param ours - returns undefined for a call that is the kernel's */
+  /** @param replacement - returns undefined for a call that is the kernel's */
   const replace = (
     object: object,
     key: string,
-    ours: (args: never[], self: never, nodes: never) => unknown,
+    replacement: (args: never[], self: never, nodes: never) => unknown,
   ): void => {
     const nodes = Reflect.get(object, key) as Call
     set(object, key, function (this: never, ...args: never[]) {
-      return ours(args, this, nodes as never) ?? nodes.apply(this, args)
+      return replacement(args, this, nodes as never) ?? nodes.apply(this, args)
     })
   }
 
@@ -118,7 +118,7 @@ export function routeSockets({ hostOf, onServer, refuse, set }: SocketRoutes): v
     if (server.listening) return undefined
     // Each call chooses anew between the stack and the kernel.
     if (routedListens.has(server._listen2)) Reflect.deleteProperty(server, '_listen2')
-    const host = !overrides(server, net.Server.prototype, '_listen2') && hostOf(optionsOf(args))
+    const host = !overrides(server, net.Server.prototype, '_listen2') && hostOf(parseOptions(args))
     if (!host) return undefined
     const listener = new Server(host)
     onServer?.(listener)
@@ -128,7 +128,7 @@ export function routeSockets({ hostOf, onServer, refuse, set }: SocketRoutes): v
     return server
   })
   const open = (args: never[]): Socket | undefined => {
-    const host = hostOf(optionsOf(args))
+    const host = hostOf(parseOptions(args))
     return host && connect(host, ...(args as [never]))
   }
   replace(net, 'connect', open)
@@ -145,7 +145,7 @@ export function routeSockets({ hostOf, onServer, refuse, set }: SocketRoutes): v
   set(net, 'Socket', socketClass(hostOf))
   replace(NodeSocket.prototype, 'connect', (args, socket: net.Socket) => {
     if (
-      !hostOf(optionsOf(args)) ||
+      !hostOf(parseOptions(args)) ||
       isOnStack(socket) ||
       overrides(socket, NodeSocket.prototype, '_writeGeneric')
     )

@@ -93,7 +93,7 @@ const NO_CALLERS: readonly string[] = []
 const LOGGED_MAX = 8
 const LOG_PERIOD_US = 60_000_000
 /** Least time between two queries for the names of members. */
-const LOOK_UP_US = 1_000_000
+const LOOKUP_INTERVAL_US = 1_000_000
 
 /**
  * Without `trust`, it admits the server's own node (on the kernel's sockets: its user and root), its members and the hosts of `from`.
@@ -105,9 +105,9 @@ export class CallerGate {
   private readonly logged = new Set<string>()
   private loggedSince = 0
   /** The addresses of the members that only a name server knows. */
-  private readonly found = new Map<string, readonly string[]>()
+  private readonly resolved = new Map<string, readonly string[]>()
   /** The server's list together with the node's. */
-  private joined: { readonly usual: readonly string[]; readonly all: readonly string[] } | null = null
+  private mergedList: { readonly usual: readonly string[]; readonly all: readonly string[] } | null = null
   private lookedUpAt = Number.NEGATIVE_INFINITY
 
   constructor(host: SocketHost, options: CallerGateOptions) {
@@ -120,7 +120,7 @@ export class CallerGate {
    * @returns null if the caller is admitted
    */
   refusalOf(ends: CallEnds): StackError | null {
-    return this.refusalOfCaller(ends) ?? this.refusalOfClients(ends.clients ?? NO_CLIENTS)
+    return this.checkCaller(ends) ?? this.refusalOfClients(ends.clients ?? NO_CLIENTS)
   }
 
   /** {@link refusalOf} for the clients of a balancer that is admitted. */
@@ -129,9 +129,9 @@ export class CallerGate {
     if (from === 'anyone') return null
     for (const { address, isOutside } of clients) {
       const client = hostOf(address)
-      if (client === null) return this.refuseNameless()
+      if (client === null) return this.refuseAnonymous()
       if (isOutside) {
-        const refusal = this.refusalOfRelayed(formatAddress(client))
+        const refusal = this.checkRelayed(formatAddress(client))
         if (refusal !== null) return refusal
       } else if (!this.admitsWithoutMembers(client) && !this.isMember(client))
         return this.refuse(formatAddress(client), from)
@@ -139,14 +139,14 @@ export class CallerGate {
     return null
   }
 
-  private refusalOfCaller(ends: CallEnds): StackError | null {
+  private checkCaller(ends: CallEnds): StackError | null {
     const { from } = this
     if (from === 'anyone') return null
     const caller = hostOf(ends.remote.address)
     if (caller === null) return this.refuse(ends.remote.address, from)
     const kernel = kernelUsers.get(this.host.runtime)
     const relayed = relayedCallers.get(this.host.runtime)?.(ends) ?? kernel?.relayedFor(ends) ?? null
-    if (relayed !== null) return this.refusalOfRelayed(relayed)
+    if (relayed !== null) return this.checkRelayed(relayed)
     if (isAmong(from, caller)) return null
     const user = kernel?.userOf(ends) ?? null
     if (user === 'own') return null
@@ -154,7 +154,7 @@ export class CallerGate {
     // IP drops a packet from a link that has one of these sources.
     const local = hostOf(ends.local.address)
     if (isLoopback(caller) || (local !== null && sameAddress(caller, local))) return null
-    if (this.isMember(caller) || this.isOfNode(caller)) return null
+    if (this.isMember(caller) || this.isNodeAddress(caller)) return null
     this.options.onStranger?.()
     return this.refuse(formatAddress(caller), from)
   }
@@ -163,13 +163,13 @@ export class CallerGate {
   admitsWithoutMembers(address: IpAddress): boolean {
     const { from } = this
     const caller = unmapped(address)
-    return from === 'anyone' || isAmong(from, caller) || isLoopback(caller) || this.isOfNode(caller)
+    return from === 'anyone' || isAmong(from, caller) || isLoopback(caller) || this.isNodeAddress(caller)
   }
 
   /** Whether an address is one of this node's. @internal */
   isOwnAddress(text: string): boolean {
     const address = hostOf(text)
-    return address !== null && (isLoopback(address) || this.isOfNode(address))
+    return address !== null && (isLoopback(address) || this.isNodeAddress(address))
   }
 
   /** Whether an address is known as a member's. @internal */
@@ -183,11 +183,11 @@ export class CallerGate {
     const { runtime } = this.host
     const own = this.options.from
     if (own === 'anyone' || own?.includes(DEFAULT_CALLERS) === false) return own
-    const usual = trustOf(runtime) === null ? (nodeCallers.get(runtime)?.from() ?? NO_CALLERS) : 'anyone'
-    if (own === undefined || usual === 'anyone') return usual
-    if (this.joined?.usual !== usual)
-      this.joined = { usual, all: [...own.filter(one => one !== DEFAULT_CALLERS), ...usual] }
-    return this.joined.all
+    const defaults = trustOf(runtime) === null ? (nodeCallers.get(runtime)?.from() ?? NO_CALLERS) : 'anyone'
+    if (own === undefined || defaults === 'anyone') return defaults
+    if (this.mergedList?.usual !== defaults)
+      this.mergedList = { usual: defaults, all: [...own.filter(one => one !== DEFAULT_CALLERS), ...defaults] }
+    return this.mergedList.all
   }
 
   get hasMembers(): boolean {
@@ -195,42 +195,43 @@ export class CallerGate {
   }
 
   /** The edit that admits a host and shuts out none. */
-  private addition(address: string): string {
+  private suggestEdit(address: string): string {
     const { place } = this.options
     const own = place === NODE_FILE ? this.from : this.options.from
     // The list itself is not for strangers to see.
     if (own !== undefined && own.length > 0)
       return `add ${address} to "from" of ${place}, and restart the node`
-    const kept = this.from.length > 0 ? `${DEFAULT_CALLERS}, ` : ''
-    return `add "from: [${kept}${address}]" to ${place}, and restart the node`
+    const defaultEntry = this.from.length > 0 ? `${DEFAULT_CALLERS}, ` : ''
+    return `add "from: [${defaultEntry}${address}]" to ${place}, and restart the node`
   }
 
-  private isOfNode(caller: IpAddress): boolean {
+  private isNodeAddress(caller: IpAddress): boolean {
     return isAmong(nodeCallers.get(this.host.runtime)?.addresses() ?? NO_CALLERS, caller)
   }
 
   /** The node's `from` does not count: it holds the lab's subnets, whose numbers mean other hosts outside. */
-  private refusalOfRelayed(address: string): StackError | null {
+  private checkRelayed(address: string): StackError | null {
     const { noun, from = NO_CALLERS } = this.options
     if (from === 'anyone' || isListed(from, address)) return null
     return this.refusal(
       `${address} outside`,
       `through a published port, ${noun} admits only the lab's user and root`,
-      `to admit every user of ${address}, ${this.addition(address)}`,
+      `to admit every user of ${address}, ${this.suggestEdit(address)}`,
     )
   }
 
   private refuseUser(address: string, protocol: CallEnds['protocol']): StackError {
     const { noun } = this.options
-    const how = protocol === 'udp' ? 'call over TCP, since UDP does not show the user' : 'call as that user'
+    const advice =
+      protocol === 'udp' ? 'call over TCP, since UDP does not show the user' : 'call as that user'
     return this.refusal(
       address,
       `on its own machine, ${noun} admits only its user and root`,
-      `${how}; or, to admit every user, ${this.addition(address)}`,
+      `${advice}; or, to admit every user, ${this.suggestEdit(address)}`,
     )
   }
 
-  private refuseNameless(): StackError {
+  private refuseAnonymous(): StackError {
     const message = `${this.options.noun} does not admit a proxy's client that has no address`
     return this.refusal('', message, 'let the proxy put only addresses into X-Forwarded-For')
   }
@@ -243,9 +244,9 @@ export class CallerGate {
   private isMember(caller: IpAddress): boolean {
     const members = this.options.members?.() ?? []
     if (isAmong(members, caller)) return true
-    const names = members.filter(member => prefixOf(member) === null)
+    const names = members.filter(member => parseCallerPrefix(member) === null)
     const { hosts = {} } = this.host
-    const addressesOf = (name: string) => (Object.hasOwn(hosts, name) ? hosts[name] : this.found.get(name))
+    const addressesOf = (name: string) => (Object.hasOwn(hosts, name) ? hosts[name] : this.resolved.get(name))
     if (names.some(name => isAmong(addressesOf(name) ?? [], caller))) return true
     this.lookUp(names.filter(name => !Object.hasOwn(hosts, name)))
     return false
@@ -254,18 +255,18 @@ export class CallerGate {
   /** The answers come too late for this call, but members call again. */
   private lookUp(names: readonly string[]): void {
     const now = this.host.runtime.clock.now()
-    if (names.length === 0 || now < this.lookedUpAt + LOOK_UP_US) return
+    if (names.length === 0 || now < this.lookedUpAt + LOOKUP_INTERVAL_US) return
     this.lookedUpAt = now
-    for (const name of this.found.keys()) if (!names.includes(name)) this.found.delete(name)
+    for (const name of this.resolved.keys()) if (!names.includes(name)) this.resolved.delete(name)
     for (const name of names)
       this.host.findName?.(name, 0).then(
-        addresses => addresses !== null && this.found.set(name, addresses),
+        addresses => addresses !== null && this.resolved.set(name, addresses),
         () => {},
       )
   }
 
   private refuse(address: string, from: readonly string[]): StackError {
-    const hint = `on the server, ${this.addition(address)}${from.length === 0 ? '; or set up "trust"' : ''}`
+    const hint = `on the server, ${this.suggestEdit(address)}${from.length === 0 ? '; or set up "trust"' : ''}`
     return this.refusal(address, `${this.options.noun} ${NOT_ADMITTED} ${address}`, hint)
   }
 
@@ -286,7 +287,7 @@ function hostOf(text: string): IpAddress | null {
   return address === null ? null : unmapped(address)
 }
 
-function prefixOf(text: string): Prefix | null {
+function parseCallerPrefix(text: string): Prefix | null {
   const prefix = parsePrefix(text.split('%')[0]!)
   if (prefix === null || prefix.address.family === 4 || prefix.length < 96) return prefix
   const [w0, w1, w2, w3] = prefix.address.words
@@ -298,7 +299,8 @@ const parsed = new WeakMap<readonly string[], readonly Prefix[]>()
 
 function isAmong(list: readonly string[], address: IpAddress): boolean {
   let prefixes = parsed.get(list)
-  if (prefixes === undefined) parsed.set(list, (prefixes = list.flatMap(text => prefixOf(text) ?? [])))
+  if (prefixes === undefined)
+    parsed.set(list, (prefixes = list.flatMap(text => parseCallerPrefix(text) ?? [])))
   return prefixes.some(prefix => prefixContains(prefix, address))
 }
 
@@ -309,4 +311,4 @@ export function isListed(list: readonly string[], text: string): boolean {
 }
 
 export const isAddressOrPrefix = (text: unknown): boolean =>
-  typeof text === 'string' && prefixOf(text) !== null
+  typeof text === 'string' && parseCallerPrefix(text) !== null

@@ -1,11 +1,11 @@
 /** Finds the addresses of a name, and connects to the first that answers, on a stack's own timers. */
 
 import { isIP } from 'node:net'
-import { formerHostIn } from '../base/address/former-names.ts'
+import { formerHostHintIn } from '../base/address/former-names.ts'
 import { addressesOfHost, isLocalhost } from '../base/address/hosts.ts'
-import { callName } from '../base/call-name.ts'
 import { delay, pause } from '../base/delay.ts'
 import { StackError } from '../base/errors.ts'
+import { raceAddresses } from '../base/happy-eyeballs.ts'
 import type { Runtime } from '../streams/runtime.ts'
 import type { TcpConnectOptions } from '../transport/tcp-options.ts'
 import type { SocketHost } from './host.ts'
@@ -19,7 +19,8 @@ export async function resolveName(host: SocketHost, name: string): Promise<reado
   if (found.length > 0) return found
   throw new StackError('ERR_NOT_FOUND', `there is no address for the name ${name}`, {
     hint:
-      formerHostIn(host.hosts ?? {}, name) ?? 'give an IP address, or see "dns" and "hosts" in the node file',
+      formerHostHintIn(host.hosts ?? {}, name) ??
+      'give an IP address, or see "dns" and "hosts" in the node file',
   })
 }
 
@@ -64,5 +65,9 @@ export function connectFirst(runtime: Runtime, race: AddressRace): Promise<TcpCo
     tcp.abort()
     throw lost.aborted ? new StackError('ERR_CONN_ABORTED', 'the call was given up') : failure
   }
-  return callName(addresses, { attempt, discard: tcp => tcp.abort(), wait: ms => delay(runtime, ms) }, signal)
+  return raceAddresses(
+    addresses,
+    { attempt, discard: tcp => tcp.abort(), wait: ms => delay(runtime, ms) },
+    signal,
+  )
 }

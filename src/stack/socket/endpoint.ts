@@ -14,7 +14,7 @@ import type { Runtime } from '../streams/runtime.ts'
 import type { Stream } from '../streams/stream.ts'
 import { takeQueued } from '../streams/stream-head.ts'
 import { type DatagramEnd, datagramEndOf, type EndpointNames } from '../transport/datagram-end.ts'
-import { errorMeaning } from '../transport/path-errors.ts'
+import { describePathError } from '../transport/path-errors.ts'
 import { openAs } from '../transport/port-claims.ts'
 import { checkDatagramPort, type GateOptions } from '../transport/trust.ts'
 import type { EndpointOptions, EndpointSettings } from '../transport/udp-options.ts'
@@ -87,7 +87,7 @@ export interface UdpError {
 export function readUdpError(mp: BorrowedMblk): UdpError {
   const { words } = mp.dblk.arena
   const at = mp.rptr >> 2
-  const { error, text, hard } = errorMeaning(words[at + ERROR_CODE]!)
+  const { error, text, hard } = describePathError(words[at + ERROR_CODE]!)
   const address = formatAddress(remoteOf(mp))
   const port = words[at + REMOTE_PORT]!
   return {
@@ -343,7 +343,7 @@ function noBlock(): StackError {
  * An endpoint still delivers its queued datagrams after the stack has ended, and an answer to them throws. This keeps
  * that error from ending the process. Any other exception is an uncaught one, as usual.
  */
-export function dropAnswersAfterHangup({ stream }: UdpEndpoint): void {
+export function dropRepliesAfterHangup({ stream }: UdpEndpoint): void {
   stream.onUncaught = error => {
     if (!(error instanceof StackError && error.code === 'ERR_HANGUP')) rethrow(error)
   }

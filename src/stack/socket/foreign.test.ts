@@ -6,7 +6,7 @@ import { parseAddress } from '../base/address/address.ts'
 import { milliseconds } from '../base/time.ts'
 import { flat } from '../checks/testing/messages.ts'
 import { makeTestRuntime } from '../checks/testing/runtime.ts'
-import { foreignOf, type HeldSyn, windowRoom } from '../inet/foreign.ts'
+import { enableForeignAddresses, type HeldSyn, windowRoom } from '../inet/foreign.ts'
 import { InetStack } from '../inet/stack.ts'
 import { freemsg } from '../streams/mblk/alloc.ts'
 import { messageFrom } from '../streams/mblk/pullup.ts'
@@ -29,7 +29,7 @@ let guest: ReturnType<typeof makeSide>
 let gateway: typeof guest
 let syns: HeldSyn[]
 const listen = () =>
-  foreignOf(gateway.stack).listen(syn => syns.push(Object.assign(syn, { onGone: vi.fn() })), {
+  enableForeignAddresses(gateway.stack).listen(syn => syns.push(Object.assign(syn, { onGone: vi.fn() })), {
     heldMax: 2,
     holdMs: 20_000,
   })
@@ -206,7 +206,7 @@ describe.each([
   it('delivers fragmented datagrams of every port', () => {
     const ordinary = UdpEndpoint.open(gateway.runtime, { family: 6, bind: { port: 53 } })
     const every = UdpEndpoint.open(gateway.runtime, { family: 6, bind: { port: 0 } })
-    foreignOf(gateway.stack).takeEveryPort(every.stream)
+    enableForeignAddresses(gateway.stack).bindAllPorts(every.stream)
     const client = UdpEndpoint.open(guest.runtime, {
       family,
       bind: { port: 5_000 },
@@ -232,7 +232,7 @@ describe.each([
     const message = icmpMessage(family, family === 4 ? 8 : 128, 0, pattern(20), source, destination)
     const fields = { source, destination, protocol: 1, nextHeader: 58 }
     const every = UdpEndpoint.open(gateway.runtime, { family: 6, bind: { port: 0 } })
-    foreignOf(gateway.stack).takeEveryPort(every.stream)
+    enableForeignAddresses(gateway.stack).bindAllPorts(every.stream)
     gateway.bring((family === 4 ? ipv4Packet : ipv6Packet)(message, fields))
     gateway.settle()
     expect(gateway.sent).toEqual([])

@@ -36,10 +36,10 @@ export const forwardedClients = sharedTable<object, readonly ForwardedClient[]>(
 
 const OUTSIDE = 'outside'
 
-export const clientText = ({ address, port, isOutside }: ForwardedClient): string =>
+export const formatClient = ({ address, port, isOutside }: ForwardedClient): string =>
   `${address}/${isOutside ? OUTSIDE : port}`
 
-/** @param text - results of {@link clientText}, joined by spaces. Other text gives a client that no gate admits. */
+/** @param text - results of {@link formatClient}, joined by spaces. Other text gives a client that no gate admits. */
 export function readClients(text: string): ForwardedClient[] {
   return text.split(' ').map(word => {
     const [address = '', port] = word.split('/')

@@ -1,7 +1,7 @@
 /** Resolves names without a name server: a socket's default unless its program supplies a better lookup. */
 
 import { isIP, type LookupFunction } from 'node:net'
-import { formerHostIn } from '../base/address/former-names.ts'
+import { formerHostHintIn } from '../base/address/former-names.ts'
 import { addressesOfHost, isLocalhost } from '../base/address/hosts.ts'
 import type { Lookup } from './dgram/types.ts'
 import type { Hosts, SocketHost } from './host.ts'
@@ -38,7 +38,7 @@ export function lookupOf(host: SocketHost): LookupFunction {
       const family = options.family === 4 || options.family === 6 ? options.family : 0
       host.findName!(name, family).then(
         addresses => {
-          if (addresses === null) process.nextTick(callback, notAnswered(name), '', 0)
+          if (addresses === null) process.nextTick(callback, noAnswerError(name), '', 0)
           else if (addresses.length === 0) process.nextTick(callback, error, '', 0)
           else (lookupIn({ [name]: addresses }) as LookupFunction)(name, options, callback)
         },
@@ -49,7 +49,7 @@ export function lookupOf(host: SocketHost): LookupFunction {
 }
 
 /** The error of a lookup that no name server has answered. */
-export const notAnswered = (name: string): Error =>
+export const noAnswerError = (name: string): Error =>
   Object.assign(new Error(`getaddrinfo EAI_AGAIN ${name}`), {
     errno: -3_001,
     code: 'EAI_AGAIN',
@@ -58,7 +58,7 @@ export const notAnswered = (name: string): Error =>
   })
 
 /** One address of a name. */
-export interface FoundAddress {
+export interface ResolvedAddress {
   readonly address: string
   readonly family: number
 }
@@ -68,13 +68,13 @@ export const lookupIn =
   (hosts: Hosts = {}): typeof findAddresses =>
   (name, options, callback) => {
     const found = addressesOfHost(hosts, name)
-    const hint = found.length === 0 ? formerHostIn(hosts, name) : undefined
+    const hint = found.length === 0 ? formerHostHintIn(hosts, name) : undefined
     if (hint !== undefined) return process.nextTick(callback, notFound(name, hint), '', 0)
     const known = found.map(address => ({ address, family: isIP(address) }))
-    answer(name, known.length > 0 ? known : ownAddresses(name), options, callback)
+    finishLookup(name, known.length > 0 ? known : localAddresses(name), options, callback)
   }
 
-const LOOPBACKS: readonly FoundAddress[] = [
+const LOOPBACKS: readonly ResolvedAddress[] = [
   { address: '127.0.0.1', family: 4 },
   { address: '::1', family: 6 },
 ]
@@ -86,20 +86,20 @@ const LOOPBACKS: readonly FoundAddress[] = [
 export function findAddresses(
   name: string,
   options: { readonly family?: unknown; readonly all?: boolean | undefined },
-  callback: (error: Error | null, found: string | readonly FoundAddress[], family?: number) => void,
+  callback: (error: Error | null, found: string | readonly ResolvedAddress[], family?: number) => void,
 ): void {
-  answer(name, ownAddresses(name), options, callback)
+  finishLookup(name, localAddresses(name), options, callback)
 }
 
-function ownAddresses(name: string): readonly FoundAddress[] {
+function localAddresses(name: string): readonly ResolvedAddress[] {
   const version = isIP(name)
   if (version !== 0) return [{ address: name, family: version }]
   return isLocalhost(name) ? LOOPBACKS : []
 }
 
-function answer(
+function finishLookup(
   name: string,
-  known: readonly FoundAddress[],
+  known: readonly ResolvedAddress[],
   { family, all }: Parameters<typeof findAddresses>[1],
   callback: Parameters<typeof findAddresses>[2],
 ): void {
@@ -111,7 +111,7 @@ function answer(
 }
 
 /** The lookup function for a host's datagram sockets: the host's own if it has one, otherwise {@link findAddress}. */
-export function finderOf(host: SocketHost): Lookup {
+export function datagramLookupOf(host: SocketHost): Lookup {
   if (host.lookup === undefined && host.hosts === undefined) return findAddress
   const lookup = lookupOf(host)
   return (name, family, callback) => {

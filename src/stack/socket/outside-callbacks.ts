@@ -26,7 +26,7 @@ export function outsideCallbacks(action: () => void): void {
   if (waiting.push(action) === 1) Object.defineProperty(closeNewHandle(), closeKey(), ON_CLOSE)
 }
 
-const nothing = (): void => {}
+const noop = (): void => {}
 
 const ON_CLOSE = {
   get(): () => void {
@@ -39,7 +39,7 @@ const ON_CLOSE = {
       }),
     )
     depth = -1
-    return nothing
+    return noop
   },
 }
 
@@ -74,7 +74,7 @@ function guardNextTicks(): void {
 /** Runs all further ticks and promises in Node's place, where their exceptions can be caught. */
 function runTicks(): void {
   if (depth >= 0) {
-    const runAll = Reflect.get(process, '_tickCallback') ?? nothing
+    const runAll = Reflect.get(process, '_tickCallback') ?? noop
     depth++
     while (!runGuarded(runAll));
     depth--
@@ -84,8 +84,8 @@ function runTicks(): void {
 
 /** A program may keep a function that it got meanwhile, so each original has one replacement, which stays right. */
 function cached(make: (original: Call) => Call): (original: Call) => Call {
-  const made = new WeakMap<Call, Call>()
-  return original => made.get(original) ?? made.set(original, make(original)).get(original)!
+  const cache = new WeakMap<Call, Call>()
+  return original => cache.get(original) ?? cache.set(original, make(original)).get(original)!
 }
 
 const guardTicks = cached(original => (...args) => {

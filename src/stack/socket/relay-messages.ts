@@ -15,7 +15,7 @@ export function stopMessages(stream: Duplex): void {
   const handle = (stream as Socket)._handle
   if (!handle?.onMessages) return
   handle.onMessages = null
-  handle.tcp?.readAgain()
+  handle.tcp?.retryRead()
 }
 
 /** Passes the data of two piped sockets as messages. The pipes only carry what the sockets had already buffered. */

@@ -36,7 +36,7 @@ export function relay(one: Duplex, other: Duplex): Promise<void> {
   checkUsable('other', other)
   relayed.add(one).add(other)
   const isZeroCopy = sharesMessages(one, other)
-  const closed = Promise.all([carry(one, other), carry(other, one)])
+  const closed = Promise.all([forward(one, other), forward(other, one)])
   if (isZeroCopy) passMessages(one as Socket, other as Socket)
   else for (const stream of [one, other]) stopMessages(stream)
   return closed.then(() => {})
@@ -46,15 +46,15 @@ const isDuplex = (stream: Partial<Duplex> | null | undefined): boolean =>
   typeof stream?.read === 'function' && typeof stream.write === 'function'
 
 function checkUsable(name: string, stream: Duplex): void {
-  const refuse = (why: string): never => {
-    throw coded(TypeError, 'ERR_INVALID_ARG_VALUE', `The argument '${name}' ${why}`)
+  const refuse = (reason: string): never => {
+    throw coded(TypeError, 'ERR_INVALID_ARG_VALUE', `The argument '${name}' ${reason}`)
   }
   if (relayed.has(stream)) refuse('is already in a relay. One call carries both directions')
   if (stream.readableEncoding)
     refuse('has an encoding, which would change its bytes. Do not call setEncoding')
 }
 
-async function carry(from: RelayedStream, to: RelayedStream): Promise<void> {
+async function forward(from: RelayedStream, to: RelayedStream): Promise<void> {
   // A listener that is left from a handshake would keep the stream from flowing.
   if (from.listenerCount('readable') > 0) from.removeAllListeners('readable')
   from.allowHalfOpen = true

@@ -8,9 +8,9 @@ import { Prng } from '../base/prng.ts'
 import { milliseconds } from '../base/time.ts'
 import { chainOf, flat } from '../checks/testing/messages.ts'
 import { makeTestRuntime } from '../checks/testing/runtime.ts'
+import { IpFastPath } from '../inet/ip/fast-path.ts'
 import { Destinations } from '../inet/ip/routing/destinations.ts'
 import { lowerPathMtu } from '../inet/ip/routing/lower-path-mtu.ts'
-import { StraightPath } from '../inet/ip/straight-path.ts'
 import { InetStack } from '../inet/stack.ts'
 import { TcpTransport } from '../inet/tcp/stream/transport.ts'
 import { LINK_CSUM, LINK_TSO4 } from '../streams/link-info.ts'
@@ -177,7 +177,7 @@ class DrawnHost {
         () => lowerPathMtu(ip, 4, ...peer, 1_000),
         () => stack.clearPathMtu(),
       ),
-      both(() => ip.destinations.forget(...peer)),
+      both(() => ip.destinations.evict(...peer)),
       both(() => link.change({ capabilities: this.pick(0, LINK_CSUM | LINK_TSO4) })),
       both(() => stack.setHopLimit(this.pick(5, 64))),
       both(() => this.connections.shift()?.abort()),
@@ -242,14 +242,14 @@ describe('inet/ip/straight-path', () => {
   afterEach(() => vi.restoreAllMocks())
 
   it.each([1, 2, 3])('does what the general path does, through changes in mid-flow (seed %i)', seed => {
-    const sent = vi.spyOn(StraightPath.prototype, 'send')
+    const sent = vi.spyOn(IpFastPath.prototype, 'send')
     const taken = vi.spyOn(TcpTransport.prototype, 'takeSegment')
     const straight = run(seed)
     expect(sent.mock.calls.filter(([, headerBytes]) => headerBytes === 8).length).toBeGreaterThan(100)
     expect(sent.mock.calls.filter(([, headerBytes]) => headerBytes > 8).length).toBeGreaterThan(100)
     expect(taken.mock.results.filter(({ value }) => value).length).toBeGreaterThan(100)
     taken.mockReturnValue(false)
-    vi.spyOn(StraightPath.prototype, 'takes').mockReturnValue(false)
+    vi.spyOn(IpFastPath.prototype, 'takes').mockReturnValue(false)
     vi.spyOn(Destinations.prototype, 'isLastInput4').mockReturnValue(false)
     expect(straight).toEqual(run(seed))
   })

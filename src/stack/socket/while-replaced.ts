@@ -12,12 +12,12 @@ export function whileReplaced<F, T>(
 ): T {
   const owner = object as Record<string, F>
   const original = owner[key]!
-  const ours = replacement(original)
-  owner[key] = ours
+  const substitute = replacement(original)
+  owner[key] = substitute
   try {
     return work()
   } finally {
     // The program may have replaced it too meanwhile.
-    if (owner[key] === ours) owner[key] = original
+    if (owner[key] === substitute) owner[key] = original
   }
 }

@@ -15,7 +15,7 @@ const isPort = (port: unknown): boolean =>
   typeof port === 'number' && Number.isInteger(port) && port >= 1 && port <= PORT_MAX
 
 /** @returns null for a port or a list of ports */
-export function portMistake(port: unknown): string | null {
+export function portProblem(port: unknown): string | null {
   if (Array.isArray(port) ? port.length > 0 && port.every(isPort) : isPort(port)) return null
   return `port must be a number from 1 to ${PORT_MAX} or a list of such numbers, not ${JSON.stringify(port)}`
 }

@@ -111,13 +111,13 @@ export function nakIoctl(q: AnyQueue, mp: Mblk, error: StackError): void {
 
 /** Runs `action` for a request and answers with what it returns, or refuses with what it throws. */
 export function answerIoctl(q: AnyQueue, mp: Mblk, action: () => unknown): void {
-  let answer: unknown
+  let reply: unknown
   try {
-    answer = action()
+    reply = action()
   } catch (error) {
     if (!(error instanceof StackError)) throw error
     nakIoctl(q, mp, error)
     return
   }
-  ackIoctl(q, mp, answer)
+  ackIoctl(q, mp, reply)
 }

@@ -6,7 +6,7 @@ import { StackError } from '../base/errors.ts'
 import { isBuiltIn } from './built-in.ts'
 import { dropQueued, setState } from './instance.ts'
 import type { AnyQueue, LowerInfo } from './module.ts'
-import { plumbingChanged, shortCuts } from './plumbing.ts'
+import { plumbingChanged, updateShortcuts } from './plumbing.ts'
 import { put } from './putnext.ts'
 import { getq, lowerSideNames } from './queue.ts'
 import type { Stream } from './stream.ts'
@@ -26,7 +26,7 @@ export function linkBelow(upper: Stream, lower: Stream, options: unknown): numbe
   if (lower.lowerInfo !== null)
     throw new StackError('ERR_BUSY', `stream ${lower.name} is linked below a multiplexor already`)
   const q = lower.top as AnyQueue
-  become(lower, info)
+  setProcedures(lower, info)
   if (isBuiltIn(driver)) lowerSideNames.delete(q)
   else {
     lowerSideNames.set(q, driver.name)
@@ -38,7 +38,7 @@ export function linkBelow(upper: Stream, lower: Stream, options: unknown): numbe
       callModule(q, 'link', () => info.link(bottom, q, options)),
     )
   } catch (error) {
-    become(lower, null)
+    setProcedures(lower, null)
     throw error
   }
   const id = upper.nextLink++
@@ -60,12 +60,12 @@ export function unlinkBelow(upper: Stream, id: number): void {
   try {
     callModule(q, 'unlink', () => lower.lowerInfo?.unlink(q))
   } finally {
-    become(lower, null)
+    setProcedures(lower, null)
   }
 }
 
 /** Gives the head's queue pair the procedures of a multiplexor's lower side, or restores its own. */
-function become(stream: Stream, info: LowerInfo<unknown> | null): void {
+function setProcedures(stream: Stream, info: LowerInfo<unknown> | null): void {
   const read = stream.top as AnyQueue
   if (info === null) {
     dropQueued(read)
@@ -83,5 +83,5 @@ function become(stream: Stream, info: LowerInfo<unknown> | null): void {
   }
   if (info === null) setState(read, stream.head)
   else stream.runtime.verifier?.cover(read)
-  shortCuts(stream)
+  updateShortcuts(stream)
 }

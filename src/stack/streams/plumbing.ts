@@ -91,7 +91,7 @@ export function flushRemoved(read: AnyQueue): void {
 export function join(below: AnyQueue, above: AnyQueue): void {
   below.next = above
   above.other.next = below.other
-  shortCuts(above.stream)
+  updateShortcuts(above.stream)
 }
 
 /** Tells the multiplexor above a linked stream that its modules have changed. */
@@ -108,22 +108,22 @@ export function plumbingChanged(stream: Stream): void {
 }
 
 /** Recomputes the shortcuts of flow control in both directions. */
-export function shortCuts(stream: Stream): void {
-  shortCutsFrom(stream.driverQueue!)
-  shortCutsFrom(stream.headQueue!.other)
+export function updateShortcuts(stream: Stream): void {
+  updateShortcutsFrom(stream.driverQueue!)
+  updateShortcutsFrom(stream.headQueue!.other)
 }
 
 /** Computes `forward`, `back` and `splits` for every queue, starting from one end of a stream. */
-function shortCutsFrom(start: AnyQueue): void {
+function updateShortcutsFrom(start: AnyQueue): void {
   let back: AnyQueue | null = null
   let first = start
   let mayGetSuper = false
   for (let q: AnyQueue | null = start; q !== null; q = q.next) {
     q.back = back
     // Only the first of a row of modules splits, so the others cost nothing.
-    const takesSuper: boolean = q === start || q.next === null || q.info.superDatagrams === true
-    q.splits = mayGetSuper && !takesSuper
-    mayGetSuper = takesSuper
+    const acceptsGso: boolean = q === start || q.next === null || q.info.superDatagrams === true
+    q.splits = mayGetSuper && !acceptsGso
+    mayGetSuper = acceptsGso
     if (q.service === null && q.next !== null) continue
     for (let each = first; each !== q; each = each.next!) each.forward = q
     q.forward = q

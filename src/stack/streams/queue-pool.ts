@@ -1,11 +1,11 @@
 /**
  * The queues that the streams of one driver share. While few streams have queues, all keep them. Once there are many,
- * the idle ones rest: see `resting.ts`.
+ * the idle ones rest: see `idle-streams.ts`.
  */
 import type { Instant } from '../base/time.ts'
 import { Timer } from '../base/timers.ts'
+import type { QueueLender } from './idle-streams.ts'
 import type { Queue } from './queue.ts'
-import type { QueueLender } from './resting.ts'
 import type { Runtime } from './runtime.ts'
 import type { Stream } from './stream.ts'
 import type { Head } from './stream-head.ts'
@@ -19,7 +19,7 @@ export class QueuePool implements QueueLender {
   readonly headBytes: number
   private readonly runtime: Runtime
   /** The streams that have queues, each at its `poolIndex`. Places from `count` on are null. */
-  private readonly awake: (Stream | null)[] = []
+  private readonly active: (Stream | null)[] = []
   private count = 0
   /** The `count` that starts the next sweep: at least twice the busy streams, so that sweeps take linear time in all. */
   private sweepAt = AWAKE_STREAMS
@@ -35,16 +35,16 @@ export class QueuePool implements QueueLender {
 
   add(stream: Stream): void {
     stream.poolIndex = this.count
-    this.awake[this.count++] = stream
+    this.active[this.count++] = stream
     if (this.count >= this.sweepAt && !this.timer.armed)
       this.runtime.timers.arm(this.timer, this.runtime.recent[0] as Instant)
   }
 
   remove({ poolIndex }: Stream): void {
-    const last = this.awake[--this.count]!
+    const last = this.active[--this.count]!
     last.poolIndex = poolIndex
-    this.awake[poolIndex] = last
-    this.awake[this.count] = null
+    this.active[poolIndex] = last
+    this.active[this.count] = null
   }
 
   takeSpare(): Queue<Head> | undefined {
@@ -58,7 +58,7 @@ export class QueuePool implements QueueLender {
     // A program's callback has started a turn within the turn, and its caller has queues in hand.
     if (this.runtime.scheduler.busy) return
     for (let i = this.count - 1; i >= 0; i--) {
-      const stream = this.awake[i]!
+      const stream = this.active[i]!
       const top = stream.rest()
       if (top === null) continue
       this.remove(stream)

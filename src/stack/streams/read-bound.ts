@@ -2,7 +2,7 @@
  * Bounds what a driver passes up in one run, so that programs can empty their sockets before more arrives. See
  * docs/internals/turn.md.
  */
-import { partsOf } from '../base/quotient.ts'
+import { ceilDiv } from '../base/quotient.ts'
 import { IPPROTO_TCP, IPV4_PROTOCOL, IPV6_NEXT_HEADER } from '../base/wire.ts'
 import { FRAME_BLOCK_BYTES } from './mblk/arena.ts'
 import { byteAt } from './mblk/byte-at.ts'
@@ -20,7 +20,7 @@ export const READ_PACKETS = 64
 /** The number of packets that a message counts as. TCP has its window, so a segment of any size counts once. */
 export function readCost(mp: BorrowedMblk, isFrame: boolean): number {
   if ((mp.offload & (OFFLOAD_GSO_TCP4 | OFFLOAD_GSO_TCP6)) !== 0) return 1
-  const blocks = partsOf(messageBytes(mp), FRAME_BLOCK_BYTES)
+  const blocks = ceilDiv(messageBytes(mp), FRAME_BLOCK_BYTES)
   if (blocks <= 1) return datagramsIn(mp)
   const ip = isFrame ? ipOffsetInFrame(mp) : 0
   const protocol = byteAt(mp, ip + (byteAt(mp, ip) >> 4 === 4 ? IPV4_PROTOCOL : IPV6_NEXT_HEADER))

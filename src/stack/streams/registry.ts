@@ -3,7 +3,7 @@
  * autopush(8).
  */
 import { StackError } from '../base/errors.ts'
-import { noConnections, portMistake } from './autopush-port.ts'
+import { noConnections, portProblem } from './autopush-port.ts'
 import type { AnyDriver, AnyModule, FaultPolicy } from './module.ts'
 
 const NAME = /^[a-z][a-z0-9-]{0,31}$/
@@ -97,10 +97,10 @@ export class Registry {
    */
   setAutopush(driver: string, specs: readonly AutopushSpec[]): void {
     const info = this.modules.get(driver) as AnyDriver | undefined
-    const driverMistake = info?.isConnectionless ? noConnections(driver) : null
+    const driverProblem = info?.isConnectionless ? noConnections(driver) : null
     for (const { module, port } of specs) {
-      const mistake = port === undefined ? null : (portMistake(port) ?? driverMistake)
-      if (mistake !== null) throw new StackError('ERR_BAD_CONFIG', `autopush of ${module}: ${mistake}`)
+      const problem = port === undefined ? null : (portProblem(port) ?? driverProblem)
+      if (problem !== null) throw new StackError('ERR_BAD_CONFIG', `autopush of ${module}: ${problem}`)
     }
     if (specs.length === 0) this.autopushes.delete(driver)
     else this.autopushes.set(driver, specs)

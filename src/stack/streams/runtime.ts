@@ -3,7 +3,7 @@
  * listener.
  */
 
-import { ASKED, declareCounters, plainCounters, TALLY } from '../base/counter-classes.ts'
+import { declareCounters, plainCounters, REQUESTED, TALLY } from '../base/counter-classes.ts'
 import type { Counters } from '../base/counters.ts'
 import type { StackError } from '../base/errors.ts'
 import { HostRandom } from '../base/host-random.ts'
@@ -12,13 +12,13 @@ import type { Mark } from '../base/mark.ts'
 import type { PayloadCounts } from '../base/payload.ts'
 import type { Random } from '../base/prng.ts'
 import { callGuarded } from '../base/rethrow.ts'
-import { keepRole } from '../base/roles.ts'
+import { storeRoleMark } from '../base/roles.ts'
 import type { SharedNumber } from '../base/shared-number.ts'
 import type { Clock, Instant } from '../base/time.ts'
 import { Timer, Timers } from '../base/timers.ts'
 import type { DeferredLinks } from './deferred-links.ts'
 import { Deviations } from './health/deviations.ts'
-import { UnaskedDrops } from './health/drops.ts'
+import { UnintendedDrops } from './health/drops.ts'
 import { ModuleFailures } from './health/failures.ts'
 import { MemoryWatch } from './health/memory-watch.ts'
 import type { Pace } from './health/pace.ts'
@@ -35,7 +35,7 @@ import type { StreamSupervisor } from './supervisor.ts'
 
 const COUNTERS = declareCounters({
   'module-faults': TALLY,
-  'messages-flushed-by-pop': ASKED,
+  'messages-flushed-by-pop': REQUESTED,
   'messages-reclaimed': TALLY,
 })
 
@@ -191,7 +191,7 @@ export class Runtime {
   /** The modules that have failed, and were neither replaced nor dismissed. */
   readonly failures = new ModuleFailures()
   /** Counts drops for {@link deviations}. Not for modules. @internal */
-  readonly drops = new UnaskedDrops(() => this.wallMs())
+  readonly drops = new UnintendedDrops(() => this.wallMs())
   /** `isNeeded` is true if a user's module may hold messages. Only then does the supervisor look for leaks. @internal */
   readonly leaks = { isNeeded: false }
   /** Checks users' code, and handles faults. @internal */
@@ -318,7 +318,7 @@ export class Runtime {
 
   /** Reports a mark that changes the node's role, and keeps it for a later watcher. */
   markRole(mark: Mark & Required<Pick<Mark, 'role'>>): void {
-    keepRole(this, mark)
+    storeRoleMark(this, mark)
     this.watcher?.mark(mark)
   }
 

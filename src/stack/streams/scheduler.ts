@@ -223,7 +223,7 @@ export class Scheduler {
   }
 
   private runOne(q: AnyQueue): void {
-    if (q.deferredFirst !== null) handOver(q)
+    if (q.deferredFirst !== null) deliverDeferred(q)
     if (q.service === null || q.removed) return
     try {
       if (q.keeper === null) q.service(q)
@@ -238,7 +238,7 @@ export class Scheduler {
  * Delivers a queue's deferred messages one by one, so that messages sent meanwhile queue up behind the rest. Delivers
  * only those present now, so that two modules that answer each other forever cannot block the run queue.
  */
-function handOver(q: AnyQueue): void {
+function deliverDeferred(q: AnyQueue): void {
   const stop = q.deferredLast
   for (let mp = q.deferredFirst; mp !== null; mp = q.deferredFirst) {
     q.deferredFirst = mp.next

@@ -86,7 +86,7 @@ export class Callbacks implements Program {
 }
 
 /** The program of streams that no program reads or writes, such as those linked below a multiplexor. */
-export const NOBODY: Program = new Callbacks()
+export const NO_PROGRAM: Program = new Callbacks()
 
 /** State of a stream head. */
 export class Head {
@@ -94,7 +94,7 @@ export class Head {
   error: StackError | null = null
   /** Set by an M_HANGUP: writes fail; reads go on until the queue is empty. */
   hangup = false
-  program: Program = NOBODY
+  program: Program = NO_PROGRAM
   /** Requests that wait for their answers, by number; null until there is one. @internal */
   pending: Map<number, PendingIoctl> | null = null
   /** @internal */
@@ -219,9 +219,9 @@ function writeService(q: Queue<Head>): void {
 const WRITABLE = 0
 const DOWN = 1
 
-function notifyProgram(program: Program, what: number): void {
+function notifyProgram(program: Program, event: number): void {
   try {
-    if (what === WRITABLE) program.writable()
+    if (event === WRITABLE) program.writable()
     else program.down()
   } catch (error) {
     reportException(program, error)

@@ -1,6 +1,6 @@
 /**
  * A stream, and the calls of a program on it. The work behind three groups of calls is in files of its own: pushing and
- * popping in `plumbing.ts`, linking in `multiplexing.ts`, and the queues of idle streams in `resting.ts`.
+ * popping in `plumbing.ts`, linking in `multiplexing.ts`, and the queues of idle streams in `idle-streams.ts`.
  * @see streamio(7I), open(9E), getmsg(2), putmsg(2)
  */
 
@@ -9,6 +9,7 @@ import { isPromise } from '../base/is-promise.ts'
 import type { PayloadCounts } from '../base/payload.ts'
 import { callGuarded } from '../base/rethrow.ts'
 import { hasServerPort } from './autopush-port.ts'
+import { makeEnds, parkStream, type QueueLender, unparkStream } from './idle-streams.ts'
 import { closeModule, openInstance, retire } from './instance.ts'
 import { makeIoctl } from './ioctl.ts'
 import { freemsg } from './mblk/alloc.ts'
@@ -30,9 +31,16 @@ import { countReceived, countSent, payloadOfNew } from './payload.ts'
 import { insertModule, removeModule } from './plumbing.ts'
 import { putnext } from './putnext.ts'
 import { bcanputnext, canputnext, putbq, type Queue, qenable } from './queue.ts'
-import { makeEnds, type QueueLender, restStream, wakeStream } from './resting.ts'
 import type { Runtime } from './runtime.ts'
-import { Callbacks, failIoctls, Head, IOCTLS_MAX, NOBODY, type Program, takeQueued } from './stream-head.ts'
+import {
+  Callbacks,
+  failIoctls,
+  Head,
+  IOCTLS_MAX,
+  NO_PROGRAM,
+  type Program,
+  takeQueued,
+} from './stream-head.ts'
 
 const NAME_SEPARATOR = '#'
 
@@ -175,7 +183,7 @@ export class Stream {
 
   private get callbacks(): Callbacks {
     const { head } = this
-    if (head.program instanceof Callbacks && head.program !== NOBODY) return head.program
+    if (head.program instanceof Callbacks && head.program !== NO_PROGRAM) return head.program
     const callbacks = new Callbacks()
     head.program = callbacks
     return callbacks
@@ -286,11 +294,11 @@ export class Stream {
    * takes effect
    */
   ioctlNow(command: string, argument?: unknown, onLate?: (answer: IoctlAnswer) => void): unknown {
-    let answer: IoctlAnswer | null = null
+    let reply: IoctlAnswer | null = null
     let isLate = false
     const take = (given: IoctlAnswer): void => {
       if (isLate) callGuarded(() => onLate?.(given))
-      else answer = given
+      else reply = given
     }
     this.request(
       command,
@@ -299,7 +307,7 @@ export class Stream {
       error => take({ error }),
     )
     isLate = true
-    const given = answer as IoctlAnswer | null
+    const given = reply as IoctlAnswer | null
     if (given === null && onLate !== undefined) return undefined
     if (given === null) throw new StackError('ERR_WOULD_BLOCK', `${command}: the answer is on its way`)
     if ('error' in given) throw given.error
@@ -512,13 +520,13 @@ export class Stream {
    * @internal
    */
   get topNow(): Queue<Head> {
-    if (this.headQueue === null) wakeStream(this)
+    if (this.headQueue === null) unparkStream(this)
     return this.headQueue!
   }
 
   /** As {@link topNow}, for the driver. @internal */
   get bottomNow(): AnyQueue {
-    if (this.driverQueue === null) wakeStream(this)
+    if (this.driverQueue === null) unparkStream(this)
     return this.driverQueue!
   }
 
@@ -541,7 +549,7 @@ export class Stream {
 
   /** Ends {@link shareQueues}, so that the queues may be stored. @internal */
   keepQueues(): void {
-    if (this.headQueue === null) wakeStream(this)
+    if (this.headQueue === null) unparkStream(this)
     this.pool?.remove(this)
     this.pool = null
   }
@@ -552,6 +560,6 @@ export class Stream {
    * @internal
    */
   rest(): Queue<Head> | null {
-    return restStream(this)
+    return parkStream(this)
   }
 }

@@ -53,11 +53,11 @@ export interface Audit {
 }
 
 /** The asker of a call that arrived over the network. @param address - used if the caller has no certificate */
-export const networkAsker = (peer: PeerIdentity | null, address: string): AuditAsker =>
+export const networkRequester = (peer: PeerIdentity | null, address: string): AuditAsker =>
   peer === null ? { by: address, proof: 'address' } : { by: `${peer.kind}:${peer.name}`, proof: 'tls' }
 
 /** The askers that an audit log has recorded, by the arguments of their calls. A service can so keep a signature. */
-export const recordedAskers = new WeakMap<object, AuditAsker>()
+export const recordedRequesters = new WeakMap<object, AuditAsker>()
 
 const audits = new WeakMap<Runtime, Audit>()
 

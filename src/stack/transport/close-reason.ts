@@ -1,5 +1,5 @@
 import { StackError } from '../base/errors.ts'
-import { errorMeaning } from './path-errors.ts'
+import { describePathError } from './path-errors.ts'
 
 /** Why a connection ended. */
 export type CloseReason =
@@ -39,7 +39,7 @@ export function closeError(reason: CloseReason, softError: number): StackError |
     case 'unreachable': {
       // RFC 9293 §3.9.2.2: the last ICMP error is more informative than a plain timeout.
       if (softError === 0) return new StackError('ERR_TIMED_OUT', 'the peer does not answer')
-      const { error, text } = errorMeaning(softError)
+      const { error, text } = describePathError(softError)
       return new StackError(error, text)
     }
   }

@@ -12,7 +12,7 @@ import type { NewFlow } from './new-flow.ts'
 import type { RouteOwner } from './route-owner.ts'
 
 /** `shut`: those whose program has ended its data, which includes the `closed` ones. */
-export type OwingConnections = 'all' | 'shut' | 'closed'
+export type UndeliveredScope = 'all' | 'shut' | 'closed'
 
 /** The part of a definition that running connections depend on. */
 interface ProtocolFormat {
@@ -45,7 +45,7 @@ export interface InstalledProtocol {
   /** The port of the running version, if it has neither connections nor sockets. */
   readonly port?: object | undefined
   /** Bytes that connections have yet to deliver. */
-  owed?(by: OwingConnections): number
+  owed?(by: UndeliveredScope): number
   /** Starts a version of the definition. @throws StackError, and the former one continues */
   use(definition: object, options: ProtocolOptions): void
   stop(): void
@@ -58,16 +58,16 @@ export type Replaceable = 'tcp' | 'udp'
 /** A node's key `replace`: the names of the users' protocols. */
 export type Replacements = { readonly [Name in Replaceable]?: string | undefined }
 
-export const needsBuiltIn = (what: string, protocol: Replaceable, replace: Replacements): StackError =>
+export const needsBuiltIn = (feature: string, protocol: Replaceable, replace: Replacements): StackError =>
   new StackError(
     'ERR_NOT_SUPPORTED',
-    `${what} needs the built-in ${protocol.toUpperCase()}, but the key "replace" puts ${replace[protocol]} in its place`,
+    `${feature} needs the built-in ${protocol.toUpperCase()}, but the key "replace" puts ${replace[protocol]} in its place`,
   )
 
 /** @throws StackError `ERR_NOT_SUPPORTED` if a user's protocol has replaced the built-in one */
-export function requireBuiltIn(runtime: Runtime, protocol: Replaceable, what: string): void {
+export function requireBuiltIn(runtime: Runtime, protocol: Replaceable, feature: string): void {
   const replace = protocolHosts.get(runtime)?.replace
-  if (replace?.[protocol] !== undefined) throw needsBuiltIn(what, protocol, replace)
+  if (replace?.[protocol] !== undefined) throw needsBuiltIn(feature, protocol, replace)
 }
 
 export interface ProtocolHost {

@@ -1,6 +1,6 @@
 /** A definition stops the running one of its name. That is how a protocol is replaced, but between rivals it is a mistake. */
 import { StackError } from '../base/errors.ts'
-import { isReloadOf, locationIn, withLocation } from '../base/user-code.ts'
+import { errorLocation, isReloadOf, withLocation } from '../base/user-code.ts'
 import type { ModuleSupervisor } from '../checks/module-supervisor.ts'
 import { isProtocol } from './custom.ts'
 
@@ -15,10 +15,10 @@ export function refuseDuplicateName(
   whose: readonly [first: string, second: string] = ['', ''],
 ): void {
   if (former === definition || isReloadOf(former, definition)) return
-  const first = withLocation(`one is running${whose[0]}`, locationIn(former, null))
+  const first = withLocation(`one is running${whose[0]}`, errorLocation(former, null))
   const second = withLocation(
     `a second protocol${whose[1]} is named "${definition.name}"`,
-    locationIn(definition, null),
+    errorLocation(definition, null),
   )
   throw new StackError('ERR_ADDR_IN_USE', `${second}, and ${first}`, { hint })
 }

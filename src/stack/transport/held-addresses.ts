@@ -14,7 +14,7 @@ export interface AddressHolder {
 /** The owner of each address, for each network. */
 const owners = new WeakMap<object, Map<string, HeldAddresses>>()
 
-function plain(text: string): string {
+function normalizeAddress(text: string): string {
   const prefix = typeof text === 'string' ? parsePrefix(text) : null
   if (prefix === null) throw new StackError('ERR_BAD_ADDRESS', `${JSON.stringify(text)} is not an IP address`)
   return formatAddress(prefix.address)
@@ -42,13 +42,13 @@ export class HeldAddresses {
   }
 
   /** Lets this owner take addresses from its former version, without a gap. */
-  succeed(former: HeldAddresses | undefined): void {
+  inheritFrom(former: HeldAddresses | undefined): void {
     this.former = former
     if (former !== undefined) former.former = undefined
   }
 
   /** Undoes that, for a version that does not start. */
-  giveBack(): void {
+  returnInherited(): void {
     for (const address of this.inherited) this.former?.take(address, this)
   }
 
@@ -62,25 +62,25 @@ export class HeldAddresses {
   /** Harmless if the address is held already. @throws StackError */
   hold(text: string, link?: string): void {
     if (this.isClosed) throw new StackError('ERR_STREAM_CLOSED', `holdAddress: ${this.name} has stopped`)
-    const address = plain(text)
+    const address = normalizeAddress(text)
     const owner = this.owners.get(address) ?? this
     if (owner === this.former) {
       this.take(address, owner)
       this.inherited.push(address)
     } else if (owner !== this) throw new StackError('ERR_ADDR_IN_USE', `${address} is held by ${owner.name}`)
-    const place = link === undefined ? text : `${text} on ${link}`
+    const description = link === undefined ? text : `${text} on ${link}`
     // The address is lost if its link was replaced.
-    if (this.held.get(address) === place && this.network.holds(address)) return
+    if (this.held.get(address) === description && this.network.holds(address)) return
     this.release(address)
     if (this.held.size >= HELD_MAX)
       throw new StackError('ERR_NO_BUFFERS', `${this.name} holds ${HELD_MAX} addresses already`)
     this.network.holdAddress(text, link)
-    this.held.set(address, place)
+    this.held.set(address, description)
     this.owners.set(address, this)
   }
 
   release(text: string): void {
-    const address = plain(text)
+    const address = normalizeAddress(text)
     if (!this.held.delete(address)) return
     this.owners.delete(address)
     this.network.releaseAddress(address)

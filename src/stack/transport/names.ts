@@ -23,6 +23,6 @@ export function socketNameOf(
 }
 
 /** Formats a name as `10.77.1.2:80` or `[fd77::2]:80`. */
-export function nameText({ address, family, port }: SocketName): string {
+export function formatSocketName({ address, family, port }: SocketName): string {
   return family === 4 ? `${address}:${port}` : `[${address}]:${port}`
 }

@@ -44,14 +44,14 @@ export const ERROR_ZONE = 37
 /** A user's protocol threw while it wrote the header. */
 export const ERROR_MODULE_FAULT = 38
 
-interface Meaning {
+interface PathErrorInfo {
   readonly error: ErrorCode
   readonly text: string
   /** Whether this is a hard error, so that retrying is pointless (RFC 1122 §4.2.3.9). */
   readonly hard: boolean
 }
 
-const MEANINGS: Readonly<Record<number, Meaning>> = {
+const PATH_ERRORS: Readonly<Record<number, PathErrorInfo>> = {
   [ERROR_NET_UNREACHABLE]: { error: 'ERR_NETWORK_UNREACHABLE', text: 'no route to the network', hard: false },
   [ERROR_HOST_UNREACHABLE]: {
     error: 'ERR_HOST_UNREACHABLE',
@@ -91,9 +91,9 @@ const MEANINGS: Readonly<Record<number, Meaning>> = {
   [ERROR_ZONE]: { error: 'ERR_BAD_ADDRESS', text: 'this stack has no link of that name', hard: false },
 }
 
-const UNKNOWN: Meaning = { error: 'ERR_PROTOCOL', text: 'an error of an unknown kind', hard: false }
+const UNKNOWN: PathErrorInfo = { error: 'ERR_PROTOCOL', text: 'an error of an unknown kind', hard: false }
 
 /** The meaning of an `ERROR_CODE` word, for programs and people. */
-export function errorMeaning(code: number): Meaning {
-  return MEANINGS[code] ?? UNKNOWN
+export function describePathError(code: number): PathErrorInfo {
+  return PATH_ERRORS[code] ?? UNKNOWN
 }

@@ -63,7 +63,7 @@ export function primitiveOf(mp: BorrowedMblk): number {
 }
 
 /** The code of an ICMP error, or 0. @param mp - borrowed: a {@link TROUBLE_IND} */
-export function troubleCode(mp: BorrowedMblk): number {
+export function softErrorCode(mp: BorrowedMblk): number {
   return mp.dblk.arena.words[(mp.rptr >> 2) + 1]!
 }
 

@@ -18,7 +18,7 @@ type BoundSocket = Readonly<
  * Whether two sockets conflict on a port: their families and addresses overlap, and they have neither
  * `reuseAddress` nor `reusePort` in common.
  */
-export function inTheWay(a: BoundSocket, b: BoundSocket): boolean {
+export function bindsConflict(a: BoundSocket, b: BoundSocket): boolean {
   if (a === b || (a.reuseAddress && b.reuseAddress) || (a.reusePort && b.reusePort)) return false
   const both4 = a.accept4 !== ACCEPT_NONE && b.accept4 !== ACCEPT_NONE
   if (both4 && (a.accept4 === ACCEPT_ANY || b.accept4 === ACCEPT_ANY || a.local3 === b.local3)) return true
@@ -43,7 +43,7 @@ interface PortMember<T> {
  * @param scoreOf - how well a socket matches the control block at `at`
  * @param hash - from {@link flowHash}
  */
-export function chooseSharer<T extends PortMember<T>>(
+export function selectReusePort<T extends PortMember<T>>(
   first: T,
   scoreOf: (socket: T, words: Int32Array, at: number, v4: boolean) => number,
   words: Int32Array,
@@ -55,12 +55,12 @@ export function chooseSharer<T extends PortMember<T>>(
   let count = 0
   for (let each: T | null = first; each !== null; each = each.nextOnPort)
     if (each.reusePort && scoreOf(each, words, at, v4) === score) count++
-  let chosen = first
+  let selected = first
   for (let left = hash % count; left > 0;) {
-    chosen = chosen.nextOnPort!
-    if (chosen.reusePort && scoreOf(chosen, words, at, v4) === score) left--
+    selected = selected.nextOnPort!
+    if (selected.reusePort && scoreOf(selected, words, at, v4) === score) left--
   }
-  return chosen
+  return selected
 }
 
 /** Hashes the peer's address in a control block, and its port. @returns 0 to 2^30 - 1 */

@@ -39,10 +39,10 @@ function checkFilters(runtime: Runtime, use: TransportUse): void {
 }
 
 /** @throws StackError as {@link checkFilters} */
-export function chooseTransport(runtime: Runtime, chosen: ChosenTransport): void {
-  rpcTransports.set(runtime, chosen.name)
-  chosenTransports.set(runtime, chosen)
-  checkFilters(runtime, chosen)
+export function chooseTransport(runtime: Runtime, transport: ChosenTransport): void {
+  rpcTransports.set(runtime, transport.name)
+  chosenTransports.set(runtime, transport)
+  checkFilters(runtime, transport)
 }
 
 /** Call it before a running stack begins to forward. @throws StackError as {@link checkFilters} */

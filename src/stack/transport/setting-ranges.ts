@@ -135,7 +135,7 @@ function toNumber(value: unknown, unit: SettingUnit): number {
 const EXAMPLE = { bytes: ' bytes (or as 64KiB)', ms: ' milliseconds (or as 30s)', count: '' } as const
 
 /** Describes the problem with a value; null if there is none. */
-export function problemWith(value: unknown, { min, max, unit, choices }: SettingRange): string | null {
+export function findRangeProblem(value: unknown, { min, max, unit, choices }: SettingRange): string | null {
   const number = toNumber(value, unit)
   return Number.isInteger(number) && number >= min && number <= max
     ? null
@@ -144,10 +144,10 @@ export function problemWith(value: unknown, { min, max, unit, choices }: Setting
 
 type Fields = Readonly<Record<string, unknown>>
 
-function asFields(what: string, value: unknown, known: readonly string[], code: ErrorCode): Fields {
+function asFields(subject: string, value: unknown, known: readonly string[], code: ErrorCode): Fields {
   if (typeof value !== 'object' || value === null || Array.isArray(value))
-    throw new StackError(code, `${what}: settings are given by name`)
-  checkKnownKeys(what, value, known, code, 'setting')
+    throw new StackError(code, `${subject}: settings are given by name`)
+  checkKnownKeys(subject, value, known, code, 'setting')
   return value as Fields
 }
 
@@ -174,14 +174,14 @@ export function readTcpSettings(
   for (const name of names) {
     if (given[name] === undefined) continue
     const range = TCP_SETTING_RANGES[name]
-    const problem = problemWith(given[name], range)
+    const problem = findRangeProblem(given[name], range)
     if (problem !== null) throw bad(`${name} ${problem}`)
     Object.assign(read, { [name]: toNumber(given[name], range.unit) })
   }
-  const whole = { ...before, ...read }
+  const merged = { ...before, ...read }
   for (const [low, high] of ORDERED) {
-    if (whole[low] > whole[high])
-      throw bad(`${low} (${whole[low]}) must not be more than ${high} (${whole[high]})`)
+    if (merged[low] > merged[high])
+      throw bad(`${low} (${merged[low]}) must not be more than ${high} (${merged[high]})`)
   }
   return read
 }
@@ -199,19 +199,19 @@ export function readConnectionSettings(
   const names = Object.keys(CONNECTION_SETTINGS)
   const given = asFields('connection', value, names, 'ERR_BAD_ARGUMENT')
   const read: Record<string, unknown> = { ...before }
-  for (const [name, asked] of Object.entries(given))
-    if (asked !== undefined) read[name] = checked(name, asked, controls)
+  for (const [name, requested] of Object.entries(given))
+    if (requested !== undefined) read[name] = checkSetting(name, requested, controls)
   return read as unknown as ConnectionSettings
 }
 
-function checked(name: string, value: unknown, controls: KnownControls): unknown {
+function checkSetting(name: string, value: unknown, controls: KnownControls): unknown {
   const refuse = (what: string): never => {
     throw new StackError('ERR_BAD_ARGUMENT', `connection: ${name} ${what}`)
   }
   const range = CONNECTION_RANGES[name]
   if (range !== undefined) {
     const number = toNumber(value, range.unit)
-    const problem = number === 0 ? null : problemWith(value, range)
+    const problem = number === 0 ? null : findRangeProblem(value, range)
     return problem === null ? number : refuse(`${problem}, or 0 for the stack's own`)
   }
   if (name === 'congestion')

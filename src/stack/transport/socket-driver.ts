@@ -12,7 +12,7 @@ import type { AnyQueue, DriverInfo } from '../streams/module.ts'
 import { putnext } from '../streams/putnext.ts'
 import type { Queue } from '../streams/queue.ts'
 import type { ConnectionEnd, ListeningEnd } from './ends.ts'
-import { nameText } from './names.ts'
+import { formatSocketName } from './names.ts'
 import type { TcpConnectOptions, TcpListenOptions } from './tcp-options.ts'
 
 type WritingEnd = ConnectionEnd & { write(mp: Mblk): void; serveWrite(): void }
@@ -62,8 +62,8 @@ export function socketDriver(name: string, sockets: SocketOpener, isSocket = tru
 }
 
 function names(state: DriverEnd): { local: string; remote?: string } {
-  const local = nameText(state.local)
-  return 'remote' in state ? { local, remote: nameText(state.remote) } : { local }
+  const local = formatSocketName(state.local)
+  return 'remote' in state ? { local, remote: formatSocketName(state.remote) } : { local }
 }
 
 function openStream(sockets: SocketOpener, q: AnyQueue, options: OpenOptions | undefined): DriverEnd {
@@ -82,14 +82,14 @@ function writePut(q: Queue<DriverEnd>, mp: Mblk): void {
     case M_FLUSH:
       return driverFlush(q, mp)
     case M_IOCTL:
-      return answerRequest(q, mp)
+      return handleIoctl(q, mp)
     default:
       freemsg(mp)
   }
 }
 
 /** A separate function, because its closure would make the caller allocate a context on every call. */
-function answerRequest(q: Queue<DriverEnd>, mp: Mblk): void {
+function handleIoctl(q: Queue<DriverEnd>, mp: Mblk): void {
   const { state } = q
   const { command, argument } = readIoctl(mp)
   answerIoctl(q, mp, () => {

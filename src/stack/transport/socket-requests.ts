@@ -14,7 +14,7 @@ export interface RequestReader {
   settings(given: unknown, before: ConnectionSettings): ConnectionSettings
 }
 
-export interface ConnectOrder {
+export interface ConnectParams {
   readonly remote: IpAddress
   readonly remotePort: number
   readonly local: IpAddress | null
@@ -22,7 +22,7 @@ export interface ConnectOrder {
   readonly settings: ConnectionSettings
 }
 
-export interface ListenOrder {
+export interface ListenParams {
   readonly address: IpAddress
   readonly port: number
   readonly backlog: number
@@ -32,7 +32,7 @@ export interface ListenOrder {
 }
 
 /** @throws StackError `ERR_BAD_ADDRESS`, `ERR_BAD_ARGUMENT`, `ERR_NOT_SUPPORTED` */
-export function readConnect(options: unknown, read: RequestReader): ConnectOrder {
+export function readConnect(options: unknown, read: RequestReader): ConnectParams {
   const given = fields('connect', options, CONNECT_FIELDS)
   const { localAddress, localPort, settings } = given
   return {
@@ -45,7 +45,7 @@ export function readConnect(options: unknown, read: RequestReader): ConnectOrder
 }
 
 /** @throws StackError as {@link readConnect} */
-export function readListen(options: unknown, read: RequestReader): ListenOrder {
+export function readListen(options: unknown, read: RequestReader): ListenParams {
   const given = fields('listen', options, LISTEN_FIELDS)
   const { address, backlog, port, settings } = given
   return {

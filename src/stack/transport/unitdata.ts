@@ -76,7 +76,7 @@ export const UD_GROUP = 0x10
 /** Multicast request: do not loop the datagram back to this stack. */
 export const UD_GROUP_NO_LOOP = 0x20
 /** Multicast request: do not send the datagram beyond this stack. */
-export const UD_GROUP_STAYS = 0x40
+export const UD_GROUP_LOCAL = 0x40
 /** Indication on a gateway: the packet of IPv4 lacked "don't fragment", or that of IPv6 came in fragments. */
 export const UD_MAY_FRAGMENT = 0x80
 /** Request: the outer packet of the tunnel whose number is in {@link TAG}. */

@@ -10,7 +10,7 @@ import { COMMANDS, GROUPS, INTERNAL_COMMANDS } from '../../entry/commands.ts'
 import { FEATURES } from '../../entry/features.ts'
 import { LabDirectory } from '../../lab/state/lab-directory.ts'
 import { findProgram } from '../../stack/host/privilege.ts'
-import { titled } from '../../stack/host/testing/requirements.ts'
+import { titleWithSkipReason } from '../../stack/host/testing/requirements.ts'
 import { completionScript, type Shell } from './completion.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'putnext-complete-'))
@@ -173,23 +173,26 @@ describe.each(['bash', 'zsh', 'fish'] as const)('the script for %s', shell => {
     ['sim congestion cu', 'cubic custom.mjs'],
     // Bash itself completes files if the function offers nothing.
     ['lab up cu', shell === 'bash' ? '' : 'custom.mjs'],
-  ])(titled('completes "%s"', reason), async (line, words) => {
+  ])(titleWithSkipReason('completes "%s"', reason), async (line, words) => {
     const stdout = await completionsOf(line)
     expect([...new Set(stdout.match(/^\S+/gm))].sort().join(' ')).toBe(words)
     expect(readFileSync(join(work, 'asked'), 'utf8')).toBe(`complete|--|${line.replaceAll(' ', '|')}|`)
   })
 
   if (shell === 'bash')
-    it.skipIf(reason !== '')(titled('keeps the option if the user does not split at =', reason), async () => {
-      expect(await completionsOf('lab up --mode=in', { BREAKS: '' })).toBe('--mode=inproc\n')
-    })
+    it.skipIf(reason !== '')(
+      titleWithSkipReason('keeps the option if the user does not split at =', reason),
+      async () => {
+        expect(await completionsOf('lab up --mode=in', { BREAKS: '' })).toBe('--mode=inproc\n')
+      },
+    )
 
   if (shell === 'fish')
     it.skipIf(reason !== '').each([
       ['lab up my\\ l', 'my lab.yaml'],
       ['lab up "my l', 'my lab.yaml'],
       ['curl n1 --cacert=cu', '--cacert=custom.mjs'],
-    ])(titled('finds the file in "%s"', reason), async (line, word) => {
+    ])(titleWithSkipReason('finds the file in "%s"', reason), async (line, word) => {
       expect(await completionsOf(line)).toBe(`${word}\n`)
     })
 })

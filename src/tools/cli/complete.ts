@@ -21,13 +21,13 @@ import { allOptions, splitterOptions } from './parse.ts'
 import type { CliProgram } from './program.ts'
 import { commandsOf } from './topics.ts'
 
-interface Offer {
+interface Completion {
   readonly word: string
   readonly text?: string
 }
 
-interface Offers {
-  readonly words: readonly Offer[]
+interface Completions {
+  readonly words: readonly Completion[]
   readonly orFile?: boolean | undefined
 }
 
@@ -35,7 +35,7 @@ type ValueSource = Pick<OptionSpec, 'choices' | 'values' | 'related' | 'orFile'>
   names?: NamesKind | undefined
 }
 
-const NOTHING: Offers = { words: [] }
+const NO_COMPLETIONS: Completions = { words: [] }
 
 /** Options whose value names a running node or lab, by the placeholder of the value. */
 const NAMES_OF_PLACEHOLDER: Readonly<Record<string, NamesKind>> = {
@@ -48,42 +48,42 @@ export const complete =
   (program: CliProgram): CommandRun =>
   async ({ args, out, host }) => {
     const current = args.rest.at(-1) ?? ''
-    const { words, orFile } = await offersAfter(program, args.rest.slice(0, -1), current, host)
+    const { words, orFile } = await completeLine(program, args.rest.slice(0, -1), current, host)
     const fitting = words.filter(({ word }) => word.startsWith(current))
     const lines = fitting.map(({ word, text }) => (text === undefined ? word : `${word}\t${text}`))
     if (orFile === true && lines.length > 0) lines.push(FILES_TOO)
     out.report(fitting, lines.join('\n'))
   }
 
-async function offersAfter(
+async function completeLine(
   { commands, groups }: CliProgram,
   before: readonly string[],
   current: string,
   host: CommandHost,
-): Promise<Offers> {
+): Promise<Completions> {
   const start = before.findIndex(word => !word.startsWith('-') && word !== 'help')
   const [first, second] = start < 0 ? [] : before.slice(start)
   const command = commands.find(({ name }) => name === first || name === `${first} ${second}`)
   if (command !== undefined)
-    return offersOfCommand(command, before.slice(start + command.name.split(' ').length), current, host)
+    return completeCommand(command, before.slice(start + command.name.split(' ').length), current, host)
   if (current.startsWith('-'))
-    return optionOffers(first === undefined ? { ...GLOBAL_OPTIONS, ...PROGRAM_OPTIONS } : GLOBAL_OPTIONS)
+    return completeOptions(first === undefined ? { ...GLOBAL_OPTIONS, ...PROGRAM_OPTIONS } : GLOBAL_OPTIONS)
   if (first === undefined) {
     const single = commands.filter(({ name }) => !name.includes(' '))
     return { words: [...groups, ...single].map(({ name, summary }) => ({ word: name, text: summary })) }
   }
-  if (second !== undefined) return NOTHING
+  if (second !== undefined) return NO_COMPLETIONS
   const own = commandsOf(first, commands)
   return { words: own.map(({ name, summary }) => ({ word: name.split(' ')[1]!, text: summary })) }
 }
 
 /** @param before - the words between the command's name and the current word */
-async function offersOfCommand(
+async function completeCommand(
   command: CommandSpec,
   before: readonly string[],
   current: string,
   host: CommandHost,
-): Promise<Offers> {
+): Promise<Completions> {
   const specs = allOptions(command)
   const { tokens, positionals } = parseArgs({
     args: [...before],
@@ -95,20 +95,20 @@ async function offersOfCommand(
     tokens.flatMap(one => (one.kind === 'option' ? [[one.name, one.value]] : [])),
   )
   const line: TypedLine = { positionals, options, current: current.replace(/^--[^=]+=/, ''), env: host.env }
-  const valuesOfOption = (name: string): Promise<Offers> => {
+  const valuesOfOption = (name: string): Promise<Completions> => {
     const spec = specs[name]
     const names = spec?.related === undefined ? NAMES_OF_PLACEHOLDER[spec?.value ?? ''] : undefined
-    return valueOffers({ ...spec, names }, line, host)
+    return completeValues({ ...spec, names }, line, host)
   }
   const isTerminated = tokens.some(({ kind }) => kind === 'option-terminator')
-  if (isTerminated && command.passThrough !== undefined) return NOTHING
+  if (isTerminated && command.passThrough !== undefined) return NO_COMPLETIONS
   const last = tokens.at(-1)
   if (last?.kind === 'option' && last.value === undefined && (specs[last.name]?.type ?? 'flag') !== 'flag')
     return valuesOfOption(last.name)
   if (isTerminated || !current.startsWith('-'))
-    return valueOffers(argumentAt(command, positionals.length), line, host)
+    return completeValues(argumentAt(command, positionals.length), line, host)
   const [prefix, name] = /^--([^=]+)=/.exec(current) ?? []
-  if (name === undefined) return optionOffers(specs)
+  if (name === undefined) return completeOptions(specs)
   const { words } = await valuesOfOption(name)
   return { words: words.map(({ word }) => ({ word: prefix + word })) }
 }
@@ -117,15 +117,15 @@ function argumentAt({ arguments: all = [] }: CommandSpec, at: number): ArgumentS
   return all.find((argument, index) => index === at || (argument.repeat === true && index < at))
 }
 
-function optionOffers(specs: Readonly<Record<string, OptionSpec>>): Offers {
+function completeOptions(specs: Readonly<Record<string, OptionSpec>>): Completions {
   return { words: Object.entries(specs).map(([name, { summary }]) => ({ word: `--${name}`, text: summary })) }
 }
 
-async function valueOffers(
+async function completeValues(
   source: ValueSource | undefined,
   line: TypedLine,
   host: CommandHost,
-): Promise<Offers> {
+): Promise<Completions> {
   const { choices = [], values, related, names, orFile } = source ?? {}
   const fixed = (await values?.(await host.features())) ?? choices
   const running = names === undefined ? [] : runningNames(names, host.env)

@@ -63,7 +63,7 @@ const complete: CommandSpec = {
     async () =>
     async (invocation): Promise<undefined> => {
       const { complete } = await import('./complete.ts')
-      await complete(await wholeProgram(await invocation.host.features()))(invocation)
+      await complete(await loadAllCommands(await invocation.host.features()))(invocation)
     },
 }
 
@@ -87,7 +87,7 @@ export const CORE_COMMANDS: readonly CommandSpec[] = [
 ]
 
 /** Loads the commands of all features too. */
-export async function wholeProgram(features: Features): Promise<Required<CliProgram>> {
+export async function loadAllCommands(features: Features): Promise<Required<CliProgram>> {
   const all = [...CORE_COMMANDS]
   for (const feature of toolHooks(features))
     for (const command of (await feature.commands?.()) ?? []) {

@@ -10,7 +10,7 @@ import { fileURLToPath } from 'node:url'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { until } from '../../../test/support/until.ts'
 import { ControlClient } from '../../node/control/client.ts'
-import { missingProgram, titled } from '../../stack/host/testing/requirements.ts'
+import { missingProgram, titleWithSkipReason } from '../../stack/host/testing/requirements.ts'
 
 const MAIN = fileURLToPath(new URL('../../../dist/cli/main.js', import.meta.url))
 const unbuilt = existsSync(MAIN) ? '' : 'dist is not built'
@@ -82,7 +82,7 @@ const parsed = (text: string): unknown[] =>
     .split('\n')
     .map(line => JSON.parse(line))
 
-describe.skipIf(unbuilt !== '')(titled('the log of a daemon', unbuilt), () => {
+describe.skipIf(unbuilt !== '')(titleWithSkipReason('the log of a daemon', unbuilt), () => {
   it('goes on after SIGHUP, and counts the lines for a reader that stalls or has gone', async () => {
     await start('pipe')
     child.kill('SIGHUP')
@@ -99,7 +99,7 @@ describe.skipIf(unbuilt !== '')(titled('the log of a daemon', unbuilt), () => {
 
   const noLimit = missingProgram('prlimit')
   it.skipIf(noLimit !== '')(
-    titled('completes a cut line when there is room, and reports the loss', noLimit),
+    titleWithSkipReason('completes a cut line when there is room, and reports the loss', noLimit),
     async () => {
       const path = join(directory, 'log')
       const fd = openSync(path, 'a')
@@ -139,7 +139,7 @@ describe.skipIf(unbuilt !== '')(titled('the log of a daemon', unbuilt), () => {
 
   const noScript = missingProgram('script')
   it.skipIf(noScript !== '')(
-    titled('SIGHUP ends a node that has a terminal, gracefully', noScript),
+    titleWithSkipReason('SIGHUP ends a node that has a terminal, gracefully', noScript),
     async () => {
       const line = [process.execPath, ...runWords()].map(word => `'${word}'`).join(' ')
       child = spawn('script', ['-qec', `exec ${line}`, '/dev/null'], { cwd: directory })

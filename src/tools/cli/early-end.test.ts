@@ -21,7 +21,7 @@ import { beforeEach, describe, expect, it, onTestFinished } from 'vitest'
 import { until } from '../../../test/support/until.ts'
 import { WHOLE_LAB } from '../../lab/inproc/lab-client.ts'
 import { LabDirectory } from '../../lab/state/lab-directory.ts'
-import { titled } from '../../stack/host/testing/requirements.ts'
+import { titleWithSkipReason } from '../../stack/host/testing/requirements.ts'
 
 const MAIN = fileURLToPath(new URL('../../../dist/cli/main.js', import.meta.url))
 const reason = !existsSync(MAIN) ? 'dist is not built' : !existsSync('/dev/full') ? 'no /dev/full' : ''
@@ -61,7 +61,7 @@ function start(line: string, stdout: 'pipe' | 'full' = 'pipe', stdin: 'ignore' |
   return { child, code: once(child, 'exit').then(([code]) => code) }
 }
 
-describe.skipIf(reason !== '')(titled('a command that ends early', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('a command that ends early', reason), () => {
   it.for([
     ['node status', 'SIGTERM', 143],
     ['node stop n1', 'SIGINT', 130],

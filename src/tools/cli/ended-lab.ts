@@ -1,6 +1,6 @@
 /** Explains a command's failure by a lab that has ended by itself, or that belongs to another job or machine. */
 import { foreignLabs } from '../../lab/state/lab-directory.ts'
-import { endedLabs, readEnd, whyLabEnded } from '../../lab/state/launcher-state.ts'
+import { endedLabs, labEndReason, readEnd } from '../../lab/state/launcher-state.ts'
 import { NoSuchLab, NoSuchNode } from '../../node/base/not-found.ts'
 import { stateDirectory } from '../../node/base/state-dir.ts'
 import { hasCause, StackError } from '../../stack/base/errors.ts'
@@ -12,7 +12,7 @@ export function withEndedLab(error: StackError, words: readonly string[], host: 
   const lacksLab = hasCause(error, cause => cause instanceof NoSuchLab)
   const reasons = endedLabs(stateDirectory(host.env))
     .filter(directory => lacksLab || readEnd(directory)?.names.some(name => named.has(name)))
-    .flatMap(directory => whyLabEnded(directory) ?? [])
+    .flatMap(directory => labEndReason(directory) ?? [])
   if (lacksLab || hasCause(error, cause => cause instanceof NoSuchNode))
     for (const { message, hint } of foreignLabs(stateDirectory(host.env))) reasons.push(`${message}: ${hint}`)
   return reasons.length === 0

@@ -49,7 +49,7 @@ export function usageLine(command: CommandSpec): string {
 }
 
 /** Formats an option as `-c, --count N`. */
-export function optionForm(name: string, spec: OptionSpec): string {
+export function formatOption(name: string, spec: OptionSpec): string {
   const short = spec.short === undefined ? '    ' : `-${spec.short}, `
   const value = spec.type === 'flag' ? '' : ` ${spec.value ?? 'VALUE'}`
   return `${short}--${name}${value}`
@@ -84,18 +84,18 @@ function list(heading: string, rows: readonly Row[], width: number): string[] {
 }
 
 const optionRows = (options: Readonly<Record<string, OptionSpec>> = {}): Row[] =>
-  Object.entries(options).map(([name, spec]) => [optionForm(name, spec), optionText(spec)])
+  Object.entries(options).map(([name, spec]) => [formatOption(name, spec), optionText(spec)])
 
 const summaryRows = (named: readonly { name: string; summary: string }[]): Row[] =>
   named.map(({ name, summary }) => [name, summary])
 
 /** A command line is never wrapped, and its comment is above it, so that it can be pasted. */
 function exampleList(examples: CommandSpec['examples'], width: number): string {
-  const shown = examples.flatMap(({ command, text }) => [
+  const lines = examples.flatMap(({ command, text }) => [
     wrap(withPackagePaths(text), width, '  # ', '  # '),
     `  putnext ${withPackagePaths(command)}`,
   ])
-  return ['Examples:', ...shown].join('\n')
+  return ['Examples:', ...lines].join('\n')
 }
 
 export function commandHelp(command: CommandSpec, width: number): string {

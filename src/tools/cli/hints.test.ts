@@ -10,7 +10,7 @@ import { COMMANDS, GROUPS } from '../../entry/commands.ts'
 import { FEATURES } from '../../entry/features.ts'
 import { LabDirectory } from '../../lab/state/lab-directory.ts'
 import { packagePath } from '../../stack/host/package-path.ts'
-import { titled } from '../../stack/host/testing/requirements.ts'
+import { titleWithSkipReason } from '../../stack/host/testing/requirements.ts'
 import { IMPAIR_KEYS } from '../../stack/module/impair/impair-keys.ts'
 import { parseImpairOptions } from '../../stack/module/impair/impair-options.ts'
 import { parseArguments, resolveCommand } from './parse.ts'
@@ -135,7 +135,7 @@ describe('the commands of other tools', () => {
     ['kv rm', '"kv remove"?'],
     ['job stop', '"job cancel"?'],
     ['upgrade rollback', '"upgrade undo"?'],
-  ])(titled('%s', HAS_LAYER ? '' : 'no distributed layer'), expectUsageHint)
+  ])(titleWithSkipReason('%s', HAS_LAYER ? '' : 'no distributed layer'), expectUsageHint)
 })
 
 describe('a command line without its node', () => {
@@ -248,7 +248,7 @@ describe('the words of the field', () => {
     ['NFS', '"fs"? See'],
     ['etcd', '"kv"?'],
     ['store', '"kv"?'],
-  ])(titled('%s', HAS_LAYER ? '' : 'no distributed layer'), expectUsageHint)
+  ])(titleWithSkipReason('%s', HAS_LAYER ? '' : 'no distributed layer'), expectUsageHint)
 
   it('each leads to its command, which no other hides, and to a page that exists', async () => {
     for (const { name, knownAs, groupKnownAs, guide } of COMMANDS) {
@@ -263,7 +263,10 @@ describe('the words of the field', () => {
   })
 
   it.skipIf(!HAS_LAYER)(
-    titled('the subject of a benchmark does not lead to it', HAS_LAYER ? '' : 'no distributed layer'),
+    titleWithSkipReason(
+      'the subject of a benchmark does not lead to it',
+      HAS_LAYER ? '' : 'no distributed layer',
+    ),
     async () => {
       const led: string[] = []
       for (const word of COMMANDS.flatMap(({ name }) => /^bench (.*)/.exec(name)?.[1] ?? []))

@@ -50,16 +50,16 @@ const COLOUR = /(\x1b\[\d+m)/g
 /** Interval in ms between progress lines when the output cannot be redrawn in place. */
 const PROGRESS_LINE_MS = 20_000
 /** Show a waiting message only after this many ms. */
-const WAIT_SHOWN_MS = 1_000
+const WAIT_NOTICE_MS = 1_000
 
 export class Output {
   readonly json: boolean
   readonly quiet: boolean
   readonly verbose: boolean
   private readonly host: CommandHost
-  private readonly colorData: boolean
-  private colorTalk: boolean
-  /** The escape sequences that {@link style} and {@link styleTalk} have used. */
+  private readonly colorStdout: boolean
+  private colorStderr: boolean
+  /** The escape sequences that {@link style} and {@link styleStderr} have used. */
   private readonly colours = new Set<string>()
   private live: boolean
   private jsonLog: MessageLog | null = null
@@ -78,8 +78,8 @@ export class Output {
     this.json = settings.json
     this.quiet = settings.quiet
     this.verbose = settings.verbose
-    this.colorData = wantsColor(host.stdout, host.env, settings.noColor)
-    this.colorTalk = wantsColor(host.stderr, host.env, settings.noColor)
+    this.colorStdout = wantsColor(host.stdout, host.env, settings.noColor)
+    this.colorStderr = wantsColor(host.stderr, host.env, settings.noColor)
     this.live = host.stderr.isTTY === true && host.env['TERM'] !== 'dumb' && (host.env['CI'] ?? '') === ''
   }
 
@@ -90,7 +90,7 @@ export class Output {
    */
   async beginDaemon(hasProgram = false): Promise<void> {
     this.jsonLog ??= (await this.host.beginDaemon?.(this.json, hasProgram)) ?? null
-    if (this.jsonLog !== null) this.live = this.colorTalk = false
+    if (this.jsonLog !== null) this.live = this.colorStderr = false
   }
 
   /** Width of the terminal on stdout, in characters; infinite for a pipe or file. */
@@ -105,7 +105,7 @@ export class Output {
   line(text = ''): void {
     if (this.json) return
     this.clearLive()
-    this.host.stdout.write(`${this.shown(text, this.colorData)}\n`)
+    this.host.stdout.write(`${this.sanitize(text, this.colorStdout)}\n`)
   }
 
   /**
@@ -117,8 +117,8 @@ export class Output {
     this.document = { value }
     this.isResultEarly = this.signal?.aborted !== true
     if (text === undefined) return
-    const shown = typeof text === 'string' ? text : this.json ? '' : text()
-    if (shown !== '') this.line(shown)
+    const rendered = typeof text === 'string' ? text : this.json ? '' : text()
+    if (rendered !== '') this.line(rendered)
   }
 
   /** Prints one result of a command that `streams`, as a line of JSON or text. */
@@ -138,34 +138,34 @@ export class Output {
 
   /** Prints a note on stderr, unless `--quiet` is set. */
   note(text: string): void {
-    if (!this.quiet) this.talk(text)
+    if (!this.quiet) this.writeStderr(text)
   }
 
   /** Prints a note on stderr, only with `--verbose`. */
   detail(text: string): void {
-    if (this.verbose && !this.quiet) this.talk(text)
+    if (this.verbose && !this.quiet) this.writeStderr(text)
   }
 
   warn(text: string): void {
-    this.talk(`${this.styleTalk('yellow', 'warning:')} ${text}`, 'warn')
+    this.writeStderr(`${this.styleStderr('yellow', 'warning:')} ${text}`, 'warn')
   }
 
   /**
    * Shows the current activity. On a terminal, each text overwrites the previous text. Otherwise only some texts are
    * printed, or all with `--verbose`. End with {@link progressDone}.
-   * @param isNews - never skip this text
+   * @param isImportant - never skip this text
    */
-  progress(text: string, isNews = false): void {
+  progress(text: string, isImportant = false): void {
     if (this.quiet) return
     if (!this.live) {
       const now = performance.now()
-      if (now < this.nextProgressAt && !this.verbose && !isNews) return
+      if (now < this.nextProgressAt && !this.verbose && !isImportant) return
       this.nextProgressAt = now + PROGRESS_LINE_MS
-      this.talk(text)
+      this.writeStderr(text)
       return
     }
     this.liveText = text
-    this.host.stderr.write(`\r\x1b[K${this.shown(text, this.colorTalk)}`)
+    this.host.stderr.write(`\r\x1b[K${this.sanitize(text, this.colorStderr)}`)
   }
 
   /** Clears the progress line, and prints `text`, if given, in its place. */
@@ -181,7 +181,7 @@ export class Output {
    */
   waiting(text: string, pauseMs = 0): () => void {
     if (!this.live || this.quiet) return () => {}
-    const timer = setTimeout(() => this.progress(text), pauseMs + WAIT_SHOWN_MS)
+    const timer = setTimeout(() => this.progress(text), pauseMs + WAIT_NOTICE_MS)
     return () => {
       clearTimeout(timer)
       if (this.liveText === text) this.clearLive()
@@ -200,12 +200,12 @@ export class Output {
 
   /** Text for stdout, in colour if stdout has any. */
   style(style: Style, text: string): string {
-    return this.colorData ? this.paint(style, text) : text
+    return this.colorStdout ? this.paint(style, text) : text
   }
 
   /** Text for stderr, in colour if stderr has any. */
-  styleTalk(style: Style, text: string): string {
-    return this.colorTalk ? this.paint(style, text) : text
+  styleStderr(style: Style, text: string): string {
+    return this.colorStderr ? this.paint(style, text) : text
   }
 
   private paint(style: Style, text: string): string {
@@ -215,15 +215,15 @@ export class Output {
   }
 
   /** All text passes here, and may quote a stranger. Of its control characters, only this command's own colours stay. */
-  private shown(text: string, hasColour: boolean): string {
+  private sanitize(text: string, hasColour: boolean): string {
     if (!hasColour) return printableLines(text)
     const parts = text.split(COLOUR)
     return parts.map(part => (this.colours.has(part) ? part : printableLines(part))).join('')
   }
 
-  private talk(text: string, level: LogLevel = 'info'): void {
+  private writeStderr(text: string, level: LogLevel = 'info'): void {
     this.clearLive()
-    if (this.jsonLog === null) this.host.stderr.write(`${this.shown(text, this.colorTalk)}\n`)
+    if (this.jsonLog === null) this.host.stderr.write(`${this.sanitize(text, this.colorStderr)}\n`)
     else this.jsonLog(level, text)
   }
 
@@ -260,15 +260,15 @@ export class Output {
 
   /** Prints a human-readable error on stderr. */
   error(error: ErrorDocument): void {
-    this.talk(`${this.styleTalk('red', 'putnext:')} ${error.message}`, 'error')
+    this.writeStderr(`${this.styleStderr('red', 'putnext:')} ${error.message}`, 'error')
     if (error.hint !== undefined)
-      this.talk(`  ${this.styleTalk('cyan', 'hint:')} ${withPackagePaths(error.hint)}`)
+      this.writeStderr(`  ${this.styleStderr('cyan', 'hint:')} ${withPackagePaths(error.hint)}`)
   }
 
   /** Writes the JSON document, once, if `--json` was given. */
   finish(command: string, exitCode: number, streams: boolean, error?: ErrorDocument): void {
     this.clearLive()
-    const reported = error ?? (exitCode === 0 ? null : (this.failure ?? endedWith(exitCode)))
+    const reported = error ?? (exitCode === 0 ? null : (this.failure ?? errorForExitCode(exitCode)))
     if (!this.json || this.handedOver || (streams && error === undefined && this.document === null)) return
     const envelope = {
       version: JSON_VERSION,
@@ -284,7 +284,7 @@ export class Output {
 }
 
 /** Builds the error for a command that completed but exits non-zero. */
-function endedWith(exitCode: number): ErrorDocument {
+function errorForExitCode(exitCode: number): ErrorDocument {
   const message = EXIT_CODES.find(([code]) => code === exitCode)?.[1] ?? `exit code ${exitCode}`
   if (exitCode === EXIT_INTERRUPTED) return { code: 'ERR_INTERRUPTED', message }
   return { code: exitCode === EXIT_CHECK_FAILED ? 'ERR_CHECK_FAILED' : 'ERR_FAILED', message }

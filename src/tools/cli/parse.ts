@@ -2,7 +2,7 @@
 
 import { type ParseArgsConfig, parseArgs } from 'node:util'
 import { didYouMean } from '../../stack/base/text/did-you-mean.ts'
-import { forShell } from '../../stack/base/text/shell.ts'
+import { quoteIfNeeded } from '../../stack/base/text/shell.ts'
 import { parseBytes } from '../../stack/base/text/size.ts'
 import { parseTimeMs } from '../../stack/base/text/units.ts'
 import { withPackagePaths } from '../../stack/host/package-path.ts'
@@ -14,7 +14,7 @@ import { UsageError } from './exit-codes.ts'
  * The command or group that the leading words select. `args` is the rest after the command's name, global flags
  * included.
  */
-type Resolved =
+type ResolvedCommand =
   | { readonly kind: 'command'; readonly command: CommandSpec; readonly args: readonly string[] }
   | { readonly kind: 'group'; readonly group: GroupSpec; readonly args: readonly string[] }
   | { readonly kind: 'none'; readonly args: readonly string[] }
@@ -50,7 +50,7 @@ export function resolveCommand(
   commands: readonly CommandSpec[],
   groups: readonly GroupSpec[],
   internal: readonly CommandSpec[] = [],
-): Resolved {
+): ResolvedCommand {
   let at = 0
   while (at < argv.length && argv[at]!.startsWith('-') && argv[at] !== '-') at++
   const before = argv.slice(0, at)
@@ -121,7 +121,7 @@ export function parseArguments(args: readonly string[], command: Syntax | null):
       positions.push(token.index)
     } else {
       // In `exec curl -s URL`, the mistake is the missing `--`, not the option.
-      const surplusAt = command?.passThrough === undefined ? undefined : positions[roomOf(command)]
+      const surplusAt = command?.passThrough === undefined ? undefined : positions[maxPositionals(command)]
       if (surplusAt !== undefined && !Object.hasOwn(GLOBAL_OPTIONS, token.name))
         throw extraWord(command, args, surplusAt, positions)
       takeOption(specs, values, token, command?.passThrough)
@@ -140,7 +140,7 @@ export function parseArguments(args: readonly string[], command: Syntax | null):
 }
 
 /** The largest number of arguments that a command accepts. */
-function roomOf(command: Syntax | null): number {
+function maxPositionals(command: Syntax | null): number {
   const accepted = command?.arguments ?? []
   return accepted.some(({ repeat }) => repeat === true) ? Infinity : accepted.length
 }
@@ -160,8 +160,10 @@ function negativeNumbers(
   const found = new Set(
     tokens.flatMap(({ kind, index }) => (kind === 'option' && isNumber(args[index]!) ? [index] : [])),
   )
-  const others = tokens.filter(({ kind }) => kind === 'positional').length
-  return command?.passThrough === undefined && others + found.size <= roomOf(command) ? found : new Set()
+  const positionalCount = tokens.filter(({ kind }) => kind === 'positional').length
+  return command?.passThrough === undefined && positionalCount + found.size <= maxPositionals(command)
+    ? found
+    : new Set()
 }
 
 interface OptionToken {
@@ -254,7 +256,12 @@ function boundsText(spec: OptionSpec, unit: string): string {
   return `from ${spec.min} to ${spec.max}${unit}`
 }
 
-function missing(command: Syntax, name: string, summary: string, given: readonly string[]): UsageError {
+function missingArgument(
+  command: Syntax,
+  name: string,
+  summary: string,
+  given: readonly string[],
+): UsageError {
   const message = `${name} is missing: ${withPackagePaths(summary)}`
   if (given.length === 0) return new UsageError(message)
   // The word that was left out may be an earlier one.
@@ -280,8 +287,8 @@ function extraWord(
   if (command?.optionForExtraWords !== undefined) {
     const extra = positions.filter(position => position >= at)
     const value = extra.map(position => args[position]).join(' ')
-    const others = args.filter((word, position) => !extra.includes(position) && word !== '--')
-    const line = [...others, `--${command.optionForExtraWords}`, value].map(forShell).join(' ')
+    const remaining = args.filter((word, position) => !extra.includes(position) && word !== '--')
+    const line = [...remaining, `--${command.optionForExtraWords}`, value].map(quoteIfNeeded).join(' ')
     return new UsageError(message, `write: putnext ${command.name} ${line}`)
   }
   if (command?.passThrough === undefined) return new UsageError(message)
@@ -291,7 +298,7 @@ function extraWord(
       `put quotes around a value that has spaces, and write ${command.passThrough} after --`,
     )
   const program = command.isPassThroughAlone ? positions[0]! : at
-  const line = args.toSpliced(program, 0, '--').map(forShell).join(' ')
+  const line = args.toSpliced(program, 0, '--').map(quoteIfNeeded).join(' ')
   return new UsageError(
     `-- is missing before the program "${args[program]}"`,
     `write: putnext ${command.name} ${line}`,
@@ -308,14 +315,14 @@ function namePositionals(
   let at = 0
   for (const spec of specs) {
     if (at >= given.length) {
-      if (spec.optional !== true) throw missing(command!, spec.name, spec.summary, given)
+      if (spec.optional !== true) throw missingArgument(command!, spec.name, spec.summary, given)
       continue
     }
-    const later = specs.length - 1 - specs.indexOf(spec)
+    const specsAfter = specs.length - 1 - specs.indexOf(spec)
     // An optional argument leaves its word to a required one behind it, as in `[LAB] SEED`.
-    const required = specs.slice(specs.length - later).filter(({ optional }) => optional !== true).length
+    const required = specs.slice(specs.length - specsAfter).filter(({ optional }) => optional !== true).length
     if (spec.optional === true && given.length - at <= required) continue
-    const end = Math.max(at + 1, spec.repeat === true ? given.length - later : 0)
+    const end = Math.max(at + 1, spec.repeat === true ? given.length - specsAfter : 0)
     named.set(spec.name, spec.repeat === true ? given.slice(at, end) : given[at]!)
     at = end
   }
@@ -324,7 +331,7 @@ function namePositionals(
 }
 
 /** Splits a word at its first `=`. @param form - for the message @throws UsageError */
-export function pairOf(word: string, form = 'KEY=VALUE'): [string, string] {
+export function splitKeyValue(word: string, form = 'KEY=VALUE'): [string, string] {
   const at = word.indexOf('=')
   if (at < 1) throw new UsageError(`${JSON.stringify(word)} is not ${form}`)
   return [word.slice(0, at), word.slice(at + 1)]

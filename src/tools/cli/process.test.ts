@@ -7,7 +7,7 @@ import { join } from 'node:path'
 import type { Readable } from 'node:stream'
 import { fileURLToPath } from 'node:url'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { titled } from '../../stack/host/testing/requirements.ts'
+import { titleWithSkipReason } from '../../stack/host/testing/requirements.ts'
 
 const MAIN = fileURLToPath(new URL('../../../dist/cli/main.js', import.meta.url))
 const compiled = existsSync(MAIN)
@@ -47,7 +47,7 @@ async function startNode(): Promise<{ child: ChildProcess; ready: string; ended:
   return { child, ready, ended }
 }
 
-describe.skipIf(!compiled)(titled('cli as a process', why), () => {
+describe.skipIf(!compiled)(titleWithSkipReason('cli as a process', why), () => {
   it.each([
     [['--version'], 0],
     [[], 2],

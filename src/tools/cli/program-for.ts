@@ -39,5 +39,5 @@ export async function programFor(
     const commands = table.filter(({ name }) => name === first || name === `${first} ${second}`)
     if (commands.length > 0) return { commands, groups: [] }
   }
-  return (await import('./core-commands.ts')).wholeProgram(await host.features())
+  return (await import('./core-commands.ts')).loadAllCommands(await host.features())
 }

@@ -11,7 +11,7 @@ import { COMMANDS, GROUPS, TOPICS } from '../../entry/commands.ts'
 import { LabDirectory } from '../../lab/state/lab-directory.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { packagePath } from '../../stack/host/package-path.ts'
-import { titled } from '../../stack/host/testing/requirements.ts'
+import { titleWithSkipReason } from '../../stack/host/testing/requirements.ts'
 import type { CommandSpec, NamesKind, OptionSpec } from './command.ts'
 import { EXIT_CHECK_FAILED, EXIT_CODES, exitCodeOfError, UsageError } from './exit-codes.ts'
 import { commandHelp } from './help.ts'
@@ -367,7 +367,7 @@ describe('cli/commands', () => {
   })
 
   it.skipIf(!HAS_LAYER)(
-    titled(
+    titleWithSkipReason(
       'the committed manual is that of the table (npx vitest run src/tools/cli -u writes it anew)',
       HAS_LAYER ? '' : 'no distributed layer',
     ),

@@ -110,8 +110,8 @@ export async function runCli(
     const error = firstError(thrown)
     if (signal.aborted && isCausedBy(signal, error))
       return interrupted(command, out, signal, isSignalExpected)
-    const advised = await blameLine(error, { commands: program.commands, command, args: words, host })
-    return fail(await blameEndedLab(advised, words, host), command, out)
+    const advised = await withLineAdvice(error, { commands: program.commands, command, args: words, host })
+    return fail(await explainEndedLab(advised, words, host), command, out)
   }
 }
 
@@ -119,7 +119,11 @@ export async function runCli(
 const firstError = (error: unknown): unknown =>
   error instanceof SuppressedError ? firstError(error.suppressed) : error
 
-async function blameEndedLab(error: unknown, words: readonly string[], host: CommandHost): Promise<unknown> {
+async function explainEndedLab(
+  error: unknown,
+  words: readonly string[],
+  host: CommandHost,
+): Promise<unknown> {
   if (!(error instanceof StackError) || error.code !== 'ERR_NOT_FOUND') return error
   return await import('./ended-lab.ts')
     .then(({ withEndedLab }) => withEndedLab(error, words, host))
@@ -127,7 +131,7 @@ async function blameEndedLab(error: unknown, words: readonly string[], host: Com
 }
 
 /** @returns an error that advises another command line, if this one has a usual mistake; else `error` */
-async function blameLine(error: unknown, line: FailedLine): Promise<unknown> {
+async function withLineAdvice(error: unknown, line: FailedLine): Promise<unknown> {
   const isNotFound = error instanceof StackError && error.code === 'ERR_NOT_FOUND'
   if (!isNotFound && exitCodeOfError(error) !== EXIT_USAGE) return error
   const { adviceFor } = await import('./hints/advice.ts')
@@ -139,7 +143,8 @@ async function blameLine(error: unknown, line: FailedLine): Promise<unknown> {
     : new UsageError(advice.message ?? (error as Error).message, advice.hint)
 }
 
-const CUT_SHORT_HINT = 'the command was cut short: results may be incomplete, and changes may have been made'
+const INTERRUPTED_HINT =
+  'the command was cut short: results may be incomplete, and changes may have been made'
 
 /** Whether the declaration says that a signal is a normal end of this command line, or is left to its program. */
 export function expectsSignal({ runsUntilStopped, runsProgram }: CommandSpec, args: Arguments): boolean {
@@ -154,7 +159,7 @@ function keepsCode(code: number | undefined, out: Output, signal: AbortSignal, i
   if (code === undefined) return false
   // The other process has applied this rule itself, but may have got another signal than this one.
   if (out.isHandedOver && (code === EXIT_INTERRUPTED || code === EXIT_TERMINATED)) return false
-  const isRegular = (isExpected || out.isHandedOver) && !interruptionOf(signal).isOfOutput
+  const isRegular = (isExpected || out.isHandedOver) && !interruptionOf(signal).isOutputError
   return isRegular || (code !== EXIT_DONE && out.hadResultBeforeSignal)
 }
 
@@ -162,7 +167,7 @@ function keepsCode(code: number | undefined, out: Output, signal: AbortSignal, i
 const isCausedBy = (signal: AbortSignal, error: unknown): boolean =>
   error === signal.reason ||
   (error as Error | null)?.name === 'AbortError' ||
-  interruptionOf(signal).isOfOutput
+  interruptionOf(signal).isOutputError
 
 /** @param isSilent - no message is needed. A failed write has had its own */
 function interrupted(
@@ -171,9 +176,9 @@ function interrupted(
   signal: AbortSignal,
   isSilent: boolean,
 ): number {
-  const { exitCode, message, isOfOutput } = interruptionOf(signal)
-  const isWhole = isSilent || out.hadResultBeforeSignal
-  const document = { code: 'ERR_INTERRUPTED', message, ...(!isWhole && { hint: CUT_SHORT_HINT }) }
+  const { exitCode, message, isOutputError: isOfOutput } = interruptionOf(signal)
+  const isComplete = isSilent || out.hadResultBeforeSignal
+  const document = { code: 'ERR_INTERRUPTED', message, ...(!isComplete && { hint: INTERRUPTED_HINT }) }
   if (!isSilent && !isOfOutput) out.error(document)
   const streams = command?.streams === true
   // A stream of JSON lines that ends as expected gets no document behind it.
@@ -222,8 +227,8 @@ async function overview(
     out.line(text)
     return EXIT_DONE
   }
-  const what = resolved.kind === 'none' ? 'a command' : `a command of "putnext ${resolved.group.name}"`
-  if (out.json || out.quiet) throw new UsageError(`${what} is missing`)
+  const expected = resolved.kind === 'none' ? 'a command' : `a command of "putnext ${resolved.group.name}"`
+  if (out.json || out.quiet) throw new UsageError(`${expected} is missing`)
   out.note(text)
   return EXIT_USAGE
 }

@@ -21,7 +21,7 @@ export const verdictRules = ({ args }: Invocation, expect?: readonly DeviationKi
 })
 
 /** Matches the deviations of these failed modules. */
-export const isAmong =
+export const matchesFailures =
   (failures: readonly (ModuleFailure & { readonly node?: string })[] = []) =>
   ({ kind, node, place }: Deviation): boolean =>
     kind === 'code' && failures.some(one => one.node === node && `${one.stream}/${one.module}` === place)

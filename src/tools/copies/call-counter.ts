@@ -3,12 +3,12 @@ import { AsyncLocalStorage } from 'node:async_hooks'
 import { type CopySize, runsProgramCode } from './copying-calls.ts'
 import { type CountingLibrary, SHORT_BYTES } from './library.ts'
 import { LineSampler } from './line-sampler.ts'
-import { type AnyFunction, disguised } from './replace.ts'
+import { type AnyFunction, copyProperties } from './replace.ts'
 import type { UnseenKind } from './table.ts'
 import { FRAME_COUNT, Tracer } from './tracer.ts'
 
 /** The parts of Node that work for an earlier caller. Other code may inherit that caller's context by chance. */
-const WORKS_LATER = /node:internal\/(deps\/undici|fs\/read)/
+const DEFERRED_WORK = /node:internal\/(deps\/undici|fs\/read)/
 /** Number of traces whose row a thread remembers. */
 const TRACES_MAX = 20_000
 
@@ -19,14 +19,14 @@ export interface Caller {
   readonly rows: Map<string, number>
 }
 
-const callerOf = (trace: string): Caller => ({ trace, rows: new Map() })
+const newCaller = (trace: string): Caller => ({ trace, rows: new Map() })
 
 function joinedTrace(here: Caller, earlier: Caller): string {
   const lines = `${here.trace}\n${earlier.trace}`.split('\n').filter(line => !line.includes(__filename))
   return lines.slice(0, 2 * FRAME_COUNT).join('\n')
 }
 
-function remembered<Key, Value>(known: Map<Key, Value>, key: Key, compute: () => Value): Value {
+function getOrCompute<Key, Value>(known: Map<Key, Value>, key: Key, compute: () => Value): Value {
   if (!known.has(key)) {
     if (known.size === TRACES_MAX) known.clear()
     known.set(key, compute())
@@ -127,24 +127,28 @@ export class CallCounter {
         native.resume()
       }
     }
-    return disguised(counted, original)
+    return copyProperties(counted, original)
   }
 
   private callerBelow(below: AnyFunction): Caller {
-    const here = remembered(this.traces, this.tracer.identity(below), () => callerOf(this.tracer.text(below)))
+    const here = getOrCompute(this.traces, this.tracer.identity(below), () =>
+      newCaller(this.tracer.text(below)),
+    )
     const earlier = this.callers.getStore()
     if (earlier === undefined) return here
     const joined = this.joined.get(earlier) ?? new Map<Caller, Caller>()
     this.joined.set(earlier, joined)
-    return remembered(joined, here, () => {
-      if (!WORKS_LATER.test(here.trace)) return here
+    return getOrCompute(joined, here, () => {
+      if (!DEFERRED_WORK.test(here.trace)) return here
       // Equal traces share a caller. Otherwise a loop of callbacks would hold one for each of its turns.
       const trace = joinedTrace(here, earlier)
-      return remembered(this.traces, trace, () => callerOf(trace))
+      return getOrCompute(this.traces, trace, () => newCaller(trace))
     })
   }
 
   private rowOf(kind: 'script' | 'within', call: string, caller: Caller): number {
-    return remembered(caller.rows, kind + call, () => this.native.rowOf(`${kind}\n${call}\n${caller.trace}`))
+    return getOrCompute(caller.rows, kind + call, () =>
+      this.native.rowOf(`${kind}\n${call}\n${caller.trace}`),
+    )
   }
 }

@@ -18,7 +18,7 @@ const ADDS_LISTENER = /\b(_addListener|addEventListener) \(node:/
 const VALUES_MAX = 4_096
 
 /** A connection outlives the call that opened it, so its events belong to the request that it sent last. */
-function followConnections(counter: CallCounter): void {
+function traceConnections(counter: CallCounter): void {
   const callers = new WeakMap<object, Caller | undefined>()
   channels.subscribe('undici:request:create', message => {
     callers.set((message as { request: object }).request, counter.callers.getStore())
@@ -50,7 +50,7 @@ function streamOf(controller: object): object | undefined {
 }
 
 /** Node copies each chunk of a body, and the result of two methods, in calls that cannot be replaced. */
-function followBodies(counter: CallCounter): void {
+function traceBodies(counter: CallCounter): void {
   /** The request or response of each stream that the program took, and the line that last asked for its body. */
   const [messages, readers] = [new WeakMap<object, object>(), new WeakMap<object, Caller>()]
   replace(prototypeOf('ReadableByteStreamController'), 'enqueue', (enqueue, self, args) => {
@@ -85,19 +85,19 @@ function followBodies(counter: CallCounter): void {
 }
 
 /** The hooks wait for the first call, since loading fetch would change the start of every program. */
-export function followFetch(counter: CallCounter): void {
+export function traceFetch(counter: CallCounter): void {
   let isFollowing = false
   replace(globalThis, 'fetch', (fetch, self, args) => {
     if (!isFollowing) {
       isFollowing = true
-      followConnections(counter)
-      followBodies(counter)
+      traceConnections(counter)
+      traceBodies(counter)
     }
     return counter.callers.run(counter.caller(), () => Reflect.apply(fetch, self, args))
   })
 }
 
-export function followReadFile(counter: CallCounter): void {
+export function traceReadFile(counter: CallCounter): void {
   replace(fs, 'readFile', (readFile, self, args) =>
     counter.callers.run(counter.caller(), () => Reflect.apply(readFile, self, args)),
   )
@@ -126,7 +126,7 @@ function* sizesIn(message: unknown): Generator<readonly number[]> {
 }
 
 /** A received message belongs to the line that began to listen. Node refs the port at that moment, also a worker's. */
-export function followMessages(counter: CallCounter): void {
+export function traceMessages(counter: CallCounter): void {
   const listeners = new WeakMap<object, Caller>()
   replace(MessagePort.prototype, 'ref', (ref, port, args) => {
     const result = Reflect.apply(ref, port, args)

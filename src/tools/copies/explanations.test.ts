@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
-import { profileOf } from './profile.ts'
-import { profileText } from './profile-text.ts'
+import { buildProfile } from './profile.ts'
+import { formatProfile } from './profile-text.ts'
 import type { CountedRow } from './table.ts'
 
 /** The report for a payload of 100 MB, with so many MB copied by each native function. */
@@ -8,12 +8,12 @@ function report(copies: Readonly<Record<string, number>>): string {
   const rows = Object.entries(copies).map(
     ([name, mb]): CountedRow => ({ key: ['within', name], bytes: mb * 1e6, calls: 1 }),
   )
-  const profile = profileOf(rows, {
+  const profile = buildProfile(rows, {
     shortestBytes: 256,
     payloadBytes: 100e6,
     originOf: key => ({ kind: 'native', name: key[1]!, file: null, line: null }),
   })
-  return profileText(profile, '/', false)
+  return formatProfile(profile, '/', false)
 }
 
 const NAMES = 'v8::internal::FactoryBase::NewOneByteInternalizedString'

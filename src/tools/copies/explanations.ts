@@ -14,7 +14,7 @@ const COLLECTOR = /^v8::internal::(Scaveng|Evacuat|Heap::|MarkCompact)/
 const MODULE_LOADER = /^node:internal\/(modules\/|deps\/(amaro|cjs-module-lexer))/
 
 /** The first match counts. */
-const MEANINGS: readonly (readonly [name: RegExp, meaning: string])[] = [
+const EXPLANATIONS: readonly (readonly [name: RegExp, meaning: string])[] = [
   [/^Builtins_CreateTypedArray/, 'typed-array constructors, such as new Uint8Array(other)'],
   [/^Builtins_TypedArrayPrototype/, "a typed array's set or slice, called by Node itself or in a vm context"],
   [
@@ -36,7 +36,7 @@ const MEANINGS: readonly (readonly [name: RegExp, meaning: string])[] = [
 ]
 
 /** @returns a heading and a line for each large place whose name says little; nothing if there is none */
-export function meaningLines(
+export function explanationLines(
   places: readonly ProfiledPlace[],
   { payload, copiedBytes }: CopyProfile,
 ): string[] {
@@ -44,8 +44,8 @@ export function meaningLines(
   const lines = places
     .filter(({ line, bytes }) => line === null && bytes >= least)
     .flatMap(({ name }) => {
-      const [, meaning] = MEANINGS.find(([pattern]) => pattern.test(name)) ?? []
-      return meaning === undefined ? [] : `  ${name}: ${meaning}`
+      const [, explanation] = EXPLANATIONS.find(([pattern]) => pattern.test(name)) ?? []
+      return explanation === undefined ? [] : `  ${name}: ${explanation}`
     })
   return lines.length === 0 ? [] : ['Places without a line:', ...new Set(lines)]
 }

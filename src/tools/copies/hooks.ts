@@ -3,7 +3,7 @@ import crypto from 'node:crypto'
 import { Socket } from 'node:net'
 import threads from 'node:worker_threads'
 import type { CallCounter } from './call-counter.ts'
-import { ADDON_CALLS, ofTextAt } from './copying-calls.ts'
+import { ADDON_CALLS, textSizeAt } from './copying-calls.ts'
 import type { CountingLibrary } from './library.ts'
 import { replace } from './replace.ts'
 
@@ -63,15 +63,15 @@ export function countWrittenText(counter: CallCounter): void {
 
 /** @returns null if Node's permission model forbids it */
 function fileBinding(): object | null {
-  const quiet = Object.getOwnPropertyDescriptor(process, 'noDeprecation')
+  const noDeprecation = Object.getOwnPropertyDescriptor(process, 'noDeprecation')
   Reflect.set(process, 'noDeprecation', true)
   try {
     return Reflect.get(process, 'binding')('fs')
   } catch {
     return null
   } finally {
-    if (quiet === undefined) Reflect.deleteProperty(process, 'noDeprecation')
-    else Object.defineProperty(process, 'noDeprecation', quiet)
+    if (noDeprecation === undefined) Reflect.deleteProperty(process, 'noDeprecation')
+    else Object.defineProperty(process, 'noDeprecation', noDeprecation)
   }
 }
 
@@ -83,8 +83,8 @@ export function countFileText(counter: CallCounter): void {
     return
   }
   counter.wrap(binding, 'text for file.', {
-    writeString: ofTextAt(1, 3),
-    writeFileUtf8: ofTextAt(1),
+    writeString: textSizeAt(1, 3),
+    writeFileUtf8: textSizeAt(1),
     readFileUtf8: text => (typeof text === 'string' ? Buffer.byteLength(text) : null),
   })
 }

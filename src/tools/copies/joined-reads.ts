@@ -26,7 +26,7 @@ function partsOf({ stream }: Read, bytes: number): number[] {
  * `read` also runs the program's code, so it cannot be counted as a whole. It may fetch more chunks first, so they are
  * known only when it allocates its result.
  */
-export function followJoinedReads(counter: CallCounter): void {
+export function traceJoinedReads(counter: CallCounter): void {
   let running: Read | undefined
   replace(Buffer, 'allocUnsafe', (allocate, self, args) => {
     const buffer = Reflect.apply(allocate, self, args) as Buffer

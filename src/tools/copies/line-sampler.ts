@@ -12,7 +12,7 @@ const SIZE_CLASSES = 33
 export class LineSampler {
   private readonly classes = Array.from({ length: SIZE_CLASSES }, () => ({ row: 0, bytes: 0, dueAt: 0 }))
   /** The program may have replaced `Math.random`, or may depend on its sequence. */
-  private chance = 1
+  private randomState = 1
 
   /** Notes a copy. @returns whether it is a sample, whose row {@link hold} must get */
   isDue(bytes: number): boolean {
@@ -24,8 +24,8 @@ export class LineSampler {
   hold(bytes: number, row: number): void {
     const sizes = this.classes[Math.clz32(bytes)]!
     // A fixed gap would always meet the same line of a loop. The generator is Park and Miller's.
-    this.chance = (this.chance * 48_271) % 0x7fff_ffff
-    const gap = (this.chance / 0x7fff_ffff) * Math.min(SHARE_MAX * sizes.bytes, COPIES_MAX * bytes)
+    this.randomState = (this.randomState * 48_271) % 0x7fff_ffff
+    const gap = (this.randomState / 0x7fff_ffff) * Math.min(SHARE_MAX * sizes.bytes, COPIES_MAX * bytes)
     sizes.row = row
     sizes.dueAt = sizes.bytes + gap
   }

@@ -17,7 +17,7 @@ const HELPERS = /^src\/stack\/(base\/|packet\/|streams\/mblk\/|checks\/calls\/|d
 /** Files of Node that do so. */
 const NODE_HELPERS = /^node:(buffer|fs|zlib|internal\/(fs\/(promises|read)|crypto\/|worker|event_target))/
 /** Files of Node whose frames only pass on a call, partly for the profiler itself. */
-const PASSES_ON = /^node:(internal\/)?async_/
+const PASS_THROUGH = /^node:(internal\/)?async_/
 /** The word in a path that names a module, such as `tcp`, `wire`, `socket` or `store`. */
 const MODULE =
   /^src\/(?:stack\/(?:inet|module|driver)|node\/services|features\/(?:cluster|store|trust)\/service|\w+)\/([a-z\d]+)/
@@ -61,7 +61,7 @@ export class CopyOrigins {
   /** The program may use another copy of Putnext than the profiler's. */
   private readonly isPutnext = cached(root => /"name":\s*"putnext"/.test(readText(`${root}/package.json`)))
   private readonly exists = cached(existsSync)
-  private readonly known = new Map<string, CopyOrigin | null>()
+  private readonly cache = new Map<string, CopyOrigin | null>()
 
   constructor(demangle: (symbol: string) => string) {
     this.demangle = demangle
@@ -70,8 +70,8 @@ export class CopyOrigins {
   /** @returns null for a row that counts no copies */
   of(key: RowKey): CopyOrigin | null {
     const text = key.join('\n')
-    const origin = this.known.get(text) ?? this.find(key)
-    this.known.set(text, origin)
+    const origin = this.cache.get(text) ?? this.find(key)
+    this.cache.set(text, origin)
     return origin
   }
 
@@ -101,7 +101,7 @@ export class CopyOrigins {
   }
 
   private inScript(call: string, trace: readonly string[]): CopyOrigin {
-    const frames = trace.flatMap(text => this.frameOf(text) ?? [])
+    const frames = trace.flatMap(text => this.parseFrame(text) ?? [])
     // A message was received for the line that listened, by whichever of Node's calls.
     const isReceived = call === RECEIVED_MESSAGE
     const at = Math.max(
@@ -118,9 +118,9 @@ export class CopyOrigins {
       : { ...origin, calledFrom: `${own.file}:${own.line}` }
   }
 
-  private frameOf(text: string): Frame | null {
+  private parseFrame(text: string): Frame | null {
     const [frame] = traceFrames(` ${text}`)
-    if (!frame?.file || frame.file.endsWith(`/dist/${PRELOAD}`) || PASSES_ON.test(frame.file)) return null
+    if (!frame?.file || frame.file.endsWith(`/dist/${PRELOAD}`) || PASS_THROUGH.test(frame.file)) return null
     // The bundler appends a number to a name that a chunk has twice.
     const name = frame.name.replace(/^(Object|Module)\.|\$\d+| \[as .*/g, '')
     const mapped = this.inSource(frame.file, frame.line, frame.column)

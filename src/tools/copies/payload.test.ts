@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { profileOf } from './profile.ts'
+import { buildProfile } from './profile.ts'
 import { payloadLines } from './profile-text.ts'
 import type { RowKey } from './table.ts'
 
@@ -10,7 +10,7 @@ function linesOf(rows: Record<string, number>, payloadBytes?: number): string {
     bytes: megabytes * 1e6,
     calls: 1,
   }))
-  return payloadLines(profileOf(counted, { shortestBytes: 256, payloadBytes, originOf: () => null })).join(
+  return payloadLines(buildProfile(counted, { shortestBytes: 256, payloadBytes, originOf: () => null })).join(
     '\n',
   )
 }

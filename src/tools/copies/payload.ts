@@ -21,7 +21,7 @@ const SHARE_NOTED = 0.1
 
 const total = (rows: readonly CountedRow[]): number => rows.reduce((sum, { bytes }) => sum + bytes, 0)
 
-function seenOn(group: SocketGroup, all: readonly CountedRow[]): ProfiledPayload {
+function groupPayload(group: SocketGroup, all: readonly CountedRow[]): ProfiledPayload {
   const rows = all.filter(({ key }) => key[1] === group)
   const bytesOf = (kind: string, direction: string): number =>
     total(rows.filter(({ key }) => key[0] === kind && key[2] === direction))
@@ -38,12 +38,12 @@ function seenOn(group: SocketGroup, all: readonly CountedRow[]): ProfiledPayload
 }
 
 /** @returns null if no payload was given, and no program's socket carried data */
-export function payloadIn(
+export function measurePayload(
   rows: readonly CountedRow[],
   givenBytes: number | undefined,
 ): ProfiledPayload | null {
   const busiest = (Object.keys(SOURCES) as SocketGroup[])
-    .map(group => seenOn(group, rows))
+    .map(group => groupPayload(group, rows))
     .reduce((most, one) => (one.bytes > most.bytes ? one : most))
   if (givenBytes !== undefined) return { ...busiest, bytes: givenBytes, source: 'given' }
   return busiest.bytes > 0 ? busiest : null

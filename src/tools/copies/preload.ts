@@ -5,10 +5,10 @@ import { syncBuiltinESMExports } from 'node:module'
 import { isMainThread } from 'node:worker_threads'
 import { sharedHook, sharedValue } from '../../stack/base/shared-table.ts'
 import { CallCounter } from './call-counter.ts'
-import { followFetch, followMessages, followReadFile } from './callers.ts'
+import { traceFetch, traceMessages, traceReadFile } from './callers.ts'
 import { copyingCalls } from './copying-calls.ts'
 import { countFileText, countInAddon, countInCiphers, countInWorkers, countWrittenText } from './hooks.ts'
-import { followJoinedReads } from './joined-reads.ts'
+import { traceJoinedReads } from './joined-reads.ts'
 import {
   type CountingLibrary,
   LIBRARY,
@@ -43,10 +43,10 @@ function installHooks(counter: CallCounter, library: CountingLibrary): void {
   countWrittenText(counter)
   countInCiphers(counter)
   countInWorkers(requireOption(__filename))
-  followFetch(counter)
-  followReadFile(counter)
-  followMessages(counter)
-  followJoinedReads(counter)
+  traceFetch(counter)
+  traceReadFile(counter)
+  traceMessages(counter)
+  traceJoinedReads(counter)
   noteUnseenUses(counter)
   countFileText(counter)
   syncBuiltinESMExports()

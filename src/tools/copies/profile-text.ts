@@ -2,7 +2,7 @@
 
 import { counted } from '../../stack/base/text/counted.ts'
 import { decimalBytesText } from '../../stack/base/text/size.ts'
-import { meaningLines, startLines } from './explanations.ts'
+import { explanationLines, startLines } from './explanations.ts'
 import { hasBothEnds, hasSeveralHops, type ProfiledPayload } from './payload.ts'
 import type { CopyProfile, ProfiledPlace } from './profile.ts'
 import type { TrafficChannel } from './table.ts'
@@ -28,12 +28,12 @@ const CHANNELS: Readonly<Record<TrafficChannel, string>> = {
 const total = (amounts: readonly { readonly bytes: number }[]): number =>
   amounts.reduce((sum, { bytes }) => sum + bytes, 0)
 
-export function placeText({ kind, name, file, line, calledFrom }: ProfiledPlace, cwd: string): string {
-  const near = (path: string): string => (path.startsWith(`${cwd}/`) ? path.slice(cwd.length + 1) : path)
-  const caller = calledFrom === undefined ? '' : `, called from ${near(calledFrom)}`
+export function formatPlace({ kind, name, file, line, calledFrom }: ProfiledPlace, cwd: string): string {
+  const shorten = (path: string): string => (path.startsWith(`${cwd}/`) ? path.slice(cwd.length + 1) : path)
+  const caller = calledFrom === undefined ? '' : `, called from ${shorten(calledFrom)}`
   if (line === null) return name + caller
   if (kind === 'putnext') return `Putnext ${name}`
-  return `${near(file!)}:${line}  ${name}${caller}`
+  return `${shorten(file!)}:${line}  ${name}${caller}`
 }
 
 function endsNotes(payload: ProfiledPayload, copiedBytes: number): string[] {
@@ -82,7 +82,7 @@ function mostlyForwards({ payload, kernel }: CopyProfile): boolean {
   return most > FORWARDED_BYTES + FORWARDED_TIMES * (payload?.bytes ?? 0)
 }
 
-function answer(profile: CopyProfile): string {
+function headline(profile: CopyProfile): string {
   const { payload, copiedBytes, kernel, uncounted, unseen } = profile
   const isLow = gapsInTotal(profile).length > 0
   if (payload === null)
@@ -94,12 +94,12 @@ function answer(profile: CopyProfile): string {
 }
 
 /** @param cwd - paths below this folder are shortened @param showsAll - list the small places too */
-export function profileText(profile: CopyProfile, cwd: string, showsAll: boolean): string {
+export function formatProfile(profile: CopyProfile, cwd: string, showsAll: boolean): string {
   const { payload, places, kernel, copiedBytes, housekeepingBytes = 0 } = profile
   const named = places.filter(({ kind }) => kind !== 'unattributed')
   const least = SHARE_SHOWN * (payload?.bytes ?? copiedBytes)
-  const shown = showsAll ? named : named.slice(0, PLACES_SHOWN).filter(({ bytes }) => bytes >= least)
-  const rest = named.slice(shown.length)
+  const visible = showsAll ? named : named.slice(0, PLACES_SHOWN).filter(({ bytes }) => bytes >= least)
+  const rest = named.slice(visible.length)
   const largest = Math.max(1, places[0]?.bytes ?? 0, kernel[0]?.bytes ?? 0, total(rest))
   const columns = (perByte: string, bytes: string, bar: string, text: string): string =>
     `${perByte.padStart(8)} ${bytes.padStart(9)}  ${bar.padEnd(BAR_WIDTH)}  ${text}`
@@ -111,11 +111,11 @@ export function profileText(profile: CopyProfile, cwd: string, showsAll: boolean
       text,
     )
   return [
-    answer(profile),
+    headline(profile),
     ...payloadLines(profile),
     '',
     columns('per byte', 'copied', '', 'place'),
-    ...shown.map(place => row(place.bytes, placeText(place, cwd))),
+    ...visible.map(place => row(place.bytes, formatPlace(place, cwd))),
     ...(rest.length > 0
       ? [row(total(rest), `${counted(rest.length, 'smaller place')} (see --verbose)`)]
       : []),
@@ -129,7 +129,7 @@ export function profileText(profile: CopyProfile, cwd: string, showsAll: boolean
       row(bytes, `kernel: ${direction} on ${CHANNELS[channel].replace("the kernel's ", '')}`),
     ),
     '',
-    ...meaningLines(places, profile),
+    ...explanationLines(places, profile),
     ...unseenLines(profile.unseen, profile.shortestBytes, cwd),
   ].join('\n')
 }

@@ -1,8 +1,8 @@
 /** Adds up the rows of the table to a profile. */
 import { isHousekeeping } from './housekeeping.ts'
-import { type ProfiledPayload, payloadIn } from './payload.ts'
+import { measurePayload, type ProfiledPayload } from './payload.ts'
 import type { CountedRow, RowKey, TrafficChannel } from './table.ts'
-import { type UnseenCopies, unseenIn } from './unseen.ts'
+import { findUnseen, type UnseenCopies } from './unseen.ts'
 
 export interface CopyOrigin {
   /**
@@ -70,7 +70,7 @@ interface ProfileSettings {
 
 const largestFirst = (one: { bytes: number }, other: { bytes: number }): number => other.bytes - one.bytes
 
-export function profileOf(rows: readonly CountedRow[], settings: ProfileSettings): CopyProfile {
+export function buildProfile(rows: readonly CountedRow[], settings: ProfileSettings): CopyProfile {
   const kernel = rows
     .flatMap(({ key, ...amount }) =>
       key[0] === 'traffic' && key[1] !== 'putnext' && key[1] !== 'hosted'
@@ -79,7 +79,7 @@ export function profileOf(rows: readonly CountedRow[], settings: ProfileSettings
     )
     .filter(({ bytes }) => bytes > 0)
     .sort(largestFirst)
-  const payload = payloadIn(rows, settings.payloadBytes)
+  const payload = measurePayload(rows, settings.payloadBytes)
   const perByte = (bytes: number): number | null => (payload === null ? null : bytes / payload.bytes)
 
   const byOrigin = new Map<string, ProfiledPlace>()
@@ -114,7 +114,7 @@ export function profileOf(rows: readonly CountedRow[], settings: ProfileSettings
     shortestBytes: settings.shortestBytes,
     processes: rows.find(({ key }) => key[0] === 'process')?.calls ?? 0,
     uncounted: rows.flatMap(({ key }) => (key[0] === 'uncounted' ? key[1] : [])).sort(),
-    unseen: unseenIn(rows, settings.originOf, payload?.bytes),
+    unseen: findUnseen(rows, settings.originOf, payload?.bytes),
     hasOverflowed: rows.some(({ key }) => key[0] === ''),
   }
 }

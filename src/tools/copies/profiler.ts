@@ -14,7 +14,7 @@ import { readText } from '../../stack/host/privilege.ts'
 import { libcName } from '../../stack/host/shim.ts'
 import { LIBRARY, openLibrary, PRELOAD, refusalFile, requireOption, TABLE_VARIABLE } from './library.ts'
 import { CopyOrigins } from './origins.ts'
-import { type CopyProfile, profileOf } from './profile.ts'
+import { buildProfile, type CopyProfile } from './profile.ts'
 import { emptyTable, readRows } from './table.ts'
 
 /** A stack trace for each shorter copy would double the CPU time of a server with small messages. */
@@ -42,7 +42,7 @@ function findLibrary(): string {
 }
 
 /** @returns null if the profiler can work on this machine */
-export function whyNoProfiler(): string | null {
+export function profilerProblem(): string | null {
   try {
     findLibrary()
     return null
@@ -60,7 +60,7 @@ export class CopyProfiler {
   private readonly shortestBytes: number
   private readonly origins: CopyOrigins
 
-  /** @throws StackError where {@link whyNoProfiler} gives a reason */
+  /** @throws StackError where {@link profilerProblem} gives a reason */
   constructor({ shortestBytes = 1, tracedBytes = TRACED_BYTES }: ProfilerOptions = {}) {
     const library = findLibrary()
     this.shortestBytes = shortestBytes
@@ -98,7 +98,7 @@ export class CopyProfiler {
     const refusal = readText(refusalFile(this.table))
     if (refusal !== '')
       throw new StackError('ERR_NOT_SUPPORTED', refusal, { hint: `${NODE_HINT}, and allow addons` })
-    const profile = profileOf(readRows(this.table), {
+    const profile = buildProfile(readRows(this.table), {
       shortestBytes: this.shortestBytes,
       payloadBytes,
       originOf: key => this.origins.of(key),

@@ -2,10 +2,10 @@
 
 export type AnyFunction = (...args: unknown[]) => unknown
 
-/** Gives `stand` the name, the length and the other properties of `original`, such as those for `promisify`. */
-export function disguised(stand: AnyFunction, original: AnyFunction): AnyFunction {
+/** Gives `replacement` the name, the length and the other properties of `original`, such as those for `promisify`. */
+export function copyProperties(replacement: AnyFunction, original: AnyFunction): AnyFunction {
   const { prototype, arguments: _, caller, ...properties } = Object.getOwnPropertyDescriptors(original)
-  return Object.defineProperties(stand, properties)
+  return Object.defineProperties(replacement, properties)
 }
 
 /** Replaces a method, unless the program or an option of Node has removed it. */
@@ -20,7 +20,7 @@ export function replace(
     return call(original!, this, args)
   }
   const isOwn = Object.hasOwn(owner, name)
-  Reflect.set(owner, name, disguised(replaced, original))
+  Reflect.set(owner, name, copyProperties(replaced, original))
   if (!isOwn) Object.defineProperty(owner, name, { enumerable: false })
 }
 

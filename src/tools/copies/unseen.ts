@@ -15,7 +15,7 @@ export interface UnseenCopies {
 const FILES_NAMED = { bytes: 1_000_000, share: 0.05 }
 const PLACES_SHOWN = 3
 
-const WORDS: Readonly<Record<UnseenKind, string>> = {
+const DESCRIPTIONS: Readonly<Record<UnseenKind, string>> = {
   files: "the kernel's copies for files and pipes",
   'file-text': 'text for files, under --permission',
   webassembly: 'copies within WebAssembly',
@@ -29,7 +29,11 @@ type OriginOf = (
   key: RowKey,
 ) => { readonly kind: string; readonly file: string | null; readonly line: number | null } | null
 
-export function unseenIn(rows: readonly CountedRow[], originOf: OriginOf, payloadBytes = 0): UnseenCopies[] {
+export function findUnseen(
+  rows: readonly CountedRow[],
+  originOf: OriginOf,
+  payloadBytes = 0,
+): UnseenCopies[] {
   /** @returns null for a use by Node or Putnext, which the user cannot change */
   const locationOf = (kind: UnseenKind, details: readonly string[]): readonly string[] | null => {
     if (kind !== 'webassembly' && kind !== 'shared-memory') return details
@@ -41,14 +45,14 @@ export function unseenIn(rows: readonly CountedRow[], originOf: OriginOf, payloa
   for (const { key, bytes } of rows) {
     if (key[0] !== 'unseen') continue
     const [, kind, ...details] = key
-    const place = locationOf(kind, details)
-    if (place === null) continue
+    const location = locationOf(kind, details)
+    if (location === null) continue
     if (kind === 'files' && bytes < leastBytes) continue
-    const where = [...new Set([...(found.get(kind)?.where ?? []), ...place])].sort()
+    const where = [...new Set([...(found.get(kind)?.where ?? []), ...location])].sort()
     const before = found.get(kind)?.bytes ?? null
     found.set(kind, { kind, where, bytes: bytes < leastBytes ? before : bytes + (before ?? 0) })
   }
-  return Object.keys(WORDS).flatMap(kind => found.get(kind as UnseenKind) ?? [])
+  return Object.keys(DESCRIPTIONS).flatMap(kind => found.get(kind as UnseenKind) ?? [])
 }
 
 /**
@@ -62,7 +66,7 @@ export function gapsInTotal(profile: {
   const gaps = profile.unseen.filter(({ kind, bytes }) =>
     kind === 'programs' ? bytes !== null : kind !== 'files',
   )
-  return [...profile.uncounted, ...gaps.map(({ kind }) => WORDS[kind])]
+  return [...profile.uncounted, ...gaps.map(({ kind }) => DESCRIPTIONS[kind])]
 }
 
 /** The end of a report. */
@@ -75,7 +79,7 @@ export function unseenLines(unseen: readonly UnseenCopies[], shortestBytes: numb
         .map(path => (kind === 'addons' ? basename(path) : path.replace(`${cwd}/`, ''))),
       ...(where.length > PLACES_SHOWN ? [`${where.length - PLACES_SHOWN} more`] : []),
     ]
-    return `  ${WORDS[kind]}${details.length > 0 ? ` (${details.join(', ')})` : ''}`
+    return `  ${DESCRIPTIONS[kind]}${details.length > 0 ? ` (${details.join(', ')})` : ''}`
   }
   return [
     `Not counted: ${shortestBytes > 1 ? `copies of less than ${shortestBytes} bytes, and ` : ''}loops that copy byte by byte.`,

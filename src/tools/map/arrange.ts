@@ -1,5 +1,5 @@
 /** Places the boxes of a graph, so that neighbours are near and no two overlap. The same graph gets the same places. */
-import { foldsOf } from './folding.ts'
+import { findFolds } from './folding.ts'
 import { type CanvasPoint, type CanvasSize, fitScale } from './geometry.ts'
 
 /** Two boxes, by their numbers. */
@@ -8,9 +8,9 @@ export type GraphEdge = readonly [number, number]
 const STRESS_ROUNDS = 60
 const PUSH_ROUNDS = 80
 /** Steps of half a turn, among which the one that fits best is chosen. */
-const TURNS = 12
+const ROTATIONS = 12
 /** Most boxes of a ring that is drawn round. A longer one is folded. */
-const ROUND_MAX = 12
+const CIRCLE_MAX = 12
 /** Columns and rows into which a small graph may be folded, by their number of cells. */
 const GRIDS = [4, 3, 2]
   .flatMap(columns => [2, 3, 4].map(rows => [columns, rows] as const))
@@ -44,10 +44,10 @@ export function bestFit<Choice>(
 }
 
 /** The boxes in their order, if the graph is one chain or one long ring. */
-function chainOf(neighbours: readonly (readonly number[])[]): number[] | null {
+function findChain(neighbours: readonly (readonly number[])[]): number[] | null {
   if (neighbours.some(({ length }) => length > 2)) return null
   const end = neighbours.findIndex(({ length }) => length < 2)
-  if (end < 0 && neighbours.length <= ROUND_MAX) return null
+  if (end < 0 && neighbours.length <= CIRCLE_MAX) return null
   const chain = new Set([Math.max(0, end)])
   for (const at of chain) {
     const next = neighbours[at]!.find(one => !chain.has(one))
@@ -89,12 +89,12 @@ function distancesFrom(start: number, neighbours: readonly (readonly number[])[]
       waiting.add(next)
     }
   }
-  const far = Math.max(...distances.filter(Number.isFinite)) + radii[start]!
-  return distances.map((distance, i) => (Number.isFinite(distance) ? distance : far + radii[i]!))
+  const unreachable = Math.max(...distances.filter(Number.isFinite)) + radii[start]!
+  return distances.map((distance, i) => (Number.isFinite(distance) ? distance : unreachable + radii[i]!))
 }
 
 /** Stress majorization (Gansner, Koren and North, 2004): distances in the plane approach those in the graph. */
-function relaxed(neighbours: readonly (readonly number[])[], radii: number[]): Movable[] {
+function stressLayout(neighbours: readonly (readonly number[])[], radii: number[]): Movable[] {
   const wanted = neighbours.map((_, i) => distancesFrom(i, neighbours, radii))
   const farthest = (score: (i: number) => number): number =>
     wanted.reduce((best, _, i) => (score(i) > score(best) ? i : best), 0)
@@ -104,16 +104,16 @@ function relaxed(neighbours: readonly (readonly number[])[], radii: number[]): M
   const c = wanted[farthest(i => Math.min(a[i]!, b[i]!) - Math.abs(a[i]! - b[i]!) / 8)]!
   const d = wanted[farthest(i => c[i]! + Math.min(a[i]!, b[i]!))]!
   const turn = (2 * Math.PI) / wanted.length
-  const places = wanted.map((_, i) => ({
+  const positions = wanted.map((_, i) => ({
     x: (a[i]! - b[i]!) / 2 + Math.cos(i * turn) / 2,
     y: (c[i]! - d[i]!) / 2 + Math.sin(i * turn) / 2,
   }))
   for (let round = 0; round < STRESS_ROUNDS; round++)
-    for (const [i, one] of places.entries()) {
+    for (const [i, one] of positions.entries()) {
       let [x, y, sum] = [0, 0, 0]
-      for (let j = 0; j < places.length; j++) {
+      for (let j = 0; j < positions.length; j++) {
         if (j === i) continue
-        const other = places[j]!
+        const other = positions[j]!
         const dx = one.x - other.x
         const dy = one.y - other.y
         const distance = wanted[i]![j]!
@@ -125,19 +125,19 @@ function relaxed(neighbours: readonly (readonly number[])[], radii: number[]): M
       }
       if (sum > 0) Object.assign(one, { x: x / sum, y: y / sum })
     }
-  return places
+  return positions
 }
 
 /** Pushes overlapping boxes apart, and then enlarges the whole until no overlap is left. */
-function separated(places: Movable[], sizes: readonly CanvasSize[]): CanvasPoint[] {
+function removeOverlaps(positions: Movable[], sizes: readonly CanvasSize[]): CanvasPoint[] {
   // Pushing spoils the symmetry of a small graph, so a slight overlap there is left to the enlargement.
-  const isSmall = places.length <= ROUND_MAX && !sizes.some(isRack)
+  const isSmall = positions.length <= CIRCLE_MAX && !sizes.some(isRack)
   let worst = 1
   for (let round = PUSH_ROUNDS; round >= 0; round--) {
     worst = 1
-    for (const [i, one] of places.entries())
+    for (const [i, one] of positions.entries())
       for (let j = 0; j < i; j++) {
-        const other = places[j]!
+        const other = positions[j]!
         const dx = one.x - other.x || 0.001
         const dy = one.y - other.y
         const across = (2 * Math.abs(dx)) / (sizes[i]!.width + sizes[j]!.width)
@@ -157,7 +157,7 @@ function separated(places: Movable[], sizes: readonly CanvasSize[]): CanvasPoint
       }
     if (worst === 1) break
   }
-  return places.map(({ x, y }) => ({ x: x / worst, y: y / worst }))
+  return positions.map(({ x, y }) => ({ x: x / worst, y: y / worst }))
 }
 
 /**
@@ -194,12 +194,15 @@ export function arrange(
   }
   const neighbours = sets.map(set => [...set])
   const plain = plainArrangement(sizes, edges, neighbours, aspect)
-  if (sizes.length > ROUND_MAX || sizes.some(isRack)) return [plain]
+  if (sizes.length > CIRCLE_MAX || sizes.some(isRack)) return [plain]
   // Stars and meshes are round. A longer graph would leave most of the frame empty.
   const radii = sizes.map(() => 0.5)
   const isLong = sizes.some((_, i) => Math.max(...distancesFrom(i, neighbours, radii)) > 2)
   const grids = GRIDS.filter(([columns, rows]) => isLong && columns * rows >= sizes.length).slice(0, 5)
-  return [plain, ...[0, 1, 4].flatMap(slants => grids.flatMap(grid => foldsOf(neighbours, ...grid, slants)))]
+  return [
+    plain,
+    ...[0, 1, 4].flatMap(slants => grids.flatMap(grid => findFolds(neighbours, ...grid, slants))),
+  ]
 }
 
 function plainArrangement(
@@ -208,8 +211,8 @@ function plainArrangement(
   neighbours: readonly (readonly number[])[],
   aspect: number,
 ): CanvasPoint[] {
-  const sizeOf = (places: readonly CanvasPoint[]): CanvasSize => boundsOf(places, sizes)
-  const chain = sizes.some(isRack) ? null : chainOf(neighbours)
+  const sizeOf = (positions: readonly CanvasPoint[]): CanvasSize => boundsOf(positions, sizes)
+  const chain = sizes.some(isRack) ? null : findChain(neighbours)
   if (chain !== null) {
     const fold = neighbours.every(({ length }) => length === 2) ? foldedRing : foldedChain
     const folds = chain.map((_, i) => fold(chain.length, Math.max(3, chain.length - i)))
@@ -217,16 +220,16 @@ function plainArrangement(
     return sizes.map((_, box) => best[chain.indexOf(box)]!)
   }
   const radii = sizes.map(({ width, height }) => (width + height) / 4)
-  const places = relaxed(neighbours, radii)
+  const positions = stressLayout(neighbours, radii)
   // Turns count from the one that lays the first edge level, so that regular shapes stand upright.
-  const [from, to] = (edges[0] ?? [0, 0]).map(i => places[i]!)
+  const [from, to] = (edges[0] ?? [0, 0]).map(i => positions[i]!)
   const level = Math.atan2(to!.y - from!.y, to!.x - from!.x)
-  const turned = Array.from({ length: TURNS }, (_, step) => {
-    const angle = (step * Math.PI) / TURNS - level
+  const turned = Array.from({ length: ROTATIONS }, (_, step) => {
+    const angle = (step * Math.PI) / ROTATIONS - level
     const [cos, sin] = [Math.cos(angle), Math.sin(angle)]
-    return places.map(({ x, y }) => ({ x: x * cos - y * sin, y: x * sin + y * cos }))
+    return positions.map(({ x, y }) => ({ x: x * cos - y * sin, y: x * sin + y * cos }))
   })
-  const best = separated(bestFit(turned, aspect, sizeOf), sizes)
+  const best = removeOverlaps(bestFit(turned, aspect, sizeOf), sizes)
   // The lab is read from its first node, so that lies at the top left.
   const [across, down] = (['x', 'y'] as const).map(axis =>
     best.reduce((sum, one) => sum + one[axis] - best[0]![axis], 0) < -0.1 ? -1 : 1,

@@ -5,7 +5,7 @@ import type { CanvasPoint } from './geometry.ts'
 const [STEPS_MAX, FOLDS_MAX] = [1_500, 6]
 
 /** @param slants - most edges that may run diagonally */
-export function foldsOf(
+export function findFolds(
   neighbours: readonly (readonly number[])[],
   columns: number,
   rows: number,
@@ -21,14 +21,14 @@ export function foldsOf(
   const folds: CanvasPoint[][] = []
   let steps = 0
   // Two diagonals cross if they have the same middle.
-  const extend = (places: readonly CanvasPoint[], middles: readonly string[]): void => {
+  const extend = (positions: readonly CanvasPoint[], middles: readonly string[]): void => {
     if (++steps > STEPS_MAX || folds.length === FOLDS_MAX) return
-    const box = boxes[places.length]
-    if (box === undefined) return void folds.push(neighbours.map((_, one) => places[boxes.indexOf(one)]!))
-    const near = places.filter((_, at) => neighbours[box]!.includes(boxes[at]!))
+    const box = boxes[positions.length]
+    if (box === undefined) return void folds.push(neighbours.map((_, one) => positions[boxes.indexOf(one)]!))
+    const near = positions.filter((_, at) => neighbours[box]!.includes(boxes[at]!))
     for (const cell of cells) {
       if (
-        places.includes(cell) ||
+        positions.includes(cell) ||
         near.some(({ x, y }) => Math.abs(x - cell.x) > 1 || Math.abs(y - cell.y) > 1)
       )
         continue
@@ -36,7 +36,7 @@ export function foldsOf(
         .filter(({ x, y }) => x !== cell.x && y !== cell.y)
         .map(({ x, y }) => `${x + cell.x} ${y + cell.y}`)
       if (middles.length + added.length <= slants && !added.some(one => middles.includes(one)))
-        extend([...places, cell], [...middles, ...added])
+        extend([...positions, cell], [...middles, ...added])
     }
   }
   extend([], [])

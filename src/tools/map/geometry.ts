@@ -22,12 +22,12 @@ export interface CanvasLine {
 export const fitScale = (drawing: CanvasSize, frame: CanvasSize): number =>
   Math.min(frame.width / drawing.width, frame.height / drawing.height)
 
-export const along = ({ from, to }: CanvasLine, share: number): CanvasPoint => ({
+export const pointAlong = ({ from, to }: CanvasLine, share: number): CanvasPoint => ({
   x: from.x + (to.x - from.x) * share,
   y: from.y + (to.y - from.y) * share,
 })
 
-export const covers = (a: CentredBox, b: CentredBox): boolean =>
+export const overlaps = (a: CentredBox, b: CentredBox): boolean =>
   2 * Math.abs(a.x - b.x) < a.width + b.width && 2 * Math.abs(a.y - b.y) < a.height + b.height
 
 /** True unless an axis, or the line itself, separates the two. */

@@ -1,13 +1,13 @@
 /** The words at links, and places for them at which they cover no node and no other label. */
 import type { OutlineLink } from '../../node/watch/entries.ts'
 import {
-  along,
   type CanvasLine,
   type CanvasPoint,
   type CanvasSize,
   type CentredBox,
-  covers,
   crosses,
+  overlaps,
+  pointAlong,
 } from './geometry.ts'
 
 /** Height of a line of 11 px type. */
@@ -23,8 +23,8 @@ const COMPASS = [2, 6, 0, 4, 1, 3, 5, 7].map(eighth => (eighth * Math.PI) / 4)
 /** The name of a link, unless its ends say it all. */
 export function nameLines(link: OutlineLink, links: readonly OutlineLink[]): string[] {
   const nodes = link.ends.map(({ node }) => node)
-  const hasTwin = links.some(one => one !== link && one.ends.every(({ node }) => nodes.includes(node)))
-  return link.kind === 'pair' && (hasTwin || link.name !== nodes.join('--')) ? [link.name] : []
+  const hasParallel = links.some(one => one !== link && one.ends.every(({ node }) => nodes.includes(node)))
+  return link.kind === 'pair' && (hasParallel || link.name !== nodes.join('--')) ? [link.name] : []
 }
 
 /** A line for each setting. `ra.rate` is the rate of the direction that ra sends. */
@@ -60,7 +60,7 @@ function* positionsAround(
 ): Generator<PlacedLabel> {
   const isLine = 'from' in owner
   const normal = isLine ? Math.atan2(owner.from.x - owner.to.x, owner.to.y - owner.from.y) : 0
-  for (const at of isLine ? SHARES.map(share => along(owner, share)) : [owner])
+  for (const at of isLine ? SHARES.map(share => pointAlong(owner, share)) : [owner])
     for (const angle of isLine && further === 0 ? [normal, normal + Math.PI] : COMPASS) {
       const [cos, sin] = [Math.cos(angle), Math.sin(angle)]
       const side = { x: Math.sign(Math.trunc(cos * 20)), y: Math.sign(Math.trunc(sin * 20)) }
@@ -103,7 +103,7 @@ export function placeLabel(
         (2 * Math.abs(placement.y - frame.y) + size.height) / frame.height,
       )
       let cost = placement.cost + Math.min(0.05, Math.max(0, beyond - 1) / 20)
-      if ((best !== null && cost >= best.cost) || boxes.some(box => covers(box, placement))) continue
+      if ((best !== null && cost >= best.cost) || boxes.some(box => overlaps(box, placement))) continue
       // A label that is as near to another link would seem to belong to that.
       const near = {
         x: placement.x,

@@ -129,7 +129,7 @@ describe('the labels of the map', () => {
         (all, aspect) => {
           const links = all.map((nodes, i) => link(nodes.length > 2 ? 'segment' : 'pair', `l${i}`, nodes))
           const layout = layOutMap(outlineOf(links), aspect, roomsOf(links, 70, 26))
-          for (const one of [layout, layout.withRooms(roomsOf(links, 140, 90))]) {
+          for (const one of [layout, layout.withLabelSizes(roomsOf(links, 140, 90))]) {
             expect(one.labels.size).toBe(links.length)
             expectApart(one)
           }

@@ -1,12 +1,18 @@
 /** The places of a lab's nodes, segments, cables and labels, for the page's map and for `lab draw`. */
 import type { Outline, OutlineLink } from '../../node/watch/entries.ts'
 import { alongAisle, arrange, boundsOf, type GraphEdge } from './arrange.ts'
-import { along, type CanvasLine, type CanvasPoint, type CanvasSize, type CentredBox } from './geometry.ts'
+import {
+  type CanvasLine,
+  type CanvasPoint,
+  type CanvasSize,
+  type CentredBox,
+  pointAlong,
+} from './geometry.ts'
 import { type PlacedLabel, placeLabel } from './labels.ts'
-import { bestRack, type MapMeasures, type Rack, trunkOf } from './racks.ts'
+import { bestRack, type MapMeasures, type Rack, trunkLines } from './racks.ts'
 
 /** Most nodes of a lab that are drawn with their details. */
-export const ROOMY_MAX = 12
+export const DETAILED_MAX = 12
 /** Fewest leaves of a rack, unless one segment is the whole lab. */
 const RACK_MIN = 9
 /** Further shapes that are tried for several racks: width over height. */
@@ -23,7 +29,7 @@ const STRETCHED_MAX = 24
 /** Least gain in scale for which a less regular layout is chosen. */
 const GAIN_MIN = 1.04
 
-const ROOMY: MapMeasures = {
+const DETAILED: MapMeasures = {
   tile: { width: 132, height: 58 },
   segment: { width: 76, height: 26 },
   cell: { width: 224, height: 132 },
@@ -64,18 +70,18 @@ export interface MapLayout extends CanvasSize, MapMeasures {
   readonly trunks: ReadonlyMap<string, readonly CanvasLine[]>
   readonly labels: ReadonlyMap<string, PlacedLabel>
   /** Makes room for other labels, with the nodes in the same arrangement. */
-  readonly withRooms: (rooms: LabelRooms) => MapLayout
+  readonly withLabelSizes: (rooms: LabelSizes) => MapLayout
 }
 
 /** The sizes of labels, by the id of their cable or segment. */
-export type LabelRooms = ReadonlyMap<string, CanvasSize>
+export type LabelSizes = ReadonlyMap<string, CanvasSize>
 
 export const nodeId = (name: string): string => `node ${name}`
 export const linkId = (name: string): string => `link ${name}`
 const isNode = (id: string): boolean => id.startsWith(nodeId(''))
 
 /** The point at which a line from within a box leaves it. */
-function edgeOf(from: CanvasPoint, to: CanvasPoint, box: CentredBox): CanvasPoint {
+function exitPoint(from: CanvasPoint, to: CanvasPoint, box: CentredBox): CanvasPoint {
   const [dx, dy] = [to.x - from.x, to.y - from.y]
   const share = (by: number, off: number, side: number): number =>
     by === 0 ? 1 : (side / 2 - Math.sign(by) * off) / Math.abs(by)
@@ -88,7 +94,7 @@ type BareCable = Omit<Cable, 'middle'>
 
 /** Cables that cross near their middles get their signs further up. */
 function withMiddles(cables: readonly BareCable[]): Cable[] {
-  const middles = cables.map(cable => along(cable, 0.5))
+  const middles = cables.map(cable => pointAlong(cable, 0.5))
   return cables.map((cable, i) => {
     const middle = middles[i]!
     const isCrossed = middles.some(
@@ -96,7 +102,7 @@ function withMiddles(cables: readonly BareCable[]): Cable[] {
     )
     return {
       ...cable,
-      middle: isCrossed ? along(cable, cable.from.y < cable.to.y ? 0.25 : 0.75) : middle,
+      middle: isCrossed ? pointAlong(cable, cable.from.y < cable.to.y ? 0.25 : 0.75) : middle,
     }
   })
 }
@@ -141,11 +147,11 @@ const sizeOf = (id: string, { tile, segment }: MapMeasures): CanvasSize => (isNo
 export function layOutMap(
   outline: Outline,
   aspect: number,
-  rooms: LabelRooms = new Map(),
+  rooms: LabelSizes = new Map(),
   given?: MapMeasures,
 ): MapLayout {
-  const isCompact = outline.nodes.length > ROOMY_MAX
-  const measures = { ...(given ?? (isCompact ? compactMeasures(outline) : ROOMY)), isCompact }
+  const isCompact = outline.nodes.length > DETAILED_MAX
+  const measures = { ...(given ?? (isCompact ? compactMeasures(outline) : DETAILED)), isCompact }
   const wires = outline.links.flatMap(wiresOf)
   const ids = [
     ...new Set([...outline.nodes.map(({ name }) => nodeId(name)), ...wires.flatMap(wire => wire.ids)]),
@@ -160,12 +166,12 @@ export function layOutMap(
         ? bestRack(leaves.get(id)!.length, core.length > 1 || isNode(id), measures, shape)
         : null,
     )
-    return plansOf(core, racks, { leaves, wires, measures }, aspect)
+    return candidatePlans(core, racks, { leaves, wires, measures }, aspect)
   })
   return bestLayout(plans, aspect, rooms)
 }
 
-function plansOf(
+function candidatePlans(
   core: readonly string[],
   racks: readonly (Rack | null)[],
   parts: Omit<FloorPlan, 'found'>,
@@ -202,7 +208,7 @@ function plansOf(
 }
 
 /** The plan and the stretch that can be shown largest, with their labels beside their links. */
-function bestLayout(plans: readonly FloorPlan[], aspect: number, rooms: LabelRooms): MapLayout {
+function bestLayout(plans: readonly FloorPlan[], aspect: number, rooms: LabelSizes): MapLayout {
   const extentOf = (boxes: readonly CentredBox[]): number => {
     const { width, height } = boundsOf(boxes, boxes)
     return Math.max(width / aspect, height)
@@ -235,7 +241,7 @@ function bestLayout(plans: readonly FloorPlan[], aspect: number, rooms: LabelRoo
     labels: new Map(
       [...labels].map(([id, one]) => [id, { ...one, ...moved(one), pointer: one.pointer.map(movedLine) }]),
     ),
-    withRooms: others => bestLayout([plan], aspect, others),
+    withLabelSizes: labelSizes => bestLayout([plan], aspect, labelSizes),
   }
 }
 
@@ -249,25 +255,25 @@ const boxesOf = ({ found, measures }: FloorPlan, stretch: CanvasPoint): CentredB
 function drawPlan(
   plan: FloorPlan,
   stretch: CanvasPoint,
-  rooms: LabelRooms,
+  rooms: LabelSizes,
   costMax = Number.POSITIVE_INFINITY,
 ) {
   const boxes = boxesOf(plan, stretch)
-  const places = new Map(
+  const positions = new Map(
     [...plan.found.keys()].map((id, i) => [id, { ...boxes[i]!, ...sizeOf(id, plan.measures) }]),
   )
   const feet = new Map(
     [...plan.leaves.values()]
       .flat()
-      .map(id => [id, { x: places.get(id)!.x, y: Math.round(plan.found.get(id)!.barY! * stretch.y) }]),
+      .map(id => [id, { x: positions.get(id)!.x, y: Math.round(plan.found.get(id)!.barY! * stretch.y) }]),
   )
-  const cables = withMiddles(plan.wires.map(wire => cableOf(wire, plan.wires, places, feet)))
+  const cables = withMiddles(plan.wires.map(wire => routeCable(wire, plan.wires, positions, feet)))
   const trunks = [...plan.leaves].map(
     ([hub, its]) =>
       [
         hub,
-        trunkOf(
-          places.get(hub)!,
+        trunkLines(
+          positions.get(hub)!,
           its.map(id => feet.get(id)!),
         ),
       ] as const,
@@ -280,7 +286,7 @@ function drawPlan(
   let cost = 0
   const waiting = [...rooms].sort(([, a], [, b]) => b.height - a.height)
   for (const [turn, [id, size]] of waiting.entries()) {
-    const owner = places.get(id) ?? cables.find(cable => cable.id === id)
+    const owner = positions.get(id) ?? cables.find(cable => cable.id === id)
     if (owner === undefined || size.height === 0) continue
     const label = placeLabel(owner, size, { boxes, lines, frame })
     // A label with a pointer comes last, or it would take the place beside another link.
@@ -294,30 +300,39 @@ function drawPlan(
     cost += label.cost
     if (cost > costMax) break
   }
-  return { boxes, places, cables, trunks, labels, cost }
+  return { boxes, places: positions, cables, trunks, labels, cost }
 }
 
 /** @param feet - the points at which the leaves of racks meet their bars */
-function cableOf(
+function routeCable(
   wire: Wire,
   wires: readonly Wire[],
-  places: ReadonlyMap<string, CentredBox>,
+  positions: ReadonlyMap<string, CentredBox>,
   feet: ReadonlyMap<string, CanvasPoint>,
 ): BareCable {
   const { link, nodes, ids } = wire
   const id = nodes[1] === null ? `cable ${nodes[0]} ${link.name}` : linkId(link.name)
   const foot = feet.get(ids[0]) ?? feet.get(ids[1])
-  const twins = foot
+  const parallel = foot
     ? [wire]
     : wires.filter(other => other.ids.includes(ids[0]) && other.ids.includes(ids[1]))
   const boxOf = (one: string): CentredBox =>
-    foot && !feet.has(one) ? { ...foot, width: 0, height: 0 } : places.get(one)!
+    foot && !feet.has(one) ? { ...foot, width: 0, height: 0 } : positions.get(one)!
   const [a, b] = [boxOf(ids[0]), boxOf(ids[1])]
   const length = Math.hypot(b.x - a.x, b.y - a.y)
   const normal = { x: (a.y - b.y) / length, y: (b.x - a.x) / length }
   const breadth = Math.abs(normal.x) * a.width + Math.abs(normal.y) * a.height
-  const side = (twins.indexOf(wire) - (twins.length - 1) / 2) * (ids[0] < ids[1] ? 1 : -1)
-  const shift = side * Math.min(PARALLEL_GAP, breadth / twins.length)
-  const aside = ({ x, y }: CanvasPoint): CanvasPoint => ({ x: x + normal.x * shift, y: y + normal.y * shift })
-  return { id, link, nodes, from: edgeOf(aside(a), aside(b), a), to: edgeOf(aside(b), aside(a), b) }
+  const side = (parallel.indexOf(wire) - (parallel.length - 1) / 2) * (ids[0] < ids[1] ? 1 : -1)
+  const shift = side * Math.min(PARALLEL_GAP, breadth / parallel.length)
+  const shifted = ({ x, y }: CanvasPoint): CanvasPoint => ({
+    x: x + normal.x * shift,
+    y: y + normal.y * shift,
+  })
+  return {
+    id,
+    link,
+    nodes,
+    from: exitPoint(shifted(a), shifted(b), a),
+    to: exitPoint(shifted(b), shifted(a), b),
+  }
 }

@@ -19,7 +19,7 @@ export interface Rack extends CanvasSize {
 }
 
 /** @param hasHubOnTop - false puts the hub on the bar, if there is only one */
-function rackOf(count: number, columns: number, hasHubOnTop: boolean, measures: MapMeasures): Rack {
+function layOutRack(count: number, columns: number, hasHubOnTop: boolean, measures: MapMeasures): Rack {
   const { tile, stub, gap, cell } = measures
   const reach = stub + tile.height / 2
   const pitch = 2 * reach + tile.height + gap
@@ -54,14 +54,14 @@ export function bestRack(count: number, hasHubOnTop: boolean, measures: MapMeasu
     columns => columns % 2 === 0 || (!hasHubOnTop && count <= 2 * columns && columns > 1),
   )
   return bestFit(
-    widths.map(columns => rackOf(count, columns, hasHubOnTop, measures)),
+    widths.map(columns => layOutRack(count, columns, hasHubOnTop, measures)),
     aspect,
     rack => rack,
   )
 }
 
 /** The spine and the bars of a rack. */
-export function trunkOf(hub: CanvasPoint, feet: readonly CanvasPoint[]): CanvasLine[] {
+export function trunkLines(hub: CanvasPoint, feet: readonly CanvasPoint[]): CanvasLine[] {
   const bars = [...new Set(feet.map(({ y }) => y))].map(y => {
     const xs = [hub.x, ...feet.flatMap(foot => (foot.y === y ? foot.x : []))]
     return { from: { x: Math.min(...xs), y }, to: { x: Math.max(...xs), y } }

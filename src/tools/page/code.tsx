@@ -1,6 +1,6 @@
 /** For a lab whose files are watched: whether the saved code runs, or else its mistake. */
 import type { VNode } from 'preact'
-import type { CodeStatus } from '../timeline/answers.ts'
+import type { CodeStatus } from '../timeline/api-types.ts'
 import { now } from './state.ts'
 
 function statusText({ file, state, saves }: CodeStatus): [string, string] {

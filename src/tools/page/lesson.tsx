@@ -1,7 +1,7 @@
 /** A part of the course, step by step. */
 import { signal } from '@preact/signals'
 import type { VNode } from 'preact'
-import type { Lesson } from '../timeline/answers.ts'
+import type { Lesson } from '../timeline/api-types.ts'
 import { lab } from './state.ts'
 
 export const lessonStep = signal(0)

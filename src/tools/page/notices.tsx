@@ -1,7 +1,7 @@
 /** Failed actions, a lost connection, events that were left out, the findings of checkers, and the verdict. */
 import { signal } from '@preact/signals'
 import type { VNode } from 'preact'
-import type { ShownEvent } from '../timeline/answers.ts'
+import type { EventView } from '../timeline/api-types.ts'
 import { counted } from './format.ts'
 import { standingProblems } from './problems.ts'
 import { actionWarnings, isConnected, problem } from './server.ts'
@@ -13,7 +13,7 @@ const PROBLEMS_MAX = 3
 
 /** Ids of the newest finding of each kind that the user has dismissed. Older ones go with them. */
 const dismissed = { bad: signal(-1), warn: signal(-1), good: signal(-1) }
-const kindOf = ({ isProblem, isWarning }: ShownEvent): keyof typeof dismissed =>
+const kindOf = ({ isProblem, isWarning }: EventView): keyof typeof dismissed =>
   isWarning ? 'warn' : isProblem ? 'bad' : 'good'
 
 const Dismiss = ({ run }: { readonly run: () => void }): VNode => (
@@ -22,7 +22,7 @@ const Dismiss = ({ run }: { readonly run: () => void }): VNode => (
   </button>
 )
 
-function Finding({ finding }: { readonly finding: ShownEvent }): VNode {
+function Finding({ finding }: { readonly finding: EventView }): VNode {
   const kind = kindOf(finding)
   return (
     <p class={kind}>

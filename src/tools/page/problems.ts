@@ -1,7 +1,7 @@
-import type { ShownEvent } from '../timeline/answers.ts'
+import type { EventView } from '../timeline/api-types.ts'
 
 /** The problems that no later finding of their key has ended, as a ping that is answered again does. */
-export const standingProblems = (findings: readonly ShownEvent[]): ShownEvent[] =>
+export const standingProblems = (findings: readonly EventView[]): EventView[] =>
   findings.filter(
     ({ id, key, isProblem }) =>
       isProblem &&

@@ -1,9 +1,9 @@
 /** The state that the parts of the page share. */
 import { computed, type ReadonlySignal, signal } from '@preact/signals'
-import type { EventFilter, LabAnswer, NowAnswer } from '../timeline/answers.ts'
+import type { EventFilter, LabReply, NowReply } from '../timeline/api-types.ts'
 import { answerTo, ask } from './server.ts'
 
-export const lab = await ask<LabAnswer>('lab')
+export const lab = await ask<LabReply>('lab')
 
 /** The event at which the page stands, and whose causes it shows; null to follow the newest. */
 export const selected = signal<number | null>(lab.opening.selected ?? null)
@@ -19,7 +19,7 @@ export const POLL_MS = lab.outline.nodes.length > 24 ? 250 : 100
 const STILL_POLL_MS = 500
 
 /** The lab at the selected event. */
-export const now: ReadonlySignal<NowAnswer | null> = answerTo<NowAnswer>(
+export const now: ReadonlySignal<NowReply | null> = answerTo<NowReply>(
   'now',
   () => ({ at: selected.value ?? undefined }),
   () => (isMoving.value || now.value?.code?.state === 'starts' ? POLL_MS : STILL_POLL_MS),

@@ -1,5 +1,5 @@
 /** Axis scales and ticks. A log axis that must show 0 gets a separate position for it. */
-import { BINARY_UNITS, inUnits } from '../../stack/base/text/size.ts'
+import { BINARY_UNITS, formatInUnits } from '../../stack/base/text/size.ts'
 import { line, TICK_FONT_SIZE, textAt, textWidth } from './svg.ts'
 
 interface Tick {
@@ -38,19 +38,19 @@ const MAGNITUDES = [1e-300, 1e300] as const
 const KIBI = 1024
 
 /** Formats a size as `64 B`, `4 KiB` or `1 MiB`. */
-export const bytesText = (bytes: number): string =>
-  inUnits(bytes, KIBI, BINARY_UNITS.slice(0, 3), tickText).replace(' ', '\u00a0')
+export const formatBytes = (bytes: number): string =>
+  formatInUnits(bytes, KIBI, BINARY_UNITS.slice(0, 3), formatTick).replace(' ', '\u00a0')
 
-export function axisOf(given: readonly number[], span: Span, options: AxisOptions = {}): PlotAxis {
+export function makeAxis(given: readonly number[], span: Span, options: AxisOptions = {}): PlotAxis {
   const values = given.filter(value => Number.isFinite(value) && Math.abs(value) <= MAGNITUDES[1])
   const positive = values.filter(value => value >= MAGNITUDES[0])
   const isWide = Math.max(...positive) / Math.min(...positive) > LOG_RATIO
   const isLog = positive.length > 0 && (options.log ?? (isWide && values.every(value => value >= 0)))
-  const { text = tickText, at } = options
+  const { text = formatTick, at } = options
   const hasZero = positive.length < values.length
   const axis = isLog ? logAxis(positive, hasZero, span, at) : linearAxis(values, span, options)
   const ticks = axis.steps.map(value => ({ at: axis.position(value), text: text(value) }))
-  return { position: axis.position, ticks: thinned(ticks, span), isLog }
+  return { position: axis.position, ticks: thinTicks(ticks, span), isLog }
 }
 
 interface Scale {
@@ -110,18 +110,19 @@ function roundSteps(low: number, high: number): number[] {
 /**
  * Blanks labels that would overlap; 0 and powers of ten have priority. On a vertical axis each label takes one line.
  */
-function thinned(ticks: readonly Tick[], [from, to]: Span): Tick[] {
-  const room = ({ text }: Tick): number =>
+function thinTicks(ticks: readonly Tick[], [from, to]: Span): Tick[] {
+  const labelSize = ({ text }: Tick): number =>
     (to < from ? TICK_FONT_SIZE : textWidth(text, TICK_FONT_SIZE)) + TEXT_GAP
   const isMajor = ({ text }: Tick): boolean => /^[0.,]*1?[0.,]*(\u00a0[kM]| \S+)?$/.test(text)
-  const kept: Tick[] = []
+  const labelled: Tick[] = []
   for (const tick of [...ticks.filter(isMajor), ...ticks.filter(one => !isMajor(one))])
-    if (kept.every(other => Math.abs(other.at - tick.at) >= (room(other) + room(tick)) / 2)) kept.push(tick)
-  return ticks.map(tick => (kept.includes(tick) ? tick : { at: tick.at, text: '' }))
+    if (labelled.every(other => Math.abs(other.at - tick.at) >= (labelSize(other) + labelSize(tick)) / 2))
+      labelled.push(tick)
+  return ticks.map(tick => (labelled.includes(tick) ? tick : { at: tick.at, text: '' }))
 }
 
 /** A short tick label: `0.5`, `500`, `20 k`, `3 M`. Exact values are printed beside the marks. */
-function tickText(value: number): string {
+function formatTick(value: number): string {
   const size = Math.abs(value)
   const short = (one: number): string =>
     Number(one.toPrecision(3)).toLocaleString('en', { maximumFractionDigits: 9 })

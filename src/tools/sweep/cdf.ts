@@ -1,6 +1,6 @@
 /** The distribution of completion times: one curve for each combination and workload, with all seeds pooled. */
 import { counted } from '../../stack/base/text/counted.ts'
-import { axisOf, type PlotAxis } from '../plot/axis.ts'
+import { makeAxis, type PlotAxis } from '../plot/axis.ts'
 import { element, units } from '../plot/svg.ts'
 import { AREA, COLOURS, legendY, SERIES_MAX, sheetSvg, tickNumber } from './sheet.ts'
 
@@ -28,10 +28,17 @@ export class CompletionCurves {
   readonly omitted: Set<string> = new Set()
 
   /** @param timesMs - null for an unfinished flow */
-  add(first: string, others: string, workload: string, timesMs: readonly (number | null)[]): void {
-    const key = JSON.stringify([first, others, workload])
+  add(first: string, otherLabels: string, workload: string, timesMs: readonly (number | null)[]): void {
+    const key = JSON.stringify([first, otherLabels, workload])
     if (!this.curves.has(key) && this.curves.size < SERIES_MAX)
-      this.curves.set(key, { first, others, workload, counts: new Map(), flows: 0, unfinished: 0 })
+      this.curves.set(key, {
+        first,
+        others: otherLabels,
+        workload,
+        counts: new Map(),
+        flows: 0,
+        unfinished: 0,
+      })
     const curve = this.curves.get(key)
     if (curve === undefined) {
       this.omitted.add(key)
@@ -62,7 +69,7 @@ function stepsOf({ counts, flows }: Curve, x: PlotAxis, y: PlotAxis): string {
 }
 
 /** If they suffice, colours stand for the first variable and dashes for the rest. */
-function stylesOf(curves: readonly Curve[]): (readonly [colour: number, dash: number])[] {
+function assignStyles(curves: readonly Curve[]): (readonly [colour: number, dash: number])[] {
   const restOf = ({ others, workload }: Curve): string => `${others} ${workload}`
   const [firsts, rests] = [[...new Set(curves.map(({ first }) => first))], [...new Set(curves.map(restOf))]]
   const fits = firsts.length > 1 && firsts.length <= COLOURS.length && rests.length <= DASHES.length
@@ -80,14 +87,14 @@ export function cdfSvg(all: CompletionCurves, caption: readonly string[]): strin
   for (const { counts } of curves)
     for (const ms of counts.keys()) [least, most] = [Math.min(least, ms), Math.max(most, ms)]
   const log = least > 0 && most / least >= LOG_RATIO
-  const x = axisOf([least, 1.05 * most], [AREA.left, AREA.right], { log, text: tickNumber })
-  const y = axisOf([0, 1], [AREA.bottom, AREA.top], { log: false })
+  const x = makeAxis([least, 1.05 * most], [AREA.left, AREA.right], { log, text: tickNumber })
+  const y = makeAxis([0, 1], [AREA.bottom, AREA.top], { log: false })
   const hasWorkloads = new Set(curves.map(({ workload }) => workload)).size > 1
   const legend = curves.map(({ first, others, workload, flows, unfinished }) => {
     const name = [first, others, hasWorkloads && workload].filter(Boolean).join(' ') || workload
     return `${name} (${counted(flows, 'flow')}${unfinished > 0 ? `, ${unfinished} unfinished` : ''})`
   })
-  const marks = stylesOf(curves).map(([colour, dash], row) =>
+  const marks = assignStyles(curves).map(([colour, dash], row) =>
     element('path', {
       d: `M${AREA.left} ${legendY(row)}h28${stepsOf(curves[row]!, x, y)}`,
       fill: 'none',

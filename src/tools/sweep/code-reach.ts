@@ -37,7 +37,7 @@ export interface CodeReach {
   readonly globals: ReadonlySet<string>
 }
 
-function tokensOf(text: string): { text: string; isName: boolean }[] {
+function tokenize(text: string): { text: string; isName: boolean }[] {
   return Array.from(tokenizer(text, { ecmaVersion: 'latest' }), token => ({
     text: String(Reflect.get(token, 'value') ?? token.type.label).replace('?.', '.'),
     isName: token.type === tokTypes.name,
@@ -48,10 +48,10 @@ function tokensOf(text: string): { text: string; isName: boolean }[] {
  * A local variable with the name of a global counts as that global, which costs only time.
  * @returns null if the code may leave hidden state, or cannot be read
  */
-export function reachOf(code: string, isGlobal: (name: string) => boolean): CodeReach | null {
-  let tokens: ReturnType<typeof tokensOf>
+export function analyzeReach(code: string, isGlobal: (name: string) => boolean): CodeReach | null {
+  let tokens: ReturnType<typeof tokenize>
   try {
-    tokens = tokensOf(code)
+    tokens = tokenize(code)
   } catch {
     return null
   }

@@ -3,9 +3,9 @@ import { counted } from '../../stack/base/text/counted.ts'
 import type { DeviationKind, Verdict } from '../../stack/base/verdict.ts'
 import { deviationTexts } from '../../stack/base/verdict-rules.ts'
 import { CLEAN_VERDICT, uniteVerdicts } from '../../stack/base/verdict-sum.ts'
-import { combinationText, type SweepPlan } from './plan.ts'
+import { formatCombination, type SweepPlan } from './plan.ts'
 import { fieldOf, type SweepRow } from './rows.ts'
-import type { JudgedRun } from './verdicts.ts'
+import type { EvaluatedRun } from './verdicts.ts'
 
 /** Most failures that are named outside the table. */
 const FAILURES_SHOWN = 5
@@ -48,9 +48,9 @@ export class SweepFindings {
   }
 
   /** The runs must come in the order of the plan. */
-  add({ rows, warnings, unexpected }: JudgedRun, verdict: Verdict | undefined): void {
+  add({ rows, warnings, unexpected }: EvaluatedRun, verdict: Verdict | undefined): void {
     const formatVariables = (names: readonly string[]): string =>
-      combinationText(Object.fromEntries(names.map(name => [name, String(rows[0]![name])])))
+      formatCombination(Object.fromEntries(names.map(name => [name, String(rows[0]![name])])))
     const variables = Object.keys(this.plan.values)
     // As parts of one measurement, the runs give the longest stall of all.
     const stalls = (verdict?.stalls ?? []).map(one => ({

@@ -67,7 +67,7 @@ const FIELD_NAMES: Readonly<Record<keyof SweepRecord, string>> = {
   labs: 'a trace or another file that the lab names',
 }
 
-function jsonOf<T>(text: string): T | null {
+function tryParseJson<T>(text: string): T | null {
   try {
     return JSON.parse(text)
   } catch {
@@ -76,7 +76,7 @@ function jsonOf<T>(text: string): T | null {
 }
 
 /** @returns the first difference, for a message; null if there is none */
-function differenceOf(old: Partial<SweepRecord>, record: SweepRecord): string | null {
+function firstDifference(old: Partial<SweepRecord>, record: SweepRecord): string | null {
   const fields = Object.keys(FIELD_NAMES) as (keyof SweepRecord)[]
   const field = fields.find(key => JSON.stringify(old[key]) !== JSON.stringify(record[key]))
   if (field === undefined) return null
@@ -94,8 +94,8 @@ function claim(path: string, record: SweepRecord): void {
   const refuse = (problem: string): never => refuseFolder(path, problem)
   const file = join(path, 'sweep.json')
   if (existsSync(file)) {
-    const old = jsonOf<Partial<SweepRecord>>(readTextFile(file)) ?? refuse('has a damaged sweep.json')
-    const difference = differenceOf({ formats: record.formats, ...old }, record)
+    const old = tryParseJson<Partial<SweepRecord>>(readTextFile(file)) ?? refuse('has a damaged sweep.json')
+    const difference = firstDifference({ formats: record.formats, ...old }, record)
     if (difference !== null) refuse(`has the results of another sweep: ${difference} has changed`)
     return
   }
@@ -154,7 +154,7 @@ export class SweepFolder {
     const file = await open(this.journalPath)
     const { size } = await file.stat()
     for await (const line of file.readLines()) {
-      const run = jsonOf<{ run: number }>(line)?.run ?? -1
+      const run = tryParseJson<{ run: number }>(line)?.run ?? -1
       const length = Buffer.byteLength(line) + 1
       if (this.lengths[run] !== 0 || this.size + length > size) break
       this.index(run, length)

@@ -9,9 +9,9 @@ import { fileURLToPath } from 'node:url'
 import { getHeapStatistics } from 'node:v8'
 import { hasModuleSyntax, isInModulePackage } from '../../node/modules/module-syntax.ts'
 import { CODE_URL } from '../../stack/host/package-path.ts'
-import { type CodeReach, reachOf } from './code-reach.ts'
+import { analyzeReach, type CodeReach } from './code-reach.ts'
 import { SharedObjects } from './shared-objects.ts'
-import { isOwn } from './watch-inputs.ts'
+import { isPutnextFile } from './watch-inputs.ts'
 
 /** Node never frees an ES module, nor what its variables hold. */
 const RUNS_MAX = 200
@@ -33,7 +33,7 @@ const intrinsics = (): unknown[] => [
 ]
 
 /** A module with the exports of an entry point, which publishes them before a user's file can change them. */
-function publishing(url: string): ResolveFnOutput {
+function publishingModule(url: string): ResolveFnOutput {
   const source = `import { channel } from 'node:diagnostics_channel'
 import * as entry from ${JSON.stringify(url)}
 export * from ${JSON.stringify(url)}
@@ -51,7 +51,7 @@ export class FreshCode {
   /** Counts only the runs with a user's files. */
   private runs = 0
   private firstExternalBytes = 0
-  private isSpent = false
+  private isTainted = false
 
   /** @param onStale - called if this run needs a new thread, since it could see the state of an earlier one */
   constructor(onStale: () => void) {
@@ -62,9 +62,10 @@ export class FreshCode {
         const { parentURL = '', conditions } = context
         const found = next(name, context)
         const isRequired = ![...conditions].includes('import')
-        if (found.url.startsWith('file:') && !isOwn(found.url)) return this.resolveFile(found, isRequired)
-        const isUsers = parentURL.startsWith('file:') && !isOwn(parentURL)
-        if (PLAIN_ENTRIES.test(name) && !isRequired) return publishing(found.url)
+        if (found.url.startsWith('file:') && !isPutnextFile(found.url))
+          return this.resolveFile(found, isRequired)
+        const isUsers = parentURL.startsWith('file:') && !isPutnextFile(parentURL)
+        if (PLAIN_ENTRIES.test(name) && !isRequired) return publishingModule(found.url)
         if (isUsers || name.startsWith('putnext')) this.useBuiltIn(found.url)
         return found
       },
@@ -73,7 +74,7 @@ export class FreshCode {
 
   /** Call it before code runs whose state cannot be reset. */
   private needOwnThread(): void {
-    this.isSpent = true
+    this.isTainted = true
     if (this.runs > 0) this.onStale()
   }
 
@@ -85,7 +86,7 @@ export class FreshCode {
 
   private resolveFile(found: ResolveFnOutput, isRequired: boolean): ResolveFnOutput {
     const path = fileURLToPath(found.url)
-    if (this.isSpent) return found
+    if (this.isTainted) return found
     if (!this.canReload(path, isRequired, found.format)) this.needOwnThread()
     this.files.set(path, isRequired)
     if (this.runs === 0 || isRequired) return found
@@ -109,7 +110,7 @@ export class FreshCode {
   }
 
   private watchReach(code: string): CodeReach | null {
-    const reach = reachOf(code, name => Object.hasOwn(globalThis, name))
+    const reach = analyzeReach(code, name => Object.hasOwn(globalThis, name))
     if (reach === null) return null
     if (this.shared === null) {
       this.shared = new SharedObjects()
@@ -124,7 +125,7 @@ export class FreshCode {
 
   /** Forgets the files of the run that has ended. @returns false if the thread must not start another run */
   reset(): boolean {
-    if (this.isSpent) return false
+    if (this.isTainted) return false
     if (this.files.size === 0) return true
     for (const path of this.files.keys()) delete cache[path]
     this.files.clear()

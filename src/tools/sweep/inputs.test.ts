@@ -18,7 +18,7 @@ it('finds a variable whose values all give the same lab', () => {
   const plan = planSweep({ near: '1ms,2ms', usual: '3ms,4ms', one: '2mbit' }, [1])
   const inputs = new SweepInputs(FEATURES, join(folder, 'l.yaml'), { mode: 'sim' })
   for (const combination of plan.combinations) inputs.labOf(combination)
-  expect(inputs.findIdleVariables(plan.values)).toMatchObject([{ place: '--set usual' }])
+  expect(inputs.findUnusedVariables(plan.values)).toMatchObject([{ place: '--set usual' }])
 })
 
 it.each([

@@ -16,7 +16,7 @@ import { changedDuringSweep } from './saved-inputs.ts'
 
 const SCRIPT_IN_JSON = /"([^"]+\.[cm]?[jt]s)"/g
 /** Endings that `require` tries. */
-const ENDINGS = ['', '.js', '.json', '/index.js']
+const SUFFIXES = ['', '.js', '.json', '/index.js']
 
 function hashOfFile(path: string): string | null {
   try {
@@ -89,7 +89,7 @@ export class SweepInputs {
    * Finds the variables whose values all give the same lab.
    * Call it when all combinations have been read.
    */
-  findIdleVariables(values: SweepPlan['values']): readonly IgnoredSetting[] {
+  findUnusedVariables(values: SweepPlan['values']): readonly IgnoredSetting[] {
     return Object.keys(values)
       .filter(name => values[name]!.length > 1 && changesNothing(name, this.experiments))
       .map(name => ({ place: `--set ${name}`, text: 'has no effect: all its values give the same lab' }))
@@ -128,7 +128,7 @@ export class SweepInputs {
     if (hash === null) return
     this.scripts.set(path, hash)
     for (const imported of importedNames(readFileSync(path, 'utf8')).filter(name => /^\.\.?\//.test(name)))
-      for (const name of [imported.replace(/js$/, 'ts'), ...ENDINGS.map(ending => imported + ending)])
+      for (const name of [imported.replace(/js$/, 'ts'), ...SUFFIXES.map(suffix => imported + suffix)])
         this.addScript(resolve(dirname(path), name))
   }
 

@@ -14,22 +14,26 @@ const STYLE =
   'body{font-family:sans-serif;margin:2rem}svg{max-width:100%;height:auto}' +
   'figure{display:inline-block;margin:1rem;vertical-align:top}.warning{color:#b81f2d;white-space:pre-line}'
 
-function figureOf({ file, svg }: PagePlot): string {
+function renderFigure({ file, svg }: PagePlot): string {
   const link = `<a download="${file}" href="data:image/svg+xml,${encodeURIComponent(svg)}">Save as SVG</a>`
   return `<figure>${svg}<figcaption>${link}</figcaption></figure>`
 }
 
-function sectionOf(heading: string, plots: readonly PagePlot[]): string[] {
+function renderSection(heading: string, plots: readonly PagePlot[]): string[] {
   if (plots.length === 0) return []
   const zeros = plots.filter(({ isZero }) => isZero).map(({ title }) => title)
   return [
     `<h2>${heading}</h2>`,
     ...(zeros.length > 0 ? [`<p>Zero in every run: ${escapeText(zeros.join('; '))}.</p>`] : []),
-    ...plots.filter(({ isZero }) => !isZero).map(figureOf),
+    ...plots.filter(({ isZero }) => !isZero).map(renderFigure),
   ]
 }
 
-export function pageOf(record: SweepRecord, warnings: readonly string[], plots: readonly PagePlot[]): string {
+export function renderPage(
+  record: SweepRecord,
+  warnings: readonly string[],
+  plots: readonly PagePlot[],
+): string {
   const title = escapeText(`Sweep of ${Object.keys(record.files)[0]}`)
   const settings = record.values.map(([name, values]) => `--set ${name}=${values.join()} `).join('')
   const origin = [
@@ -43,7 +47,7 @@ export function pageOf(record: SweepRecord, warnings: readonly string[], plots: 
     ...origin.map(line => `<p>${escapeText(line)}</p>`),
     ...warnings.map(line => `<p class="warning">${escapeText(line)}</p>`),
     ...SECTIONS.flatMap(heading =>
-      sectionOf(
+      renderSection(
         heading,
         plots.filter(({ section }) => section === heading),
       ),

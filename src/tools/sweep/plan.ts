@@ -21,7 +21,7 @@ function refuse(message: string, hint: string): never {
   throw new StackError('ERR_BAD_ARGUMENT', message, { hint })
 }
 
-function valuesOf(name: string, list: string): string[] {
+function parseValues(name: string, list: string): string[] {
   const values = list.split(/(?<!\\),/).map(value => value.replaceAll('\\,', ',').trim())
   if (RESERVED.includes(name)) {
     const hint = name === 'seed' ? 'use --seeds' : 'rename the variable'
@@ -37,7 +37,7 @@ function valuesOf(name: string, list: string): string[] {
  * @throws StackError `ERR_BAD_ARGUMENT`
  */
 export function planSweep(lists: Readonly<Record<string, string>>, seeds: SeedList): SweepPlan {
-  const variables = Object.entries(lists).map(([name, list]) => [name, valuesOf(name, list)] as const)
+  const variables = Object.entries(lists).map(([name, list]) => [name, parseValues(name, list)] as const)
   const count = variables.reduce((product, [, values]) => product * values.length, 1)
   const runs = count * seeds.length
   if (count > COMBINATIONS_MAX || runs > RUNS_MAX)
@@ -57,7 +57,7 @@ export function runAt({ combinations, seeds }: SweepPlan, run: number): [Combina
   return [combinations[Math.floor(run / seeds.length)]!, seeds.at(run % seeds.length)!]
 }
 
-export const combinationText = (combination: Combination): string =>
+export const formatCombination = (combination: Combination): string =>
   Object.entries(combination)
     .map(([name, value]) => `${name}=${value}`)
     .join(' ')

@@ -1,10 +1,10 @@
 /** Draws one plot of a sweep as an SVG file. */
-import { axisOf, type PlotAxis } from '../plot/axis.ts'
+import { makeAxis, type PlotAxis } from '../plot/axis.ts'
 import { element, SHAPES, type TextAnchor, TICK_FONT_SIZE, textAt, units } from '../plot/svg.ts'
 import { scaledUnit } from './figures.ts'
 import { pointsOf, type SweepPlot, type SweepPlots, type SweepSeries } from './plots.ts'
 import { AREA, COLOURS, legendY, SERIES_MAX, sheetSvg, tickNumber } from './sheet.ts'
-import { type XAxis, xAxisOf } from './x-axis.ts'
+import { makeXAxis, type XAxis } from './x-axis.ts'
 
 /** Least ratio of the ends of a logarithmic y axis. */
 const LOG_RATIO = 100
@@ -18,7 +18,7 @@ interface YAxis extends PlotAxis {
   readonly label: string
 }
 
-function yAxisOf({ figure, style }: SweepPlot, series: readonly SweepSeries[]): YAxis {
+function makeYAxis({ figure, style }: SweepPlot, series: readonly SweepSeries[]): YAxis {
   let [least, most] = [Number.POSITIVE_INFINITY, 0]
   for (const one of series)
     for (const { mean, margin } of pointsOf(one, figure).values()) {
@@ -29,7 +29,7 @@ function yAxisOf({ figure, style }: SweepPlot, series: readonly SweepSeries[]): 
   const isBinary = style.unit === 'B'
   const log = !isBinary && least > 0 && most / least >= LOG_RATIO
   const text = (value: number): string => tickNumber(value / size)
-  const axis = axisOf([least, 1.1 * most], [AREA.bottom, AREA.top], { log, text, isBinary })
+  const axis = makeAxis([least, 1.1 * most], [AREA.bottom, AREA.top], { log, text, isBinary })
   return { ...axis, unit, label: `${unit || style.noun}${log ? ' (logarithmic)' : ''}` }
 }
 
@@ -39,21 +39,21 @@ function layOut(
   { figure }: SweepPlot,
   series: readonly SweepSeries[],
 ): { x: XAxis; right: number; shifts: number[]; cap: number } {
-  const others = series.flatMap(({ figures, unknown }) => [
+  const otherValues = series.flatMap(({ figures, unknown }) => [
     ...(figures.get(figure)?.keys() ?? []),
     ...(unknown.get(figure) ?? []),
   ])
-  const barred = series.filter(
+  const withErrorBars = series.filter(
     one => one.unknown.has(figure) || [...pointsOf(one, figure).values()].some(({ margin }) => margin),
   )
-  const inset = Math.max(AREA.inset, (barred.length * BAR_STEP) / 4)
-  const x = xAxisOf(own, others, AREA.left + inset, AREA.right - inset, (series.length + 2) * BAR_STEP)
+  const inset = Math.max(AREA.inset, (withErrorBars.length * BAR_STEP) / 4)
+  const x = makeXAxis(own, otherValues, AREA.left + inset, AREA.right - inset, (series.length + 2) * BAR_STEP)
   const positions = [...new Set(own.map(x.position))].sort((a, b) => a - b)
   const gap = positions.reduce(
     (least, at, i) => Math.min(least, at - (positions[i - 1] ?? -Infinity)),
     Infinity,
   )
-  const moved = x.scale === 'categories' ? series : barred
+  const moved = x.scale === 'categories' ? series : withErrorBars
   const step =
     x.scale === 'categories'
       ? Math.max(BAR_STEP, Math.min(24, 60 / moved.length))
@@ -65,7 +65,7 @@ function layOut(
 }
 
 /** The place of a series in its plot. */
-interface Setting {
+interface SeriesLayout {
   readonly x: XAxis
   readonly y: PlotAxis
   /** Number of its colour and shape. There are seven colours and eight shapes, so no two series look alike. */
@@ -79,12 +79,17 @@ interface Setting {
 /** A sign beside a point, which a note below the plot explains. */
 type Annotation = 'short' | 'deviating' | 'unfinished' | 'unknown'
 
-interface DrawnSeries {
+interface RenderedSeries {
   readonly svg: string
   readonly annotations: ReadonlySet<Annotation>
 }
 
-function drawSeries(all: SweepPlots, plot: SweepPlot, series: SweepSeries, setting: Setting): DrawnSeries {
+function drawSeries(
+  all: SweepPlots,
+  plot: SweepPlot,
+  series: SweepSeries,
+  setting: SeriesLayout,
+): RenderedSeries {
   const { x, y, style, shift, row, cap } = setting
   const points = pointsOf(series, plot.figure)
   const unknown = series.unknown.get(plot.figure) ?? new Set()
@@ -147,20 +152,20 @@ export function plotSvg(all: SweepPlots, plot: SweepPlot, caption: readonly stri
   const wanted = all.seriesOf(plot)
   const series = wanted.slice(0, SERIES_MAX)
   const { x, right, shifts, cap } = layOut(all.xValuesOf(plot), plot, series)
-  const y = yAxisOf(plot, series)
+  const y = makeYAxis(plot, series)
   const hasFlows = plot.kind === 'link' || new Set(series.map(({ flow }) => flow).filter(Boolean)).size > 1
   const names = series.map(({ values, flow }) => `${values} ${hasFlows || values === '' ? flow : ''}`.trim())
   const legend = series.map(
     ({ beside }, row) => [names[row], beside].filter(Boolean).join(', ') || 'measured',
   )
-  const drawn = series.map((one, row) => {
+  const rendered = series.map((one, row) => {
     // A series from another file has the colour of the one that it is compared with, unless an earlier file has.
     const isTaken = series.slice(0, row).some(({ beside }, i) => beside !== null && names[i] === names[row])
     const style = isTaken ? row : names.indexOf(names[row]!)
     return drawSeries(all, plot, one, { x, y, style, row, shift: shifts[row]!, cap })
   })
 
-  const has = (kind: Annotation): boolean => drawn.some(({ annotations }) => annotations.has(kind))
+  const has = (kind: Annotation): boolean => rendered.some(({ annotations }) => annotations.has(kind))
   const notes = [...caption]
   if (all.unanswered.has(plot.kind) && plot.figure.endsWith('Ms'))
     notes.push('Some requests got no answer; these times are those of the others.')
@@ -180,7 +185,7 @@ export function plotSvg(all: SweepPlots, plot: SweepPlot, caption: readonly stri
     right,
     y,
     yLabel: y.label,
-    marks: drawn.map(({ svg }) => svg),
+    marks: rendered.map(({ svg }) => svg),
     legend,
     notes,
   })

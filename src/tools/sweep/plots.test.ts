@@ -9,7 +9,7 @@ import { plotSvg } from './plot-svg.ts'
 import { SweepPlots } from './plots.ts'
 import { flowRows, withRun } from './rows.ts'
 import { COLOURS } from './sheet.ts'
-import { xAxisOf } from './x-axis.ts'
+import { makeXAxis } from './x-axis.ts'
 
 describe('sweep/plan', () => {
   it.each([
@@ -71,7 +71,7 @@ describe('sweep/plots', () => {
     ['1.0.1 1.0.2', 'categories', 75],
   ])('puts %s on an axis of the kind %s', (text, scale, second) => {
     const values = text.split(' ')
-    const axis = xAxisOf(values, [], 0, 100)
+    const axis = makeXAxis(values, [], 0, 100)
     expect(axis.scale).toBe(scale)
     expect(axis.position(values[1]!)).toBeCloseTo(second)
   })
@@ -89,8 +89,8 @@ describe('sweep/plots', () => {
     plots.add({ ...flow, n: '1', failed: 'lost' })
     plots.add({ ...flow, n: '2', meanMs: 10 })
     const reference = parseCsv('law', 'n,meanMs,kind\n2,10,\n0,0,ping\n1,99,other')
-    expect(plots.addBeside('law', reference)).toBe(true)
-    expect(plots.addBeside('law', [{ n: '1', other: '1' }])).toBe(false)
+    expect(plots.addOverlay('law', reference)).toBe(true)
+    expect(plots.addOverlay('law', [{ n: '1', other: '1' }])).toBe(false)
     expect([...plots.plots.keys()]).toEqual(['ping-meanMs'])
     const svg = svgOf(plots, 'ping-meanMs')
     // The y axis has 0 ms at 328 and 11 ms at 48. The interval is 5 ± 2.484.
@@ -129,7 +129,7 @@ describe('sweep/plots', () => {
   it("does not average over another sweep's variables", () => {
     const plots = plotsOf({ n: '1,2' })
     plots.add({ n: '1', kind: 'ping', flow: 'f', meanMs: 1 })
-    plots.addBeside('old', parseCsv('old', 'n,mtu,cc,seed,meanMs\n1,9,a,1,5\n1,9,b,1,7'))
+    plots.addOverlay('old', parseCsv('old', 'n,mtu,cc,seed,meanMs\n1,9,a,1,5\n1,9,b,1,7'))
     expect(textsOf(svgOf(plots, 'ping-meanMs'), />([^>]*), old</g)).toEqual(['cc=a', 'cc=b'])
   })
 
@@ -137,18 +137,18 @@ describe('sweep/plots', () => {
     const plots = plotsOf({ n: '1,2' })
     plots.add({ n: '1', kind: 'ping', flow: 'f', meanMs: 1 })
     const baseline = parseCsv('tail', 'queue,seed,meanMs\ndroptail,1,4\ndroptail,2,6')
-    plots.checkBeside('tail', baseline)
-    plots.addBeside('tail', baseline)
+    plots.checkOverlay('tail', baseline)
+    plots.addOverlay('tail', baseline)
     const points = plots.seriesOf({ kind: 'ping', figure: 'meanMs' })[1]!.figures.get('meanMs')!
     expect([...points].map(([x, { mean }]) => `${x}: ${mean}`)).toEqual(['1: 5', '2: 5'])
     for (const text of ['m,meanMs\n1,4', 'n,seed,meanMs\n1,1,4\n,2,6'])
-      expect(() => plots.checkBeside('law', parseCsv('law', text))).toThrow('needs a value of n')
+      expect(() => plots.checkOverlay('law', parseCsv('law', text))).toThrow('needs a value of n')
   })
 
   it('gives the curves of two other files different colours', () => {
     const plots = plotsOf({ n: '1,2' })
     plots.add({ n: '1', kind: 'ping', flow: 'f', meanMs: 1 })
-    for (const file of ['law', 'linux']) plots.addBeside(file, [{ n: '1', meanMs: '2' }])
+    for (const file of ['law', 'linux']) plots.addOverlay(file, [{ n: '1', meanMs: '2' }])
     const svg = svgOf(plots, 'ping-meanMs')
     expect(COLOURS.filter(colour => svg.includes(colour))).toHaveLength(3)
   })

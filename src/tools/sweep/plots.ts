@@ -32,11 +32,11 @@ export interface SweepPlot {
 /** Figures that only some flows have, by their protocol or their end. A flow without any other figure has missed it. */
 const OPTIONAL = /\b(retransmits|lostPercent|jitterMs|jainIndex)$|^(completion|delay)\./
 /** The figures of a workload with sizes that an unfinished flow can leave unknown. */
-const OF_COMPLETION = ['min', 'mean', 'p50', 'p90', 'p99', 'max']
+const COMPLETION_FIGURES = ['min', 'mean', 'p50', 'p90', 'p99', 'max']
   .map(name => `completion.${name}Ms`)
   .concat('jainIndex')
 /** The kinds that results.csv does not have. A row of another file must name them. */
-const OF_OTHER_TABLES = ['link', 'total']
+const OTHER_TABLE_KINDS = ['link', 'total']
 
 const hasUnfinished = (row: SweepRow): boolean =>
   ['flows', 'total'].includes(String(row['kind'])) && Number(fieldOf(row, 'unfinished')) > 0
@@ -58,20 +58,20 @@ export class SweepPlots {
   private readonly values: readonly string[] | undefined
   /** The names of the flows of each kind. */
   private readonly flows = new Map<string, Set<string>>()
-  private readonly others: readonly string[]
+  private readonly otherVariables: readonly string[]
   private readonly series = new Map<string, SweepSeries>()
 
   constructor({ values, seeds }: SweepPlan) {
-    const [x = 'flow', ...others] = Object.keys(values).filter(name => values[name]!.length > 1)
+    const [x = 'flow', ...otherVariables] = Object.keys(values).filter(name => values[name]!.length > 1)
     this.x = x
     this.values = values[x]
     this.seeds = seeds.length
-    this.others = others
+    this.otherVariables = otherVariables
   }
 
   add(row: SweepRow, isDeviating = false): void {
     const kind = String(row['kind'] ?? '')
-    const series = this.seriesFor(kind, row, this.others, null)
+    const series = this.seriesFor(kind, row, this.otherVariables, null)
     const x = String(row[this.x])
     if (isDeviating) series.deviating.add(x)
     if (Number(row['answered']) < Number(row['sent'])) this.unanswered.add(kind)
@@ -82,7 +82,7 @@ export class SweepPlots {
     if (!hasUnfinished(row)) return
     series.unfinished.add(x)
     if (kind !== 'flows' || !this.sized.has(String(row['flow']))) return
-    for (const figure of OF_COMPLETION)
+    for (const figure of COMPLETION_FIGURES)
       if (!(figure in row) && this.plan(kind, figure)) series.unknown.getOrInsert(figure, new Set()).add(x)
   }
 
@@ -96,7 +96,7 @@ export class SweepPlots {
 
   /** The value of a row's variable on the x axis, and those of its other variables, as `cc=bbr`. */
   labelsOf(row: SweepRow): [first: string, others: string] {
-    return [valuesText(row, this.values ? [this.x] : []), valuesText(row, this.others)]
+    return [valuesText(row, this.values ? [this.x] : []), valuesText(row, this.otherVariables)]
   }
 
   /** The sweep's own values on the x axis, also those whose runs failed. */
@@ -138,7 +138,7 @@ export class SweepPlots {
   }
 
   /** @throws StackError `ERR_BAD_ARGUMENT` unless the rows of this file have a place on the x axis */
-  checkBeside(file: string, rows: readonly SweepRow[]): void {
+  checkOverlay(file: string, rows: readonly SweepRow[]): void {
     if (this.isBaseline(rows)) return
     if (rows.length === 0 || rows.some(row => !(this.x in row || 'failed' in row)))
       refuse(
@@ -152,16 +152,19 @@ export class SweepPlots {
    * @returns false if no plot has one
    * @throws StackError `ERR_BAD_ARGUMENT` for a figure that is not a number
    */
-  addBeside(file: string, rows: readonly SweepRow[]): boolean {
-    const variables = new Set([...this.others, ...variedIn(rows).filter(name => name !== this.x)])
+  addOverlay(file: string, rows: readonly SweepRow[]): boolean {
+    const variables = new Set([
+      ...this.otherVariables,
+      ...variedVariables(rows).filter(name => name !== this.x),
+    ])
     const levelAt = this.isBaseline(rows) ? this.values : undefined
     let isUsed = false
     for (const { kind, figure } of this.plots.values())
       for (const row of rows) {
         const cell = row[figure]
-        const isOfKind = 'kind' in row ? row['kind'] === kind : !OF_OTHER_TABLES.includes(kind)
+        const isOfKind = 'kind' in row ? row['kind'] === kind : !OTHER_TABLE_KINDS.includes(kind)
         if ('failed' in row || !isOfKind) continue
-        const isUnknown = cell === undefined && hasUnfinished(row) && OF_COMPLETION.includes(figure)
+        const isUnknown = cell === undefined && hasUnfinished(row) && COMPLETION_FIGURES.includes(figure)
         if (cell === undefined && !isUnknown) continue
         if (!isUnknown && !Number.isFinite(Number(cell)))
           refuse(
@@ -190,17 +193,17 @@ export class SweepPlots {
     kind: string,
     row: SweepRow,
     variables: readonly string[],
-    beside: string | null,
+    overlay: string | null,
   ): SweepSeries {
     const values = valuesText(row, variables)
     const flow = this.x === 'flow' ? '' : String(row['flow'] ?? '')
-    const key = JSON.stringify([kind, values, flow, beside])
+    const key = JSON.stringify([kind, values, flow, overlay])
     if (!this.series.has(key))
       this.series.set(key, {
         kind,
         values,
         flow,
-        beside,
+        beside: overlay,
         figures: new Map(),
         deviating: new Set(),
         unfinished: new Set(),
@@ -219,7 +222,7 @@ const valuesText = (row: SweepRow, variables: readonly string[]): string =>
   variables.flatMap(name => (name in row ? `${name}=${row[name]}` : [])).join(' ')
 
 /** The variables that another sweep gave several values. Their columns stand before `seed`. */
-function variedIn([first = {}, ...rows]: readonly SweepRow[]): string[] {
+function variedVariables([first = {}, ...rows]: readonly SweepRow[]): string[] {
   const columns = Object.keys(first)
   const variables = columns.slice(0, Math.max(0, columns.indexOf('seed')))
   return variables.filter(name => rows.some(row => row[name] !== first[name]))

@@ -11,7 +11,7 @@ import { CDF_NAME, CompletionCurves, cdfSvg } from './cdf.ts'
 import { SECTIONS } from './figures.ts'
 import { SweepFindings } from './findings.ts'
 import type { SweepFolder, SweepRecord } from './folder.ts'
-import { type PagePlot, pageOf } from './page.ts'
+import { type PagePlot, renderPage } from './page.ts'
 import type { SweepPlan } from './plan.ts'
 import { plotSvg } from './plot-svg.ts'
 import { SweepPlots } from './plots.ts'
@@ -19,7 +19,7 @@ import { columnOf, type SingleFlows, type SweepRow } from './rows.ts'
 import { figuresHashOf, variablesWithSameRuns } from './same-runs.ts'
 import { SeriesNames } from './series-names.ts'
 import { writeFlows, writeTable } from './tables.ts'
-import { type JudgedRun, judgeRun, type SweepRun } from './verdicts.ts'
+import { type EvaluatedRun, evaluateRun, type SweepRun } from './verdicts.ts'
 
 export interface SweepSummary {
   readonly runs: number
@@ -43,13 +43,13 @@ export interface SweepSummary {
 }
 
 /** Everything that is gathered from the runs for the plots. */
-interface Gathered {
+interface PlotData {
   readonly names: SeriesNames
   readonly plots: SweepPlots
   readonly curves: CompletionCurves
 }
 
-function notesOnBeside(file: string, rows: readonly SweepRow[], ofVerdict: string): string[] {
+function overlayNotes(file: string, rows: readonly SweepRow[], ofVerdict: string): string[] {
   const notes: string[] = []
   const lost = rows.filter(row => 'failed' in row).length
   if (lost > 0) notes.push(`Left out of ${file}: ${counted(lost, 'failed row')}.`)
@@ -59,10 +59,10 @@ function notesOnBeside(file: string, rows: readonly SweepRow[], ofVerdict: strin
 }
 
 /** Reads the single flows of each run once, for flows.csv, and adds their completion times to the curves. */
-function* workloadsOf(
+function* readWorkloads(
   folder: SweepFolder,
-  runs: Iterable<JudgedRun>,
-  { names, plots, curves }: Gathered,
+  runs: Iterable<EvaluatedRun>,
+  { names, plots, curves }: PlotData,
 ): Generator<readonly [SweepRow, SingleFlows]> {
   for (const { rows, flowsAt } of runs)
     for (const workload of flowsAt === undefined ? [] : folder.flowsAt(flowsAt)) {
@@ -78,7 +78,7 @@ function* workloadsOf(
 
 /** @param notes - sentences for every plot @returns the plots in the order of the page */
 function drawPlots(
-  { names, plots, curves }: Gathered,
+  { names, plots, curves }: PlotData,
   record: SweepRecord,
   notes: readonly string[],
 ): PagePlot[] {
@@ -88,7 +88,7 @@ function drawPlots(
       ? `Means of ${seeds} runs in mode ${record.mode}, with 95 % confidence intervals.`
       : `One run for each point in mode ${record.mode}, so no confidence intervals.`
   const ofLinks = names.omittedLinks > 0 ? ['Only the busiest links are plotted; links.csv has all.'] : []
-  const drawn = [...plots.plots].map(([name, plot]): PagePlot => {
+  const rendered = [...plots.plots].map(([name, plot]): PagePlot => {
     const svg = plotSvg(plots, plot, [method, ...notes, ...(plot.kind === 'link' ? ofLinks : [])])
     const section = plots.isRedundant(plot) ? null : plot.style.section
     return { ...plot.style, section, file: `${name}.svg`, svg, isZero: plots.isZero(plot) }
@@ -96,11 +96,18 @@ function drawPlots(
   if (curves.curves.size > 0) {
     const pooled = `Each curve has the flows of ${counted(seeds, 'run')} in mode ${record.mode}.`
     const svg = cdfSvg(curves, [pooled, ...notes])
-    drawn.push({ title: 'CDF', section: SECTIONS[0], rank: 2, file: `${CDF_NAME}.svg`, svg, isZero: false })
+    rendered.push({
+      title: 'CDF',
+      section: SECTIONS[0],
+      rank: 2,
+      file: `${CDF_NAME}.svg`,
+      svg,
+      isZero: false,
+    })
   }
   const sectionRank = ({ section }: PagePlot): number =>
     section ? SECTIONS.indexOf(section) : SECTIONS.length
-  return drawn.sort((a, b) => sectionRank(a) - sectionRank(b) || a.rank - b.rank)
+  return rendered.sort((a, b) => sectionRank(a) - sectionRank(b) || a.rank - b.rank)
 }
 
 function withIgnored(run: SweepRun, settings: readonly IgnoredSetting[]): SweepRun {
@@ -124,7 +131,7 @@ function withdrawFigures(folder: SweepFolder, plan: SweepPlan, settings: readonl
   rmSync(join(folder.path, 'flows.csv'), { force: true })
   folder.rewrite(run => {
     const ofVerdict = columnOf('verdict', Object.keys(plan.values))
-    const { rows, links, totals, flowsAt } = judgeRun(
+    const { rows, links, totals, flowsAt } = evaluateRun(
       withIgnored(run, settings),
       { measures: 'real' },
       ofVerdict,
@@ -145,7 +152,7 @@ export async function writeResults(
   plan: SweepPlan,
   record: SweepRecord,
   besides: ReadonlyMap<string, readonly SweepRow[]>,
-  askedRules: VerdictRules,
+  requestedRules: VerdictRules,
   overridden: ReadonlyMap<string, IgnoredSetting> = new Map(),
 ): Promise<SweepSummary> {
   const variables = Object.keys(plan.values)
@@ -153,21 +160,21 @@ export async function writeResults(
   const same = variablesWithSameRuns(plan, folder.runs())
   const ignored = same.flatMap(name => overridden.get(name) ?? [])
   // Each run was judged when it ended, but an overridden variable shows only in the comparison of all runs.
-  const rules: VerdictRules = ignored.length > 0 ? { measures: 'real', ...askedRules } : askedRules
+  const rules: VerdictRules = ignored.length > 0 ? { measures: 'real', ...requestedRules } : requestedRules
   if (ignored.length > 0) withdrawFigures(folder, plan, ignored)
   function* finished(): Generator<SweepRun> {
     for (const run of folder.runs()) yield withIgnored(run, ignored)
   }
-  function* judged(): Generator<JudgedRun> {
-    for (const run of finished()) yield judgeRun(run, rules, ofVerdict)
+  function* evaluated(): Generator<EvaluatedRun> {
+    for (const run of finished()) yield evaluateRun(run, rules, ofVerdict)
   }
   const [names, plots, findings] = [new SeriesNames(), new SweepPlots(plan), new SweepFindings(plan)]
-  const gathered = { names, plots, curves: new CompletionCurves() }
+  const plotData = { names, plots, curves: new CompletionCurves() }
   const tables = new Set(['results.csv'])
   for (const run of finished()) {
-    const one = judgeRun(run, rules, ofVerdict)
+    const one = evaluateRun(run, rules, ofVerdict)
     findings.add(one, run.verdict)
-    names.see(one.rows, one.links)
+    names.add(one.rows, one.links)
     if (run.flowsAt) tables.add('flows.csv')
     if (run.links?.length) tables.add('links.csv')
     if (run.totals?.length) tables.add('totals.csv')
@@ -179,7 +186,7 @@ export async function writeResults(
     first: readonly string[],
   ): Promise<void> => {
     function* rows(): Generator<SweepRow> {
-      for (const run of judged()) yield* run[part]
+      for (const run of evaluated()) yield* run[part]
     }
     const leading = [...variables, 'seed', 'kind', ...first]
     if (tables.has(name)) await writeTable(folder.path, name, rows, [leading, [ofVerdict, 'failed']])
@@ -188,8 +195,8 @@ export async function writeResults(
   await write('links.csv', 'links', [])
   await write('totals.csv', 'totals', [])
   if (tables.has('flows.csv'))
-    await writeFlows(folder.path, variables, workloadsOf(folder, judged(), gathered))
-  for (const { rows, links, totals, warnings } of judged())
+    await writeFlows(folder.path, variables, readWorkloads(folder, evaluated(), plotData))
+  for (const { rows, links, totals, warnings } of evaluated())
     for (const row of names.named([...rows, ...totals, ...links])) plots.add(row, warnings.length > 0)
 
   const { runs } = plan
@@ -201,15 +208,18 @@ export async function writeResults(
   if (failed > 0) notes.unshift(`${failed} of ${counted(runs, 'run')} failed; results.csv has the reasons.`)
   if (folder.finished < runs) notes.push(`Incomplete: ${folder.finished} of ${runs} runs have finished.`)
   for (const [file, rows] of besides) {
-    if (!plots.addBeside(file, names.named(rows)) && plots.plots.size > 0)
+    if (!plots.addOverlay(file, names.named(rows)) && plots.plots.size > 0)
       warnings.push(`${file} is not plotted: none of its columns is a figure of results.csv`)
-    notes.push(...notesOnBeside(file, rows, ofVerdict))
+    notes.push(...overlayNotes(file, rows, ofVerdict))
   }
-  const drawn = drawPlots(gathered, record, notes)
+  const rendered = drawPlots(plotData, record, notes)
   if (failed > 0) removePlots(folder, plan)
-  for (const { file, svg } of drawn) replaceFile(join(folder.path, file), svg)
-  replaceFile(join(folder.path, 'index.html'), pageOf(record, [...notes, ...failures, ...details], drawn))
-  const files = { tables: [...tables], plots: drawn.map(({ file }) => file) }
+  for (const { file, svg } of rendered) replaceFile(join(folder.path, file), svg)
+  replaceFile(
+    join(folder.path, 'index.html'),
+    renderPage(record, [...notes, ...failures, ...details], rendered),
+  )
+  const files = { tables: [...tables], plots: rendered.map(({ file }) => file) }
   const counts = { runs, finished: folder.finished, failed, failures, unfinished, identical }
   return { ...counts, ...files, warnings, deviating, verdict }
 }

@@ -62,8 +62,8 @@ export function flowRows({ iperf, traffic, flows = [] }: FlowReports): SweepRow[
   const workloads = flows.map(report => ({ kind: 'flows', ...report }))
   const rows = [...iperf, ...traffic, ...workloads].map((report): SweepRow => {
     const { kind = 'iperf', name, timeoutMs: _, ...fields } = Object.fromEntries(flatten(report))
-    const kept = 'failed' in fields ? withoutFigures(fields) : fields
-    return { kind, flow: name ?? `${fields['from']}->${fields['to']}`, ...kept }
+    const cells = 'failed' in fields ? withoutFigures(fields) : fields
+    return { kind, flow: name ?? `${fields['from']}->${fields['to']}`, ...cells }
   })
   return rows.length > 0
     ? rows

@@ -28,9 +28,9 @@ export interface SweepWork {
   onFinished(): void
 }
 
-type Measured = SweepRun & { readonly flows?: readonly SingleFlows[] }
+type MeasuredRun = SweepRun & { readonly flows?: readonly SingleFlows[] }
 
-const measuredRun = (reports: FlowReports): Measured => ({
+const measuredRun = (reports: FlowReports): MeasuredRun => ({
   rows: flowRows(reports),
   links: linkRows(reports),
   totals: totalRows(reports),
@@ -40,7 +40,7 @@ const measuredRun = (reports: FlowReports): Measured => ({
 })
 
 /** An error from a thread keeps its fields, but not its class. */
-const failedRun = (error: unknown): Measured => ({
+const failedRun = (error: unknown): MeasuredRun => ({
   rows: [{ failed: (error instanceof Error && error.message) || String(error) }],
   verdict: (error as Partial<VerdictError> | null)?.verdict,
 })
@@ -50,7 +50,7 @@ export async function runSweep(work: SweepWork): Promise<void> {
   const { plan, inputs, folder } = work
   const broken = new AbortController()
   let next = 0
-  const keepBusy = async (runner: LabRunner): Promise<void> => {
+  const runWorker = async (runner: LabRunner): Promise<void> => {
     const signal = AbortSignal.any([work.signal, broken.signal])
     try {
       while (next < plan.runs && !signal.aborted) {
@@ -76,6 +76,6 @@ export async function runSweep(work: SweepWork): Promise<void> {
       await runner.close?.()
     }
   }
-  await Promise.all(work.runners.map(keepBusy))
+  await Promise.all(work.runners.map(runWorker))
   broken.signal.throwIfAborted()
 }

@@ -12,8 +12,8 @@ const INPUTS_MAX = 100_000
 const keyOf = ([kind, name]: RunInput): string => `${kind} ${name}`
 const nameOf = ([kind, name]: RunInput): string => (kind === 'variable' ? `the variable ${name}` : name)
 
-export const changedDuringSweep = (what: string): StackError =>
-  new StackError('ERR_BAD_CONFIG', `${what} has changed during the sweep`, {
+export const changedDuringSweep = (input: string): StackError =>
+  new StackError('ERR_BAD_CONFIG', `${input} has changed during the sweep`, {
     hint: 'undo the change and repeat the command to continue, or start again in another folder',
   })
 
@@ -60,10 +60,10 @@ export class SavedInputs {
     // Such a run may have changed its inputs itself.
     this.hasUnknown ||= seen.some(([kind]) => kind === 'unknown')
     for (const input of seen) {
-      const kept: RunInput =
+      const entry: RunInput =
         this.inputs.size < INPUTS_MAX ? input : ['unknown', 'its runs read too many files', '']
-      if (this.inputs.getOrInsert(keyOf(kept), kept)[2] !== kept[2] && !this.hasUnknown)
-        throw changedDuringSweep(nameOf(kept))
+      if (this.inputs.getOrInsert(keyOf(entry), entry)[2] !== entry[2] && !this.hasUnknown)
+        throw changedDuringSweep(nameOf(entry))
     }
     if (this.isSaved && this.inputs.size === before) return
     this.isSaved = true

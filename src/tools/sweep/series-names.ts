@@ -15,7 +15,7 @@ interface LinkLoad {
 const linkName = (row: SweepRow): string => `${fieldOf(row, 'link')} from ${fieldOf(row, 'from')}`
 
 /** `s1..*->sink` for `s1..4->sink` and `s1..8->sink`; null if the names have different forms. */
-function patternOf(names: readonly string[]): string | null {
+function commonPattern(names: readonly string[]): string | null {
   const [first = [], ...others] = names.map(name => name.split(/(\d+|\W)/).filter(Boolean))
   if (others.some(parts => parts.length !== first.length)) return null
   return first.map((part, at) => (others.every(parts => parts[at] === part) ? part : '*')).join('')
@@ -28,7 +28,7 @@ function commonNames(lists: readonly (readonly string[])[]): Map<string, string>
   const common = new Map<string, string>()
   for (const at of varying[0]?.keys() ?? []) {
     const names = varying.flatMap(list => list[at] ?? [])
-    const pattern = patternOf(names) ?? `workload ${at + 1}`
+    const pattern = commonPattern(names) ?? `workload ${at + 1}`
     for (const name of names) common.set(name, pattern)
   }
   const isDistinct = lists.every(
@@ -43,7 +43,7 @@ export class SeriesNames {
   private readonly lists = new Map<string, string[]>()
   private chosen: { readonly links: readonly string[]; readonly workloads: Map<string, string> } | null = null
 
-  see(rows: readonly SweepRow[], links: readonly SweepRow[]): void {
+  add(rows: readonly SweepRow[], links: readonly SweepRow[]): void {
     const names = rows
       .filter(row => row['kind'] === 'flows')
       .filter(row => String(row['flow']).startsWith(`${fieldOf(row, 'from')}->${fieldOf(row, 'to')}`))

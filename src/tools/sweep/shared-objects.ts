@@ -40,7 +40,7 @@ export class SharedObjects {
   /** The owners of getters that no code has named yet. A getter may load a part of Node, or print a warning. */
   private readonly unnamed = new Map<Key, object[]>()
 
-  private keep(read: () => unknown[]): unknown[] {
+  private snapshot(read: () => unknown[]): unknown[] {
     const first = read()
     this.states.push({ read, first })
     return first
@@ -51,22 +51,22 @@ export class SharedObjects {
     // A property of the global object is watched only if code names it.
     if (!isObject(value) || value === globalThis || this.objects.has(value)) return
     this.objects.add(value)
-    for (const part of this.keep(() => shapeOf(value))) this.watch(part)
+    for (const part of this.snapshot(() => shapeOf(value))) this.watch(part)
     if (!ArrayBuffer.isView(value)) for (const key of ownKeys(value)) this.watchProperty(value, key)
   }
 
   /** Watches which globals there are, but not their values. Putnext adds symbols of its own. */
   watchGlobalKeys(): void {
-    this.keep(() => ownKeys(globalThis).filter(key => !String(key).startsWith('Symbol(putnext.')))
+    this.snapshot(() => ownKeys(globalThis).filter(key => !String(key).startsWith('Symbol(putnext.')))
   }
 
   watchProperty(owner: object, key: Key): void {
     // The getters of `RegExp` describe the latest match.
     if (getOwnPropertyDescriptor(owner, key)?.get !== undefined && owner !== RegExp) {
       if (!this.names.has(key)) return void this.unnamed.getOrInsert(key, []).push(owner)
-      this.watch(this.keep(() => [tryToGet(owner, key)])[0])
+      this.watch(this.snapshot(() => [tryToGet(owner, key)])[0])
     }
-    for (const part of this.keep(() => propertyOf(owner, key))) this.watch(part)
+    for (const part of this.snapshot(() => propertyOf(owner, key))) this.watch(part)
   }
 
   /** Watches the getters with this name too, and their values. */

@@ -27,7 +27,7 @@ export interface SimThreadRequest {
   readonly topology: Topology
 }
 
-export interface SimThreadAnswer {
+export interface SimThreadReply {
   readonly result: unknown
   /** True if the thread has state that would pass to its next run. */
   readonly isSpent: boolean
@@ -47,7 +47,7 @@ export class SimRunner implements LabRunner {
   /** Receives the inputs of the latest thread. They outlast it there. */
   private inputs: MessagePort | null = null
   private kind: SimThreadRequest['kind'] = 'simulation'
-  private pending: { resolve(answer: SimThreadAnswer | null): void; reject(error: unknown): void } | null =
+  private pending: { resolve(answer: SimThreadReply | null): void; reject(error: unknown): void } | null =
     null
 
   constructor(file: string) {
@@ -72,7 +72,7 @@ export class SimRunner implements LabRunner {
     }
     // The output of a user's module must not get into the document of `--json`.
     thread.stdout.on('data', chunk => process.stderr.write(chunk))
-    thread.on('message', answer => this.pending?.resolve(answer))
+    thread.on('message', reply => this.pending?.resolve(reply))
     thread.on('error', fail)
     thread.on('exit', code => {
       if (code === STALE_EXIT_CODE && this.thread === thread && this.isReused) this.pending?.resolve(null)
@@ -82,19 +82,19 @@ export class SimRunner implements LabRunner {
   }
 
   run(topology: Topology, signal: AbortSignal): Promise<FlowReports> {
-    return this.ask({ kind: 'simulation', topology }, signal)
+    return this.request({ kind: 'simulation', topology }, signal)
   }
 
   /** Checks a lab of any mode as `lab up --dry-run` does. @returns warnings @throws StackError as that command */
   async check(topology: Topology, signal: AbortSignal): Promise<string[]> {
     try {
-      return await this.ask({ kind: 'check', topology }, signal)
+      return await this.request({ kind: 'check', topology }, signal)
     } catch (error) {
       throw withClass(error)
     }
   }
 
-  private async ask<Result>(request: SimThreadRequest, signal: AbortSignal): Promise<Result> {
+  private async request<Result>(request: SimThreadRequest, signal: AbortSignal): Promise<Result> {
     this.kind = request.kind
     this.isReused = this.thread !== null
     const thread = this.thread ?? this.start()
@@ -102,16 +102,16 @@ export class SimRunner implements LabRunner {
     this.thread = thread
     signal.addEventListener('abort', stop)
     try {
-      const answer = await new Promise<SimThreadAnswer | null>((resolve, reject) => {
+      const reply = await new Promise<SimThreadReply | null>((resolve, reject) => {
         this.pending = { resolve, reject }
         thread.postMessage(request)
       })
-      if (answer === null) {
+      if (reply === null) {
         signal.throwIfAborted()
-        return await this.ask(request, signal)
+        return await this.request(request, signal)
       }
-      if (answer.isSpent) await this.close()
-      return answer.result as Result
+      if (reply.isSpent) await this.close()
+      return reply.result as Result
     } finally {
       signal.removeEventListener('abort', stop)
     }

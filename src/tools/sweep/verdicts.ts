@@ -30,7 +30,7 @@ export interface SweepRun {
   readonly expect?: readonly DeviationKind[] | undefined
 }
 
-export interface JudgedRun {
+export interface EvaluatedRun {
   readonly rows: readonly SweepRow[]
   readonly links: readonly SweepRow[]
   readonly totals: readonly SweepRow[]
@@ -42,37 +42,37 @@ export interface JudgedRun {
   readonly unexpected: readonly Deviation[]
 }
 
-function cellOf(deviations: readonly Deviation[]): string {
+function formatDeviations(deviations: readonly Deviation[]): string {
   const texts = deviations.slice(0, CELL_MAX).map(one => `${one.kind}: ${deviationText(one)}`)
   const more = deviations.length - texts.length
   return [...texts, ...(more > 0 ? [counted(more, 'more deviation')] : [])].join('; ') || 'ok'
 }
 
 /** The rules apply when the table is written, so that a finished sweep can be judged again with other ones. */
-export function judgeRun(
+export function evaluateRun(
   { rows, links = [], totals = [], flowsAt, verdict, expect = [] }: SweepRun,
   rules: VerdictRules,
   column: string,
-): JudgedRun {
+): EvaluatedRun {
   if (verdict === undefined) return { rows, links, totals, flowsAt, warnings: [], unexpected: [] }
   const { failures, warnings } = judgeVerdict(verdict, {
     ...rules,
     expect: [...expect, ...(rules.expect ?? [])],
   })
   const unexpected = [...failures, ...warnings]
-  const cell = { [column]: cellOf(unexpected) }
+  const cell = { [column]: formatDeviations(unexpected) }
   const failed = failures.length > 0 && verdictError(failures, verdict).message
-  const judge = (row: SweepRow): SweepRow => ({
+  const evaluate = (row: SweepRow): SweepRow => ({
     ...(failed ? { failed, ...withoutFigures(row) } : row),
     ...cell,
   })
-  const judged = rows.map(judge)
+  const evaluated = rows.map(evaluate)
   return {
-    rows: judged,
-    links: links.map(judge),
-    totals: totals.map(judge),
+    rows: evaluated,
+    links: links.map(evaluate),
+    totals: totals.map(evaluate),
     flowsAt: failed ? undefined : flowsAt,
-    warnings: judged.every(row => 'failed' in row) ? [] : warnings,
+    warnings: evaluated.every(row => 'failed' in row) ? [] : warnings,
     unexpected,
   }
 }

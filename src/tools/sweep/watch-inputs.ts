@@ -13,30 +13,30 @@ const { existsSync } = fs
 const { O_RDWR, O_WRONLY } = fs.constants
 
 /** Endings that `require` tries. */
-const ENDINGS = ['', '.js', '.json']
+const SUFFIXES = ['', '.js', '.json']
 const READS =
   /^(?:readFile|open|openAsBlob|createReadStream|exists|access|l?stat|readlink|copyFile)(?:Sync)?$/
 const LISTINGS = /^(?:readdir|opendir)(?:Sync)?$/
 const WRITES = /^(?:writeFile|appendFile|createWriteStream|mkdir|rm|unlink|truncate|rename)(?:Sync)?$/
-const UNSEEN_READS = /^(?:glob|cp)(?:Sync)?$/
-const UNSEEN_MODULES = /^node:(?:sqlite|ffi|wasi)$|\.node$/
-const UNSEEN_EVENTS = {
+const UNTRACKED_READS = /^(?:glob|cp)(?:Sync)?$/
+const UNTRACKED_MODULES = /^node:(?:sqlite|ffi|wasi)$|\.node$/
+const UNTRACKED_EVENTS = {
   child_process: 'runs a program',
   worker_threads: 'starts a thread',
   'net.client.socket': 'uses the real network',
   'udp.socket': 'uses the real network',
 }
 
-type Note = (kind: InputKind, name: string) => void
+type RecordInput = (kind: InputKind, name: string) => void
 type AnyFunction = (...args: unknown[]) => unknown
 
-export const isOwn = (place: string): boolean =>
-  (place.startsWith('file:') ? fileURLToPath(place) : place).startsWith(distFile(''))
+export const isPutnextFile = (location: string): boolean =>
+  (location.startsWith('file:') ? fileURLToPath(location) : location).startsWith(distFile(''))
 
 /** Call it directly from a replaced function. Node's and Putnext's calls of it do not count, except for `promisify`. */
 function isCalledByUser(): boolean {
   const caller = getCallSites(3)[2]?.scriptName ?? ''
-  return caller.startsWith('node:') ? caller === 'node:internal/util' : !isOwn(caller)
+  return caller.startsWith('node:') ? caller === 'node:internal/util' : !isPutnextFile(caller)
 }
 
 function beforeUsersCalls(owner: object, name: string, listener: (args: unknown[]) => void): void {
@@ -52,25 +52,25 @@ function* foldersAbove(path: string): Generator<string> {
 }
 
 /** Notes each place in which Node looks for a file, up to the one that has it. */
-function noteSearch(note: Note, from: string, name: string): void {
+function noteSearch(note: RecordInput, from: string, name: string): void {
   for (const folder of foldersAbove(from)) {
     note('path', join(folder, name))
     if (existsSync(join(folder, name))) return
   }
 }
 
-function watchModules(note: Note): void {
+function watchModules(note: RecordInput): void {
   registerHooks({
     resolve(specifier, context, next) {
       const parent = context.parentURL?.startsWith('file:') ? fileURLToPath(context.parentURL) : undefined
-      const isUsers = parent !== undefined && !isOwn(parent)
+      const isUsers = parent !== undefined && !isPutnextFile(parent)
       if (isUsers && /^\.{0,2}\//.test(specifier))
-        for (const ending of ENDINGS) note('path', resolve(dirname(parent), specifier + ending))
+        for (const suffix of SUFFIXES) note('path', resolve(dirname(parent), specifier + suffix))
       else if (isUsers && !isBuiltin(specifier) && !/^(?:\w+:|#)/.test(specifier))
         noteSearch(note, parent, `node_modules/${/^(?:@[^/]*\/)?[^/]*/.exec(specifier)![0]}/package.json`)
       const found = next(specifier, context)
-      if (isUsers && UNSEEN_MODULES.test(found.url)) note('unknown', `a module loads ${specifier}`)
-      if (found.url.startsWith('file:') && !isOwn(found.url)) {
+      if (isUsers && UNTRACKED_MODULES.test(found.url)) note('unknown', `a module loads ${specifier}`)
+      if (found.url.startsWith('file:') && !isPutnextFile(found.url)) {
         note('path', fileURLToPath(found.url))
         noteSearch(note, fileURLToPath(found.url), 'package.json')
       }
@@ -79,12 +79,12 @@ function watchModules(note: Note): void {
   })
 }
 
-function watchFiles(note: Note, read: Set<string>, written: Set<string>): void {
+function watchFiles(note: RecordInput, read: Set<string>, written: Set<string>): void {
   const use = (given: unknown, kind: InputKind | 'write'): void => {
     if (typeof given !== 'string' && !(given instanceof URL) && !Buffer.isBuffer(given)) return
     const name = given instanceof URL ? fileURLToPath(given) : String(given)
     const path = resolve(name)
-    if (isOwn(path)) return
+    if (isPutnextFile(path)) return
     ;(kind === 'write' ? written : read).add(path)
     if (read.has(path) && written.has(path)) return note('unknown', `a module both reads and writes ${path}`)
     if (kind === 'write') return
@@ -103,7 +103,7 @@ function watchFiles(note: Note, read: Set<string>, written: Set<string>): void {
     if (WRITES.test(name)) return ([path]) => use(path, 'write')
     if (LISTINGS.test(name))
       return ([path, options]) => use(path, Object(options).recursive ? 'tree' : 'list')
-    return UNSEEN_READS.test(name) ? () => note('unknown', `a module calls ${name}`) : undefined
+    return UNTRACKED_READS.test(name) ? () => note('unknown', `a module calls ${name}`) : undefined
   }
   for (const owner of [fs, fs.promises])
     for (const name of Object.keys(owner)) {
@@ -112,7 +112,7 @@ function watchFiles(note: Note, read: Set<string>, written: Set<string>): void {
     }
 }
 
-function watchProcess(note: Note): void {
+function watchProcess(note: RecordInput): void {
   process.env = new Proxy(process.env, {
     get(env, name) {
       if (typeof name === 'string' && isCalledByUser()) note('variable', name)
@@ -124,8 +124,8 @@ function watchProcess(note: Note): void {
     },
     set: (env, name, value) => Reflect.set(env, name, value),
   })
-  for (const [channel, what] of Object.entries(UNSEEN_EVENTS))
-    subscribe(channel, () => note('unknown', `a module ${what}`))
+  for (const [channel, description] of Object.entries(UNTRACKED_EVENTS))
+    subscribe(channel, () => note('unknown', `a module ${description}`))
   for (const name of ['spawnSync', 'execSync', 'execFileSync'])
     beforeUsersCalls(childProcess, name, () => note('unknown', 'a module runs a program'))
 }
@@ -137,7 +137,7 @@ function watchProcess(note: Note): void {
 export function watchInputs(directory: string, report: (input: RunInput) => void): () => void {
   const [seen, read, written] = [new Set<string>(), new Set<string>(), new Set<string>()]
   let isNoting = false
-  const note: Note = (kind, name) => {
+  const note: RecordInput = (kind, name) => {
     // Reading a state calls the replaced functions too.
     if (isNoting || seen.has(`${kind} ${name}`)) return
     seen.add(`${kind} ${name}`)

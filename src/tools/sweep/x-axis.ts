@@ -1,7 +1,7 @@
 /** The x axis of a sweep's plots, whose values are texts such as `1%`, `20ms` or `cubic`. */
 import { parseBytes } from '../../stack/base/text/size.ts'
 import { parseRate, parseTimeMs } from '../../stack/base/text/units.ts'
-import { axisOf, type PlotAxis } from '../plot/axis.ts'
+import { makeAxis, type PlotAxis } from '../plot/axis.ts'
 import { textWidth } from '../plot/svg.ts'
 
 /** Least ratio of the ends of a logarithmic axis. */
@@ -18,7 +18,7 @@ const parseFraction = (text: string): number =>
   text.endsWith('%') ? Number(text.slice(0, -1)) / 100 : Number(text)
 
 /** @returns null unless all values are numbers of one kind */
-function readerOf(values: readonly string[]): ((text: string) => number) | null {
+function findParser(values: readonly string[]): ((text: string) => number) | null {
   const units = new Set(values.map(value => value.replace(/^-?\d+(\.\d+)?/, '')))
   const parsers = [parseFraction, parseTimeMs, parseRate, parseBytes]
   if (units.size === 1) parsers.push(Number.parseFloat)
@@ -36,18 +36,18 @@ function categories(values: readonly string[], from: number, to: number, room: n
 
 /**
  * @param own - the values that get ticks
- * @param others - further values that need a place
+ * @param otherValues - further values that need a place
  * @param room - least width of a category
  */
-export function xAxisOf(
+export function makeXAxis(
   own: readonly string[],
-  others: readonly string[],
+  otherValues: readonly string[],
   from: number,
   to: number,
   room = 0,
 ): XAxis {
-  const values = [...new Set([...own, ...others])]
-  const read = readerOf(values)
+  const values = [...new Set([...own, ...otherValues])]
+  const read = findParser(values)
   if (read === null) return categories(values, from, to, room)
   const numbers = values.map(read).sort((a, b) => a - b)
   const [low, high] = [numbers[0]!, numbers.at(-1)!]
@@ -58,6 +58,6 @@ export function xAxisOf(
   const isEven = at.length > 2 && at[1]! - at[0]! >= (at.at(-1)! - at.at(-2)!) / 2
   const log = !isEven && low >= 0 && high / least >= LOG_RATIO
   const text = (value: number): string => texts.get(value) ?? ''
-  const { position, ticks } = axisOf([low, least, high], [from, to], { log, at, text })
+  const { position, ticks } = makeAxis([low, least, high], [from, to], { log, at, text })
   return { scale: log ? 'log' : 'linear', end: to, position: value => position(read(value)), ticks }
 }

@@ -22,7 +22,7 @@ export class BlindTimes {
   }
 
   /** Notes that the node has left out events since its last report, or in the `spanUs` before the gap. */
-  leaveOut(us: number, spanUs: number): void {
+  noteGap(us: number, spanUs: number): void {
     this.add(Math.min(us - spanUs, this.reportedUs), us)
     this.report(us)
   }

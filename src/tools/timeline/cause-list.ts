@@ -1,14 +1,14 @@
 /** The causes that have been found for one question, and the searches that all kinds of events need. */
 
 import type { Outline } from '../../node/watch/entries.ts'
-import type { Cause } from './answers.ts'
+import type { Cause } from './api-types.ts'
 import type { Conditions, FaultCondition } from './conditions.ts'
-import { type Describer, faultText } from './describe.ts'
+import { type Describer, formatFault } from './describe.ts'
 import { BARE_ACK, type EventTable, FAULT, LINK, PACKET, SENT } from './event-table.ts'
 import type { Lanes } from './lanes.ts'
 import { Lookback } from './lookback.ts'
-import { findsNeighbours } from './packet/replies.ts'
-import { effectsBetween, interfacesBetween, type SeenExit } from './path-faults.ts'
+import { isNeighbourDiscovery } from './packet/replies.ts'
+import { type EgressLookup, effectsBetween, interfacesBetween } from './path-faults.ts'
 import type { DroppingModule, Samples } from './samples.ts'
 import type { PacketPorts } from './traffic.ts'
 
@@ -35,7 +35,7 @@ export interface KnownEvents {
 }
 
 export const quoted = (faults: readonly FaultCondition[]): string =>
-  faults.map(({ fault }) => `"${faultText(fault)}"`).join(' and ')
+  faults.map(({ fault }) => `"${formatFault(fault)}"`).join(' and ')
 
 export class CauseList {
   readonly known: KnownEvents
@@ -57,7 +57,7 @@ export class CauseList {
     if (index < 0 || this.seen.has(index) || depth > DEPTH_MAX || this.causes.length >= CAUSES_MAX)
       return false
     this.seen.add(index)
-    this.causes.push({ event: this.known.describer.show(index), depth, link, isProved })
+    this.causes.push({ event: this.known.describer.describe(index), depth, link, isProved })
     return true
   }
 
@@ -128,7 +128,7 @@ export class CauseList {
    * Finds each node's sending of packets to `to` that is nearest to an event. Routers may spread connections over
    * several ways, so for a packet only those of its own connection count.
    */
-  private exitsAround(index: number, from: string, to: string): SeenExit {
+  private exitsAround(index: number, from: string, to: string): EgressLookup {
     const { table, lanes } = this.known
     const { us, kind, peer, subject, link } = table.columns
     const isOfPacket = kind[index] === PACKET
@@ -156,7 +156,7 @@ export class CauseList {
     const { table } = this.known
     const { lane, us, flags, kind } = table.columns
     const isOfLink = (at: number): boolean =>
-      kind[at] === LINK || (kind[at] === PACKET && findsNeighbours(table.headAt(at)))
+      kind[at] === LINK || (kind[at] === PACKET && isNeighbourDiscovery(table.headAt(at)))
     const wanted = isOfLink(index)
     const isTrigger = (at: number): boolean =>
       lane[at] === lane[index] &&

@@ -5,7 +5,7 @@ import { IMPAIRED_ROLE } from '../../stack/base/mark.ts'
 
 /** Most conditions that have ended, and most that are in force. With more, the oldest ones go. */
 const ENDED_MAX = 50_000
-const IN_FORCE_MAX = 20_000
+const ACTIVE_MAX = 20_000
 
 export type FaultKind = 'dead' | 'paused' | 'cut' | 'impair' | 'partition' | 'clock' | 'disk' | 'module'
 
@@ -17,11 +17,11 @@ interface Period {
   until: number
 }
 
-export type FaultWords = Pick<FaultEntry, 'action' | 'targets' | 'options'>
+export type FaultSpec = Pick<FaultEntry, 'action' | 'targets' | 'options'>
 
 export interface FaultCondition extends Period {
   readonly kind: FaultKind
-  readonly fault: FaultWords
+  readonly fault: FaultSpec
 }
 
 interface RoleCondition extends Period {
@@ -38,13 +38,13 @@ interface PingCondition extends Period {
 
 export type LabCondition = FaultCondition | RoleCondition | PingCondition
 
-export const DEATHS = ['kill', 'stop', 'power-off', 'rot', 'restore', 'restart']
-const BEGINNINGS: ReadonlyMap<string, FaultKind> = new Map([
-  ...DEATHS.map(action => [action, 'dead'] as const),
+export const FATAL_ACTIONS = ['kill', 'stop', 'power-off', 'rot', 'restore', 'restart']
+const STARTING_ACTIONS: ReadonlyMap<string, FaultKind> = new Map([
+  ...FATAL_ACTIONS.map(action => [action, 'dead'] as const),
   ...(['cut', 'impair', 'partition', 'clock', 'disk'] as const).map(action => [action, action] as const),
   ['pause', 'paused'],
 ])
-const ENDINGS: ReadonlyMap<string, FaultKind> = new Map([
+const ENDING_ACTIONS: ReadonlyMap<string, FaultKind> = new Map([
   ['start', 'dead'],
   ['restart', 'dead'],
   ['continue', 'paused'],
@@ -54,17 +54,17 @@ const ENDINGS: ReadonlyMap<string, FaultKind> = new Map([
 ])
 
 /** False for the start and the end of a program. */
-export const isFaultOrRepair = ({ action }: FaultWords): boolean =>
-  BEGINNINGS.has(action) || ENDINGS.has(action)
+export const isFaultOrRepair = ({ action }: FaultSpec): boolean =>
+  STARTING_ACTIONS.has(action) || ENDING_ACTIONS.has(action)
 
 /** The number of a node's group. Nodes that no group names form one more. */
-export const groupOf = ({ targets }: FaultWords, node: string): number =>
+export const groupOf = ({ targets }: FaultSpec, node: string): number =>
   targets.findIndex(group => group.split(',').includes(node))
 
 const keyOf = (kind: string, target: string, part = ''): string => `${kind}\n${target}\n${part}`
 
 export class Conditions {
-  private readonly inForce = new Map<string, LabCondition>()
+  private readonly active = new Map<string, LabCondition>()
   /** By their ends. */
   private readonly ended: LabCondition[] = []
 
@@ -79,8 +79,8 @@ export class Conditions {
         from: id,
         until: Number.POSITIVE_INFINITY,
       })
-    const [begun, ended] = [BEGINNINGS.get(fault.action), ENDINGS.get(fault.action)]
-    const kind = begun ?? ended
+    const [startedKind, ended] = [STARTING_ACTIONS.get(fault.action), ENDING_ACTIONS.get(fault.action)]
+    const kind = startedKind ?? ended
     if (kind === undefined) return
     const target = kind === 'partition' ? '' : (fault.targets[0] ?? '')
     const sender = kind === 'impair' ? fault.options['from'] : undefined
@@ -89,12 +89,12 @@ export class Conditions {
     if (sender !== undefined)
       return void this.begin(key, { kind, target, fault, from: id, until: Number.POSITIVE_INFINITY })
     if (kind === 'impair')
-      for (const other of this.inForce.keys()) if (other.startsWith(key)) this.end(id, other)
+      for (const other of this.active.keys()) if (other.startsWith(key)) this.end(id, other)
     // A dead node can neither die nor pause.
-    const isVoid = (kind === 'dead' || kind === 'paused') && this.inForce.has(keyOf('dead', target))
+    const isVoid = (kind === 'dead' || kind === 'paused') && this.active.has(keyOf('dead', target))
     // These two end their fault when they have no options.
     const isMended = (kind === 'clock' || kind === 'disk') && Object.keys(fault.options).length === 0
-    if (begun !== undefined && !isVoid && !isMended) {
+    if (startedKind !== undefined && !isVoid && !isMended) {
       if (kind === 'dead') this.endProcess(id, target)
       this.begin(key, { kind, target, fault, from: id, until: Number.POSITIVE_INFINITY })
     }
@@ -140,27 +140,27 @@ export class Conditions {
   }
 
   private where(test: (condition: LabCondition) => boolean): LabCondition[] {
-    return [...this.ended.filter(test), ...[...this.inForce.values()].filter(test)].sort(
+    return [...this.ended.filter(test), ...[...this.active.values()].filter(test)].sort(
       (a, b) => a.from - b.from,
     )
   }
 
   private endProcess(id: number, node: string): void {
-    for (const [key, { kind, target }] of this.inForce)
+    for (const [key, { kind, target }] of this.active)
       if (target === node && (kind === 'role' || kind === 'paused' || kind === 'module')) this.end(id, key)
   }
 
   private begin(key: string, condition: LabCondition): void {
     this.end(condition.from, key)
-    if (this.inForce.set(key, condition).size > IN_FORCE_MAX)
-      this.end(condition.from, this.inForce.keys().next().value!)
+    if (this.active.set(key, condition).size > ACTIVE_MAX)
+      this.end(condition.from, this.active.keys().next().value!)
   }
 
   private end(id: number, key: string): void {
-    const condition = this.inForce.get(key)
+    const condition = this.active.get(key)
     if (condition === undefined) return
     condition.until = id
-    this.inForce.delete(key)
+    this.active.delete(key)
     if (this.ended.push(condition) > ENDED_MAX) this.ended.splice(0, ENDED_MAX / 4)
   }
 }

@@ -1,6 +1,6 @@
 /** Turns the samples of one end of a connection into the points of its plots. */
 import type { ConnectionEntry } from '../../node/watch/entries.ts'
-import type { ConnectionCurves, PlotValues, SequenceMark } from './connection-answers.ts'
+import type { ConnectionCurves, PlotValues, SequenceMark } from './connection-api-types.ts'
 import type { Series } from './samples.ts'
 
 const POINTS_MAX = 600
@@ -39,26 +39,26 @@ const sacksOf = ({ sacks, sacked, acked, mss }: ConnectionEntry): NonNullable<Co
   sacks ?? (sacked > 0 ? [[acked + mss, acked + mss + sacked]] : [])
 
 /** @param isSender - false if only the receiver is watched, which has fewer figures */
-export function curvesOf(
+export function buildCurves(
   points: readonly ConnectionEntry[],
   isSender: boolean,
   secondsOf: (us: number) => number,
 ): ConnectionCurves {
   const acked = (one: ConnectionEntry): number => (isSender ? one.acked : one.received)
   const base = Math.min(...points.map(acked))
-  const ofSender = (value: (one: ConnectionEntry) => number): PlotValues =>
+  const senderValues = (value: (one: ConnectionEntry) => number): PlotValues =>
     points.map(one => (isSender ? value(one) : null))
   const mark = (us: number, from: number, to: number): SequenceMark => [secondsOf(us), from - base, to - base]
   const sendings = isSender ? points : []
   return {
     seconds: points.map(({ us }) => secondsOf(us)),
     lines: {
-      sent: ofSender(one => one.sent - base),
+      sent: senderValues(one => one.sent - base),
       acked: points.map(one => acked(one) - base),
-      retransmits: ofSender(one => one.retransmits),
-      sacked: ofSender(one => one.sacked),
-      inFlight: ofSender(one => Math.max(0, one.sent - one.acked - one.sacked)),
-      cwnd: ofSender(one => one.cwnd),
+      retransmits: senderValues(one => one.retransmits),
+      sacked: senderValues(one => one.sacked),
+      inFlight: senderValues(one => Math.max(0, one.sent - one.acked - one.sacked)),
+      cwnd: senderValues(one => one.cwnd),
       peerWindow: points.map(one => (isSender ? one.peerWindow : one.ownWindow)),
       rttMs: points.map(one => one.rttUs / 1_000 || null),
       minRttMs: points.map(one => one.minRttUs / 1_000 || null),

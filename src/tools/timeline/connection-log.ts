@@ -35,7 +35,7 @@ export class ConnectionLog {
   private readonly queues = new BoundedMap<string, Series<RateQueueEntry>>(QUEUES_MAX)
   private readonly lanes: Lanes
   /** Samples that may come before all are counted again. */
-  private room = SAMPLES_MAX
+  private samplesLeft = SAMPLES_MAX
 
   constructor(lanes: Lanes) {
     this.lanes = lanes
@@ -55,7 +55,7 @@ export class ConnectionLog {
     own.bytes = Math.max(own.bytes, entry.acked)
     other.bytes = Math.max(other.bytes, entry.received)
     if (ends[1].bytes > ends[0].bytes) ends.reverse()
-    if (--this.room === 0) this.thin()
+    if (--this.samplesLeft === 0) this.thin()
   }
 
   /** The latest segment size with which an end sends. */
@@ -95,7 +95,7 @@ export class ConnectionLog {
 
   private open(name: string, local: string, remote: string): SampledConnection {
     if (this.connections.size === CONNECTIONS_MAX)
-      for (const quiet of this.busiestFirst().slice(-CONNECTIONS_MAX / 4)) this.connections.delete(quiet.name)
+      for (const idle of this.busiestFirst().slice(-CONNECTIONS_MAX / 4)) this.connections.delete(idle.name)
     const end = (name: string): SampledEnd => ({ name, series: new Series(), bytes: 0 })
     const connection: SampledConnection = { name, ends: [end(local), end(remote)] }
     this.connections.set(name, connection)
@@ -108,6 +108,6 @@ export class ConnectionLog {
     const free = (): number => all.reduce((rest, { samples }) => rest - samples.length, SAMPLES_MAX)
     if (free() < SAMPLES_MAX / 10)
       for (const series of all) if (series.samples.length > SAMPLES_MAX / all.length / 2) series.thin()
-    this.room = free()
+    this.samplesLeft = free()
   }
 }

@@ -1,12 +1,12 @@
 /** The words with which the page shows an event. */
-import type { ShownEvent } from './answers.ts'
-import type { FaultWords } from './conditions.ts'
+import type { EventView } from './api-types.ts'
+import type { FaultSpec } from './conditions.ts'
 import {
   EVENT_KINDS,
   type EventTable,
+  FORWARDED,
   follow,
   type KeptEntry,
-  PASSED_ON,
   REPEATED,
   SENT,
 } from './event-table.ts'
@@ -14,12 +14,12 @@ import type { Lanes } from './lanes.ts'
 import { isArpReply } from './packet/arp.ts'
 import { dissect, pingIdOf } from './packet/dissect.ts'
 import { ARP } from './packet/head.ts'
-import type { PacketFieldList, PayloadWords } from './packet/words.ts'
+import type { Dissection, PacketFieldList } from './packet/payload-dissectors.ts'
 import type { PacketLog } from './packet-log.ts'
 
 const ADDRESS = /\b\d{1,3}(?:\.\d{1,3}){3}\b|\b[\da-f]{1,4}(?::[\da-f]{0,4}){1,6}:[\da-f]{1,4}\b/g
 
-export const faultText = ({ action, targets, options }: FaultWords): string =>
+export const formatFault = ({ action, targets, options }: FaultSpec): string =>
   [action, ...targets, ...Object.entries(options).map(one => one.join('='))].join(' ')
 
 export class Describer {
@@ -48,7 +48,7 @@ export class Describer {
     return this.packets.isLost(index, this.endUs)
   }
 
-  show(index: number): ShownEvent {
+  describe(index: number): EventView {
     const { table } = this
     const { columns } = table
     const entry = table.entryAt(index)
@@ -80,7 +80,7 @@ export class Describer {
   }
 
   /** @param index - of a packet */
-  dissectAt(index: number): PayloadWords {
+  dissectAt(index: number): Dissection {
     const { table } = this
     const call = follow(table.columns.call, index)
     return dissect(table.headAt(index), call < 0 ? null : table.headAt(call))
@@ -96,7 +96,7 @@ export class Describer {
       const sender = table.senderOf(index)
       return table.has(index, SENT) ? summary : `from ${sender < 0 ? from : this.laneAt(sender)}: ${summary}`
     }
-    if (table.has(index, PASSED_ON)) return `to ${to}, from ${from}: ${summary}`
+    if (table.has(index, FORWARDED)) return `to ${to}, from ${from}: ${summary}`
     if (table.has(index, SENT)) return `to ${to}${table.has(index, REPEATED) ? ' again' : ''}: ${summary}`
     return `from ${from}${to === this.laneAt(index) ? '' : `, for ${to}`}: ${summary}`
   }
@@ -106,7 +106,7 @@ export class Describer {
     const { summary } = this.dissectAt(index)
     const head = this.table.headAt(index)
     const pinger = summary === 'ping 1' ? head.source : summary === 'ping reply 1' ? head.destination : ''
-    return this.lanes.isOfKernel(pinger) ? `${summary}, id ${pingIdOf(head)}` : summary
+    return this.lanes.isKernelAddress(pinger) ? `${summary}, id ${pingIdOf(head)}` : summary
   }
 
   private entryText(entry: KeptEntry): string {
@@ -114,7 +114,7 @@ export class Describer {
       case 'mark':
         return entry.text.replace(ADDRESS, address => this.lanes.nameOf(address))
       case 'fault':
-        return faultText(entry)
+        return formatFault(entry)
       case 'gap':
         return `${entry.count} event${entry.count === 1 ? '' : 's'} left out`
       case 'finding':

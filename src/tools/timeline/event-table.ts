@@ -5,9 +5,9 @@
 
 import type { EventEntry, MarkEntry, PacketEntry } from '../../node/watch/entries.ts'
 import { MARK_KINDS, type Mark } from '../../stack/base/mark.ts'
-import type { EventKind } from './answers.ts'
+import type { EventKind } from './api-types.ts'
 import { PacketHead } from './packet/head.ts'
-import { TextNumbers } from './text-numbers.ts'
+import { StringTable } from './string-table.ts'
 
 export const EVENT_KINDS: readonly EventKind[] = [...MARK_KINDS, 'packet', 'fault', 'finding', 'gap']
 export const CALL = EVENT_KINDS.indexOf('call')
@@ -25,9 +25,9 @@ const BODY_BYTES_MEAN = 256
 const BODY_BYTES_MAX = 65_535
 /** Most bytes that are kept of a packet. */
 export const HEAD_BYTES_MAX = 2_048
-const FIRST_ROOM = 256
+const INITIAL_CAPACITY = 256
 /** Places that a search skips at once if they have no event of a kind that it seeks. */
-export const STRETCH = 256
+export const SKIP_SPAN = 256
 
 /** Bits of the column `flags`. */
 export const SENT = 1
@@ -37,13 +37,13 @@ export const MAY_HAVE_ARRIVED = 4
 /** A sent TCP segment whose sequence numbers the node has all sent before. */
 export const REPEATED = 8
 /** A sent packet whose source address is not the node's own. */
-export const PASSED_ON = 16
+export const FORWARDED = 16
 /** A received packet that was sent more than once. It follows from the first sending, whichever one arrived. */
 export const SENT_REPEATEDLY = 32
 export const HAS_PAYLOAD = 64
 
 /** A mark without the fields that the columns have. `causes` has the ids of the marks that its `because` names. */
-export interface KeptMark {
+export interface StoredMark {
   readonly type: 'mark'
   readonly text: string
   readonly name: Mark['name']
@@ -54,7 +54,7 @@ export interface KeptMark {
 }
 
 /** An event other than a packet. */
-export type KeptEntry = Exclude<EventEntry, PacketEntry | MarkEntry> | KeptMark
+export type KeptEntry = Exclude<EventEntry, PacketEntry | MarkEntry> | StoredMark
 
 const decoder = new TextDecoder()
 
@@ -63,33 +63,33 @@ export const fitsBlock = (json: string): boolean =>
   json.length * 3 < BODY_BYTES_MAX || Buffer.byteLength(json) < BODY_BYTES_MAX
 
 /** A distance leads back to an earlier event; 0 is none. */
-const makeColumns = (room: number) => ({
-  us: new Float64Array(room),
-  lane: new Uint16Array(room),
-  kind: new Uint8Array(room),
-  flags: new Uint8Array(room),
+const makeColumns = (capacity: number) => ({
+  us: new Float64Array(capacity),
+  lane: new Uint16Array(capacity),
+  kind: new Uint8Array(capacity),
+  flags: new Uint8Array(capacity),
   /** The connection of a packet, or the key of another event, among the table's `texts`. */
-  subject: new Int32Array(room),
+  subject: new Int32Array(capacity),
   /** Distance to the event of another node from which a message led here. */
-  from: new Int32Array(room),
+  from: new Int32Array(capacity),
   /** Position of a packet's head, or of another event's JSON, among all bytes that were ever kept. */
-  body: new Float64Array(room),
-  bodyBytes: new Uint16Array(room),
+  body: new Float64Array(capacity),
+  bodyBytes: new Uint16Array(capacity),
   /** Number of the bulk transfer to which a packet or a gap belongs; 0 for none. */
-  transfer: new Int32Array(room),
+  transfer: new Int32Array(capacity),
   // The rest is for packets.
-  size: new Int32Array(room),
+  size: new Int32Array(capacity),
   /** The interface, among `texts`. */
-  link: new Int32Array(room),
+  link: new Int32Array(capacity),
   /** Lane of the destination of a sent packet, or of the source of a received one; 0 if that is no node. */
-  peer: new Uint16Array(room),
+  peer: new Uint16Array(capacity),
   /** Distance from a reply to its remote procedure call. */
-  call: new Int32Array(room),
+  call: new Int32Array(capacity),
   /** Distance from a packet that is passed on to a sending of the node that made it: its own, or a later one. */
-  origin: new Int32Array(room),
+  origin: new Int32Array(capacity),
   /** Distances to the previous sending with the same hash, and to that with sequence numbers of the same flow. */
-  sameHash: new Int32Array(room),
-  sameFlow: new Int32Array(room),
+  sameHash: new Int32Array(capacity),
+  sameFlow: new Int32Array(capacity),
 })
 
 export type EventColumns = ReturnType<typeof makeColumns>
@@ -104,12 +104,12 @@ export class EventTable {
   first = 0
   length = 0
   /** Adding an event may replace the columns and the texts, and move all places. */
-  columns = makeColumns(FIRST_ROOM)
-  texts = new TextNumbers()
+  columns = makeColumns(INITIAL_CAPACITY)
+  texts = new StringTable()
   /** The kinds of which there have been events, one bit for each. */
   kindBits = 0
-  /** The same for each {@link STRETCH} of places. */
-  readonly stretchKinds: Int32Array
+  /** The same for each {@link SKIP_SPAN} of places. */
+  readonly spanKinds: Int32Array
   private readonly blocks: ArrayBuffer[] = []
   /** The last of the blocks, for writing. */
   private writer = Buffer.alloc(0)
@@ -119,13 +119,13 @@ export class EventTable {
 
   constructor(capacity = EVENTS_MAX) {
     this.capacity = capacity
-    this.stretchKinds = new Int32Array(Math.ceil(capacity / STRETCH))
+    this.spanKinds = new Int32Array(Math.ceil(capacity / SKIP_SPAN))
   }
 
   /** @returns the place; its other columns are 0 */
   addPacket(us: number, lane: number, { head, bytes }: PacketEntry): number {
     const index = this.add(us, lane, PACKET)
-    this.keep(index, head, 'base64', Math.min(head.length, HEAD_BYTES_MAX))
+    this.storeBody(index, head, 'base64', Math.min(head.length, HEAD_BYTES_MAX))
     this.columns.size[index] = bytes
     return index
   }
@@ -133,15 +133,15 @@ export class EventTable {
   /** @param json - of a {@link KeptEntry}; it must pass {@link fitsBlock} @returns the place */
   addEntry(us: number, lane: number, kind: number, key: string, json: string): number {
     const index = this.add(us, lane, kind)
-    this.keep(index, json, 'utf8', Math.min(json.length * 3, BODY_BYTES_MAX - 1))
-    if (key !== '') this.columns.subject[index] = this.texts.numberOf(key)
+    this.storeBody(index, json, 'utf8', Math.min(json.length * 3, BODY_BYTES_MAX - 1))
+    if (key !== '') this.columns.subject[index] = this.texts.intern(key)
     return index
   }
 
   private add(us: number, lane: number, kind: number): number {
-    const keptBytes = this.length === 0 ? 0 : this.bodyEnd - this.columns.body[0]!
-    if (this.length >= this.capacity || keptBytes > this.capacity * BODY_BYTES_MEAN)
-      this.forget(Math.ceil(this.length / 4))
+    const storedBytes = this.length === 0 ? 0 : this.bodyEnd - this.columns.body[0]!
+    if (this.length >= this.capacity || storedBytes > this.capacity * BODY_BYTES_MEAN)
+      this.evict(Math.ceil(this.length / 4))
     if (this.length === this.columns.us.length) this.moveColumns(Math.min(this.capacity, this.length * 2), 0)
     const { columns } = this
     const index = this.length++
@@ -176,14 +176,14 @@ export class EventTable {
   }
 
   /** @returns null for another event, and for the place -1 */
-  markAt(index: number): KeptMark | null {
-    return this.columns.kind[index]! < PACKET ? (this.entryAt(index) as KeptMark) : null
+  markAt(index: number): StoredMark | null {
+    return this.columns.kind[index]! < PACKET ? (this.entryAt(index) as StoredMark) : null
   }
 
   private noteKind(index: number): void {
     const bit = 1 << this.columns.kind[index]!
     this.kindBits |= bit
-    this.stretchKinds[Math.floor(index / STRETCH)]! |= bit
+    this.spanKinds[Math.floor(index / SKIP_SPAN)]! |= bit
   }
 
   private bodyAt(index: number): Uint8Array {
@@ -193,7 +193,7 @@ export class EventTable {
     return new Uint8Array(this.blocks[number - this.firstBlock]!, at, this.columns.bodyBytes[index]!)
   }
 
-  private keep(index: number, body: string, encoding: 'base64' | 'utf8', bytesMax: number): void {
+  private storeBody(index: number, body: string, encoding: 'base64' | 'utf8', bytesMax: number): void {
     let blocksEnd = (this.firstBlock + this.blocks.length) * BODY_BYTES_MAX
     if (this.bodyEnd + bytesMax >= blocksEnd) {
       const buffer = new ArrayBuffer(BODY_BYTES_MAX)
@@ -208,29 +208,29 @@ export class EventTable {
     this.bodyEnd += bytes
   }
 
-  private moveColumns(room: number, start: number): void {
-    const moved = makeColumns(room)
+  private moveColumns(capacity: number, start: number): void {
+    const moved = makeColumns(capacity)
     for (const name of Object.keys(moved) as (keyof EventColumns)[])
       moved[name].set(this.columns[name].subarray(start, this.length))
     this.columns = moved
   }
 
-  private forget(count: number): void {
+  private evict(count: number): void {
     const unused = Math.floor(this.columns.body[count - 1]! / BODY_BYTES_MAX) - this.firstBlock
     this.blocks.splice(0, unused)
     this.firstBlock += unused
     this.moveColumns(this.columns.us.length, count)
     this.first += count
     this.length -= count
-    this.stretchKinds.fill(0)
+    this.spanKinds.fill(0)
     for (let index = 0; index < this.length; index++) this.noteKind(index)
     const { texts } = this.texts
     const renumbered = new Int32Array(texts.length).fill(-1)
-    this.texts = new TextNumbers()
+    this.texts = new StringTable()
     for (const column of [this.columns.subject, this.columns.link])
       for (let index = 0; index < this.length; index++) {
         const old = column[index]!
-        if (renumbered[old] === -1) renumbered[old] = this.texts.numberOf(texts[old]!)
+        if (renumbered[old] === -1) renumbered[old] = this.texts.intern(texts[old]!)
         column[index] = renumbered[old]!
       }
   }

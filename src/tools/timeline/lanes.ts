@@ -1,7 +1,7 @@
 /** The lanes of a timeline by number: 0 is the lab's own, and the nodes follow in the order of the outline. */
 
 import type { Outline } from '../../node/watch/entries.ts'
-import { LAB_LANE } from './answers.ts'
+import { LAB_LANE } from './api-types.ts'
 
 const LOOPBACK = /^(127\.|::1$)/
 
@@ -33,7 +33,7 @@ export class Lanes {
   }
 
   /** True for an address of a host that runs on the kernel's stack. */
-  isOfKernel(address: string): boolean {
+  isKernelAddress(address: string): boolean {
     return this.kernels.has(this.ofAddress(address))
   }
 

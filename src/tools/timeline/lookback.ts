@@ -6,7 +6,7 @@ import { isSamePacket } from './sent-packets.ts'
 const SEARCH_STEPS_MAX = 300_000
 const STEPS_MAX = 600_000
 /** Most events that a search for all returns. */
-const FOUND_MAX = 10_000
+const RESULTS_MAX = 10_000
 
 type IndexPredicate = (index: number) => boolean
 
@@ -58,7 +58,7 @@ export class Lookback {
   }
 
   /** All places between two others that pass a test, the latest first. */
-  all(before: number, after: number, test: IndexPredicate, most = FOUND_MAX): number[] {
+  all(before: number, after: number, test: IndexPredicate, most = RESULTS_MAX): number[] {
     const indexes: number[] = []
     this.latest(before, after, index => test(index) && indexes.push(index) === most)
     return indexes

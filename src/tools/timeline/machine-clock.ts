@@ -18,19 +18,19 @@ export class MachineClock {
   private isInUse = false
 
   /** Notes a round trip: the machine read `machineUs` from its clock between the two local times. */
-  measure(askedUs: number, machineUs: number, answeredUs: number): void {
-    const passedUs = answeredUs - this.measuredUs
-    this.measuredUs = answeredUs
-    const [least, most] = [askedUs - machineUs, answeredUs - machineUs]
+  measure(sentUs: number, machineUs: number, receivedUs: number): void {
+    const passedUs = receivedUs - this.measuredUs
+    this.measuredUs = receivedUs
+    const [least, most] = [sentUs - machineUs, receivedUs - machineUs]
     const errorUs = (most - least) / 2
     const { best } = this
     best.errorUs += DRIFT * passedUs
     if (errorUs <= best.errorUs || best.offsetUs < least || best.offsetUs > most)
       this.best = { offsetUs: least + errorUs, errorUs }
     const stepUs = this.isInUse ? SLEW * passedUs : Number.POSITIVE_INFINITY
-    const slewedUs = within(this.best.offsetUs, this.offsetUs - stepUs, this.offsetUs + stepUs)
+    const slewedUs = clamp(this.best.offsetUs, this.offsetUs - stepUs, this.offsetUs + stepUs)
     // An offset outside these bounds is certainly wrong, as after a virtual machine was suspended.
-    this.offsetUs = within(slewedUs, least, most)
+    this.offsetUs = clamp(slewedUs, least, most)
   }
 
   toLocal(machineUs: number): number {
@@ -39,4 +39,4 @@ export class MachineClock {
   }
 }
 
-const within = (value: number, least: number, most: number): number => Math.min(Math.max(value, least), most)
+const clamp = (value: number, least: number, most: number): number => Math.min(Math.max(value, least), most)

@@ -3,13 +3,13 @@ import { RecentMap } from '../../stack/base/bounded-map.ts'
 import type { EventTable } from './event-table.ts'
 
 /** Names to which later marks can still refer. */
-const NAMES_KEPT = 65_536
+const NAMES_MAX = 65_536
 /** Marks that are kept for one name: the first, and the latest ones. */
 const SAME_NAME_MAX = 16
 
 export class MarkNames {
   private readonly table: EventTable
-  private readonly ids = new RecentMap<string, number[]>(NAMES_KEPT)
+  private readonly ids = new RecentMap<string, number[]>(NAMES_MAX)
   private readonly latestFrom: (lane: number, other: number) => number
 
   /** @param latestFrom - gives the id of another node's latest sending that a node is known to have received */

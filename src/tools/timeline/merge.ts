@@ -5,13 +5,13 @@ import { RecentMap } from '../../stack/base/bounded-map.ts'
 import { EventTable, HEAD_BYTES_MAX } from './event-table.ts'
 import { PacketHead } from './packet/head.ts'
 import { SentPackets } from './sent-packets.ts'
-import { TextNumbers } from './text-numbers.ts'
+import { StringTable } from './string-table.ts'
 
 /** Longest wait for the batch of a node whose packet another node has reported as received, in µs. */
 const LATE_US = 1_000_000
 /** Most entries that wait. With more, all are passed on. */
 const WAITING_MAX = 200_000
-const ADDRESSES_KEPT = 4_096
+const ADDRESSES_MAX = 4_096
 const NODES_MAX = 2_048
 
 const SAMPLES: ReadonlySet<TimelineEntry['type']> = new Set(['counts', 'connection', 'queue'])
@@ -20,8 +20,8 @@ const SAMPLES: ReadonlySet<TimelineEntry['type']> = new Set(['counts', 'connecti
 interface Reporter {
   readonly lane: number
   /** Its oldest and newest entries that wait. */
-  first: Waiting | null
-  last: Waiting | null
+  first: PendingEntry | null
+  last: PendingEntry | null
   latestUs: number
   /** The corrected stamp of its last entry that was passed on. */
   passedUs: number
@@ -29,7 +29,7 @@ interface Reporter {
   isBlocked: boolean
 }
 
-interface Waiting {
+interface PendingEntry {
   readonly entry: TimelineEntry
   readonly reporter: Reporter
   /** Its stamp, or a later one of an earlier entry of its node. */
@@ -37,11 +37,11 @@ interface Waiting {
   readonly received: PacketHead | null
   /** Id among the sendings; -1 for other entries. */
   readonly id: number
-  next: Waiting | null
+  next: PendingEntry | null
   isPassed: boolean
 }
 
-function headOf({ head, bytes }: PacketEntry): PacketHead {
+function decodeHead({ head, bytes }: PacketEntry): PacketHead {
   const { buffer, byteOffset, length } = Buffer.from(head, 'base64')
   return new PacketHead(new Uint8Array(buffer, byteOffset, Math.min(length, HEAD_BYTES_MAX)), bytes)
 }
@@ -51,16 +51,16 @@ function headOf({ head, bytes }: PacketEntry): PacketHead {
  * stands before its receipt. Stamps are not changed, unless `correctsClockSkew` asks for it.
  */
 export class EntryMerger {
-  private waiting: Waiting[] = []
+  private waiting: PendingEntry[] = []
   private readonly sink: EntrySink
   private readonly correctsClockSkew: boolean
-  private readonly nodes = new TextNumbers()
+  private readonly nodes = new StringTable()
   private readonly reporters: Reporter[] = []
   /** The node that first sent from an address. */
-  private readonly sources = new RecentMap<string, Reporter>(ADDRESSES_KEPT)
+  private readonly sources = new RecentMap<string, Reporter>(ADDRESSES_MAX)
   private readonly sent = new EventTable(WAITING_MAX * 2)
   private readonly sentPackets = new SentPackets(this.sent)
-  private readonly waitingSendings = new Map<number, Waiting>()
+  private readonly pendingSends = new Map<number, PendingEntry>()
 
   /** @param correctsClockSkew - for stamps from several clocks: raises each one that would contradict the order */
   constructor(sink: EntrySink, { correctsClockSkew = false } = {}) {
@@ -80,8 +80,8 @@ export class EntryMerger {
   release(untilUs: number): void {
     const passed: TimelineEntry[] = []
     for (const one of this.waiting.sort((a, b) => a.us - b.us)) {
-      if (one.us > untilUs || (one.us + LATE_US > untilUs && this.lacksSending(one))) break
-      this.passUpTo(one, passed)
+      if (one.us > untilUs || (one.us + LATE_US > untilUs && this.lacksSend(one))) break
+      this.emitUpTo(one, passed)
     }
     this.waiting = this.waiting.filter(({ isPassed }) => !isPassed)
     if (passed.length > 0) this.sink(passed)
@@ -90,7 +90,7 @@ export class EntryMerger {
   private enqueue(entry: TimelineEntry): void {
     const name = 'node' in entry && !SAMPLES.has(entry.type) ? entry.node : ''
     const lane =
-      this.nodes.texts.length < NODES_MAX ? this.nodes.numberOf(name) : Math.max(0, this.nodes.find(name))
+      this.nodes.texts.length < NODES_MAX ? this.nodes.intern(name) : Math.max(0, this.nodes.find(name))
     this.reporters[lane] ??= {
       lane,
       first: null,
@@ -103,18 +103,18 @@ export class EntryMerger {
     // Faults, findings and samples have several sources, so only their stamps order them.
     const us = lane === 0 ? entry.us : Math.max(entry.us, reporter.latestUs)
     const isSent = entry.type === 'packet' && entry.isSent
-    const id = isSent ? this.addSending(entry, reporter, us) : -1
-    const one: Waiting = {
+    const id = isSent ? this.addSend(entry, reporter, us) : -1
+    const one: PendingEntry = {
       entry,
       reporter,
       us,
       id,
-      received: entry.type === 'packet' && !isSent ? headOf(entry) : null,
+      received: entry.type === 'packet' && !isSent ? decodeHead(entry) : null,
       next: null,
       isPassed: false,
     }
     this.waiting.push(one)
-    if (id >= 0) this.waitingSendings.set(id, one)
+    if (id >= 0) this.pendingSends.set(id, one)
     if (lane === 0) return
     if (reporter.first === null) reporter.first = one
     else reporter.last!.next = one
@@ -122,7 +122,7 @@ export class EntryMerger {
     reporter.latestUs = us
   }
 
-  private addSending(entry: PacketEntry, reporter: Reporter, us: number): number {
+  private addSend(entry: PacketEntry, reporter: Reporter, us: number): number {
     const index = this.sent.addPacket(us, reporter.lane, entry)
     const head = this.sent.headAt(index)
     this.sent.columns.size[index] = head.size
@@ -133,42 +133,42 @@ export class EntryMerger {
   }
 
   /** @returns the id of the sending of a received packet; -1 for none */
-  private sendingOf({ received, reporter, us }: Waiting): number {
+  private findSend({ received, reporter, us }: PendingEntry): number {
     if (received === null) return -1
     const found =
-      this.sentPackets.withBytesOf(received, reporter.lane, us) ??
-      this.sentPackets.withSequenceOf(received, us)
+      this.sentPackets.findByBytes(received, reporter.lane, us) ??
+      this.sentPackets.findBySequence(received, us)
     return found === null ? -1 : this.sent.first + found.index
   }
 
-  private lacksSending(one: Waiting): boolean {
+  private lacksSend(one: PendingEntry): boolean {
     const source = one.received === null || one.isPassed ? undefined : this.sources.get(one.received.source)
     return (
-      source !== undefined && source.latestUs <= one.us && source !== one.reporter && this.sendingOf(one) < 0
+      source !== undefined && source.latestUs <= one.us && source !== one.reporter && this.findSend(one) < 0
     )
   }
 
   /** Passes on an entry, after all that must precede it. The recursion visits each node at most once. */
-  private passUpTo(wanted: Waiting, passed: TimelineEntry[]): void {
+  private emitUpTo(wanted: PendingEntry, passed: TimelineEntry[]): void {
     const { reporter } = wanted
     // Only entries that contradict each other lead back to a node that is blocked.
     if (reporter.isBlocked) return
     reporter.isBlocked = true
     while (!wanted.isPassed) {
       const one = reporter.first ?? wanted
-      const sendingId = this.sendingOf(one)
-      const sending = this.waitingSendings.get(sendingId)
-      if (sending !== undefined) this.passUpTo(sending, passed)
+      const sendingId = this.findSend(one)
+      const sending = this.pendingSends.get(sendingId)
+      if (sending !== undefined) this.emitUpTo(sending, passed)
       passed.push(this.correctsClockSkew ? this.corrected(one, sendingId) : one.entry)
       one.isPassed = true
       reporter.first = one.next
-      this.waitingSendings.delete(one.id)
+      this.pendingSends.delete(one.id)
     }
     reporter.isBlocked = false
   }
 
   /** @returns the entry, no earlier than its node's previous entry and than the sending that it received */
-  private corrected({ entry, reporter, id }: Waiting, sendingId: number): TimelineEntry {
+  private corrected({ entry, reporter, id }: PendingEntry, sendingId: number): TimelineEntry {
     if (reporter.lane === 0) return entry
     const { first, columns } = this.sent
     const us = Math.max(

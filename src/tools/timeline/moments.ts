@@ -2,12 +2,12 @@
 
 import type { Outline, OutlineLink } from '../../node/watch/entries.ts'
 import { directionOf, joinDirections } from '../../node/watch/link-values.ts'
-import type { LinkState, Moment, NodeState, Rates } from './answers.ts'
-import { type FaultKind, type FaultWords, groupOf, type LabCondition } from './conditions.ts'
+import type { LinkState, Moment, NodeState, Rates } from './api-types.ts'
+import { type FaultKind, type FaultSpec, groupOf, type LabCondition } from './conditions.ts'
 import type { Samples } from './samples.ts'
 import { trafficStates } from './traffic.ts'
 
-export function momentOf(
+export function buildMoment(
   outline: Outline,
   conditions: readonly LabCondition[],
   samples: Samples,
@@ -15,7 +15,7 @@ export function momentOf(
 ): Omit<Moment, 'seconds'> {
   const byTarget = new Map<string, LabCondition[]>()
   for (const one of conditions) if (!byTarget.get(one.target)?.push(one)) byTarget.set(one.target, [one])
-  const faultOf = (kind: FaultKind, target: string): FaultWords | undefined => {
+  const faultOf = (kind: FaultKind, target: string): FaultSpec | undefined => {
     const found = byTarget.get(target)?.find(one => one.kind === kind)
     return found !== undefined && 'fault' in found ? found.fault : undefined
   }
@@ -56,7 +56,7 @@ export function momentOf(
     const values = (byTarget.get(name) ?? []).flatMap(one =>
       one.kind === 'impair' ? [one.fault.options] : [],
     )
-    const valuesOf = (node: string): FaultWords['options'] =>
+    const valuesOf = (node: string): FaultSpec['options'] =>
       directionOf(values.findLast(({ from = node }) => from === node) ?? {}, node)
     return {
       isCut: cut !== undefined || isSevered,

@@ -4,7 +4,7 @@ import type { EventTable } from './event-table.ts'
 import type { Lanes } from './lanes.ts'
 import { protocolOf } from './packet/dissect.ts'
 import type { PacketHead } from './packet/head.ts'
-import type { TextNumbers } from './text-numbers.ts'
+import type { StringTable } from './string-table.ts'
 
 const SLOT_BITS = 15
 /** Words of a slot: two addresses, the ports and the protocol, then the three results. */
@@ -19,7 +19,7 @@ export class PacketEnds {
   private readonly lanes: Lanes
   private readonly slots = new Int32Array(SLOT_WORDS << SLOT_BITS)
   /** The texts to which the slots refer. */
-  private texts: TextNumbers
+  private texts: StringTable
 
   constructor(table: EventTable, lanes: Lanes) {
     this.table = table
@@ -66,7 +66,7 @@ export class PacketEnds {
     const endOf = (address: string, port: number): string =>
       port === 0 ? lanes.nameOf(address) : `${lanes.nameOf(address)}:${port}`
     const [a, b] = [endOf(source, head.sourcePort), endOf(destination, head.destinationPort)]
-    this.connection = this.table.texts.numberOf(`${protocolOf(head)} ${a < b ? `${a} ${b}` : `${b} ${a}`}`)
+    this.connection = this.table.texts.intern(`${protocolOf(head)} ${a < b ? `${a} ${b}` : `${b} ${a}`}`)
     this.sourceLane = lanes.ofAddress(source)
     this.destinationLane = lanes.ofAddress(destination)
   }

@@ -6,23 +6,23 @@ import { BlindTimes } from './blind-times.ts'
 import {
   BARE_ACK,
   type EventTable,
+  FORWARDED,
   follow,
   HAS_PAYLOAD,
   MAY_HAVE_ARRIVED,
-  PASSED_ON,
   SENT,
   SENT_REPEATEDLY,
 } from './event-table.ts'
 import type { Lanes } from './lanes.ts'
 import { ARP, type PacketHead } from './packet/head.ts'
-import { rpcStartOf } from './packet/rpc.ts'
+import { parseRpcStart } from './packet/rpc.ts'
 import { PacketEnds } from './packet-ends.ts'
-import { type FoundSending, SentPackets } from './sent-packets.ts'
+import { type SendMatch, SentPackets } from './sent-packets.ts'
 import { type MssLookup, Transfers } from './transfers.ts'
 
 /** Time after which a packet that has not arrived counts as lost, in µs. */
 const LOST_US = 1_000_000
-const CALLS_KEPT = 16_384
+const CALLS_MAX = 16_384
 
 export class PacketLog {
   readonly transfers: Transfers
@@ -30,7 +30,7 @@ export class PacketLog {
   private readonly ends: PacketEnds
   private readonly sentPackets: SentPackets
   /** Ids of calls that may wait for a reply, by a hash of lane, ports and transaction id. */
-  private readonly calls = new RecentMap<number, number>(CALLS_KEPT)
+  private readonly calls = new RecentMap<number, number>(CALLS_MAX)
   /** By lane. */
   private readonly blind: readonly BlindTimes[]
   /** For each pair of lanes, the id of the second's latest sending that the first has received. */
@@ -58,7 +58,7 @@ export class PacketLog {
   }
 
   noteGap(lane: number, us: number): void {
-    this.blind[lane]!.leaveOut(us, LOST_US)
+    this.blind[lane]!.noteGap(us, LOST_US)
   }
 
   /** @returns 0 if the node has received nothing from the other */
@@ -74,21 +74,21 @@ export class PacketLog {
     ends.find(head)
     columns.subject[index] = ends.connection
     columns.size[index] = head.size
-    columns.link[index] = table.texts.numberOf(entry.link)
+    columns.link[index] = table.texts.intern(entry.link)
     columns.peer[index] = entry.isSent ? ends.destinationLane : ends.sourceLane
     if (head.isBareAck) table.setFlag(index, BARE_ACK)
     if (head.payloadBytes > 0 && !head.isIcmp) table.setFlag(index, HAS_PAYLOAD)
-    this.tieToCall(index, head)
-    if (entry.isSent) this.addSending(index, head, lane)
-    else this.tieToSending(index, head)
+    this.linkToCall(index, head)
+    if (entry.isSent) this.addSend(index, head, lane)
+    else this.linkToSend(index, head)
     if (head.isTcp) this.transfers.addSegment(index, head)
   }
 
-  private addSending(index: number, head: PacketHead, lane: number): void {
+  private addSend(index: number, head: PacketHead, lane: number): void {
     const { table } = this
     const owner = this.ends.sourceLane
-    table.setFlag(index, owner === lane || owner === 0 || head.protocol === ARP ? SENT : SENT | PASSED_ON)
-    const origin = table.has(index, PASSED_ON) ? this.latestFrom(lane, owner) : 0
+    table.setFlag(index, owner === lane || owner === 0 || head.protocol === ARP ? SENT : SENT | FORWARDED)
+    const origin = table.has(index, FORWARDED) ? this.latestFrom(lane, owner) : 0
     if (origin > table.first) table.columns.origin[index] = table.first + index - origin
     this.sentPackets.add(index, head)
   }
@@ -102,8 +102,8 @@ export class PacketLog {
     return dueUs < nowUs && !this.blind[peer[index]!]!.overlaps(us[index]!, dueUs)
   }
 
-  private tieToCall(index: number, head: PacketHead): void {
-    const start = rpcStartOf(head)
+  private linkToCall(index: number, head: PacketHead): void {
+    const start = parseRpcStart(head)
     if (start === null) return
     const { first, columns } = this.table
     const { lane, subject } = columns
@@ -117,12 +117,12 @@ export class PacketLog {
       columns.call[index] = index - call
   }
 
-  private tieToSending(index: number, head: PacketHead): void {
+  private linkToSend(index: number, head: PacketHead): void {
     const { columns } = this.table
     const lane = columns.lane[index]!
     const peer = columns.peer[index]!
     const us = columns.us[index]!
-    const found = this.sentPackets.withBytesOf(head, lane, us) ?? this.bySequence(head, lane, us)
+    const found = this.sentPackets.findByBytes(head, lane, us) ?? this.bySequence(head, lane, us)
     if (found !== null) {
       columns.from[index] = index - found.index
       this.noteArrival(lane, found.index)
@@ -141,8 +141,8 @@ export class PacketLog {
     this.arrived[at] = Math.max(this.arrived[at]!, first + sending)
   }
 
-  private bySequence(head: PacketHead, lane: number, us: number): FoundSending | null {
-    const found = this.sentPackets.withSequenceOf(head, us)
+  private bySequence(head: PacketHead, lane: number, us: number): SendMatch | null {
+    const found = this.sentPackets.findBySequence(head, us)
     if (found === null) return null
     const { columns } = this.table
     const [sender, sentUs] = [columns.lane[found.index]!, columns.us[found.index]!]

@@ -2,7 +2,7 @@
 
 import type { Outline, OutlineLink } from '../../node/watch/entries.ts'
 import { type FaultCondition, groupOf } from './conditions.ts'
-import { actsOn, isOfTraffic, type PacketPorts, trafficOf } from './traffic.ts'
+import { actsOn, matchesTraffic, type PacketPorts, parseTraffic } from './traffic.ts'
 
 interface Hop {
   readonly link: string
@@ -11,10 +11,10 @@ interface Hop {
 }
 
 /** Gives the interface over which a node was seen to send the packets; undefined if it was not seen. */
-export type SeenExit = (node: string) => string | undefined
+export type EgressLookup = (node: string) => string | undefined
 
 /** The way that the packets took. From a node that was not seen to send them, it has the fewest links. */
-function hopsBetween(outline: Outline, from: string, to: string, exitOf: SeenExit): Hop[] {
+function hopsBetween(outline: Outline, from: string, to: string, exitOf: EgressLookup): Hop[] {
   const hops: Hop[] = []
   for (let node = from; node !== to && !hops.some(hop => hop.from === node); node = hops.at(-1)!.to) {
     const exit = exitOf(node) ?? ''
@@ -55,7 +55,7 @@ export function interfacesBetween(
   outline: Outline,
   from: string,
   to: string,
-  exitOf: SeenExit,
+  exitOf: EgressLookup,
 ): OutlineLink['ends'] {
   return hopsBetween(outline, from, to, exitOf).flatMap(hop => {
     const { ends } = outline.links.find(({ name }) => name === hop.link)!
@@ -74,16 +74,16 @@ export function effectsBetween(
   outline: Outline,
   from: string,
   to: string,
-  exitOf: SeenExit,
+  exitOf: EgressLookup,
   ports: PacketPorts | null,
 ): (condition: FaultCondition) => FaultEffect | null {
   const hops = hopsBetween(outline, from, to, exitOf)
   const nodes = [from, ...hops.map(hop => hop.to), to]
   return ({ kind, target, fault }) => {
     const hop = hops.find(({ link }) => link === target)
-    const traffic = kind === 'cut' || kind === 'impair' ? trafficOf(outline, target) : null
+    const traffic = kind === 'cut' || kind === 'impair' ? parseTraffic(outline, target) : null
     if (traffic !== null) {
-      if (fault.action === 'clear' || !isOfTraffic(traffic, from, to, ports)) return null
+      if (fault.action === 'clear' || !matchesTraffic(traffic, from, to, ports)) return null
       const isSure = ports !== null || traffic.port === undefined
       return kind === 'cut' && isSure && actsOn(fault, traffic, from === traffic.node) ? 'stops' : 'hinders'
     }

@@ -56,7 +56,7 @@ const queue = shape({ bytes: count, full: flag, messages: count })
 const range: Guard = value => Array.isArray(value) && value.length === 2 && value.every(count)
 const counts = <Name extends string>(...names: Name[]): Record<Name, Guard> =>
   Object.fromEntries(names.map(name => [name, count])) as Record<Name, Guard>
-const ofNode = { us: time, node: text }
+const nodeFields = { us: time, node: text }
 
 const isOutline = shape({
   name: text,
@@ -101,14 +101,14 @@ const deviation = shape({
 const ENTRY_FIELDS: ReadonlyMap<unknown, Readonly<Record<string, Guard>>> = new Map(
   Object.entries({
     packet: {
-      ...ofNode,
+      ...nodeFields,
       link: text,
       isSent: flag,
       head: text,
       bytes: value => Number.isInteger(value) && count(value) && (value as number) <= PACKET_BYTES_MAX,
     },
     mark: {
-      ...ofNode,
+      ...nodeFields,
       kind: oneOf(...MARK_KINDS),
       text,
       key: optional(text),
@@ -120,10 +120,10 @@ const ENTRY_FIELDS: ReadonlyMap<unknown, Readonly<Record<string, Guard>>> = new 
         value => Array.isArray(value) && value.length === 2 && text(value[0]) && orNull(text)(value[1]),
       ),
     },
-    gap: { ...ofNode, count },
-    counts: { ...ofNode, link: text, packets: count, bytes: count, lost: count, queued: count },
+    gap: { ...nodeFields, count },
+    counts: { ...nodeFields, link: text, packets: count, bytes: count, lost: count, queued: count },
     connection: {
-      ...ofNode,
+      ...nodeFields,
       local: text,
       remote: text,
       state: text,
@@ -140,14 +140,14 @@ const ENTRY_FIELDS: ReadonlyMap<unknown, Readonly<Record<string, Guard>>> = new 
       sacks: optional(listOf(range, SACKS_MAX)),
     },
     queue: {
-      ...ofNode,
+      ...nodeFields,
       link: text,
       ...counts('rate', 'queued', 'bytes', 'dropped'),
       marked: optional(count),
       flows: optional(listOf(count)),
     },
     plumbing: {
-      ...ofNode,
+      ...nodeFields,
       more: count,
       copied: counters,
       modules: texts,
@@ -185,7 +185,7 @@ const ENTRY_FIELDS: ReadonlyMap<unknown, Readonly<Record<string, Guard>>> = new 
 )
 
 /** @returns null for a line that is no JSON object. Trimming also removes a byte order mark. */
-function objectOf(line: string): Record<string, unknown> | null {
+function parseObject(line: string): Record<string, unknown> | null {
   const trimmed = line.trim()
   // A file of another sort would otherwise cost an exception for each line.
   if (!trimmed.startsWith('{')) return null
@@ -204,7 +204,7 @@ export const entryLines = (entries: readonly TimelineEntry[]): string =>
 
 /** @throws StackError `ERR_BAD_ARGUMENT` for another format, a later version, or a damaged outline */
 export function readHeader(line: string): Outline {
-  const { format, version, outline } = objectOf(line) ?? {}
+  const { format, version, outline } = parseObject(line) ?? {}
   const refusal = (message: string, hint = 'Make a recording with "putnext lab record".'): StackError =>
     new StackError('ERR_BAD_ARGUMENT', message, { hint })
   if (format !== FORMAT) throw refusal('this is not a recording: its first line is not the header of one')
@@ -229,7 +229,7 @@ function isConsistent({ nodes, links }: Outline): boolean {
 
 /** Unknown fields are dropped, since a timeline keeps whole entries. @returns null for a line that is no entry */
 export function readEntry(line: string): TimelineEntry | null {
-  const value = objectOf(line)
+  const value = parseObject(line)
   const fields = ENTRY_FIELDS.get(value?.['type'])
   if (value === null || fields === undefined) return null
   for (const name in fields) if (!fields[name]!(value[name])) return null

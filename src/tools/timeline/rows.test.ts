@@ -9,7 +9,7 @@ import {
   timelineOf,
 } from '../../../test/support/timeline-entries.ts'
 import type { TimelineEntry } from '../../node/watch/entries.ts'
-import type { EventFilter, RowsQuestion } from './answers.ts'
+import type { EventFilter, RowsQuery } from './api-types.ts'
 import { Timeline } from './timeline.ts'
 
 const NODES = [1, 2, 3, 4]
@@ -91,7 +91,7 @@ describe('timeline/rows', () => {
         rare.includes(at) ? marked(at, 1, 'x', { key: 'k' }) : sent(at, { from: 1, to: 2, id: at }),
       ),
     )
-    const found = (question: RowsQuestion) => timeline.rows(question).events.map(({ id }) => id)
+    const found = (question: RowsQuery) => timeline.rows(question).events.map(({ id }) => id)
     expect(found({ kinds: ['vote'] })).toEqual(rare.slice(1))
     expect(found({ key: 'k', around: 0, selected: 1_600 })).toEqual([700, 767, 768, 1_279, 1_600, 1_990])
   })

@@ -1,22 +1,22 @@
 /** Puts the events side by side that no message orders. A fault or a finding always starts a new row. */
-import type { Relation } from './answers.ts'
+import type { Relation } from './api-types.ts'
 import type { EventTable } from './event-table.ts'
 
 /**
  * The row of each shown event. An event joins the latest row unless it follows from an event of that row, also by way
  * of events that are not shown.
- * @param shown - places in rising order
+ * @param visible - places in rising order
  */
-export function rowsOf(table: EventTable, laneCount: number, shown: readonly number[]): number[] {
-  if (shown.length === 0) return []
+export function rowsOf(table: EventTable, laneCount: number, visible: readonly number[]): number[] {
+  if (visible.length === 0) return []
   const { lane: lanes, from } = table.columns
-  const start = shown[0]!
+  const start = visible[0]!
   // For each event and each lane: the number of rows that it follows from.
-  const after = new Uint16Array(shown.at(-1)! - start + 1)
+  const after = new Uint16Array(visible.at(-1)! - start + 1)
   const laneAfter = new Uint16Array(laneCount)
   const rows: number[] = []
   let [index, row] = [start, 0]
-  for (const next of shown) {
+  for (const next of visible) {
     // Once the event's lane follows from the latest row, the event begins a new one, and nothing before it matters.
     for (; index <= next && laneAfter[lanes[next]!]! <= row; index++) {
       const lane = lanes[index]!
@@ -33,26 +33,26 @@ export function rowsOf(table: EventTable, laneCount: number, shown: readonly num
 }
 
 /** How each shown event stands to the selected one, by Lamport's "happened before". */
-export function relationsOf(
+export function computeRelations(
   table: EventTable,
   laneCount: number,
-  shown: readonly number[],
+  visible: readonly number[],
   selected: number,
 ): Relation[] {
   const { lane: lanes, from } = table.columns
-  const start = Math.min(selected, shown[0] ?? selected)
-  const isTied = new Uint8Array(Math.max(selected, shown.at(-1) ?? selected) - start + 1)
+  const start = Math.min(selected, visible[0] ?? selected)
+  const isTied = new Uint8Array(Math.max(selected, visible.at(-1) ?? selected) - start + 1)
   const isLaneTied = new Uint8Array(laneCount)
-  const relations = shown.map((): Relation => 'selected')
+  const relations = visible.map((): Relation => 'selected')
   const ties = { lanes, from, start, selected, isTied, isLaneTied }
   // The walks lead away from the selected event. All further events of a tied lane are tied, so they need no walk.
   for (const step of [-1, 1]) {
     isLaneTied.fill(0)[lanes[selected]!] = 1
     let index = selected
-    for (let at = step === 1 ? 0 : shown.length - 1; at >= 0 && at < shown.length; at += step) {
-      const next = shown[at]!
+    for (let at = step === 1 ? 0 : visible.length - 1; at >= 0 && at < visible.length; at += step) {
+      const next = visible[at]!
       if ((next - selected) * step <= 0) continue
-      index = step === 1 ? tieLater(ties, index, next) : tieEarlier(ties, index, next)
+      index = step === 1 ? linkLater(ties, index, next) : linkEarlier(ties, index, next)
       relations[at] = isLaneTied[lanes[next]!] === 0 ? 'beside' : step === 1 ? 'after' : 'before'
     }
   }
@@ -60,7 +60,7 @@ export function relationsOf(
 }
 
 /** The events and lanes that messages tie to the selected event. `isTied` begins at the place `start`. */
-interface Ties {
+interface CausalLinks {
   readonly lanes: ArrayLike<number>
   readonly from: ArrayLike<number>
   readonly start: number
@@ -70,7 +70,11 @@ interface Ties {
 }
 
 /** Walks down to `end`, or until its lane is tied. It may pass a million events for one click. @returns the next place */
-function tieEarlier({ lanes, from, start, isTied, isLaneTied }: Ties, index: number, end: number): number {
+function linkEarlier(
+  { lanes, from, start, isTied, isLaneTied }: CausalLinks,
+  index: number,
+  end: number,
+): number {
   if (isLaneTied[lanes[end]!] === 1) return index
   for (const wanted = lanes[end]!; index >= end; index--) {
     const lane = lanes[index]!
@@ -85,8 +89,8 @@ function tieEarlier({ lanes, from, start, isTied, isLaneTied }: Ties, index: num
 }
 
 /** The same upwards. */
-function tieLater(
-  { lanes, from, start, selected, isTied, isLaneTied }: Ties,
+function linkLater(
+  { lanes, from, start, selected, isTied, isLaneTied }: CausalLinks,
   index: number,
   end: number,
 ): number {

@@ -1,16 +1,16 @@
 /** The counts and the plumbing that nodes report from time to time. The older they are, the fewer are kept. */
 
 import type { CountsEntry, PlumbingEntry } from '../../node/watch/entries.ts'
-import { dropsOf } from '../../node/watch/module-drops.ts'
-import type { PlumbingAnswer, Rates } from './answers.ts'
+import { countDrops } from '../../node/watch/module-drops.ts'
+import type { PlumbingReply, Rates } from './api-types.ts'
 
 const RATE_US = 1_000_000
 /** Samples that all interfaces share, and pictures of the plumbing that all nodes share. */
 const COUNTS_MAX = 400_000
 const PLUMBINGS_MAX = 512
 /** Samples that each interface and each node may keep in any case. */
-const OWN_COUNTS = 32
-const OWN_PLUMBINGS = 4
+const RESERVED_COUNTS = 32
+const RESERVED_PLUMBINGS = 4
 const INTERFACES_MAX = 20_000
 
 export class Series<Sample extends { readonly us: number }> {
@@ -114,17 +114,17 @@ export class Samples {
       interfaces.set(entry.link, new InterfaceCounts())
       this.interfaceCount++
     }
-    interfaces.get(entry.link)?.add(entry, Math.max(OWN_COUNTS, COUNTS_MAX / this.interfaceCount))
+    interfaces.get(entry.link)?.add(entry, Math.max(RESERVED_COUNTS, COUNTS_MAX / this.interfaceCount))
   }
 
   /** @param entry - of a node of the outline */
   addPlumbing(entry: PlumbingEntry): void {
     const series = this.plumbings.get(entry.node) ?? new Series()
     this.plumbings.set(entry.node, series)
-    series.add(entry, Math.max(OWN_PLUMBINGS, PLUMBINGS_MAX / this.plumbings.size))
+    series.add(entry, Math.max(RESERVED_PLUMBINGS, PLUMBINGS_MAX / this.plumbings.size))
   }
 
-  plumbingAt(node: string, us: number): PlumbingAnswer {
+  plumbingAt(node: string, us: number): PlumbingReply {
     const series = this.plumbings.get(node)
     const index = series?.lastUntil(us) ?? -1
     const now = series?.samples[index] ?? null
@@ -144,7 +144,7 @@ export class Samples {
       const former = before?.streams.find(({ name }) => name === stream)?.instances
       return instances.flatMap(now => {
         const then = former?.find(({ label }) => label === now.label)
-        const count = dropsOf(now) - (then === undefined ? 0 : dropsOf(then))
+        const count = countDrops(now) - (then === undefined ? 0 : countDrops(then))
         return over == null && now.kind === 'module' && count > 0
           ? { node, stream, module: now.module, count }
           : []

@@ -1,6 +1,6 @@
 /** Chooses the events that the page shows. A search may pass all events, so its loop reads only tables of numbers. */
-import type { EventFilter, PinnedTransfer, PlacedEvent } from './answers.ts'
-import { BARE_ACK, EVENT_KINDS, type EventTable, FAULT, GAP, PACKET, STRETCH } from './event-table.ts'
+import type { EventFilter, PinnedTransfer, PlacedEvent } from './api-types.ts'
+import { BARE_ACK, EVENT_KINDS, type EventTable, FAULT, GAP, PACKET, SKIP_SPAN } from './event-table.ts'
 import type { Transfers } from './transfers.ts'
 
 /** Bits that a subject has, and of which a kind needs one. A subject without any has not been looked at. */
@@ -21,7 +21,7 @@ export class Selection {
   private readonly hiddenFlags: number
   private readonly hasLane: Uint8Array
   /** By kind; 0 for one that is hidden. */
-  private readonly needs: Uint8Array
+  private readonly requiredBits: Uint8Array
   private readonly kindBits: number
   private readonly subjects: Uint8Array
 
@@ -44,13 +44,16 @@ export class Selection {
     this.hiddenFlags = acks ? 0 : BARE_ACK
     const wanted = nodes && new Set(nodes)
     this.hasLane = Uint8Array.from(lanes, (name, lane) => Number(lane === 0 || (wanted?.has(name) ?? true)))
-    this.needs = Uint8Array.from(EVENT_KINDS, (name, kind) => {
+    this.requiredBits = Uint8Array.from(EVENT_KINDS, (name, kind) => {
       if (kinds?.includes(name) === false) return 0
       if ((connection === undefined && key === undefined) || kind === FAULT || kind === GAP) return ANY
       // Only packets have a connection, and they have no key.
       return kind === PACKET ? (connection === undefined ? 0 : CONNECTION) : key === undefined ? 0 : KEY
     })
-    this.kindBits = this.needs.reduce((bits, need, kind) => (need === 0 ? bits : bits | (1 << kind)), 0)
+    this.kindBits = this.requiredBits.reduce(
+      (bits, required, kind) => (required === 0 ? bits : bits | (1 << kind)),
+      0,
+    )
     this.subjects = new Uint8Array(table.texts.texts.length).fill(key === undefined ? ANY : 0)
     this.search = table.texts.searcher(key ?? '', this.subjects, ANY | KEY, ANY)
     const number = connection === undefined ? -1 : table.texts.find(connection)
@@ -60,11 +63,11 @@ export class Selection {
   /** Up to `count` matching places, from `start` on in the direction `step`. */
   collect(start: number, step: 1 | -1, count: number): number[] {
     const indexes: number[] = []
-    const { length, stretchKinds } = this.table
+    const { length, spanKinds: stretchKinds } = this.table
     for (let index = start; index >= 0 && index < length && indexes.length < count;) {
-      const stretch = Math.floor(index / STRETCH)
-      const end = step === 1 ? Math.min(length, (stretch + 1) * STRETCH) : stretch * STRETCH - 1
-      if ((stretchKinds[stretch]! & this.kindBits) !== 0 || stretch === Math.floor(this.selected / STRETCH))
+      const span = Math.floor(index / SKIP_SPAN)
+      const end = step === 1 ? Math.min(length, (span + 1) * SKIP_SPAN) : span * SKIP_SPAN - 1
+      if ((stretchKinds[span]! & this.kindBits) !== 0 || span === Math.floor(this.selected / SKIP_SPAN))
         this.scan(index, end, step, indexes)
       index = end
     }
@@ -75,24 +78,24 @@ export class Selection {
   transferAt(index: number): Pick<PlacedEvent, 'transfer'> {
     const number = this.table.columns.transfer[index]!
     const isRow = this.opened?.includes(number) === false && this.firstOf(number) === index
-    return isRow ? { transfer: this.transfers.show(number) } : {}
+    return isRow ? { transfer: this.transfers.describe(number) } : {}
   }
 
   /** @param above - the shown places up to the one at which the page stands */
   pinnedTransfers(above: readonly number[]): PinnedTransfer[] {
-    return [...new Set([...(this.opened ?? []), ...this.transfers.across(above.at(-PINNED_AFTER) ?? -1)])]
+    return [...new Set([...(this.opened ?? []), ...this.transfers.activeAt(above.at(-PINNED_AFTER) ?? -1)])]
       .filter(number => this.firstOf(number) >= 0)
       .slice(0, PINNED_MAX)
       .sort((a, b) => a - b)
       .map(number => ({
-        ...this.transfers.show(number),
+        ...this.transfers.describe(number),
         firstId: this.table.first + this.firstOf(number),
         retransmissionId: this.transfers.retransmissionAfter(number, this.selected),
       }))
   }
 
   private scan(start: number, end: number, step: number, indexes: number[]): void {
-    const { selected, hasLane, needs } = this
+    const { selected, hasLane, requiredBits: needs } = this
     const { transfer, lane, kind } = this.table.columns
     for (let index = start; index !== end; index += step) {
       // The cheap tests come first.
@@ -104,9 +107,11 @@ export class Selection {
 
   private matches(index: number): boolean {
     const { kind, lane, subject, flags } = this.table.columns
-    const need = this.hasLane[lane[index]!] === 0 ? 0 : this.needs[kind[index]!]!
+    const required = this.hasLane[lane[index]!] === 0 ? 0 : this.requiredBits[kind[index]!]!
     return (
-      need !== 0 && (this.bitsOf(subject[index]!) & need) !== 0 && (flags[index]! & this.hiddenFlags) === 0
+      required !== 0 &&
+      (this.bitsOf(subject[index]!) & required) !== 0 &&
+      (flags[index]! & this.hiddenFlags) === 0
     )
   }
 

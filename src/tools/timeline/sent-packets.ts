@@ -6,7 +6,7 @@
 import { RecentMap } from '../../stack/base/bounded-map.ts'
 import { u16 } from '../../stack/base/bytes.ts'
 import { SYN, TCP_CSUM_OFFSET, UDP_CSUM_OFFSET } from '../../stack/base/wire.ts'
-import { type EventTable, follow, MAY_HAVE_ARRIVED, PASSED_ON, REPEATED } from './event-table.ts'
+import { type EventTable, FORWARDED, follow, MAY_HAVE_ARRIVED, REPEATED } from './event-table.ts'
 import { NO_PROTOCOL, type PacketHead } from './packet/head.ts'
 
 /** Longest life of a packet, in µs: the maximum segment lifetime of RFC 9293. */
@@ -18,7 +18,7 @@ const HASHED_BYTES = 32
 /** Most sendings that one search compares. With more of them it finds nothing. */
 const SAME_HASH_MAX = 32
 const SAME_FLOW_MAX = 2_048
-const FLOWS_KEPT = 32_768
+const FLOWS_MAX = 32_768
 /** Largest distance at which sequence numbers count as one connection's. Ports are used again. */
 const SEQUENCE_SPAN = 2 ** 26
 
@@ -31,13 +31,13 @@ interface SentFlow {
   lastId: number
 }
 
-export interface FoundSending {
+export interface SendMatch {
   readonly index: number
   /** True if a later sending may be the one that arrived. */
   readonly hasCopies: boolean
 }
 
-function flowOf(head: PacketHead): string {
+function flowKey(head: PacketHead): string {
   const { bytes, sourceAt: at, sourcePort, destinationPort } = head
   if (head.version === 6) return `${head.source} ${sourcePort} ${head.destination} ${destinationPort}`
   // A short string in one piece is found much faster.
@@ -80,11 +80,11 @@ export function isSamePacket(a: PacketHead, b: PacketHead): boolean {
   const hasSameDestination = a.destinationPort === b.destinationPort && hasSameAddress(a, b, a.destinationAt)
   if (!(a.isTcp ? hasSameSource || hasSameDestination : hasSameSource && hasSameDestination)) return false
   const { bytes, transportAt } = a
-  const others = b.bytes
+  const otherBytes = b.bytes
   const changing = changingBits(a)
-  for (let at = Math.min(bytes.length, others.length) - 1; at >= transportAt; at--) {
+  for (let at = Math.min(bytes.length, otherBytes.length) - 1; at >= transportAt; at--) {
     const offset = at - transportAt
-    if (bytes[at] !== others[at] && (offset >= HASHED_BYTES || ((changing >>> offset) & 1) === 0))
+    if (bytes[at] !== otherBytes[at] && (offset >= HASHED_BYTES || ((changing >>> offset) & 1) === 0))
       return false
   }
   return true
@@ -94,7 +94,7 @@ export class SentPackets {
   private readonly table: EventTable
   /** For each hash, the id of its latest sending plus 1. */
   private latest: Float64Array | null = null
-  private readonly flows = new RecentMap<string, SentFlow>(FLOWS_KEPT)
+  private readonly flows = new RecentMap<string, SentFlow>(FLOWS_MAX)
 
   constructor(table: EventTable) {
     this.table = table
@@ -109,8 +109,8 @@ export class SentPackets {
     this.latest ??= new Float64Array(2 ** HASH_BITS)
     table.columns.sameHash[index] = this.distanceTo(id, this.latest[hash]! - 1)
     this.latest[hash] = id + 1
-    if (head.sequenceCount === 0 || table.has(index, PASSED_ON)) return
-    const name = flowOf(head)
+    if (head.sequenceCount === 0 || table.has(index, FORWARDED)) return
+    const name = flowKey(head)
     const end = (head.sequence + head.sequenceCount) | 0
     let flow = this.flows.get(name)
     const start = head.flags & SYN ? head.sequence : null
@@ -132,7 +132,7 @@ export class SentPackets {
   }
 
   /** Finds the sending with the same bytes, at the nearest node on the way. Flags all that may have arrived. */
-  withBytesOf(head: PacketHead, lane: number, us: number): FoundSending | null {
+  findByBytes(head: PacketHead, lane: number, us: number): SendMatch | null {
     if (this.latest === null || head.protocol === NO_PROTOCOL) return null
     const { table } = this
     const { columns } = table
@@ -157,15 +157,15 @@ export class SentPackets {
       index = follow(columns.sameHash, index)
     }
     // A copy that another node sent follows from the original, but not from a third node's copy.
-    if (found < 0 || (!isOfOneLane && table.has(found, PASSED_ON))) return null
+    if (found < 0 || (!isOfOneLane && table.has(found, FORWARDED))) return null
     return { index: found, hasCopies: count > 1 }
   }
 
   /** Finds the first sending of a TCP segment's last sequence number. Flags all that may have arrived. */
-  withSequenceOf(head: PacketHead, us: number): FoundSending | null {
+  findBySequence(head: PacketHead, us: number): SendMatch | null {
     const { table } = this
     const count = head.sequenceCount
-    const flow = count === 0 ? undefined : this.flows.get(flowOf(head))
+    const flow = count === 0 ? undefined : this.flows.get(flowKey(head))
     if (flow === undefined) return null
     let [found, copies] = [-1, 0]
     let index = flow.lastId - table.first

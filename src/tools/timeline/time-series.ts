@@ -32,12 +32,12 @@ export class TimeSeries {
   /** @returns the rows of a sample; '' for any other entry */
   linesOf(entry: TimelineEntry): string {
     this.startUs ??= entry.us
-    if (entry.type === 'queue') return this.rows(entry, 'queue', this.linkOf(entry), this.ofQueue(entry))
+    if (entry.type === 'queue') return this.rows(entry, 'queue', this.linkOf(entry), this.queueMetrics(entry))
     if (entry.type !== 'connection') return ''
     const ends = [entry.local, entry.remote].map(end => this.lanes.endName(entry.node, end))
     const connection = ends.toSorted().join(' ')
     if (entry.flow !== undefined) this.flows.setNewest(connection, entry.flow)
-    return this.rows(entry, 'tcp', ends.join('->'), this.ofConnection(entry), this.flows.get(connection))
+    return this.rows(entry, 'tcp', ends.join('->'), this.connectionMetrics(entry), this.flows.get(connection))
   }
 
   private rows(
@@ -52,7 +52,7 @@ export class TimeSeries {
     return csvLines(measured.map(([metric, value]) => [seconds, kind, name, node, metric, value, flow]))
   }
 
-  private ofConnection(sample: ConnectionEntry): SeriesMetrics {
+  private connectionMetrics(sample: ConnectionEntry): SeriesMetrics {
     const { node, local, remote, sent, acked, sacked, received } = sample
     const key = `${node} ${local} ${remote}`
     // Without the SACKed bytes, each repaired hole would look like a burst above the link's rate.
@@ -70,7 +70,16 @@ export class TimeSeries {
     }
   }
 
-  private ofQueue({ node, link, us, rate, bytes, queued, dropped, marked }: RateQueueEntry): SeriesMetrics {
+  private queueMetrics({
+    node,
+    link,
+    us,
+    rate,
+    bytes,
+    queued,
+    dropped,
+    marked,
+  }: RateQueueEntry): SeriesMetrics {
     return {
       bits_per_second: this.rateOf(`${node} ${link}`, us, bytes),
       capacity_bits_per_second: rate,

@@ -4,33 +4,33 @@ import type { FaultEntry, FindingEntry, MarkEntry, Outline, TimelineEntry } from
 import { pingKey } from '../../node/watch/ping-finding.ts'
 import type {
   EventKind,
+  EventView,
   Extent,
   Moment,
-  PlumbingAnswer,
-  RowsAnswer,
-  RowsQuestion,
-  ShownEvent,
-  WhyAnswer,
-} from './answers.ts'
+  PlumbingReply,
+  RowsQuery,
+  RowsReply,
+  WhyReply,
+} from './api-types.ts'
 import { Conditions } from './conditions.ts'
-import type { ConnectionsAnswer, PlotsAnswer, SecondsSpan } from './connection-answers.ts'
+import type { ConnectionsReply, PlotsReply, SecondsSpan } from './connection-api-types.ts'
 import { ConnectionLog } from './connection-log.ts'
 import { ConnectionReport } from './connection-report.ts'
 import { Describer } from './describe.ts'
-import { EVENT_KINDS, EventTable, fitsBlock, type KeptEntry, type KeptMark } from './event-table.ts'
+import { EVENT_KINDS, EventTable, fitsBlock, type KeptEntry, type StoredMark } from './event-table.ts'
 import { Lanes } from './lanes.ts'
 import { MarkNames } from './mark-names.ts'
-import { momentOf } from './moments.ts'
+import { buildMoment } from './moments.ts'
 import { PacketLog } from './packet-log.ts'
-import { relationsOf, rowsOf } from './rows.ts'
+import { computeRelations, rowsOf } from './rows.ts'
 import { Samples } from './samples.ts'
 import { Selection } from './selection.ts'
 import { SERIES_HEADER, TimeSeries } from './time-series.ts'
-import { trafficOf } from './traffic.ts'
+import { parseTraffic } from './traffic.ts'
 import { explain } from './why.ts'
 
 /** Events of an answer on each side of the one that is asked for. */
-const SHOWN_AROUND = 100
+const CONTEXT_EVENTS = 100
 const FINDINGS_SHOWN = 20
 /** Longest text and key of an event, in characters. The rest is cut off. */
 const TEXT_MAX = 2_000
@@ -46,10 +46,10 @@ export class Timeline {
   private readonly samples = new Samples()
   private readonly connectionLog: ConnectionLog
   private readonly connectionReport: ConnectionReport
-  private readonly named: MarkNames
+  private readonly markNames: MarkNames
   /** The findings that are shown as notices. */
   private findings: { readonly id: number; readonly key: string | undefined }[] = []
-  private leftOut = 0
+  private omitted = 0
 
   /** @param capacity - most events that are kept */
   constructor(outline: Outline, capacity?: number) {
@@ -59,7 +59,7 @@ export class Timeline {
     this.packets = new PacketLog(outline, this.table, this.lanes, (from, to) =>
       this.connectionLog.mssOf(from, to),
     )
-    this.named = new MarkNames(this.table, (lane, other) => this.packets.latestFrom(lane, other))
+    this.markNames = new MarkNames(this.table, (lane, other) => this.packets.latestFrom(lane, other))
     this.describer = new Describer(this.table, this.lanes, this.packets)
     this.connectionLog = new ConnectionLog(this.lanes)
     this.connectionReport = new ConnectionReport(outline, this.connectionLog, this.describer)
@@ -81,37 +81,38 @@ export class Timeline {
       if (entry.type === 'fault') this.addFault(entry)
       else if (entry.type === 'finding') this.addFinding(entry)
       else if (entry.type === 'tunnel') this.connectionLog.addTunnelLoss(entry)
-      else this.addOfNode(entry, this.lanes.ofNode(entry.node))
+      else this.addNodeEntry(entry, this.lanes.ofNode(entry.node))
     }
   }
 
   get extent(): Extent {
-    const { table, describer, leftOut } = this
+    const { table, describer, omitted: leftOut } = this
     const seconds = describer.secondsOf(describer.endUs)
     const kinds = EVENT_KINDS.filter((_, kind) => (table.kindBits >> kind) & 1)
     return { first: table.first, last: table.first + table.length - 1, seconds, leftOut, kinds }
   }
 
-  latestFindings(): ShownEvent[] {
+  latestFindings(): EventView[] {
     const { first } = this.table
-    return this.findings.flatMap(({ id }) => (id < first ? [] : this.describer.show(id - first)))
+    return this.findings.flatMap(({ id }) => (id < first ? [] : this.describer.describe(id - first)))
   }
 
-  rows({ around, selected, count = SHOWN_AROUND, ...filter }: RowsQuestion): RowsAnswer {
+  rows({ around, selected, count = CONTEXT_EVENTS, ...filter }: RowsQuery): RowsReply {
     const { table } = this
-    const most = Math.min(count, SHOWN_AROUND)
+    const most = Math.min(count, CONTEXT_EVENTS)
     const { names } = this.lanes
-    const chosen = this.retainedIndexOf(selected)
-    const selection = new Selection(table, this.packets.transfers, names, filter, chosen ?? -1)
+    const selectedIndex = this.retainedIndexOf(selected)
+    const selection = new Selection(table, this.packets.transfers, names, filter, selectedIndex ?? -1)
     const middle = this.indexOf(around) ?? table.length - 1
     const earlier = selection.collect(middle, -1, most + 1)
     const later = selection.collect(middle + 1, 1, most + 1)
-    const shown = [...earlier.slice(0, most).reverse(), ...later.slice(0, most)]
-    const rows = rowsOf(table, names.length, shown)
-    const relations = chosen === null ? null : relationsOf(table, names.length, shown, chosen)
+    const visible = [...earlier.slice(0, most).reverse(), ...later.slice(0, most)]
+    const rows = rowsOf(table, names.length, visible)
+    const relations =
+      selectedIndex === null ? null : computeRelations(table, names.length, visible, selectedIndex)
     return {
-      events: shown.map((index, at) => ({
-        ...this.describer.show(index),
+      events: visible.map((index, at) => ({
+        ...this.describer.describe(index),
         ...selection.transferAt(index),
         row: rows[at]!,
         ...(relations !== null && { relation: relations[at]! }),
@@ -119,13 +120,13 @@ export class Timeline {
       hasEarlier: earlier.length > most,
       hasLater: later.length > most,
       ...(filter.opened && {
-        pinned: selection.pinnedTransfers(shown.filter(index => index <= (chosen ?? middle))),
+        pinned: selection.pinnedTransfers(visible.filter(index => index <= (selectedIndex ?? middle))),
       }),
     }
   }
 
   /** @returns null for an event that is not kept */
-  why(id: number): WhyAnswer | null {
+  why(id: number): WhyReply | null {
     const { outline, table, lanes, conditions, describer, samples } = this
     const index = this.retainedIndexOf(id)
     return index === null ? null : explain({ outline, table, lanes, conditions, describer, samples }, index)
@@ -136,19 +137,22 @@ export class Timeline {
     const us = this.usOf(id)
     const { first, length } = this.table
     const conditions = this.conditions.at(first + (this.indexOf(id) ?? length))
-    return { seconds: this.describer.secondsOf(us), ...momentOf(this.outline, conditions, this.samples, us) }
+    return {
+      seconds: this.describer.secondsOf(us),
+      ...buildMoment(this.outline, conditions, this.samples, us),
+    }
   }
 
-  plumbing(node: string, id?: number): PlumbingAnswer {
+  plumbing(node: string, id?: number): PlumbingReply {
     return this.samples.plumbingAt(node, this.usOf(id))
   }
 
-  connections(id?: number): ConnectionsAnswer {
+  connections(id?: number): ConnectionsReply {
     return this.connectionReport.list(this.usOf(id))
   }
 
   /** @param span - the connection's life by default @returns null for a connection without samples */
-  plots(name: string, id?: number, span?: SecondsSpan): PlotsAnswer | null {
+  plots(name: string, id?: number, span?: SecondsSpan): PlotsReply | null {
     return this.connectionReport.plots(name, this.usOf(id), span)
   }
 
@@ -168,8 +172,8 @@ export class Timeline {
     return null
   }
 
-  private addOfNode(entry: Extract<TimelineEntry, { node: string }>, lane: number): void {
-    if (lane === 0) return void this.leftOut++
+  private addNodeEntry(entry: Extract<TimelineEntry, { node: string }>, lane: number): void {
+    if (lane === 0) return void this.omitted++
     if (entry.type === 'connection') return this.connectionLog.add(entry)
     if (entry.type === 'queue') return this.connectionLog.addQueue(entry)
     if (entry.type === 'gap') this.packets.noteGap(lane, entry.us)
@@ -181,8 +185,9 @@ export class Timeline {
       case 'mark':
         return this.addMark(entry, lane)
       case 'gap':
-        this.leftOut += entry.count
-        if (this.keep(entry.us, lane, 'gap', entry) >= 0) this.packets.transfers.addGap(this.table.length - 1)
+        this.omitted += entry.count
+        if (this.store(entry.us, lane, 'gap', entry) >= 0)
+          this.packets.transfers.addGap(this.table.length - 1)
         return
       case 'counts':
         return this.samples.addCounts(entry)
@@ -196,10 +201,10 @@ export class Timeline {
     const { name, misses, role, term } = mark
     const causes: number[] = []
     for (const one of mark.because ?? []) {
-      const cause = this.named.find(one, lane)
+      const cause = this.markNames.find(one, lane)
       if (cause >= 0) causes.push(cause)
     }
-    const kept: KeptMark = {
+    const stored: StoredMark = {
       type: 'mark',
       text: mark.text.slice(0, TEXT_MAX),
       name,
@@ -208,19 +213,20 @@ export class Timeline {
       role,
       term,
     }
-    const id = this.keep(mark.us, lane, mark.kind, kept, mark.key)
+    const id = this.store(mark.us, lane, mark.kind, stored, mark.key)
     if (id < 0) return
     const { first, columns } = table
     const from = causes.find(cause => cause >= first && columns.lane[cause - first] !== lane)
     if (from !== undefined) columns.from[id - first] = id - from
-    if (name !== undefined) this.named.add(name, id)
+    if (name !== undefined) this.markNames.add(name, id)
     if (role !== undefined) this.conditions.addRole(id, mark.node, role, term)
   }
 
   private addFault(entry: FaultEntry): void {
     const [target = ''] = entry.action === 'partition' ? [] : entry.targets
-    const lane = this.lanes.ofNode(target) || this.lanes.ofNode(trafficOf(this.outline, target)?.node ?? '')
-    const id = this.keep(entry.us, lane, 'fault', entry)
+    const lane =
+      this.lanes.ofNode(target) || this.lanes.ofNode(parseTraffic(this.outline, target)?.node ?? '')
+    const id = this.store(entry.us, lane, 'fault', entry)
     if (id < 0) return
     this.conditions.addFault(id, entry)
     this.connectionReport.addFault(entry)
@@ -231,15 +237,21 @@ export class Timeline {
   }
 
   private addFinding({ key, ...finding }: FindingEntry): void {
-    const id = this.keep(finding.us, 0, 'finding', { ...finding, text: finding.text.slice(0, TEXT_MAX) }, key)
+    const id = this.store(
+      finding.us,
+      0,
+      'finding',
+      { ...finding, text: finding.text.slice(0, TEXT_MAX) },
+      key,
+    )
     if (this.findings.push({ id, key }) > FINDINGS_SHOWN) this.findings.shift()
   }
 
   /** @returns the id; -1 for an event that is too large, and is left out */
-  private keep(us: number, lane: number, kind: EventKind, entry: KeptEntry, key = ''): number {
+  private store(us: number, lane: number, kind: EventKind, entry: KeptEntry, key = ''): number {
     const json = JSON.stringify(entry)
     if (!fitsBlock(json)) {
-      this.leftOut++
+      this.omitted++
       return -1
     }
     const index = this.table.addEntry(us, lane, EVENT_KINDS.indexOf(kind), key.slice(0, KEY_MAX), json)

@@ -2,24 +2,24 @@
 
 import type { Outline } from '../../node/watch/entries.ts'
 import { type NodeTraffic, splitTraffic } from '../../node/watch/traffic-name.ts'
-import type { TrafficState } from './answers.ts'
-import type { FaultCondition, FaultWords, LabCondition } from './conditions.ts'
+import type { TrafficState } from './api-types.ts'
+import type { FaultCondition, FaultSpec, LabCondition } from './conditions.ts'
 
 /** The source and destination port of a packet; 0 if it has none. */
 export type PacketPorts = readonly [source: number, destination: number]
 
 /** @returns null for a link */
-export const trafficOf = ({ nodes, links }: Outline, target: string): NodeTraffic | null =>
+export const parseTraffic = ({ nodes, links }: Outline, target: string): NodeTraffic | null =>
   links.some(({ name }) => name === target)
     ? null
     : splitTraffic(target, name => nodes.some(one => one.name === name))
 
 /** True if a fault acts on the packets that its node sends (`isOut`), or else on those that it receives. */
-export const actsOn = ({ options: { from } }: FaultWords, { node }: NodeTraffic, isOut: boolean): boolean =>
+export const actsOn = ({ options: { from } }: FaultSpec, { node }: NodeTraffic, isOut: boolean): boolean =>
   from === undefined || (from === node) === isOut
 
 /** True if packets from one node to another belong to the traffic. @param ports - null for any */
-export function isOfTraffic(
+export function matchesTraffic(
   { node, peer, port }: NodeTraffic,
   from: string,
   to: string,
@@ -35,14 +35,14 @@ function statesOf(target: string, traffic: NodeTraffic, all: readonly FaultCondi
     const [into, out] = [false, true].map(isOut =>
       all.findLast(one => one.kind === kind && actsOn(one.fault, traffic, isOut)),
     )
-    const ways =
+    const directions =
       into === out
         ? [[into, ''] as const]
         : [[into, `to ${traffic.node}`] as const, [out, `from ${traffic.node}`] as const]
-    return ways.flatMap(([one, way]) => {
+    return directions.flatMap(([one, direction]) => {
       if (one === undefined || one.fault.action === 'clear') return []
       const { from: _, ...values } = one.fault.options
-      return { target, way, impair: kind === 'cut' ? null : values }
+      return { target, way: direction, impair: kind === 'cut' ? null : values }
     })
   })
 }
@@ -56,7 +56,7 @@ export function trafficStates(
   const links = new Set(outline.links.map(({ name }) => name))
   for (const [target, conditions] of byTarget) {
     const faults = conditions.filter(one => one.kind === 'cut' || one.kind === 'impair') as FaultCondition[]
-    const traffic = faults.length === 0 || links.has(target) ? null : trafficOf(outline, target)
+    const traffic = faults.length === 0 || links.has(target) ? null : parseTraffic(outline, target)
     const own = traffic === null ? [] : statesOf(target, traffic, faults)
     if (own.length > 0) states.set(traffic!.node, [...(states.get(traffic!.node) ?? []), ...own])
   }

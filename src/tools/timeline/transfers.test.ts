@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { outlineOfNodes, played, received, sent, timelineOf } from '../../../test/support/timeline-entries.ts'
 import type { TimelineEntry } from '../../node/watch/entries.ts'
-import type { RowsQuestion } from './answers.ts'
+import type { RowsQuery } from './api-types.ts'
 import { Timeline } from './timeline.ts'
 
 /** The four events of a segment on its way to n3 through the router n2. Sequence numbers wrap after ten segments. */
@@ -13,7 +13,7 @@ function routed(from: number, at: number, ms = at): TimelineEntry[] {
 const each = (start: number, end: number, make: (at: number) => TimelineEntry[]): TimelineEntry[] =>
   Array.from({ length: end - start }, (_, at) => make(start + at)).flat()
 const both = (at: number): TimelineEntry[] => [...routed(1, at), ...routed(4, at)]
-const lines = (timeline: Timeline, question: RowsQuestion = {}): string[] =>
+const lines = (timeline: Timeline, question: RowsQuery = {}): string[] =>
   timeline
     .rows({ opened: [], ...question })
     .events.map(({ transfer, text }) =>

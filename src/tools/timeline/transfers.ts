@@ -5,8 +5,8 @@
  */
 import { RecentMap } from '../../stack/base/bounded-map.ts'
 import { SYN } from '../../stack/base/wire.ts'
-import type { ShownTransfer } from './answers.ts'
-import { type EventTable, PASSED_ON, REPEATED, SENT } from './event-table.ts'
+import type { TransferView } from './api-types.ts'
+import { type EventTable, FORWARDED, REPEATED, SENT } from './event-table.ts'
 import type { Lanes } from './lanes.ts'
 import type { PacketHead } from './packet/head.ts'
 
@@ -19,7 +19,7 @@ const PENDING_MAX = 512
 /** Pause after which new data begins another transfer, in µs. */
 const IDLE_US = 5_000_000
 /** Most connections that are followed, and most transfers that are kept. Older ones show as packets again. */
-const KEPT = 4_096
+const TRACKED_MAX = 4_096
 /** Most runs to which one gap is attributed. */
 const PASSING_MAX = 256
 
@@ -51,7 +51,7 @@ export class Transfers {
   private readonly lanes: Lanes
   private readonly mssOf: MssLookup
   /** The latest run of each direction, by connection. */
-  private readonly runs = new RecentMap<string, (SegmentRun | undefined)[]>(KEPT)
+  private readonly runs = new RecentMap<string, (SegmentRun | undefined)[]>(TRACKED_MAX)
   private readonly bulk = new Map<number, SegmentRun>()
   /** The latest runs that have passed each lane, and those whose events a gap may have held. */
   private readonly passing: Set<SegmentRun>[]
@@ -74,17 +74,17 @@ export class Transfers {
     if (runs === undefined) return
     if (head.flags & SYN) return void runs.splice(0)
     const { sourcePort, destinationPort, sequence } = head
-    const way = Number(
+    const direction = Number(
       sourcePort === destinationPort ? head.source < head.destination : sourcePort < destinationPort,
     )
-    const back = runs[1 - way]
+    const back = runs[1 - direction]
     if (head.isBareAck && back && ((head.acknowledgment - back.end) | 0) <= 0) this.join(back, index)
     if (head.payloadBytes === 0) return
     // Calls with their replies are a conversation, whose messages stay in view.
-    if (!isLarge && back?.number === 0) runs[1 - way] = undefined
-    let run = runs[way]
+    if (!isLarge && back?.number === 0) runs[1 - direction] = undefined
+    let run = runs[direction]
     if (run && columns.us[index]! - run.lastUs > IDLE_US && ((sequence - run.end) | 0) >= 0) run = undefined
-    if (run === undefined && isLarge) run = runs[way] = this.begin(index, head)
+    if (run === undefined && isLarge) run = runs[direction] = this.begin(index, head)
     if (run === undefined || (!isLarge && ((sequence - run.largeEnd) | 0) > 0)) return
     this.runs.set(connection, runs)
     this.addData(run, index, head)
@@ -110,7 +110,7 @@ export class Transfers {
   }
 
   /** The transfers that are under way at a place, which is -1 for none. */
-  across(index: number): number[] {
+  activeAt(index: number): number[] {
     const [id, us] = [this.table.first + index, this.table.columns.us[index] ?? Number.POSITIVE_INFINITY]
     return [...this.bulk.values()].flatMap(run =>
       run.firstId < id && us - run.lastUs < IDLE_US ? run.number : [],
@@ -118,7 +118,7 @@ export class Transfers {
   }
 
   /** @param number - of a known transfer */
-  show(number: number): ShownTransfer {
+  describe(number: number): TransferView {
     const run = this.bulk.get(number)!
     const { from, to, bytes } = run
     const mss = this.mssOf(from, to)
@@ -165,7 +165,7 @@ export class Transfers {
     run.bytes += gained
     run.end = (run.end + gained) | 0
     if (gained > 0 && payloadBytes >= LARGE_BYTES) run.largeEnd = run.end
-    if (table.has(index, SENT) && !table.has(index, PASSED_ON)) run.sender ||= lane
+    if (table.has(index, SENT) && !table.has(index, FORWARDED)) run.sender ||= lane
     if (lane === run.sender && table.has(index, REPEATED))
       run.resent.set(payloadBytes, (run.resent.get(payloadBytes) ?? 0) + 1)
     run.lastUs = Math.max(run.lastUs, table.columns.us[index]!)
@@ -180,7 +180,7 @@ export class Transfers {
     if (run.number !== 0) return void (columns.transfer[index] = run.number)
     if (run.pending.push(run.lastId) < (run.bytes < BULK_BYTES ? PENDING_MAX : BULK_EVENTS)) return
     run.number = ++this.count
-    this.bulk.set(run.number, run).delete(run.number - KEPT)
+    this.bulk.set(run.number, run).delete(run.number - TRACKED_MAX)
     for (const id of run.pending.splice(0)) if (id >= first) columns.transfer[id - first] = run.number
   }
 }

@@ -6,16 +6,16 @@ import {
   BARE_ACK,
   type EventTable,
   FAULT,
+  FORWARDED,
   follow,
   LINK,
   PACKET,
-  PASSED_ON,
   REPEATED,
   SENT,
   SENT_REPEATEDLY,
 } from './event-table.ts'
 import type { PacketHead } from './packet/head.ts'
-import { findsNeighbours, isPing, replyOf } from './packet/replies.ts'
+import { isNeighbourDiscovery, isPing, parseReply } from './packet/replies.ts'
 import { isSamePacket } from './sent-packets.ts'
 
 /** Most marks and packets that one search reads. */
@@ -27,12 +27,12 @@ const LATE_US = 1_000
 
 const NO_FAULT = 'and no fault explains that'
 
-const msText = (us: number): string =>
+const formatMs = (us: number): string =>
   `${us < 10_000 ? Math.round(us / 100) / 10 : Math.round(us / 1_000)} ms`
 
 export class PacketCauses {
   /** Sentences about the way of the packet that is asked about: its waits, or its loss. */
-  readonly fate: string[] = []
+  readonly pathNotes: string[] = []
   /** The step or packet that made its first node send it; -1 if none is known. */
   origin = -1
   private readonly list: CauseList
@@ -46,9 +46,9 @@ export class PacketCauses {
     this.own = new Set([index])
   }
 
-  ofPacket(index: number, depth: number): void {
-    if (this.table.has(index, SENT)) this.ofSending(index, depth)
-    else this.ofReceipt(index, depth)
+  explainPacket(index: number, depth: number): void {
+    if (this.table.has(index, SENT)) this.explainSend(index, depth)
+    else this.explainReceipt(index, depth)
   }
 
   /** Notes the packet that brought the news of a mark to the node of its effect, and why it had to be repeated. */
@@ -75,11 +75,11 @@ export class PacketCauses {
     if (list.note(original, depth + 1, 'repeats', true)) this.noteFaultsOf(original, depth + 2)
   }
 
-  private ofReceipt(index: number, depth: number): void {
+  private explainReceipt(index: number, depth: number): void {
     const { table, list } = this
     const sending = table.senderOf(index)
     const isRepeated = table.has(index, SENT_REPEATEDLY)
-    this.followWay(index, sending, depth, isRepeated ? 'sent several times by' : 'sent by')
+    this.followPath(index, sending, depth, isRepeated ? 'sent several times by' : 'sent by')
     if (sending < 0 || isRepeated || !this.own.has(index)) return
     const elapsedUs = table.columns.us[index]! - table.columns.us[sending]!
     if (elapsedUs < LATE_US) return
@@ -92,33 +92,33 @@ export class PacketCauses {
       depth,
       false,
     )
-    if (faults.length > 0) this.fate.push(`It took ${msText(elapsedUs)}, during ${quoted(faults)}.`)
+    if (faults.length > 0) this.pathNotes.push(`It took ${formatMs(elapsedUs)}, during ${quoted(faults)}.`)
   }
 
-  private followWay(index: number, earlier: number, depth: number, link: string): void {
+  private followPath(index: number, earlier: number, depth: number, link: string): void {
     if (this.own.has(index)) this.own.add(earlier)
     this.list.pursue(earlier, depth, link, true)
   }
 
-  private ofSending(index: number, depth: number): void {
+  private explainSend(index: number, depth: number): void {
     const { table, list } = this
     const { known } = list
     const isDropped = this.own.has(index) && this.noteWait(index, depth)
     if (!isDropped && known.describer.isLost(index)) {
       const reason = this.noteLoss(index, depth)
-      if (this.own.has(index)) this.fate.push(`It did not reach ${reason}.`)
+      if (this.own.has(index)) this.pathNotes.push(`It did not reach ${reason}.`)
     }
     const head = table.headAt(index)
-    if (table.has(index, PASSED_ON)) {
+    if (table.has(index, FORWARDED)) {
       const isSame = (at: number): boolean => isSamePacket(table.headAt(at), head)
       const receipt = this.latestPacket(index, 0, false, isSame)
-      if (receipt >= 0) return this.followWay(index, receipt, depth, 'passes on')
+      if (receipt >= 0) return this.followPath(index, receipt, depth, 'passes on')
     }
-    if (table.has(index, REPEATED)) return this.ofRepeat(index, head, depth)
+    if (table.has(index, REPEATED)) return this.explainRetransmit(index, head, depth)
     const [cause, link, isProved] = this.reasonToSend(index, head)
     if (this.own.has(index)) this.origin = cause
-    if (this.own.has(index) && cause < 0 && findsNeighbours(head))
-      this.fate.push('A link sends that by itself, to find or check an address, or to announce its own.')
+    if (this.own.has(index) && cause < 0 && isNeighbourDiscovery(head))
+      this.pathNotes.push('A link sends that by itself, to find or check an address, or to announce its own.')
     // A chain of guesses from packet to packet explains nothing, and an election is no news at each heartbeat.
     const isEnd = isProved
       ? link === 'in its role'
@@ -130,21 +130,21 @@ export class PacketCauses {
   private reasonToSend(index: number, head: PacketHead): [cause: number, link: string, isProved: boolean] {
     const { table, list } = this
     const { kind, subject, call } = table.columns
-    const reply = replyOf(head)
+    const reply = parseReply(head)
     if (reply !== null) {
       const answers = (at: number): boolean => reply.answers(table.headAt(at))
-      let asked = this.latestPacket(index, 0, reply.hasSameEnds, answers)
+      let request = this.latestPacket(index, 0, reply.hasSameEnds, answers)
       // A node reports its own packets too, as when it finds no neighbour for them.
-      if (asked < 0 && !reply.hasSameEnds) asked = this.latestPacket(index, SENT, false, answers)
-      if (asked >= 0) return [asked, reply.link, true]
+      if (request < 0 && !reply.hasSameEnds) request = this.latestPacket(index, SENT, false, answers)
+      if (request >= 0) return [request, reply.link, true]
     }
     if (head.isBareAck)
       return [this.latestPacket(index, 0, true, at => !table.has(at, BARE_ACK)), 'acknowledges', false]
-    const asked = follow(call, index)
+    const request = follow(call, index)
     const { step } = list.known.describer.dissectAt(index)
-    const mark = step === undefined ? -1 : this.markNamed(step, index, asked)
+    const mark = step === undefined ? -1 : this.markNamed(step, index, request)
     if (mark >= 0) return [mark, 'for the step', true]
-    if (asked >= 0) return [asked, 'answers', true]
+    if (request >= 0) return [request, 'answers', true]
     const role = step === undefined ? -1 : this.roleNamed(step, index)
     if (role >= 0) return [role, 'in its role', true]
     const trigger = list.triggerOf(index)
@@ -194,7 +194,7 @@ export class PacketCauses {
     return ping === undefined ? -1 : ping.from - table.first
   }
 
-  private ofRepeat(index: number, head: PacketHead, depth: number): void {
+  private explainRetransmit(index: number, head: PacketHead, depth: number): void {
     const { table, list } = this
     const { back, known } = list
     const original = this.originalOf(index, head)
@@ -204,9 +204,9 @@ export class PacketCauses {
     const isLostAnswer = (at: number): boolean =>
       subject[at] === subject[index] && back.isPacket(at, peer[index]!, SENT) && known.describer.isLost(at)
     const isLost = known.describer.isLost(original)
-    const answer = isLost ? -1 : (back.all(index, original, isLostAnswer).at(-1) ?? -1)
-    const lost = isLost ? original : answer
-    if (answer >= 0) list.note(answer, depth, 'without the lost acknowledgment', false)
+    const lostAck = isLost ? -1 : (back.all(index, original, isLostAnswer).at(-1) ?? -1)
+    const lost = isLost ? original : lostAck
+    if (lostAck >= 0) list.note(lostAck, depth, 'without the lost acknowledgment', false)
     if (!this.own.has(index)) return
     if (lost < 0) {
       // Identical copies never count as lost.
@@ -219,11 +219,11 @@ export class PacketCauses {
         false,
       )
       const during = faults.length === 0 ? '' : `, after ${quoted(faults)}`
-      this.fate.push(`It repeats a packet that was not acknowledged in time${during}.`)
+      this.pathNotes.push(`It repeats a packet that was not acknowledged in time${during}.`)
     } else {
       const what = isLost ? 'that' : 'whose acknowledgment'
       const reason = this.noteLoss(lost, depth + 1)
-      this.fate.push(`It repeats a packet ${what} did not reach ${reason}.`)
+      this.pathNotes.push(`It repeats a packet ${what} did not reach ${reason}.`)
     }
   }
 
@@ -254,14 +254,14 @@ export class PacketCauses {
     const address = `the hardware address of ${list.known.lanes.nameOf(table.texts.texts[subject[held]!]!)}`
     list.note(held, depth, 'waits, since', true)
     if (end < 0) {
-      this.fate.push(`It waits for ${address}.`)
+      this.pathNotes.push(`It waits for ${address}.`)
       return true
     }
     const isDropped = table.markAt(end)!.misses !== undefined
-    const waited = `waited ${msText(us[end]! - us[index]!)} for ${address}`
+    const waited = `waited ${formatMs(us[end]! - us[index]!)} for ${address}`
     if (list.note(end, depth, 'until', true) && !isDropped)
       list.note(list.triggerOf(end), depth + 1, 'right after', false)
-    this.fate.push(
+    this.pathNotes.push(
       isDropped ? `It ${waited} in vain, ${this.noteFaultsOf(index, depth + 1)}.` : `It ${waited}.`,
     )
     return isDropped

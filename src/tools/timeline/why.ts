@@ -1,21 +1,21 @@
 /** Finds the causes of an event. A cause is proved if a mark names it, a message shows it, or a fault forces it. */
 import { HELD_NAME } from '../../stack/base/mark.ts'
-import type { WhyAnswer } from './answers.ts'
+import type { WhyReply } from './api-types.ts'
 import { CauseList, type KnownEvents, quoted, SIBLINGS_MAX } from './cause-list.ts'
 import type { Describer } from './describe.ts'
-import { CALL, type EventTable, type KeptMark, LINK, PACKET, SENT } from './event-table.ts'
+import { CALL, type EventTable, LINK, PACKET, SENT, type StoredMark } from './event-table.ts'
 import { PacketCauses } from './why-packet.ts'
 
 /** Time before a silence in which a fault that has ended may still be its cause, in µs. */
 const AFTERMATH_US = 3_000_000
 /** Longest time from a step of a procedure to its answer, in µs. Code that runs for the first time is slow. */
-const ANSWER_US = 2_000
+const REPLY_US = 2_000
 /** Most steps of a series that the search for its trigger passes. */
 const SERIES_MAX = 64
 /** Shortest silence that is a reason by itself, in µs. */
 const SILENCE_US = 100_000
 
-export const explain = (known: KnownEvents, index: number): WhyAnswer =>
+export const explain = (known: KnownEvents, index: number): WhyReply =>
   new CauseFinder(known, index).explain()
 
 class CauseFinder {
@@ -33,22 +33,22 @@ class CauseFinder {
     this.table = known.table
     this.describer = known.describer
     this.index = index
-    this.list = new CauseList(known, index, (cause, depth) => this.ofEvent(cause, depth))
+    this.list = new CauseList(known, index, (cause, depth) => this.explainEvent(cause, depth))
     this.packets = new PacketCauses(this.list, index)
   }
 
-  explain(): WhyAnswer {
+  explain(): WhyReply {
     const { index, describer, table } = this
-    this.ofEvent(index, 1)
+    this.explainEvent(index, 1)
     const { causes } = this.list
-    const { fate, origin } = this.packets
+    const { pathNotes: fate, origin } = this.packets
     const isPacket = table.columns.kind[index] === PACKET
     const main = isPacket ? causes.find(({ event }) => event.id === table.first + origin) : causes[0]
     const cause =
       main && `${main.isProved ? 'Cause' : 'Before it'}: ${this.sentenceOf(main.event.id - table.first)}`
     const reasons = (isPacket ? [...fate, cause, this.root] : [this.root ?? cause]).filter(Boolean)
     return {
-      event: describer.show(index),
+      event: describer.describe(index),
       summary: `${this.sentenceOf(index)} ${reasons.join(' ') || 'The timeline shows no cause.'}`,
       details: describer.detailsOf(index),
       causes,
@@ -56,7 +56,7 @@ class CauseFinder {
   }
 
   private sentenceOf(index: number): string {
-    const { lane, kind, text } = this.describer.show(index)
+    const { lane, kind, text } = this.describer.describe(index)
     const sentence = (words: string): string => (/[.?]$/.test(words) ? words : `${words}.`)
     if (kind === 'packet') {
       const verb = this.table.has(index, SENT) ? 'sends' : 'receives'
@@ -67,37 +67,37 @@ class CauseFinder {
     return sentence(`${lane}${kind === 'log' || kind === 'gap' ? ' reports:' : ''} ${text}`)
   }
 
-  private ofEvent(index: number, depth: number): void {
+  private explainEvent(index: number, depth: number): void {
     const entry = this.table.entryAt(index)
-    if (entry === null) this.packets.ofPacket(index, depth)
-    else if (entry.type === 'mark') this.ofMark(index, entry, depth)
-    else if (entry.type === 'fault') this.ofFault(index, depth)
+    if (entry === null) this.packets.explainPacket(index, depth)
+    else if (entry.type === 'mark') this.explainMark(index, entry, depth)
+    else if (entry.type === 'fault') this.explainFault(index, depth)
     else if (depth > 1) return
     else if (entry.type === 'finding' && entry.deviation !== undefined)
       this.root = 'No setting asked for this, so results from this time may be wrong.'
-    else if (entry.type === 'finding') this.ofFinding(index, entry.isProblem)
+    else if (entry.type === 'finding') this.explainFinding(index, entry.isProblem)
     else this.root = 'The node had more events than it may report.'
   }
 
-  private ofMark(index: number, { causes, misses, name }: KeptMark, depth: number): void {
+  private explainMark(index: number, { causes, misses, name }: StoredMark, depth: number): void {
     const { list } = this
     const { first, columns } = this.table
     const { lane, kind } = columns
     for (const cause of causes.map(id => id - first)) {
       if (!list.note(cause, depth, 'because', true)) continue
       if (lane[cause] !== lane[index]) this.packets.noteCarrier(cause, index, depth + 1)
-      this.ofEvent(cause, depth + 1)
+      this.explainEvent(cause, depth + 1)
     }
-    if (misses !== undefined) return this.ofSilence(index, misses, depth)
+    if (misses !== undefined) return this.explainSilence(index, misses, depth)
     if (kind[index] === LINK) {
       if (!name?.startsWith(HELD_NAME)) return list.pursue(list.triggerOf(index), depth, 'right after', false)
       const before = list.back.latest(index, -1, at => lane[at] === lane[index])
       if (this.table.has(before, SENT)) list.pursue(before, depth, 'the packet', true)
-    } else if (causes.length === 0) this.guessAt(index, depth)
+    } else if (causes.length === 0) this.guessCauses(index, depth)
   }
 
   /** Offers likely causes for a mark that names none. A chain of guesses explains nothing, so it has one at most. */
-  private guessAt(index: number, depth: number): void {
+  private guessCauses(index: number, depth: number): void {
     const { list, table } = this
     if (!list.isProvedDownTo(depth)) return
     const earlier = this.earlierWithKey(index)
@@ -108,14 +108,14 @@ class CauseFinder {
     )
       return list.pursue(earlier, depth, 'earlier, with the same key', false)
     if (depth > 1) return
-    const call = this.callAround(index)
+    const call = this.enclosingCall(index)
     if (call >= 0) list.pursue(call, depth, 'in the call', false)
-    else list.pursue(this.newsBefore(index), depth, 'right after', false)
+    else list.pursue(this.findTrigger(index), depth, 'right after', false)
     list.note(earlier, depth, 'earlier, with the same key', false)
   }
 
   /** The trigger of a step, which is neither a call that its node has just made, nor a step of the same series. */
-  private newsBefore(index: number): number {
+  private findTrigger(index: number): number {
     const { list, table } = this
     const { kind } = table.columns
     let trigger = list.triggerOf(index)
@@ -130,16 +130,16 @@ class CauseFinder {
   }
 
   /** The start of the procedure that the node answers right after a step. It may have run others in between. */
-  private callAround(index: number): number {
+  private enclosingCall(index: number): number {
     const { table } = this
     const { lane, kind, us } = table.columns
-    const next = this.list.back.next(index, us[index]! + ANSWER_US, at => lane[at] === lane[index])
-    const answer = kind[next] === CALL ? table.markAt(next) : null
-    const start = answer?.name?.startsWith('answer ') ? (answer.causes[0] ?? -1) - table.first : -1
+    const next = this.list.back.next(index, us[index]! + REPLY_US, at => lane[at] === lane[index])
+    const reply = kind[next] === CALL ? table.markAt(next) : null
+    const start = reply?.name?.startsWith('answer ') ? (reply.causes[0] ?? -1) - table.first : -1
     return start < index ? start : -1
   }
 
-  private ofSilence(index: number, address: string, depth: number): void {
+  private explainSilence(index: number, address: string, depth: number): void {
     const { table, list, describer } = this
     const { back } = list
     const { lanes } = this.known
@@ -170,7 +170,7 @@ class CauseFinder {
     this.root ??= `${reason}: ${silence}${faults.length === 0 ? '' : `, after ${quoted(faults)}`}.`
   }
 
-  private ofFinding(index: number, isProblem: boolean): void {
+  private explainFinding(index: number, isProblem: boolean): void {
     const { table, list } = this
     const id = table.first + index
     let oldest = index
@@ -189,7 +189,7 @@ class CauseFinder {
     else if (!isProblem && oldest === index) this.root = 'It is a result of the lab.'
   }
 
-  private ofFault(index: number, depth: number): void {
+  private explainFault(index: number, depth: number): void {
     const id = this.table.first + index
     const ended = this.known.conditions
       .faultsBetween(id, id)

@@ -5,8 +5,8 @@ import type { LabCapabilities } from '../../lab/state/lab-kind.ts'
 import type { Features } from '../../node/features.ts'
 import { StackError } from '../../stack/base/errors.ts'
 
-const OF_LINKS = ['cut', 'join', 'impair', 'clear', 'reset', 'partition', 'heal']
-const FAULTS = [...OF_LINKS, 'kill', 'start', 'stop', 'restart', 'pause', 'continue', 'power-off']
+const LINK_ACTIONS = ['cut', 'join', 'impair', 'clear', 'reset', 'partition', 'heal']
+const FAULTS = [...LINK_ACTIONS, 'kill', 'start', 'stop', 'restart', 'pause', 'continue', 'power-off']
 
 /** The events of features' programs, which need virtual time. */
 const programActions = (features: Features): string[] =>
@@ -17,12 +17,14 @@ export const actionsOf = (features: Features, lab: LabCapabilities): readonly st
   ...(lab.hasVirtualTime ? programActions(features) : []),
 ]
 
-const needsVirtualTime = (what: string): StackError =>
-  new StackError('ERR_NOT_SUPPORTED', `${what} needs virtual time`, { hint: 'run the lab with --mode sim' })
+const needsVirtualTime = (feature: string): StackError =>
+  new StackError('ERR_NOT_SUPPORTED', `${feature} needs virtual time`, {
+    hint: 'run the lab with --mode sim',
+  })
 
 /** Other events of a lab file are refused, since some load code. @throws StackError `ERR_NOT_SUPPORTED` */
-export function checkHappening(features: Features, lab: LabCapabilities, what: string): void {
-  const [action = '', ...words] = what.trim().split(/\s+/)
+export function checkLabEvent(features: Features, lab: LabCapabilities, event: string): void {
+  const [action = '', ...words] = event.trim().split(/\s+/)
   if (![...FAULTS, ...programActions(features)].includes(action))
     throw new StackError('ERR_NOT_SUPPORTED', `the web UI has no action "${action}"`, {
       hint: `it has ${actionsOf(features, lab).join(', ')}; other events belong in the lab file`,

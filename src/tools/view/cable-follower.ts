@@ -3,19 +3,19 @@
  * module fails there, the map marks the node whose interface has it, and the timeline has the reason.
  */
 import { setTimeout as delay } from 'node:timers/promises'
-import { askFailedModules } from '../../lab/inspect/failed-modules.ts'
-import { askCable, WITH_FLOWS } from '../../lab/netns/cable.ts'
+import { queryFailedModules } from '../../lab/inspect/failed-modules.ts'
+import { queryCable, WITH_FLOWS } from '../../lab/netns/cable.ts'
 import type { LabDirectory } from '../../lab/state/lab-directory.ts'
 import { type FailedModule, failureName } from '../../node/base/failed-module.ts'
 import { failureMarks } from '../../node/base/failure-words.ts'
 import type { CountsEntry, EntrySink, TimelineEntry } from '../../node/watch/entries.ts'
 import { hostNowUs } from '../../node/watch/host-clock.ts'
-import { QueueReports, rateQueueOf } from '../../node/watch/rate-queues.ts'
+import { QueueReports, readRateQueue } from '../../node/watch/rate-queues.ts'
 
 const READ_MS = 100
 const FAILURES_MS = 1_000
 /** Time after which news no longer wait for the interface's next counts, in µs. */
-const STILL_US = 400_000
+const IDLE_US = 400_000
 
 interface CableEnd {
   readonly reports: QueueReports
@@ -40,16 +40,16 @@ export class CableFollower {
 
   async run(directory: LabDirectory, take: EntrySink, signal: AbortSignal): Promise<void> {
     for (; !signal.aborted; await delay(READ_MS))
-      for (const { node, link, lost, queued, impair, counters = {}, flows } of await askCable(
+      for (const { node, link, lost, queued, impair, counters = {}, flows } of await queryCable(
         directory,
         WITH_FLOWS,
       )) {
         const [end, us] = [this.endOf({ node, link }), hostNowUs()]
-        const queue = rateQueueOf(impair ?? {}, counters, 'out')
+        const queue = readRateQueue(impair ?? {}, counters, 'out')
         take(end.reports.take(node, us, new Map(queue && [[link, { ...queue, ...(flows && { flows }) }]])))
         end.isNews ||= lost !== end.lost || queued !== end.queued
         Object.assign(end, { lost, queued })
-        if (end.isNews && end.counts !== null && us - end.counts.us > STILL_US)
+        if (end.isNews && end.counts !== null && us - end.counts.us > IDLE_US)
           take([this.complete({ ...end.counts, us })])
       }
   }
@@ -71,7 +71,7 @@ export async function followCableFailures(
   const nodeOf = ({ stream }: FailedModule): string => stream.split(':')[0]!
   let marked: readonly FailedModule[] = []
   for (; !signal.aborted; await delay(FAILURES_MS, null, { signal }).catch(() => {})) {
-    const failures = await askFailedModules(directory, [])
+    const failures = await queryFailedModules(directory, [])
     for (const node of new Set([...marked, ...failures].map(nodeOf))) {
       const isOwn = (one: FailedModule): boolean => nodeOf(one) === node
       const marks = failureMarks(marked.filter(isOwn).map(failureName), failures.filter(isOwn))

@@ -38,8 +38,8 @@ export function drawLab(topology: Topology): string {
   const cell = { width: tile.width * 1.6, height: tile.height * 1.5 + 40 }
   const rooms = new Map([...texts].map(([id, lines]) => [id, textSize(lines)]))
   // In a rack, each label stands between two cables.
-  const stub = Math.max(0, ...[...rooms.values()].map(room => room.height)) + 44
-  const gap = Math.max(24, ...[...rooms.values()].map(room => room.width + 40 - tile.width))
+  const stub = Math.max(0, ...[...rooms.values()].map(size => size.height)) + 44
+  const gap = Math.max(24, ...[...rooms.values()].map(size => size.width + 40 - tile.width))
   const measures = { tile, segment: tile, cell, stub, gap }
   const { width, height, places, cables, trunks, labels } = layOutMap(outline, ASPECT, rooms, measures)
   const wires = [...trunks.values(), ...cables.map(cable => [cable])]
@@ -53,7 +53,7 @@ ${boxes.map(({ id, kind, lines }) => boxText({ ...places.get(id)!, ...tile }, ki
 `
 }
 
-const fewOf = (texts: readonly string[]): string[] =>
+const abbreviateList = (texts: readonly string[]): string[] =>
   texts.length <= NAMED_MAX
     ? [...texts]
     : [...texts.slice(0, NAMED_MAX - 1), `and ${texts.length - NAMED_MAX + 1} more`]
@@ -66,7 +66,7 @@ function nodeText(topology: Topology, node: LabNode): string[] {
     ({ port, to, protocol }) =>
       `${port === 0 ? 'a free port' : `port ${port}`} → ${to}${protocol ? `/${protocol}` : ''}`,
   )
-  return [name, ...own, ...fewOf(linkAddresses(topology, name)), ...fewOf(published)]
+  return [name, ...own, ...abbreviateList(linkAddresses(topology, name)), ...abbreviateList(published)]
 }
 
 const escaped = (text: string): string => text.replace(/&/g, '&amp;').replace(/</g, '&lt;')

@@ -8,37 +8,37 @@ import { dirname } from 'node:path'
 import { stripVTControlCharacters } from 'node:util'
 import { readEvent } from '../../lab/file/events/events.ts'
 import { StackError } from '../../stack/base/errors.ts'
-import { receivedStackError } from '../../stack/base/sent-error.ts'
+import { deserializeStackError } from '../../stack/base/serialized-error.ts'
 import { compiledFile } from '../../stack/host/package-path.ts'
-import type { CommandedLab } from './lab-clients.ts'
+import type { ControlledLab } from './lab-clients.ts'
 
 /**
- * @param what - an event in the words of a lab file
+ * @param event - an event in the words of a lab file
  * @returns the command's warnings
  * @throws RangeError; the command's StackError
  */
-export function causeFault(
-  { features, name, topology, directory }: CommandedLab,
-  what: string,
+export function injectFault(
+  { features, name, topology, directory }: ControlledLab,
+  event: string,
 ): Promise<string[]> {
-  const { action, targets, options } = readEvent(features, 'at 0s', what, topology)
+  const { action, targets, options } = readEvent(features, 'at 0s', event, topology)
   const values = Object.entries(options).map(pair => pair.join('='))
   const words = ['lab', 'fault', '--json', '--lab', name, action, ...targets, ...values]
   const env = { ...process.env, PUTNEXT_STATE_DIR: dirname(directory.path) }
   return new Promise((resolve, reject) => {
     execFile(process.execPath, [compiledFile('cli/main.js'), ...words], { env }, (error, stdout, stderr) =>
-      error === null ? resolve(warningsOf(stderr)) : reject(errorOf(stdout, stderr)),
+      error === null ? resolve(parseWarnings(stderr)) : reject(parseError(stdout, stderr)),
     )
   })
 }
 
-const warningsOf = (stderr: string): string[] =>
+const parseWarnings = (stderr: string): string[] =>
   stripVTControlCharacters(stderr).match(/(?<=^warning: ).*/gm) ?? []
 
-function errorOf(stdout: string, stderr: string): StackError {
+function parseError(stdout: string, stderr: string): StackError {
   try {
     const { error } = JSON.parse(stdout)
-    return receivedStackError(error.code === 'ERR_USAGE' ? { ...error, code: 'ERR_BAD_ARGUMENT' } : error)
+    return deserializeStackError(error.code === 'ERR_USAGE' ? { ...error, code: 'ERR_BAD_ARGUMENT' } : error)
   } catch {
     return new StackError('ERR_HOST', `"putnext lab fault" failed: ${stderr.trim()}`)
   }

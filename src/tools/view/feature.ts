@@ -1,6 +1,6 @@
 /** The page that a node serves about itself. */
 
-import type { PacketTextHooks } from '../../lab/keeper/packet-text.ts'
+import type { PacketTextHooks } from '../../lab/owner/packet-text.ts'
 import type { NodeFeature } from '../../node/node-feature.ts'
 import { view } from './service/declaration.ts'
 

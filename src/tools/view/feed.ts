@@ -5,8 +5,8 @@ import type { Topology } from '../../lab/topology/topology.ts'
 import type { EntrySink, FindingEntry, Outline } from '../../node/watch/entries.ts'
 import { hostNowUs } from '../../node/watch/host-clock.ts'
 import type { DeviationKind, Verdict } from '../../stack/base/verdict.ts'
-import type { CodeStatus, LoadStatus } from '../timeline/answers.ts'
-import type { LabControls } from './service/shown.ts'
+import type { CodeStatus, LoadStatus } from '../timeline/api-types.ts'
+import type { LabControls } from './service/page-source.ts'
 
 export interface Feed {
   readonly outline: Outline

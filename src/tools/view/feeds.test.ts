@@ -9,8 +9,8 @@ import { PORT_FAULTS, PORT_STATES, portStates } from '../../../test/support/traf
 import { until } from '../../../test/support/until.ts'
 import { FEATURES } from '../../entry/features.ts'
 import { parseLab } from '../../entry/lab.ts'
-import { PlumbingTurns } from '../../lab/base/plumbing-turns.ts'
-import { askLab } from '../../lab/inproc/lab-client.ts'
+import { PlumbingSchedule } from '../../lab/base/plumbing-schedule.ts'
+import { queryLab } from '../../lab/inproc/lab-client.ts'
 import { LabDirectory } from '../../lab/state/lab-directory.ts'
 import type { Topology } from '../../lab/topology/topology.ts'
 import { ControlClient } from '../../node/control/client.ts'
@@ -173,7 +173,7 @@ describe.each(['sim', 'inproc'] as const)('a lab in one process, mode %s', mode 
   it('obeys its own page and other commands, and errors reach the page', async () => {
     const { own, directory } = await up(mode)
     await own.controls.happen('cut b--a')
-    await askLab(directory, 'impair a--b delay=5ms')
+    await queryLab(directory, 'impair a--b delay=5ms')
     await expect(own.controls.happen('start a')).rejects.toThrow('a runs')
     await expect(own.controls.happen('cut a--c')).rejects.toThrow('there is no link')
     await own.controls.happen('kill c')
@@ -215,7 +215,7 @@ describe.each(['sim', 'inproc'] as const)('a lab in one process, mode %s', mode 
 
   it('shows the faults of a port, also to a late viewer, and repairs them', async () => {
     const { own, directory, topology } = await up(mode)
-    for (const what of PORT_FAULTS) await askLab(directory, what)
+    for (const what of PORT_FAULTS) await queryLab(directory, what)
     const feed = oneProcessFeed(FEATURES, directory, topology)
     const late = new FollowedFeed(feed)
     for (const { entries } of [own, late])
@@ -239,7 +239,7 @@ describe.each(['sim', 'inproc'] as const)('a lab in one process, mode %s', mode 
   it('gives a late viewer the faults that last, takes its commands, and ends its feed', async () => {
     const { own, directory, topology } = await up(mode)
     for (const what of ['cut a--b', 'cut b--c', 'join a--b', 'kill c', 'kill a', 'start a'])
-      await askLab(directory, what)
+      await queryLab(directory, what)
     const late = new FollowedFeed(oneProcessFeed(FEATURES, directory, topology))
     await late.one('fault')
     await late.controls.happen('partition a b,c')
@@ -261,7 +261,7 @@ it('a single node is followed through its restart', async () => {
   const client = new ControlClient(directory.socket('a'))
   const feed = new FollowedFeed(await nodeFeed(client))
   await feed.one('counts')
-  await askLab(directory, 'restart a')
+  await queryLab(directory, 'restart a')
   const { us } = await feed.one('fault', ({ action }) => action === 'start')
   await client.reach(['10.77.2.2'], 10_000)
   await feed.one('packet', packet => packet.us > us)
@@ -269,7 +269,7 @@ it('a single node is followed through its restart', async () => {
 })
 
 it('a large lab reports the plumbing of ten nodes a second, each in its turn', () => {
-  const turns = new PlumbingTurns(Array.from({ length: 100 }, (_, at) => `n${at}`))
+  const turns = new PlumbingSchedule(Array.from({ length: 100 }, (_, at) => `n${at}`))
   turns.due(0)
   const seconds = Array.from({ length: 10 }, (_, at) => turns.due((at + 1) * 1e6))
   expect(seconds.map(nodes => nodes.length)).toEqual(Array(10).fill(10))

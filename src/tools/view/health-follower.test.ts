@@ -10,7 +10,7 @@ it('a node is unhealthy while it runs and lacks a program, also after a start th
   const step = (now: string | null, fault?: string): string => {
     problem = now
     const faults = fault === undefined ? [] : [played(0, fault)]
-    health.see(faults)
+    health.observe(faults)
     timeline.add([...faults, ...health.poll(0)])
     return Object.entries(timeline.moment().nodes['n1']!.roles).flat().join(' ')
   }

@@ -5,7 +5,7 @@ import type { LabDirectory } from '../../lab/state/lab-directory.ts'
 import { UNHEALTHY_ROLE } from '../../node/base/failure-words.ts'
 import type { EntrySink, MarkEntry, TimelineEntry } from '../../node/watch/entries.ts'
 import { hostNowUs } from '../../node/watch/host-clock.ts'
-import { DEATHS } from '../timeline/conditions.ts'
+import { FATAL_ACTIONS } from '../timeline/conditions.ts'
 
 const POLL_MS = 500
 /** Longest reason that is shown, in characters. */
@@ -34,8 +34,8 @@ export class HealthFollower {
   private readonly problemOf: (node: string) => string | null
   private readonly dead = new Set<string>()
   /** Each node's problem at the last look, and as the timeline has it. */
-  private readonly seen = new Map<string, string | undefined>()
-  private readonly shown = new Map<string, string | undefined>()
+  private readonly polled = new Map<string, string | undefined>()
+  private readonly reported = new Map<string, string | undefined>()
 
   constructor(nodes: readonly string[], problemOf: (node: string) => string | null) {
     this.nodes = nodes
@@ -43,17 +43,17 @@ export class HealthFollower {
   }
 
   /** Give it the lab's faults. A node's death ends its roles, and explains why its programs have ended. */
-  see(entries: readonly TimelineEntry[]): readonly TimelineEntry[] {
+  observe(entries: readonly TimelineEntry[]): readonly TimelineEntry[] {
     for (const entry of entries) {
       if (entry.type !== 'fault') continue
       const {
         action,
         targets: [node = ''],
       } = entry
-      if (DEATHS.includes(action)) {
+      if (FATAL_ACTIONS.includes(action)) {
         this.dead.add(node)
-        this.seen.delete(node)
-        this.shown.delete(node)
+        this.polled.delete(node)
+        this.reported.delete(node)
       }
       if (action === 'start' || action === 'restart') this.dead.delete(node)
     }
@@ -65,16 +65,16 @@ export class HealthFollower {
     return this.nodes.flatMap(node => {
       if (this.dead.has(node)) return []
       const problem = this.problemOf(node)?.replace(/\s+/g, ' ').slice(0, REASON_MAX)
-      const [seen, shown] = [this.seen.get(node), this.shown.get(node)]
-      this.seen.set(node, problem)
-      if (problem === shown || (problem !== undefined && problem !== seen)) return []
-      this.shown.set(node, problem)
+      const [seen, reported] = [this.polled.get(node), this.reported.get(node)]
+      this.polled.set(node, problem)
+      if (problem === reported || (problem !== undefined && problem !== seen)) return []
+      this.reported.set(node, problem)
       const mark = (text: string, part: string, role: string | null): MarkEntry[] => [
         { type: 'mark', node, us, kind: 'service', text, role: [part, role] },
       ]
-      const ending = problem === undefined ? 'is healthy again' : 'has another problem'
+      const suffix = problem === undefined ? 'is healthy again' : 'has another problem'
       return [
-        ...(shown === undefined ? [] : mark(ending, shown, null)),
+        ...(reported === undefined ? [] : mark(suffix, reported, null)),
         ...(problem === undefined ? [] : mark(`is unhealthy: ${problem}`, problem, UNHEALTHY_ROLE)),
       ]
     })

@@ -6,7 +6,7 @@ import { BUDGETS } from '../../node/watch/event-tap.ts'
 import { FairBudget } from '../../node/watch/fair-budget.ts'
 import { hideTickets } from '../../node/watch/hide-tickets.ts'
 import { hostNowUs } from '../../node/watch/host-clock.ts'
-import { flowOf, HIDDEN, PACKET_FLOWS } from '../../node/watch/packet-flow.ts'
+import { classifyFlow, HIDDEN_FLOW, PACKET_FLOWS } from '../../node/watch/packet-flow.ts'
 import { HEAD_BYTES } from '../../node/watch/packet-ring.ts'
 import { ETHERNET_HEADER_SIZE, ETHERTYPE_ARP, ETHERTYPE_IPV4, ETHERTYPE_IPV6 } from '../../stack/base/wire.ts'
 import { ipv4TotalLength } from '../../stack/inet/wire/ipv4.ts'
@@ -35,7 +35,7 @@ export class HostTap {
   private entries: EventEntry[]
   /** Frames that were read since the last `take`, and those of them that the budget refused. */
   private frames = 0
-  private leftOut = 0
+  private omitted = 0
 
   /** @throws StackError */
   constructor(lab: RunningLab, node: string, hiddenPort: number) {
@@ -53,11 +53,11 @@ export class HostTap {
   take(): EventEntry[] {
     this.read()
     const { node, entries, links } = this
-    const count = this.leftOut + links.takeMissed()
+    const count = this.omitted + links.takeMissed()
     const us = hostNowUs()
     if (count > 0) entries.push({ type: 'gap', node, us, count })
     this.entries = []
-    this.frames = this.leftOut = 0
+    this.frames = this.omitted = 0
     this.budget.refill(us)
     links.resume()
     return entries
@@ -76,22 +76,22 @@ export class HostTap {
     for (; this.frames < FRAMES_MAX; this.frames++) {
       const length = this.links.read()
       if (length < 0) return
-      if (length >= ETHERNET_HEADER_SIZE) this.keep(length)
+      if (length >= ETHERNET_HEADER_SIZE) this.record(length)
     }
     this.links.pause()
   }
 
-  private keep(length: number): void {
+  private record(length: number): void {
     const { frame, node } = this
     const { link, isSent } = this.links
     const bytes = packetBytesOf(frame)
-    if (bytes === 0 || (this.isRouted && isForNeighbours(frame))) return
+    if (bytes === 0 || (this.isRouted && isNeighbourTraffic(frame))) return
     const wptr = Math.min(length, ETHERNET_HEADER_SIZE + bytes)
     reader.readBytes(frame, ETHERNET_HEADER_SIZE, wptr)
     // The host is the client of the hidden port, so the direction is turned round.
-    const flow = flowOf(reader, !isSent, this.hiddenPort)
-    if (flow === HIDDEN) return
-    if (!this.budget.admits(flow)) return void this.leftOut++
+    const flow = classifyFlow(reader, !isSent, this.hiddenPort)
+    if (flow === HIDDEN_FLOW) return
+    if (!this.budget.admits(flow)) return void this.omitted++
     const head = hideTickets(frame.subarray(ETHERNET_HEADER_SIZE, wptr)).toString('base64')
     this.entries.push({ type: 'packet', node, us: hostNowUs(), link, isSent, bytes, head })
   }
@@ -106,7 +106,7 @@ function packetBytesOf(frame: Buffer): number {
 }
 
 /** True for ARP, for neighbour discovery (RFC 4861), and for MLD, which has a hop-by-hop header (RFC 3810 §5). */
-function isForNeighbours(frame: Buffer): boolean {
+function isNeighbourTraffic(frame: Buffer): boolean {
   if (frame.readUInt16BE(12) !== ETHERTYPE_IPV6) return frame.readUInt16BE(12) === ETHERTYPE_ARP
   const nextHeader = frame[ETHERNET_HEADER_SIZE + 6]
   const type = nextHeader === 58 ? frame[ETHERNET_HEADER_SIZE + 40]! : 0

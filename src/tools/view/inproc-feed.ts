@@ -10,20 +10,20 @@ import type { Topology } from '../../lab/topology/topology.ts'
 import type { Features } from '../../node/features.ts'
 import { CLEAN_VERDICT } from '../../stack/base/verdict-sum.ts'
 import { type Feed, originInOneProcess } from './feed.ts'
-import { OwnControls } from './own-controls.ts'
+import { LocalControls } from './local-controls.ts'
 import { followVerdict } from './verdict-follower.ts'
 
 /**
  * @param state - the state directory in which other commands find the lab. With null, they do not
- * @param say - called with each line of progress
+ * @param print - called with each line of progress
  */
 export function inprocFeed(
   features: Features,
   topology: Topology,
   state: string | null,
-  say: (text: string) => void,
+  print: (text: string) => void,
 ): Feed {
-  const controls = new OwnControls(features, capabilitiesOf({ mode: 'inproc' }), null)
+  const controls = new LocalControls(features, capabilitiesOf({ mode: 'inproc' }), null)
   let lastRead = CLEAN_VERDICT
   return {
     outline: outlineOf(topology),
@@ -42,9 +42,10 @@ export function inprocFeed(
           const source = { expect: topology.expect, verdict: async () => (lastRead = lab.verdict()) }
           return followVerdict(source, sink, signal, CLEAN_VERDICT)
         }
-        if (state !== null) await runInForeground(features, topology, { say, signal, state, watch, onUp })
+        if (state !== null)
+          await runInForeground(features, topology, { say: print, signal, state, watch, onUp })
         else {
-          const lab = await InprocLab.open(features, topology, { say, watch })
+          const lab = await InprocLab.open(features, topology, { say: print, watch })
           await onUp(lab)
           await lab.close()
         }

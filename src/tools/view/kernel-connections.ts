@@ -12,7 +12,7 @@ import { finding } from './feed.ts'
 /** The pause after a round is at least this many times its processor time. So a large lab is sampled less often. */
 const PAUSE_FACTOR = 10
 /** Rounds that a host without connections is left out: the kernel walks its whole table for each list. */
-const EMPTY_RESTS = 1
+const EMPTY_SKIP_ROUNDS = 1
 /** Failures in a row that become a finding. A namespace that is being replaced causes a few. */
 const FAILURES_REPORTED = 5
 
@@ -31,7 +31,7 @@ export function kernelSampler(lab: RunningLab, hiddenPort: number): () => Timeli
     try {
       const samples = kernelConnections(lab.site.shim, path)
       host.failures = 0
-      host.rests = samples.samples.length === 0 ? EMPTY_RESTS : 0
+      host.rests = samples.samples.length === 0 ? EMPTY_SKIP_ROUNDS : 0
       return host.reports.take(samples, hostNowUs())
     } catch (error) {
       if (!existsSync(path) || ++host.failures !== FAILURES_REPORTED) return []

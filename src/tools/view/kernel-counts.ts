@@ -10,7 +10,7 @@ type Totals = Pick<CountsEntry, 'packets' | 'bytes' | 'lost'>
 type Devices = ReadonlyMap<string, { readonly sent: Totals; readonly received: Totals }>
 
 /** @returns the totals of each interface in a node's namespace; none if that is gone @see proc_pid_net(5) */
-export function devicesOf(lab: RunningLab, node: string): Devices {
+export function readDevices(lab: RunningLab, node: string): Devices {
   let text: string
   try {
     text = insideNamespace(lab.site.shim, lab.namespacePath(node), () =>
@@ -47,7 +47,7 @@ export class KernelCounts {
   /** @returns the counts that have changed */
   read(us: number): CountsEntry[] {
     return [...this.interfaces].flatMap(([node, names]) => {
-      const devices = devicesOf(this.lab, node)
+      const devices = readDevices(this.lab, node)
       return names.flatMap((link): CountsEntry[] => {
         const totals = devices.get(link)?.sent
         const before = this.reported.get(`${node} ${link}`)

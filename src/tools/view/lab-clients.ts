@@ -7,7 +7,7 @@ import type { Features } from '../../node/features.ts'
 import { StackError } from '../../stack/base/errors.ts'
 
 /** A running lab, as far as commands and control ports need it. */
-export interface CommandedLab {
+export interface ControlledLab {
   readonly features: Features
   readonly name: string
   readonly directory: LabDirectory

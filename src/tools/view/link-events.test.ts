@@ -7,7 +7,7 @@ import { FEATURES } from '../../entry/features.ts'
 import { parseLab } from '../../entry/lab.ts'
 import { simulateLab } from '../../lab/sim/lab.ts'
 import { capabilitiesOf } from '../../lab/state/lab-kind.ts'
-import { checkHappening } from './abilities.ts'
+import { checkLabEvent } from './abilities.ts'
 
 const LINK = '{name: w, endpoints: [a, b], impair: {delay: 10ms}, from: {b: {impair: {delay: 30ms}}}}'
 const labWith = (...events: string[]) =>
@@ -51,7 +51,7 @@ it.each([
 ])('refuses %s', (event, message) => expect(() => labWith(event)).toThrow(message))
 
 it.each(['netns', 'inproc', 'sim'] as const)('the page cannot name a file in mode %s', mode => {
-  expect(() =>
-    checkHappening(FEATURES, capabilitiesOf({ mode }), 'impair w keep=yes\ttrace=a.trace'),
-  ).toThrow('cannot set a trace')
+  expect(() => checkLabEvent(FEATURES, capabilitiesOf({ mode }), 'impair w keep=yes\ttrace=a.trace')).toThrow(
+    'cannot set a trace',
+  )
 })

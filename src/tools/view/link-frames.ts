@@ -15,7 +15,7 @@ import { LITTLE_ENDIAN } from '../../stack/host/netlink/netlink.ts'
 import type { KernelLink } from '../../stack/host/netlink/rtnetlink.ts'
 import { widenReceiveBuffer } from '../../stack/host/packet.ts'
 import { DESC_WORDS, POLL_READABLE, type PortId, requireShimCall, type Shim } from '../../stack/host/shim.ts'
-import { devicesOf } from './kernel-counts.ts'
+import { readDevices } from './kernel-counts.ts'
 
 const BUFFER_BYTES = 1024 * 1024
 const PACKET_OUTGOING = 4
@@ -128,9 +128,9 @@ export class LinkFrames {
       else roles.set(index, { sent: cabled.includes(received) ? null : received, received })
     }
     if (!isDeepStrictEqual(roles, this.roles))
-      orThrow(this.shim.packetFilter(this.fd, filterOf(roles)), `filter the packets of ${node}`)
+      orThrow(this.shim.packetFilter(this.fd, buildFilter(roles)), `filter the packets of ${node}`)
     this.roles = roles
-    const devices = devicesOf(lab, node)
+    const devices = readDevices(lab, node)
     const sentBy = (name: string): number => devices.get(name)?.sent.packets ?? 0
     // Since a link left the cable, the filter has refused the frames that it sent.
     for (const [name, sent] of this.cabled)
@@ -153,7 +153,7 @@ export class LinkFrames {
  * A filter that refuses the frames that do not count, so that they take no room, and the socket's count of drops is
  * exact. The frames of an unknown interface pass, which makes it known.
  */
-function filterOf(roles: ReadonlyMap<number, InterfaceRole>): Uint8Array {
+function buildFilter(roles: ReadonlyMap<number, InterfaceRole>): Uint8Array {
   const checks = (direction: keyof InterfaceRole): number[][] => {
     const refused = [...roles].filter(([, role]) => role[direction] === null).slice(0, FILTERED_MAX)
     return [

@@ -3,7 +3,7 @@ import { PassThrough } from 'node:stream'
 import { text } from 'node:stream/consumers'
 import { setTimeout as delay } from 'node:timers/promises'
 import { runOnMachine } from '../../lab/machines/client.ts'
-import { messagesOf, send } from '../../lab/machines/messages.ts'
+import { readMessages, send } from '../../lab/machines/messages.ts'
 import type { LabDirectory } from '../../lab/state/lab-directory.ts'
 import type { EntrySink, TimelineEntry } from '../../node/watch/entries.ts'
 import { hostNowUs } from '../../node/watch/host-clock.ts'
@@ -55,7 +55,7 @@ export class MachineFollower {
       stdout.end()
       stderr.end()
     })
-    this.reports = messagesOf(stdout)
+    this.reports = readMessages(stdout)
     this.ended = Promise.all([exited, text(stderr)]).then(
       ([code, output]) =>
         new StackError('ERR_HOST', output.trim() || `its watcher ended with exit code ${code}`),
@@ -77,7 +77,7 @@ export class MachineFollower {
         await this.measureClock()
         const plumbingOf = [...this.plumbingOf]
         this.plumbingOf.clear()
-        const { us, entries } = await this.ask({ entries: { hasPackets, plumbingOf, isLast } })
+        const { us, entries } = await this.request({ entries: { hasPackets, plumbingOf, isLast } })
         take(entries.map(entry => ({ ...entry, us: this.clock.toLocal(entry.us) })))
         this.untilUs = this.clock.toLocal(us)
       }
@@ -89,12 +89,12 @@ export class MachineFollower {
   }
 
   private async measureClock(): Promise<void> {
-    const askedUs = hostNowUs()
-    const { us } = await this.ask({})
-    this.clock.measure(askedUs, us, hostNowUs())
+    const sentUs = hostNowUs()
+    const { us } = await this.request({})
+    this.clock.measure(sentUs, us, hostNowUs())
   }
 
-  private async ask(request: Omit<ReportRequest, 'version'>): Promise<MachineReport> {
+  private async request(request: Omit<ReportRequest, 'version'>): Promise<MachineReport> {
     send<ReportRequest>(this.requests, { version: REPORTS_VERSION, ...request })
     const { done, value } = await this.reports.next()
     if (done) throw await this.ended

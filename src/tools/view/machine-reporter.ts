@@ -31,7 +31,7 @@ export class MachineReporter {
   private running: Promise<unknown> | null = null
   private failure: unknown = null
   private waiting: TimelineEntry[] = []
-  private leftOut = 0
+  private omitted = 0
   private untilUs = 0
 
   constructor(lab: RunningLab) {
@@ -51,9 +51,9 @@ export class MachineReporter {
     for (const node of wanted.plumbingOf) this.feed.controls.lookAtPlumbing(node)
     if (wanted.isLast) await this.stop()
     if (this.failure !== null) throw this.failure
-    const { waiting, leftOut } = this
+    const { waiting, omitted: leftOut } = this
     this.waiting = []
-    this.leftOut = 0
+    this.omitted = 0
     const { names, here } = this.lab.topology.machines!
     if (leftOut > 0)
       waiting.push(...finding(`${leftOut} entries of ${names[here!]} were not fetched in time`, true))
@@ -78,7 +78,7 @@ export class MachineReporter {
     for (const entry of entries) {
       if (!isReportedHere(this.lab.topology, entry)) continue
       if (this.waiting.length < WAITING_MAX || entry.type === 'fault') this.waiting.push(entry)
-      else this.leftOut++
+      else this.omitted++
     }
   }
 

@@ -2,22 +2,22 @@
 
 import { capabilitiesOf } from '../../lab/state/lab-kind.ts'
 import type { Features } from '../../node/features.ts'
-import { WHOLE_NODE } from '../timeline/answers.ts'
-import { actionsOf, checkHappening, refusePace } from './abilities.ts'
-import { causeFault } from './fault-command.ts'
-import { type CommandedLab, labNodeClient } from './lab-clients.ts'
+import { WHOLE_NODE } from '../timeline/api-types.ts'
+import { actionsOf, checkLabEvent, refusePace } from './abilities.ts'
+import { injectFault } from './fault-command.ts'
+import { type ControlledLab, labNodeClient } from './lab-clients.ts'
 import { captureNode, type PagePings } from './node-commands.ts'
 import { portControls } from './port-controls.ts'
-import type { LabControls } from './service/shown.ts'
+import type { LabControls } from './service/page-source.ts'
 
 /** @param lab - returns the lab as it is now, since `lab up --reconfigure` changes it */
 export function namespaceControls(
   features: Features,
-  lab: () => CommandedLab,
+  lab: () => ControlledLab,
   pings: PagePings,
-  lookAtPlumbing: (node: string) => void,
+  pollPlumbing: (node: string) => void,
 ): LabControls {
-  const ofStacks = portControls(node => labNodeClient(lab().directory, lab().topology, node), lookAtPlumbing)
+  const ofStacks = portControls(node => labNodeClient(lab().directory, lab().topology, node), pollPlumbing)
   return {
     ...ofStacks,
     capture: (at, signal) =>
@@ -31,13 +31,13 @@ export function namespaceControls(
       canPlumb: true,
       pace: null,
     }),
-    happen: async what => {
-      if (/^(stop-)?ping /.test(what)) {
-        await pings.happen(lab(), what)
+    happen: async event => {
+      if (/^(stop-)?ping /.test(event)) {
+        await pings.happen(lab(), event)
         return []
       }
-      checkHappening(features, capabilitiesOf(lab().topology), what)
-      return await causeFault(lab(), what)
+      checkLabEvent(features, capabilitiesOf(lab().topology), event)
+      return await injectFault(lab(), event)
     },
     setPace: refusePace,
   }

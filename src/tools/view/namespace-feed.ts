@@ -4,17 +4,17 @@ import { setMaxListeners } from 'node:events'
 import { dirname } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { isDeepStrictEqual } from 'node:util'
-import { PlumbingTurns } from '../../lab/base/plumbing-turns.ts'
+import { PlumbingSchedule } from '../../lab/base/plumbing-schedule.ts'
 import { outlineOf } from '../../lab/inspect/outline.ts'
 import { readTunnels } from '../../lab/netns/relay.ts'
 import { RunningLab } from '../../lab/netns/running-lab.ts'
-import { askVerdict } from '../../lab/netns/verdicts.ts'
+import { queryLabVerdict } from '../../lab/netns/verdicts.ts'
 import { nodesHere } from '../../lab/topology/placement.ts'
 import type { EntrySink, Outline, TimelineEntry } from '../../node/watch/entries.ts'
 import { hostNowUs } from '../../node/watch/host-clock.ts'
 import { INBOUND } from '../../node/watch/rate-queues.ts'
 import type { Verdict } from '../../stack/base/verdict.ts'
-import { verdictAt } from '../../stack/base/verdict-span.ts'
+import { locateVerdict } from '../../stack/base/verdict-span.ts'
 import { uniteVerdicts } from '../../stack/base/verdict-sum.ts'
 import { EntryMerger } from '../timeline/merge.ts'
 import { CableFollower, followCableFailures } from './cable-follower.ts'
@@ -25,7 +25,7 @@ import { followKernels } from './kernel-follower.ts'
 import { labNodeClient } from './lab-clients.ts'
 import { namespaceControls } from './namespace-controls.ts'
 import { PagePings } from './node-commands.ts'
-import type { LabControls } from './service/shown.ts'
+import type { LabControls } from './service/page-source.ts'
 import { followVerdict } from './verdict-follower.ts'
 import { WatchFollower } from './watch-follower.ts'
 
@@ -47,7 +47,7 @@ function atSender(entry: TimelineEntry, { links }: Outline): TimelineEntry {
   return sender === undefined ? entry : { ...entry, node: sender.node, link: sender.interfaces[0]! }
 }
 
-type MergerOf = (sink: EntrySink) => Pick<EntryMerger, 'take' | 'release'>
+type MergerFactory = (sink: EntrySink) => Pick<EntryMerger, 'take' | 'release'>
 
 export class NamespaceFeed implements Feed {
   outline: Outline
@@ -55,15 +55,15 @@ export class NamespaceFeed implements Feed {
   readonly origin = 'namespaces'
   readonly controls: LabControls
   private readonly pings = new PagePings()
-  private readonly mergerOf: MergerOf
+  private readonly createMerger: MergerFactory
   private lab: RunningLab
   private followers: ReadonlyMap<string, WatchFollower> = new Map()
 
   /** @param lab - on one of several machines, only that machine's nodes are followed */
-  constructor(lab: RunningLab, mergerOf: MergerOf = sink => new EntryMerger(sink)) {
+  constructor(lab: RunningLab, mergerOf: MergerFactory = sink => new EntryMerger(sink)) {
     this.lab = lab
     this.outline = outlineOf(lab.topology)
-    this.mergerOf = mergerOf
+    this.createMerger = mergerOf
     const lookAtPlumbing = (node: string): void => this.followers.get(node)?.lookAtPlumbing()
     this.controls = namespaceControls(lab.features, () => this.lab, this.pings, lookAtPlumbing)
   }
@@ -74,10 +74,10 @@ export class NamespaceFeed implements Feed {
 
   async verdict(): Promise<Verdict> {
     const { machines } = this.lab.topology
-    const verdict = await askVerdict(this.lab)
+    const verdict = await queryLabVerdict(this.lab)
     if (machines === undefined) return verdict
     const tunnels = (await readTunnels(this.lab).catch(() => null)) ?? {}
-    return verdictAt({ machine: machines.names[machines.here!]! }, uniteVerdicts([verdict, tunnels]))
+    return locateVerdict({ machine: machines.names[machines.here!]! }, uniteVerdicts([verdict, tunnels]))
   }
 
   async run(sink: EntrySink, signal: AbortSignal, onOutline?: (outline: Outline) => void): Promise<void> {
@@ -94,15 +94,15 @@ export class NamespaceFeed implements Feed {
   private async follow(sink: EntrySink, signal: AbortSignal, endsAtChange: boolean): Promise<boolean> {
     const { lab } = this
     const faults = new JournalFaults(lab.directory.journal, lab.topology)
-    const merger = this.mergerOf(sink)
+    const merger = this.createMerger(sink)
     const health = healthOf(lab.directory, nodesHere(lab.topology))
-    merger.take(health.see(faults.standing(hostNowUs())))
+    merger.take(health.observe(faults.activeFaults(hostNowUs())))
     const cable = new CableFollower()
     const take: EntrySink = entries =>
       merger.take(entries.map(entry => cable.complete(atSender(entry, this.outline))))
     const stacks = nodesHere(lab.topology).flatMap(({ name, kind }) => (kind === 'linux' ? [] : name))
-    this.followers = new Map(stacks.map(node => [node, this.followerOf(node, faults, take)]))
-    const turns = new PlumbingTurns(stacks)
+    this.followers = new Map(stacks.map(node => [node, this.createFollower(node, faults, take)]))
+    const turns = new PlumbingSchedule(stacks)
     const ended = new AbortController()
     setMaxListeners(0, ended.signal)
     const followed = [...this.followers.values()].map(follower => follower.run(ended.signal))
@@ -114,9 +114,9 @@ export class NamespaceFeed implements Feed {
       followVerdict(this, merger.take, ended.signal),
     )
     try {
-      for (let { changes } = faults; !signal.aborted && !faults.isGone; await delay(POLL_MS)) {
+      for (let { changes } = faults; !signal.aborted && !faults.isLabDown; await delay(POLL_MS)) {
         const us = hostNowUs()
-        merger.take([...health.see(faults.news(us)), ...this.pings.news.splice(0)])
+        merger.take([...health.observe(faults.news(us)), ...this.pings.news.splice(0)])
         if (faults.changes > changes && this.isOutdated()) {
           if (endsAtChange) return true
           merger.take(finding('the lab has changed; its first map stays, and new nodes are left out'))
@@ -131,8 +131,8 @@ export class NamespaceFeed implements Feed {
       await Promise.all(followed)
     }
     merger.take(faults.news(hostNowUs()))
-    // The end of a lab on several machines is reported once, by its `SpreadFeed`.
-    if (faults.isGone && lab.topology.machines === undefined) merger.take(finding('the lab has gone down'))
+    // The end of a lab on several machines is reported once, by its `MultiMachineFeed`.
+    if (faults.isLabDown && lab.topology.machines === undefined) merger.take(finding('the lab has gone down'))
     merger.release(Number.POSITIVE_INFINITY)
     return false
   }
@@ -152,12 +152,12 @@ export class NamespaceFeed implements Feed {
     return Math.min(nowUs - MERGE_US, ...starts)
   }
 
-  private followerOf(node: string, faults: JournalFaults, take: EntrySink): WatchFollower {
+  private createFollower(node: string, faults: JournalFaults, take: EntrySink): WatchFollower {
     return new WatchFollower(labNodeClient(this.lab.directory, this.lab.topology, node), {
       take,
       hasPackets: this.hasPackets,
       shouldRun: () => !faults.isDead(node),
-      onLost: isOrderly => faults.hungUp(node, isOrderly ? 'stop' : 'kill', hostNowUs()),
+      onLost: isOrderly => faults.noteHangup(node, isOrderly ? 'stop' : 'kill', hostNowUs()),
       onUnreachable: ({ message }) => take(finding(`${node} cannot be watched: ${message}`, true)),
     })
   }

@@ -10,12 +10,12 @@ import { hostNowUs } from '../../node/watch/host-clock.ts'
 import { pingFinding } from '../../node/watch/ping-finding.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { compiledFile } from '../../stack/host/package-path.ts'
-import type { CommandedLab } from './lab-clients.ts'
+import type { ControlledLab } from './lab-clients.ts'
 
 const PINGS_MAX = 16
 
 function putnext(
-  { directory }: CommandedLab,
+  { directory }: ControlledLab,
   words: string[],
   signal?: AbortSignal,
 ): ChildProcessWithoutNullStreams {
@@ -28,9 +28,9 @@ export class PagePings {
   readonly news: (FaultEntry | FindingEntry)[] = []
   private readonly running = new Map<string, ChildProcessWithoutNullStreams>()
 
-  /** @param what - `ping A B` or `stop-ping A B` @throws RangeError, StackError */
-  async happen(lab: CommandedLab, what: string): Promise<void> {
-    const { action, targets, options } = readEvent(lab.features, 'at 0s', what, lab.topology)
+  /** @param event - `ping A B` or `stop-ping A B` @throws RangeError, StackError */
+  async happen(lab: ControlledLab, event: string): Promise<void> {
+    const { action, targets, options } = readEvent(lab.features, 'at 0s', event, lab.topology)
     const pair = targets.join()
     if (action === 'stop-ping') return void this.running.get(pair)?.kill()
     if (this.running.has(pair)) return
@@ -66,7 +66,7 @@ export class PagePings {
 
 /** Captures every packet that crosses a node. */
 export async function* captureNode(
-  lab: CommandedLab,
+  lab: ControlledLab,
   node: string,
   signal: AbortSignal,
 ): AsyncIterable<Uint8Array> {

@@ -1,7 +1,7 @@
 /** Follows a lab that runs in one other process, in real time or as a paced simulation. */
 
 import { faultWarnings } from '../../lab/file/events/fault-warnings.ts'
-import { askInprocVerdict, askLab, labClient } from '../../lab/inproc/lab-client.ts'
+import { labClient, queryInprocVerdict, queryLab } from '../../lab/inproc/lab-client.ts'
 import type { LabNotice } from '../../lab/inproc/lab-port.ts'
 import { outlineOf } from '../../lab/inspect/outline.ts'
 import { readFault } from '../../lab/kinds/read-fault.ts'
@@ -10,7 +10,7 @@ import { capabilitiesOf } from '../../lab/state/lab-kind.ts'
 import type { Topology } from '../../lab/topology/topology.ts'
 import type { Features } from '../../node/features.ts'
 import { StackError } from '../../stack/base/errors.ts'
-import { actionsOf, checkHappening, refusePace } from './abilities.ts'
+import { actionsOf, checkLabEvent, refusePace } from './abilities.ts'
 import { type Feed, originInOneProcess } from './feed.ts'
 import { healthOf } from './health-follower.ts'
 import { labNodeClient } from './lab-clients.ts'
@@ -26,7 +26,7 @@ export function oneProcessFeed(features: Features, directory: LabDirectory, topo
   // A lab that does not answer has ended, and `run` reports that.
   const send = (path: string, value: unknown): void => void client.json('POST', path, value).catch(() => {})
   let pace: number | null = null
-  const source = { expect: topology.expect, verdict: () => askInprocVerdict(directory, VERDICT_MS) }
+  const source = { expect: topology.expect, verdict: () => queryInprocVerdict(directory, VERDICT_MS) }
   return {
     ...source,
     outline: outlineOf(topology),
@@ -38,9 +38,9 @@ export function oneProcessFeed(features: Features, directory: LabDirectory, topo
       ),
       abilities: () => ({ actions: actionsOf(features, capabilities), canPlumb: true, pace }),
       async happen(what) {
-        checkHappening(features, capabilities, what)
+        checkLabEvent(features, capabilities, what)
         const { event, words } = readFault(features, what, topology)
-        return faultWarnings(topology, event, (await askLab(directory, words)).state)
+        return faultWarnings(topology, event, (await queryLab(directory, words)).state)
       },
       setPace: given => (capabilities.hasVirtualTime ? send('/pace', given) : refusePace()),
     },
@@ -57,7 +57,7 @@ export function oneProcessFeed(features: Features, directory: LabDirectory, topo
         const watcher = labClient(directory).interruptedBy(signal)
         for await (const update of watcher.follow<LabNotice>(method, '/watch', undefined, signal)) {
           pace = update.pace
-          sink(health.see(update.entries))
+          sink(health.observe(update.entries))
         }
       } catch (error) {
         const hasEnded = error instanceof StackError && error.code === 'ERR_HANGUP'

@@ -16,7 +16,7 @@ const FEEDS: Readonly<Record<LabKind, (lab: LabHandle) => Promise<Feed>>> = {
   'one-process': async ({ features, directory, topology }) =>
     (await import('./one-process-feed.ts')).oneProcessFeed(features, directory, topology),
   machines: async ({ features, directory, topology }) =>
-    new (await import('./spread-feed.ts')).SpreadFeed(features, directory, topology),
+    new (await import('./multi-machine-feed.ts')).MultiMachineFeed(features, directory, topology),
 }
 
 /** Follows a lab that is up. */

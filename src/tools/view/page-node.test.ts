@@ -7,10 +7,10 @@ import { promisify } from 'node:util'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { until } from '../../../test/support/until.ts'
 import { StackError } from '../../stack/base/errors.ts'
-import { missing, skipFor, titled } from '../../stack/host/testing/requirements.ts'
+import { missing, skipFor, titleWithSkipReason } from '../../stack/host/testing/requirements.ts'
 import { Timeline } from '../timeline/timeline.ts'
 import { openPage, type PageListenOptions } from './page-node.ts'
-import type { LabControls } from './service/shown.ts'
+import type { LabControls } from './service/page-source.ts'
 
 interface Reply {
   readonly status: number
@@ -66,7 +66,7 @@ describe('the server of the page', () => {
     expect(happened).toEqual([])
   })
 
-  describe.skipIf(notRoot !== '')(titled('under sudo', notRoot), () => {
+  describe.skipIf(notRoot !== '')(titleWithSkipReason('under sudo', notRoot), () => {
     function killAs(uid: number, host: string, port: string) {
       const text = `POST /api/happen HTTP/1.0\r\nhost: localhost\r\ncontent-length: ${KILL.length}\r\n\r\n${KILL}`
       const code = `process.setuid(${uid})

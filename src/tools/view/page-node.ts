@@ -7,7 +7,7 @@ import { Node } from '../../node/node.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { LOOPBACK, listenOnHost, listenOnNode } from './service/listen.ts'
 import { admitOwnUser } from './service/own-user.ts'
-import type { Shown } from './service/shown.ts'
+import type { PageSource } from './service/page-source.ts'
 
 const PAGE_PORT = 80
 
@@ -30,7 +30,7 @@ const hostOf = (address: string): string =>
   address === '0.0.0.0' || address === '::' ? hostname() : address.includes(':') ? `[${address}]` : address
 
 /** @throws StackError if the host refuses the address or the port */
-export async function openPage(shown: Shown, listenOptions: PageListenOptions = {}): Promise<OpenPage> {
+export async function openPage(source: PageSource, listenOptions: PageListenOptions = {}): Promise<OpenPage> {
   const { address = LOOPBACK, port = 0, needsTicket = false } = listenOptions
   if (isIP(address) === 0)
     throw new StackError('ERR_BAD_ADDRESS', `"${address}" is not an IP address`, {
@@ -48,7 +48,7 @@ export async function openPage(shown: Shown, listenOptions: PageListenOptions = 
   const inner = await listenOnNode(
     node.network,
     { port: PAGE_PORT },
-    () => shown,
+    () => source,
     ticket ? { ticket } : 'local',
   )
   const closeNode = async (): Promise<void> => {

@@ -1,20 +1,20 @@
 /** The controls that work through the control ports of nodes in other processes. */
 import { valueWarnings } from '../../node/control/change-warnings.ts'
 import type { ControlClient } from '../../node/control/client.ts'
-import { streamChangeOf } from './service/page-joints.ts'
-import type { LabControls } from './service/shown.ts'
+import { toStreamChange } from './service/page-plumbing.ts'
+import type { LabControls } from './service/page-source.ts'
 
 /** @param clientOf - throws for a node that is not shown */
 export function portControls(
   clientOf: (node: string) => ControlClient,
-  lookAtPlumbing: (node: string) => void,
+  pollPlumbing: (node: string) => void,
 ): Pick<LabControls, 'plumb' | 'capture' | 'lookAtPlumbing'> {
   return {
-    lookAtPlumbing,
+    lookAtPlumbing: pollPlumbing,
     async plumb(change) {
-      const request = streamChangeOf(change)
+      const request = toStreamChange(change)
       const { stream } = await clientOf(change.at.node).change(request)
-      lookAtPlumbing(change.at.node)
+      pollPlumbing(change.at.node)
       return valueWarnings(stream!, request)
     },
     async *capture({ node, stream, module }, signal) {

@@ -22,7 +22,7 @@ export interface RecordingListener {
 }
 
 /** @returns the first bytes of a file; none if it cannot be read */
-function startOf(path: string): string {
+function readMagic(path: string): string {
   const bytes = Buffer.alloc(PLAIN_START.length)
   let fd = -1
   try {
@@ -36,7 +36,7 @@ function startOf(path: string): string {
 }
 
 export const isRecording = (path: string): boolean =>
-  /\.(?:jsonl|gz)$/.test(path) || [GZIP_START, PLAIN_START].some(start => startOf(path).startsWith(start))
+  /\.(?:jsonl|gz)$/.test(path) || [GZIP_START, PLAIN_START].some(start => readMagic(path).startsWith(start))
 
 /** @throws StackError `ERR_BAD_ARGUMENT` if the file is no recording */
 export async function recordingFeed(path: string, listener: RecordingListener): Promise<Feed> {
@@ -45,7 +45,7 @@ export async function recordingFeed(path: string, listener: RecordingListener): 
   const unzip = (): Readable =>
     pipeline(file, createGunzip({ finishFlush: constants.Z_SYNC_FLUSH }), () => {})
   const chunks = linesOf(
-    startOf(path).startsWith(GZIP_START) ? unzip() : file,
+    readMagic(path).startsWith(GZIP_START) ? unzip() : file,
     line => readEntry(line) !== null || (line.startsWith(PLAIN_START) && line.endsWith('}}')),
   )
   const refuse = (reason: string): never => {
@@ -58,7 +58,7 @@ export async function recordingFeed(path: string, listener: RecordingListener): 
   const fileBytes = statSync(path).size
   const outline = readHeader(header!)
   const nodes = new Set(outline.nodes.map(({ name }) => name))
-  const isOfLab = (entry: TimelineEntry | null): entry is TimelineEntry =>
+  const belongsToLab = (entry: TimelineEntry | null): entry is TimelineEntry =>
     entry !== null && (!('node' in entry) || nodes.has(entry.node))
   const read = { share: 0, flaws: [] as string[] }
   const warn = (text: string): void => {
@@ -73,7 +73,7 @@ export async function recordingFeed(path: string, listener: RecordingListener): 
     async run(sink, signal) {
       let bad = 0
       for (let lines: readonly string[] | undefined = early; lines !== undefined && !signal.aborted;) {
-        const entries = lines.map(readEntry).filter(isOfLab)
+        const entries = lines.map(readEntry).filter(belongsToLab)
         bad += lines.length - entries.length
         sink(entries)
         read.share = Math.min(1, file.bytesRead / fileBytes)

@@ -79,7 +79,7 @@ export class RecordingFile {
   }
 
   /** Resolves when the disk has caught up. */
-  async hasRoom(): Promise<void> {
+  async waitForDrain(): Promise<void> {
     await setImmediate()
     if (this.input.writableNeedDrain) await once(this.input, 'drain', { signal: this.failed }).catch(() => {})
   }

@@ -12,7 +12,7 @@ import type { EntrySink } from '../../node/watch/entries.ts'
 import type { VerdictRules } from '../../stack/base/verdict-rules.ts'
 import { CLEAN_VERDICT } from '../../stack/base/verdict-sum.ts'
 import { type Feed, originInOneProcess } from './feed.ts'
-import { OwnControls } from './own-controls.ts'
+import { LocalControls } from './local-controls.ts'
 
 /** Virtual time between two looks at the signal in a run without a pace, in ms. */
 const STEP_MS = 100
@@ -36,7 +36,7 @@ function start(
   features: Features,
   topology: Topology,
   sink: EntrySink,
-  say: (text: string) => void,
+  print: (text: string) => void,
   {
     site,
     hasPackets,
@@ -46,7 +46,7 @@ function start(
   const watch = new LabWatch(topology)
   watch.follow(sink, hasPackets)
   return Simulation.start(features, topology, {
-    say,
+    say: print,
     watch,
     ...(rules && { rules }),
     ...(site && { sockets: site.sockets }),
@@ -56,7 +56,7 @@ function start(
 /** The lab runs until the signal aborts. Its results are summed up when `lab up` would end it. */
 export function simFeed(features: Features, topology: Topology, options: SimFeedOptions = {}): Feed {
   const { pace = 1, state, say = () => {} } = options
-  const controls = new OwnControls(features, capabilitiesOf({ mode: 'sim' }), pace)
+  const controls = new LocalControls(features, capabilitiesOf({ mode: 'sim' }), pace)
   const run = async (sink: EntrySink, signal: AbortSignal, site?: LabSite): Promise<void> => {
     const rules: VerdictRules = { measures: 'nothing', expect: topology.expect }
     const simulation = await start(features, topology, sink, say, { site, rules })
@@ -81,14 +81,14 @@ export function simFeed(features: Features, topology: Topology, options: SimFeed
 /**
  * The run of `lab up --mode sim`, as fast as possible.
  * @param seconds - of virtual time; by default as long as `lab up` runs
- * @param hasRoom - resolves when the sink can take more
+ * @param waitForDrain - resolves when the sink can take more
  * @param onReport - called with the results at the end
  */
 export function fastSimFeed(
   features: Features,
   topology: Topology,
   seconds?: number,
-  hasRoom: () => Promise<unknown> = setImmediate,
+  waitForDrain: () => Promise<unknown> = setImmediate,
   onReport?: (report: SimulationReport) => void,
 ): Feed {
   let verdict = CLEAN_VERDICT
@@ -100,7 +100,7 @@ export function fastSimFeed(
       const simulation = await start(features, topology, sink, () => {}, { hasPackets: this.hasPackets })
       let ms = 0
       const runTo = async (endMs: number): Promise<void> => {
-        for (; ms < endMs && !signal.aborted; await hasRoom()) {
+        for (; ms < endMs && !signal.aborted; await waitForDrain()) {
           ms = Math.min(endMs, ms + STEP_MS)
           await simulation.runTo(ms)
         }

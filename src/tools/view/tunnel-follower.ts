@@ -8,7 +8,7 @@ import { finding } from './feed.ts'
 
 const READ_MS = 200
 /** Time without losses after which the next loss becomes a finding again, in µs. */
-const QUIET_US = 10_000_000
+const LOSS_FREE_US = 10_000_000
 
 /** @throws StackError if the relay does not answer */
 export async function followTunnels(lab: RunningLab, take: EntrySink, signal: AbortSignal): Promise<void> {
@@ -28,7 +28,7 @@ export async function followTunnels(lab: RunningLab, take: EntrySink, signal: Ab
     if (lost === 0) continue
     const us = hostNowUs()
     take([{ type: 'tunnel', us, machine, lost }])
-    if (us - lossUs > QUIET_US)
+    if (us - lossUs > LOSS_FREE_US)
       take(finding(`the tunnels of the machine ${machine} lose frames, which the lab did not ask for`))
     lossUs = us
   }

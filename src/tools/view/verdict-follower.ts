@@ -29,7 +29,7 @@ export async function followVerdict(
 ): Promise<void> {
   const findings = new VerdictFindings({ measures: 'nothing', expect: expectedKinds(feed.expect) })
   let before = first
-  let isOver = false
+  let isFinished = false
   const poll = async (isLast: boolean): Promise<void> => {
     const verdict = await feed.verdict()
     before ??= verdict
@@ -37,14 +37,14 @@ export async function followVerdict(
     const deviations = verdictBetween(before, verdict).deviations.filter(
       ({ place }) => place !== UNREAD_PLACE && place !== LOST_PLACE,
     )
-    const update = isOver ? [] : findings.news({ deviations, lateness: [] }, isLast)
+    const update = isFinished ? [] : findings.news({ deviations, lateness: [] }, isLast)
     if (update.length > 0) take(update.map(one => ({ type: 'finding', us: hostNowUs(), ...one })))
   }
   const follow = async (): Promise<void> => {
     while (!signal.aborted) {
-      const beganMs = performance.now()
+      const startedMs = performance.now()
       await poll(false)
-      const pauseMs = Math.min(PAUSE_MAX_MS, PAUSE_FACTOR * (performance.now() - beganMs))
+      const pauseMs = Math.min(PAUSE_MAX_MS, PAUSE_FACTOR * (performance.now() - startedMs))
       await delay(Math.max(READ_MS, pauseMs), null, { signal }).catch(() => {})
     }
     await poll(true)
@@ -53,5 +53,5 @@ export async function followVerdict(
     signal.addEventListener('abort', () => setTimeout(resolve, LAST_MS).unref(), { once: true }),
   )
   await Promise.race([follow(), givenUp])
-  isOver = true
+  isFinished = true
 }

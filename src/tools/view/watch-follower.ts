@@ -29,7 +29,7 @@ export class WatchFollower {
   private readonly client: ControlClient
   private readonly events: FollowerEvents
   private watch: RemoteWatch | null = null
-  private isLooking = false
+  private isPolling = false
   private isBusy = false
   private hasRequested = false
 
@@ -76,10 +76,10 @@ export class WatchFollower {
 
   /** Asks the node to add its plumbing to its entries. */
   lookAtPlumbing(): void {
-    if (this.watch === null || this.isLooking || this.events.hasPackets === false) return
-    this.isLooking = true
+    if (this.watch === null || this.isPolling || this.events.hasPackets === false) return
+    this.isPolling = true
     const done = (): void => {
-      this.isLooking = false
+      this.isPolling = false
     }
     const pause = (): void => void setTimeout(done, this.isBusy ? BUSY_POLL_PAUSE_MS : POLL_PAUSE_MS).unref()
     this.watch.askPlumbing().then(pause, pause)

@@ -4,7 +4,7 @@ import { fileURLToPath } from 'node:url'
 import { afterEach, describe, expect, it } from 'vitest'
 import { listNamespaces } from '../../../src/stack/host/namespace.ts'
 import { findProgram } from '../../../src/stack/host/privilege.ts'
-import { missing, titled } from '../../../src/stack/host/testing/requirements.ts'
+import { missing, titleWithSkipReason } from '../../../src/stack/host/testing/requirements.ts'
 import { run } from '../../../src/tools/bench/http/http.ts'
 
 const COMPILED = fileURLToPath(new URL('../../../dist/bench/end.js', import.meta.url))
@@ -26,7 +26,7 @@ function leftovers(): string[] {
   return [...listNamespaces().filter(mine), ...readdirSync(tmpdir()).filter(mine), ...running]
 }
 
-describe.skipIf(reason !== '')(titled('bench http in namespaces', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('bench http in namespaces', reason), () => {
   afterEach(() => expect(leftovers()).toEqual([]))
 
   it('measures every server on both kinds of sockets, and compares them', async () => {

@@ -5,7 +5,7 @@ import { afterEach, describe, expect, it } from 'vitest'
 import { run } from '../../../src/features/naming/bench/names.ts'
 import { listNamespaces } from '../../../src/stack/host/namespace.ts'
 import { findProgram } from '../../../src/stack/host/privilege.ts'
-import { missing, titled } from '../../../src/stack/host/testing/requirements.ts'
+import { missing, titleWithSkipReason } from '../../../src/stack/host/testing/requirements.ts'
 
 const COMPILED = fileURLToPath(new URL('../../../dist/bench/names-end.js', import.meta.url))
 const lacking = [
@@ -15,7 +15,7 @@ const lacking = [
 ]
 const reason = lacking.filter(text => text !== '').join(', ')
 
-describe.skipIf(reason !== '')(titled('bench names in namespaces', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('bench names in namespaces', reason), () => {
   afterEach(() => {
     const mine = (name: string): boolean => name.startsWith(`putnext-bench-${process.pid}-`)
     expect([...listNamespaces(), ...readdirSync(tmpdir())].filter(mine)).toEqual([])

@@ -8,7 +8,7 @@ import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { findProgram } from '../../../src/stack/host/privilege.ts'
-import { titled } from '../../../src/stack/host/testing/requirements.ts'
+import { titleWithSkipReason } from '../../../src/stack/host/testing/requirements.ts'
 import { buildPeers, peerPath } from '../../../src/tools/bench/harness/peers.ts'
 import { BLOB_BYTES } from '../../../src/tools/bench/http/grpc.ts'
 
@@ -33,7 +33,7 @@ function replyTo(call: Buffer, bytes: number): Buffer {
   return reply
 }
 
-describe.skipIf(reason !== '')(titled('load programs on a slow machine', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('load programs on a slow machine', reason), () => {
   beforeAll(() => buildPeers())
 
   it('sqlite-load counts a commit that outlasts the period', async ({ skip }) => {

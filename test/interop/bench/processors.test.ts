@@ -1,11 +1,11 @@
 import { availableParallelism } from 'node:os'
 import { describe, expect, it } from 'vitest'
-import { missing, titled } from '../../../src/stack/host/testing/requirements.ts'
+import { missing, titleWithSkipReason } from '../../../src/stack/host/testing/requirements.ts'
 import { run } from '../../../src/tools/bench/processors/processors.ts'
 
 const reason = availableParallelism() < 2 ? 'one core' : missing('shim', 'namespaces', 'tun')
 
-describe.skipIf(reason !== '')(titled('bench processors in namespaces', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('bench processors in namespaces', reason), () => {
   it('measures one and two processors, of a node and of node:cluster', async () => {
     const { scenarios, requirements } = await run({
       only: ['compute'],

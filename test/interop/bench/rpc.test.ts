@@ -5,7 +5,7 @@ import { afterEach, describe, expect, it } from 'vitest'
 import { run } from '../../../src/features/rpc/bench/rpc.ts'
 import { listNamespaces } from '../../../src/stack/host/namespace.ts'
 import { findProgram } from '../../../src/stack/host/privilege.ts'
-import { missing, titled } from '../../../src/stack/host/testing/requirements.ts'
+import { missing, titleWithSkipReason } from '../../../src/stack/host/testing/requirements.ts'
 
 const COMPILED = fileURLToPath(new URL('../../../dist/bench/rpc-end.js', import.meta.url))
 const lacking = [
@@ -27,7 +27,7 @@ function leftovers(): string[] {
   return [...listNamespaces().filter(mine), ...readdirSync(tmpdir()).filter(mine), ...running]
 }
 
-describe.skipIf(reason !== '')(titled('bench rpc in namespaces', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('bench rpc in namespaces', reason), () => {
   afterEach(() => expect(leftovers()).toEqual([]))
 
   it('measures every arm of every scenario, and says which are left out', async ({ skip }) => {

@@ -5,7 +5,7 @@ import { afterEach, describe, expect, it } from 'vitest'
 import { run } from '../../../src/features/store/bench/store.ts'
 import { listNamespaces } from '../../../src/stack/host/namespace.ts'
 import { findProgram } from '../../../src/stack/host/privilege.ts'
-import { missing, titled } from '../../../src/stack/host/testing/requirements.ts'
+import { missing, titleWithSkipReason } from '../../../src/stack/host/testing/requirements.ts'
 
 const COMPILED = fileURLToPath(new URL('../../../dist/bench/store-end.js', import.meta.url))
 const lacking = [
@@ -16,7 +16,7 @@ const lacking = [
 const reason = lacking.filter(text => text !== '').join(', ')
 const hasSqlite = existsSync('/usr/include/sqlite3.h')
 
-describe.skipIf(reason !== '')(titled('bench store in namespaces', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('bench store in namespaces', reason), () => {
   afterEach(() => {
     const mine = (name: string): boolean => name.startsWith(`putnext-bench-${process.pid}-`)
     expect([...listNamespaces(), ...readdirSync(tmpdir())].filter(mine)).toEqual([])

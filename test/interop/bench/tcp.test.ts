@@ -4,10 +4,10 @@ import { fileURLToPath } from 'node:url'
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { listNamespaces } from '../../../src/stack/host/namespace.ts'
 import { findProgram } from '../../../src/stack/host/privilege.ts'
-import { missing, titled } from '../../../src/stack/host/testing/requirements.ts'
+import { missing, titleWithSkipReason } from '../../../src/stack/host/testing/requirements.ts'
+import { findBaselines } from '../../../src/tools/bench/harness/baselines.ts'
 import { buildPeers } from '../../../src/tools/bench/harness/peers.ts'
 import { NodeProcess } from '../../../src/tools/bench/harness/processes.ts'
-import { findRivals } from '../../../src/tools/bench/harness/rivals.ts'
 import { runScenarios } from '../../../src/tools/bench/harness/scenario-run.ts'
 import { run } from '../../../src/tools/bench/tcp/tcp.ts'
 import { SCENARIOS } from '../../../src/tools/bench/tcp/tcp-scenarios.ts'
@@ -32,7 +32,7 @@ function leftovers(): string[] {
   return [...listNamespaces().filter(mine), ...readdirSync(tmpdir()).filter(mine), ...running]
 }
 
-describe.skipIf(reason !== '')(titled('bench tcp in namespaces', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('bench tcp in namespaces', reason), () => {
   afterEach(() => expect(leftovers()).toEqual([]))
 
   it('measures a node, a stack, pairs of stacks, C and the rivals; nothing is copied, and no connection fails', async () => {
@@ -86,7 +86,7 @@ describe.skipIf(reason !== '')(titled('bench tcp in namespaces', reason), () => 
   })
 
   it('names the packages of rivals that are absent', async () => {
-    expect(await findRivals({}, name => `/nowhere/${name}`)).toEqual({
+    expect(await findBaselines({}, name => `/nowhere/${name}`)).toEqual({
       rivals: [],
       absent: [
         expect.stringMatching(/^gVisor.* golang-gvisor-gvisor-dev$/),

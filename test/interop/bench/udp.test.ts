@@ -6,7 +6,7 @@ import { afterEach, describe, expect, it } from 'vitest'
 import { createNamespace, listNamespaces } from '../../../src/stack/host/namespace.ts'
 import { findProgram } from '../../../src/stack/host/privilege.ts'
 import type { Shim } from '../../../src/stack/host/shim.ts'
-import { shim as loaded, missing, titled } from '../../../src/stack/host/testing/requirements.ts'
+import { shim as loaded, missing, titleWithSkipReason } from '../../../src/stack/host/testing/requirements.ts'
 import { pruneSites } from '../../../src/tools/bench/harness/site.ts'
 import { runOf } from '../../../src/tools/bench/report/run.ts'
 import { run } from '../../../src/tools/bench/udp/udp.ts'
@@ -38,7 +38,7 @@ function commandLine(pid: string): string {
   }
 }
 
-describe.skipIf(reason !== '')(titled('bench udp in namespaces', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('bench udp in namespaces', reason), () => {
   afterEach(() => expect(leftovers()).toEqual([]))
 
   it('measures ceiling, node and kernel, counts no copy in user space, and loses no ping', async () => {

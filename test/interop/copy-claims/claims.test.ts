@@ -2,9 +2,9 @@
 import { type ChildProcess, fork } from 'node:child_process'
 import { once } from 'node:events'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { missing, titled } from '../../../src/stack/host/testing/requirements.ts'
+import { missing, titleWithSkipReason } from '../../../src/stack/host/testing/requirements.ts'
 import type { CopyProfile } from '../../../src/tools/copies/profile.ts'
-import { CopyProfiler, whyNoProfiler } from '../../../src/tools/copies/profiler.ts'
+import { CopyProfiler, profilerProblem } from '../../../src/tools/copies/profiler.ts'
 
 const MIB = 1024 * 1024
 const DATAGRAM_BYTES_MAX = 65_000
@@ -53,9 +53,9 @@ function largestBetween(before: CopyProfile, after: CopyProfile): string {
     .join('; ')
 }
 
-const reason = missing('shim', 'namespaces', 'tun') || (whyNoProfiler() ?? '')
+const reason = missing('shim', 'namespaces', 'tun') || (profilerProblem() ?? '')
 
-describe.skipIf(reason !== '')(titled('copies over TUN devices', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('copies over TUN devices', reason), () => {
   let profiler: CopyProfiler
   let child: ChildProcess
   let exited: Promise<unknown>

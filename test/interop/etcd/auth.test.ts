@@ -3,7 +3,7 @@ import { execFile } from 'node:child_process'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest'
 import { openBackup } from '../../../src/features/store/backup/backup.ts'
-import { titled } from '../../../src/stack/host/testing/requirements.ts'
+import { titleWithSkipReason } from '../../../src/stack/host/testing/requirements.ts'
 import { HANG_MS } from '../../support/until.ts'
 import { lacking } from '../tcp/site.ts'
 import { complaintOf } from './etcdctl.ts'
@@ -83,7 +83,7 @@ function etcdctl(endpoint: string, line: string): Promise<string> {
 
 const reason = lacking('etcd', 'etcdctl')
 
-describe.skipIf(reason !== '')(titled('interop/etcd/auth', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('interop/etcd/auth', reason), () => {
   let site: Loopback
   let endpoints: string[]
   beforeAll(async () => {

@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { GrpcClientCall } from '../../../src/distributed/grpc/client-call.ts'
 import { RpcError } from '../../../src/distributed/rpc/outcome.ts'
-import { EVERYTHING } from '../../../src/distributed/store/protocol/requests.ts'
+import { FULL_RANGE } from '../../../src/distributed/store/protocol/requests.ts'
 import {
   type Operation,
   OperationKind,
@@ -10,7 +10,7 @@ import {
 } from '../../../src/distributed/store/protocol/store-types.ts'
 import { connectEtcd, EtcdApi } from '../../../src/features/store/service/etcd-client/connect.ts'
 import { findProgram } from '../../../src/stack/host/privilege.ts'
-import { titled } from '../../../src/stack/host/testing/requirements.ts'
+import { titleWithSkipReason } from '../../../src/stack/host/testing/requirements.ts'
 import { kernelHost } from '../../../src/stack/kernel/index.ts'
 import { Etcd } from '../../support/etcd.ts'
 import { freePort } from '../../support/free-port.ts'
@@ -41,7 +41,7 @@ function withoutPreviousValues(): void {
   onTestFinished(() => spy.mockRestore())
 }
 
-describe.skipIf(reason !== '')(titled('our client of etcd', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('our client of etcd', reason), () => {
   const host = kernelHost({})
   let etcd: Etcd
   beforeAll(async () => {
@@ -59,7 +59,7 @@ describe.skipIf(reason !== '')(titled('our client of etcd', reason), () => {
     await client.put('a', 'before')
     const common = { lease: 0n, previous: true, keepValue: false, keepLease: false }
     const success: Operation[] = [
-      { kind: OperationKind.RANGE, range: { ...EVERYTHING, key: 'a' } },
+      { kind: OperationKind.RANGE, range: { ...FULL_RANGE, key: 'a' } },
       { kind: OperationKind.PUT, put: { key: 'a', value: Buffer.from('after'), ...common } },
       { kind: OperationKind.REMOVE, remove: { key: 'b', end: '', previous: false } },
     ]

@@ -9,7 +9,7 @@ import { promisify } from 'node:util'
 import { Etcd3 } from 'etcd3'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { openBackup } from '../../../src/features/store/backup/backup.ts'
-import { titled } from '../../../src/stack/host/testing/requirements.ts'
+import { titleWithSkipReason } from '../../../src/stack/host/testing/requirements.ts'
 import { eventually } from '../../support/eventually.ts'
 import { programPath } from '../tcp/site.ts'
 import { Loopback } from './loopback.ts'
@@ -17,7 +17,7 @@ import { Loopback } from './loopback.ts'
 const absent = ['etcd', 'etcdctl'].filter(name => programPath(name) === null).map(name => `no ${name}`)
 const reason = absent.join(', ')
 
-describe.skipIf(reason !== '')(titled('interop/etcd/clients', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('interop/etcd/clients', reason), () => {
   const loopback = new Loopback()
   let ours: string
   let theirs: string

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { titled } from '../../../src/stack/host/testing/requirements.ts'
+import { titleWithSkipReason } from '../../../src/stack/host/testing/requirements.ts'
 import { lacking, ON_KERNEL, STACK4 } from '../tcp/site.ts'
 import { COMMANDS, WATCHED, WATCHES, WATCHES_OF_THE_PAST } from './commands.ts'
 import { EtcdSite } from './etcd-site.ts'
@@ -17,7 +17,7 @@ const reason = [ON_KERNEL ? 'a node is wanted' : '', lacking('etcd', 'etcdctl')]
   .filter(text => text !== '')
   .join(', ')
 
-describe.skipIf(reason !== '')(titled('interop/etcd/etcdctl', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('interop/etcd/etcdctl', reason), () => {
   let site: EtcdSite
   let ours: Etcdctl
   let theirs: Etcdctl

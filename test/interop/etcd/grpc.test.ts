@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net'
 import grpc from '@grpc/grpc-js'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { GrpcClient } from '../../../src/distributed/grpc/client.ts'
-import { answers, exchanges } from '../../../src/distributed/grpc/exchange.ts'
+import { answers, streamingHandler } from '../../../src/distributed/grpc/exchange.ts'
 import { GrpcServer } from '../../../src/distributed/grpc/server.ts'
 import { GrpcError } from '../../../src/distributed/grpc/status.ts'
 import { decode } from '../../../src/distributed/protobuf/decode.ts'
@@ -52,7 +52,7 @@ describe('interop/etcd/grpc: our server', () => {
     [
       answers(echo, request => request),
       answers(refuse, ({ text }) => Promise.reject(new GrpcError('NOT_FOUND', text || 'nothing – 100 %'))),
-      exchanges(count, exchange => {
+      streamingHandler(count, exchange => {
         let total = 0n
         exchange.onRequest = ({ count }) => {
           total += count
@@ -230,9 +230,9 @@ describe('interop/etcd/grpc: our client', () => {
     old['nextId'] = 0x7000_0000 - 5
     const calls = Array.from({ length: 10 }, (_, i) => client.call(echo, { text: `${i}` }))
     expect((await Promise.all(calls)).map(({ text }) => text).join('')).toBe('0123456789')
-    expect([client['connection'].http2 === old, old.isOver]).toEqual([false, false])
+    expect([client['connection'].http2 === old, old.isClosed]).toEqual([false, false])
     call.send({ text: 'still open' }, true)
-    expect([await ended, texts, old.isOver, client.ended]).toEqual([null, ['still open'], true, null])
+    expect([await ended, texts, old.isClosed, client.ended]).toEqual([null, ['still open'], true, null])
   })
 
   it('hears that the server is gone', async () => {

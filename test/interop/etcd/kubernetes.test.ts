@@ -13,7 +13,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { createNamespace, deleteNamespace, netnsPath } from '../../../src/stack/host/namespace.ts'
 import { LinkControl } from '../../../src/stack/host/netlink/links.ts'
 import { compiledFile } from '../../../src/stack/host/package-path.ts'
-import { missing, shim, titled } from '../../../src/stack/host/testing/requirements.ts'
+import { missing, shim, titleWithSkipReason } from '../../../src/stack/host/testing/requirements.ts'
 import { MAIN } from '../guide/shell.ts'
 import { ApiClient, controlPlaneArguments, kubeProgram } from './kubernetes/control-plane.ts'
 
@@ -51,7 +51,7 @@ interface ConfigMap {
   readonly data?: { readonly v: string }
 }
 
-describe.skipIf(reason !== '')(titled('Kubernetes on a store of three nodes', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('Kubernetes on a store of three nodes', reason), () => {
   const running = new Map<string, ChildProcess>()
   let directory: string
   let api: ApiClient

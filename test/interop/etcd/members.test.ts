@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { findProgram } from '../../../src/stack/host/privilege.ts'
-import { missing, titled } from '../../../src/stack/host/testing/requirements.ts'
+import { missing, titleWithSkipReason } from '../../../src/stack/host/testing/requirements.ts'
 import { until } from '../../support/until.ts'
 import { MAIN, readerEnvironment } from '../guide/shell.ts'
 import { clientOf, EtcdTrio, peerOf } from './etcd-trio.ts'
@@ -92,7 +92,7 @@ const ONE = linesOf(`
   endpoint status
   member list`)
 
-describe.skipIf(reason !== '')(titled('etcdctl and three nodes', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('etcdctl and three nodes', reason), () => {
   const directory = mkdtempSync(join(tmpdir(), 'putnext-members-'))
   const env = { ...readerEnvironment(directory), ETCDCTL_API: '3' }
   let etcd: EtcdTrio

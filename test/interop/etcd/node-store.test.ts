@@ -16,7 +16,7 @@ import {
 } from '../../../src/stack/host/namespace.ts'
 import { findProgram } from '../../../src/stack/host/privilege.ts'
 import type { Shim } from '../../../src/stack/host/shim.ts'
-import { shim as loaded, missing, titled } from '../../../src/stack/host/testing/requirements.ts'
+import { shim as loaded, missing, titleWithSkipReason } from '../../../src/stack/host/testing/requirements.ts'
 import { Etcd } from '../../support/etcd.ts'
 
 const reason = missing('shim', 'namespaces', 'tun') || (findProgram(['etcd']) === null ? 'no etcd' : '')
@@ -25,7 +25,7 @@ const PORT = 2_379
 const COMMAND = join(import.meta.dirname, '../../../dist/cli/main.js')
 const run = promisify(execFile)
 
-describe.skipIf(reason !== '')(titled('services.store in etcd', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('services.store in etcd', reason), () => {
   const shim = loaded as Shim
   const netns = `pxe-${process.pid}`
   const kernel = '10.77.1.1'

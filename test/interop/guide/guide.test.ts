@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { missing, titled } from '../../../src/stack/host/testing/requirements.ts'
+import { missing, titleWithSkipReason } from '../../../src/stack/host/testing/requirements.ts'
 import { MAIN, readerEnvironment } from './shell.ts'
 import { mismatch, stepsOf } from './text.ts'
 
@@ -37,7 +37,7 @@ describe('the comparison itself', () => {
   })
 })
 
-describe.skipIf(reason !== '')(titled('docs/guides/write-a-module.md', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('docs/guides/write-a-module.md', reason), () => {
   let directory: string
   let env: NodeJS.ProcessEnv
 

@@ -5,7 +5,7 @@ import { resolve } from 'node:path'
 import { promisify } from 'node:util'
 import { expect, it, onTestFinished } from 'vitest'
 import { attachToLab } from '../../../src/entry/lab.ts'
-import { missing, missingProgram, titled } from '../../../src/stack/host/testing/requirements.ts'
+import { missing, missingProgram, titleWithSkipReason } from '../../../src/stack/host/testing/requirements.ts'
 import { HANG_MS } from '../../support/until.ts'
 
 const FOR_VITEST = 'docs/examples/labs/nginx/nginx.spec.ts'
@@ -23,17 +23,20 @@ it('the guide shows its examples whole', () => {
   )
 })
 
-it.skipIf(reason !== '')(titled('the example for node:test passes', reason), async () => {
+it.skipIf(reason !== '')(titleWithSkipReason('the example for node:test passes', reason), async () => {
   const { stdout } = await promisify(execFile)(process.execPath, ['--test-reporter=tap', FOR_NODE], {
     timeout: HANG_MS,
   })
   expect(stdout).toContain('# pass 1\n')
 })
 
-it.skipIf(reason !== '')(titled('the global set-up provides a lab to attach to', reason), async () => {
-  const provided = new Map<string, string>()
-  const { default: setup } = await import(resolve(GLOBAL_SETUP))
-  onTestFinished(await setup({ provide: (key: string, value: string) => provided.set(key, value) }))
-  await using lab = await attachToLab(provided.get('lab')!)
-  expect((await lab.status()).nodes.map(({ name }) => name)).toEqual(['app', 'db'])
-})
+it.skipIf(reason !== '')(
+  titleWithSkipReason('the global set-up provides a lab to attach to', reason),
+  async () => {
+    const provided = new Map<string, string>()
+    const { default: setup } = await import(resolve(GLOBAL_SETUP))
+    onTestFinished(await setup({ provide: (key: string, value: string) => provided.set(key, value) }))
+    await using lab = await attachToLab(provided.get('lab')!)
+    expect((await lab.status()).nodes.map(({ name }) => name)).toEqual(['app', 'db'])
+  },
+)

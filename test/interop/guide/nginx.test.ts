@@ -2,11 +2,11 @@
 import { existsSync } from 'node:fs'
 import { describe } from 'vitest'
 import { PACKAGE_ROOT } from '../../../src/stack/host/package-path.ts'
-import { missing, missingProgram, titled } from '../../../src/stack/host/testing/requirements.ts'
+import { missing, missingProgram, titleWithSkipReason } from '../../../src/stack/host/testing/requirements.ts'
 
 const reason =
   missing('shim', 'tun') || missingProgram('curl') || (existsSync('/usr/sbin/nginx') ? '' : 'no nginx')
 
-describe.skipIf(reason !== '')(titled('docs/examples/labs/nginx', reason), async () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('docs/examples/labs/nginx', reason), async () => {
   await import(`${PACKAGE_ROOT}docs/examples/labs/nginx/nginx.spec.ts`)
 })

@@ -2,7 +2,7 @@
 import { spawnSync } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 import { expect, it } from 'vitest'
-import { missingProgram, titled } from '../../../src/stack/host/testing/requirements.ts'
+import { missingProgram, titleWithSkipReason } from '../../../src/stack/host/testing/requirements.ts'
 import { fleetPart } from './fleet-page.ts'
 import { testPage } from './shell.ts'
 
@@ -22,7 +22,7 @@ testPage({
   data: [],
 })
 
-it.skipIf(noSystemd !== '')(titled('systemd-analyze verify accepts the unit', noSystemd), () => {
+it.skipIf(noSystemd !== '')(titleWithSkipReason('systemd-analyze verify accepts the unit', noSystemd), () => {
   const unit = example('putnext@.service')
   const { status, stderr } = spawnSync('systemd-analyze', ['verify', unit], { encoding: 'utf8' })
   // It only warns of a key or value that it ignores, and also of the machine's own units.
@@ -30,7 +30,7 @@ it.skipIf(noSystemd !== '')(titled('systemd-analyze verify accepts the unit', no
   expect(status).toBe(0)
 })
 
-it.skipIf(noPromtool !== '')(titled('promtool accepts the alert rules', noPromtool), () => {
+it.skipIf(noPromtool !== '')(titleWithSkipReason('promtool accepts the alert rules', noPromtool), () => {
   const { status, stdout } = spawnSync('promtool', ['check', 'rules', example('alerts.yaml')], {
     encoding: 'utf8',
   })

@@ -7,7 +7,7 @@ import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { createNamespace, deleteNamespace, insideNamespace } from '../../../src/stack/host/namespace.ts'
-import { missing, shim, titled } from '../../../src/stack/host/testing/requirements.ts'
+import { missing, shim, titleWithSkipReason } from '../../../src/stack/host/testing/requirements.ts'
 import { ROOT } from '../../project/tree.ts'
 
 const reason = missing('shim', 'namespaces', 'tun')
@@ -30,7 +30,7 @@ describe('the guide to several processors', () => {
   })
 
   it.skipIf(reason !== '')(
-    titled('Express answers from both processors, over one address', reason),
+    titleWithSkipReason('Express answers from both processors, over one address', reason),
     async () => {
       const netns = `pxg-${process.pid}`
       const state = mkdtempSync(join(tmpdir(), 'pxg-'))

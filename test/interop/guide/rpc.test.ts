@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { findProgram } from '../../../src/stack/host/privilege.ts'
-import { missing, titled } from '../../../src/stack/host/testing/requirements.ts'
+import { missing, titleWithSkipReason } from '../../../src/stack/host/testing/requirements.ts'
 import { GuideShell, MAIN, readerEnvironment } from './shell.ts'
 import { mismatch, type Step, stepsOf } from './text.ts'
 
@@ -83,7 +83,7 @@ describe('docs/distributed/your-first-rpc.md', () => {
 
   for (const step of STEPS) {
     const reason = reasonOf(step)
-    it.skipIf(reason !== '')(titled(`${step.section}: ${step.command}`, reason), async () => {
+    it.skipIf(reason !== '')(titleWithSkipReason(`${step.section}: ${step.command}`, reason), async () => {
       const said = await shell.run(step.command)
       // What comes next is talk, which the guide leaves out; npm has its own.
       const lines = said

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { titled } from '../../../src/stack/host/testing/requirements.ts'
+import { titleWithSkipReason } from '../../../src/stack/host/testing/requirements.ts'
 import { HANG_MS } from '../../support/until.ts'
 import { mismatch, stepsOf } from './text.ts'
 
@@ -155,7 +155,7 @@ export function testPage(page: Page): void {
     for (const { section, command, expected } of steps.filter(step => only.includes(step.section))) {
       const reason = lacks(section) || (existsSync(MAIN) ? '' : 'dist is not built')
       it.skipIf(reason !== '')(
-        titled(`${section}: ${command}`, reason),
+        titleWithSkipReason(`${section}: ${command}`, reason),
         async () => {
           const said = await shell.run(typed(command), commandMs)
           const lines = said.trimEnd().split('\n')

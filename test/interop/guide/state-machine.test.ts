@@ -17,7 +17,7 @@ import {
 } from '../../../src/distributed/state-machine/index.ts'
 import { enableTrust, readCredentials } from '../../../src/distributed/trust/index.ts'
 import { programPortPath } from '../../../src/node/base/find-node.ts'
-import { missing, titled } from '../../../src/stack/host/testing/requirements.ts'
+import { missing, titleWithSkipReason } from '../../../src/stack/host/testing/requirements.ts'
 import { attach } from '../../../src/stack/ipc/client.ts'
 import { ROOT } from '../../project/tree.ts'
 import { HANG_MS, until } from '../../support/until.ts'
@@ -184,7 +184,10 @@ it('its test passes, and then names the mistake', async () => {
 const reason = missing('shim', 'namespaces', 'tun', 'ip')
 
 it.skipIf(reason !== '')(
-  titled('its lab loses and doubles no command, through kills of leaders and a replaced member', reason),
+  titleWithSkipReason(
+    'its lab loses and doubles no command, through kills of leaders and a replaced member',
+    reason,
+  ),
   async () => {
     const [up, ...steps] = STEPS.filter(({ section }) => section !== 'Test it')
     const down = steps.pop()!

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
 import { findProgram } from '../../../src/stack/host/privilege.ts'
-import { missing, titled } from '../../../src/stack/host/testing/requirements.ts'
+import { missing, titleWithSkipReason } from '../../../src/stack/host/testing/requirements.ts'
 import { HANG_MS } from '../../support/until.ts'
 import { GuideShell, readerEnvironment } from './shell.ts'
 import { mismatch, type Step, stepsOf } from './text.ts'
@@ -73,7 +73,7 @@ it(
 const reason =
   missing('shim', 'namespaces', 'tun') || (findProgram(['ping']) === null ? 'there is no ping' : '')
 
-it.skipIf(reason !== '')(titled('so does its last step, in namespaces', reason), async () => {
+it.skipIf(reason !== '')(titleWithSkipReason('so does its last step, in namespaces', reason), async () => {
   const steps = stepsOf(TUTORIAL).filter(({ section }) => section === IN_NAMESPACES)
   expect(steps).toHaveLength(6)
   await follow(steps)

@@ -3,8 +3,8 @@ import { appendFileSync, existsSync, readFileSync, writeFileSync } from 'node:fs
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { readJournal, summarize } from '../../../src/lab/state/journal.ts'
-import { grantedCpus } from '../../../src/stack/host/process/granted.ts'
-import { titled } from '../../../src/stack/host/testing/requirements.ts'
+import { availableCpus } from '../../../src/stack/host/process/resource-limits.ts'
+import { titleWithSkipReason } from '../../../src/stack/host/testing/requirements.ts'
 import { eventually } from '../../support/eventually.ts'
 import type { TestAccount } from '../../support/machines/cluster.ts'
 import { until } from '../../support/until.ts'
@@ -58,7 +58,7 @@ async function expectEnded(head: HeadSession, lab: string, reason: RegExp): Prom
 }
 
 describe.skipIf(withoutEngine('ssh') !== '')(
-  titled('on ssh, as an ordinary user', withoutEngine('ssh')),
+  titleWithSkipReason('on ssh, as an ordinary user', withoutEngine('ssh')),
   () => {
     let head: HeadSession
     beforeAll(async () => {
@@ -202,40 +202,44 @@ describe.skipIf(withoutEngine('ssh') !== '')(
   },
 )
 
-describe.skipIf(withoutEngine('slurm') !== '')(titled('on Slurm, as root', withoutEngine('slurm')), () => {
-  let head: HeadSession
-  beforeAll(async () => {
-    head = await sessionWithLab('slurm', 'root')
-  })
-  afterAll(() => head?.cluster.stop())
+describe.skipIf(withoutEngine('slurm') !== '')(
+  titleWithSkipReason('on Slurm, as root', withoutEngine('slurm')),
+  () => {
+    let head: HeadSession
+    beforeAll(async () => {
+      head = await sessionWithLab('slurm', 'root')
+    })
+    afterAll(() => head?.cluster.stop())
 
-  it('gives the job back when the launcher gets SIGKILL', async () => {
-    await start(head, 'small.yaml')
-    expect(await head.sh("squeue --noheader --format='%j %D'")).toBe('putnext-small 3\n')
-    await killLauncher(head, 'small')
-    await expectEnded(head, 'small', /the lab small ended at .*launcher/)
-  })
+    it('gives the job back when the launcher gets SIGKILL', async () => {
+      await start(head, 'small.yaml')
+      expect(await head.sh("squeue --noheader --format='%j %D'")).toBe('putnext-small 3\n')
+      await killLauncher(head, 'small')
+      await expectEnded(head, 'small', /the lab small ended at .*launcher/)
+    })
 
-  it("takes all CPUs of a batch job, keeps another job out, and explains its end by Slurm's warning", async () => {
-    const script = `export PATH='$PATH' SLURM_CONF=$SLURM_CONF SRUN_CPUS_PER_TASK=1 SLURM_LABELIO=1
+    it("takes all CPUs of a batch job, keeps another job out, and explains its end by Slurm's warning", async () => {
+      const script = `export PATH='$PATH' SLURM_CONF=$SLURM_CONF SRUN_CPUS_PER_TASK=1 SLURM_LABELIO=1
       putnext lab up small.yaml --on slurm --silence 120s --json >up.json; echo \\$SLURM_JOB_ID >job; exec sleep 3600`
-    await head.sh(`sbatch --nodes=2 --ntasks-per-node=2 --export=NONE --nodelist=m1,m2 --wrap="${script}"`)
-    await until(() => existsSync(join(head.cluster.folder, 'job')), 'the start of the lab')
-    const job = (await head.sh('cat job')).trim()
-    expect(JSON.parse(await head.sh('cat up.json')).result.grants).toMatchObject([
-      { machine: 'm1', address: '198.51.100.11', cpus: Math.min(2, grantedCpus()) },
-      { machine: 'm2', address: '198.51.100.12' },
-    ])
-    const onM1 = (command: string) => head.run(`srun --jobid=${job} --overlap -N1 -n1 -w m1 ${command} 2>&1`)
-    expect((await onM1('putnext lab status')).stdout).toMatch(/^m2 +198.51.100.12 +\d/m)
-    for (const words of ['lab down small', 'lab exec a -- true'])
-      expect((await onM1(`env SLURM_JOB_ID=999 putnext ${words}`)).stdout).toContain(
-        `belongs to the Slurm job ${job}`,
+      await head.sh(`sbatch --nodes=2 --ntasks-per-node=2 --export=NONE --nodelist=m1,m2 --wrap="${script}"`)
+      await until(() => existsSync(join(head.cluster.folder, 'job')), 'the start of the lab')
+      const job = (await head.sh('cat job')).trim()
+      expect(JSON.parse(await head.sh('cat up.json')).result.grants).toMatchObject([
+        { machine: 'm1', address: '198.51.100.11', cpus: Math.min(2, availableCpus()) },
+        { machine: 'm2', address: '198.51.100.12' },
+      ])
+      const onM1 = (command: string) =>
+        head.run(`srun --jobid=${job} --overlap -N1 -n1 -w m1 ${command} 2>&1`)
+      expect((await onM1('putnext lab status')).stdout).toMatch(/^m2 +198.51.100.12 +\d/m)
+      for (const words of ['lab down small', 'lab exec a -- true'])
+        expect((await onM1(`env SLURM_JOB_ID=999 putnext ${words}`)).stdout).toContain(
+          `belongs to the Slurm job ${job}`,
+        )
+      await head.sh(`scancel --signal=USR1 ${job}`)
+      const note = `/proc/${head.cluster.machines[0]!.pid}/root${head.state}/.ended-small`
+      await eventually(() => (existsSync(note) ? readFileSync(note, 'utf8') : '')).toContain(
+        'the lab got SIGUSR1',
       )
-    await head.sh(`scancel --signal=USR1 ${job}`)
-    const note = `/proc/${head.cluster.machines[0]!.pid}/root${head.state}/.ended-small`
-    await eventually(() => (existsSync(note) ? readFileSync(note, 'utf8') : '')).toContain(
-      'the lab got SIGUSR1',
-    )
-  })
-})
+    })
+  },
+)

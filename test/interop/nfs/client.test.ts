@@ -4,7 +4,7 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSyn
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { titled } from '../../../src/stack/host/testing/requirements.ts'
+import { titleWithSkipReason } from '../../../src/stack/host/testing/requirements.ts'
 import { HANG_MS } from '../../support/until.ts'
 import { lacking } from '../tcp/site.ts'
 
@@ -44,7 +44,7 @@ function beside(script: string): {
   })
 }
 
-describe.skipIf(reason !== '')(titled('putnext fs with nfs-ganesha', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('putnext fs with nfs-ganesha', reason), () => {
   beforeAll(() => {
     directory = mkdtempSync(join(tmpdir(), 'putnext-ganesha-'))
     for (const name of ['data', 'secure', 'src/a']) mkdirSync(join(directory, name), { recursive: true })

@@ -8,7 +8,7 @@ import { createInterface } from 'node:readline'
 import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest'
 import { Files } from '../../../src/features/nfs/client/index.ts'
 import { findProgram } from '../../../src/stack/host/privilege.ts'
-import { missing, titled } from '../../../src/stack/host/testing/requirements.ts'
+import { missing, titleWithSkipReason } from '../../../src/stack/host/testing/requirements.ts'
 import { kernelHost } from '../../../src/stack/kernel/index.ts'
 import { FileSite } from '../../support/nfs/file-site.ts'
 import { PathCalls } from '../../support/nfs/path-calls.ts'
@@ -18,7 +18,7 @@ const reason = missing('shim', 'namespaces')
 const run = (program: string, ...words: readonly string[]): void =>
   void execFileSync(program, words, { stdio: 'pipe' })
 
-describe.skipIf(reason !== '')(titled('nfs on other file systems', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('nfs on other file systems', reason), () => {
   let site: FileSite
   let scratch: string
   let mounted: string[]
@@ -122,7 +122,7 @@ describe.skipIf(reason !== '')(titled('nfs on other file systems', reason), () =
   })
 
   it.runIf(fs.existsSync(MAIN))(
-    titled(
+    titleWithSkipReason(
       'without root it says what differs, and all files are its own',
       fs.existsSync(MAIN) ? '' : 'dist is not built',
     ),

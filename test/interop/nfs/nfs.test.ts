@@ -20,7 +20,7 @@ import { XdrOpaque } from '../../../src/distributed/rpc/xdr/index.ts'
 import { MountV3Client } from '../../../src/features/nfs/service/protocol/mount3-types.ts'
 import { Nfsstat3, NfsV3Client } from '../../../src/features/nfs/service/protocol/nfs3-types.ts'
 import { findProgram } from '../../../src/stack/host/privilege.ts'
-import { missing, titled } from '../../../src/stack/host/testing/requirements.ts'
+import { missing, titleWithSkipReason } from '../../../src/stack/host/testing/requirements.ts'
 import { kernelHost } from '../../../src/stack/kernel/index.ts'
 import { NOTHING_SET } from '../../support/nfs/file-site.ts'
 import { seededBytes } from '../../support/seed.ts'
@@ -35,7 +35,7 @@ const hasTshark = findProgram(['tshark']) !== null
 const URL_OF_DATA = 'nfs://10.77.1.2/data'
 const MIB = 1024 * 1024
 
-describe.skipIf(reason !== '')(titled('nfs-cp, nfs-ls and nfs-cat', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('nfs-cp, nfs-ls and nfs-cat', reason), () => {
   const directory = mkdtempSync(join(tmpdir(), 'putnext-nfs-peers-'))
   const env = readerEnvironment(directory)
   const served = join(directory, 'served')
@@ -89,7 +89,7 @@ describe.skipIf(reason !== '')(titled('nfs-cp, nfs-ls and nfs-cat', reason), () 
   })
 
   it.skipIf(!hasTshark)(
-    titled('tshark knows every call and finds nothing malformed', !hasTshark ? 'no tshark' : ''),
+    titleWithSkipReason('tshark knows every call and finds nothing malformed', !hasTshark ? 'no tshark' : ''),
     async () => {
       const run = runOn('desk')
       const file = path('calls.pcapng')

@@ -15,7 +15,7 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
 import { CORE } from '../../../scripts/project/test/files.mjs'
 import { PACKAGE_ROOT } from '../../../src/stack/host/package-path.ts'
-import { missing, titled } from '../../../src/stack/host/testing/requirements.ts'
+import { missing, titleWithSkipReason } from '../../../src/stack/host/testing/requirements.ts'
 import { THRIFTY_COMPILER } from '../../support/compiler.ts'
 import { memoryFolder } from '../../support/memory-folder.ts'
 import { withoutImports } from './without-imports.ts'
@@ -114,13 +114,16 @@ it('a service of the layer is unknown', () => {
 
 const reason = missing('shim', 'namespaces', 'tun')
 
-it.skipIf(reason !== '')(titled("a ping passes a user's module in a lab in namespaces", reason), () => {
-  onTestFinished(() => void node('dist/cli/main.js', 'lab', 'down', 'pncore'))
-  putnext('lab', 'up', 'lab.yaml', '--mode', 'netns')
-  const sides = [at('read'), at('written')]
-  for (const side of sides) rmSync(side, { force: true })
-  const answer = putnext('ping', 'pncore/a', '10.77.2.2', '-c', '1', '-W', '60s', '--json')
-  expect(JSON.parse(answer).result.summary).toMatchObject({ received: 1 })
-  expect(sides.filter(side => !existsSync(side))).toEqual([])
-  putnext('lab', 'down', 'pncore')
-})
+it.skipIf(reason !== '')(
+  titleWithSkipReason("a ping passes a user's module in a lab in namespaces", reason),
+  () => {
+    onTestFinished(() => void node('dist/cli/main.js', 'lab', 'down', 'pncore'))
+    putnext('lab', 'up', 'lab.yaml', '--mode', 'netns')
+    const sides = [at('read'), at('written')]
+    for (const side of sides) rmSync(side, { force: true })
+    const answer = putnext('ping', 'pncore/a', '10.77.2.2', '-c', '1', '-W', '60s', '--json')
+    expect(JSON.parse(answer).result.summary).toMatchObject({ received: 1 })
+    expect(sides.filter(side => !existsSync(side))).toEqual([])
+    putnext('lab', 'down', 'pncore')
+  },
+)

@@ -5,7 +5,7 @@ import { compare, count, steadyCount } from '../../../scripts/project/count/coun
 import { WORK } from '../../../scripts/project/count/work.mjs'
 import { PACKAGE_ROOT } from '../../../src/stack/host/package-path.ts'
 import { findProgram } from '../../../src/stack/host/privilege.ts'
-import { missing, titled } from '../../../src/stack/host/testing/requirements.ts'
+import { missing, titleWithSkipReason } from '../../../src/stack/host/testing/requirements.ts'
 
 const noDevices = missing('shim', 'namespaces', 'tun')
 const absent = ['valgrind', 'cc'].find(name => findProgram([name]) === null)
@@ -44,7 +44,7 @@ describe('scripts/count', () => {
   })
 })
 
-describe.skipIf(noDevices !== '')(titled('scripts/count: the work', noDevices), () => {
+describe.skipIf(noDevices !== '')(titleWithSkipReason('scripts/count: the work', noDevices), () => {
   it.each(Object.keys(WORK))('%s comes to its end', name => {
     const program = `
       import { WORK } from './scripts/project/count/work.mjs'
@@ -62,7 +62,7 @@ describe.skipIf(noDevices !== '')(titled('scripts/count: the work', noDevices), 
   })
 })
 
-describe.skipIf(noCounts !== '')(titled('scripts/count: callgrind', noCounts), () => {
+describe.skipIf(noCounts !== '')(titleWithSkipReason('scripts/count: callgrind', noCounts), () => {
   it('sees a datagram written to one device and read from the other', () => {
     const clone = { root: PACKAGE_ROOT, node: process.execPath, env: process.env }
     const { instructions, systemCalls } = count(clone, 'datagram', 0.02)

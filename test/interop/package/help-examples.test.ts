@@ -19,7 +19,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { COMMANDS } from '../../../src/entry/commands.ts'
 import { npmFiles } from '../../../src/features/centre/pack/npm-files.ts'
 import { PACKAGE_ROOT } from '../../../src/stack/host/package-path.ts'
-import { missing, missingProgram, titled } from '../../../src/stack/host/testing/requirements.ts'
+import { missing, missingProgram, titleWithSkipReason } from '../../../src/stack/host/testing/requirements.ts'
 import { memoryFolder } from '../../support/memory-folder.ts'
 import { FLEET_SCENES } from './help-examples/fleets.ts'
 import { NETWORK_SCENES } from './help-examples/networks.ts'
@@ -81,7 +81,7 @@ it('the scenes type an example as the installed help prints it', () => {
 const reason =
   missing('shim', 'namespaces', 'tun') || missingProgram('bash', 'nsenter', 'curl', 'ping', 'iperf3')
 
-describe.skipIf(reason !== '')(titled('the examples of the help', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('the examples of the help', reason), () => {
   for (const scene of SCENES)
     it(`${scene.name} (${examplesOf(scene).length} examples)`, { timeout: SCENE_MS }, async ({ expect }) => {
       const stage = new Stage(project, scene)
@@ -98,5 +98,5 @@ describe.skipIf(reason !== '')(titled('the examples of the help', reason), () =>
       }
     })
 
-  for (const [line, why] of Object.entries(NOT_RUN)) it.skip(titled(line, why), () => {})
+  for (const [line, why] of Object.entries(NOT_RUN)) it.skip(titleWithSkipReason(line, why), () => {})
 })

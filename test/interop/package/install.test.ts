@@ -13,7 +13,7 @@ import {
 import { join } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { missing, titled } from '../../../src/stack/host/testing/requirements.ts'
+import { missing, titleWithSkipReason } from '../../../src/stack/host/testing/requirements.ts'
 import { memoryFolder } from '../../support/memory-folder.ts'
 import { NPM_OPTIONS, UserShell } from './user-shell.ts'
 
@@ -50,7 +50,7 @@ function fetched(): string[] {
     .flatMap(text => /"key":"[^"]*?\/((?:@[^/"]+\/)?[^/"]+)\/-\/[^"]*\.tgz"/.exec(text)?.[1] ?? [])
 }
 
-describe.skipIf(reason !== '')(titled('an installed package', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('an installed package', reason), () => {
   beforeAll(() => {
     directory = mkdtempSync(join(memoryFolder(), 'putnext-install-'))
     shell = new UserShell(directory)
@@ -106,7 +106,7 @@ describe.skipIf(reason !== '')(titled('an installed package', reason), () => {
 })
 
 const old = existsSync(OLD_NODE) ? '' : 'scripts/install-peers could not bring Node 24'
-describe.skipIf(old !== '')(titled('an older Node', old), () => {
+describe.skipIf(old !== '')(titleWithSkipReason('an older Node', old), () => {
   it('is told which one is needed, in one sentence', () => {
     const main = join(ROOT, 'dist/cli/main.js')
     const { status, stdout, stderr } = spawnSync(OLD_NODE, [main, 'lab', 'up'], { encoding: 'utf8' })

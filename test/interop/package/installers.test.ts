@@ -9,7 +9,7 @@ import { dirname, join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { PACKAGE_ROOT } from '../../../src/stack/host/package-path.ts'
-import { missing, titled } from '../../../src/stack/host/testing/requirements.ts'
+import { missing, titleWithSkipReason } from '../../../src/stack/host/testing/requirements.ts'
 import { releaseOnly } from '../../support/run-size.ts'
 import { ALL_RESULTS, readResults, resultsUnder, USER_PROGRAM } from './user-program.ts'
 import { NPM_OPTIONS, UserShell } from './user-shell.ts'
@@ -140,51 +140,61 @@ const reason =
   missing('shim', 'namespaces', 'tun') ||
   (process.arch === 'x64' ? '' : 'the tools are for x64')
 
-describe.skipIf(reason !== '')(titled('installers and runtimes', reason), { timeout: LIMIT_MS }, () => {
-  beforeAll(() => {
-    directory = mkdtempSync(join(tmpdir(), 'putnext-installers-'))
-    shell = new UserShell(directory)
-    registry = shell.run(directory, ['npm', 'config', 'get', 'registry']).trim()
-    // pnpm and Yarn keep their stores in these folders.
-    for (const name of ['XDG_DATA_HOME', 'XDG_STATE_HOME']) shell.env[name] = directory
-    const tools = join(directory, 'tools')
-    mkdirSync(tools)
-    writeFileSync(join(tools, 'package.json'), JSON.stringify({ dependencies: TOOLS }))
-    shell.run(tools, ['npm', 'install', '--ignore-scripts', '--no-bin-links', ...NPM_OPTIONS])
-    tarball = shell.pack()
-  }, LIMIT_MS)
-  afterAll(() => rmSync(directory, { recursive: true, force: true }), LIMIT_MS)
+describe.skipIf(reason !== '')(
+  titleWithSkipReason('installers and runtimes', reason),
+  { timeout: LIMIT_MS },
+  () => {
+    beforeAll(() => {
+      directory = mkdtempSync(join(tmpdir(), 'putnext-installers-'))
+      shell = new UserShell(directory)
+      registry = shell.run(directory, ['npm', 'config', 'get', 'registry']).trim()
+      // pnpm and Yarn keep their stores in these folders.
+      for (const name of ['XDG_DATA_HOME', 'XDG_STATE_HOME']) shell.env[name] = directory
+      const tools = join(directory, 'tools')
+      mkdirSync(tools)
+      writeFileSync(join(tools, 'package.json'), JSON.stringify({ dependencies: TOOLS }))
+      shell.run(tools, ['npm', 'install', '--ignore-scripts', '--no-bin-links', ...NPM_OPTIONS])
+      tarball = shell.pack()
+    }, LIMIT_MS)
+    afterAll(() => rmSync(directory, { recursive: true, force: true }), LIMIT_MS)
 
-  it.each(INSTALLERS)('from the tarball with $name, the main job runs', installer => {
-    const project = makeProject()
-    shell.run(project, [...installer.add(), tarball], installer.env?.())
-    expectMainJob(project, installer)
-  })
-
-  it.each(INSTALLERS)('from git with $name, the main job runs', installer => {
-    const project = makeProject(installer.gitFiles?.(shell.run(CLONE, ['git', 'rev-parse', 'HEAD']).trim()))
-    const source = installer.gitArguments ?? [GIT]
-    shell.run(project, [...installer.add(), ...source], installer.env?.())
-    expectMainJob(project, installer)
-  })
-
-  it.each([
-    ['Bun', 'bun/bin/bun', []],
-    ['Deno', 'deno/deno', ['run', '--allow-all']],
-  ])('under %s a node starts, and the command and the parts that need Node refuse', (name, path, options) => {
-    const project = makeProject()
-    shell.run(project, [...npm(11), tarball])
-    const quiet = { DO_NOT_TRACK: '1', DENO_NO_UPDATE_CHECK: '1' }
-    const results = resultsUnder(name)
-    const program = [tool(path), ...options, 'program.mjs', ...Object.keys(results)]
-    expect(readResults(shell.runApart(project, program, quiet))).toEqual(results)
-
-    const command = [...options, 'node_modules/putnext/dist/cli/main.js', '--version']
-    const ended = spawnSync(tool(path), command, {
-      cwd: project,
-      env: { ...shell.env, ...quiet },
-      encoding: 'utf8',
+    it.each(INSTALLERS)('from the tarball with $name, the main job runs', installer => {
+      const project = makeProject()
+      shell.run(project, [...installer.add(), tarball], installer.env?.())
+      expectMainJob(project, installer)
     })
-    expect(ended).toMatchObject({ status: 1, stderr: expect.stringContaining(`does not work under ${name}`) })
-  })
-})
+
+    it.each(INSTALLERS)('from git with $name, the main job runs', installer => {
+      const project = makeProject(installer.gitFiles?.(shell.run(CLONE, ['git', 'rev-parse', 'HEAD']).trim()))
+      const source = installer.gitArguments ?? [GIT]
+      shell.run(project, [...installer.add(), ...source], installer.env?.())
+      expectMainJob(project, installer)
+    })
+
+    it.each([
+      ['Bun', 'bun/bin/bun', []],
+      ['Deno', 'deno/deno', ['run', '--allow-all']],
+    ])(
+      'under %s a node starts, and the command and the parts that need Node refuse',
+      (name, path, options) => {
+        const project = makeProject()
+        shell.run(project, [...npm(11), tarball])
+        const quiet = { DO_NOT_TRACK: '1', DENO_NO_UPDATE_CHECK: '1' }
+        const results = resultsUnder(name)
+        const program = [tool(path), ...options, 'program.mjs', ...Object.keys(results)]
+        expect(readResults(shell.runApart(project, program, quiet))).toEqual(results)
+
+        const command = [...options, 'node_modules/putnext/dist/cli/main.js', '--version']
+        const ended = spawnSync(tool(path), command, {
+          cwd: project,
+          env: { ...shell.env, ...quiet },
+          encoding: 'utf8',
+        })
+        expect(ended).toMatchObject({
+          status: 1,
+          stderr: expect.stringContaining(`does not work under ${name}`),
+        })
+      },
+    )
+  },
+)

@@ -4,7 +4,7 @@ import { existsSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { missing, titled } from '../../../src/stack/host/testing/requirements.ts'
+import { missing, titleWithSkipReason } from '../../../src/stack/host/testing/requirements.ts'
 import type { InetStack } from '../../../src/stack/inet/stack.ts'
 import { holdq, releaseq } from '../../../src/stack/streams/queue.ts'
 import { Pair } from '../../ipc/programs.ts'
@@ -14,7 +14,7 @@ const here = (path: string): string => fileURLToPath(new URL(path, import.meta.u
 const PRELOAD = here('../../../dist/ipc/program/preload.js')
 const reason = [missing('shim'), existsSync(PRELOAD) ? '' : 'dist is not built'].filter(Boolean).join(', ')
 
-describe.skipIf(reason !== '')(titled('a burst of datagrams', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('a burst of datagrams', reason), () => {
   let pair: Pair
   beforeEach(async () => {
     pair = await Pair.start()

@@ -1,6 +1,6 @@
 import { once } from 'node:events'
 import { afterEach, expect, it } from 'vitest'
-import { missing, titled } from '../../../src/stack/host/testing/requirements.ts'
+import { missing, titleWithSkipReason } from '../../../src/stack/host/testing/requirements.ts'
 import { connect } from '../../../src/stack/socket/net/net.ts'
 import { openStack } from '../../../src/tools/bench/end/stack.ts'
 import { tuneKernel } from '../../../src/tools/bench/harness/network.ts'
@@ -18,7 +18,7 @@ afterEach(async () => {
 
 /** As in a program on the kernel's sockets, whose answers come with a later look at all of them. */
 it.skipIf(reason !== '')(
-  titled(
+  titleWithSkipReason(
     'over a device, what a program put off to the next turn comes before the answer to what it wrote',
     reason,
   ),

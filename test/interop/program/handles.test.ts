@@ -11,7 +11,7 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { isListening } from '../../../src/stack/host/socket-file.ts'
-import { missing, titled } from '../../../src/stack/host/testing/requirements.ts'
+import { missing, titleWithSkipReason } from '../../../src/stack/host/testing/requirements.ts'
 import { PERMISSION_REFUSAL } from '../../../src/stack/ipc/program/environment.ts'
 import { HANG_MS, until } from '../../support/until.ts'
 
@@ -47,7 +47,7 @@ const runNode = (...words: string[]): Promise<{ isFailed: boolean; text: string;
     )
   })
 
-describe.skipIf(reason !== '')(titled("putnext run and Node's handles", reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason("putnext run and Node's handles", reason), () => {
   let directory: string
   let socket: string
   let node: ChildProcess
@@ -96,13 +96,16 @@ describe.skipIf(reason !== '')(titled("putnext run and Node's handles", reason),
     })
   })
 
-  it.skipIf(noBoundSocket !== '')(titled('a BoundSocket binds as on the kernel', noBoundSocket), async () => {
-    expect(await sameResultsOf('bound-socket.mjs')).toMatchObject({
-      server: { before: 'ECONNREFUSED connect', hasPort: true, after: 'adopted', again: 'EADDRINUSE bind' },
-      client: true,
-      differentPorts: 600,
-    })
-  })
+  it.skipIf(noBoundSocket !== '')(
+    titleWithSkipReason('a BoundSocket binds as on the kernel', noBoundSocket),
+    async () => {
+      expect(await sameResultsOf('bound-socket.mjs')).toMatchObject({
+        server: { before: 'ECONNREFUSED connect', hasPort: true, after: 'adopted', again: 'EADDRINUSE bind' },
+        client: true,
+        differentPorts: 600,
+      })
+    },
+  )
 
   it('a resolver asks from its local address as on the kernel', async () => {
     expect(await sameResultsOf('local-address.mjs')).toMatchObject({
@@ -111,11 +114,14 @@ describe.skipIf(reason !== '')(titled("putnext run and Node's handles", reason),
     })
   })
 
-  it.skipIf(noBoundSocket !== '')(titled('a move to another thread is refused', noBoundSocket), async () => {
-    const refused = [...Array(3).fill('ERR_WORKER_HANDLE_NOT_TRANSFERABLE'), 'works']
-    const results = await resultsOf('transfers.mjs', onNode())
-    expect(results).toEqual({ server: refused, socket: refused, boundSocket: refused })
-  })
+  it.skipIf(noBoundSocket !== '')(
+    titleWithSkipReason('a move to another thread is refused', noBoundSocket),
+    async () => {
+      const refused = [...Array(3).fill('ERR_WORKER_HANDLE_NOT_TRANSFERABLE'), 'works']
+      const results = await resultsOf('transfers.mjs', onNode())
+      expect(results).toEqual({ server: refused, socket: refused, boundSocket: refused })
+    },
+  )
 
   it('no method or flag of this Node is unknown', async () => {
     const { native, constants, ...rest } = await resultsOf('surface.mjs', onNode())

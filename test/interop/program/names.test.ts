@@ -12,7 +12,7 @@ import { LinkControl } from '../../../src/stack/host/netlink/links.ts'
 import { findProgram } from '../../../src/stack/host/privilege.ts'
 import type { Shim } from '../../../src/stack/host/shim.ts'
 import { isListening } from '../../../src/stack/host/socket-file.ts'
-import { shim as loaded, missing, titled } from '../../../src/stack/host/testing/requirements.ts'
+import { shim as loaded, missing, titleWithSkipReason } from '../../../src/stack/host/testing/requirements.ts'
 import { HANG_MS, until } from '../../support/until.ts'
 
 const here = (path: string): string => fileURLToPath(new URL(path, import.meta.url))
@@ -37,7 +37,7 @@ const RECORDS = [
   '--local=/lab.example/',
 ]
 
-describe.skipIf(reason !== '')(titled('names of programs on a node', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('names of programs on a node', reason), () => {
   const shim = loaded as Shim
   const netns = `pxn-${process.pid}`
   const children: ChildProcess[] = []

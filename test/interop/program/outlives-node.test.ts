@@ -8,14 +8,14 @@ import { text } from 'node:stream/consumers'
 import { fileURLToPath } from 'node:url'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { ControlClient } from '../../../src/node/control/client.ts'
-import { missing, titled } from '../../../src/stack/host/testing/requirements.ts'
+import { missing, titleWithSkipReason } from '../../../src/stack/host/testing/requirements.ts'
 import { until } from '../../support/until.ts'
 
 const here = (path: string): string => fileURLToPath(new URL(path, import.meta.url))
 const COMMAND = here('../../../dist/cli/main.js')
 const reason = [missing('shim'), existsSync(COMMAND) ? '' : 'dist is not built'].filter(Boolean).join(', ')
 
-describe.skipIf(reason !== '')(titled('putnext run', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('putnext run', reason), () => {
   it('a program has its ports again on the next life of its node', async () => {
     const directory = mkdtempSync(join(tmpdir(), 'putnext-life-'))
     const control = join(directory, 'n1.sock')

@@ -11,7 +11,7 @@ import { promisify } from 'node:util'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { ControlPort, checkNodeConfig, Node } from '../../../src/entry/node.ts'
 import { findProgram } from '../../../src/stack/host/privilege.ts'
-import { missing, titled } from '../../../src/stack/host/testing/requirements.ts'
+import { missing, titleWithSkipReason } from '../../../src/stack/host/testing/requirements.ts'
 import { createServer } from '../../../src/stack/socket/net/net.ts'
 import { CERTIFICATE, KEY } from '../../net/certificate.ts'
 
@@ -23,7 +23,7 @@ const PACKAGE = JSON.stringify({
   versions: { '1.2.3': { name: 'a', version: '1.2.3' } },
 })
 
-describe.skipIf(reason !== '')(titled('putnext socks as an HTTP proxy', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('putnext socks as an HTTP proxy', reason), () => {
   let directory: string
   let node: Node
   let control: ControlPort
@@ -59,25 +59,28 @@ describe.skipIf(reason !== '')(titled('putnext socks as an HTTP proxy', reason),
 
   const notRoot =
     missing('root') || (findProgram(['curl']) && findProgram(['setpriv']) ? '' : 'no curl or setpriv')
-  it.skipIf(notRoot !== '')(titled('refuses another user, until it is shared', notRoot), async () => {
-    const curl = `setpriv --reuid 61002 --regid 61002 --clear-groups ${findProgram(['curl'])} -qsS 127.0.0.1:81`
-    const script = `${curl} -x "$http_proxy"; ${curl} -x "$ALL_PROXY"; true`
-    const ask = (...options: string[]) =>
-      promisify(execFile)(process.execPath, [
-        COMMAND,
-        'socks',
-        join(directory, 'n1.sock'),
-        ...options,
-        '--',
-        'sh',
-        '-c',
-        script,
-      ])
-    const { stdout, stderr } = await ask()
-    expect(stdout).toMatch(/^putnext socks: only the user .* --from anyone\n$/)
-    expect(stderr).toContain('refused another user')
-    expect((await ask('--from', 'anyone')).stdout).toBe(PACKAGE + PACKAGE)
-  })
+  it.skipIf(notRoot !== '')(
+    titleWithSkipReason('refuses another user, until it is shared', notRoot),
+    async () => {
+      const curl = `setpriv --reuid 61002 --regid 61002 --clear-groups ${findProgram(['curl'])} -qsS 127.0.0.1:81`
+      const script = `${curl} -x "$http_proxy"; ${curl} -x "$ALL_PROXY"; true`
+      const ask = (...options: string[]) =>
+        promisify(execFile)(process.execPath, [
+          COMMAND,
+          'socks',
+          join(directory, 'n1.sock'),
+          ...options,
+          '--',
+          'sh',
+          '-c',
+          script,
+        ])
+      const { stdout, stderr } = await ask()
+      expect(stdout).toMatch(/^putnext socks: only the user .* --from anyone\n$/)
+      expect(stderr).toContain('refused another user')
+      expect((await ask('--from', 'anyone')).stdout).toBe(PACKAGE + PACKAGE)
+    },
+  )
 
   for (const [program, script] of [
     ['curl', 'curl -sS http://127.0.0.1:81/; curl -s http://127.0.0.1:9/; test $? = 97'],
@@ -95,7 +98,7 @@ describe.skipIf(reason !== '')(titled('putnext socks as an HTTP proxy', reason),
     ],
   ] as const)
     it.skipIf(findProgram([program]) === null)(
-      titled(program, findProgram([program]) === null ? `no ${program}` : ''),
+      titleWithSkipReason(program, findProgram([program]) === null ? `no ${program}` : ''),
       async () => {
         // No server listens there.
         const other = 'http://127.0.0.1:1'

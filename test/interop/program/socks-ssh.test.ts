@@ -8,7 +8,7 @@ import { fileURLToPath } from 'node:url'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { findProgram } from '../../../src/stack/host/privilege.ts'
 import { isListening } from '../../../src/stack/host/socket-file.ts'
-import { missing, titled } from '../../../src/stack/host/testing/requirements.ts'
+import { missing, titleWithSkipReason } from '../../../src/stack/host/testing/requirements.ts'
 import { HANG_MS, until } from '../../support/until.ts'
 
 const COMMAND = fileURLToPath(new URL('../../../dist/cli/main.js', import.meta.url))
@@ -27,7 +27,7 @@ const reason = [
   .filter(Boolean)
   .join(', ')
 
-describe.skipIf(reason !== '')(titled('putnext socks with ssh', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('putnext socks with ssh', reason), () => {
   let directory: string
   let socket: string
   let options: string[]

@@ -20,7 +20,7 @@ import { findBrowser } from '../../../scripts/project/browsers.mjs'
 import { ControlClient } from '../../../src/node/control/client.ts'
 import { findProgram } from '../../../src/stack/host/privilege.ts'
 import { isListening } from '../../../src/stack/host/socket-file.ts'
-import { missing, titled } from '../../../src/stack/host/testing/requirements.ts'
+import { missing, titleWithSkipReason } from '../../../src/stack/host/testing/requirements.ts'
 import { CERTIFICATE, KEY } from '../../net/certificate.ts'
 import { HANG_MS, until } from '../../support/until.ts'
 
@@ -72,7 +72,7 @@ const CONFIG = { version: 1, name: 'n1', hosts: { several: ['192.0.2.1', '127.0.
 const CHROMIUM = findBrowser('chrome')
 const PAGE = '<p>not yet</p><script>document.querySelector("p").textContent = "at " + location.host</script>'
 
-describe.skipIf(reason !== '')(titled('putnext run', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('putnext run', reason), () => {
   let directory: string
   let socket: string
   let node: ChildProcess
@@ -114,7 +114,10 @@ describe.skipIf(reason !== '')(titled('putnext run', reason), () => {
   })
 
   it.skipIf(findProgram(['curl']) === null)(
-    titled('programs of any kind connect by SOCKS', findProgram(['curl']) === null ? 'no curl' : ''),
+    titleWithSkipReason(
+      'programs of any kind connect by SOCKS',
+      findProgram(['curl']) === null ? 'no curl' : '',
+    ),
     async () => {
       const serving = spawn(process.execPath, [COMMAND, 'serve', socket, directory, '--port', '8088'])
       await once(serving.stderr, 'data')
@@ -137,7 +140,7 @@ describe.skipIf(reason !== '')(titled('putnext run', reason), () => {
   )
 
   const noBrowser = CHROMIUM === null ? 'no chromium' : ownNetwork ? '' : 'no network namespace'
-  it.skipIf(noBrowser !== '')(titled('a browser connects by SOCKS', noBrowser), async () => {
+  it.skipIf(noBrowser !== '')(titleWithSkipReason('a browser connects by SOCKS', noBrowser), async () => {
     const serving = spawn(process.execPath, [COMMAND, 'serve', socket, directory, '--port', '8089'])
     await once(serving.stderr, 'data')
     writeFileSync(join(directory, 'page.html'), PAGE)

@@ -7,7 +7,7 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vites
 import { RpcClient } from '../../../src/distributed/rpc/client/client.ts'
 import { RpcServer } from '../../../src/distributed/rpc/server/server.ts'
 import { XdrOpaque } from '../../../src/distributed/rpc/xdr/index.ts'
-import { titled } from '../../../src/stack/host/testing/requirements.ts'
+import { titleWithSkipReason } from '../../../src/stack/host/testing/requirements.ts'
 import { HeldMachine } from '../tcp/held-machine.ts'
 import { KERNEL4, KERNEL6, lacking, ON_KERNEL, STACK4, STACK6, TcpSite } from '../tcp/site.ts'
 import { EveryTypeV1Client } from './every-type-client.ts'
@@ -142,7 +142,7 @@ const WAYS = [
   ['udp', 6],
 ] as const
 
-describe.skipIf(reason !== '')(titled('RPC in a capture, as tshark sees it', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('RPC in a capture, as tshark sees it', reason), () => {
   beforeAll(() => {
     directory = mkdtempSync(join(tmpdir(), 'putnext-rpc-capture-'))
     programs = new EveryTypePrograms()

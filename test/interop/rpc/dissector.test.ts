@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { analyze } from '../../../src/distributed/rpc/idl/analyze.ts'
 import { generate } from '../../../src/distributed/rpc/idl/generate.ts'
-import { titled } from '../../../src/stack/host/testing/requirements.ts'
+import { titleWithSkipReason } from '../../../src/stack/host/testing/requirements.ts'
 import {
   FLAG_INBOUND,
   interfaceBlock,
@@ -92,7 +92,7 @@ function capture(packets: readonly Uint8Array[]): Uint8Array {
   return bytes.slice(0, size)
 }
 
-describe(titled('interop/rpc: the dissector in tshark', why), () => {
+describe(titleWithSkipReason('interop/rpc: the dissector in tshark', why), () => {
   let directory: string
   beforeEach(() => {
     directory = mkdtempSync(join(tmpdir(), 'putnext-dissector-'))

@@ -17,7 +17,7 @@ import {
   xdrVoid,
 } from '../../../src/distributed/rpc/xdr/index.ts'
 import { flat } from '../../../src/stack/checks/testing/messages.ts'
-import { titled } from '../../../src/stack/host/testing/requirements.ts'
+import { titleWithSkipReason } from '../../../src/stack/host/testing/requirements.ts'
 import { freemsg } from '../../../src/stack/streams/mblk/alloc.ts'
 import { Arena } from '../../../src/stack/streams/mblk/arena.ts'
 import { anything, toHex, withOpaque } from '../../support/xdr/values.ts'
@@ -114,7 +114,7 @@ const buffersOf = (transport: 'tcp' | 'udp'): readonly number[] =>
 let programs: EveryTypePrograms
 let site: TcpSite
 
-describe.skipIf(reason !== '')(titled('an interface of every type, with C', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('an interface of every type, with C', reason), () => {
   beforeAll(() => {
     programs = new EveryTypePrograms()
   })

@@ -5,7 +5,7 @@
 import { spawnSync } from 'node:child_process'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { missing, titled } from '../../../src/stack/host/testing/requirements.ts'
+import { missing, titleWithSkipReason } from '../../../src/stack/host/testing/requirements.ts'
 import { Program } from '../tcp/program.ts'
 import { programPath } from '../tcp/site.ts'
 
@@ -64,7 +64,7 @@ afterEach(async () => {
 })
 
 describe.skipIf(reason !== '')(
-  titled('the kernel’s UDP answers from the address that was called', reason),
+  titleWithSkipReason('the kernel’s UDP answers from the address that was called', reason),
   () => {
     it('and says so, on each link, after the machine got another address, too', () => {
       const addresses = ['10.81.1.1', '10.81.1.9', '10.81.2.1', 'fd81::1', 'fd81::9']

@@ -16,7 +16,7 @@ import { xdrInt } from '../../../src/distributed/rpc/xdr/index.ts'
 import { COMMANDS, GROUPS } from '../../../src/entry/commands.ts'
 import type { Node } from '../../../src/entry/node.ts'
 import { ControlPort } from '../../../src/node/control/control.ts'
-import { titled } from '../../../src/stack/host/testing/requirements.ts'
+import { titleWithSkipReason } from '../../../src/stack/host/testing/requirements.ts'
 import { runLine } from '../../support/cli/run-line.ts'
 import { HANG_S, until } from '../../support/until.ts'
 import type { Program } from '../tcp/program.ts'
@@ -53,7 +53,7 @@ function withPrograms(title: string, programs: string[], tests: () => void): voi
   const reason = [ON_KERNEL ? 'a node is wanted' : '', lacking(...programs)]
     .filter(text => text !== '')
     .join(', ')
-  describe.skipIf(reason !== '')(titled(title, reason), () => {
+  describe.skipIf(reason !== '')(titleWithSkipReason(title, reason), () => {
     beforeEach(async () => {
       site = await TcpSite.open()
       node = site.side.node!

@@ -18,7 +18,7 @@ import {
   XdrOpaque,
 } from '../../../src/distributed/rpc/xdr/index.ts'
 import { chainOf, flat } from '../../../src/stack/checks/testing/messages.ts'
-import { titled } from '../../../src/stack/host/testing/requirements.ts'
+import { titleWithSkipReason } from '../../../src/stack/host/testing/requirements.ts'
 import { freemsg } from '../../../src/stack/streams/mblk/alloc.ts'
 import { Arena } from '../../../src/stack/streams/mblk/arena.ts'
 import type { Mblk } from '../../../src/stack/streams/mblk/mblk.ts'
@@ -89,7 +89,7 @@ const halves = (record: Uint8Array): number[] => [record.length >> 1]
 
 const reason = lackingXdrPeer()
 
-describe.skipIf(reason !== '')(titled('XDR with libtirpc', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('XDR with libtirpc', reason), () => {
   let peer: XdrPeer
   beforeAll(() => {
     peer = new XdrPeer()

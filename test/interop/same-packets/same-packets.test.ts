@@ -1,7 +1,7 @@
 /** The same odd packets, sent to a kernel and to a node's stack. What they answer, deliver and forward must agree. */
 import { readFileSync } from 'node:fs'
 import { describe, expect, it, onTestFinished } from 'vitest'
-import { missing, skipFor, titled } from '../../../src/stack/host/testing/requirements.ts'
+import { missing, skipFor, titleWithSkipReason } from '../../../src/stack/host/testing/requirements.ts'
 import { ACCEPTED } from './accepted.ts'
 import { CASES, type Case } from './cases.ts'
 import { type Outline, outline } from './outline.ts'
@@ -48,39 +48,42 @@ async function hasHighLeastMtu(setup: Setup): Promise<boolean> {
   }
 }
 
-describe.skipIf(reason !== '')(titled('the same packets for Linux and for a node', reason), () => {
-  it.for([
-    { isRouter: false, offload: false },
-    { isRouter: false, offload: true },
-    { isRouter: true, offload: false },
-    { isRouter: true, offload: true },
-  ])('router $isRouter, offload $offload: only the accepted differences', async (setup, context) => {
-    const accepted = acceptedFor(setup, await hasHighLeastMtu(setup))
-    const kernel = await startKernel(setup)
-    onTestFinished(() => kernel.close())
-    skipFor(context, kernel.hasUso ? '' : 'the kernel has no USO')
-    const stack = startStack(setup)
-    const differences: Record<string, string> = {}
-    const seen = new Set<string>()
-    let news = ''
-    for (const one of CASES) {
-      const [linux, ours] = [await play(kernel, one), await play(stack, one)]
-      for (const { what } of linux) seen.add(what)
-      if (inFull(linux) === inFull(ours)) continue
-      // No accepted difference excuses a damaged packet.
-      expect(inFull(ours), one.name).not.toContain('BAD')
-      differences[one.name] = `${brief(linux)} | ${brief(ours)}`
-      if (differences[one.name] !== accepted[one.name])
-        news += `\n${one.name}\n  Linux:${inFull(linux)}\n  Putnext:${inFull(ours)}`
-    }
-    stack.close()
-    expect(differences, news).toEqual(accepted)
-    expect([...seen]).toEqual(
-      expect.arrayContaining(['echo reply', 'delivered', 'udp', 'fragment', 'tcp RA']),
-    )
-    expect(seen.has('forwarded')).toBe(setup.isRouter)
-  })
-})
+describe.skipIf(reason !== '')(
+  titleWithSkipReason('the same packets for Linux and for a node', reason),
+  () => {
+    it.for([
+      { isRouter: false, offload: false },
+      { isRouter: false, offload: true },
+      { isRouter: true, offload: false },
+      { isRouter: true, offload: true },
+    ])('router $isRouter, offload $offload: only the accepted differences', async (setup, context) => {
+      const accepted = acceptedFor(setup, await hasHighLeastMtu(setup))
+      const kernel = await startKernel(setup)
+      onTestFinished(() => kernel.close())
+      skipFor(context, kernel.hasUso ? '' : 'the kernel has no USO')
+      const stack = startStack(setup)
+      const differences: Record<string, string> = {}
+      const seen = new Set<string>()
+      let news = ''
+      for (const one of CASES) {
+        const [linux, ours] = [await play(kernel, one), await play(stack, one)]
+        for (const { what } of linux) seen.add(what)
+        if (inFull(linux) === inFull(ours)) continue
+        // No accepted difference excuses a damaged packet.
+        expect(inFull(ours), one.name).not.toContain('BAD')
+        differences[one.name] = `${brief(linux)} | ${brief(ours)}`
+        if (differences[one.name] !== accepted[one.name])
+          news += `\n${one.name}\n  Linux:${inFull(linux)}\n  Putnext:${inFull(ours)}`
+      }
+      stack.close()
+      expect(differences, news).toEqual(accepted)
+      expect([...seen]).toEqual(
+        expect.arrayContaining(['echo reply', 'delivered', 'udp', 'fragment', 'tcp RA']),
+      )
+      expect(seen.has('forwarded')).toBe(setup.isRouter)
+    })
+  },
+)
 
 it('the README lists the accepted differences and no others, each with a reason and a consequence', () => {
   const page = readFileSync(new URL('README.md', import.meta.url), 'utf8')

@@ -9,7 +9,7 @@ import type { NodeConfigInput } from '../../../src/node/config/config.ts'
 import { createNamespace, deleteNamespace } from '../../../src/stack/host/namespace.ts'
 import { findProgram } from '../../../src/stack/host/privilege.ts'
 import type { Shim } from '../../../src/stack/host/shim.ts'
-import { shim as loaded, missing, titled } from '../../../src/stack/host/testing/requirements.ts'
+import { shim as loaded, missing, titleWithSkipReason } from '../../../src/stack/host/testing/requirements.ts'
 import { seededBytes } from '../../support/seed.ts'
 import { until } from '../../support/until.ts'
 
@@ -22,7 +22,7 @@ const MAC = '02:00:5e:10:00:07'
 const HEAD = '10.77.1.2'
 const KERNEL = seededBytes(300_000)
 
-describe.skipIf(reason !== '')(titled('the boot service and other programs', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('the boot service and other programs', reason), () => {
   const shim = loaded as Shim
   const netns = `boot-${process.pid}`
   const children: ChildProcess[] = []

@@ -9,7 +9,7 @@ import { FEATURES } from '../../../src/entry/features.ts'
 import { servicesSchema } from '../../../src/node/config/services.ts'
 import { ControlPort } from '../../../src/node/control/control.ts'
 import { RunningServices } from '../../../src/node/running/running-services.ts'
-import { titled } from '../../../src/stack/host/testing/requirements.ts'
+import { titleWithSkipReason } from '../../../src/stack/host/testing/requirements.ts'
 import { runLine } from '../../support/cli/run-line.ts'
 import { IPERF3_VERSIONS } from '../../support/iperf/versions.ts'
 import { KERNEL4, lacking, ON_KERNEL, STACK4, STACK6, TcpSite } from '../tcp/site.ts'
@@ -93,7 +93,7 @@ for (const { title, program, reason: absent } of IPERF3_VERSIONS) {
     'both real': (options: string) => withItsServer(() => itsClient(options, KERNEL4)),
   }
 
-  describe.skipIf(reason !== '')(titled(title, reason), () => {
+  describe.skipIf(reason !== '')(titleWithSkipReason(title, reason), () => {
     beforeEach(async () => {
       directory = mkdtempSync(join(tmpdir(), 'putnext-iperf3-'))
       site = await TcpSite.open()

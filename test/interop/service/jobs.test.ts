@@ -13,7 +13,7 @@ import {
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { missing, titled } from '../../../src/stack/host/testing/requirements.ts'
+import { missing, titleWithSkipReason } from '../../../src/stack/host/testing/requirements.ts'
 import { ROOT } from '../../project/tree.ts'
 import { runInProcess } from '../../support/cli/in-process.ts'
 import { HANG_MS, until } from '../../support/until.ts'
@@ -47,7 +47,7 @@ interface Said {
   readonly stderr: string
 }
 
-describe.skipIf(reason !== '')(titled('jobs on real nodes', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('jobs on real nodes', reason), () => {
   const directory = mkdtempSync(join(tmpdir(), 'putnext-jobs-'))
   const env = readerEnvironment(directory)
   const run = (...words: readonly string[]): Said =>

@@ -8,7 +8,7 @@ import { afterEach, beforeEach, expect, it, onTestFinished } from 'vitest'
 import { COMMANDS, GROUPS } from '../../../src/entry/commands.ts'
 import { checkNodeConfig, Node } from '../../../src/entry/node.ts'
 import type { NodeConfigInput } from '../../../src/node/config/config.ts'
-import { missing, missingProgram, titled } from '../../../src/stack/host/testing/requirements.ts'
+import { missing, missingProgram, titleWithSkipReason } from '../../../src/stack/host/testing/requirements.ts'
 import { runLine } from '../../support/cli/run-line.ts'
 import { KERNEL_ROOT, MACHINE_MS, noIpxe, noMachine } from '../../support/machine.ts'
 import { until } from '../../support/until.ts'
@@ -75,7 +75,7 @@ async function dnsmasq() {
 const noDevices = missing('shim', 'namespaces', 'tun', 'ip')
 
 it.skipIf(noDevices !== '')(
-  titled('a process boots on a bare card, and again without any server', noDevices),
+  titleWithSkipReason('a process boots on a bare card, and again without any server', noDevices),
   async () => {
     const card = `bootc${process.pid}`
     sh(
@@ -128,7 +128,7 @@ const noDnsmasq = noIpxe() || missingProgram('dnsmasq') || missingProgram('radvd
 
 for (const role of ['server', 'proxy'])
   it.skipIf(noDnsmasq !== '')(
-    titled(`iPXE gets script, kernel and initrd from a DHCP ${role}`, noDnsmasq),
+    titleWithSkipReason(`iPXE gets script, kernel and initrd from a DHCP ${role}`, noDnsmasq),
     async () => {
       mkdirSync(join(directory, 'image'))
       // iPXE runs a script as it runs a kernel.
@@ -157,7 +157,10 @@ for (const role of ['server', 'proxy'])
 const reason = noMachine() || noDnsmasq || missingProgram('mkfs.ext4')
 
 it.skipIf(reason !== '')(
-  titled('a machine boots beside dnsmasq, and after a power cut from its disk, without any server', reason),
+  titleWithSkipReason(
+    'a machine boots beside dnsmasq, and after a power cut from its disk, without any server',
+    reason,
+  ),
   async () => {
     const shell = new GuideShell(directory, readerEnvironment(directory))
     onTestFinished(() => shell.close())

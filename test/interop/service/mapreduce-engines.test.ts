@@ -14,7 +14,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { partitionOf } from '../../../src/features/cluster/service/mapreduce/keys.ts'
-import { titled } from '../../../src/stack/host/testing/requirements.ts'
+import { titleWithSkipReason } from '../../../src/stack/host/testing/requirements.ts'
 import { ROOT } from '../../project/tree.ts'
 import { TestCluster } from '../../support/machines/cluster.ts'
 import { startSlurm, withoutSlurm } from '../../support/machines/slurm.ts'
@@ -40,7 +40,7 @@ function counted(): string[] {
 }
 
 describe.skipIf(!existsSync(MAIN))(
-  titled('a word count on other engines', !existsSync(MAIN) ? 'dist is not built' : ''),
+  titleWithSkipReason('a word count on other engines', !existsSync(MAIN) ? 'dist is not built' : ''),
   () => {
     const folder = mkdtempSync(join(tmpdir(), 'putnext-engines-'))
     const env = readerEnvironment(folder)
@@ -129,7 +129,7 @@ describe.skipIf(!existsSync(MAIN))(
     })
 
     const reason = withoutSlurm()
-    describe.skipIf(reason !== '')(titled('on a Slurm cluster', reason), () => {
+    describe.skipIf(reason !== '')(titleWithSkipReason('on a Slurm cluster', reason), () => {
       let cluster: TestCluster
       const onHead = (command: string) =>
         spawnSync('nsenter', cluster.login('root', `cd ${folder}; ${command}`), { encoding: 'utf8' })

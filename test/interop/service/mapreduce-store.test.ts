@@ -5,7 +5,7 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'no
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { missing, titled } from '../../../src/stack/host/testing/requirements.ts'
+import { missing, titleWithSkipReason } from '../../../src/stack/host/testing/requirements.ts'
 import { until } from '../../support/until.ts'
 import { MAIN, readerEnvironment } from '../guide/shell.ts'
 
@@ -23,7 +23,7 @@ nodes: { n1: *worker, n2: *worker, n3: *worker }
 links: [{ segment: lan, members: [n1, n2, n3] }]
 `
 
-describe.skipIf(reason !== '')(titled('a job whose store loses its leader', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('a job whose store loses its leader', reason), () => {
   const directory = mkdtempSync(join(tmpdir(), 'putnext-trio-'))
   const env = readerEnvironment(directory)
   const file = (name: string): string => join(directory, name)

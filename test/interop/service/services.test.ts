@@ -11,7 +11,7 @@ import type { Node } from '../../../src/entry/node.ts'
 import { servicesSchema } from '../../../src/node/config/services.ts'
 import { ControlPort } from '../../../src/node/control/control.ts'
 import { RunningServices } from '../../../src/node/running/running-services.ts'
-import { titled } from '../../../src/stack/host/testing/requirements.ts'
+import { titleWithSkipReason } from '../../../src/stack/host/testing/requirements.ts'
 import { type RunOptions, runLine, type Said } from '../../support/cli/run-line.ts'
 import { seededBytes } from '../../support/seed.ts'
 import type { Program } from '../tcp/program.ts'
@@ -37,7 +37,7 @@ function withPrograms(title: string, programs: string[], tests: () => void): voi
   const reason = [ON_KERNEL ? 'a node is wanted' : '', lacking(...programs)]
     .filter(text => text !== '')
     .join(', ')
-  describe.skipIf(reason !== '')(titled(title, reason), () => {
+  describe.skipIf(reason !== '')(titleWithSkipReason(title, reason), () => {
     beforeEach(async () => {
       directory = mkdtempSync(join(tmpdir(), 'putnext-services-'))
       mkdirSync(join(directory, 'www'))

@@ -10,7 +10,7 @@ import {
   type SimulateOptions,
 } from '../../../src/entry/simulate.ts'
 import { findProgram } from '../../../src/stack/host/privilege.ts'
-import { missing, titled } from '../../../src/stack/host/testing/requirements.ts'
+import { missing, titleWithSkipReason } from '../../../src/stack/host/testing/requirements.ts'
 import { endSpares, runReal } from './compare/real.ts'
 import { removeTemplates } from './compare/real-server.ts'
 import { runSimulated } from './compare/simulated.ts'
@@ -40,7 +40,7 @@ afterAll(async () => {
   removeTemplates()
 })
 
-describe.skipIf(lacks(redis()))(titled('Redis', lacks(redis())), () => {
+describe.skipIf(lacks(redis()))(titleWithSkipReason('Redis', lacks(redis())), () => {
   async function start(stage: Stage, settings: RedisOptions['settings'] = {}) {
     const server = await stage.server(redis({ settings: { appendonly: false, save: '', ...settings } }))
     const app = await stage.program('redis-client.mjs')
@@ -154,7 +154,7 @@ describe.skipIf(lacks(redis()))(titled('Redis', lacks(redis())), () => {
     ))
 })
 
-describe.skipIf(lacks(postgres()))(titled('PostgreSQL', lacks(postgres())), () => {
+describe.skipIf(lacks(postgres()))(titleWithSkipReason('PostgreSQL', lacks(postgres())), () => {
   /** Under this option, starts and commits take virtual time. */
   const WORKING = { workTime: '2ms' }
 

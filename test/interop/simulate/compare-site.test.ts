@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { type Sim, type SimHost, simulate } from '../../../src/entry/simulate.ts'
-import { missing, missingProgram, titled } from '../../../src/stack/host/testing/requirements.ts'
+import { missing, missingProgram, titleWithSkipReason } from '../../../src/stack/host/testing/requirements.ts'
 
 const PROGRAM = join(import.meta.dirname, 'compare/site.mjs')
 const reason = missing('root', 'namespaces', 'ip', '::1') || missingProgram('unshare')
@@ -38,7 +38,7 @@ type Fault = (sim: Sim, a: SimHost, b: SimHost) => Promise<unknown>
 const none: Fault = async () => {}
 const partition: Fault = (sim, a, b) => sim.partition(a, b)
 
-describe.skipIf(reason)(titled('a host and a container', reason), () => {
+describe.skipIf(reason)(titleWithSkipReason('a host and a container', reason), () => {
   it.each<[string, string, string, number, Fault, string]>([
     ['lookup', 'unlisted', 'b', 2, partition, 'EAI_AGAIN'],
     ['resolve', 'unlisted', 'b', 2, partition, 'ETIMEOUT'],

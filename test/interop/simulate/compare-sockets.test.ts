@@ -1,6 +1,6 @@
 /** Connections end in a simulation as they do between real processes on Linux. */
 import { afterAll, describe, expect, it } from 'vitest'
-import { titled } from '../../../src/stack/host/testing/requirements.ts'
+import { titleWithSkipReason } from '../../../src/stack/host/testing/requirements.ts'
 import { endSpares, runReal } from './compare/real.ts'
 import { runSimulated } from './compare/simulated.ts'
 import type { StageScenario } from './compare/stage.ts'
@@ -45,7 +45,7 @@ const endsWith =
 
 afterAll(endSpares)
 
-describe.skipIf(reason).each(ENDINGS)(titled('a server that ends by %s', reason), ending => {
+describe.skipIf(reason).each(ENDINGS)(titleWithSkipReason('a server that ends by %s', reason), ending => {
   // Without output, the other endings add nothing to these.
   const outputs = /^(destroy|resetAndDestroy|kill)$/.test(ending) ? OUTPUTS : OUTPUTS.slice(1)
   const cases = outputs.flatMap(output => CLIENTS.map(action => [output, action] as const))

@@ -7,7 +7,7 @@ import { fileURLToPath } from 'node:url'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { ServerClock } from '../../../src/lab/simulate/server/server-clock.ts'
 import { findProgram } from '../../../src/stack/host/privilege.ts'
-import { missing, titled } from '../../../src/stack/host/testing/requirements.ts'
+import { missing, titleWithSkipReason } from '../../../src/stack/host/testing/requirements.ts'
 
 const SOURCE = fileURLToPath(new URL('servers/waits.c', import.meta.url))
 const REAPER = fileURLToPath(new URL('servers/reaper.mjs', import.meta.url))
@@ -15,7 +15,7 @@ const EPOCH_US = Date.UTC(2026, 0, 1) * 1_000
 const compiler = findProgram(['cc', 'gcc', 'clang'])
 const reason = missing('shim') || (compiler ? '' : 'no C compiler')
 
-describe.skipIf(reason)(titled("the servers' clock", reason), () => {
+describe.skipIf(reason)(titleWithSkipReason("the servers' clock", reason), () => {
   let folder: string
 
   beforeAll(() => {
@@ -39,7 +39,7 @@ describe.skipIf(reason)(titled("the servers' clock", reason), () => {
     try {
       for (let nowUs = 0; Number.isFinite(nowUs); nowUs = clock.nextDeadlineUs) {
         clock.set(EPOCH_US + nowUs, nowUs)
-        await clock.rest(child.pid!, nowUs < fromUs ? 60_000 : limitMs)
+        await clock.runUntilIdle(child.pid!, nowUs < fromUs ? 60_000 : limitMs)
       }
       expect(clock.pids).toEqual([])
       return readFileSync(join(own, 'output'), 'utf8').trim().split('\n')

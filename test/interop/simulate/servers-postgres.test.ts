@@ -13,7 +13,7 @@ import {
   simulate,
 } from '../../../src/entry/simulate.ts'
 import { findProgram } from '../../../src/stack/host/privilege.ts'
-import { missing, titled } from '../../../src/stack/host/testing/requirements.ts'
+import { missing, titleWithSkipReason } from '../../../src/stack/host/testing/requirements.ts'
 import { useMemoryFolder } from '../../support/memory-folder.ts'
 import { sized } from '../../support/run-size.ts'
 import { until } from '../../support/until.ts'
@@ -56,7 +56,7 @@ function stateOf(pid: string): string {
   }
 }
 
-describe.skipIf(reason)(titled('PostgreSQL as a host', reason), { timeout: 300_000 }, () => {
+describe.skipIf(reason)(titleWithSkipReason('PostgreSQL as a host', reason), { timeout: 300_000 }, () => {
   it('fails a power-off after a client has turned synchronous_commit off', async () => {
     const work = simulate(OPTIONS, async sim => {
       const { db, query } = await startBank(sim)

@@ -4,7 +4,7 @@ import { fileURLToPath } from 'node:url'
 import { describe, expect, it } from 'vitest'
 import { type PostgresOptions, postgres, type Sim, simulate } from '../../../src/entry/simulate.ts'
 import { findProgram } from '../../../src/stack/host/privilege.ts'
-import { missing, titled } from '../../../src/stack/host/testing/requirements.ts'
+import { missing, titleWithSkipReason } from '../../../src/stack/host/testing/requirements.ts'
 import { sized } from '../../support/run-size.ts'
 
 const directory = fileURLToPath(new URL('servers', import.meta.url))
@@ -59,7 +59,7 @@ async function race(sim: Sim, isCorrect: boolean) {
   }
 }
 
-describe.skipIf(reason)(titled('races in PostgreSQL', reason), { timeout: 1_800_000 }, () => {
+describe.skipIf(reason)(titleWithSkipReason('races in PostgreSQL', reason), { timeout: 1_800_000 }, () => {
   describe.each([
     ['at one instant', OPTIONS],
     ['close together, under workTime', SPREAD],

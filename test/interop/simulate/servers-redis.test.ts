@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url'
 import { describe, expect, it } from 'vitest'
 import { type RedisOptions, redis, type Sim, simulate } from '../../../src/entry/simulate.ts'
 import { findProgram } from '../../../src/stack/host/privilege.ts'
-import { missing, titled } from '../../../src/stack/host/testing/requirements.ts'
+import { missing, titleWithSkipReason } from '../../../src/stack/host/testing/requirements.ts'
 import { sized } from '../../support/run-size.ts'
 
 const directory = fileURLToPath(new URL('servers', import.meta.url))
@@ -28,7 +28,7 @@ async function start(sim: Sim, options?: RedisOptions) {
   return { server, client, call }
 }
 
-describe.skipIf(reason)(titled('Redis as a host', reason), { timeout: 300_000 }, () => {
+describe.skipIf(reason)(titleWithSkipReason('Redis as a host', reason), { timeout: 300_000 }, () => {
   it('lets BullMQ run the job of a paused worker twice, alike in each run', async () => {
     const results = await simulate(REPEATED, async sim => {
       const { client, call } = await start(sim)

@@ -8,7 +8,7 @@ import { fileURLToPath } from 'node:url'
 import { describe, expect, it } from 'vitest'
 import { postgres, type ServerDescription, type Sim, simulate } from '../../../src/entry/simulate.ts'
 import { unlessEnded } from '../../../src/lab/simulate/server/server-threads.ts'
-import { missing, titled } from '../../../src/stack/host/testing/requirements.ts'
+import { missing, titleWithSkipReason } from '../../../src/stack/host/testing/requirements.ts'
 
 const directory = fileURLToPath(new URL('servers', import.meta.url))
 const OPTIONS = { directory, record: false, realLimit: '2min' }
@@ -39,7 +39,7 @@ async function start(sim: Sim) {
   return { server, app, ask, open }
 }
 
-describe.skipIf(reason)(titled('a server of the user', reason), () => {
+describe.skipIf(reason)(titleWithSkipReason('a server of the user', reason), () => {
   it('keeps its data through faults, follows its clock, and leaves no folder', async () => {
     const [result] = await simulate(OPTIONS, async sim => {
       const { server, ask } = await start(sim)

@@ -4,7 +4,7 @@ import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { missing, titled } from '../../../src/stack/host/testing/requirements.ts'
+import { missing, titleWithSkipReason } from '../../../src/stack/host/testing/requirements.ts'
 import { outputInProcess } from '../../support/cli/in-process.ts'
 import { until } from '../../support/until.ts'
 import { MAIN, readerEnvironment } from '../guide/shell.ts'
@@ -19,7 +19,7 @@ nodes: { n1, n2, n3 }
 links: [n1 -- n2, n2 -- n3, n3 -- n1]
 `
 
-describe.skipIf(reason !== '')(titled('a watch of three nodes', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('a watch of three nodes', reason), () => {
   const directory = mkdtempSync(join(tmpdir(), 'putnext-watch-'))
   const env = readerEnvironment(directory)
   let watch: ChildProcess | null = null

@@ -8,7 +8,7 @@ import { remove as removal, unchanged, valueBetween } from '../../../src/distrib
 import { StoreClient } from '../../../src/distributed/store/client/client.ts'
 import { connectStore } from '../../../src/distributed/store/client/remote.ts'
 import { Fence, Leases } from '../../../src/distributed/store/lease/index.ts'
-import { EVERYTHING } from '../../../src/distributed/store/protocol/requests.ts'
+import { FULL_RANGE } from '../../../src/distributed/store/protocol/requests.ts'
 import {
   type ChangesOfRevision,
   type Compare,
@@ -25,7 +25,7 @@ import { StoreServer } from '../../../src/distributed/store/server/server.ts'
 import { connectEtcd } from '../../../src/features/store/service/etcd-client/connect.ts'
 import { EtcdStoreServer } from '../../../src/features/store/service/etcd-client/store-server.ts'
 import { findProgram } from '../../../src/stack/host/privilege.ts'
-import { titled } from '../../../src/stack/host/testing/requirements.ts'
+import { titleWithSkipReason } from '../../../src/stack/host/testing/requirements.ts'
 import { kernelHost } from '../../../src/stack/kernel/index.ts'
 import { HostMachine } from '../../../src/stack/machine/host.ts'
 import { Etcd } from '../../support/etcd.ts'
@@ -93,7 +93,7 @@ const remove = (key: string, end = ''): Operation => ({
 })
 const range = (more: Partial<Range>): Operation => ({
   kind: OperationKind.RANGE,
-  range: { ...EVERYTHING, ...more },
+  range: { ...FULL_RANGE, ...more },
 })
 const compare = (key: string, target: CompareTarget, result: Comparison, than: bigint | string): Compare => ({
   ...{ key, end: '', target, result },
@@ -105,7 +105,7 @@ const compare = (key: string, target: CompareTarget, result: Comparison, than: b
 const { EQUAL, GREATER, LESS, NOT_EQUAL } = Comparison
 
 describe.each(SUBJECTS)('%s', (name, reason, begin) => {
-  describe.skipIf(reason !== '')(titled('does what a store promises', reason), () => {
+  describe.skipIf(reason !== '')(titleWithSkipReason('does what a store promises', reason), () => {
     let subject: Subject
     let store: StoreClient
     let other: StoreClient
@@ -413,7 +413,10 @@ describe.each(SUBJECTS)('%s', (name, reason, begin) => {
     })
 
     it.runIf(name !== 'a store of our own')(
-      titled('what etcd cannot do is refused by name', name !== 'a store of our own' ? '' : 'only for etcd'),
+      titleWithSkipReason(
+        'what etcd cannot do is refused by name',
+        name !== 'a store of our own' ? '' : 'only for etcd',
+      ),
       async () => {
         await expect(store.grant({ ttlMs: 1_000, savepoint: true })).rejects.toMatchObject({
           reason: 'etcd-savepoint',

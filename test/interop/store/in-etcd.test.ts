@@ -15,7 +15,7 @@ import {
 } from '../../../src/stack/host/namespace.ts'
 import { findProgram } from '../../../src/stack/host/privilege.ts'
 import type { Shim } from '../../../src/stack/host/shim.ts'
-import { shim as loaded, missing, titled } from '../../../src/stack/host/testing/requirements.ts'
+import { shim as loaded, missing, titleWithSkipReason } from '../../../src/stack/host/testing/requirements.ts'
 import { outputInProcess, runInProcess } from '../../support/cli/in-process.ts'
 import { Etcd } from '../../support/etcd.ts'
 import { HANG_MS, until } from '../../support/until.ts'
@@ -32,7 +32,7 @@ const NODES = [1, 2, 3]
 const PIECES = ['1', '2', '3', '4', '5', '6']
 const run = promisify(execFile)
 
-describe.skipIf(reason !== '')(titled('a store that is kept in etcd', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('a store that is kept in etcd', reason), () => {
   describe.each([1, 3])('%i member(s) of etcd', count => {
     const shim = loaded as Shim
     const netns = `pxk${count}-${process.pid}`

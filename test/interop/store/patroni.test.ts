@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { findProgram } from '../../../src/stack/host/privilege.ts'
-import { missing, titled } from '../../../src/stack/host/testing/requirements.ts'
+import { missing, titleWithSkipReason } from '../../../src/stack/host/testing/requirements.ts'
 import { until } from '../../support/until.ts'
 import { MAIN, readerEnvironment } from '../guide/shell.ts'
 
@@ -45,7 +45,7 @@ interface Server {
   readonly state: string
 }
 
-describe.skipIf(reason !== '')(titled('Patroni and three nodes', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('Patroni and three nodes', reason), () => {
   const directory = mkdtempSync(join(tmpdir(), 'putnext-patroni-'))
   const folder = mkdtempSync(join(tmpdir(), 'putnext-postgres-'))
   const env = readerEnvironment(directory)

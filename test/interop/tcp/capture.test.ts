@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { titled } from '../../../src/stack/host/testing/requirements.ts'
+import { titleWithSkipReason } from '../../../src/stack/host/testing/requirements.ts'
 import { fromKernel, toKernel } from './connection.ts'
 import { KERNEL6, lacking, ON_KERNEL, type SiteOptions, STACK4, TcpSite } from './site.ts'
 import { drain, pour } from './traffic.ts'
@@ -53,7 +53,7 @@ async function show(filter: string): Promise<string[]> {
   return stdout.split('\n').filter(line => line !== '')
 }
 
-describe.skipIf(reason !== '')(titled('a capture, as tshark sees it', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('a capture, as tshark sees it', reason), () => {
   beforeEach(() => {
     directory = mkdtempSync(join(tmpdir(), 'putnext-interop-'))
     file = join(directory, 'link.pcapng')

@@ -1,7 +1,7 @@
 /** Bytes between the kernel and a program of ours, by the counters: none is copied in user space, whatever is lost on the way. */
 import { createHash } from 'node:crypto'
 import { afterEach, describe, expect, it } from 'vitest'
-import { titled } from '../../../src/stack/host/testing/requirements.ts'
+import { titleWithSkipReason } from '../../../src/stack/host/testing/requirements.ts'
 import type { TcpConnection } from '../../../src/stack/socket/tcp/connection.ts'
 import { TcpListener } from '../../../src/stack/socket/tcp/listener.ts'
 import { freemsg } from '../../../src/stack/streams/mblk/alloc.ts'
@@ -79,7 +79,7 @@ function accepted(listener: TcpListener): Promise<TcpConnection> {
   })
 }
 
-describe.skipIf(reason !== '')(titled('copies between the device and a program', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('copies between the device and a program', reason), () => {
   afterEach(() => site?.close())
 
   const BAD = { loss: '1%', delay: '5ms' }

@@ -1,7 +1,7 @@
 /** RFC 4987: a flood of SYNs from invented addresses, and honest clients in the middle of it. */
 import { createHash } from 'node:crypto'
 import { afterEach, describe, expect, it } from 'vitest'
-import { titled } from '../../../src/stack/host/testing/requirements.ts'
+import { titleWithSkipReason } from '../../../src/stack/host/testing/requirements.ts'
 import { fromKernel } from './connection.ts'
 import { lacking, ON_KERNEL, STACK4, TcpSite } from './site.ts'
 import { drain, listening, pause, pour } from './traffic.ts'
@@ -12,7 +12,7 @@ const BYTES = 200_000
 
 let site: TcpSite
 
-describe.skipIf(reason !== '')(titled('a SYN flood', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('a SYN flood', reason), () => {
   afterEach(() => site?.close())
 
   it.each([

@@ -2,7 +2,7 @@
 
 import type { Server } from 'node:net'
 import { afterEach, describe, expect, it } from 'vitest'
-import { titled } from '../../../src/stack/host/testing/requirements.ts'
+import { titleWithSkipReason } from '../../../src/stack/host/testing/requirements.ts'
 import { TcpConnection } from '../../../src/stack/socket/tcp/connection.ts'
 import { until } from '../../support/until.ts'
 import { fromKernel, toKernel } from './connection.ts'
@@ -35,7 +35,7 @@ const either = [
   { opened: 'by us', open: toKernel, address: { IPv4: KERNEL4, IPv6: KERNEL6 } },
 ] as const
 
-describe.skipIf(reason !== '')(titled('opening and closing with the kernel', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('opening and closing with the kernel', reason), () => {
   afterEach(async () => {
     server?.close()
     server = null
@@ -150,7 +150,7 @@ describe.skipIf(reason !== '')(titled('opening and closing with the kernel', rea
   })
 
   it.skipIf(ON_KERNEL)(
-    titled('MUST-10: both connect at once', ON_KERNEL ? 'needs our stack' : ''),
+    titleWithSkipReason('MUST-10: both connect at once', ON_KERNEL ? 'needs our stack' : ''),
     async () => {
       const machine = new HeldMachine()
       await open({ machine, modules: [{ impair: { delay: '20ms' } }] })
@@ -176,7 +176,7 @@ describe.skipIf(reason !== '')(titled('opening and closing with the kernel', rea
   )
 
   it.skipIf(ON_KERNEL)(
-    titled(
+    titleWithSkipReason(
       'RFC 5461 §4.1: an ICMP unreachable ends an opening at its first SYN, and the program hears why',
       ON_KERNEL ? 'needs our stack' : '',
     ),

@@ -2,7 +2,7 @@
 import { createServer as createHttpServer } from 'node:http'
 import type { Socket } from 'node:net'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { titled } from '../../../src/stack/host/testing/requirements.ts'
+import { titleWithSkipReason } from '../../../src/stack/host/testing/requirements.ts'
 import { freemsg } from '../../../src/stack/streams/mblk/alloc.ts'
 import type { Mblk } from '../../../src/stack/streams/mblk/mblk.ts'
 import { M_DATA } from '../../../src/stack/streams/mblk/types.ts'
@@ -45,7 +45,7 @@ function destinationPort({ bytes, rptr }: Mblk): number {
   return (bytes[at]! << 8) | bytes[at + 1]!
 }
 
-describe.skipIf(reason !== '')(titled('nmap', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('nmap', reason), () => {
   let site: TcpSite
 
   beforeEach(async () => {

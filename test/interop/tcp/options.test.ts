@@ -1,6 +1,6 @@
 /** What the kernel is told to agree on, or not to: bulk data over a bad link with each combination, and what came of it. */
 import { afterEach, describe, expect, it } from 'vitest'
-import { titled } from '../../../src/stack/host/testing/requirements.ts'
+import { titleWithSkipReason } from '../../../src/stack/host/testing/requirements.ts'
 import { type Connection, fromKernel, toKernel } from './connection.ts'
 import { lacking, ON_KERNEL, type SiteOptions, TcpSite } from './site.ts'
 import { drain, pour } from './traffic.ts'
@@ -63,7 +63,7 @@ async function exchange({ socket, peer }: Connection): Promise<number> {
   return (events.find(({ event }) => event === 'info')!['options'] as number) & AGREED
 }
 
-describe.skipIf(reason !== '')(titled('options agreed on with the kernel', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('options agreed on with the kernel', reason), () => {
   afterEach(() => site?.close())
 
   const possible = cases.filter(each => !ON_KERNEL || each.tcp === undefined)

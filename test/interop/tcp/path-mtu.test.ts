@@ -1,6 +1,6 @@
 /** A smaller link behind a router: with its ICMP errors, and without them. */
 import { afterEach, describe, expect, it } from 'vitest'
-import { titled } from '../../../src/stack/host/testing/requirements.ts'
+import { titleWithSkipReason } from '../../../src/stack/host/testing/requirements.ts'
 import { KernelPeer } from './kernel-peer.ts'
 import { FAR4, FAR6, lacking, ON_KERNEL, type SiteOptions, TcpSite } from './site.ts'
 import { connected, drain, pour } from './traffic.ts'
@@ -31,7 +31,7 @@ async function exchange(
   return site.counters()
 }
 
-describe.skipIf(reason !== '')(titled('path MTU', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('path MTU', reason), () => {
   afterEach(() => site?.close())
 
   // The far end believes in 1,500 bytes, and announces as much.
@@ -52,7 +52,7 @@ describe.skipIf(reason !== '')(titled('path MTU', reason), () => {
 
   // The far end takes no more than its MTU, and nobody says so: a veth drops silently.
   it.skipIf(ON_KERNEL)(
-    titled('RFC 4821, RFC 8899: a black hole is found', ON_KERNEL ? 'needs our stack' : ''),
+    titleWithSkipReason('RFC 4821, RFC 8899: a black hole is found', ON_KERNEL ? 'needs our stack' : ''),
     async () => {
       const hole = { mtu: 1_500, farMtu: 1_200 }
       const counters = await exchange({ router: hole, offload: 'off' }, FAR4, 300_000)

@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createServer as createTlsServer, connect as tlsConnect } from 'node:tls'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { titled } from '../../../src/stack/host/testing/requirements.ts'
+import { titleWithSkipReason } from '../../../src/stack/host/testing/requirements.ts'
 import { seededBytes } from '../../support/seed.ts'
 import { KERNEL4, KERNEL6, lacking, programPath, STACK4, STACK6, TcpSite } from './site.ts'
 import { closed, connected, listening } from './traffic.ts'
@@ -41,7 +41,7 @@ const forward = (port: number, address: string = KERNEL4) =>
 /** A group of tests with some programs, or its name and why not. */
 function withPrograms(title: string, programs: string[], tests: () => void): void {
   const reason = lacking(...programs)
-  describe.skipIf(reason !== '')(titled(title, reason), () => {
+  describe.skipIf(reason !== '')(titleWithSkipReason(title, reason), () => {
     beforeEach(async () => {
       directory = mkdtempSync(join(tmpdir(), 'putnext-interop-'))
       site = await TcpSite.open()

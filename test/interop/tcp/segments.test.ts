@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { titled } from '../../../src/stack/host/testing/requirements.ts'
+import { titleWithSkipReason } from '../../../src/stack/host/testing/requirements.ts'
 import { HeldMachine } from './held-machine.ts'
 import { lacking, ON_KERNEL, python, TcpSite } from './site.ts'
 import { listening, pause as reallyPause } from './traffic.ts'
@@ -57,7 +57,7 @@ function names(): string[] {
   return [...text.matchAll(/^@case\("(.*)"/gm)].map(([, name]) => name!)
 }
 
-describe.skipIf(reason !== '')(titled('odd segments', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('odd segments', reason), () => {
   const results = new Map<string, string | null>()
   let site: TcpSite
 

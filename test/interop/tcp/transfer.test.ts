@@ -1,7 +1,7 @@
 /** Bulk data between the kernel's TCP and ours, both ways at once, both openings, both families. */
 import type { Socket } from 'node:net'
 import { afterEach, describe, expect, it } from 'vitest'
-import { titled } from '../../../src/stack/host/testing/requirements.ts'
+import { titleWithSkipReason } from '../../../src/stack/host/testing/requirements.ts'
 import { fromKernel, toKernel } from './connection.ts'
 import type { KernelPeer } from './kernel-peer.ts'
 import { KERNEL4, KERNEL6, lacking, type SiteOptions, STACK4, STACK6, TcpSite } from './site.ts'
@@ -32,7 +32,7 @@ async function weConnect(address: string, bytes: number): Promise<void> {
   await exchange(socket, peer, bytes)
 }
 
-describe.skipIf(reason !== '')(titled('bulk data with the kernel', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('bulk data with the kernel', reason), () => {
   afterEach(() => site?.close())
 
   const links: readonly (SiteOptions & { title: string; bytes: number })[] = [

@@ -1,6 +1,6 @@
 /** What kernels do beyond the plain protocol: options that we do not have, ports used again at once, a device that goes away. */
 import { afterEach, describe, expect, it } from 'vitest'
-import { titled } from '../../../src/stack/host/testing/requirements.ts'
+import { titleWithSkipReason } from '../../../src/stack/host/testing/requirements.ts'
 import { fromKernel, toKernel } from './connection.ts'
 import { KernelPeer, type Step } from './kernel-peer.ts'
 import { lacking, ON_KERNEL, type SiteOptions, STACK4, TcpSite } from './site.ts'
@@ -33,7 +33,7 @@ async function exchange(start: typeof fromKernel, before: readonly Step[] = []):
   expect(events.find(({ event }) => event === 'sent')).toMatchObject(got)
 }
 
-describe.skipIf(reason !== '')(titled('variants of the kernel', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('variants of the kernel', reason), () => {
   afterEach(() => site?.close())
 
   it('RFC 9768: a kernel that asks for AccECN, with a third flag and options of its own', async context => {
@@ -84,7 +84,7 @@ describe.skipIf(reason !== '')(titled('variants of the kernel', reason), () => {
   })
 
   it.skipIf(ON_KERNEL)(
-    titled(
+    titleWithSkipReason(
       'the device goes away under a connection: nothing breaks, and it can be given up',
       ON_KERNEL ? 'needs our stack' : '',
     ),

@@ -1,7 +1,7 @@
 /** Windows that are small, closed, or never opened; keep-alive and urgent data, with the kernel's TCP at the other side. */
 
 import { afterEach, describe, expect, it } from 'vitest'
-import { titled } from '../../../src/stack/host/testing/requirements.ts'
+import { titleWithSkipReason } from '../../../src/stack/host/testing/requirements.ts'
 import { TcpConnection } from '../../../src/stack/socket/tcp/connection.ts'
 import { until } from '../../support/until.ts'
 import { fromKernel, toKernel } from './connection.ts'
@@ -17,7 +17,7 @@ let site: TcpSite
 
 const option = (name: string, value: number, level = 'tcp'): Step => ({ do: 'option', name, value, level })
 
-describe.skipIf(reason !== '')(titled('windows with the kernel', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('windows with the kernel', reason), () => {
   afterEach(() => site?.close())
 
   it.each([2_304, 8_192, 40_000])('the kernel has a receive buffer of %i bytes', async size => {
@@ -99,7 +99,7 @@ describe.skipIf(reason !== '')(titled('windows with the kernel', reason), () => 
   })
 
   it.skipIf(ON_KERNEL)(
-    titled(
+    titleWithSkipReason(
       'MUST-24 to MUST-29: keep-alive finds out whether the kernel is there',
       ON_KERNEL ? 'needs our stack' : '',
     ),

@@ -10,7 +10,7 @@ import { checkNodeConfig, Node } from '../../../src/entry/node.ts'
 import type { NodeConfigInput } from '../../../src/node/config/schema.ts'
 import { findTexts } from '../../../src/node/dns/queries.ts'
 import { machineSockets } from '../../../src/node/network/machine-sockets.ts'
-import { missing, titled } from '../../../src/stack/host/testing/requirements.ts'
+import { missing, titleWithSkipReason } from '../../../src/stack/host/testing/requirements.ts'
 import { freePort } from '../../support/free-port.ts'
 import { TestAuthority } from '../../support/trust.ts'
 import { until } from '../../support/until.ts'
@@ -21,7 +21,7 @@ const absent = ['certbot', 'curl', 'openssl', 'dnsmasq'].find(
 const lacks = absent !== undefined ? `no ${absent}` : missing('root')
 const NAME_SERVER = '127.0.0.153'
 
-describe.skipIf(lacks !== '')(titled('services.authority', lacks), () => {
+describe.skipIf(lacks !== '')(titleWithSkipReason('services.authority', lacks), () => {
   let directory: string
   let node: Node
   let url: string

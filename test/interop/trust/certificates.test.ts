@@ -22,7 +22,7 @@ import { makeRequest, parseRequest } from '../../../src/distributed/trust/certif
 import { peerChainOf } from '../../../src/distributed/trust/tls/peer-chain.ts'
 import { HostRandom } from '../../../src/stack/base/host-random.ts'
 import { toPem } from '../../../src/stack/base/text/pem.ts'
-import { titled } from '../../../src/stack/host/testing/requirements.ts'
+import { titleWithSkipReason } from '../../../src/stack/host/testing/requirements.ts'
 import { derOf, TestAuthority } from '../../support/trust.ts'
 
 const reason = spawnSync('openssl', ['version']).status === 0 ? '' : 'openssl is not installed'
@@ -50,7 +50,7 @@ function theirs(name: string, key: string, issuer: string | null, more: string):
   ).not.toMatch(/error/i)
 }
 
-describe.skipIf(reason !== '')(titled('certificates and OpenSSL', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('certificates and OpenSSL', reason), () => {
   it('it verifies ours strictly, with names, purposes and revocation', () => {
     const ca = new TestAuthority()
     ca.files(cwd, 'n1', { names: ['10.0.0.1', 'fd00::1'] })

@@ -14,7 +14,7 @@ import {
 } from '../../../src/features/trust/service/authority/client/acme-client.ts'
 import { anonymousTrust } from '../../../src/features/trust/service/authority/client/client-trust.ts'
 import { machineSockets } from '../../../src/node/network/machine-sockets.ts'
-import { titled } from '../../../src/stack/host/testing/requirements.ts'
+import { titleWithSkipReason } from '../../../src/stack/host/testing/requirements.ts'
 import { untilPasses } from '../../support/eventually.ts'
 import { freePort } from '../../support/free-port.ts'
 import { seededBytes } from '../../support/seed.ts'
@@ -24,7 +24,7 @@ const lacks = spawnSync('sh', ['-c', 'command -v pebble']).status === 0 ? '' : '
 const SECRET = seededBytes(32)
 const NAMES = ['n1.lab.test', '10.77.1.2']
 
-describe.skipIf(lacks !== '')(titled('the ACME client with Pebble', lacks), () => {
+describe.skipIf(lacks !== '')(titleWithSkipReason('the ACME client with Pebble', lacks), () => {
   let directory: string
   let pebble: ChildProcess
   let host: ReturnType<typeof machineSockets>

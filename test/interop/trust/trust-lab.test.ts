@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
 import { findProgram } from '../../../src/stack/host/privilege.ts'
-import { missing, titled } from '../../../src/stack/host/testing/requirements.ts'
+import { missing, titleWithSkipReason } from '../../../src/stack/host/testing/requirements.ts'
 import { confText, peerSection, privateKeyOf } from '../../support/driver/wireguard.ts'
 import { GuideShell, MAIN, readerEnvironment } from '../guide/shell.ts'
 
@@ -61,7 +61,7 @@ const STEPS: readonly (readonly [string, RegExp])[] = [
 ]
 
 it.skipIf(reason !== '')(
-  titled(
+  titleWithSkipReason(
     'a bare node joins, admits only a ticket, also through WireGuard, and is closed by a filter',
     reason,
   ),

@@ -177,7 +177,7 @@ describe('a replicated store and a single one', () => {
 
   it('the address book keeps its limit when many stores are introduced at once', async () => {
     const keeping = vi.spyOn(JointTxns.prototype, 'saveAddresses')
-    const { ask } = await world.until(connectToStore(router, place(4)))
+    const { callLeader: ask } = await world.until(connectToStore(router, place(4)))
     for (const first of [1, 201]) {
       const places = Array.from({ length: 400 }, (_, at) => ({
         cluster: BigInt(first + (at >> 1)),
@@ -238,7 +238,7 @@ describe('a replicated store and a single one', () => {
     await replaceMembers('n2', 'n3')
     await world.start(storeConfig(4))
     await world.run(15_000)
-    const { ask } = await world.until(connectToStore(router, place(4)))
+    const { callLeader: ask } = await world.until(connectToStore(router, place(4)))
     expect(await world.until(ask(api => api.openTxns()))).toEqual([])
     expect(await read(await connect(5))).toBe('new')
   })
@@ -266,7 +266,7 @@ describe('a replicated store and a single one', () => {
       await world.start(storeConfig(1, {}, { directory: '/other' }))
       await expect(read(bank)).rejects.toMatchObject({ hint: expect.stringContaining('putnext txn locate') })
       const stores = [await connect(5), await connect(4)] as const
-      const { ask } = await world.until(connectToStore(router, place(4)))
+      const { callLeader: ask } = await world.until(connectToStore(router, place(4)))
       const locate = async (number: number) =>
         (await world.until(ask(api => api.introduce([{ cluster: 0n, name: '', ...place(number) }])))).refusal
       if (means === 'an operator') expect([await locate(1), await locate(6)]).toEqual(['not-awaited', ''])

@@ -131,7 +131,7 @@ it('E3PC: a member that leads again goes on from the log, not from what it had i
   const body = { kind: 'vote?', phase: '', round: 0, attempt: 0 }
   await group.world.until(service.site({ ...about, body, change: stores[1].begin().finish() }))
   // Another member leads meanwhile, and prepares to commit.
-  await group.world.until(store.joint.keepSite({ ...store.joint.sites[0]!, phase: 'pre-commit', attempt: 0 }))
+  await group.world.until(store.joint.saveSite({ ...store.joint.sites[0]!, phase: 'pre-commit', attempt: 0 }))
   store.follow()
   await store.lead()
   await group.world.until(

@@ -96,7 +96,7 @@ function* moves(world: ThreePhaseWorld): Generator<Move<ThreePhaseWorld>> {
     )
       yield [
         () => `${nameOf(at)} notices that it reaches ${setName(seen)}`,
-        after(world, at, threePhase.notice(site, seen)),
+        after(world, at, threePhase.updateReachable(site, seen)),
       ]
     if (world.crashes > 0) {
       const there = { ...world, alive: alive & ~setOf(at), crashes: world.crashes - 1 }

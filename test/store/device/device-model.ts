@@ -6,7 +6,7 @@
 import type { Model, Move } from '../../../src/distributed/campaign/explore.ts'
 import { decide, NOTHING } from '../../../src/distributed/store/device/rule.ts'
 import { type Question, QuestionKind, Verdict } from '../../../src/distributed/store/device/witness-types.ts'
-import { reached } from '../../../src/distributed/store/raft/quorum.ts'
+import { quorumValue } from '../../../src/distributed/store/raft/quorum.ts'
 import {
   bit,
   commonOf,
@@ -281,7 +281,7 @@ export class DeviceRuns implements Model<DeviceWorld> {
   private reached(acked: readonly number[], holders: readonly bigint[]): number {
     if (this.bounds.mistake?.namesAll === true && holders.length === this.device)
       return acked.toSorted((a, b) => b - a)[this.device / 2 - 1]!
-    return reached(
+    return quorumValue(
       this.ids,
       [],
       id => acked[memberOf(id)]!,

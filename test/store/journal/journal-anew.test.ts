@@ -1,7 +1,7 @@
 /** A damaged journal is put aside: whenever the power fails meanwhile, the damage is found again, or the new beginning. */
 import { expect, it } from 'vitest'
 import { Journal } from '../../../src/distributed/store/journal/journal.ts'
-import { beginReset, readRemains } from '../../../src/distributed/store/journal/reset.ts'
+import { beginReset, salvage } from '../../../src/distributed/store/journal/reset.ts'
 import { World } from '../../../src/entry/sim.ts'
 import { Prng } from '../../../src/stack/base/prng.ts'
 import type { Disk } from '../../../src/stack/machine/disk.ts'
@@ -32,7 +32,7 @@ async function damaged(disk: Disk): Promise<number> {
 }
 
 async function putAside(disk: Disk): Promise<void> {
-  const { salt, term } = await readRemains(disk, '/j', 'n1', () => {})
+  const { salt, term } = await salvage(disk, '/j', 'n1', () => {})
   expect(term).toBe(3)
   await beginReset(disk, '/j', {
     owner: 'n1',

@@ -1,6 +1,6 @@
 /** Intact records with the right sequence numbers are still rejected if they were written after other records. */
 import { beforeEach, expect, it } from 'vitest'
-import { readWhole } from '../../../src/distributed/base/whole-file.ts'
+import { readWholeFile } from '../../../src/distributed/base/whole-file.ts'
 import { fileName } from '../../../src/distributed/store/journal/files.ts'
 import { Journal } from '../../../src/distributed/store/journal/journal.ts'
 import { readSnapshot } from '../../../src/distributed/store/journal/snapshot.ts'
@@ -35,9 +35,9 @@ async function write(folder: string, words: string): Promise<void> {
 
 /** Overwrites a file with another one, from the end of the body that has this letter on. */
 async function replaceAfter(letter: string, path: string, by: string): Promise<void> {
-  const at = Buffer.from(await readWhole(disk, path)).lastIndexOf(body(letter)) + BODY_BYTES
+  const at = Buffer.from(await readWholeFile(disk, path)).lastIndexOf(body(letter)) + BODY_BYTES
   const file = await disk.open(path, 'write')
-  await file.writeDurably((await readWhole(disk, by)).subarray(at), at)
+  await file.writeDurably((await readWholeFile(disk, by)).subarray(at), at)
   await file.close()
 }
 

@@ -4,7 +4,7 @@ import { XdrBytes } from '../../../src/distributed/rpc/xdr/bytes.ts'
 import { transactTogether } from '../../../src/distributed/store/commit/together.ts'
 import { type Lease, type LeaseOptions, Leases } from '../../../src/distributed/store/lease/index.ts'
 import { LEASE_ENDS_LEVEL } from '../../../src/distributed/store/protocol/levels.ts'
-import { EVERYTHING } from '../../../src/distributed/store/protocol/requests.ts'
+import { FULL_RANGE } from '../../../src/distributed/store/protocol/requests.ts'
 import {
   CompareTarget,
   Comparison,
@@ -16,7 +16,7 @@ import {
 } from '../../../src/distributed/store/protocol/store-types.ts'
 import { savedParts } from '../../../src/distributed/store/state/saved.ts'
 import { StoreState } from '../../../src/distributed/store/state/state.ts'
-import { timersOf } from '../../../src/stack/machine/timers.ts'
+import { createTimers } from '../../../src/stack/machine/timers.ts'
 import { Site, text } from '../site.ts'
 import { StoreGroup } from '../store-group.ts'
 
@@ -201,7 +201,7 @@ it('a transaction over several stores ends the lease too', async () => {
   const { world } = group
   const [a, b] = [group.at('a').client, group.at('b').client]
   const machine = world.machine('b')
-  const leases = new Leases(b, { clock: machine.clock, timers: timersOf(machine) })
+  const leases = new Leases(b, { clock: machine.clock, timers: createTimers(machine) })
   const holder = await world.until(leases.acquire('job'))
   const { values } = await world.until(b.list('lease/'))
   await world.until(
@@ -221,7 +221,7 @@ it('the question of released clients is answered by leases', async () => {
   const key = `lease/job/${lease.toString(16).padStart(16, '0')}`
   const number = await until(site.client.put(key, '', { lease }))
   const range = {
-    ...EVERYTHING,
+    ...FULL_RANGE,
     ...{ key: 'lease/job/', end: 'lease/job0', keysOnly: true, maxCreateRevision: number - 1n, limit: 1n },
     ...{ order: SortOrder.SORT_DESCENDING, target: SortTarget.SORT_CREATE },
   }

@@ -7,7 +7,7 @@ import { Names } from '../../../src/features/naming/service/names.ts'
 import { lockFile } from '../../../src/features/nfs/client/lock-file.ts'
 import { FileLocks } from '../../../src/features/nfs/service/file/locks.ts'
 import { anyAborted } from '../../../src/stack/base/abort.ts'
-import { timersOf } from '../../../src/stack/machine/timers.ts'
+import { createTimers } from '../../../src/stack/machine/timers.ts'
 import { Site } from '../site.ts'
 import { LATE_MS, lateLink } from './late-link.ts'
 
@@ -58,7 +58,7 @@ describe.each([
     machine.clockSpeed = clockSpeed
     const { client, cut } = lateLink(world, site.client, late)
     const first = await world.until(
-      take(client, { clock: machine.clock, timers: timersOf(machine) }, 'first'),
+      take(client, { clock: machine.clock, timers: createTimers(machine) }, 'first'),
     )
     const hasEndedBefore = take(site.client, site.time, 'next').then(() => first.aborted)
     await world.run(heldMs)

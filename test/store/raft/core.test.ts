@@ -6,7 +6,7 @@ import {
   type RaftMessage,
   writeMembers,
 } from '../../../src/distributed/store/raft/index.ts'
-import { FORGOTTEN } from '../../../src/distributed/store/raft/raft-state.ts'
+import { VOTE_LOST } from '../../../src/distributed/store/raft/raft-state.ts'
 import { type Appended, type RaftBody, RaftKind } from '../../../src/distributed/store/raft/raft-types.ts'
 import { Prng } from '../../../src/stack/base/prng.ts'
 import { type Duration, type Instant, milliseconds } from '../../../src/stack/base/time.ts'
@@ -116,7 +116,7 @@ describe('raft', () => {
           { kind: RaftKind.RAFT_VOTED, voted: yes },
           { kind: RaftKind.RAFT_TIMEOUT_NOW },
         )
-        raft.receive(says(oneOf(2n, 2n, 3n, 3n, 9n, 0n, FORGOTTEN), near(raft.term), body), at(10 * step))
+        raft.receive(says(oneOf(2n, 2n, 3n, 3n, 9n, 0n, VOTE_LOST), near(raft.term), body), at(10 * step))
         if (raft.pollAt <= at(10 * step)) raft.tick(at(10 * step))
         raft.take()
         log.flush()()

@@ -5,13 +5,13 @@ import { Journal } from '../../../src/distributed/store/journal/journal.ts'
 import {
   MemberLog,
   type MemberLogOptions,
-  type Others,
+  type RaftTransport,
 } from '../../../src/distributed/store/raft/member-log.ts'
 import { type Members, RaftKind } from '../../../src/distributed/store/raft/raft-types.ts'
 import { World } from '../../../src/entry/sim.ts'
 import { Prng } from '../../../src/stack/base/prng.ts'
 import { type Instant, milliseconds } from '../../../src/stack/base/time.ts'
-import { timersOf } from '../../../src/stack/machine/timers.ts'
+import { createTimers } from '../../../src/stack/machine/timers.ts'
 
 const [LEADER, LATE] = [1n, 2n]
 const place = { address: '192.0.2.1', port: 1 }
@@ -24,7 +24,7 @@ const LAST = 10
 /** Without other `parts`, the only voter; it has what the other member lacks in a snapshot only. */
 async function member(
   world: World,
-  others: Partial<Others>,
+  others: Partial<RaftTransport>,
   parts: Partial<MemberLogOptions> = {},
 ): Promise<MemberLog> {
   const machine = world.machine('n1')
@@ -39,13 +39,13 @@ async function member(
     await journal.saveSnapshot({ index: LAST, term: 1 }, [Uint8Array.of(1)])
     await journal.compact()
     return MemberLog.open({
-      ...{ id: LEADER, journal, members: { index: LAST, members }, keptBytes: 0, random, clock },
+      ...{ id: LEADER, journal, members: { index: LAST, members }, retainedBytes: 0, random, clock },
       settings: { electionTimeout: milliseconds(500), heartbeat: milliseconds(20) },
-      timers: timersOf(machine),
-      others: { send: nothing, ...others } as Others,
+      timers: createTimers(machine),
+      others: { send: nothing, ...others } as RaftTransport,
       ...{
         onCommitted: () => Number.POSITIVE_INFINITY,
-        onLeads: nothing,
+        onLeadership: nothing,
         onDamaged: nothing,
         onEnded: nothing,
       },
@@ -111,7 +111,7 @@ it('entries carry a heartbeat that is nearly due, and other heartbeats keep thei
   /** The first message of each round. A round's number is the time at which it began, in µs. */
   const firsts: { round: number; entryCount: number }[] = []
   let answering: MemberLog | undefined
-  const send: Others['send'] = messages => {
+  const send: RaftTransport['send'] = messages => {
     for (const { term, body } of messages) {
       if (body.kind !== RaftKind.RAFT_APPEND) continue
       const { round, entries, previousIndex } = body.append

@@ -11,7 +11,7 @@ import {
   type ReadPoint,
   readMembers,
 } from '../../../src/distributed/store/raft/index.ts'
-import { FORGOTTEN } from '../../../src/distributed/store/raft/raft-state.ts'
+import { VOTE_LOST } from '../../../src/distributed/store/raft/raft-state.ts'
 import { assert } from '../../../src/stack/base/assert.ts'
 import { StackError } from '../../../src/stack/base/errors.ts'
 import type { Random } from '../../../src/stack/base/prng.ts'
@@ -88,7 +88,7 @@ export class Member {
 
   /** A crash may take back that it has all again. */
   get hasForgotten(): boolean {
-    return this.log.durableVote.candidate === FORGOTTEN || this.log.vote.candidate === FORGOTTEN
+    return this.log.durableVote.candidate === VOTE_LOST || this.log.vote.candidate === VOTE_LOST
   }
 
   private get now(): Instant {

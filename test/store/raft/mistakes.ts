@@ -29,8 +29,8 @@ export const MISTAKES: readonly Found[] = [
   {
     name: 'a candidate forgets that it voted for itself',
     file: 'core.ts',
-    right: 'this.self.enter(this.term + 1, this.id)',
-    wrong: 'this.self.enter(this.term + 1)',
+    right: 'this.self.enterTerm(this.term + 1, this.id)',
+    wrong: 'this.self.enterTerm(this.term + 1)',
     stoppedBy: 'a leader has voted for itself',
   },
   {
@@ -64,7 +64,7 @@ export const MISTAKES: readonly Found[] = [
   {
     name: 'a leader counts entries that a disk has lost',
     file: 'raft-state.ts',
-    right: 'this.lacksEntries || this.log.isCut === true ? this.life + LOST : 0',
+    right: 'this.lacksEntries || this.log.isCut === true ? this.life + ENTRIES_LOST : 0',
     wrong: '0',
     faults: ['lose', 'crash'],
   },
@@ -77,8 +77,8 @@ export const MISTAKES: readonly Found[] = [
   {
     name: 'a follower answers before its flush',
     file: 'follower.ts',
-    right: 'this.answer(true, this.matched, true)',
-    wrong: 'this.answer(true, this.matched)',
+    right: 'this.reply(true, this.matched, true)',
+    wrong: 'this.reply(true, this.matched)',
   },
   {
     name: 'a follower does not look at the term of the entry before',
@@ -129,8 +129,8 @@ export const MISTAKES: readonly Found[] = [
   {
     name: 'of two groups, only the new one has to agree',
     file: 'quorum.ts',
-    right: 'Math.min(reachedIn(voters, measure, holds), reachedIn(leaving, measure, holds))',
-    wrong: 'reachedIn(voters, measure, holds)',
+    right: 'Math.min(majorityValue(voters, measure, holds), majorityValue(leaving, measure, holds))',
+    wrong: 'majorityValue(voters, measure, holds)',
     faults: ['change', 'isolateLeader', 'heal'],
   },
   {
@@ -157,8 +157,8 @@ export const MISTAKES: readonly Found[] = [
   {
     name: 'a read relies on messages that left before it began',
     file: 'rounds.ts',
-    right: 'return this.confirmed === Number.POSITIVE_INFINITY ? this.reported : this.begin(now)',
-    wrong: 'return this.reported',
+    right: 'return this.confirmed === Number.POSITIVE_INFINITY ? this.sent : this.begin(now)',
+    wrong: 'return this.sent',
   },
   {
     name: 'a new leader reads before it knows what is committed',
@@ -182,7 +182,7 @@ export const MISTAKES: readonly Found[] = [
   {
     name: 'a member that has forgotten its votes votes',
     file: 'raft-state.ts',
-    right: 'this.hasForgotten ? FORGOTTEN : candidate',
+    right: 'this.hasLostVote ? VOTE_LOST : candidate',
     wrong: 'candidate',
   },
   {
@@ -194,7 +194,7 @@ export const MISTAKES: readonly Found[] = [
   {
     name: 'a leader that nobody answers goes on',
     file: 'leader.ts',
-    right: 'if (now >= this.quietUntil) this.giveUp(now)',
+    right: 'if (now >= this.stepDownAt) this.stepDown(now)',
     wrong: '',
   },
   {

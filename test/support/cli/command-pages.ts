@@ -11,7 +11,7 @@ import {
   PROGRAM_OPTIONS,
 } from '../../../src/tools/cli/command.ts'
 import { EXIT_CODES } from '../../../src/tools/cli/exit-codes.ts'
-import { optionForm, optionText, usageLine } from '../../../src/tools/cli/help.ts'
+import { formatOption, optionText, usageLine } from '../../../src/tools/cli/help.ts'
 import { allTopics, commandsOf, WAYS_TO_RUN } from '../../../src/tools/cli/topics.ts'
 
 const GENERATED = '<!-- Generated from the command table: npx vitest run src/tools/cli/program.test.ts -u -->'
@@ -99,7 +99,7 @@ function table(header: Row, rows: readonly Row[]): string[] {
 
 function optionRows(options: Readonly<Record<string, OptionSpec>> = {}): Row[] {
   return Object.entries(options).map(([name, spec]) => [
-    `\`${optionForm(name, spec).trim()}\``,
+    `\`${formatOption(name, spec).trim()}\``,
     prose(optionText(spec)),
   ])
 }

@@ -6,13 +6,13 @@ import {
   type TcpAmount,
 } from '../../../src/stack/transport/setting-ranges.ts'
 import { TCP_SETTINGS } from '../../../src/stack/transport/settings.ts'
-import { amountText, settingRangeText } from '../../../src/tools/cli/plumb/plumb-settings.ts'
+import { formatAmount, settingRangeText } from '../../../src/tools/cli/plumb/plumb-settings.ts'
 
 /** docs/reference/tcp-settings.md. */
 export function tcpSettingsReference(): string {
   const rows = (Object.keys(TCP_SETTING_RANGES) as TcpAmount[]).map(name => {
     const range = TCP_SETTING_RANGES[name]
-    return `| \`${name}\` | ${amountText(TCP_SETTINGS[name], range)} | ${settingRangeText(range)} | ${range.text} |`
+    return `| \`${name}\` | ${formatAmount(TCP_SETTINGS[name], range)} | ${settingRangeText(range)} | ${range.text} |`
   })
   rows.push(
     `| \`congestion\` | ${TCP_SETTINGS.congestion} | [a name](congestion.md#choose-one) | ${CONGESTION_TEXT} |`,

@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { onTestFinished } from 'vitest'
-import type { NowAnswer } from '../../../src/tools/timeline/answers.ts'
+import type { NowReply } from '../../../src/tools/timeline/api-types.ts'
 import { freePort } from '../free-port.ts'
 import { until } from '../until.ts'
 import { runLine } from './run-line.ts'
@@ -21,7 +21,7 @@ export async function showPage(
   onTestFinished(async () => void (await stop()))
   const ask = async <T>(path: string): Promise<T> =>
     (await fetch(`http://127.0.0.1:${port}/api/${path}`)).json() as T
-  const when = (condition: (now: NowAnswer) => boolean) =>
-    until(() => delay(50).then(() => ask<NowAnswer>('now').then(condition, () => false)))
+  const when = (condition: (now: NowReply) => boolean) =>
+    until(() => delay(50).then(() => ask<NowReply>('now').then(condition, () => false)))
   return { ask, when, stop, port }
 }

@@ -11,7 +11,7 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { afterAll, beforeAll, describe } from 'vitest'
 import { findProgram } from '../../../src/stack/host/privilege.ts'
-import { missing, titled } from '../../../src/stack/host/testing/requirements.ts'
+import { missing, titleWithSkipReason } from '../../../src/stack/host/testing/requirements.ts'
 import { cacheOfUser } from '../user-cache.ts'
 import { OutsideNameServer } from './name-server.ts'
 
@@ -127,7 +127,7 @@ export class Outside {
 /** A suite in the closed outside, skipped by name where there is none or one of `programs` is missing. Do not nest it. */
 export function describeOutside(title: string, programs: string[], body: (outside: Outside) => void): void {
   const reason = REASON || programsMissing(...programs)
-  describe.skipIf(reason !== '')(titled(title, reason), () => {
+  describe.skipIf(reason !== '')(titleWithSkipReason(title, reason), () => {
     const outside = new Outside()
     for (const { name, v4, v6 } of HOSTS) outside.dns.names.set(name, [v4, v6])
     beforeAll(async () => {

@@ -4,7 +4,7 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import type { InterfaceText } from '../../../src/distributed/rpc/idl/analyze.ts'
-import type { Included } from '../../../src/distributed/rpc/idl/directives.ts'
+import type { IncludedFile } from '../../../src/distributed/rpc/idl/directives.ts'
 
 const DEBIAN = '/usr/include/rpcsvc'
 const EXAMPLES = fileURLToPath(new URL('../../../docs/examples/rpc', import.meta.url))
@@ -30,7 +30,7 @@ function filesOf(folder: string): CorpusFile[] {
 export const DEBIAN_CORPUS: readonly CorpusFile[] = filesOf(DEBIAN)
 export const OWN_CORPUS: readonly CorpusFile[] = filesOf(EXAMPLES)
 
-export function include(name: string, from: string): Included | null {
+export function include(name: string, from: string): IncludedFile | null {
   const path = join(dirname(from), name)
   return existsSync(path) ? { name: path, text: readFileSync(path, 'utf8') } : null
 }

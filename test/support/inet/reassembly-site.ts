@@ -4,7 +4,7 @@ import { expect } from 'vitest'
 import { instant } from '../../../src/stack/base/time.ts'
 import { chainOf, flat } from '../../../src/stack/checks/testing/messages.ts'
 import { Reassembly, type ReassemblyLimits } from '../../../src/stack/inet/ip/fragments/reassembly.ts'
-import { UnaskedDrops } from '../../../src/stack/streams/health/drops.ts'
+import { UnintendedDrops } from '../../../src/stack/streams/health/drops.ts'
 import { freemsg } from '../../../src/stack/streams/mblk/alloc.ts'
 import { Arena } from '../../../src/stack/streams/mblk/arena.ts'
 import type { Mblk } from '../../../src/stack/streams/mblk/mblk.ts'
@@ -30,10 +30,10 @@ export let arena: Arena
 export let reassembly: Reassembly
 export let expired: Uint8Array[]
 export let told: Told[]
-export let drops: UnaskedDrops
+export let drops: UnintendedDrops
 
 export function make(limits: Partial<ReassemblyLimits> = {}): Reassembly {
-  drops = new UnaskedDrops(() => 0)
+  drops = new UnintendedDrops(() => 0)
   return new Reassembly({
     drops,
     limits,

@@ -2,7 +2,7 @@
 
 import { FEATURES } from '../../../src/entry/features.ts'
 import type { Topology } from '../../../src/lab/topology/topology.ts'
-import type { EventKind, ShownEvent } from '../../../src/tools/timeline/answers.ts'
+import type { EventKind, EventView } from '../../../src/tools/timeline/api-types.ts'
 import { Timeline } from '../../../src/tools/timeline/timeline.ts'
 import { fastSimFeed } from '../../../src/tools/view/sim-feed.ts'
 
@@ -10,8 +10,7 @@ import { fastSimFeed } from '../../../src/tools/view/sim-feed.ts'
 const plain = (text: string): string =>
   text.replace(/(?:[\da-f]{2}:){5}[\da-f]{2}|\b[\da-f]{6,8}\b/g, 'X').replace(/[\d.]+ (m?s)\b/g, 'N $1')
 
-const lineOf = ({ lane, kind, text }: ShownEvent): string =>
-  plain(kind === 'fault' ? text : `${lane} ${text}`)
+const lineOf = ({ lane, kind, text }: EventView): string => plain(kind === 'fault' ? text : `${lane} ${text}`)
 
 export async function storiesOf(topology: Topology, seconds: number) {
   const feed = fastSimFeed(FEATURES, topology, seconds)
@@ -21,10 +20,10 @@ export async function storiesOf(topology: Topology, seconds: number) {
 }
 
 export function storiesIn(timeline: Timeline) {
-  const events: ShownEvent[] = []
+  const events: EventView[] = []
   for (let around = 0; around <= timeline.extent.last; around += 100)
     events.push(...timeline.rows({ around }).events.filter(({ id }) => id >= events.length))
-  const find = (pattern: RegExp): ShownEvent => {
+  const find = (pattern: RegExp): EventView => {
     const found = events.find(event => pattern.test(lineOf(event)))
     if (found === undefined) throw new Error(`no event matches ${pattern}`)
     return found

@@ -25,6 +25,6 @@ export function setAcl(
     bytes.writeInt32LE(id, 8 + 8 * at)
   }
   const fd = openSync(path, 'r')
-  fileCalls.setAttribute(fd, `system.posix_acl_${kind}`, bytes.toString('latin1')).now()
+  fileCalls.setAttribute(fd, `system.posix_acl_${kind}`, bytes.toString('latin1')).runSync()
   closeSync(fd)
 }

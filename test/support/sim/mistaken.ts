@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import { rolldown } from 'rolldown'
 import { it } from 'vitest'
-import { titled } from '../../../src/stack/host/testing/requirements.ts'
+import { titleWithSkipReason } from '../../../src/stack/host/testing/requirements.ts'
 import { releaseOnly } from '../run-size.ts'
 
 export interface Mistake {
@@ -24,7 +24,7 @@ export function itFindsEach<T extends Mistake>(
 ): void {
   for (const [at, mistake] of mistakes.entries()) {
     const reason = at % 4 === 0 ? '' : releaseOnly()
-    it.skipIf(reason !== '')(titled(mistake.name, reason), () => find(mistake))
+    it.skipIf(reason !== '')(titleWithSkipReason(mistake.name, reason), () => find(mistake))
   }
 }
 

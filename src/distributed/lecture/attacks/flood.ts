@@ -6,7 +6,7 @@ import { PORT } from '../fallacies/scene.ts'
 import type { Attack } from './bank.ts'
 
 /** Connections that the bank serves at once. */
-const TELLERS = 64
+const BANK_CONNECTIONS_MAX = 64
 const FLOOD_CONNECTIONS = 500
 /** Time for all handshakes, in ms. */
 const SETTLE_MS = 500
@@ -18,7 +18,7 @@ export const flood: Attack = {
     const listener = TcpListener.open(bank.runtime, { port: PORT })
     listener.onConnection = () => {
       for (let next = listener.accept(); next !== null; next = listener.accept())
-        if (served.length < TELLERS) served.push(next)
+        if (served.length < BANK_CONNECTIONS_MAX) served.push(next)
         else next.abort()
     }
     const bankPort = { address: addresses[2]!, port: PORT }
@@ -32,7 +32,7 @@ export const flood: Attack = {
     const isServed = served.length > held
     listener.close()
     for (const connection of [...calls, ...served]) connection.abort()
-    const text = `she holds ${held} of ${TELLERS} tellers, and ${client.name} is ${isServed ? 'served' : 'not served'}`
+    const text = `she holds ${held} of ${BANK_CONNECTIONS_MAX} tellers, and ${client.name} is ${isServed ? 'served' : 'not served'}`
     return { succeeded: !isServed, text }
   },
 }

@@ -14,7 +14,7 @@ const THEFT = 'pay 9000 to mallory; PIN 4711'
 const RETIRED_MS = 15 * 60_000
 
 /** The roots that a node trusts, as PEM; null without `trust`. */
-const rootsOf = ({ runtime }: SceneNode): string | null =>
+const trustedRoots = ({ runtime }: SceneNode): string | null =>
   (trustOf(runtime) as TlsTrust | null)?.credentials.roots ?? null
 
 /** Lets a node use TLS with another key while `action` runs. */
@@ -29,13 +29,13 @@ async function usingKey<T>(node: SceneNode, holder: KeyHolder, roots: string, ac
   }
 }
 
-const outcomeOf = (refusal: string | null): AttackOutcome => ({
+const toOutcome = (refusal: string | null): AttackOutcome => ({
   succeeded: refusal === null,
   text: refusal ?? 'the bank paid 9000 to her',
 })
 
 /** A certificate with all the right names, from an authority that the attacker has just made up. */
-function homeMade({ runtime }: SceneNode, name: string, address: string): KeyHolder {
+function forgeCertificate({ runtime }: SceneNode, name: string, address: string): KeyHolder {
   const options = { nowMs: runtime.wallMs(), random: runtime.identity, keyType: 'ed25519' } as const
   return issueKey(makeRoot('honest root', options), { kind: 'node', name, names: [name, address] }, options)
 }
@@ -44,17 +44,17 @@ export const manInTheMiddle: Attack = {
   plan: "takes the bank's address, and changes the order that she gets",
   async play({ nodes: [client, attacker, bank], addresses, takeAddress }) {
     const address = addresses[2]!
-    const roots = rootsOf(client)
+    const roots = trustedRoots(client)
     const release = takeAddress(address)
     const intercept = () =>
       withBank(attacker, async orders => ({ refusal: await pay(client, address, ORDER), orders }))
     const { refusal, orders } = await (roots === null
       ? intercept()
-      : usingKey(attacker, homeMade(attacker, bank.name, address), roots, intercept)
+      : usingKey(attacker, forgeCertificate(attacker, bank.name, address), roots, intercept)
     ).finally(release)
-    if (refusal !== null) return outcomeOf(refusal)
+    if (refusal !== null) return toOutcome(refusal)
     const changed = orders[0]!.replace('10 to the baker', '9000 to mallory')
-    return withBank(bank, async () => outcomeOf(await pay(attacker, address, changed)))
+    return withBank(bank, async () => toOutcome(await pay(attacker, address, changed)))
   },
 }
 
@@ -65,7 +65,7 @@ export const expiredCertificate: Attack = {
       const [client] = scene.nodes
       await payTheBaker(scene)
       await delay(client.runtime, RETIRED_MS)
-      return outcomeOf(await pay(client, scene.addresses[2]!, THEFT))
+      return toOutcome(await pay(client, scene.addresses[2]!, THEFT))
     }),
 }
 
@@ -84,11 +84,11 @@ export const stolenTicket: Attack = {
     withBank(scene.nodes[2], async () => {
       const [client, attacker] = scene.nodes
       const steal = () => pay(attacker, scene.addresses[2]!, THEFT)
-      const roots = rootsOf(client)
+      const roots = trustedRoots(client)
       // Without trust the only ticket is the PIN, which works for any caller.
-      if (roots === null) return outcomeOf(await payTheBaker(scene).then(steal))
+      if (roots === null) return toOutcome(await payTheBaker(scene).then(steal))
       const ticket = scene.certify({ kind: 'person', name: client.name })
       await usingKey(client, ticket, roots, () => payTheBaker(scene))
-      return outcomeOf(await usingKey(attacker, withOwnKey(ticket), roots, steal))
+      return toOutcome(await usingKey(attacker, withOwnKey(ticket), roots, steal))
     }),
 }

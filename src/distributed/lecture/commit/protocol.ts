@@ -1,30 +1,35 @@
 /** Textbook three-phase commit in the form that a store runs. */
-import { NOTHING, RuledSite, type SiteProtocol, type SiteRules } from '../../store/commit/site-machine.ts'
+import {
+  NOTHING,
+  RuleDrivenSite,
+  type SiteProtocol,
+  type SiteRules,
+} from '../../store/commit/site-machine.ts'
 import {
   begin,
   MESSAGES,
-  notice,
   receive,
   restart,
   startSite,
   type ThreePhaseMessage,
   type ThreePhasePhase,
   type ThreePhaseSite,
+  updateReachable,
 } from './three-phase.ts'
 
 const RULES: SiteRules<ThreePhaseSite, ThreePhaseMessage> = {
   begin,
   receive,
-  resume: notice,
+  resume: updateReachable,
   kept: ({ kept: stored }) => ({ phase: stored, elected: 0, attempt: 0 }),
   write: kind => ({ ...NOTHING, kind }),
   read: ({ kind }) => MESSAGES.find(known => known === kind) ?? null,
 }
 
 export const THREE_PHASE: SiteProtocol = {
-  start: (self, count, isWilling) => new RuledSite(RULES, startSite(self, count, isWilling)),
+  start: (self, count, isWilling) => new RuleDrivenSite(RULES, startSite(self, count, isWilling)),
   restart: ({ self, sites, phase }) =>
-    new RuledSite(
+    new RuleDrivenSite(
       RULES,
       restart({ ...startSite(self, sites.length, true), kept: phase as ThreePhasePhase }).site,
     ),

@@ -87,13 +87,13 @@ const reply = (site: ThreePhaseSite, to: number, message: ThreePhaseMessage): Re
 /** Starts the protocol at site 0. */
 export function begin(site: ThreePhaseSite): Result {
   if (!site.isWilling) return decide(site, 'aborted')
-  return ask({ ...site, kept: 'waiting' }, 'votes', 'conflicts?')
+  return request({ ...site, kept: 'waiting' }, 'votes', 'conflicts?')
 }
 
-function ask(site: ThreePhaseSite, wants: Task['wants'], message: ThreePhaseMessage): Result {
+function request(site: ThreePhaseSite, wants: Task['wants'], message: ThreePhaseMessage): Result {
   const isPrepared = site.kept === 'prepared'
-  const asking = { ...site, task: { wants, answered: setOf(site.self), isPrepared } }
-  const { site: next, sendAfterKept } = advance(asking)
+  const coordinator = { ...site, task: { wants, answered: setOf(site.self), isPrepared } }
+  const { site: next, sendAfterKept } = advance(coordinator)
   return stay(next, [...toAll(site.self, site.reached, message), ...sendAfterKept])
 }
 
@@ -109,19 +109,19 @@ function advance(site: ThreePhaseSite): Result {
   switch (task.wants) {
     case 'votes':
       if (task.answered !== allOf(count)) return decide(site, 'aborted')
-      return ask({ ...site, kept: 'prepared' }, 'ready', 'prepare')
+      return request({ ...site, kept: 'prepared' }, 'ready', 'prepare')
     case 'ready':
       // Sites that did not answer are assumed dead.
       return decide(site, 'committed')
     case 'phases':
       if (!task.isPrepared) return decide(site, 'aborted')
-      return ask({ ...site, kept: 'prepared' }, 'ready', 'prepare')
+      return request({ ...site, kept: 'prepared' }, 'ready', 'prepare')
     default:
       return unreachable(task.wants)
   }
 }
 
-function answered(site: ThreePhaseSite, from: number, wants: Task['wants'], isPrepared = false): Result {
+function recordReply(site: ThreePhaseSite, from: number, wants: Task['wants'], isPrepared = false): Result {
   const { task } = site
   if (task?.wants !== wants) return stay(site)
   const next = { ...task, answered: task.answered | setOf(from), isPrepared: task.isPrepared || isPrepared }
@@ -139,15 +139,15 @@ export function receive(site: ThreePhaseSite, { from, message }: Envelope<ThreeP
   }
   switch (message) {
     case 'yes':
-      return answered(site, from, 'votes')
+      return recordReply(site, from, 'votes')
     case 'ready':
-      return answered(site, from, 'ready')
+      return recordReply(site, from, 'ready')
     case 'no':
       return site.task?.wants === 'votes' ? decide(site, 'aborted') : stay(site)
     case 'at idle':
     case 'at waiting':
     case 'at prepared':
-      return answered(site, from, 'phases', message === 'at prepared')
+      return recordReply(site, from, 'phases', message === 'at prepared')
     case 'at committed':
     case 'at aborted':
       return site.task === null
@@ -155,11 +155,13 @@ export function receive(site: ThreePhaseSite, { from, message }: Envelope<ThreeP
         : decide(site, message === 'at committed' ? 'committed' : 'aborted')
     default:
       // Ignore an earlier coordinator once a later one has asked.
-      return from < site.coordinator ? stay(site) : obey({ ...site, coordinator: from }, from, message)
+      return from < site.coordinator
+        ? stay(site)
+        : followCoordinator({ ...site, coordinator: from }, from, message)
   }
 }
 
-function obey(site: ThreePhaseSite, from: number, message: ThreePhaseMessage): Result {
+function followCoordinator(site: ThreePhaseSite, from: number, message: ThreePhaseMessage): Result {
   if (message === 'how far?') {
     // A site that has not voted yet votes no.
     const next: ThreePhaseSite = site.kept === 'idle' ? { ...site, kept: 'aborted' } : site
@@ -175,7 +177,7 @@ function obey(site: ThreePhaseSite, from: number, message: ThreePhaseMessage): R
 }
 
 /** Updates the set of reachable sites. The protocol assumes that all others are dead, and relies on that. */
-export function notice(site: ThreePhaseSite, reached: SiteSet): Result {
+export function updateReachable(site: ThreePhaseSite, reached: SiteSet): Result {
   const next = { ...site, reached }
   if (site.wasDead)
     return isDecided(site) ? stay(next) : stay(next, toAll(site.self, reached, 'what happened?'))
@@ -184,7 +186,7 @@ export function notice(site: ThreePhaseSite, reached: SiteSet): Result {
   if (has(reached, site.coordinator) || elected !== site.self) return stay(next)
   const successor = { ...next, coordinator: site.self }
   if (site.kept === 'committed' || site.kept === 'aborted') return decide(successor, site.kept)
-  return ask(successor, 'phases', 'how far?')
+  return request(successor, 'phases', 'how far?')
 }
 
 /** Restarts a site after a crash. */

@@ -3,7 +3,7 @@
 import { StackError } from '../../../stack/base/errors.ts'
 import type { Disk, DiskLock } from '../../../stack/machine/disk.ts'
 import { parseCheckedJson, writeCheckedJson } from '../../base/checked-json.ts'
-import { readWhole, removeRest, replaceWhole, temporaryName } from '../../base/whole-file.ts'
+import { readWholeFile, removeTemporary, replaceFile, temporaryName } from '../../base/whole-file.ts'
 import type { ElectionRecord } from './election.ts'
 
 export interface StoredElection extends ElectionRecord {
@@ -47,7 +47,7 @@ export class ElectionFile {
     const lock = await disk.lock(`${folder}/${LOCK}`)
     const file = new ElectionFile(disk, folder, lock)
     try {
-      await removeRest(disk, `${folder}/${temporaryName(NAME)}`)
+      await removeTemporary(disk, `${folder}/${temporaryName(NAME)}`)
       if (names?.includes(NAME) !== true) await file.write(first)
       // Sync the folder: a previous run may have ended before the file with its last promise was durable.
       else await disk.syncFolder(folder)
@@ -61,7 +61,11 @@ export class ElectionFile {
   /** @throws StackError `ERR_DAMAGED`, `ERR_NOT_SUPPORTED` */
   async read(): Promise<StoredElection> {
     const path = `${this.folder}/${NAME}`
-    const stored = parseCheckedJson(FORMAT, new TextDecoder().decode(await readWhole(this.disk, path)), path)
+    const stored = parseCheckedJson(
+      FORMAT,
+      new TextDecoder().decode(await readWholeFile(this.disk, path)),
+      path,
+    )
     if (stored === null)
       throw new StackError('ERR_DAMAGED', `${path} is damaged: the promises of this member are lost`, {
         hint: 'let the others end their election without it, remove the folder, and start this node again',
@@ -71,7 +75,7 @@ export class ElectionFile {
 
   /** Writes the promises. They are durable when this resolves. */
   async write(stored: StoredElection): Promise<void> {
-    await replaceWhole(this.disk, `${this.folder}/${NAME}`, writeCheckedJson(FORMAT, stored))
+    await replaceFile(this.disk, `${this.folder}/${NAME}`, writeCheckedJson(FORMAT, stored))
   }
 
   async close(): Promise<void> {

@@ -21,7 +21,7 @@ import {
   siteCount,
   toAll,
 } from '../../store/commit/sites.ts'
-import { betterOf, type Nomination, type Rule } from './rules.ts'
+import { betterNomination, type Nomination, type Rule } from './rules.ts'
 
 /** The winner announced in a round. */
 export interface Announcement {
@@ -127,7 +127,7 @@ const stay = (site: ElectionMember, sendAfterKept: readonly Envelope<ElectionMes
   site,
   sendAfterKept,
 })
-const keep = (member: ElectionMember, stored: Partial<ElectionRecord>): ElectionMember => ({
+const persist = (member: ElectionMember, stored: Partial<ElectionRecord>): ElectionMember => ({
   ...member,
   kept: { ...member.kept, ...stored },
 })
@@ -147,7 +147,7 @@ export function nominationOf(member: ElectionMember): Nomination | null {
 
 /** Starts a round, including the first, and discards the previous round's state. */
 export const enter = (member: ElectionMember, round: number): ElectionMember => ({
-  ...keep(member, { round, acknowledged: null }),
+  ...persist(member, { round, acknowledged: null }),
   ...newRound(member.self),
 })
 
@@ -172,9 +172,9 @@ export function rebroadcast(member: ElectionMember): Result {
  */
 export function judgeElection(member: ElectionMember): Result {
   const { self, kept: stored, rule } = member
-  const best = betterOf(rule, nominationOf(member), member.best)
+  const best = betterNomination(rule, nominationOf(member), member.best)
   if (stored.winner !== null || stored.acknowledged !== null || best === null) return stay(member)
-  const next = keep(member, { acknowledged: best })
+  const next = persist(member, { acknowledged: best })
   const { round, agreed } = stored
   if (best.by === self) return countAcknowledgment(next, self, agreed)
   return reply(next, best.by, { kind: 'acknowledge', round, agreed })
@@ -185,17 +185,19 @@ export function judgeElection(member: ElectionMember): Result {
  * the others.
  */
 export const giveUp = (member: ElectionMember): Result =>
-  member.kept.winner === null ? stay(overFor(member, member.self)) : stay(member)
+  member.kept.winner === null ? stay(markRoundEnded(member, member.self)) : stay(member)
 
-function overFor(member: ElectionMember, who: number): ElectionMember {
-  const over = member.over | setOf(who)
-  return siteCount(over) < member.quorum ? { ...member, over } : enter(member, member.kept.round + 1)
+function markRoundEnded(member: ElectionMember, who: number): ElectionMember {
+  const endedBy = member.over | setOf(who)
+  return siteCount(endedBy) < member.quorum
+    ? { ...member, over: endedBy }
+    : enter(member, member.kept.round + 1)
 }
 
 export function receive(member: ElectionMember, { from, message }: Envelope<ElectionMessage>): Result {
   const { winner } = member.kept
   if (message.kind === 'elected')
-    return stay(winner === null ? keep(member, { winner: message.winner }) : member)
+    return stay(winner === null ? persist(member, { winner: message.winner }) : member)
   if (winner !== null) return reply(member, from, { kind: 'elected', winner })
   if (message.round < member.kept.round) return stay(member)
   const now = message.round > member.kept.round ? enter(member, message.round) : member
@@ -206,7 +208,10 @@ export function receive(member: ElectionMember, { from, message }: Envelope<Elec
       return countAcknowledgment(now, from, message.agreed)
     case 'announce': {
       const { round } = message
-      return reply(keep(now, { agreed: { round, winner: message.winner } }), from, { kind: 'agree', round })
+      return reply(persist(now, { agreed: { round, winner: message.winner } }), from, {
+        kind: 'agree',
+        round,
+      })
     }
     case 'agree':
       return now.announced === null ? stay(now) : countAgreement(now, from)
@@ -220,15 +225,15 @@ function onNomination(
   from: number,
   { nominee, hears, isOver }: Extract<ElectionMessage, { kind: 'nominate' }>,
 ): ElectionMember {
-  const isHeard = has(hears, member.self)
-  const nomination = isHeard && nominee !== null ? { by: from, nominee } : null
+  const reachesSender = has(hears, member.self)
+  const nomination = reachesSender && nominee !== null ? { by: from, nominee } : null
   const next = {
     ...member,
     hears: member.hears | setOf(from),
-    reaches: isHeard ? member.reaches | setOf(from) : member.reaches,
-    best: betterOf(member.rule, member.best, nomination),
+    reaches: reachesSender ? member.reaches | setOf(from) : member.reaches,
+    best: betterNomination(member.rule, member.best, nomination),
   }
-  return isOver ? overFor(next, from) : next
+  return isOver ? markRoundEnded(next, from) : next
 }
 
 function countAcknowledgment(member: ElectionMember, from: number, agreed: Announcement | null): Result {
@@ -239,7 +244,7 @@ function countAcknowledgment(member: ElectionMember, from: number, agreed: Annou
   if (siteCount(acknowledgedBy) < member.quorum) return stay(next)
   const { round } = member.kept
   const winner = latest?.winner ?? member.nominee
-  const announcing = { ...keep(next, { agreed: { round, winner } }), announced: winner }
+  const announcing = { ...persist(next, { agreed: { round, winner } }), announced: winner }
   const { site, sendAfterKept } = countAgreement(announcing, member.self)
   return stay(site, [...broadcast(site, { kind: 'announce', round, winner }), ...sendAfterKept])
 }
@@ -249,5 +254,5 @@ function countAgreement(member: ElectionMember, from: number): Result {
   const next = { ...member, agreedBy }
   if (siteCount(agreedBy) < member.quorum) return stay(next)
   const winner = member.announced!
-  return stay(keep(next, { winner }), broadcast(next, { kind: 'elected', winner }))
+  return stay(persist(next, { winner }), broadcast(next, { kind: 'elected', winner }))
 }

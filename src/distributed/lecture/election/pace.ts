@@ -17,16 +17,16 @@ export interface ElectionPace {
 }
 
 /** Repeats of each message per waiting period. Two members must answer each other before a nomination counts. */
-const BEATS = 8
+const RESENDS_PER_PERIOD = 8
 /** Waiting periods after which a round is abandoned. */
-const ROUND = 3
+const PERIODS_PER_ROUND = 3
 /**
  * Maximum backoff factor. Each round waits twice as long as the previous one, in case messages are slower than
  * expected.
  */
-const LONGEST = 16
+const BACKOFF_MAX = 16
 
-export interface Paced {
+export interface PacedMember {
   readonly member: ElectionMember
   /** When the member entered its current round. */
   readonly since: Instant
@@ -36,49 +36,53 @@ export interface Paced {
 
 export interface PacedStep {
   /** As in {@link SiteStep}: save the member's `kept` before sending the messages. */
-  readonly paced: Paced
+  readonly paced: PacedMember
   readonly sendAfterKept: readonly Envelope<ElectionMessage>[]
 }
 
-export const atRest = (member: ElectionMember, now: Instant): Paced => ({ member, since: now, pollAt: null })
+export const idleMember = (member: ElectionMember, now: Instant): PacedMember => ({
+  member,
+  since: now,
+  pollAt: null,
+})
 
 /** Time that a member waits for nominations in a round. */
-export const waitIn = (round: number, { timeout }: ElectionPace): Duration =>
-  (timeout * Math.min(2 ** Math.max(0, round - 1), LONGEST)) as Duration
+export const nominationTimeout = (round: number, { timeout }: ElectionPace): Duration =>
+  (timeout * Math.min(2 ** Math.max(0, round - 1), BACKOFF_MAX)) as Duration
 
 /**
  * Longest duration of an election once a majority is connected, if messages take at most an eighth of the longest wait.
  */
-export const boundOf = (pace: ElectionPace): Duration =>
-  (waitIn(Number.MAX_SAFE_INTEGER, pace) * 3 * ROUND) as Duration
+export const maxElectionTime = (pace: ElectionPace): Duration =>
+  (nominationTimeout(Number.MAX_SAFE_INTEGER, pace) * 3 * PERIODS_PER_ROUND) as Duration
 
 /** Starts a member, or resumes it after a restart. */
-export function wake({ member }: Paced, now: Instant, pace: ElectionPace): PacedStep {
-  const begun = member.kept.round === 0 ? enter(member, 1) : member
-  return tick(atRest(begun, now), now, pace)
+export function wake({ member }: PacedMember, now: Instant, pace: ElectionPace): PacedStep {
+  const started = member.kept.round === 0 ? enter(member, 1) : member
+  return tick(idleMember(started, now), now, pace)
 }
 
-export function tick(paced: Paced, now: Instant, pace: ElectionPace): PacedStep {
-  const wait = waitIn(paced.member.kept.round, pace)
+export function tick(paced: PacedMember, now: Instant, pace: ElectionPace): PacedStep {
+  const wait = nominationTimeout(paced.member.kept.round, pace)
   const waited = between(paced.since, now)
   const sent: Envelope<ElectionMessage>[] = []
   let next = paced
-  const due = waited >= ROUND * wait ? [giveUp] : waited >= wait ? [judgeElection] : []
+  const due = waited >= PERIODS_PER_ROUND * wait ? [giveUp] : waited >= wait ? [judgeElection] : []
   for (const action of [...due, rebroadcast]) {
-    const step = take(next, action(next.member), now)
+    const step = applyStep(next, action(next.member), now)
     next = step.paced
     sent.push(...step.sendAfterKept)
   }
-  return { paced: { ...next, pollAt: nextBeat(next.member, now, pace) }, sendAfterKept: sent }
+  return { paced: { ...next, pollAt: nextResend(next.member, now, pace) }, sendAfterKept: sent }
 }
 
 export function receivePaced(
-  paced: Paced,
+  paced: PacedMember,
   envelope: Envelope<ElectionMessage>,
   now: Instant,
   pace: ElectionPace,
 ): PacedStep {
-  const step = take(paced, receive(paced.member, envelope), now)
+  const step = applyStep(paced, receive(paced.member, envelope), now)
   const { kept: stored } = step.paced.member
   if (stored.winner !== null) return { ...step, paced: { ...step.paced, pollAt: null } }
   if (stored.round === paced.member.kept.round) return step
@@ -87,8 +91,8 @@ export function receivePaced(
   return { paced: next, sendAfterKept: [...step.sendAfterKept, ...sendAfterKept] }
 }
 
-function take(
-  paced: Paced,
+function applyStep(
+  paced: PacedMember,
   { site, sendAfterKept }: SiteStep<ElectionMember, ElectionMessage>,
   now: Instant,
 ): PacedStep {
@@ -96,12 +100,12 @@ function take(
   return { paced: { ...paced, member: site, since }, sendAfterKept }
 }
 
-function nextBeat(
+function nextResend(
   { self, kept: stored, over }: ElectionMember,
   now: Instant,
   { timeout }: ElectionPace,
 ): Instant | null {
   if (stored.winner !== null) return null
   // A member that is only waiting for others can send less often.
-  return after(now, (has(over, self) ? timeout : Math.ceil(timeout / BEATS)) as Duration)
+  return after(now, (has(over, self) ? timeout : Math.ceil(timeout / RESENDS_PER_PERIOD)) as Duration)
 }

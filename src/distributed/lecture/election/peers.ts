@@ -23,12 +23,12 @@ export class ElectionPeers {
   /** Sends a vote without any delivery guarantee. @param timeoutMs - how long to keep trying */
   send(to: number, vote: Vote, timeoutMs = TIMEOUT_MS): void {
     if (this.isClosed) return
-    this.to(to)
+    this.clientFor(to)
       .then(client => new ElectionV1Client(client).send(vote, { timeoutMs }))
       .catch(() => {})
   }
 
-  private to(member: number): Promise<RpcClient> {
+  private clientFor(member: number): Promise<RpcClient> {
     const endpoint = { address: this.addresses[member]!, port: this.port, transport: 'udp' } as const
     return this.clients.getOrInsertComputed(member, () =>
       RpcClient.connect(this.host, { ...endpoint, lazy: true, serverRule: 'election' }),

@@ -14,7 +14,7 @@ export interface Nomination {
 export type Rule = (nominee: number) => number
 
 /** @param election - the election's number, starting at 1 */
-export function ruleOf(name: RuleName, count: number, election: number): Rule {
+export function createRule(name: RuleName, count: number, election: number): Rule {
   switch (name) {
     case 'largest':
       return nominee => nominee
@@ -28,7 +28,7 @@ export function ruleOf(name: RuleName, count: number, election: number): Rule {
 }
 
 /** Returns the better nomination. For the same nominee, the highest-numbered nominator wins. */
-export function betterOf(rule: Rule, a: Nomination | null, b: Nomination | null): Nomination | null {
+export function betterNomination(rule: Rule, a: Nomination | null, b: Nomination | null): Nomination | null {
   if (a === null || b === null) return a ?? b
   const difference = rule(a.nominee) - rule(b.nominee) || a.by - b.by
   return difference >= 0 ? a : b

@@ -27,12 +27,12 @@ import {
   VoteKind,
 } from './election-types.ts'
 import { markStep } from './marks.ts'
-import { atRest, type Paced, type PacedStep, receivePaced, tick, wake } from './pace.ts'
+import { idleMember, type PacedMember, type PacedStep, receivePaced, tick, wake } from './pace.ts'
 import { ElectionPeers } from './peers.ts'
-import { type RuleName, ruleOf } from './rules.ts'
+import { createRule, type RuleName } from './rules.ts'
 import { ELECTION_PORT, NOMINATION_MS } from './settings.ts'
 import { type StepReport, stepsBetween } from './step-reports.ts'
-import { NOBODY, readVote, writeVote } from './votes.ts'
+import { NO_MEMBER, readVote, writeVote } from './votes.ts'
 
 export interface ElectionOptions {
   readonly disk: Disk
@@ -56,12 +56,12 @@ const WAITING_MAX = 1_024
 const RETRY_MS = 1_000
 
 /** How long a starting member tries to learn the result of the last election. */
-const ASK_MS = 10_000
+const QUERY_MS = 10_000
 
 interface State {
   /** Election number, starting at 1. 0 before the first. */
   readonly election: number
-  readonly paced: Paced
+  readonly paced: PacedMember
 }
 
 export class ElectionServer {
@@ -74,7 +74,7 @@ export class ElectionServer {
   private readonly pace
   private readonly peers: ElectionPeers
   private readonly server: RpcServer
-  private readonly timer = new Timer(() => void this.change(state => this.onTime(state)))
+  private readonly timer = new Timer(() => void this.change(state => this.onTimer(state)))
   private readonly steps: Step[] = []
   private onStep: ((step: Step) => void) | null = null
   private file: ElectionFile | null = null
@@ -82,7 +82,7 @@ export class ElectionServer {
   /** A Lamport clock. */
   private time = 0
   private waiting = 0
-  private last: Promise<void> = Promise.resolve()
+  private lastChange: Promise<void> = Promise.resolve()
   private isClosed = false
 
   private constructor(host: SocketHost, options: ElectionOptions) {
@@ -104,7 +104,7 @@ export class ElectionServer {
       }),
       onError: error => this.logEvent('error', 'election.failed', (error as Error).message),
     })
-    this.state = this.fresh(0)
+    this.state = this.initialState(0)
   }
 
   /** @throws StackError as `ElectionFile.open`, and if the port is taken */
@@ -123,33 +123,33 @@ export class ElectionServer {
   private async open(): Promise<void> {
     const { disk, directory } = this.options
     this.file = await ElectionFile.open(disk, directory, this.toStored(this.state))
-    this.state = this.restored(await this.file.read())
+    this.state = this.fromStored(await this.file.read())
     this.server.add(
       electionV1Service({
         send: vote => this.receiveVote(vote),
         call: () => this.call(),
-        progress: question => this.progress(question),
+        progress: request => this.progress(request),
       }),
     )
     const { election, paced } = this.state
     const { round, winner } = paced.member.kept
     if (round > 0 && winner === null) {
-      this.record(election, [{ kind: StepKind.GOES_ON, round, who: NOBODY, by: NOBODY, members: 0 }])
-      void this.change(state => this.onTime(state))
+      this.record(election, [{ kind: StepKind.GOES_ON, round, who: NO_MEMBER, by: NO_MEMBER, members: 0 }])
+      void this.change(state => this.onTimer(state))
     }
     // Ask the other members for the result, in case this member missed an election.
-    else this.ask()
+    else this.queryWinner()
   }
 
   /** Restores the state saved on disk. @throws StackError `ERR_BAD_CONFIG` */
-  private restored({ election, group, ...stored }: StoredElection): State {
+  private fromStored({ election, group, ...stored }: StoredElection): State {
     if (group !== this.group)
       throw new StackError(
         'ERR_BAD_CONFIG',
         `${this.options.directory} is of an election with other members, or by another rule`,
         { hint: 'give the new group a folder of its own, on each of its nodes' },
       )
-    const { paced } = this.fresh(election)
+    const { paced } = this.initialState(election)
     return { election, paced: { ...paced, member: restartMember({ ...paced.member, kept: stored }) } }
   }
 
@@ -157,12 +157,12 @@ export class ElectionServer {
     return { election, group: this.group, ...paced.member.kept }
   }
 
-  private fresh(election: number): State {
+  private initialState(election: number): State {
     const { names, self, options, host } = this
     const nominee = options.nominee === undefined ? self : names.indexOf(options.nominee ?? '')
-    const rule = ruleOf(this.rule, names.length, election)
-    const member = startMember(self, names.length, rule, nominee === NOBODY ? null : nominee)
-    return { election, paced: atRest(member, host.runtime.clock.now()) }
+    const rule = createRule(this.rule, names.length, election)
+    const member = startMember(self, names.length, rule, nominee === NO_MEMBER ? null : nominee)
+    return { election, paced: idleMember(member, host.runtime.clock.now()) }
   }
 
   // ---- what happens
@@ -170,12 +170,14 @@ export class ElectionServer {
   /** Serializes state changes. Each starts only once the previous one's promises are durable. */
   private change(action: (state: State) => State & Pick<PacedStep, 'sendAfterKept'>): Promise<void> {
     this.waiting++
-    const done = this.last.then(() => this.take(action))
-    this.last = done.catch(error => this.failed(error as Error)).finally(() => this.waiting--)
+    const done = this.lastChange.then(() => this.applyChange(action))
+    this.lastChange = done.catch(error => this.onSaveError(error as Error)).finally(() => this.waiting--)
     return done
   }
 
-  private async take(action: (state: State) => State & Pick<PacedStep, 'sendAfterKept'>): Promise<void> {
+  private async applyChange(
+    action: (state: State) => State & Pick<PacedStep, 'sendAfterKept'>,
+  ): Promise<void> {
     if (this.isClosed) return
     const was = this.state
     const { election, paced, sendAfterKept } = action(was)
@@ -183,7 +185,7 @@ export class ElectionServer {
     if (JSON.stringify(stored) !== JSON.stringify(this.toStored(was))) await this.file!.write(stored)
     if (this.isClosed) return
     this.state = { election, paced }
-    const member = election === was.election ? was.paced.member : this.fresh(election).paced.member
+    const member = election === was.election ? was.paced.member : this.initialState(election).paced.member
     this.record(election, stepsBetween(member, paced.member))
     for (const envelope of sendAfterKept) this.send(election, envelope)
     this.arm()
@@ -192,7 +194,7 @@ export class ElectionServer {
   /**
    * Handles a step that could not be saved. Its messages were not sent, so the member keeps its old state and retries.
    */
-  private failed(error: Error): void {
+  private onSaveError(error: Error): void {
     this.logEvent('error', 'election.not-saved', error.message)
     this.arm(RETRY_MS)
   }
@@ -207,7 +209,7 @@ export class ElectionServer {
     }
   }
 
-  private onTime({ election, paced }: State): State & PacedStep {
+  private onTimer({ election, paced }: State): State & PacedStep {
     const now = this.host.runtime.clock.now()
     const action = paced.pollAt === null ? wake : tick
     return { election, ...action(paced, now, this.pace) }
@@ -223,7 +225,7 @@ export class ElectionServer {
     await this.change(state => {
       return isInProgress(state)
         ? { ...state, sendAfterKept: [] }
-        : this.onTime(this.fresh(state.election + 1))
+        : this.onTimer(this.initialState(state.election + 1))
     })
     // The number may be that of the last election, whose winner the caller would take for a new one.
     if (this.isClosed) throw new StackError('ERR_HANGUP', 'the member has stopped', { mayHaveRun: true })
@@ -252,7 +254,7 @@ export class ElectionServer {
     }
     const message = readVote(vote, this.names.length)
     if (message === null || vote.election === 0) return unchanged
-    const { election, paced } = vote.election > state.election ? this.fresh(vote.election) : state
+    const { election, paced } = vote.election > state.election ? this.initialState(vote.election) : state
     const envelope = { from: vote.from, to: this.self, message }
     return { election, ...receivePaced(paced, envelope, this.host.runtime.clock.now(), this.pace) }
   }
@@ -268,17 +270,17 @@ export class ElectionServer {
   }
 
   /** Sends a vote that predates all elections, so that any member that knows a winner answers. */
-  private ask(): void {
-    const nothing = {
+  private queryWinner(): void {
+    const probe = {
       kind: VoteKind.NOMINATE,
       round: 1,
-      who: NOBODY,
+      who: NO_MEMBER,
       agreedRound: 0,
       hears: 0,
       isOver: false,
     }
     for (const to of this.names.keys())
-      if (to !== this.self) this.peers.send(to, { ...this.envelope(to, 0), ...nothing }, ASK_MS)
+      if (to !== this.self) this.peers.send(to, { ...this.envelope(to, 0), ...probe }, QUERY_MS)
   }
 
   private record(election: number, reports: readonly StepReport[]): void {
@@ -299,7 +301,7 @@ export class ElectionServer {
     const { election, paced } = this.state
     const { round, winner } = paced.member.kept
     const wanted = steps.filter(step => step.time > last)
-    return { names, self, rule, election, round, winner: winner ?? NOBODY, steps: wanted }
+    return { names, self, rule, election, round, winner: winner ?? NO_MEMBER, steps: wanted }
   }
 
   private logEvent(level: 'info' | 'error', name: string, text: string): void {
@@ -322,7 +324,7 @@ export class ElectionServer {
   async close(): Promise<void> {
     this.stop()
     await this.server.close()
-    await this.last
+    await this.lastChange
     await this.file?.close()
   }
 

@@ -2,7 +2,7 @@
 import { allOf, has, type SiteSet, siteCount, sitesOf } from '../../store/commit/sites.ts'
 import { type ElectionMember, enter, nominationOf } from './election.ts'
 import { type Step, StepKind } from './election-types.ts'
-import { NOBODY } from './votes.ts'
+import { NO_MEMBER } from './votes.ts'
 
 export type StepReport = Pick<Step, 'kind' | 'round' | 'who' | 'by' | 'members'>
 
@@ -10,7 +10,7 @@ export function stepsBetween(was: ElectionMember, now: ElectionMember): StepRepo
   const { self, kept: stored, over, announced, acknowledgedBy, agreedBy, latest, quorum } = now
   const { round, acknowledged, agreed, winner } = stored
   const reports: StepReport[] = []
-  const addReport = (kind: StepKind, who = NOBODY, by = NOBODY, members: SiteSet = 0): void => {
+  const addReport = (kind: StepKind, who = NO_MEMBER, by = NO_MEMBER, members: SiteSet = 0): void => {
     reports.push({ kind, round, who, by, members })
   }
   const isNew = round > was.kept.round
@@ -22,8 +22,8 @@ export function stepsBetween(was: ElectionMember, now: ElectionMember): StepRepo
   if (acknowledged !== null && before.kept.acknowledged === null)
     addReport(StepKind.JUDGES, acknowledged.nominee, acknowledged.by)
   if (announced !== null && before.announced === null) {
-    addReport(StepKind.HAS_MAJORITY, now.nominee ?? NOBODY, self, acknowledgedBy)
-    addReport(StepKind.ANNOUNCES, announced, latest === null ? self : NOBODY)
+    addReport(StepKind.HAS_MAJORITY, now.nominee ?? NO_MEMBER, self, acknowledgedBy)
+    addReport(StepKind.ANNOUNCES, announced, latest === null ? self : NO_MEMBER)
   } else if (agreed !== null && agreed.round !== before.kept.agreed?.round)
     addReport(StepKind.AGREES, agreed.winner)
   if (winner !== null && before.kept.winner === null) {
@@ -31,7 +31,7 @@ export function stepsBetween(was: ElectionMember, now: ElectionMember): StepRepo
     addReport(
       isCounted ? StepKind.HAS_QUORUM : StepKind.HEARS_WINNER,
       winner,
-      NOBODY,
+      NO_MEMBER,
       isCounted ? agreedBy : 0,
     )
   }
@@ -40,7 +40,7 @@ export function stepsBetween(was: ElectionMember, now: ElectionMember): StepRepo
 }
 
 /** @param names - names of all members */
-export function stepText(step: Step, names: readonly string[]): string {
+export function formatStep(step: Step, names: readonly string[]): string {
   const { kind, round, who, by, members } = step
   const [self, whom] = [names[step.member]!, names[who] ?? 'nobody']
   const group = [...sitesOf(members & allOf(names.length))].map(at => names[at])
@@ -57,7 +57,7 @@ export function stepText(step: Step, names: readonly string[]): string {
     case StepKind.HAS_MAJORITY:
       return `${self} has the acknowledgments of a majority: ${count}`
     case StepKind.ANNOUNCES:
-      return `${self} announces ${whom}${by === NOBODY ? ', which an earlier round may have elected' : ''}`
+      return `${self} announces ${whom}${by === NO_MEMBER ? ', which an earlier round may have elected' : ''}`
     case StepKind.AGREES:
       return `${self} agrees to ${whom}`
     case StepKind.HAS_QUORUM:
@@ -69,7 +69,7 @@ export function stepText(step: Step, names: readonly string[]): string {
   }
 }
 
-const WHAT = new Map<number, string>(
+const STEP_NAMES = new Map<number, string>(
   Object.entries(StepKind).map(([name, kind]) => [kind, name.toLowerCase().replaceAll('_', '-')]),
 )
 
@@ -91,9 +91,9 @@ export function stepDocument(step: Step, names: readonly string[]): StepDocument
     election,
     round,
     member: names[member]!,
-    what: WHAT.get(kind)!,
-    ...(who === NOBODY ? {} : { who: names[who]! }),
-    ...(by === NOBODY ? {} : { by: names[by]! }),
+    what: STEP_NAMES.get(kind)!,
+    ...(who === NO_MEMBER ? {} : { who: names[who]! }),
+    ...(by === NO_MEMBER ? {} : { by: names[by]! }),
     ...(members === 0 ? {} : { members: [...sitesOf(members & allOf(names.length))].map(at => names[at]!) }),
   }
 }

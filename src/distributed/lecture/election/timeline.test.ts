@@ -33,11 +33,11 @@ it('a cause that is heard of later still comes first, and every step comes once'
   const timeline = new ElectionTimeline()
   const told: Step[] = []
   const poll = (between = () => {}): void => {
-    const question = timeline.ask()
+    const question = timeline.beginQuery()
     const first = a.answer(question('a'))
     between()
     told.push(
-      ...timeline.take(
+      ...timeline.merge(
         new Map([
           ['a', first],
           ['b', b.answer(question('b'))],

@@ -4,7 +4,7 @@ import type { ProgressReply, ProgressRequest, Step } from './election-types.ts'
 export class ElectionTimeline {
   /** The largest time that any member reported. */
   private time = 0
-  private asked = 0
+  private queryTime = 0
   private readonly last = new Map<string, number>()
   private waiting: Step[] = []
 
@@ -12,14 +12,14 @@ export class ElectionTimeline {
    * Begins a round of queries, one per member. After receiving its query, a member stamps all new steps with a later
    * time.
    */
-  ask(): (member: string) => ProgressRequest {
-    this.asked = this.time
-    return member => ({ time: this.asked, after: this.last.get(member) ?? 0 })
+  beginQuery(): (member: string) => ProgressRequest {
+    this.queryTime = this.time
+    return member => ({ time: this.queryTime, after: this.last.get(member) ?? 0 })
   }
 
   /** @returns the steps whose order is final, unless a member that did not answer has earlier ones */
-  take(answers: ReadonlyMap<string, ProgressReply>): readonly Step[] {
-    for (const [member, { steps }] of answers) {
+  merge(replies: ReadonlyMap<string, ProgressReply>): readonly Step[] {
+    for (const [member, { steps }] of replies) {
       const last = steps.at(-1)
       if (last === undefined) continue
       this.waiting.push(...steps)
@@ -27,7 +27,7 @@ export class ElectionTimeline {
       this.time = Math.max(this.time, last.time)
     }
     this.waiting.sort((a, b) => a.time - b.time || a.member - b.member)
-    const known = this.waiting.filter(({ time }) => time <= this.asked)
+    const known = this.waiting.filter(({ time }) => time <= this.queryTime)
     this.waiting = this.waiting.slice(known.length)
     return known
   }

@@ -5,26 +5,26 @@ import { type Vote, VoteKind } from './election-types.ts'
 
 type VoteBody = Omit<Vote, 'group' | 'election' | 'from' | 'to' | 'time'>
 
-export const NOBODY = -1
-const NOTHING = { round: 0, who: NOBODY, agreedRound: 0, hears: 0, isOver: false }
+export const NO_MEMBER = -1
+const EMPTY_VOTE = { round: 0, who: NO_MEMBER, agreedRound: 0, hears: 0, isOver: false }
 
 export function writeVote(message: ElectionMessage): VoteBody {
   switch (message.kind) {
     case 'nominate': {
       const { round, nominee, hears, isOver } = message
-      return { ...NOTHING, kind: VoteKind.NOMINATE, round, who: nominee ?? NOBODY, hears, isOver }
+      return { ...EMPTY_VOTE, kind: VoteKind.NOMINATE, round, who: nominee ?? NO_MEMBER, hears, isOver }
     }
     case 'acknowledge': {
       const { round, agreed } = message
       const before = agreed === null ? {} : { agreedRound: agreed.round, who: agreed.winner }
-      return { ...NOTHING, kind: VoteKind.ACKNOWLEDGE, round, ...before }
+      return { ...EMPTY_VOTE, kind: VoteKind.ACKNOWLEDGE, round, ...before }
     }
     case 'announce':
-      return { ...NOTHING, kind: VoteKind.ANNOUNCE, round: message.round, who: message.winner }
+      return { ...EMPTY_VOTE, kind: VoteKind.ANNOUNCE, round: message.round, who: message.winner }
     case 'agree':
-      return { ...NOTHING, kind: VoteKind.AGREE, round: message.round }
+      return { ...EMPTY_VOTE, kind: VoteKind.AGREE, round: message.round }
     case 'elected':
-      return { ...NOTHING, kind: VoteKind.ELECTED, who: message.winner }
+      return { ...EMPTY_VOTE, kind: VoteKind.ELECTED, who: message.winner }
     default:
       return unreachable(message)
   }
@@ -36,7 +36,7 @@ export function readVote(
   count: number,
 ): ElectionMessage | null {
   const isSomebody = who >= 0 && who < count
-  if (!isSomebody && who !== NOBODY) return null
+  if (!isSomebody && who !== NO_MEMBER) return null
   if (round === 0 && kind !== VoteKind.ELECTED) return null
   switch (kind) {
     case VoteKind.NOMINATE:

@@ -32,8 +32,8 @@ async function administer(
   { nodes, addresses, times = TIMES }: Scene,
   add: (store: StoreClient, user: string) => Promise<void>,
 ): Promise<Ending> {
-  const people = nodes.slice(0, 2)
-  const stores = await Promise.all(people.map(node => connectStore(node, { address: addresses[2]! })))
+  const administrators = nodes.slice(0, 2)
+  const stores = await Promise.all(administrators.map(node => connectStore(node, { address: addresses[2]! })))
   const addAll = async (node: SceneNode, store: StoreClient): Promise<void> => {
     for (let time = 1; time <= times; time++) {
       await delay(node.runtime, node.runtime.random.below(PAUSE_MS))
@@ -42,11 +42,11 @@ async function administer(
   }
   try {
     await stores[0]!.put(KEY, JSON.stringify({ users: [] }))
-    await Promise.all(people.map((node, person) => addAll(node, stores[person]!)))
+    await Promise.all(administrators.map((node, person) => addAll(node, stores[person]!)))
     const there = read((await stores[0]!.get(KEY))!.value).users.length
-    const added = times * people.length
+    const added = times * administrators.length
     const isHealthy = there === added
-    const who = people.map(({ name }) => name).join(' and ')
+    const who = administrators.map(({ name }) => name).join(' and ')
     const lost = isHealthy ? 'and all are there' : `and ${added - there} of them are gone`
     return { isWell: isHealthy, text: `let ${who} add ${added} users, ${lost}`, figures: { added, there } }
   } finally {

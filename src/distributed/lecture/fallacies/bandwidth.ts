@@ -3,10 +3,10 @@ import { xdrOpaque, xdrVoid } from '../../rpc/xdr/index.ts'
 import {
   type Ending,
   type Fallacy,
+  formatSeconds,
   procedure,
   type Scene,
   sceneAddress,
-  secondsText,
   serveScene,
   sleep,
 } from './scene.ts'
@@ -14,12 +14,12 @@ import {
 const SHOW = procedure('SHOW', 1, xdrOpaque(), xdrVoid)
 const TIMES = 200
 const PICTURE = new Uint8Array(10_000)
-const EVERY_MS = 40
+const INTERVAL_MS = 40
 /** Greatest age of a picture, in ms: an older one is useless for steering. */
 const AGE_MAX_MS = 1_000
 
 /** The naive version: take a picture and send it, without checking whether the previous one has left. */
-function film(screen: RpcClient): Promise<void> {
+function sendPicture(screen: RpcClient): Promise<void> {
   return screen.call(SHOW, PICTURE)
 }
 
@@ -41,7 +41,7 @@ async function show(scene: Scene, options: Partial<RpcConnectOptions>): Promise<
   const picture = async (): Promise<void> => {
     const takenMs = world.nowMs
     try {
-      await film(screen)
+      await sendPicture(screen)
       figures.shown++
       figures.oldestMs = Math.max(figures.oldestMs, world.nowMs - takenMs)
     } catch (error) {
@@ -54,7 +54,7 @@ async function show(scene: Scene, options: Partial<RpcConnectOptions>): Promise<
     for (let time = 1; time <= times; time++) {
       pictures.push(picture())
       figures.waitingMax = Math.max(figures.waitingMax, screen.outstanding)
-      await sleep(scene, EVERY_MS)
+      await sleep(scene, INTERVAL_MS)
     }
     await Promise.all(pictures)
   } finally {
@@ -64,7 +64,7 @@ async function show(scene: Scene, options: Partial<RpcConnectOptions>): Promise<
   const { shown, skipped, noMemory, late, oldestMs, waitingMax } = figures
   const isHealthy = shown > 0 && noMemory + late === 0 && oldestMs <= AGE_MAX_MS
   const parts = [
-    `${shown} were seen, up to ${secondsText(oldestMs)} after they were taken`,
+    `${shown} were seen, up to ${formatSeconds(oldestMs)} after they were taken`,
     ...(skipped > 0 ? [`${skipped} were skipped`] : []),
     ...(noMemory > 0 ? [`${noMemory} found the memory full`] : []),
     ...(late > 0 ? [`${late} were given up`] : []),

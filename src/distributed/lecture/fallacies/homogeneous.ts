@@ -11,7 +11,7 @@ interface Reading {
 const READINGS: readonly Reading[] = [215, -40, 1_000].map((celsius, at) => ({ sensor: at + 1, celsius }))
 
 /** The naive version, with the memory layout of an x86: `struct reading r = { 1, 215 }; write(fd, &r, sizeof r)`. */
-function inMemory({ sensor, celsius }: Reading): Uint8Array {
+function toNativeBytes({ sensor, celsius }: Reading): Uint8Array {
   const memory = new DataView(new ArrayBuffer(8))
   memory.setInt32(0, sensor, true)
   memory.setInt32(4, celsius, true)
@@ -19,7 +19,7 @@ function inMemory({ sensor, celsius }: Reading): Uint8Array {
 }
 
 /** Reads the same struct as a big-endian machine would. */
-function fromMemory(bytes: Uint8Array): Reading {
+function fromNativeBytes(bytes: Uint8Array): Reading {
   const memory = new DataView(bytes.buffer, bytes.byteOffset)
   return { sensor: memory.getInt32(0), celsius: memory.getInt32(4) }
 }
@@ -42,7 +42,7 @@ const RECORD = procedure('RECORD', 2, xdrReading, xdrVoid)
 const RECORD_ALL = procedure('RECORD_ALL', 1, xdrArray(xdrReading), xdrVoid, 2)
 
 async function sendNaively(server: RpcClient): Promise<void> {
-  for (const reading of READINGS) await server.call(RAW, inMemory(reading))
+  for (const reading of READINGS) await server.call(RAW, toNativeBytes(reading))
 }
 
 /** Tries the new interface first. An older server refuses it and reports the versions that it supports. */
@@ -55,7 +55,7 @@ async function send(server: RpcClient): Promise<void> {
   }
 }
 
-const degrees = ({ sensor, celsius }: Reading): string => `sensor ${sensor} has ${celsius / 10} °C`
+const formatReading = ({ sensor, celsius }: Reading): string => `sensor ${sensor} has ${celsius / 10} °C`
 
 async function measure(
   { nodes, addresses }: Scene,
@@ -64,7 +64,7 @@ async function measure(
   const got: Reading[] = []
   const server = await serveScene(
     nodes[1]!,
-    rpcHandler(RAW, bytes => void got.push(fromMemory(bytes))),
+    rpcHandler(RAW, bytes => void got.push(fromNativeBytes(bytes))),
     rpcHandler(RECORD, reading => void got.push(reading)),
   )
   const client = await RpcClient.connect(nodes[0]!, { ...sceneAddress(addresses[1]!), transport: 'tcp' })
@@ -78,7 +78,7 @@ async function measure(
     const read = got[at]
     return read?.sensor === sensor && read.celsius === celsius
   }).length
-  const text = `sent "${degrees(READINGS[0]!)}", and the server read "${degrees(got[0]!)}"`
+  const text = `sent "${formatReading(READINGS[0]!)}", and the server read "${formatReading(got[0]!)}"`
   return { isWell: right === READINGS.length, text, figures: { times: READINGS.length, right } }
 }
 

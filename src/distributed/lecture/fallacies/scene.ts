@@ -77,4 +77,4 @@ export async function serveScene(node: SceneNode, ...handlers: readonly RpcHandl
 
 export const sleep = (scene: Scene, ms: number): Promise<void> => delay(scene.nodes[0]!.runtime, ms)
 
-export const secondsText = (ms: number): string => `${(ms / 1_000).toFixed(1)} s`
+export const formatSeconds = (ms: number): string => `${(ms / 1_000).toFixed(1)} s`

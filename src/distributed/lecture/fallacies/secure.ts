@@ -29,7 +29,7 @@ class NaiveLocks {
   }
 }
 
-function ending(guesses: number, isOpen: boolean): Ending {
+function toOutcome(guesses: number, isOpen: boolean): Ending {
   const text = isOpen
     ? `opened the door for a forger, at guess number ${guesses}`
     : `refused all ${guesses} forged cookies; the door is shut`
@@ -51,8 +51,8 @@ async function naive({ nodes, addresses, times = TIMES }: Scene): Promise<Ending
     // The forger takes a lock of its own, to see what cookies look like.
     const own = await forger.call(LOCK, undefined)
     for (let guess = 1; guess <= times; guess++)
-      if (await forger.call(OPEN, own - guess)) return ending(guess, true)
-    return ending(times, false)
+      if (await forger.call(OPEN, own - guess)) return toOutcome(guess, true)
+    return toOutcome(times, false)
   } finally {
     owner.close()
     forger.close()
@@ -61,7 +61,7 @@ async function naive({ nodes, addresses, times = TIMES }: Scene): Promise<Ending
 }
 
 /** Guesses a cookie. Every second guess is close to the forger's own cookie. */
-function forgery(own: Uint8Array, guess: number, { runtime: { random } }: SceneNode): Uint8Array {
+function forgeCookie(own: Uint8Array, guess: number, { runtime: { random } }: SceneNode): Uint8Array {
   if (guess % 2 === 0) return own.map(() => random.below(256))
   const [low, high] = [guess >> 1, guess >> 9]
   return own.map((byte, index) => byte - (index === 15 ? low : index === 14 ? high : 0))
@@ -78,14 +78,14 @@ async function ours({ nodes, addresses, times = TIMES }: Scene): Promise<Ending>
     const { lease } = (await forger.list('lease/door/')).values[0]!
     let guess = 1
     for (; guess <= times; guess++) {
-      const holder = { lease, cookie: forgery(own.cookie, guess, nodes[1]!) }
+      const holder = { lease, cookie: forgeCookie(own.cookie, guess, nodes[1]!) }
       await forger.put('door', 'open', { holder }).catch(() => {})
-      if ((await owner.get('door')) !== null) return ending(guess, true)
+      if ((await owner.get('door')) !== null) return toOutcome(guess, true)
     }
     // Only the cookie authorizes a change, and the owner has the right one.
     await lock.store.put('door', 'shut')
     await lock.release()
-    return ending(times, false)
+    return toOutcome(times, false)
   } finally {
     await forger.close()
     await owner.close()

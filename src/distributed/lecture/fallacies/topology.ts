@@ -15,15 +15,15 @@ import {
 
 const ASK = procedure('ASK', 1, xdrVoid, xdrVoid)
 const TIMES = 20
-const EVERY_MS = 500
+const INTERVAL_MS = 500
 const TIMEOUT_MS = 1_000
 const ATTEMPTS_MAX = 10
 const RETRY_MS = 100
 
-type Find = () => Promise<string | undefined>
+type AddressLookup = () => Promise<string | undefined>
 
 /** Starts the service on a node and registers its name. @returns a function that stops it */
-async function offer(scene: Scene, index: number): Promise<() => Promise<void>> {
+async function startService(scene: Scene, index: number): Promise<() => Promise<void>> {
   const [node, address] = [scene.nodes[index]!, scene.addresses[index]!]
   const server = await serveScene(
     node,
@@ -39,7 +39,7 @@ async function offer(scene: Scene, index: number): Promise<() => Promise<void>> 
   }
 }
 
-async function ask(node: SceneNode, address: string): Promise<boolean> {
+async function callService(node: SceneNode, address: string): Promise<boolean> {
   const endpoint = { ...sceneAddress(address), transport: 'tcp', timeoutMs: TIMEOUT_MS } as const
   const client = await RpcClient.connect(node, { ...endpoint, lazy: true })
   try {
@@ -53,33 +53,33 @@ async function ask(node: SceneNode, address: string): Promise<boolean> {
 }
 
 /** Plays the story. Halfway through the requests, the service moves to another node. */
-async function play(scene: Scene, find: Find, attempts: number): Promise<Ending> {
+async function play(scene: Scene, find: AddressLookup, attempts: number): Promise<Ending> {
   const { nodes, times = TIMES, log } = scene
-  let end = await offer(scene, 2)
-  let answered = 0
+  let end = await startService(scene, 2)
+  let replies = 0
   try {
     for (let time = 0; time < times; time++) {
       if (time === times >> 1) {
         await end()
-        end = await offer(scene, 3)
+        end = await startService(scene, 3)
         log(`the service moves from ${nodes[2]!.name} to ${nodes[3]!.name}`)
       }
       for (let attempt = 1; attempt <= attempts; attempt++) {
         const address = await find()
-        if (address !== undefined && (await ask(nodes[0]!, address))) {
-          answered++
+        if (address !== undefined && (await callService(nodes[0]!, address))) {
+          replies++
           break
         }
         await sleep(scene, RETRY_MS)
       }
-      await sleep(scene, EVERY_MS)
+      await sleep(scene, INTERVAL_MS)
     }
   } finally {
     await end()
   }
-  const isHealthy = answered === times
-  const text = `asked ${times} questions, and got ${answered} answers`
-  return { isWell: isHealthy, text, figures: { times, answered } }
+  const isHealthy = replies === times
+  const text = `asked ${times} questions, and got ${replies} answers`
+  return { isWell: isHealthy, text, figures: { times, answered: replies } }
 }
 
 /** The naive version: the address is hard-coded. */

@@ -49,7 +49,7 @@ export class DatagramChannel implements RpcChannel {
   get name(): string {
     const { local, remote } = this.endpoint.names
     const name = remote ?? local
-    return name === null ? 'udp' : nameOf(name.address, name.port)
+    return name === null ? 'udp' : formatEndpoint(name.address, name.port)
   }
 
   /** The bound local port. */
@@ -90,7 +90,7 @@ export class DatagramChannel implements RpcChannel {
   peerOf(envelope: BorrowedMblk | null): string {
     if (envelope === null) return this.name
     const { words } = envelope.dblk.arena
-    return nameOf(formatAddress(remoteOf(envelope)), words[(envelope.rptr >> 2) + REMOTE_PORT]!)
+    return formatEndpoint(formatAddress(remoteOf(envelope)), words[(envelope.rptr >> 2) + REMOTE_PORT]!)
   }
 
   /** @internal */
@@ -128,6 +128,6 @@ export class DatagramChannel implements RpcChannel {
   }
 }
 
-function nameOf(address: string, port: number): string {
+function formatEndpoint(address: string, port: number): string {
   return address.includes(':') ? `[${address}]:${port}` : `${address}:${port}`
 }

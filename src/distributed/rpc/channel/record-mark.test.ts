@@ -106,7 +106,7 @@ describe('rpc/channel/record-mark: RFC 5531 §11', () => {
             got.push(...drain(splitter))
           }
           expect(splitter.fault).toBe(null)
-          expect(splitter.isBetween).toBe(true)
+          expect(splitter.isAtBoundary).toBe(true)
           expect(got.map(toHex)).toEqual(records.map(toHex))
           arena.assertWhole()
         },
@@ -208,7 +208,7 @@ describe('rpc/channel/record-mark: memory', () => {
     const splitter = new RecordSplitter()
     splitter.push(chainOf(arena, hex('00000002 0102 80000009 03')))
     expect(splitter.next()).toBe(null)
-    expect(splitter.isBetween).toBe(false)
+    expect(splitter.isAtBoundary).toBe(false)
     splitter.close()
     expect(arena.state().blocksInUse).toBe(0)
   })

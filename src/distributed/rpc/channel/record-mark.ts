@@ -129,7 +129,7 @@ export class RecordSplitter {
   }
 
   /** Whether the stream is between two records, so that closing it now loses nothing. */
-  get isBetween(): boolean {
+  get isAtBoundary(): boolean {
     return this.input === null && this.markBytes === 0 && this.recordFragments === 0
   }
 
@@ -304,7 +304,7 @@ export function markFragments(mp: Mblk, fragmentBytes: number): Mblk | null {
   const head = prepend(mp, MARK_BYTES)
   if (head === null) return null
   putMark(head, head.rptr, fragmentBytes)
-  let bp = cut(head, MARK_BYTES + fragmentBytes)
+  let bp = splitAt(head, MARK_BYTES + fragmentBytes)
   for (left -= fragmentBytes; bp !== null; left -= fragmentBytes) {
     const size = Math.min(left, fragmentBytes)
     const mark = markBlock(arena, left > size ? size : LAST_FRAGMENT | size)
@@ -312,7 +312,7 @@ export function markFragments(mp: Mblk, fragmentBytes: number): Mblk | null {
     mark.cont = bp.cont
     bp.cont = mark
     if (left === size) return head
-    bp = cut(mark, MARK_BYTES + size)
+    bp = splitAt(mark, MARK_BYTES + size)
   }
   freemsg(head)
   return null
@@ -322,19 +322,19 @@ export function markFragments(mp: Mblk, fragmentBytes: number): Mblk | null {
  * Creates a block boundary after the first `size` bytes of a longer message.
  * @returns the block before the boundary, or null when no view is left
  */
-function cut(mp: Mblk, size: number): Mblk | null {
+function splitAt(mp: Mblk, size: number): Mblk | null {
   let bp = mp
   while (size > bp.wptr - bp.rptr) {
     size -= bp.wptr - bp.rptr
     bp = bp.cont!
   }
   if (size === bp.wptr - bp.rptr) return bp
-  const behind = dupb(bp)
-  if (behind === null) return null
-  behind.rptr += size
-  behind.cont = bp.cont
+  const remainder = dupb(bp)
+  if (remainder === null) return null
+  remainder.rptr += size
+  remainder.cont = bp.cont
   bp.wptr = bp.rptr + size
-  bp.cont = behind
+  bp.cont = remainder
   return bp
 }
 

@@ -41,7 +41,7 @@ export const makeRelayFor = (arena: Arena, xid: number, clients: string): Mblk =
   makeCall(arena, xid, RELAY_FOR, encoder => encoder.putLatin1('clients', clients))
 
 /** A server that does not know these calls refuses them. */
-export function isRelayAgreed(mp: BorrowedMblk, xid: number): boolean {
+export function isRelayAccepted(mp: BorrowedMblk, xid: number): boolean {
   const decoder = new XdrDecoder()
   const reply = new ReplyHeader()
   decoder.start(mp, 'reply')

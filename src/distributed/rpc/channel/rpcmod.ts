@@ -5,7 +5,7 @@
  */
 
 import {
-  allAs,
+  classifyAll,
   declareCounters,
   limit,
   NO_MEMORY,
@@ -49,7 +49,7 @@ const COUNTERS = declareCounters({
   'out-empty': TALLY,
   'out-no-buffers': NO_MEMORY,
   'record-cut-off': PROTOCOL,
-  ...allAs(RECORD_FAULTS, PROTOCOL),
+  ...classifyAll(RECORD_FAULTS, PROTOCOL),
   'record-no-buffers': NO_MEMORY,
   'record-memory': limit(
     'memory',
@@ -77,7 +77,7 @@ const UNFINISHED_SHARE = 1 / 4
  * A connection with at most this many unfinished bytes is not closed for its memory use, as long as memory is
  * available.
  */
-const UNFINISHED_FREE = 64 * 1024
+const UNFINISHED_EXEMPT_BYTES = 64 * 1024
 const HIWAT = 256 * 1024
 const LOWAT = 64 * 1024
 
@@ -101,20 +101,20 @@ export type RpcmodCounters = Counters<
 >
 
 /** Accounting of unfinished records, shared by the instances of one stack. */
-interface Unfinished {
+interface ReassemblyBudget {
   readonly arena: Arena
   bytes: number
   readonly limit: number
 }
 
-const unfinished = new WeakMap<Arena, Unfinished>()
+const reassemblyBudgets = new WeakMap<Arena, ReassemblyBudget>()
 
 /** State of one instance. */
 interface Rpcmod {
   readonly splitter: RecordSplitter
   readonly fragmentBytes: number
   readonly counters: RpcmodCounters
-  readonly shared: Unfinished
+  readonly shared: ReassemblyBudget
   /** Bytes of {@link shared} that this instance holds. */
   held: number
   /** Whether the stream can no longer be parsed. Further input is freed. */
@@ -128,7 +128,7 @@ export const rpcmod: ModuleInfo<Rpcmod> = builtIn({
   open(q, options) {
     const { fragmentBytes = 0x7fff_ffff, ...limits } = checkOptions(options)
     const counters: RpcmodCounters = q.stream.runtime.drops.counters(COUNTERS, 'rpc', q)
-    const shared = sharedBy(q.stream.runtime.arena)
+    const shared = budgetFor(q.stream.runtime.arena)
     return { splitter: new RecordSplitter(limits), fragmentBytes, counters, shared, held: 0, broken: false }
   },
   close(q) {
@@ -141,21 +141,22 @@ export const rpcmod: ModuleInfo<Rpcmod> = builtIn({
   describe: ({ splitter, fragmentBytes }) => ({ ...splitter.limits, fragmentBytes }),
 })
 
-function sharedBy(arena: Arena): Unfinished {
+function budgetFor(arena: Arena): ReassemblyBudget {
   const limit = Math.floor(arena.bytes.length * UNFINISHED_SHARE)
-  return unfinished.getOrInsert(arena, { arena, bytes: 0, limit })
+  return reassemblyBudgets.getOrInsert(arena, { arena, bytes: 0, limit })
 }
 
 /** @throws StackError `ERR_BAD_CONFIG` */
 function checkOptions(options: unknown): RpcmodOptions {
   const given = options ?? {}
-  const bad = (text: string) => new StackError('ERR_BAD_CONFIG', `rpcmod: ${text}`)
-  if (typeof given !== 'object') throw bad('options are an object')
+  const badConfig = (text: string) => new StackError('ERR_BAD_CONFIG', `rpcmod: ${text}`)
+  if (typeof given !== 'object') throw badConfig('options are an object')
   checkKnownKeys('rpcmod', given, Object.keys(MINIMUMS))
   for (const [name, value] of Object.entries(given)) {
     const min = MINIMUMS[name as keyof RpcmodOptions]
     const fits = Number.isInteger(value) && value >= min && value <= 0x7fff_ffff
-    if (!fits) throw bad(`${name}: ${JSON.stringify(value)} is not a whole number from ${min} to 2^31-1`)
+    if (!fits)
+      throw badConfig(`${name}: ${JSON.stringify(value)} is not a whole number from ${min} to 2^31-1`)
   }
   return given
 }
@@ -172,22 +173,22 @@ function readPut(q: Queue<Rpcmod>, mp: Mblk): void {
   if (mp.type === M_FLUSH) return flush(q, mp, FLUSHR)
   if (isHighPriority(mp)) return putnext(q, mp)
   if (q.first !== null || !canputnext(q)) putq(q, mp)
-  else take(q, mp)
+  else processInput(q, mp)
 }
 
 function readService(q: Queue<Rpcmod>): void {
   for (let mp = getq(q); mp !== null; mp = getq(q)) {
     if (!canputnext(q)) return putbq(q, mp)
-    take(q, mp)
+    processInput(q, mp)
   }
 }
 
 /** @param mp - consumed; messages must be passed in order */
-function take(q: Queue<Rpcmod>, mp: Mblk): void {
+function processInput(q: Queue<Rpcmod>, mp: Mblk): void {
   const { splitter, counters, broken } = q.state
   if (mp.type !== M_DATA) {
     // A non-data message here ends the data, so count an unfinished record as cut off.
-    if (!splitter.isBetween) counters['record-cut-off']++
+    if (!splitter.isAtBoundary) counters['record-cut-off']++
     return putnext(q, mp)
   }
   if (broken) return freemsg(mp)
@@ -211,7 +212,7 @@ function account(state: Rpcmod): boolean {
   shared.bytes += grown
   state.held += grown
   if (grown <= 0 || shared.bytes <= shared.limit) return true
-  return state.held <= UNFINISHED_FREE && !shared.arena.isLow
+  return state.held <= UNFINISHED_EXEMPT_BYTES && !shared.arena.isLow
 }
 
 function fail(q: Queue<Rpcmod>, fault: RecordFault): void {
@@ -239,8 +240,8 @@ function writeService(q: Queue<Rpcmod>): void {
       break
     }
     const size = messageBytes(mp)
-    const isFew = batch === null && q.messages + 1 < GATHER_RECORDS
-    if (mp.type !== M_DATA || size === 0 || size > GATHER_BYTES || isFew) {
+    const isBelowBatchMin = batch === null && q.messages + 1 < GATHER_RECORDS
+    if (mp.type !== M_DATA || size === 0 || size > GATHER_BYTES || isBelowBatchMin) {
       if (batch !== null) putnext(q, batch)
       batch = null
       passDown(q, mp, size)
@@ -278,13 +279,13 @@ function passDown(q: Queue<Rpcmod>, mp: Mblk, size: number): void {
     return freemsg(mp)
   }
   const marked = size > fragmentBytes ? markFragments(mp, fragmentBytes) : markRecord(mp)
-  if (marked === null) return breakOff(q)
+  if (marked === null) return abortStream(q)
   counters['out-records']++
   putnext(q, marked)
 }
 
 /** Ends the stream when a record cannot be sent. Otherwise the peer would not notice the missing record. */
-function breakOff(q: Queue<Rpcmod>): void {
+function abortStream(q: Queue<Rpcmod>): void {
   q.state.counters['out-no-buffers']++
   q.state.broken = true
   const error = makeError(q.stream.runtime.arena, 'ERR_NO_BUFFERS', 'rpcmod: no block left for a record mark')
@@ -295,6 +296,6 @@ function breakOff(q: Queue<Rpcmod>): void {
 function flush(q: Queue<Rpcmod>, mp: Mblk, side: number): void {
   flushAsAsked(q, mp)
   // Once part of a record is flushed, its end can no longer be found.
-  if (side === FLUSHR && !q.state.splitter.isBetween) q.state.broken = true
+  if (side === FLUSHR && !q.state.splitter.isAtBoundary) q.state.broken = true
   putnext(q, mp)
 }

@@ -20,7 +20,7 @@ import {
   type Trust,
 } from '../../../stack/transport/trust.ts'
 import type { RpcChannel } from './channel.ts'
-import { isRelayAgreed, makeRelayConnect } from './relay-call.ts'
+import { isRelayAccepted, makeRelayConnect } from './relay-call.ts'
 import { type RpcmodOptions, rpcmod } from './rpcmod.ts'
 import { makeProbe, type ProbeTarget, RPC_TLS, readProbeReply, serverRefusal } from './tls-probe.ts'
 
@@ -42,7 +42,8 @@ export class StreamChannel implements RpcChannel {
   onTrouble: ((error: StackError) => void) | null = null
   private readonly limits: RpcmodOptions
   /** The owner's callbacks, kept here while a client waits for TLS. Null at all other times. */
-  private held: { onReadable: (() => void) | null; onWritable: (() => void) | null } | null = null
+  private deferredCallbacks: { onReadable: (() => void) | null; onWritable: (() => void) | null } | null =
+    null
 
   private constructor(connection: TcpConnection, limits: RpcmodOptions, isOpen: boolean) {
     // The client or server decides whether to keep the process alive, not the stream.
@@ -56,8 +57,8 @@ export class StreamChannel implements RpcChannel {
       this.isOpen = true
       this.onOpen?.()
     }
-    connection.onEnd = () => this.ends(null)
-    connection.onClosed = (_reason, error) => this.ends(error)
+    connection.onEnd = () => this.notifyClosed(null)
+    connection.onClosed = (_reason, error) => this.notifyClosed(error)
     connection.onTrouble = error => this.onTrouble?.(error)
   }
 
@@ -73,17 +74,19 @@ export class StreamChannel implements RpcChannel {
     target: ProbeTarget = {},
   ): StreamChannel {
     const channel = new StreamChannel(
-      TcpConnection.connect(host.runtime, atOnce(host, options)),
+      TcpConnection.connect(host.runtime, withTransportDefaults(host, options)),
       limits,
       false,
     )
     const { connection } = channel
     const transport = rpcTransportOf(host)
     connection.onClosed = (_reason, error) =>
-      channel.ends(
-        error === null || channel.isOpen || channel.seal !== null ? error : namingTransport(error, transport),
+      channel.notifyClosed(
+        error === null || channel.isOpen || channel.seal !== null
+          ? error
+          : withTransportName(error, transport),
       )
-    return channel.secured(target, options.address)
+    return channel.secure(target, options.address)
   }
 
   /** As {@link connect}, to the first of several addresses that accepts the connection. */
@@ -93,21 +96,21 @@ export class StreamChannel implements RpcChannel {
     limits: RpcmodOptions,
     target: ProbeTarget,
   ): Promise<StreamChannel> {
-    const connection = await connectFirst(host.runtime, atOnce(host, race)).catch(error => {
-      throw error instanceof StackError ? namingTransport(error, rpcTransportOf(host)) : error
+    const connection = await connectFirst(host.runtime, withTransportDefaults(host, race)).catch(error => {
+      throw error instanceof StackError ? withTransportName(error, rpcTransportOf(host)) : error
     })
-    return new StreamChannel(connection, limits, true).secured(target, connection.remote.address)
+    return new StreamChannel(connection, limits, true).secure(target, connection.remote.address)
   }
 
   /** As {@link connectFirst}, but never with this node's TLS. For a relay. @internal */
   static async connectPlain(host: SocketHost, race: AddressRace): Promise<StreamChannel> {
-    return new StreamChannel(await connectFirst(host.runtime, atOnce(host, race)), {}, true)
+    return new StreamChannel(await connectFirst(host.runtime, withTransportDefaults(host, race)), {}, true)
   }
 
-  private secured(target: ProbeTarget, address: string): this {
+  private secure(target: ProbeTarget, address: string): this {
     const trust = trustFor(this.runtime, address)
     try {
-      if (target.relayedTo !== undefined) this.askRelay(target, target.relayedTo)
+      if (target.relayedTo !== undefined) this.requestRelay(target, target.relayedTo)
       else if (trust !== null) this.probe(trust, target, address)
     } catch (error) {
       this.abort()
@@ -119,7 +122,7 @@ export class StreamChannel implements RpcChannel {
   /** Sends a call before the owner gets the channel. @param onReply - consumes the reply */
   private negotiate(call: Mblk, onReply: (reply: Mblk) => void): void {
     const { connection } = this
-    this.held ??= { onReadable: null, onWritable: null }
+    this.deferredCallbacks ??= { onReadable: null, onWritable: null }
     this.isOpen = false
     connection.onConnect = null
     connection.putmsg(call)
@@ -131,19 +134,20 @@ export class StreamChannel implements RpcChannel {
     }
   }
 
-  private askRelay(target: ProbeTarget, server: NonNullable<ProbeTarget['relayedTo']>): void {
+  private requestRelay(target: ProbeTarget, server: NonNullable<ProbeTarget['relayedTo']>): void {
     const { runtime } = this
     const xid = runtime.identity.int32()
     this.negotiate(makeRelayConnect(runtime.arena, xid, server), reply => {
-      const isAgreed = isRelayAgreed(reply, xid)
+      const isAgreed = isRelayAccepted(reply, xid)
       freemsg(reply)
-      if (!isAgreed) return this.ends(new StackError('ERR_CONN_REFUSED', `${this.name} does not relay calls`))
+      if (!isAgreed)
+        return this.notifyClosed(new StackError('ERR_CONN_REFUSED', `${this.name} does not relay calls`))
       const trust = trustFor(runtime, server.address)
-      if (trust === null) return this.sealed()
+      if (trust === null) return this.onSecured()
       try {
         this.probe(trust, target, server.address)
       } catch (error) {
-        this.ends(error as StackError)
+        this.notifyClosed(error as StackError)
       }
     })
   }
@@ -153,7 +157,7 @@ export class StreamChannel implements RpcChannel {
     const xid = runtime.identity.int32()
     this.negotiate(makeProbe(runtime.arena, xid, target), reply => {
       const agreed = readProbeReply(reply, xid, this.name)
-      if (agreed instanceof StackError) return this.ends(agreed)
+      if (agreed instanceof StackError) return this.notifyClosed(agreed)
       this.auditRun = agreed.auditRun
       try {
         // After a failed handshake the connection reports its end.
@@ -164,20 +168,20 @@ export class StreamChannel implements RpcChannel {
         })
         seal.onSealed = error => {
           if (error !== null) return
-          const stranger = serverRefusal(trust, target, seal.peer, this.name)
-          if (stranger === null) this.sealed()
-          else this.ends(stranger)
+          const refusal = serverRefusal(trust, target, seal.peer, this.name)
+          if (refusal === null) this.onSecured()
+          else this.notifyClosed(refusal)
         }
       } catch (error) {
-        this.ends(error as StackError)
+        this.notifyClosed(error as StackError)
       }
     })
   }
 
-  private sealed(): void {
+  private onSecured(): void {
     const { connection } = this
-    const { onReadable, onWritable } = this.held!
-    this.held = null
+    const { onReadable, onWritable } = this.deferredCallbacks!
+    this.deferredCallbacks = null
     this.isOpen = true
     connection.onReadable = onReadable
     connection.onWritable = onWritable
@@ -192,21 +196,21 @@ export class StreamChannel implements RpcChannel {
 
   /** Puts `tls` below a new `rpcmod`. The old one sends its last record, and forgets any plain text that it holds. */
   private startTls(trust: Trust, options: SealOptions): Seal {
-    const { stream } = this.unframed()
+    const { stream } = this.stopFraming()
     this.seal = trust.seal(stream, { ...RPC_TLS, ...options })
     stream.push(rpcmod, this.limits)
     return this.seal
   }
 
   /** Ends record marking after the messages sent so far. @returns the bare connection @internal */
-  unframed(): TcpConnection {
+  stopFraming(): TcpConnection {
     const { stream } = this.connection
     stream.remove(stream.find(rpcmod.name))
     return this.connection
   }
 
   /** @param connection - just accepted; owned by the channel from now on */
-  static over(connection: TcpConnection, limits: RpcmodOptions = {}): StreamChannel {
+  static fromConnection(connection: TcpConnection, limits: RpcmodOptions = {}): StreamChannel {
     return new StreamChannel(connection, limits, true)
   }
 
@@ -216,19 +220,19 @@ export class StreamChannel implements RpcChannel {
   }
 
   set onReadable(callback: (() => void) | null) {
-    ;(this.held ?? this.connection).onReadable = callback
+    ;(this.deferredCallbacks ?? this.connection).onReadable = callback
   }
 
   set onWritable(callback: (() => void) | null) {
-    ;(this.held ?? this.connection).onWritable = callback
+    ;(this.deferredCallbacks ?? this.connection).onWritable = callback
   }
 
   receive(): Mblk | null {
-    return this.held === null ? this.connection.getmsg() : null
+    return this.deferredCallbacks === null ? this.connection.getmsg() : null
   }
 
   send(mp: Mblk): boolean {
-    return this.held === null && this.connection.putmsg(mp)
+    return this.deferredCallbacks === null && this.connection.putmsg(mp)
   }
 
   reply(_envelope: Mblk | null, mp: Mblk): boolean {
@@ -255,7 +259,7 @@ export class StreamChannel implements RpcChannel {
     this.connection.abort()
   }
 
-  private ends(error: StackError | null): void {
+  private notifyClosed(error: StackError | null): void {
     const { onClosed } = this
     this.onClosed = null
     onClosed?.(error)
@@ -274,7 +278,7 @@ export class ChannelListener {
   /** @throws StackError as `TcpListener.open` */
   constructor(host: SocketHost, options: TcpListenOptions & GateOptions, limits: RpcmodOptions = {}) {
     this.limits = limits
-    this.listener = TcpListener.open(host.runtime, { ...atOnce(host, options), service: null })
+    this.listener = TcpListener.open(host.runtime, { ...withTransportDefaults(host, options), service: null })
     this.listener.stream.release()
     this.listener.onConnection = () => this.acceptAll()
     this.listener.onDown = error => this.onDown?.(error)
@@ -282,7 +286,7 @@ export class ChannelListener {
 
   private acceptAll(): void {
     for (let connection = this.accept(); connection !== null; connection = this.accept())
-      this.onChannel?.(StreamChannel.over(connection, this.limits))
+      this.onChannel?.(StreamChannel.fromConnection(connection, this.limits))
   }
 
   private accept(): TcpConnection | null {
@@ -300,7 +304,7 @@ export class ChannelListener {
  * Chooses the transport, and disables Nagle's algorithm by default. Calls and replies are already batched here, so
  * Nagle would only add delay.
  */
-function atOnce<T extends TcpConnectOptions | TcpListenOptions | AddressRace>(
+function withTransportDefaults<T extends TcpConnectOptions | TcpListenOptions | AddressRace>(
   host: SocketHost,
   options: T,
 ): T {
@@ -310,7 +314,7 @@ function atOnce<T extends TcpConnectOptions | TcpListenOptions | AddressRace>(
 }
 
 /** Names a user's transport in the error of a connection that never opened. The peer may only lack that transport. */
-function namingTransport(error: StackError, transport = 'tcp'): StackError {
+function withTransportName(error: StackError, transport = 'tcp'): StackError {
   if (transport === 'tcp') return error
   // A server that is not there yet may come, so clients treat this like any refusal.
   const code = error.code === 'ERR_NOT_SUPPORTED' ? 'ERR_CONN_REFUSED' : error.code

@@ -9,7 +9,7 @@ import { optionalText, RUN_BYTES_MAX } from '../call-audit.ts'
 import { ReplyHeader, readReply, writeCall } from '../message.ts'
 import { XdrDecoder, XdrEncoder } from '../xdr/index.ts'
 import type { RelayConnect } from './relay-call.ts'
-import { ServerIsNoNode, ServerWithoutTls } from './tls-refusals.ts'
+import { ServerNotNode, ServerWithoutTls } from './tls-refusals.ts'
 
 export const AUTH_TLS = 7
 /** The verifier with which a server agrees. */
@@ -44,7 +44,7 @@ export function serverRefusal(
 ): StackError | null {
   if (serverRule === undefined || peer?.kind === 'node' || trust.refusalOf(serverRule, peer, true) === null)
     return null
-  return new ServerIsNoNode(
+  return new ServerNotNode(
     'ERR_ACCESS',
     `the server at ${server} is not a node: it has the certificate of the ${peer?.kind} ${peer?.name}`,
     {

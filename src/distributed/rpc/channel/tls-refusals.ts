@@ -5,4 +5,4 @@ import { StackError } from '../../../stack/base/errors.ts'
 export class ServerWithoutTls extends StackError {}
 
 /** The server's certificate is valid, but is not that of a node. */
-export class ServerIsNoNode extends StackError {}
+export class ServerNotNode extends StackError {}

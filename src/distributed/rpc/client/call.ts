@@ -1,6 +1,12 @@
 /** The state and encoding of one client call. */
 
-import { ASKED, allAs, declareCounters, PROTOCOL, TALLY } from '../../../stack/base/counter-classes.ts'
+import {
+  classifyAll,
+  declareCounters,
+  PROTOCOL,
+  REQUESTED,
+  TALLY,
+} from '../../../stack/base/counter-classes.ts'
 import { freemsg } from '../../../stack/streams/mblk/alloc.ts'
 import type { Mblk } from '../../../stack/streams/mblk/mblk.ts'
 import { adjmsg, dropEmptyHead, linkb, messageBytes } from '../../../stack/streams/mblk/message.ts'
@@ -16,29 +22,29 @@ export const ENGINE_COUNTERS = declareCounters({
   retransmissions: TALLY,
   'no-buffers': TALLY,
   connections: TALLY,
-  'connections-lost': ASKED,
-  'connections-failed': ASKED,
+  'connections-lost': REQUESTED,
+  'connections-failed': REQUESTED,
   /** Connections lost because of a malformed or oversized record. */
   'record-faults': PROTOCOL,
   /** Delivery errors, such as ICMP reports that a datagram did not arrive. */
   troubles: PROTOCOL,
   sessions: TALLY,
   /** Session requests that the server denied or does not support. */
-  'sessions-denied': ASKED,
+  'sessions-denied': REQUESTED,
   /** Calls whose session the server did not know. */
   'sessions-rejected': PROTOCOL,
   'timed-out': TALLY,
-  cancelled: ASKED,
+  cancelled: REQUESTED,
   /** Calls refused because too many were queued. */
-  busy: ASKED,
+  busy: REQUESTED,
   /** Replies to calls that were already answered or abandoned. */
   'late-replies': PROTOCOL,
   /** Replies with an xid that this client never used. */
   'foreign-replies': PROTOCOL,
-  'results-undecodable': ASKED,
+  'results-undecodable': REQUESTED,
   /** Replies with extra bytes after the result. They are accepted, as C implementations do. */
   'results-longer': TALLY,
-  ...allAs(REPLY_FAULTS, PROTOCOL),
+  ...classifyAll(REPLY_FAULTS, PROTOCOL),
 })
 
 /** A client's counters across all procedures. */
@@ -80,9 +86,9 @@ export class ClientCall extends CallSlot {
   /** Whether the call was encoded under a session, which makes the server keep its reply. */
   inSession = false
   /** The xid that this call's header reports as the client's oldest outstanding call, if the header has that field. */
-  oldestSaid = 0
+  oldestReported = 0
   /** Whether this call is a session request. */
-  asksForSession = false
+  isSessionRequest = false
   /** How many times the server rejected this call's session as unknown. */
   rejections = 0
   resolve: (value: unknown) => void = ignore
@@ -101,7 +107,7 @@ export class ClientCall extends CallSlot {
     this.reject = ignore
     this.epoch = NO_EPOCH
     this.inSession = false
-    this.asksForSession = false
+    this.isSessionRequest = false
     this.rejections = 0
     if (message !== null) freemsg(message)
   }
@@ -163,7 +169,7 @@ function writeHeader(
   writeCall(xdr, call.xid, program, version, procedure, session.credentials, verifier)
   call.epoch = session.isReady ? session.epoch : NO_EPOCH
   call.inSession = session.isBound
-  call.oldestSaid = oldestXid
+  call.oldestReported = oldestXid
 }
 
 /** Writes the call that asks for a session. @throws XdrError */

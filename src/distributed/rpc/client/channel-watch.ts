@@ -5,20 +5,20 @@
  */
 
 /** Silence after which the server is probed, and its time to answer. Also the shortest life of a refused channel. */
-const SILENCE_US = 5_000_000
-const SILENCE_US_MAX = 40_000_000
+const IDLE_US = 5_000_000
+const IDLE_US_MAX = 40_000_000
 const NEVER = Number.POSITIVE_INFINITY
 
 export class ChannelWatch {
   /** Time from which new calls need a new channel. */
   replaceAt = NEVER
   /** Whether a call has got its result on this channel. */
-  hasWorked = false
+  hasSucceeded = false
   private readonly isStream: boolean
   private openedAt = 0
-  private heardAt = 0
+  private receivedAt = 0
   /** Start of the first call that expired since the last message, but not before that message. */
-  private silentSince = NEVER
+  private unresponsiveSince = NEVER
   /** Number of channels given up in a row without any message on their successors. */
   private replacements = 0
 
@@ -27,15 +27,15 @@ export class ChannelWatch {
   }
 
   opened(now: number): void {
-    this.openedAt = this.heardAt = now
-    this.replaceAt = this.silentSince = NEVER
-    this.hasWorked = false
+    this.openedAt = this.receivedAt = now
+    this.replaceAt = this.unresponsiveSince = NEVER
+    this.hasSucceeded = false
   }
 
   /** A message arrived. A late reply also shows that the server is there. */
-  heard(now: number): void {
-    this.heardAt = now
-    this.replaceAt = this.silentSince = NEVER
+  received(now: number): void {
+    this.receivedAt = now
+    this.replaceAt = this.unresponsiveSince = NEVER
     this.replacements = 0
   }
 
@@ -43,18 +43,18 @@ export class ChannelWatch {
    * A call has reached its deadline. That alone says nothing about the channel, since the procedure may be slow.
    * @returns whether to probe the server. The channel is given up unless a message arrives soon
    */
-  expired(beganAt: number, now: number): boolean {
-    this.silentSince = Math.min(this.silentSince, Math.max(beganAt, this.heardAt))
-    if (this.replaceAt !== NEVER || now - this.silentSince < SILENCE_US) return false
+  expired(startedAt: number, now: number): boolean {
+    this.unresponsiveSince = Math.min(this.unresponsiveSince, Math.max(startedAt, this.receivedAt))
+    if (this.replaceAt !== NEVER || now - this.unresponsiveSince < IDLE_US) return false
     // On a slow link, the answer may be behind a long reply, and a new connection would begin with slow start again.
     const doublings = this.isStream ? this.replacements : 0
-    this.replaceAt = now + Math.min(SILENCE_US_MAX, SILENCE_US * 2 ** doublings)
+    this.replaceAt = now + Math.min(IDLE_US_MAX, IDLE_US * 2 ** doublings)
     return true
   }
 
   /** The server gave a refusal that a new channel might not get. */
   refused(): void {
-    this.replaceAt = this.openedAt + SILENCE_US
+    this.replaceAt = this.openedAt + IDLE_US
   }
 
   replaced(): void {

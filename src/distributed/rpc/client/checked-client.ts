@@ -21,10 +21,10 @@ export function checkedClient(
   const { address, port, timeoutMs } = options
   const source = channelSource(host, { ...options, transport: 'tcp' })
   let probe: RpcClient | null = null
-  const examine = async (channel: RpcChannel): Promise<void> => {
+  const checkChannel = async (channel: RpcChannel): Promise<void> => {
     const limits = { maxInFlight: 4, maxWaiting: 0, ...(timeoutMs === undefined ? {} : { timeoutMs }) }
     probe?.close()
-    const own = (probe = RpcClient.over(host, () => lent(channel), true, limits))
+    const own = (probe = RpcClient.over(host, () => borrowChannel(channel), true, limits))
     own.unref()
     try {
       await check(own)
@@ -36,12 +36,16 @@ export function checkedClient(
     source.end?.()
     probe?.close()
   }
-  const checked = Object.assign(() => source(), { end, check: examine, place: `${address} port ${port}` })
+  const checked = Object.assign(() => source(), {
+    end,
+    check: checkChannel,
+    place: `${address} port ${port}`,
+  })
   return RpcClient.over(host, checked, true, options)
 }
 
 /** A view of an open channel for sending and receiving. Its owner still closes it, and is notified of its end. */
-function lent(channel: RpcChannel): RpcChannel {
+function borrowChannel(channel: RpcChannel): RpcChannel {
   const { runtime, name, maxMessageBytes } = channel
   return {
     ...{ runtime, name, maxMessageBytes, isStream: true, isOpen: true },

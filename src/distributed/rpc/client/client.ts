@@ -8,8 +8,8 @@ import { MetricsTable } from '../procedure-metrics.ts'
 import type { RpcCaller, RpcCallOptions, RpcProcedure } from '../stub-types.ts'
 import { CLIENT_PROCEDURE_COUNTERS, type ClientCall } from './call.ts'
 import type { ChannelSource } from './connection.ts'
-import { ASIDE_MAX, FREE } from './core.ts'
-import { ClientEngine, type LookedUp } from './engine.ts'
+import { BLOCKING_MAX, FREE } from './core.ts'
+import { ClientEngine, type LookupKind } from './engine.ts'
 import {
   type AtMostOnce,
   type ClientSettings,
@@ -51,7 +51,7 @@ export class RpcClient implements RpcCaller {
   private readonly settings: ClientSettings
   private readonly host: SocketHost
   /** The server's expected address, for error messages; empty if unknown. */
-  private readonly place: string
+  private readonly serverAddress: string
   private holdsRef = false
 
   private constructor(
@@ -59,13 +59,13 @@ export class RpcClient implements RpcCaller {
     source: ChannelSource,
     options: RpcClientOptions,
     isStream: boolean,
-    lookedUp: LookedUp,
+    lookupKind: LookupKind,
     endpoint: string,
   ) {
     const { runtime } = host
     const tracer = options.trace === undefined ? null : new ClientTracer(options.trace)
     this.host = host
-    this.place = endpoint
+    this.serverAddress = endpoint
     this.runtime = runtime
     this.settings = clientSettings(options)
     this.engine = new ClientEngine(
@@ -73,7 +73,7 @@ export class RpcClient implements RpcCaller {
       source,
       this.settings,
       isStream,
-      lookedUp,
+      lookupKind,
       options.decoder,
       tracer,
     )
@@ -150,13 +150,13 @@ export class RpcClient implements RpcCaller {
    * @throws RpcError if the first attempt fails, `refused` if there is no connection; the client is closed then
    */
   async ready(): Promise<void> {
-    if (this.engine.isClosed) throw notCalled('connect', closed())
+    if (this.engine.isClosed) throw notSentError('connect', closedError())
     try {
       await new Promise<void>((resolve, reject) => this.engine.whenReady({ resolve, reject }))
     } catch (error) {
       this.close()
       if (error instanceof RpcError || !(error instanceof StackError)) throw error
-      const at = this.place === '' ? '' : ` at ${this.place}`
+      const at = this.serverAddress === '' ? '' : ` at ${this.serverAddress}`
       const reason = { server: `cannot be reached${at}`, detail: error.message, isUnreachable: true } as const
       throw refused(error.code, 'connect', reason, error)
     }
@@ -176,39 +176,39 @@ export class RpcClient implements RpcCaller {
     runtime.refresh()
     let call: ClientCall | null = null
     try {
-      if (engine.isClosed) throw closed()
+      if (engine.isClosed) throw closedError()
       const signal = options?.signal
-      if (signal?.aborted === true) throw cancelled(signal)
+      if (signal?.aborted === true) throw cancelledError(signal)
       const { timeoutMs, stepsAside = false } = options ?? NO_OPTIONS
       const timeoutUs =
         timeoutMs === undefined ? this.settings.timeoutUs : durationOption('timeoutMs', timeoutMs, 0)
       call = engine.core.begin(runtime.recent[0]!, timeoutUs, false, stepsAside)
-      if (call === null) throw this.busy(stepsAside)
+      if (call === null) throw this.busyError(stepsAside)
       call.procedure = procedure as unknown as ClientCall['procedure']
       call.metrics = metrics
       engine.sender.encode(call, argument)
       if (signal !== undefined) {
         // A getter in the encoded argument may have aborted the signal.
-        if (signal.aborted) throw cancelled(signal)
+        if (signal.aborted) throw cancelledError(signal)
         engine.signals.add(call, signal)
       }
     } catch (error) {
-      const failure = notCalled(procedure.name, error)
+      const failure = notSentError(procedure.name, error)
       if (call === null) metrics.counters.refused++
       else if (call.state !== FREE) engine.fail(call, failure)
       // Calls that a codec made before it failed are still waiting to be sent.
       if (call !== null && !engine.isClosed) engine.submit()
       return Promise.reject(failure)
     }
-    const promise = promiseOf<R>(call)
+    const promise = createPromise<R>(call)
     engine.submit()
     return promise
   }
 
-  private busy(stepsAside: boolean): StackError {
+  private busyError(isBlocking: boolean): StackError {
     this.engine.counters.busy++
     const { maxInFlight, maxWaiting } = this.settings
-    const max = stepsAside ? ASIDE_MAX : maxInFlight + maxWaiting
+    const max = isBlocking ? BLOCKING_MAX : maxInFlight + maxWaiting
     return new StackError('ERR_BUSY', `${max} calls are outstanding`)
   }
 
@@ -243,25 +243,25 @@ const NO_OPTIONS: RpcCallOptions = {}
  * Creates a call's promise. The executor is a closure because that gets inlined: 10% cheaper than a shared executor
  * that stores `resolve` and `reject` in variables.
  */
-function promiseOf<R>(call: ClientCall): Promise<R> {
+function createPromise<R>(call: ClientCall): Promise<R> {
   return new Promise<R>((resolve, reject) => {
     call.resolve = resolve as (value: unknown) => void
     call.reject = reject
   })
 }
 
-function closed(): StackError {
+function closedError(): StackError {
   return new StackError('ERR_STREAM_CLOSED', 'the client was closed', {
     hint: 'make another one; and where "await using" closes it, await the call before its block ends',
   })
 }
 
-function cancelled(signal: AbortSignal): StackError {
+function cancelledError(signal: AbortSignal): StackError {
   return new StackError('ERR_CONN_ABORTED', 'the caller cancelled it', { cause: signal.reason })
 }
 
 /** The error for a call that was never sent, because of the caller's mistake or because it could not be made. */
-function notCalled(procedure: string, error: unknown): RpcError {
+function notSentError(procedure: string, error: unknown): RpcError {
   const code = error instanceof StackError ? error.code : 'ERR_BAD_ARGUMENT'
   const reason = error instanceof Error ? error.message : String(error)
   return refused(code, procedure, reason, error)

@@ -39,7 +39,7 @@ export interface ConnectionOwner {
   /** The channel could not be opened. */
   failed(error: StackError): void
   /** See {@link RpcChannel.onTrouble}. */
-  troubled(error: StackError): void
+  softError(error: StackError): void
   /** Whether a caller is waiting for the connection; if so, it is retried. */
   readonly isNeeded: boolean
 }
@@ -66,7 +66,7 @@ export class ClientConnection {
     this.source = source
     this.settings = settings
     this.owner = owner
-    this.timer = new Timer(() => this.timeIsUp())
+    this.timer = new Timer(() => this.onTimer())
   }
 
   get isUp(): boolean {
@@ -79,59 +79,61 @@ export class ClientConnection {
     this.state = 'opening'
     const attempt = ++this.attempt
     this.arm(this.settings.timeoutUs)
-    let made: RpcChannel | Promise<RpcChannel>
+    let opened: RpcChannel | Promise<RpcChannel>
     try {
-      made = this.source()
+      opened = this.source()
     } catch (error) {
-      return this.sourceFails(error)
+      return this.onSourceError(error)
     }
-    if (!(made instanceof Promise)) return this.attach(made)
-    made.then(
+    if (!(opened instanceof Promise)) return this.attach(opened)
+    opened.then(
       channel => {
         if (attempt === this.attempt && this.state === 'opening') this.attach(channel)
         else channel.abort()
       },
       error => {
-        if (attempt === this.attempt && this.state === 'opening') this.sourceFails(error)
+        if (attempt === this.attempt && this.state === 'opening') this.onSourceError(error)
       },
     )
   }
 
   /** A persistent client hides its failed attempts, but an exception from the program's code may be a bug. */
-  private sourceFails(thrown: unknown): void {
+  private onSourceError(thrown: unknown): void {
     const error = asStackError(thrown)
     if (error !== thrown && this.settings.persistent && error.message !== this.lastError?.message)
       warnOfException(
         'rpc.connect-failed',
         `an RPC client tries to connect again after an exception: ${error.message}`,
       )
-    this.fails(error)
+    this.onOpenFailed(error)
   }
 
   private attach(channel: RpcChannel): void {
     const { owner } = this
     this.channel = channel
-    channel.onClosed = error => this.onDown(error ?? ended())
-    channel.onTrouble = error => owner.troubled(error)
+    channel.onClosed = error => this.onDown(error ?? closedByServerError())
+    channel.onTrouble = error => owner.softError(error)
     channel.onWritable = () => owner.writable()
-    if (channel.isOpen) this.examine(channel)
-    else channel.onOpen = () => this.examine(channel)
+    if (channel.isOpen) this.checkChannel(channel)
+    else channel.onOpen = () => this.checkChannel(channel)
   }
 
-  private examine(channel: RpcChannel): void {
+  private checkChannel(channel: RpcChannel): void {
     const { check } = this.source
-    if (check === undefined) return this.comesUp()
+    if (check === undefined) return this.onUp()
     check(channel).then(
-      () => this.channel === channel && this.comesUp(),
+      () => this.channel === channel && this.onUp(),
       cause => {
         const { code, message, hint } = asStackError(cause)
         if (this.channel === channel)
-          this.fails(new FailedCheck(code, message, { cause, ...(hint === undefined ? {} : { hint }) }))
+          this.onOpenFailed(
+            new FailedCheck(code, message, { cause, ...(hint === undefined ? {} : { hint }) }),
+          )
       },
     )
   }
 
-  private comesUp(): void {
+  private onUp(): void {
     this.state = 'up'
     this.runtime.timers.cancel(this.timer)
     // On a datagram channel, only a reply proves that the server is there.
@@ -144,13 +146,13 @@ export class ClientConnection {
    * Resets the backoff once the server has replied. A server that only accepts and drops connections is still retried
    * with backoff.
    */
-  proved(): void {
+  resetBackOff(): void {
     this.backOffUs = 0
     this.lastError = null
   }
 
   private onDown(error: StackError): void {
-    if (this.state === 'opening') return this.fails(error)
+    if (this.state === 'opening') return this.onOpenFailed(error)
     this.drop()
     this.state = 'down'
     this.lastError = error
@@ -158,7 +160,7 @@ export class ClientConnection {
     this.retry(this.backOffUs)
   }
 
-  private fails(error: StackError): void {
+  private onOpenFailed(error: StackError): void {
     this.drop()
     this.lastError = error
     this.state = 'down'
@@ -176,17 +178,17 @@ export class ClientConnection {
     this.arm(us * (0.75 + runtime.identity.unit() / 2))
   }
 
-  private timeIsUp(): void {
+  private onTimer(): void {
     if (this.state === 'waiting') {
       this.state = 'down'
       if (this.owner.isNeeded) this.open()
     } else if (this.state === 'opening') {
-      this.fails(new StackError('ERR_TIMED_OUT', 'the connection could not be made in time'))
+      this.onOpenFailed(new StackError('ERR_TIMED_OUT', 'the connection could not be made in time'))
     }
   }
 
   /** Reopens the channel because the server has moved. */
-  renew(error: StackError): void {
+  reconnect(error: StackError): void {
     if (this.state === 'up') this.onDown(error)
   }
 
@@ -200,7 +202,7 @@ export class ClientConnection {
     const channel = this.channel!
     this.channel = null
     this.state = 'down'
-    forget(channel)
+    clearCallbacks(channel)
     return channel
   }
 
@@ -209,7 +211,7 @@ export class ClientConnection {
     this.channel = null
     this.attempt++
     if (channel === null) return
-    forget(channel)
+    clearCallbacks(channel)
     channel.abort()
   }
 
@@ -226,12 +228,12 @@ export class ClientConnection {
     this.channel = null
     this.runtime.timers.cancel(this.timer)
     if (channel === null) return
-    forget(channel)
+    clearCallbacks(channel)
     channel.close()
   }
 }
 
-function forget(channel: RpcChannel): void {
+function clearCallbacks(channel: RpcChannel): void {
   channel.onOpen = null
   channel.onReadable = null
   channel.onWritable = null
@@ -239,7 +241,7 @@ function forget(channel: RpcChannel): void {
   channel.onTrouble = null
 }
 
-function ended(): StackError {
+function closedByServerError(): StackError {
   return new StackError('ERR_CONN_RESET', 'the server ended the connection')
 }
 

@@ -118,7 +118,7 @@ describe('rpc/client/core: bounds', () => {
     const [first, second] = [core.begin(0, 1)!, core.begin(0, 1)!]
     expect(core.begin(0, 1)).toBeNull()
     expect([send(), send()]).toEqual([first, null])
-    core.again(aside[0]!)
+    core.requeue(aside[0]!)
     expect([send(), send()]).toEqual([aside[0], null])
     core.end(aside[1]!)
     expect(send()).toBeNull()
@@ -152,8 +152,8 @@ describe('rpc/client/core: bounds', () => {
     const [a, b, c] = [core.begin(0, 1)!, core.begin(0, 1)!, core.begin(0, 1)!]
     core.sent(a, 0)
     core.sent(b, 0)
-    core.again(b)
-    core.again(a)
+    core.requeue(b)
+    core.requeue(a)
     const order = []
     for (let call = core.nextToSend(); call !== null; call = core.nextToSend()) {
       order.push(call)
@@ -257,7 +257,7 @@ describe('rpc/client/core: against a plain list', () => {
         core.sent(call, step)
         first!.state = SENT
       } else if (dice === 3 && one?.state === SENT) {
-        core.again(one.call)
+        core.requeue(one.call)
         one.state = WAITING
       } else if (one !== undefined) {
         core.end(one.call)

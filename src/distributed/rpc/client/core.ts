@@ -14,7 +14,7 @@ export const WAITING = 1
 export const SENT = 2
 
 /** Maximum calls per client whose procedures block by design (see {@link CallSlot.isAside}). Each uses about 1 KiB. */
-export const ASIDE_MAX = 131_072
+export const BLOCKING_MAX = 131_072
 
 /** Reusable slot for one call. Times are microseconds on the runtime's clock. */
 export class CallSlot {
@@ -46,19 +46,19 @@ class CallList<C extends CallSlot> {
   insert(call: C, fromFront: boolean): void {
     let before: C | null = this.last
     if (fromFront) {
-      let behind = this.first
-      while (behind !== null && isOlder(behind.xid, call.xid)) behind = behind.behind as C | null
-      before = behind === null ? this.last : (behind.before as C | null)
+      let next = this.first
+      while (next !== null && isOlder(next.xid, call.xid)) next = next.behind as C | null
+      before = next === null ? this.last : (next.before as C | null)
     } else {
       while (before !== null && isOlder(call.xid, before.xid)) before = before.before as C | null
     }
-    const behind = before === null ? this.first : (before.behind as C | null)
+    const next = before === null ? this.first : (before.behind as C | null)
     call.before = before
-    call.behind = behind
+    call.behind = next
     if (before === null) this.first = call
     else before.behind = call
-    if (behind === null) this.last = call
-    else behind.before = call
+    if (next === null) this.last = call
+    else next.before = call
     this.size++
   }
 
@@ -106,24 +106,24 @@ export class ClientCore<C extends CallSlot> {
   /** When to call {@link due} next; Infinity for never. May be earlier than necessary. */
   nextDueAt = Number.POSITIVE_INFINITY
   private readonly random: Random
-  private readonly make: () => C
+  private readonly createCall: () => C
   private readonly waitingList = new CallList<C>()
   private readonly sentList = new CallList<C>()
   private readonly buckets: (C | null)[]
   private readonly mask: number
-  private readonly spare: C[] = []
+  private readonly freeSlots: C[] = []
   private nextXid: number
   /** Number of xids issued so far. */
   private issued = 0
   /** Number of calls with {@link CallSlot.isAside} set: in total, and already sent. */
-  private aside = 0
-  private asideSent = 0
+  private blocking = 0
+  private blockingSent = 0
 
   /** @param make - creates a slot, including the client's own fields */
   constructor(limits: CoreLimits, random: Random, make: () => C) {
     this.limits = limits
     this.random = random
-    this.make = make
+    this.createCall = make
     this.nextXid = random.int32()
     const size =
       2 ** Math.ceil(Math.log2(Math.min(4_096, Math.max(16, limits.maxInFlight + limits.maxWaiting))))
@@ -160,23 +160,23 @@ export class ClientCore<C extends CallSlot> {
    * Starts a call and queues it for sending.
    * @param timeoutUs - time until the caller gives up; Infinity for never
    * @param isExtra - an internal call, which does not count against the limits
-   * @param isAside - as {@link CallSlot.isAside}
+   * @param isBlocking - as {@link CallSlot.isAside}
    * @returns null if too many calls are queued
    */
-  begin(now: number, timeoutUs: number, isExtra = false, isAside = false): C | null {
+  begin(now: number, timeoutUs: number, isExtra = false, isBlocking = false): C | null {
     const xid = this.nextXid
-    if (!isExtra && !this.hasRoom(isAside)) return null
+    if (!isExtra && !this.hasRoom(isBlocking)) return null
     if (isOlder(xid, this.oldestXid)) return null
     this.takeXid()
-    const call = this.spare.pop() ?? this.make()
+    const call = this.freeSlots.pop() ?? this.createCall()
     call.xid = xid
     call.state = WAITING
     call.beganAt = now
     call.dueAt = now + timeoutUs
     call.resendAt = Number.POSITIVE_INFINITY
     call.transmissions = 0
-    call.isAside = isAside
-    if (isAside) this.aside++
+    call.isAside = isBlocking
+    if (isBlocking) this.blocking++
     if (call.dueAt < this.nextDueAt) this.nextDueAt = call.dueAt
     this.waitingList.insert(call, false)
     const bucket = xid & this.mask
@@ -193,16 +193,16 @@ export class ClientCore<C extends CallSlot> {
     return xid
   }
 
-  private hasRoom(isAside: boolean): boolean {
-    if (isAside) return this.aside < ASIDE_MAX
-    return this.outstanding - this.aside < this.limits.maxInFlight + this.limits.maxWaiting
+  private hasRoom(isBlocking: boolean): boolean {
+    if (isBlocking) return this.blocking < BLOCKING_MAX
+    return this.outstanding - this.blocking < this.limits.maxInFlight + this.limits.maxWaiting
   }
 
   /** The call to be sent next; null if none waits, or none may be sent now. */
   nextToSend(): C | null {
     const call = this.waitingList.first
     if (call === null) return null
-    if (!call.isAside && this.sentList.size - this.asideSent >= this.limits.maxInFlight) return null
+    if (!call.isAside && this.sentList.size - this.blockingSent >= this.limits.maxInFlight) return null
     return ((call.xid - this.oldestXid) | 0) < this.windowCalls ? call : null
   }
 
@@ -229,7 +229,7 @@ export class ClientCore<C extends CallSlot> {
     if (call.state === SENT) return
     this.waitingList.remove(call)
     call.state = SENT
-    if (call.isAside) this.asideSent++
+    if (call.isAside) this.blockingSent++
     this.sentList.insert(call, false)
   }
 
@@ -240,10 +240,10 @@ export class ClientCore<C extends CallSlot> {
   }
 
   /** Requeues a sent call after the connection or the session was lost. */
-  again(call: C): void {
+  requeue(call: C): void {
     assert(call.state === SENT, 'only what was sent is sent again')
     this.sentList.remove(call)
-    if (call.isAside) this.asideSent--
+    if (call.isAside) this.blockingSent--
     call.state = WAITING
     call.resendAt = Number.POSITIVE_INFINITY
     this.waitingList.insert(call, true)
@@ -260,14 +260,14 @@ export class ClientCore<C extends CallSlot> {
   end(call: C): void {
     assert(call.state !== FREE, 'a call ends once')
     if (call.isAside) {
-      this.aside--
-      if (call.state === SENT) this.asideSent--
+      this.blocking--
+      if (call.state === SENT) this.blockingSent--
     }
     if (call.state === SENT) this.sentList.remove(call)
     else this.waitingList.remove(call)
     call.state = FREE
     this.unchain(call)
-    this.spare.push(call)
+    this.freeSlots.push(call)
     // Leave `nextDueAt` as it is: noticing a stale deadline when it fires is cheaper than checking each time.
   }
 
@@ -285,11 +285,11 @@ export class ClientCore<C extends CallSlot> {
   /** Checks all deadlines and recomputes {@link nextDueAt}. The handler may end the given call, and others too. */
   due(now: number, handler: DueHandler<C>): void {
     this.nextDueAt = Number.POSITIVE_INFINITY
-    this.dueOf(this.sentList, now, handler)
-    this.dueOf(this.waitingList, now, handler)
+    this.runDueIn(this.sentList, now, handler)
+    this.runDueIn(this.waitingList, now, handler)
   }
 
-  private dueOf(list: CallList<C>, now: number, handler: DueHandler<C>): void {
+  private runDueIn(list: CallList<C>, now: number, handler: DueHandler<C>): void {
     let next: C | null
     for (let call = list.first; call !== null; call = next) {
       next = call.behind as C | null

@@ -14,10 +14,10 @@ import { RECORD_FAULT_CODE } from '../channel/rpcmod.ts'
 import { markEnded } from '../marks.ts'
 import type { ReplyFault, ReplyHeader } from '../message.ts'
 import {
-  answerError,
   type FailureReason,
   type RpcError,
   refused,
+  replyError,
   undecodable,
   unknownOutcome,
 } from '../outcome.ts'
@@ -42,7 +42,7 @@ import type { ClientTracer } from './tracer.ts'
 const REJECTIONS_MAX = 4
 
 /** What is looked up for each channel, so that a new channel may reach a different server. */
-export type LookedUp = 'nothing' | 'name' | 'port'
+export type LookupKind = 'nothing' | 'name' | 'port'
 
 /** Notified when the server can be called, or when connecting fails. */
 interface ReadyWaiter {
@@ -61,17 +61,17 @@ export class ClientEngine implements ConnectionOwner, DueHandler<ClientCall>, Re
   private readonly runtime: Runtime
   private readonly settings: ClientSettings
   private readonly isStream: boolean
-  private readonly lookedUp: LookedUp
+  private readonly lookupKind: LookupKind
   private readonly replies: ReplyReader
   private readonly watch: ChannelWatch
   private retired: RetiredChannels | null = null
-  private readonly timer = new Timer(now => this.timeIsUp(now))
+  private readonly timer = new Timer(now => this.onTimer(now))
   private readonly tracer: ClientTracer | null
   private readonly waiters: ReadyWaiter[] = []
   /** Whether the run queue was already asked to yield to the event loop; see {@link yieldToProgram}. */
-  private asked = false
-  private readonly eventLoopHasTurn = (): void => {
-    this.asked = false
+  private isYieldRequested = false
+  private readonly onYielded = (): void => {
+    this.isYieldRequested = false
     this.runtime.scheduler.eventDue()
     this.tracer?.flush()
   }
@@ -81,7 +81,7 @@ export class ClientEngine implements ConnectionOwner, DueHandler<ClientCall>, Re
     source: ChannelSource,
     settings: ClientSettings,
     isStream: boolean,
-    lookedUp: LookedUp,
+    lookupKind: LookupKind,
     decoder: XdrDecoderOptions | undefined,
     tracer: ClientTracer | null,
   ) {
@@ -91,7 +91,7 @@ export class ClientEngine implements ConnectionOwner, DueHandler<ClientCall>, Re
     this.runtime = runtime
     this.settings = settings
     this.isStream = isStream
-    this.lookedUp = lookedUp
+    this.lookupKind = lookupKind
     this.watch = new ChannelWatch(isStream)
     this.tracer = tracer
     this.connection = connection
@@ -99,33 +99,33 @@ export class ClientEngine implements ConnectionOwner, DueHandler<ClientCall>, Re
     this.core = this.sender.core
     this.session = this.sender.session
     this.replies = new ReplyReader(this.core, this, counters, decoder)
-    runtime.ends.add(this.stackEnds)
+    runtime.ends.add(this.onStackClosed)
   }
 
   /** Submits a call that has been started and encoded. */
   submit(): void {
     if (this.sender.isEncoding) return
-    this.session.askAgainIfDue(this.runtime.recent[0]!)
+    this.session.retryIfDue(this.runtime.recent[0]!)
     // If no other call is outstanding, a UDP client may have been idle so long that its session needs renewing.
-    if (!this.isStream && this.core.outstanding === 1) this.session.renewAfterSilence(this.runtime.recent[0]!)
-    this.flowOn()
+    if (!this.isStream && this.core.outstanding === 1) this.session.renewIfIdle(this.runtime.recent[0]!)
+    this.pump()
   }
 
   /** Sends the calls that may be sent, and wakes the callers waiting for the client to be ready. */
-  private flowOn(): void {
+  private pump(): void {
     let isHeld = false
     if (this.core.waiting > 0 && this.connection.isUp) {
       const hasFailed = this.runtime.recent[0]! >= this.watch.replaceAt
-      isHeld = hasFailed && this.isStream && this.hasCallInOrder()
+      isHeld = hasFailed && this.isStream && this.hasOrderedCall()
       if (!isHeld && (hasFailed || this.connection.isStale)) this.retire(hasFailed)
     }
-    if ((isHeld || this.sender.flow()) && this.waiters.length > 0)
+    if ((isHeld || this.sender.sendQueued()) && this.waiters.length > 0)
       for (const { resolve } of this.waiters.splice(0)) resolve()
     this.setTimer()
   }
 
   /** Whether a call is in flight that calls on a new connection must not overtake. */
-  private hasCallInOrder(): boolean {
+  private hasOrderedCall(): boolean {
     return this.hasSent(call => !call.isAside && !call.procedure.isIdempotent)
   }
 
@@ -139,13 +139,13 @@ export class ClientEngine implements ConnectionOwner, DueHandler<ClientCall>, Re
     const lost = (calls: readonly ClientCall[], error: StackError): void => {
       this.runtime.refresh()
       for (const call of calls) this.callLost(call, error)
-      this.flowOn()
+      this.pump()
     }
     this.retired ??= new RetiredChannels(
       this.core,
       this.replies,
       lost,
-      () => this.core.waiting > 0 && this.flowOn(),
+      () => this.core.waiting > 0 && this.pump(),
     )
     this.watch.replaced()
     this.retired.add(this.connection.take(), hasFailed)
@@ -168,12 +168,12 @@ export class ClientEngine implements ConnectionOwner, DueHandler<ClientCall>, Re
     this.sender.unblock()
     this.runtime.refresh()
     this.watch.opened(this.runtime.recent[0]!)
-    this.flowOn()
+    this.pump()
   }
 
   writable(): void {
     this.sender.unblock()
-    this.flowOn()
+    this.pump()
   }
 
   lost(error: StackError): void {
@@ -190,7 +190,7 @@ export class ClientEngine implements ConnectionOwner, DueHandler<ClientCall>, Re
 
   private callLost(call: ClientCall, error: StackError): void {
     this.retired?.ended(call.xid)
-    if (call.message !== null) this.core.again(call)
+    if (call.message !== null) this.core.requeue(call)
     else this.fail(call, unknownOutcome(error.code, call.procedure.name, 'the connection was lost', error))
   }
 
@@ -218,19 +218,19 @@ export class ClientEngine implements ConnectionOwner, DueHandler<ClientCall>, Re
     this.failWaiting(error.code, reason, error)
   }
 
-  private failWaiting(code: StackError['code'], why: FailureReason, cause: unknown): void {
+  private failWaiting(code: StackError['code'], reason: FailureReason, cause: unknown): void {
     for (let call = this.core.firstWaiting(); call !== null; call = this.core.firstWaiting())
-      this.failEither(call, code, why, cause)
+      this.failWithoutReply(call, code, reason, cause)
   }
 
-  troubled(error: StackError): void {
+  softError(error: StackError): void {
     this.counters.troubles++
     this.connection.lastError = error
     if (error.code !== 'ERR_CONN_REFUSED' || this.isStream) return
-    if (!this.settings.persistent) this.failUnheard(error)
-    if (this.lookedUp === 'nothing') return
-    if (this.lookedUp === 'name' && this.mayRunTwice()) this.watch.refused()
-    else this.connection.renew(error)
+    if (!this.settings.persistent) this.failNoListener(error)
+    if (this.lookupKind === 'nothing') return
+    if (this.lookupKind === 'name' && this.mayRunTwice()) this.watch.refused()
+    else this.connection.reconnect(error)
   }
 
   /**
@@ -238,14 +238,14 @@ export class ClientEngine implements ConnectionOwner, DueHandler<ClientCall>, Re
    * refused an earlier datagram, and recognises a duplicate by its port.
    */
   private mayRunTwice(): boolean {
-    const isAlone = this.core.inFlight === 1
+    const isOnlyCall = this.core.inFlight === 1
     return this.hasSent(
-      call => !call.inSession && !call.procedure.isIdempotent && (!isAlone || call.transmissions > 1),
+      call => !call.inSession && !call.procedure.isIdempotent && (!isOnlyCall || call.transmissions > 1),
     )
   }
 
   /** No server is listening. If the only call in flight was sent just once, it cannot have run, so it is refused. */
-  private failUnheard(error: StackError): void {
+  private failNoListener(error: StackError): void {
     const only = this.core.inFlight === 1 ? this.core.firstSent() : null
     if (only?.transmissions === 1)
       this.fail(only, refused(error.code, only.procedure.name, error.message, error))
@@ -260,79 +260,79 @@ export class ClientEngine implements ConnectionOwner, DueHandler<ClientCall>, Re
     const { channel } = connection
     if (channel === null) return
     for (let mp = receiveReply(channel); mp !== null; mp = receiveReply(channel)) {
-      this.watch.heard(this.runtime.recent[0]!)
+      this.watch.received(this.runtime.recent[0]!)
       this.replies.take(mp)
       if (connection.channel !== channel) return
     }
-    if (this.core.waiting > 0) this.flowOn()
+    if (this.core.waiting > 0) this.pump()
   }
 
   /** A malformed reply arrived. */
-  spoiled(call: ClientCall, fault: ReplyFault): void {
-    if (call.asksForSession) return this.sessionAnswered(call, null)
+  malformed(call: ClientCall, fault: ReplyFault): void {
+    if (call.isSessionRequest) return this.onSessionReply(call, null)
     this.fail(call, unknownOutcome('ERR_PROTOCOL', call.procedure.name, `a reply with ${fault}`, null, fault))
   }
 
   results(call: ClientCall, value: unknown, verifier: OpaqueAuth): void {
-    this.connection.proved()
-    this.watch.hasWorked = true
-    if (call.asksForSession) return this.sessionAnswered(call, verifier)
+    this.connection.resetBackOff()
+    this.watch.hasSucceeded = true
+    if (call.isSessionRequest) return this.onSessionReply(call, verifier)
     if (!this.isStream) this.session.noteReply(this.runtime.recent[0]!)
     this.succeed(call, value)
   }
 
   undecodable(call: ClientCall, error: unknown): void {
-    if (call.asksForSession) this.sessionAnswered(call, null)
+    if (call.isSessionRequest) this.onSessionReply(call, null)
     else this.fail(call, undecodable(call.procedure.name, error))
   }
 
   denied(call: ClientCall, reply: ReplyHeader): void {
-    this.connection.proved()
-    if (this.blamesChannel(call, reply)) this.watch.refused()
-    if (call.asksForSession && reply.refusal !== null) {
+    this.connection.resetBackOff()
+    if (this.isChannelSpecific(call, reply)) this.watch.refused()
+    if (call.isSessionRequest && reply.refusal !== null) {
       // The waiting calls would be denied too, and should say why.
-      this.fail(call, answerError(call.procedure.name, reply))
+      this.fail(call, replyError(call.procedure.name, reply))
       const { message, hint } = reply.refusal
       return this.failWaiting('ERR_ACCESS', message, new StackError('ERR_ACCESS', message, { hint }))
     }
-    if (call.asksForSession) return this.sessionAnswered(call, null)
+    if (call.isSessionRequest) return this.onSessionReply(call, null)
     const isAuth = reply.reply === MSG_DENIED && reply.status === AUTH_ERROR
     const isRejected = isAuth && reply.authStatus === AUTH_REJECTEDCRED && call.inSession
     if (!isRejected || ++call.rejections > REJECTIONS_MAX)
-      return this.fail(call, answerError(call.procedure.name, reply))
+      return this.fail(call, replyError(call.procedure.name, reply))
     this.retired?.ended(call.xid)
     if (!this.sender.sessionRejected(call)) {
-      const why = { server: 'does not know the session any more, and not whether the call ran' }
-      this.fail(call, unknownOutcome('ERR_CONN_RESET', call.procedure.name, why))
+      const reason = { server: 'does not know the session any more, and not whether the call ran' }
+      this.fail(call, unknownOutcome('ERR_CONN_RESET', call.procedure.name, reason))
     }
-    this.flowOn()
+    this.pump()
   }
 
   /**
    * Whether a new channel might not get this refusal. A server judges a certificate once per connection, and a port that
    * was looked up may belong to another program now.
    */
-  private blamesChannel({ procedure }: ClientCall, { refusal, reply, status }: ReplyHeader): boolean {
-    if (refusal !== null) return !this.watch.hasWorked
+  private isChannelSpecific({ procedure }: ClientCall, { refusal, reply, status }: ReplyHeader): boolean {
+    if (refusal !== null) return !this.watch.hasSucceeded
     const { program, version } = this.settings
     const isAbsent = reply !== MSG_DENIED && (status === PROG_UNAVAIL || status === PROG_MISMATCH)
     const isOwn = procedure.program === program && procedure.version === version
-    return isAbsent && isOwn && this.lookedUp !== 'nothing'
+    return isAbsent && isOwn && this.lookupKind !== 'nothing'
   }
 
   /** @param verifier - the reply's verifier; null if no session is available */
-  private sessionAnswered(call: ClientCall, verifier: OpaqueAuth | null): void {
-    this.over(call)
-    this.sender.sessionAnswered(verifier)
-    if (this.session.isReady) this.flowOn()
+  private onSessionReply(call: ClientCall, verifier: OpaqueAuth | null): void {
+    this.finishCall(call)
+    this.sender.onSessionReply(verifier)
+    if (this.session.isReady) this.pump()
     else this.failWithoutSession()
   }
 
   private failWithoutSession(): void {
-    const why = { server: 'gives no session, and none of its calls may go without' }
+    const reason = { server: 'gives no session, and none of its calls may go without' }
     for (const { reject } of this.waiters.splice(0))
-      reject(new StackError('ERR_NOT_SUPPORTED', `the server ${why.server}`))
-    this.failWaiting('ERR_NOT_SUPPORTED', why, null)
+      reject(new StackError('ERR_NOT_SUPPORTED', `the server ${reason.server}`))
+    this.failWaiting('ERR_NOT_SUPPORTED', reason, null)
   }
 
   // ---- ends
@@ -346,7 +346,7 @@ export class ClientEngine implements ConnectionOwner, DueHandler<ClientCall>, Re
     }
     this.tracer?.ended(call, now, this.peer, 'ok')
     if (this.runtime.watcher !== null) markEnded(this.runtime.watcher, call, this.peer, null)
-    this.over(call)
+    this.finishCall(call)
     resolve(value)
     this.yieldToProgram()
   }
@@ -360,24 +360,31 @@ export class ClientEngine implements ConnectionOwner, DueHandler<ClientCall>, Re
     }
     this.tracer?.ended(call, this.runtime.recent[0]!, this.peer, `${outcome} ${error.status ?? error.code}`)
     if (this.runtime.watcher !== null) markEnded(this.runtime.watcher, call, this.peer, error)
-    if (call.asksForSession) {
+    if (call.isSessionRequest) {
       this.session.unanswered()
       for (const waiter of this.waiters.splice(0)) waiter.reject(error)
     }
-    this.over(call)
+    this.finishCall(call)
     reject(error)
     this.yieldToProgram()
   }
 
   /** Fails a call that got no reply: as `refused` if it was never sent, otherwise as `unknown`. */
-  private failEither(call: ClientCall, code: StackError['code'], why: FailureReason, cause: unknown): void {
+  private failWithoutReply(
+    call: ClientCall,
+    code: StackError['code'],
+    reason: FailureReason,
+    cause: unknown,
+  ): void {
     const { name } = call.procedure
     const error =
-      call.transmissions === 0 ? refused(code, name, why, cause) : unknownOutcome(code, name, why, cause)
+      call.transmissions === 0
+        ? refused(code, name, reason, cause)
+        : unknownOutcome(code, name, reason, cause)
     this.fail(call, error)
   }
 
-  private over(call: ClientCall): void {
+  private finishCall(call: ClientCall): void {
     this.retired?.ended(call.xid)
     this.core.end(call)
     if (call.signal !== null) this.signals.delete(call)
@@ -389,17 +396,17 @@ export class ClientEngine implements ConnectionOwner, DueHandler<ClientCall>, Re
    * queued after them records that they ran.
    */
   private yieldToProgram(): void {
-    if (this.asked) return
-    this.asked = true
+    if (this.isYieldRequested) return
+    this.isYieldRequested = true
     this.runtime.scheduler.programEvents++
-    queueMicrotask(this.eventLoopHasTurn)
+    queueMicrotask(this.onYielded)
   }
 
-  private timeIsUp(now: Instant): void {
+  private onTimer(now: Instant): void {
     this.core.due(now, this)
-    this.sender.tryMemoryAgain()
+    this.sender.retryAllocation()
     // Retry the waiting calls: memory may be free again, or expired calls may have made room in the window.
-    if (this.core.waiting > 0) this.flowOn()
+    if (this.core.waiting > 0) this.pump()
     else this.setTimer()
   }
 
@@ -407,11 +414,11 @@ export class ClientEngine implements ConnectionOwner, DueHandler<ClientCall>, Re
     this.counters['timed-out']++
     const { lastError } = this.connection
     const sent = call.transmissions > 0
-    const why = sent ? 'no answer in time' : 'it could not be sent in time'
+    const reason = sent ? 'no answer in time' : 'it could not be sent in time'
     const because = lastError === null ? '' : ` (${lastError.message})`
     if (this.waitsForChannel(call) && this.watch.expired(call.beganAt, this.runtime.recent[0]!))
       this.sender.probe(call.procedure)
-    this.failEither(call, 'ERR_TIMED_OUT', why + because, lastError)
+    this.failWithoutReply(call, 'ERR_TIMED_OUT', reason + because, lastError)
   }
 
   /** Whether a call was sent on the present channel, or waits for room in it. */
@@ -428,14 +435,14 @@ export class ClientEngine implements ConnectionOwner, DueHandler<ClientCall>, Re
     if (call.state === FREE) return
     this.counters.cancelled++
     this.runtime.refresh()
-    this.failEither(call, 'ERR_CONN_ABORTED', 'the caller cancelled it', call.signal?.reason)
-    if (this.core.waiting > 0) this.flowOn()
+    this.failWithoutReply(call, 'ERR_CONN_ABORTED', 'the caller cancelled it', call.signal?.reason)
+    if (this.core.waiting > 0) this.pump()
   }
 
   // ---- being ready, and the end
 
   /** Closes the client when the stack closes, since no timer will fire again. */
-  private readonly stackEnds = (): void => this.close('ERR_HANGUP', 'the stack was closed')
+  private readonly onStackClosed = (): void => this.close('ERR_HANGUP', 'the stack was closed')
 
   get peer(): string {
     return this.connection.channel?.name ?? 'no peer'
@@ -443,20 +450,20 @@ export class ClientEngine implements ConnectionOwner, DueHandler<ClientCall>, Re
 
   whenReady(waiter: ReadyWaiter): void {
     this.waiters.push(waiter)
-    this.flowOn()
+    this.pump()
   }
 
-  close(code: StackError['code'] = 'ERR_STREAM_CLOSED', why = 'the client was closed'): void {
+  close(code: StackError['code'] = 'ERR_STREAM_CLOSED', reason = 'the client was closed'): void {
     if (this.isClosed) return
     this.isClosed = true
-    this.runtime.ends.delete(this.stackEnds)
+    this.runtime.ends.delete(this.onStackClosed)
     this.runtime.refresh()
     this.runtime.timers.cancel(this.timer)
     const { core } = this
     for (let call = core.firstSent(); call !== null; call = core.firstSent())
-      this.failEither(call, code, why, null)
-    this.failWaiting(code, why, null)
-    for (const { reject } of this.waiters.splice(0)) reject(new StackError(code, why))
+      this.failWithoutReply(call, code, reason, null)
+    this.failWaiting(code, reason, null)
+    for (const { reject } of this.waiters.splice(0)) reject(new StackError(code, reason))
     this.connection.close()
   }
 }

@@ -130,9 +130,14 @@ export function clientSettings(options: RpcClientOptions): ClientSettings {
     ),
     reconnectUs,
     reconnectMaxUs: Math.max(reconnectUs, durationOption('reconnectMaxMs', options.reconnectMaxMs, 5_000)),
-    maxMessageBytes: whole('maxMessageBytes', options.maxMessageBytes ?? 4 * 1024 * 1024, 1_024, 0x7fff_ffff),
-    maxInFlight: whole('maxInFlight', options.maxInFlight ?? 1_024, 1, 2 ** 20),
-    maxWaiting: whole('maxWaiting', options.maxWaiting ?? 4_096, 0, 2 ** 20),
+    maxMessageBytes: integerOption(
+      'maxMessageBytes',
+      options.maxMessageBytes ?? 4 * 1024 * 1024,
+      1_024,
+      0x7fff_ffff,
+    ),
+    maxInFlight: integerOption('maxInFlight', options.maxInFlight ?? 1_024, 1, 2 ** 20),
+    maxWaiting: integerOption('maxWaiting', options.maxWaiting ?? 4_096, 0, 2 ** 20),
   }
 }
 
@@ -142,21 +147,22 @@ function checkSession(options: RpcClientOptions, credentials: OpaqueAuth): void 
       hint: 'give their numbers from the interface file, as in { atMostOnce: true, program: CALCULATOR, version: CALCULATOR_V1 }',
     })
   if (credentials.flavor !== AUTH_NONE && credentials.flavor !== AUTH_SYS)
-    throw bad('atMostOnce', 'goes with AUTH_NONE and AUTH_SYS')
+    throw badOption('atMostOnce', 'goes with AUTH_NONE and AUTH_SYS')
 }
 
 /** @returns microseconds @throws StackError `ERR_BAD_ARGUMENT` */
 export function durationOption(name: string, given: number | undefined, otherwise: number): number {
   const ms = given ?? otherwise
-  if (typeof ms !== 'number' || !(ms > 0)) throw bad(name, `is a number of milliseconds above 0, not ${ms}`)
+  if (typeof ms !== 'number' || !(ms > 0))
+    throw badOption(name, `is a number of milliseconds above 0, not ${ms}`)
   return ms * 1_000
 }
 
-function whole(name: string, value: number, min: number, max: number): number {
+function integerOption(name: string, value: number, min: number, max: number): number {
   if (Number.isInteger(value) && value >= min && value <= max) return value
-  throw bad(name, `is a whole number from ${min} to ${max}, not ${value}`)
+  throw badOption(name, `is a whole number from ${min} to ${max}, not ${value}`)
 }
 
-function bad(name: string, text: string): StackError {
+function badOption(name: string, text: string): StackError {
   return new StackError('ERR_BAD_ARGUMENT', `${name} ${text}`)
 }

@@ -6,7 +6,7 @@ import { RpcClient } from './client.ts'
 import type { RpcConnectOptions } from './options.ts'
 
 const [PORT_MIN, PORT_END] = [665, 1_024]
-const PORTS_TRIED = 16
+const PORT_ATTEMPTS_MAX = 16
 const RECORD_BYTES_MAX = 4 * 1024 * 1024
 
 /** Why a connection could not have its privileged port; null if it failed for another reason. */
@@ -30,7 +30,7 @@ export async function connectPrivileged(
 ): Promise<RpcClient | null> {
   const { address, program, version, serverName = address } = options
   const port = options.port ?? (await options.lookup!(program, version, 'tcp'))
-  for (let tried = 0; tried < PORTS_TRIED && !signal.aborted; tried++) {
+  for (let attempts = 0; attempts < PORT_ATTEMPTS_MAX && !signal.aborted; attempts++) {
     const ends = { address, port, localPort: PORT_MIN + host.runtime.random.below(PORT_END - PORT_MIN) }
     const open = async () =>
       StreamChannel.connect(
@@ -40,18 +40,18 @@ export async function connectPrivileged(
         { program, version, serverName },
       )
     const client = RpcClient.over(host, open, true, options)
-    const giveUp = (): void => void client.close()
-    signal.addEventListener('abort', giveUp)
+    const abort = (): void => void client.close()
+    signal.addEventListener('abort', abort)
     try {
       await client.ready()
       return client
     } catch (error) {
-      giveUp()
+      abort()
       const problem = portProblem(error)
       if (problem === 'forbidden' || signal.aborted) break
       if (problem === null) throw error
     } finally {
-      signal.removeEventListener('abort', giveUp)
+      signal.removeEventListener('abort', abort)
     }
   }
   return null

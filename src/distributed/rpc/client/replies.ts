@@ -17,7 +17,7 @@ export interface ReplySink {
   /** The reply has a status other than success. @param reply - valid until the next message */
   denied(call: ClientCall, reply: ReplyHeader): void
   /** The reply has a malformed header. */
-  spoiled(call: ClientCall, fault: ReplyFault): void
+  malformed(call: ClientCall, fault: ReplyFault): void
 }
 
 /** @returns the channel's next message, without a datagram's envelope; null if none waits */
@@ -61,17 +61,17 @@ export class ReplyReader {
     if (call === null) {
       if (fault === null) counters[core.wasUsed(header.xid) ? 'late-replies' : 'foreign-replies']++
     } else if (fault === null && header.isSuccess) {
-      return this.takeResults(call, mp)
+      return this.decodeResults(call, mp)
     }
     decoder.abort()
     freemsg(mp)
     if (call === null) return
-    if (fault !== null) sink.spoiled(call, fault)
+    if (fault !== null) sink.malformed(call, fault)
     else sink.denied(call, header)
   }
 
   /** @param mp - consumed; the decoder has read the header */
-  private takeResults(call: ClientCall, mp: Mblk): void {
+  private decodeResults(call: ClientCall, mp: Mblk): void {
     const { decoder, header, sink } = this
     let value: unknown
     try {

@@ -19,23 +19,23 @@ export class RetiredChannels {
   private readonly failed = new WeakSet<RpcChannel>()
   private readonly core: ClientCore<ClientCall>
   private readonly replies: ReplyReader
-  private readonly lost: (calls: readonly ClientCall[], error: StackError) => void
-  private readonly answered: () => void
+  private readonly onLost: (calls: readonly ClientCall[], error: StackError) => void
+  private readonly onReply: () => void
 
   /**
    * @param lost - gets the calls of a channel that ended before their replies
-   * @param answered - called after replies were read
+   * @param onReply - called after replies were read
    */
   constructor(
     core: ClientCore<ClientCall>,
     replies: ReplyReader,
-    lost: RetiredChannels['lost'],
-    answered: () => void,
+    lost: RetiredChannels['onLost'],
+    onReply: () => void,
   ) {
     this.core = core
     this.replies = replies
-    this.lost = lost
-    this.answered = answered
+    this.onLost = lost
+    this.onReply = onReply
   }
 
   /**
@@ -46,7 +46,7 @@ export class RetiredChannels {
     if (hasFailed) this.failed.add(channel)
     const earlier = [...this.channels.values()]
     const xids = new Set(
-      this.sent()
+      this.sentCalls()
         .map(({ xid }) => xid)
         .filter(xid => !earlier.some(each => each.has(xid))),
     )
@@ -59,7 +59,7 @@ export class RetiredChannels {
         if (mp === null) break
         this.replies.take(mp)
       }
-      this.answered()
+      this.onReply()
     }
     if (this.channels.size > RETIRED_MAX) this.drop(this.channels.keys().next().value!, null)
   }
@@ -88,11 +88,11 @@ export class RetiredChannels {
     const xids = this.channels.get(channel)!
     this.channels.delete(channel)
     channel.abort()
-    const calls = this.sent().filter(({ xid }) => xids.has(xid))
-    this.lost(calls, error ?? new StackError('ERR_CONN_RESET', 'the connection was ended'))
+    const calls = this.sentCalls().filter(({ xid }) => xids.has(xid))
+    this.onLost(calls, error ?? new StackError('ERR_CONN_RESET', 'the connection was ended'))
   }
 
-  private sent(): ClientCall[] {
+  private sentCalls(): ClientCall[] {
     const calls: ClientCall[] = []
     for (let call = this.core.firstSent(); call !== null; call = call.behind as ClientCall | null)
       calls.push(call)

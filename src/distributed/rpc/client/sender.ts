@@ -8,7 +8,7 @@ import { StackError } from '../../../stack/base/errors.ts'
 import { dupmsg, freemsg } from '../../../stack/streams/mblk/alloc.ts'
 import type { Runtime } from '../../../stack/streams/runtime.ts'
 import { AUTH_SHORT, type OpaqueAuth } from '../auth.ts'
-import { argumentsOf, callSigners, makeSignatureCall } from '../call-audit.ts'
+import { callSigners, copyArguments, makeSignatureCall } from '../call-audit.ts'
 import type { RpcChannel } from '../channel/channel.ts'
 import { DATAGRAM_BYTES_MAX } from '../channel/datagram-channel.ts'
 import { makeProbe, type ProbeTarget } from '../channel/tls-probe.ts'
@@ -48,15 +48,15 @@ export class ClientSender {
   private readonly isStream: boolean
   private readonly connection: ClientConnection
   private readonly counters: Counters<ClientCounter>
-  private readonly failed: (call: ClientCall, error: RpcError) => void
+  private readonly onFailed: (call: ClientCall, error: RpcError) => void
   private readonly encoder: XdrEncoder
   private readonly maxMessageBytes: number
   /** The channel refused a message and will report when it is writable. */
   private blocked = false
   /** No block was available; sending is retried when the timer fires. */
-  private isShort = false
+  private isOutOfMemory = false
   /** The call that last requested a session. Call objects are pooled, so it may now be an ordinary call. */
-  private asking: ClientCall | null = null
+  private sessionRequest: ClientCall | null = null
 
   /** @param failed - ends a call that cannot be sent */
   constructor(
@@ -75,7 +75,7 @@ export class ClientSender {
     this.isStream = isStream
     this.connection = connection
     this.counters = counters
-    this.failed = failed
+    this.onFailed = failed
     this.core = new ClientCore(limits, identity, () => new ClientCall())
     this.session = new RpcClientSession(settings.atMostOnce, settings.credentials, identity)
     this.encoder = new XdrEncoder(arena)
@@ -90,7 +90,7 @@ export class ClientSender {
     this.isEncoding = true
     try {
       encodeCall(xdr, call, this.session, this.core.oldestXid, call.dueAt - call.beganAt, argument)
-      if (xdr.size > this.maxMessageBytes) throw tooLong(xdr.size, this.maxMessageBytes)
+      if (xdr.size > this.maxMessageBytes) throw tooLongError(xdr.size, this.maxMessageBytes)
       const message = xdr.finish()
       if (call.state === FREE) {
         freemsg(message)
@@ -110,10 +110,10 @@ export class ClientSender {
    * timer afterwards.
    * @returns whether the server can be called
    */
-  flow(): boolean {
+  sendQueued(): boolean {
     const { connection, session, core } = this
     if (!connection.isUp) connection.open()
-    else if (!session.isReady) this.askForSession()
+    else if (!session.isReady) this.requestSession()
     else {
       core.windowCalls = session.windowCalls
       for (let call = core.nextToSend(); call !== null && !this.blocked; call = core.nextToSend()) {
@@ -125,7 +125,7 @@ export class ClientSender {
   }
 
   get isChannelFull(): boolean {
-    return this.blocked && !this.isShort
+    return this.blocked && !this.isOutOfMemory
   }
 
   /**
@@ -147,38 +147,38 @@ export class ClientSender {
   }
 
   /** Ends a pause caused by lack of memory. Called from the timer, since freeing memory sends no notification. */
-  tryMemoryAgain(): void {
-    if (this.isShort) this.blocked = false
-    this.isShort = false
+  retryAllocation(): void {
+    if (this.isOutOfMemory) this.blocked = false
+    this.isOutOfMemory = false
   }
 
   /** Retransmits a call whose reply is overdue. @param retired - its channel, if that was replaced */
   resend(call: ClientCall, retired: RpcChannel | null): void {
     const now = this.runtime.recent[0]!
-    const maySend = this.connection.isUp && !this.blocked && (this.session.isReady || call.asksForSession)
+    const maySend = this.connection.isUp && !this.blocked && (this.session.isReady || call.isSessionRequest)
     if (retired !== null) this.transmit(call, retired)
     else if (maySend) this.transmit(call)
     // If the channel was full, do not retry immediately.
     if (call.state === SENT && call.resendAt <= now) this.core.postpone(call, now)
   }
 
-  private askForSession(): void {
-    const { session, core, settings, runtime, asking } = this
-    if (!session.isToBeAsked) {
+  private requestSession(): void {
+    const { session, core, settings, runtime, sessionRequest: asking } = this
+    if (!session.needsRequest) {
       // Resend the session request if its connection was lost.
-      if (asking?.asksForSession && asking.state === WAITING && !this.blocked) this.transmit(asking)
+      if (asking?.isSessionRequest && asking.state === WAITING && !this.blocked) this.transmit(asking)
       return
     }
     runtime.refresh()
     const call = core.begin(runtime.recent[0]!, settings.timeoutUs, true)
     if (call === null) return
     call.procedure = nullProcedure(settings.program, settings.version) as unknown as ClientCall['procedure']
-    call.asksForSession = true
-    this.asking = call
+    call.isSessionRequest = true
+    this.sessionRequest = call
     try {
       encodeSessionRequest(this.encoder, call, session)
     } catch (error) {
-      this.failed(call, refused('ERR_NO_BUFFERS', call.procedure.name, 'no block is left', error))
+      this.onFailed(call, refused('ERR_NO_BUFFERS', call.procedure.name, 'no block is left', error))
       return
     }
     this.transmit(call)
@@ -188,7 +188,7 @@ export class ClientSender {
    * Handles the reply to the session request.
    * @param verifier - the reply's verifier; null if no session is available
    */
-  sessionAnswered(verifier: OpaqueAuth | null): void {
+  onSessionReply(verifier: OpaqueAuth | null): void {
     const { session, counters } = this
     session.answered(verifier, this.runtime.recent[0]!)
     counters[session.isBound ? 'sessions' : 'sessions-denied']++
@@ -206,7 +206,7 @@ export class ClientSender {
     if (this.isStream && call.transmissions === 1) call.transmissions = 0
     if (call.transmissions > 0 && !call.procedure.isIdempotent) return false
     call.epoch = NO_EPOCH
-    this.core.again(call)
+    this.core.requeue(call)
     return true
   }
 
@@ -215,7 +215,7 @@ export class ClientSender {
     if (channel === null) return false
     let isRetry = true
     try {
-      this.bringUpToDate(call)
+      this.refreshHeader(call)
       if (typeof channel.auditRun === 'string' && !this.sendSignature(channel, call)) return false
       isRetry = !this.isStream || call.inSession || call.procedure.isIdempotent
       const mp = isRetry ? dupmsg(call.message!) : call.message!
@@ -230,7 +230,7 @@ export class ClientSender {
       if (mp === call.message) call.message = null
       else call.message = copyOutOfArena(this.runtime.arena, call.message!)
     } catch (error) {
-      return channel === this.connection.channel && this.notSent(call, isRetry, error)
+      return channel === this.connection.channel && this.onSendFailed(call, isRetry, error)
     }
     this.counters.transmissions++
     if (call.metrics !== null) call.metrics.counters.transmissions++
@@ -247,7 +247,7 @@ export class ClientSender {
     const signer = callSigners.get(this.runtime)
     const server = channel.seal?.peer ?? null
     if (server === null || signer?.isAudited(procedure) !== true) return true
-    const signature = signer.sign(procedure, argumentsOf(message!, headerBytes), server, channel.auditRun!)
+    const signature = signer.sign(procedure, copyArguments(message!, headerBytes), server, channel.auditRun!)
     if (signature === null) return true
     const mp = makeSignatureCall(this.encoder, xid, procedure, signature)
     if (channel.send(mp)) return true
@@ -260,12 +260,12 @@ export class ClientSender {
    * Moves a call to the current session if it was never sent or is idempotent. Any other call stays in its original
    * session.
    */
-  private bringUpToDate(call: ClientCall): void {
-    if (call.asksForSession || (call.transmissions > 0 && !call.procedure.isIdempotent)) return
+  private refreshHeader(call: ClientCall): void {
+    if (call.isSessionRequest || (call.transmissions > 0 && !call.procedure.isIdempotent)) return
     const { session, core } = this
     const now = this.runtime.recent[0]!
     // If the xid window moved while the call waited, rewrite the header: the server reads the window from it.
-    const isBeyond = ((call.xid - call.oldestSaid) | 0) >= session.windowCalls
+    const isBeyond = ((call.xid - call.oldestReported) | 0) >= session.windowCalls
     const isStale = call.inSession && (isBeyond || now - call.beganAt > STALE_US)
     if (call.epoch === session.epoch && !isStale) return
     renewHeader(this.encoder, call, session, core.oldestXid, call.dueAt - now)
@@ -275,7 +275,7 @@ export class ClientSender {
     const { core, runtime } = this
     this.counters['no-buffers']++
     this.blocked = true
-    this.isShort = true
+    this.isOutOfMemory = true
     core.nextDueAt = Math.min(core.nextDueAt, runtime.recent[0]! + NO_MEMORY_US)
     return false
   }
@@ -284,19 +284,19 @@ export class ClientSender {
    * Handles a failed send.
    * @param error - the channel is going down (its `onClosed` will report that), or no block was left
    */
-  private notSent(call: ClientCall, isRetry: boolean, error: unknown): boolean {
+  private onSendFailed(call: ClientCall, isRetry: boolean, error: unknown): boolean {
     if (!(error instanceof StackError)) throw error
     if (error.code === 'ERR_NO_BUFFERS') return this.outOfMemory()
     this.blocked = true
     if (isRetry) return false
     call.message = null
     const reason = `it could not be sent: ${error.message}`
-    this.failed(call, refused(error.code, call.procedure.name, reason, error))
+    this.onFailed(call, refused(error.code, call.procedure.name, reason, error))
     return false
   }
 }
 
-function tooLong(size: number, max: number): StackError {
+function tooLongError(size: number, max: number): StackError {
   return new StackError('ERR_MSG_TOO_LONG', `a call of ${size} bytes is too long, ${max} are allowed`, {
     hint: 'over TCP maxMessageBytes is the limit, over UDP the size of a datagram',
   })

@@ -15,18 +15,18 @@ import { NO_DEADLINE, readSessionHandle, SessionVerifier, sessionRequest } from 
 /** `none`: not yet requested, or lost. `asking`: requested. `bound`: granted. `without`: the server has no sessions. */
 type State = 'none' | 'asking' | 'bound' | 'without'
 
-const WINDOW_WITHOUT = 0x7fff_ffff
+const SESSIONLESS_WINDOW = 0x7fff_ffff
 /**
  * Idle time after which a UDP client renews its session before calling, in µs. A Putnext server keeps a session longer
  * than this, even when other clients need the room.
  */
-const TRUST_US = 30_000_000
-/** Like `TRUST_US`, for a session that no call has used yet. */
-const TRUST_UNUSED_US = 5_000_000
+const RENEW_IDLE_US = 30_000_000
+/** Like `RENEW_IDLE_US`, for a session that no call has used yet. */
+const RENEW_UNUSED_US = 5_000_000
 /** Time after which a client that got no session asks again, in µs. The server may have been full, or replaced since. */
 const RETRY_US = 30_000_000
 /** Longest deadline in ms, so that it cannot be mistaken for {@link NO_DEADLINE}. */
-const LONGEST_MS = 0xffff_fffe
+const DEADLINE_MS_MAX = 0xffff_fffe
 
 export class RpcClientSession {
   /** 32 hexadecimal digits. */
@@ -36,7 +36,7 @@ export class RpcClientSession {
   /** Counts up when {@link credentials} changes. */
   epoch = 0
   /** Maximum span of the xids of outstanding calls. */
-  windowCalls = WINDOW_WITHOUT
+  windowCalls = SESSIONLESS_WINDOW
   private state: State
   private readonly isRequired: boolean
   private boot: number
@@ -47,7 +47,7 @@ export class RpcClientSession {
   private isUsed = false
   /** Whether the next request renews the current session. */
   private isRenewal = false
-  private readonly plain: OpaqueAuth
+  private readonly plainCredentials: OpaqueAuth
   private readonly sessionVerifier = new SessionVerifier()
 
   /**
@@ -57,7 +57,7 @@ export class RpcClientSession {
   constructor(wanted: boolean | 'required', credentials: OpaqueAuth, random: Random) {
     this.state = wanted === false ? 'without' : 'none'
     this.isRequired = wanted === 'required'
-    this.plain = credentials
+    this.plainCredentials = credentials
     this.credentials = credentials
     this.boot = random.int32()
     this.clientId = Array.from({ length: 4 }, () => hex(random.int32())).join('')
@@ -73,7 +73,7 @@ export class RpcClientSession {
     return this.state === 'bound' || this.state === 'without'
   }
 
-  get isToBeAsked(): boolean {
+  get needsRequest(): boolean {
     return this.state === 'none'
   }
 
@@ -83,7 +83,7 @@ export class RpcClientSession {
     this.state = 'asking'
     if (!this.isRenewal) this.boot = (this.boot + 1) | 0
     this.isRenewal = false
-    const { clientId, boot, plain } = this
+    const { clientId, boot, plainCredentials: plain } = this
     const credentials = plain.flavor === AUTH_SYS ? readSysAuth(plain.body) : null
     return sessionRequest({ clientId, boot, credentials })
   }
@@ -102,13 +102,13 @@ export class RpcClientSession {
     if (verifier === null || handle === null) {
       this.state = this.isRequired ? 'none' : 'without'
       if (!this.isRequired) this.retryAt = now + RETRY_US
-      this.credentials = this.plain
-      this.windowCalls = WINDOW_WITHOUT
+      this.credentials = this.plainCredentials
+      this.windowCalls = SESSIONLESS_WINDOW
       return
     }
     this.state = 'bound'
     this.credentials = shortAuth(verifier.body)
-    this.windowCalls = Math.min(handle.windowCalls, WINDOW_WITHOUT)
+    this.windowCalls = Math.min(handle.windowCalls, SESSIONLESS_WINDOW)
   }
 
   /** The session request got no reply; allows another request. */
@@ -117,7 +117,7 @@ export class RpcClientSession {
   }
 
   /** Called before each call. @param now - microseconds */
-  askAgainIfDue(now: number): void {
+  retryIfDue(now: number): void {
     if (now < this.retryAt) return
     this.retryAt = Number.POSITIVE_INFINITY
     this.state = 'none'
@@ -134,8 +134,9 @@ export class RpcClientSession {
    * rejected for an unknown session may still have run, because the network may have duplicated it.
    * @param now - microseconds
    */
-  renewAfterSilence(now: number): void {
-    if (this.state !== 'bound' || now - this.repliedAt < (this.isUsed ? TRUST_US : TRUST_UNUSED_US)) return
+  renewIfIdle(now: number): void {
+    if (this.state !== 'bound' || now - this.repliedAt < (this.isUsed ? RENEW_IDLE_US : RENEW_UNUSED_US))
+      return
     this.state = 'none'
     this.isRenewal = true
   }
@@ -157,7 +158,7 @@ export class RpcClientSession {
     const ms = Math.max(0, leftUs / 1_000)
     this.sessionVerifier.set(
       oldestXid,
-      ms === Number.POSITIVE_INFINITY ? NO_DEADLINE : Math.min(LONGEST_MS, ms),
+      ms === Number.POSITIVE_INFINITY ? NO_DEADLINE : Math.min(DEADLINE_MS_MAX, ms),
     )
     return this.sessionVerifier
   }

@@ -4,25 +4,25 @@ import type { ClientCall } from './call.ts'
 /** The calls of one signal. */
 class SignalWatch {
   readonly calls = new Set<ClientCall>()
-  private readonly cancelled: (call: ClientCall) => void
+  private readonly onCancel: (call: ClientCall) => void
 
   constructor(cancelled: (call: ClientCall) => void) {
-    this.cancelled = cancelled
+    this.onCancel = cancelled
   }
 
   /** The abort listener. A call removes itself from the set when it ends. */
   handleEvent(): void {
-    for (const call of this.calls) this.cancelled(call)
+    for (const call of this.calls) this.onCancel(call)
   }
 }
 
 export class ClientSignals {
   private readonly watches = new Map<AbortSignal, SignalWatch>()
-  private readonly cancelled: (call: ClientCall) => void
+  private readonly onCancel: (call: ClientCall) => void
 
   /** @param cancelled - called for each call of a signal that aborts */
   constructor(cancelled: (call: ClientCall) => void) {
-    this.cancelled = cancelled
+    this.onCancel = cancelled
   }
 
   /** Number of signals with a listener. */
@@ -33,7 +33,7 @@ export class ClientSignals {
   add(call: ClientCall, signal: AbortSignal): void {
     let watch = this.watches.get(signal)
     if (watch === undefined) {
-      watch = new SignalWatch(this.cancelled)
+      watch = new SignalWatch(this.onCancel)
       // Node warns above ten listeners per signal, and the many calls of one request share a signal.
       signal.addEventListener('abort', watch)
       this.watches.set(signal, watch)

@@ -1,8 +1,8 @@
 /** Opens a client's TCP or UDP channels to an address or a name. The port is either given or looked up. */
 import { parseAddress } from '../../../stack/base/address/address.ts'
-import { callName } from '../../../stack/base/call-name.ts'
 import { delay, pause } from '../../../stack/base/delay.ts'
 import { StackError } from '../../../stack/base/errors.ts'
+import { raceAddresses } from '../../../stack/base/happy-eyeballs.ts'
 import { resolveName } from '../../../stack/socket/connect-name.ts'
 import type { SocketHost } from '../../../stack/socket/host.ts'
 import { freemsg } from '../../../stack/streams/mblk/alloc.ts'
@@ -54,11 +54,11 @@ export function channelSource(host: SocketHost, options: RpcConnectOptions): Cha
 export const isAddress = (host: SocketHost, address: string): boolean =>
   host.findName === undefined || parseAddress(address.split('%')[0]!) !== null
 
-const limitsOf = ({ maxMessageBytes = MAX_MESSAGE_BYTES }: RpcConnectOptions) => ({
+const recordLimits = ({ maxMessageBytes = MAX_MESSAGE_BYTES }: RpcConnectOptions) => ({
   maxRecordBytes: maxMessageBytes,
 })
 
-function targetOf({ program, version, serverRule, address, serverName, relayedTo }: RpcConnectOptions) {
+function probeTarget({ program, version, serverRule, address, serverName, relayedTo }: RpcConnectOptions) {
   return { program, version, serverRule, serverName: serverName ?? relayedTo?.address ?? address, relayedTo }
 }
 
@@ -69,7 +69,7 @@ function openChannel(
   port: number,
 ): RpcChannel {
   if (options.transport === 'tcp')
-    return StreamChannel.connect(host, { address, port }, limitsOf(options), targetOf(options))
+    return StreamChannel.connect(host, { address, port }, recordLimits(options), probeTarget(options))
   const family = address.includes(':') ? 6 : 4
   return new DatagramChannel(host, { connect: { address, port }, family })
 }
@@ -87,16 +87,16 @@ function openFirst(
   if (options.transport === 'tcp') {
     const limitMs = Math.min(clientSettings(options).timeoutUs / 1_000, CONNECT_MS_MAX)
     const race = { addresses, port, limitMs, signal }
-    return StreamChannel.connectFirst(host, race, limitsOf(options), targetOf(options))
+    return StreamChannel.connectFirst(host, race, recordLimits(options), probeTarget(options))
   }
   const attempt = async (address: string, lost: AbortSignal): Promise<string> => {
     await expectReply(open(address), options, probe.limitMs, lost)
     return address
   }
   // A UDP client also opens while its server is away: then at the first address that has a route.
-  return callName(addresses, { attempt, wait: ms => delay(host.runtime, ms) }, signal).then(open, () => {
+  return raceAddresses(addresses, { attempt, wait: ms => delay(host.runtime, ms) }, signal).then(open, () => {
     probe.limitMs = Math.min(PROBE_MS_MAX, 2 * probe.limitMs)
-    return callName(addresses, { attempt: async address => open(address) }, signal)
+    return raceAddresses(addresses, { attempt: async address => open(address) }, signal)
   })
 }
 
@@ -109,13 +109,13 @@ async function expectReply(
 ): Promise<void> {
   const { runtime } = channel
   const decided = new AbortController()
-  let isAnswered = false
+  let hasReply = false
   channel.onTrouble = channel.onClosed = () => decided.abort()
   channel.onReadable = () => {
     const reply = channel.receive()
     if (reply === null) return
     freemsg(reply)
-    isAnswered = true
+    hasReply = true
     decided.abort()
   }
   try {
@@ -125,5 +125,5 @@ async function expectReply(
   } finally {
     channel.close()
   }
-  if (!isAnswered) throw new StackError('ERR_TIMED_OUT', `no server answers at ${options.address}`)
+  if (!hasReply) throw new StackError('ERR_TIMED_OUT', `no server answers at ${options.address}`)
 }

@@ -9,11 +9,11 @@ import { messageBytes } from '../../../stack/streams/mblk/message.ts'
 import { readMessage } from '../../../stack/streams/mblk/pullup.ts'
 
 /** Arena usage, in percent, below which messages are not copied. */
-const ROOMY = 50
+const COPY_THRESHOLD_PERCENT = 50
 
 /** @param mp - consumed @returns `mp`, or a copy outside the arena if the arena is getting full */
 export function copyOutOfArena(arena: Arena, mp: Mblk): Mblk {
-  if (mp.dblk.sizeClass === null || arena.fullness < ROOMY) return mp
+  if (mp.dblk.sizeClass === null || arena.fullness < COPY_THRESHOLD_PERCENT) return mp
   const size = messageBytes(mp)
   const bytes = new Uint8Array(size)
   const copy = esballoc(arena, bytes, () => {})

@@ -1,7 +1,7 @@
 // @module-tag long
 import { describe, expect, it } from 'vitest'
 import { DEBIAN_CORPUS, include, OWN_CORPUS } from '../../../../test/support/idl/corpus.ts'
-import { titled } from '../../../stack/host/testing/requirements.ts'
+import { titleWithSkipReason } from '../../../stack/host/testing/requirements.ts'
 import { analyze } from './analyze.ts'
 import { formatProblem, locate } from './source.ts'
 
@@ -195,7 +195,7 @@ struct s { rpcprog_t a; struct netbuf b; opaque_auth c; opaque d<MAX_AUTH_BYTES>
   })
 
   const why = DEBIAN_CORPUS.length === 0 ? 'no rpcsvc-proto' : ''
-  it.skipIf(why !== '')(titled('takes every interface file that Debian installs', why), () => {
+  it.skipIf(why !== '')(titleWithSkipReason('takes every interface file that Debian installs', why), () => {
     expect(DEBIAN_CORPUS.length).toBeGreaterThanOrEqual(12)
     for (const { files } of DEBIAN_CORPUS) {
       const { problems, interface: result } = analyze(files, { include })

@@ -38,14 +38,14 @@ interface Analysis {
 export function analyze(files: readonly InterfaceText[], options: AnalyzeOptions = {}): Analysis {
   const problems = new Problems()
   const style = { hyper: 'bigint', string: 'utf8', opaque: 'bytes', ...options.style } as const
-  const definitions = definitionsOf(files, problems, options)
-  const predeclared = definitionsOf([{ name: 'rpc.h', text: PREDECLARED }], problems, {})
+  const definitions = parseDefinitions(files, problems, options)
+  const predeclared = parseDefinitions([{ name: 'rpc.h', text: PREDECLARED }], problems, {})
   const found = resolveInterface(definitions, predeclared, problems, { style })
   const { errorCount } = problems
   return { interface: errorCount === 0 ? found : null, problems: problems.list, errorCount }
 }
 
-function definitionsOf(
+function parseDefinitions(
   files: readonly InterfaceText[],
   problems: Problems,
   options: LexerOptions,
@@ -71,7 +71,7 @@ function resolveInterface(
   const resolver = new IdlResolver(problems, options)
   resolver.declare(predeclared, true)
   resolver.declare(definitions, false)
-  resolver.settle()
+  resolver.resolvePending()
   const types = [...resolver.types.values()]
   checkRecursion(types, problems)
   const programs = resolvePrograms(definitions, resolver)

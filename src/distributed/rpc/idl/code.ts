@@ -41,7 +41,7 @@ export function array(head: string, elements: readonly string[], tail = '', inde
 }
 
 /** `head value`, with the value on a line of its own if it is too long. */
-export function assigned(head: string, value: string): string {
+export function formatAssignment(head: string, value: string): string {
   return `${head}${head.length + value.length < WIDTH ? ' ' : '\n  '}${value}\n`
 }
 
@@ -49,7 +49,7 @@ export function assigned(head: string, value: string): string {
  * Formats `import { a, b } from 'file'`, or the same with `export`. Returns '' if there are no names.
  * @param names - type-only names have the prefix `type `
  */
-export function namesLine(word: 'import' | 'export', from: string, names: Iterable<string>): string {
+export function formatImportExport(word: 'import' | 'export', from: string, names: Iterable<string>): string {
   const bare = (name: string) => name.replace(/^type /, '')
   const sorted = [...names].toSorted((a, b) => order(bare(a), bare(b)))
   if (sorted.length === 0) return ''

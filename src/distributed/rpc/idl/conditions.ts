@@ -54,14 +54,14 @@ const UNARY: Readonly<Record<string, (a: number) => number>> = {
  * @returns the value, or `null` if the expression is invalid or unsupported
  */
 export function evaluateCondition(text: string, macros: Macros): number | null {
-  const words = wordsOf(text)
+  const words = tokenize(text)
   if (words === null || words.length === 0) return null
   const reader = new ConditionReader(words, macros)
-  const value = reader.whole(0)
+  const value = reader.expression(0)
   return reader.isAtEnd && Number.isFinite(value) ? value : null
 }
 
-function wordsOf(text: string): string[] | null {
+function tokenize(text: string): string[] | null {
   const words: string[] = []
   TOKEN.lastIndex = 0
   for (let at = 0; text.slice(at).trim() !== ''; at = TOKEN.lastIndex) {
@@ -75,25 +75,29 @@ function wordsOf(text: string): string[] | null {
 
 /** Recursive descent evaluator. Invalid input yields NaN, which every operator propagates. */
 class ConditionReader {
-  readonly #words: readonly string[]
+  readonly #tokens: readonly string[]
   readonly #macros: Macros
   #at = 0
 
   constructor(words: readonly string[], macros: Macros) {
-    this.#words = words
+    this.#tokens = words
     this.#macros = macros
   }
 
   get isAtEnd(): boolean {
-    return this.#at === this.#words.length
+    return this.#at === this.#tokens.length
   }
 
   /** Evaluates a full expression, including `a ? b : c`. */
-  whole(nesting: number): number {
+  expression(nesting: number): number {
     const value = this.binary(0, nesting)
-    if (this.#words[this.#at] !== '?') return value
+    if (this.#tokens[this.#at] !== '?') return value
     this.#at++
-    const [one, colon, other] = [this.whole(nesting + 1), this.#words[this.#at++], this.whole(nesting + 1)]
+    const [one, colon, other] = [
+      this.expression(nesting + 1),
+      this.#tokens[this.#at++],
+      this.expression(nesting + 1),
+    ]
     return colon !== ':' || Number.isNaN(value) ? Number.NaN : value !== 0 ? one : other
   }
 
@@ -101,7 +105,7 @@ class ConditionReader {
     const operators = LEVELS[level]
     if (operators === undefined) return this.unary(nesting)
     let left = this.binary(level + 1, nesting)
-    for (let word = this.#words[this.#at]; operators.includes(word ?? ''); word = this.#words[this.#at]) {
+    for (let word = this.#tokens[this.#at]; operators.includes(word ?? ''); word = this.#tokens[this.#at]) {
       this.#at++
       const right = this.binary(level + 1, nesting)
       left = Number.isNaN(left + right) ? Number.NaN : BINARY[word!]!(left, right)
@@ -110,27 +114,27 @@ class ConditionReader {
   }
 
   unary(nesting: number): number {
-    const word = this.#words[this.#at++]
+    const word = this.#tokens[this.#at++]
     if (word === undefined || nesting > MAX_NESTING) return Number.NaN
     if (word === '(') {
-      const value = this.whole(nesting + 1)
-      return this.#words[this.#at++] === ')' ? value : Number.NaN
+      const value = this.expression(nesting + 1)
+      return this.#tokens[this.#at++] === ')' ? value : Number.NaN
     }
     if (word === 'defined') return this.#defined()
     if (Object.hasOwn(UNARY, word)) {
       const value = this.unary(nesting + 1)
       return Number.isNaN(value) ? value : UNARY[word]!(value)
     }
-    if (/^\d/.test(word)) return numberOf(word)
+    if (/^\d/.test(word)) return parseNumber(word)
     if (word.startsWith("'")) return word.charCodeAt(1)
     return this.#macro(word)
   }
 
   #defined(): number {
-    const bracket = this.#words[this.#at] === '('
+    const bracket = this.#tokens[this.#at] === '('
     if (bracket) this.#at++
-    const name = this.#words[this.#at++] ?? ''
-    if (bracket && this.#words[this.#at++] !== ')') return Number.NaN
+    const name = this.#tokens[this.#at++] ?? ''
+    if (bracket && this.#tokens[this.#at++] !== ')') return Number.NaN
     return /^[A-Za-z_]/.test(name) ? Number(this.#macros.has(name)) : Number.NaN
   }
 
@@ -139,13 +143,13 @@ class ConditionReader {
     for (let hops = 0; hops < MAX_NESTING; hops++) {
       const text = this.#macros.get(name)?.trim()
       if (text === undefined) return /^[A-Za-z_]/.test(name) ? 0 : Number.NaN
-      if (/^(0[xX][0-9a-fA-F]+|\d+)$/.test(text)) return numberOf(text)
+      if (/^(0[xX][0-9a-fA-F]+|\d+)$/.test(text)) return parseNumber(text)
       name = text
     }
     return Number.NaN
   }
 }
 
-function numberOf(word: string): number {
+function parseNumber(word: string): number {
   return /^0\d/.test(word) ? Number.parseInt(word, 8) : Number(word)
 }

@@ -64,7 +64,7 @@ export class Constants {
    * Computes the constants declared since the last call; enum members first and in order, since each may depend on the
    * one before. Constants passed through to C are computed on demand.
    */
-  settle(): void {
+  evaluatePending(): void {
     const names = [...this.#members, ...this.#others]
     this.#members = []
     this.#others = []
@@ -72,7 +72,7 @@ export class Constants {
   }
 
   /** Returns the value of a name defined for C, without reporting a problem if it cannot be evaluated. */
-  quietValueOf(name: string): Value | null {
+  tryValueOf(name: string): Value | null {
     this.#isQuiet = true
     const value = this.valueOf(name)
     this.#isQuiet = false
@@ -142,10 +142,10 @@ export class Constants {
       if (value === null) return []
       if (typeof value === 'bigint' && BigInt.asIntN(32, value) === value)
         return [{ name: name.text, value: Number(value), doc }]
-      const shown = typeof value === 'string' ? 'a string' : `${value}`
+      const description = typeof value === 'string' ? 'a string' : `${value}`
       this.#report(
         name.span,
-        `"${name.text}" is ${shown}, out of the range of an enum`,
+        `"${name.text}" is ${description}, out of the range of an enum`,
         `it is from ${-(2 ** 31)} to ${2 ** 31 - 1}`,
       )
       return []
@@ -158,7 +158,7 @@ export class Constants {
       case 'string':
         return expression.value
       case 'name':
-        return this.#named(expression.name, expression.span)
+        return this.#lookUp(expression.name, expression.span)
       case 'unary':
         return this.#unary(expression)
       case 'binary':
@@ -166,9 +166,9 @@ export class Constants {
     }
   }
 
-  #named(name: string, span: SourceSpan): Value | null {
+  #lookUp(name: string, span: SourceSpan): Value | null {
     if (this.#entries.has(name)) return this.valueOf(name)
-    const near = this.#problems.isFull ? null : nearest(name, [...this.#entries.keys()])
+    const near = this.#problems.isFull ? null : suggestName(name, [...this.#entries.keys()])
     const hint =
       near === null
         ? `declare it by const, enum or #define, read its file by --with, or give its value: -D ${name}=1`
@@ -191,14 +191,14 @@ export class Constants {
       this.#report(span, 'strings cannot be computed with')
       return null
     }
-    const value = operate(operator, a, b)
+    const value = applyOperator(operator, a, b)
     if (value !== null && value < LIMIT && value > -LIMIT) return value
     this.#report(span, value === null ? 'this cannot be computed' : 'this number is beyond all that XDR has')
     return null
   }
 }
 
-function operate(operator: string, a: bigint, b: bigint): bigint | null {
+function applyOperator(operator: string, a: bigint, b: bigint): bigint | null {
   switch (operator) {
     case '|':
       return a | b
@@ -222,12 +222,12 @@ function operate(operator: string, a: bigint, b: bigint): bigint | null {
 const MAX_CANDIDATES = 2_000
 
 /** Suggests the name that was probably meant: one that differs by case, one character, or two swapped characters. */
-export function nearest(name: string, candidates: readonly string[]): string | null {
-  const few = candidates.slice(0, MAX_CANDIDATES)
+export function suggestName(name: string, candidates: readonly string[]): string | null {
+  const searched = candidates.slice(0, MAX_CANDIDATES)
   const lower = name.toLowerCase()
   return (
-    few.find(one => one.toLowerCase() === lower) ??
-    few.find(one => name.length > 2 && one.length > 2 && differByOne(one, name)) ??
+    searched.find(one => one.toLowerCase() === lower) ??
+    searched.find(one => name.length > 2 && one.length > 2 && differByOne(one, name)) ??
     null
   )
 }

@@ -38,7 +38,7 @@ export function parseDeclaration(reader: TokenReader, purpose: string, nesting =
   if (type.kind === 'void') return reader.fail(type.span, `${purpose} cannot be void`)
   const isOptional = reader.accept('*')
   const name = reader.name(purpose)
-  return { type, name, ...shapeOf(reader, type, isOptional, name), doc }
+  return { type, name, ...parseShape(reader, type, isOptional, name), doc }
 }
 
 /** The result or an argument of a procedure: its name may be left out, and it may be void. */
@@ -52,11 +52,13 @@ export function parseParameter(reader: TokenReader, purpose: string, named: bool
   if (type.kind === 'void') return { type, name, shape: 'plain', bound: null, doc: null }
   // Here a string without `<>` is unbounded, as in rpcgen.
   const isBare = type.kind === 'string' && !reader.is('<') && !isOptional
-  const shape = isBare ? { shape: 'variable' as const, bound: null } : shapeOf(reader, type, isOptional, name)
+  const shape = isBare
+    ? { shape: 'variable' as const, bound: null }
+    : parseShape(reader, type, isOptional, name)
   return { type, name, ...shape, doc: null }
 }
 
-function shapeOf(
+function parseShape(
   reader: TokenReader,
   type: TypeSyntax,
   isOptional: boolean,
@@ -98,14 +100,18 @@ function parseType(reader: TokenReader, purpose: string, nesting: number): TypeS
     case 'enum':
     case 'struct':
     case 'union':
-      return tagged(reader, text, nesting)
+      return parseTaggedType(reader, text, nesting)
     default:
       return { kind: 'named', name: reader.name('a type') }
   }
 }
 
 /** Parses `struct name`, as in C, or an inline type definition (RFC 4506 §6.3). */
-function tagged(reader: TokenReader, kind: 'enum' | 'struct' | 'union', nesting: number): TypeSyntax {
+function parseTaggedType(
+  reader: TokenReader,
+  kind: 'enum' | 'struct' | 'union',
+  nesting: number,
+): TypeSyntax {
   const { span } = reader.take()
   if (!reader.is('{') && !reader.is('switch'))
     return { kind: 'named', name: reader.name(`a type behind ${kind}`) }

@@ -53,7 +53,7 @@ export class Directives {
   }
 
   /** @returns whether `#if text` holds; `null` if it cannot be evaluated */
-  holds(text: string): boolean | null {
+  evaluate(text: string): boolean | null {
     const value = evaluateCondition(text, this.#macros)
     return value === null ? null : value !== 0
   }
@@ -94,7 +94,7 @@ export class Directives {
     const { name, file, doc } = macro
     if (!passedThrough) this.#macros.set(name, macro.text)
     const start = file.text.startsWith(name, macro.at) ? macro.at + name.length : 0
-    const body = this.#tokensOf(file, start, start + macro.text.length, macro.text)
+    const body = this.#tokenize(file, start, start + macro.text.length, macro.text)
     if (body === null || body.length === 0) return
     const span = { file, offset: macro.at, length: Math.max(1, start - macro.at) }
     if (looksLikeValue(body)) this.constants.push({ name, span, body, doc, passedThrough })
@@ -102,7 +102,7 @@ export class Directives {
   }
 
   /** @returns `null` if the text has tokens that are not in the interface language */
-  #tokensOf(file: SourceFile, from: number, to: number, text: string): Token[] | null {
+  #tokenize(file: SourceFile, from: number, to: number, text: string): Token[] | null {
     const tokens: Token[] = []
     let strange = false
     const scanner = new Scanner(file, { error: () => (strange = true) } as never, from, to)
@@ -215,7 +215,7 @@ class Conditions {
   #conditional(line: SpecialLine, word: string, rest: string): boolean {
     switch (word) {
       case 'if':
-        this.#open(line, () => this.#holds(line, rest))
+        this.#open(line, () => this.#evaluate(line, rest))
         return true
       case 'ifdef':
         this.#open(line, () => this.#directives.isDefined(rest))
@@ -224,13 +224,13 @@ class Conditions {
         this.#open(line, () => !this.#directives.isDefined(rest))
         return true
       case 'elif':
-        this.#next(line, false, () => this.#holds(line, rest))
+        this.#next(line, false, () => this.#evaluate(line, rest))
         return true
       case 'else':
         this.#next(line, true, () => true)
         return true
       case 'endif':
-        if (this.#branches.pop() === undefined) this.#lonely(line)
+        if (this.#branches.pop() === undefined) this.#reportUnmatched(line)
         return true
       default:
         return false
@@ -245,14 +245,14 @@ class Conditions {
 
   #next(line: SpecialLine, isElse: boolean, holds: () => boolean): void {
     const branch = this.#branches.at(-1)
-    if (branch === undefined || branch.hasElse) return this.#lonely(line)
+    if (branch === undefined || branch.hasElse) return this.#reportUnmatched(line)
     branch.hasElse = isElse
     branch.active = branch.outerActive && !branch.taken && holds()
     branch.taken ||= branch.active
   }
 
-  #holds(line: SpecialLine, text: string): boolean {
-    const holds = this.#directives.holds(text)
+  #evaluate(line: SpecialLine, text: string): boolean {
+    const holds = this.#directives.evaluate(text)
     if (holds === null) {
       const hint = 'numbers, names, defined(NAME), and the operators of C are known'
       this.#problems.error(spanOf(line), 'this condition cannot be read', hint)
@@ -260,7 +260,7 @@ class Conditions {
     return holds ?? false
   }
 
-  #lonely(line: SpecialLine): void {
+  #reportUnmatched(line: SpecialLine): void {
     this.#problems.error(spanOf(line), `there is no #if that this belongs to`)
   }
 
@@ -282,7 +282,7 @@ class Conditions {
   }
 }
 
-export interface Included {
+export interface IncludedFile {
   /** File name shown in messages. */
   readonly name: string
   readonly text: string
@@ -294,7 +294,7 @@ export interface LexerOptions {
    * @param from - name of the including file
    * @returns `null` if there is no such file
    */
-  readonly include?: (name: string, from: string) => Included | null
+  readonly include?: (name: string, from: string) => IncludedFile | null
   /** Predefined macros, as if by `#define` before the first line. */
   readonly defines?: Readonly<Record<string, string>>
 }

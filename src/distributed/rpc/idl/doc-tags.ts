@@ -19,9 +19,9 @@ export function readTags(doc: string | null): TaggedDoc {
   return { doc: rest === '' ? null : rest, tags }
 }
 
-export function styleBy(tags: ReadonlySet<string>, style: ValueStyle): ValueStyle {
-  const pick = <T extends string>(asked: Readonly<Record<string, T>>, otherwise: T): T =>
-    Object.entries(asked).find(([tag]) => tags.has(tag))?.[1] ?? otherwise
+export function styleFromTags(tags: ReadonlySet<string>, style: ValueStyle): ValueStyle {
+  const pick = <T extends string>(choices: Readonly<Record<string, T>>, otherwise: T): T =>
+    Object.entries(choices).find(([tag]) => tags.has(tag))?.[1] ?? otherwise
   return {
     hyper: pick({ number: 'number', bigint: 'bigint' }, style.hyper),
     string: pick({ latin1: 'latin1', utf8: 'utf8' }, style.string),

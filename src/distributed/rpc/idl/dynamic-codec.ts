@@ -21,9 +21,9 @@ type Union = Extract<TypeBody, { kind: 'union' }>
 export type DynamicFields = Readonly<Record<string, unknown>>
 
 /** The arm of a union that a discriminant chooses. @param value - booleans are 0 and 1. @returns null if there is none */
-export function armOf({ arms }: Union, value: number): ResolvedArm | null {
-  const chosen = arms.find(({ cases }) => cases.some(one => one.value === value))
-  return chosen ?? arms.find(({ isDefault }) => isDefault) ?? null
+export function selectArm({ arms }: Union, value: number): ResolvedArm | null {
+  const arm = arms.find(({ cases }) => cases.some(one => one.value === value))
+  return arm ?? arms.find(({ isDefault }) => isDefault) ?? null
 }
 
 /** The codecs of one interface. Each type's codec is created once, so that types can be recursive. */
@@ -39,7 +39,7 @@ export class DynamicCodecs {
 
   of(type: WireType): Codec {
     const list = listEntryOf(type)
-    if (list !== null) return xdr.list(this.#ofNamed(list))
+    if (list !== null) return xdr.list(this.#namedCodec(list))
     switch (type.kind) {
       case 'void':
         return xdr.void
@@ -58,16 +58,16 @@ export class DynamicCodecs {
       case 'optional':
         return xdr.optional(this.of(type.of))
       case 'named':
-        return this.#ofNamed(type.type)
+        return this.#namedCodec(type.type)
     }
   }
 
-  #ofNamed(type: NamedType): Codec {
-    if (!this.#named.has(type)) this.#named.set(type, this.#ofBody(type))
+  #namedCodec(type: NamedType): Codec {
+    if (!this.#named.has(type)) this.#named.set(type, this.#bodyCodec(type))
     return this.#named.get(type)!
   }
 
-  #ofBody({ body, isListEntry }: NamedType): Codec {
+  #bodyCodec({ body, isListEntry }: NamedType): Codec {
     switch (body.kind) {
       case 'alias':
         return this.of(body.type)

@@ -1,5 +1,5 @@
 /** Emits each type's codec as a call to `putnext/xdr`. Structs and unions are passed as tables. */
-import { assigned, object, quoted, WIDTH } from './code.ts'
+import { formatAssignment, object, quoted, WIDTH } from './code.ts'
 import type { IdlField, NamedType, WireType } from './model.ts'
 import type { FileScope } from './scope.ts'
 import { listEntryOf, visibleFields } from './typescript-names.ts'
@@ -23,9 +23,9 @@ export function emitCodec(type: NamedType, scope: FileScope): string {
   const head = `export const ${codecName(type, scope)}: ${scope.imported('xdr', 'XdrCodec', 'type ')}<${name}> =`
   switch (body.kind) {
     case 'alias':
-      return assigned(head, codecText(body.type, scope))
+      return formatAssignment(head, codecText(body.type, scope))
     case 'enum':
-      return assigned(head, `${scope.builtIn('enum')}(${name})`)
+      return formatAssignment(head, `${scope.builtIn('enum')}(${name})`)
     case 'struct': {
       const fields = visibleFields(body.fields, type.isListEntry)
       const forms = scope.names.fields(fields)
@@ -42,12 +42,12 @@ export function emitCodec(type: NamedType, scope: FileScope): string {
 }
 
 /** `head maker(first, () => ({ rows }))` */
-function table(head: string, maker: string, first: readonly string[], rows: readonly string[]): string {
-  const start = `${head} ${maker}(${[...first, '() => ('].join(', ')}`
+function table(head: string, factory: string, first: readonly string[], rows: readonly string[]): string {
+  const start = `${head} ${factory}(${[...first, '() => ('].join(', ')}`
   if (start.length < WIDTH) return `${object(start, rows, '))')}\n`
   const indented = rows.map(row => row.replaceAll('\n', '\n  '))
   const last = object('() => (', indented, '),', '  ')
-  return `${head} ${maker}(\n${first.map(one => `  ${one},\n`).join('')}${last}\n)\n`
+  return `${head} ${factory}(\n${first.map(one => `  ${one},\n`).join('')}${last}\n)\n`
 }
 
 function fieldRow({ name, type }: IdlField, forms: ReadonlyMap<string, string>, scope: FileScope): string {
@@ -72,7 +72,7 @@ function codecName(type: NamedType, scope: FileScope): string {
 
 /** An expression of type `XdrCodec`. */
 export function codecText(type: WireType, scope: FileScope): string {
-  const made = (name: string, ...args: (string | number | null)[]): string =>
+  const factoryCall = (name: string, ...args: (string | number | null)[]): string =>
     `${scope.builtIn(name)}(${args.filter(arg => arg !== null).join(', ')})`
   switch (type.kind) {
     case 'void':
@@ -82,16 +82,16 @@ export function codecText(type: WireType, scope: FileScope): string {
       return scope.builtIn(`${PRIMITIVES[type.primitive]}${isNumber ? 'Number' : ''}`)
     }
     case 'string':
-      return made(type.style.string === 'latin1' ? 'latin1' : 'string', type.max)
+      return factoryCall(type.style.string === 'latin1' ? 'latin1' : 'string', type.max)
     case 'opaque':
-      return made(
+      return factoryCall(
         `opaque${type.style.opaque === 'view' ? 'View' : ''}${type.isFixed ? 'Fixed' : ''}`,
         type.size,
       )
     case 'array':
-      return made(type.isFixed ? 'arrayFixed' : 'array', codecText(type.of, scope), type.size)
+      return factoryCall(type.isFixed ? 'arrayFixed' : 'array', codecText(type.of, scope), type.size)
     case 'optional':
-      return made(listEntryOf(type) === null ? 'optional' : 'list', codecText(type.of, scope))
+      return factoryCall(listEntryOf(type) === null ? 'optional' : 'list', codecText(type.of, scope))
     case 'named':
       return codecName(type.type, scope)
   }

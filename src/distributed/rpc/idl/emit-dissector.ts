@@ -7,20 +7,20 @@ import { DISSECTOR_LUA } from './dissector-lua.ts'
 import type { IdlField, IdlInterface, NamedType, WireType } from './model.ts'
 
 export function emitDissector({ types, programs }: IdlInterface, name: string): string {
-  const description = types.map(type => `T[${text(type.name)}] = ${typeTable(type)}`)
+  const description = types.map(type => `T[${luaString(type.name)}] = ${typeTable(type)}`)
   const versions = programs.flatMap(program =>
     program.versions.map(version => {
       const procedures = version.procedures.map(({ name: own, number, parameters, result }) => {
         const fields = `{${parameters.map(fieldTable).join(', ')}}`
-        return `  [${number}] = {name = ${text(own)}, arguments = ${fields}, result = ${wireTable(result)}},\n`
+        return `  [${number}] = {name = ${luaString(own)}, arguments = ${fields}, result = ${wireTable(result)}},\n`
       })
       const key = `${program.number} .. "." .. ${version.number}`
-      return `V[${key}] = {name = ${text(`${program.name} version ${version.number}`)}, procedures = {\n${procedures.join('')}}}`
+      return `V[${key}] = {name = ${luaString(`${program.name} version ${version.number}`)}, procedures = {\n${procedures.join('')}}}`
     }),
   )
   const head = `-- Made by putnext rpcgen. To use it: wireshark -X lua_script:${name}.lua, or put it among the plugins.\n`
   const id = name.replace(/[^a-z0-9]/g, '_')
-  const start = `local NAME = ${text(`putnext_${id}`)}\nlocal TITLE = ${text(`${name}.x over ONC RPC`)}\nlocal T, V = {}, {}\n`
+  const start = `local NAME = ${luaString(`putnext_${id}`)}\nlocal TITLE = ${luaString(`${name}.x over ONC RPC`)}\nlocal T, V = {}, {}\n`
   return [head + start, ...description, ...versions, DISSECTOR_LUA].join('\n')
 }
 
@@ -29,7 +29,7 @@ function typeTable({ body }: NamedType): string {
     case 'alias':
       return wireTable(body.type)
     case 'enum':
-      return `{kind = "enum", names = {${body.members.map(({ name, value }) => `[${value}] = ${text(name)}`).join(', ')}}}`
+      return `{kind = "enum", names = {${body.members.map(({ name, value }) => `[${value}] = ${luaString(name)}`).join(', ')}}}`
     case 'struct':
       return `{kind = "struct", fields = {${body.fields.map(fieldTable).join(', ')}}}`
     case 'union': {
@@ -45,7 +45,7 @@ function typeTable({ body }: NamedType): string {
 }
 
 function fieldTable({ name, type }: IdlField): string {
-  return `{name = ${text(name)}, type = ${wireTable(type)}}`
+  return `{name = ${luaString(name)}, type = ${wireTable(type)}}`
 }
 
 function wireTable(type: WireType): string {
@@ -53,9 +53,9 @@ function wireTable(type: WireType): string {
     case 'void':
       return '{kind = "void"}'
     case 'primitive':
-      return `{kind = ${text(type.primitive)}}`
+      return `{kind = ${luaString(type.primitive)}}`
     case 'named':
-      return `{kind = "named", name = ${text(type.type.name)}}`
+      return `{kind = "named", name = ${luaString(type.type.name)}}`
     case 'string':
       return '{kind = "string"}'
     case 'opaque':
@@ -69,6 +69,6 @@ function wireTable(type: WireType): string {
   }
 }
 
-function text(value: string): string {
+function luaString(value: string): string {
   return JSON.stringify(value)
 }

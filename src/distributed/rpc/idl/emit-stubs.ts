@@ -2,7 +2,7 @@
 import { array, call, quoted, tsdoc } from './code.ts'
 import { codecText } from './emit-codecs.ts'
 import type { IdlInterface, IdlProgram, ResolvedProcedure, ResolvedVersion } from './model.ts'
-import { lowerFirst, versionForm } from './names.ts'
+import { lowerFirst, versionName } from './names.ts'
 import type { FileScope } from './scope.ts'
 
 interface Version {
@@ -18,7 +18,7 @@ interface Version {
 }
 
 /** Names that a parameter must not have: reserved words, and names that the generated methods use. */
-const NO_PARAMETER: ReadonlySet<string> = new Set(
+const RESERVED_PARAMETERS: ReadonlySet<string> = new Set(
   (
     'options context arguments eval await yield this let static default delete new class function in if ' +
     'for do case var with void enum export import return switch throw try typeof while super null true ' +
@@ -29,7 +29,7 @@ const NO_PARAMETER: ReadonlySet<string> = new Set(
 
 /** @returns the paragraphs of the file */
 export function emitStubs(from: IdlInterface, scope: FileScope): string[] {
-  const versions = versionsOf(from, scope)
+  const versions = collectVersions(from, scope)
   const numbers = new Map<string, number>()
   for (const { program, version } of versions) {
     numbers.set(program.name, program.number)
@@ -43,9 +43,9 @@ export function emitStubs(from: IdlInterface, scope: FileScope): string[] {
   ]
 }
 
-function versionsOf({ programs }: IdlInterface, scope: FileScope): Version[] {
+function collectVersions({ programs }: IdlInterface, scope: FileScope): Version[] {
   const all = programs.flatMap(program => program.versions.map(version => ({ program, version })))
-  const forms = all.map(({ program, version }) => versionForm(program.name, version.number))
+  const forms = all.map(({ program, version }) => versionName(program.name, version.number))
   return all.map(({ program, version }, at) => {
     const isTaken = forms.indexOf(forms[at]!) !== forms.lastIndexOf(forms[at]!)
     const form = isTaken ? `${program.name}V${version.number}` : forms[at]!
@@ -63,8 +63,8 @@ function procedureTable({ program, version, title, table, methods }: Version, sc
   })
   const doc = tsdoc(version.doc ?? program.doc ?? `The procedures of ${title}.`)
   const body = rows.length === 0 ? '{}' : `{\n${rows.join('')}}`
-  const maker = scope.imported('rpc', 'rpcProcedures')
-  return `${doc}export const ${table} = ${maker}(${program.number}, ${version.number}, ${body})\n`
+  const factory = scope.imported('rpc', 'rpcProcedures')
+  return `${doc}export const ${table} = ${factory}(${program.number}, ${version.number}, ${body})\n`
 }
 
 function argumentCodec({ parameters }: ResolvedProcedure, scope: FileScope): string {
@@ -78,9 +78,9 @@ function client({ version, form, title, table, methods }: Version, scope: FileSc
   const name = scope.exported('client', `${form}Client`)
   const options = `options?: ${scope.imported('rpc', 'RpcCallOptions', 'type ')}`
   const list = version.procedures.map(one => signature(one, methods, options, 'Promise', scope))
-  const maker = `export const ${name} = ${scope.imported('rpc', 'rpcClientClass')}<${name}>`
+  const declaration = `export const ${name} = ${scope.imported('rpc', 'rpcClientClass')}<${name}>`
   const doc = tsdoc(`Calls ${title}: each method is a procedure on the other side.`)
-  return `${doc}export interface ${name} {\n${list.join('')}}\n${call(maker, [quoted(`${form}Client`), table])}\n`
+  return `${doc}export interface ${name} {\n${list.join('')}}\n${call(declaration, [quoted(`${form}Client`), table])}\n`
 }
 
 function service({ program, version, form, title, table, methods }: Version, scope: FileScope): string {
@@ -91,8 +91,8 @@ function service({ program, version, form, title, table, methods }: Version, sco
     .map(one => signature(one, methods, `context: ${rpcType('RpcContext')}`, rpcType('Awaitable'), scope))
   const type =
     list.length === 0 ? `type ${name} = Record<never, never>` : `interface ${name} {\n${list.join('')}}`
-  const maker = `export function ${scope.exported('server', `${lowerFirst(form)}Service`)}`
-  const head = call(maker, [`service: ${name}`], `: ${rpcType('RpcService')} {`)
+  const declaration = `export function ${scope.exported('server', `${lowerFirst(form)}Service`)}`
+  const head = call(declaration, [`service: ${name}`], `: ${rpcType('RpcService')} {`)
   const args = [quoted(program.name), String(program.number), String(version.number), table, 'service']
   const body = call(`return ${scope.imported('rpc', 'rpcService')}`, args, '', '  ')
   return (
@@ -117,7 +117,7 @@ function signature(
   const forms = scope.names.fields(parameters)
   const declared = parameters.map(({ name, type }) => {
     const form = forms.get(name)!
-    return `${form}${NO_PARAMETER.has(form) ? '_' : ''}: ${scope.typeText(type)}`
+    return `${form}${RESERVED_PARAMETERS.has(form) ? '_' : ''}: ${scope.typeText(type)}`
   })
   // In an interface, `new(…)` would declare a constructor.
   const method = methods.get(name) === 'new' ? "'new'" : methods.get(name)!

@@ -2,7 +2,7 @@
  * Emits constants and types, each type with its codec. Enums become objects of numbers, structs become interfaces, and
  * unions become union types.
  */
-import { assigned, quoted, tsdoc, WIDTH } from './code.ts'
+import { formatAssignment, quoted, tsdoc, WIDTH } from './code.ts'
 import { emitCodec } from './emit-codecs.ts'
 import type { Constant, IdlField, IdlInterface, NamedType, TypeBody, WireType } from './model.ts'
 import { memberName } from './names.ts'
@@ -14,34 +14,36 @@ import { type UnionBody, unionText } from './union-arms.ts'
 export function emitTypes(from: IdlInterface, scope: FileScope): string[] {
   return [
     from.constants.map(one => tsdoc(one.doc) + constant(one)).join(''),
-    ...inOrder(from.types).map(type => tsdoc(docOf(type)) + typeOf(type, scope) + emitCodec(type, scope)),
+    ...sortByDependency(from.types).map(
+      type => tsdoc(typeDoc(type)) + emitType(type, scope) + emitCodec(type, scope),
+    ),
   ]
 }
 
 /** Sorts types so that the codecs a typedef or a union's discriminant needs at load time come first. */
-function inOrder(types: readonly NamedType[]): NamedType[] {
+function sortByDependency(types: readonly NamedType[]): NamedType[] {
   const ordered = new Set<NamedType>()
   const emitInOrder = (type: NamedType): void => {
     if (ordered.has(type)) return
-    if (type.body.kind === 'alias') within(type.body.type)
-    if (type.body.kind === 'union') within(type.body.discriminant.type)
+    if (type.body.kind === 'alias') visit(type.body.type)
+    if (type.body.kind === 'union') visit(type.body.discriminant.type)
     ordered.add(type)
   }
-  const within = (type: WireType): void => {
+  const visit = (type: WireType): void => {
     if (type.kind === 'named') emitInOrder(type.type)
-    else if (type.kind === 'array' || type.kind === 'optional') within(type.of)
+    else if (type.kind === 'array' || type.kind === 'optional') visit(type.of)
   }
   for (const type of types) emitInOrder(type)
   return [...ordered]
 }
 
 function constant({ name, value }: Constant): string {
-  if (typeof value === 'string') return assigned(`export const ${name} =`, quoted(value))
+  if (typeof value === 'string') return formatAssignment(`export const ${name} =`, quoted(value))
   const isSafe = value <= BigInt(Number.MAX_SAFE_INTEGER) && value >= BigInt(Number.MIN_SAFE_INTEGER)
   return `export const ${name} = ${value}${isSafe ? '' : 'n'}\n`
 }
 
-function typeOf(type: NamedType, scope: FileScope): string {
+function emitType(type: NamedType, scope: FileScope): string {
   const name = scope.names.type(type)
   const { body } = type
   switch (body.kind) {
@@ -98,24 +100,24 @@ function layOut(name: string, arms: readonly (readonly string[])[]): string {
   if (arms.length > 1 && indented.length <= WIDTH) return `export type ${name} =\n${indented}\n`
   const lines = arms.map((properties, at) => {
     if (flat[at]!.length + 4 <= WIDTH) return `  | ${flat[at]}\n`
-    return `  | {\n${properties.map(one => `      ${longProperty(one)}\n`).join('')}    }\n`
+    return `  | {\n${properties.map(one => `      ${wrapProperty(one)}\n`).join('')}    }\n`
   })
   if (arms.length > 1) return `export type ${name} =\n${lines.join('')}`
-  return `export type ${name} = {\n${arms[0]!.map(one => `  ${longProperty(one, '  ')}\n`).join('')}}\n`
+  return `export type ${name} = {\n${arms[0]!.map(one => `  ${wrapProperty(one, '  ')}\n`).join('')}}\n`
 }
 
 /** Wraps a long discriminant property, one value per line. */
-function longProperty(property: string, indent = '      '): string {
+function wrapProperty(property: string, indent = '      '): string {
   if (indent.length + property.length <= WIDTH) return property
   const [head = '', type = ''] = property.split(/: (.*)/s)
-  const within = /^Exclude<(\w+), (.*)>$/.exec(type)
-  if (within === null && indent.length + 2 + type.length <= WIDTH) return `${head}:\n${indent}  ${type}`
-  if (within === null)
+  const excludeMatch = /^Exclude<(\w+), (.*)>$/.exec(type)
+  if (excludeMatch === null && indent.length + 2 + type.length <= WIDTH) return `${head}:\n${indent}  ${type}`
+  if (excludeMatch === null)
     return `${head}:\n${type
       .split(' | ')
       .map(one => `${indent}  | ${one}`)
       .join('\n')}`
-  const [, of, taken] = within
+  const [, of, taken] = excludeMatch
   const line = `${indent}  ${taken}`
   const rest =
     line.length <= WIDTH
@@ -128,7 +130,7 @@ function longProperty(property: string, indent = '      '): string {
 }
 
 /** The doc comment of a type, including those of its arms. */
-function docOf({ doc, body, isListEntry }: NamedType): string | null {
+function typeDoc({ doc, body, isListEntry }: NamedType): string | null {
   const lines = doc === null ? [] : [doc]
   if (isListEntry) lines.push('An entry of a linked list, which is an array here.')
   if (body.kind === 'union') lines.push(...armDocs(body))

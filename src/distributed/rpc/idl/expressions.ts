@@ -18,7 +18,7 @@ export function parseExpression(reader: TokenReader, level = 0, nesting = 0): Ex
     // Evaluation recurses once per term.
     if (terms > MAX_NESTING) reader.fail(span, 'this expression is too long')
     const right = parseExpression(reader, level + 1, nesting)
-    left = { kind: 'binary', operator: text, left, right, span: from(left.span, right.span) }
+    left = { kind: 'binary', operator: text, left, right, span: joinSpans(left.span, right.span) }
   }
   return left
 }
@@ -30,14 +30,14 @@ function unary(reader: TokenReader, nesting: number): Expression {
   if (reader.is('-') || reader.is('~') || reader.is('+')) {
     reader.take()
     const operand = unary(reader, nesting + 1)
-    return { kind: 'unary', operator: token.text, operand, span: from(span, operand.span) }
+    return { kind: 'unary', operator: token.text, operand, span: joinSpans(span, operand.span) }
   }
   if (reader.accept('(')) {
     const inner = parseExpression(reader, 0, nesting + 1)
     reader.expect(')', 'behind the expression')
     return inner
   }
-  if (token.kind === 'number') return { kind: 'number', value: numberOf(reader), span }
+  if (token.kind === 'number') return { kind: 'number', value: parseNumber(reader), span }
   if (token.kind === 'string') {
     reader.take()
     return { kind: 'string', value: token.text, span }
@@ -46,10 +46,10 @@ function unary(reader: TokenReader, nesting: number): Expression {
   return { kind: 'name', name: text, span }
 }
 
-function numberOf(reader: TokenReader): bigint {
+function parseNumber(reader: TokenReader): bigint {
   const { text, span } = reader.take()
   if (text.startsWith("'"))
-    return characterOf(text) ?? reader.fail(span, `${text} is not a character of ASCII`)
+    return parseCharacter(text) ?? reader.fail(span, `${text} is not a character of ASCII`)
   const digits = text.replace(/[uUlL]+$/, '')
   if (digits.length > MAX_DIGITS) return reader.fail(span, 'no number of XDR is that long')
   if (/^0[xX][0-9a-fA-F]+$/.test(digits) || /^(0|[1-9]\d*)$/.test(digits)) return BigInt(digits)
@@ -63,20 +63,20 @@ function numberOf(reader: TokenReader): bigint {
 const ESCAPES: Readonly<Record<string, number>> = { a: 7, b: 8, t: 9, n: 10, v: 11, f: 12, r: 13 }
 
 /** @param text - with its quotes */
-function characterOf(text: string): bigint | null {
+function parseCharacter(text: string): bigint | null {
   const inner = text.slice(1, -1)
-  const code = inner.startsWith('\\') ? escaped(inner.slice(1)) : inner.charCodeAt(0)
+  const code = inner.startsWith('\\') ? parseEscape(inner.slice(1)) : inner.charCodeAt(0)
   return inner === '' || Number.isNaN(code) || code > 0x7f ? null : BigInt(code)
 }
 
-function escaped(text: string): number {
+function parseEscape(text: string): number {
   if (/^[0-7]{1,3}$/.test(text)) return Number.parseInt(text, 8)
   if (/^x[0-9a-fA-F]{1,2}$/.test(text)) return Number.parseInt(text.slice(1), 16)
   if (text.length > 1) return Number.NaN
   return ESCAPES[text] ?? (/[\\'"?]/.test(text) ? text.charCodeAt(0) : Number.NaN)
 }
 
-function from(first: SourceSpan, last: SourceSpan): SourceSpan {
+function joinSpans(first: SourceSpan, last: SourceSpan): SourceSpan {
   if (first.file !== last.file || last.offset < first.offset) return first
   return { ...first, length: last.offset + last.length - first.offset }
 }

@@ -1,5 +1,5 @@
 /** Generates all files for one interface. The same text and options give byte-identical output. */
-import { namesLine } from './code.ts'
+import { formatImportExport } from './code.ts'
 import { emitDissector } from './emit-dissector.ts'
 import { emitStubs } from './emit-stubs.ts'
 import { emitTypes } from './emit-types.ts'
@@ -35,10 +35,11 @@ export function generate(found: IdlInterface, options: GenerateOptions): Readonl
   add('types', [scope.importLines(specifiers), ...body])
   if (options.oneFile !== true) {
     const main = `./${base}-types${options.imports ?? '.ts'}`
-    const again = (names: Iterable<string>): string => namesLine('export', main, names)
-    add('codecs', [again(scope.exports.codecs)])
+    const reexport = (names: Iterable<string>): string => formatImportExport('export', main, names)
+    add('codecs', [reexport(scope.exports.codecs)])
     if (from.programs.length > 0)
-      for (const part of ['procedures', 'client', 'server'] as const) add(part, [again(scope.exports[part])])
+      for (const part of ['procedures', 'client', 'server'] as const)
+        add(part, [reexport(scope.exports[part])])
   }
   if (options.wireshark === true) files.set(`${base}.lua`, emitDissector(from, base))
   return files
@@ -57,17 +58,17 @@ export function baseName(file: string): string {
 /** Drops unused types that were predeclared from C's headers. */
 function withoutUnused(found: IdlInterface): IdlInterface {
   const used = new Set<NamedType>()
-  const within = (type: WireType): void => {
-    if (type.kind === 'array' || type.kind === 'optional') return within(type.of)
+  const visit = (type: WireType): void => {
+    if (type.kind === 'array' || type.kind === 'optional') return visit(type.of)
     if (type.kind === 'named') used.add(type.type)
   }
-  for (const type of found.types) if (!type.isPredeclared) for (const part of typesIn(type.body)) within(part)
+  for (const type of found.types) if (!type.isPredeclared) for (const part of typesIn(type.body)) visit(part)
   for (const { versions } of found.programs)
     for (const { procedures } of versions)
       for (const { parameters, result } of procedures)
-        [...parameters.map(({ type }) => type), result].forEach(within)
+        [...parameters.map(({ type }) => type), result].forEach(visit)
   // Iterating a Set also visits elements added during the iteration.
-  for (const type of used) for (const part of typesIn(type.body)) within(part)
+  for (const type of used) for (const part of typesIn(type.body)) visit(part)
   return {
     ...found,
     constants: found.constants.filter(({ isPredeclared }) => !isPredeclared),

@@ -15,7 +15,7 @@
  * | `T *` | null, or the value |
  */
 import { StackError } from '../../../stack/base/errors.ts'
-import { armOf, type DynamicFields } from './dynamic-codec.ts'
+import { type DynamicFields, selectArm } from './dynamic-codec.ts'
 import {
   type IdlEnumMember,
   type IdlField,
@@ -54,12 +54,12 @@ export function argumentFromJson(parameters: readonly IdlField[], json: unknown)
 function severalArguments(json: unknown, count: number): readonly unknown[] {
   if (Array.isArray(json) && json.length === count) return json
   const wanted = `this procedure takes an array of ${count} arguments`
-  return wrong('args', Array.isArray(json) ? `${wanted}, not of ${json.length}` : wanted)
+  return throwBadValue('args', Array.isArray(json) ? `${wanted}, not of ${json.length}` : wanted)
 }
 
 /** @throws StackError `ERR_BAD_ARGUMENT` with the path of the bad value */
 export function valueFromJson(type: WireType, json: unknown, location: string, depth = 0): unknown {
-  if (depth > DEPTH_MAX) wrong(location, `nested deeper than ${DEPTH_MAX}`)
+  if (depth > DEPTH_MAX) throwBadValue(location, `nested deeper than ${DEPTH_MAX}`)
   const real = resolveAliases(type)
   const list = listEntryOf(real)
   const inner = (of: WireType) => (one: unknown, at: number) =>
@@ -67,11 +67,13 @@ export function valueFromJson(type: WireType, json: unknown, location: string, d
   if (list !== null) return array(json, location).map(inner({ kind: 'named', type: list }))
   switch (real.kind) {
     case 'void':
-      return json === undefined || json === null ? undefined : wrong(location, 'there is no value here')
+      return json === undefined || json === null
+        ? undefined
+        : throwBadValue(location, 'there is no value here')
     case 'primitive':
       return primitiveFromJson(real.primitive, json, location)
     case 'string':
-      return typeof json === 'string' ? json : bad(location, json, 'a string')
+      return typeof json === 'string' ? json : throwMismatch(location, json, 'a string')
     case 'opaque':
       return opaqueFromJson(real, json, location)
     case 'array': {
@@ -98,8 +100,9 @@ function namedFromJson(type: NamedType, json: unknown, location: string, depth: 
       const { discriminant } = body
       const given = record(json, location)[discriminant.name]
       const value = valueFromJson(discriminant.type, given, `${location}.${discriminant.name}`, depth + 1)
-      const arm = armOf(body, Number(value))
-      if (arm === null) bad(`${location}.${discriminant.name}`, given, `one of ${casesOf(body)}`)
+      const arm = selectArm(body, Number(value))
+      if (arm === null)
+        throwMismatch(`${location}.${discriminant.name}`, given, `one of ${formatCases(body)}`)
       return fieldsFromJson(
         arm.field === null ? [discriminant] : [discriminant, arm.field],
         json,
@@ -110,7 +113,7 @@ function namedFromJson(type: NamedType, json: unknown, location: string, depth: 
   }
 }
 
-function casesOf({ arms }: Union): string {
+function formatCases({ arms }: Union): string {
   return arms.flatMap(({ cases }) => cases.map(({ name, value }) => name ?? String(value))).join(', ')
 }
 
@@ -123,7 +126,7 @@ function fieldsFromJson(
   const given = record(json, location)
   const unknown = Object.keys(given).find(key => !fields.some(({ name }) => name === key))
   if (unknown !== undefined) {
-    wrong(
+    throwBadValue(
       `${location}.${unknown}`,
       `there is no such field; there are ${fields.map(({ name }) => name).join(', ')}`,
     )
@@ -139,37 +142,37 @@ function fieldsFromJson(
 function primitiveFromJson(primitive: string, json: unknown, location: string): unknown {
   switch (primitive) {
     case 'bool':
-      return typeof json === 'boolean' ? json : bad(location, json, 'true or false')
+      return typeof json === 'boolean' ? json : throwMismatch(location, json, 'true or false')
     case 'hyper':
     case 'unsigned hyper': {
       const isDigits = typeof json === 'string' && /^-?[0-9]{1,20}$/.test(json)
       if (isDigits || Number.isSafeInteger(json)) return BigInt(json as string | number)
-      return bad(location, json, 'a string of decimal digits')
+      return throwMismatch(location, json, 'a string of decimal digits')
     }
     case 'float':
     case 'double': {
       const number = typeof json === 'string' ? NOT_FINITE.get(json) : json
-      return typeof number === 'number' ? number : bad(location, json, 'a number')
+      return typeof number === 'number' ? number : throwMismatch(location, json, 'a number')
     }
     default:
-      return Number.isInteger(json) ? json : bad(location, json, 'a whole number')
+      return Number.isInteger(json) ? json : throwMismatch(location, json, 'a whole number')
   }
 }
 
 function enumFromJson(members: readonly IdlEnumMember[], json: unknown, location: string): number {
   const found = members.find(({ name, value }) => name === json || value === json)
-  return found?.value ?? bad(location, json, `one of ${members.map(({ name }) => name).join(', ')}`)
+  return found?.value ?? throwMismatch(location, json, `one of ${members.map(({ name }) => name).join(', ')}`)
 }
 
 function opaqueFromJson({ isFixed, size }: Opaque, json: unknown, location: string): Uint8Array {
   const wanted = 'bytes, as "hex:00ff", "base64:AP8=" or "text:abc"'
   const match = typeof json === 'string' ? /^(hex|base64|text):(.*)$/s.exec(json) : null
-  if (match === null) bad(location, json, wanted)
+  if (match === null) throwMismatch(location, json, wanted)
   const [, form, text] = match as unknown as [string, string, string]
   const isComplete = form === 'text' || (form === 'hex' ? /^(?:[0-9a-fA-F]{2})*$/.test(text) : isBase64(text))
-  if (!isComplete) bad(location, json, wanted)
-  const bytes = bytesOf(form, text)
-  if (isFixed && bytes.length !== size) wrong(location, `${bytes.length} bytes, must be ${size}`)
+  if (!isComplete) throwMismatch(location, json, wanted)
+  const bytes = decodeBytes(form, text)
+  if (isFixed && bytes.length !== size) throwBadValue(location, `${bytes.length} bytes, must be ${size}`)
   return bytes
 }
 
@@ -183,7 +186,7 @@ function isBase64(text: string): boolean {
   )
 }
 
-function bytesOf(form: string, text: string): Uint8Array {
+function decodeBytes(form: string, text: string): Uint8Array {
   if (form === 'text') return new TextEncoder().encode(text)
   if (form === 'base64') return Uint8Array.from(atob(text), character => character.charCodeAt(0))
   return Uint8Array.from({ length: text.length / 2 }, (_, at) =>
@@ -216,7 +219,7 @@ export function valueToJson(type: WireType, value: unknown): unknown {
 }
 
 function namedToJson({ body, isListEntry }: NamedType, value: unknown): unknown {
-  const shown = (fields: readonly IdlField[]) =>
+  const fieldsToJson = (fields: readonly IdlField[]) =>
     Object.fromEntries(
       fields.map(({ name, type }) => [name, valueToJson(type, (value as DynamicFields)[name])]),
     )
@@ -226,11 +229,11 @@ function namedToJson({ body, isListEntry }: NamedType, value: unknown): unknown 
     case 'enum':
       return body.members.find(one => one.value === value)?.name ?? value
     case 'struct':
-      return shown(visibleFields(body.fields, isListEntry))
+      return fieldsToJson(visibleFields(body.fields, isListEntry))
     case 'union': {
       const { discriminant } = body
-      const arm = armOf(body, Number((value as DynamicFields)[discriminant.name]))
-      return shown(arm === null || arm.field === null ? [discriminant] : [discriminant, arm.field])
+      const arm = selectArm(body, Number((value as DynamicFields)[discriminant.name]))
+      return fieldsToJson(arm === null || arm.field === null ? [discriminant] : [discriminant, arm.field])
     }
   }
 }
@@ -240,28 +243,33 @@ function opaqueToJson(bytes: Uint8Array): string {
 }
 
 function array(json: unknown, location: string): readonly unknown[] {
-  return Array.isArray(json) ? json : bad(location, json, 'an array')
+  return Array.isArray(json) ? json : throwMismatch(location, json, 'an array')
 }
 
 function tuple(json: unknown, size: number, location: string): readonly unknown[] {
   const values = array(json, location)
-  return values.length === size ? values : wrong(location, `${values.length} elements, must be ${size}`)
+  return values.length === size
+    ? values
+    : throwBadValue(location, `${values.length} elements, must be ${size}`)
 }
 
 function record(json: unknown, location: string): DynamicFields {
   const isRecord = typeof json === 'object' && json !== null && !Array.isArray(json)
-  return isRecord ? (json as DynamicFields) : bad(location, json, 'an object')
+  return isRecord ? (json as DynamicFields) : throwMismatch(location, json, 'an object')
 }
 
 /** Most characters of an invalid value that an error message shows. */
-const SHOWN = 40
+const PREVIEW_CHARS_MAX = 40
 
-function bad(location: string, json: unknown, wanted: string): never {
-  if (json === undefined) return wrong(location, `missing, must be ${wanted}`)
+function throwMismatch(location: string, json: unknown, wanted: string): never {
+  if (json === undefined) return throwBadValue(location, `missing, must be ${wanted}`)
   const text = JSON.stringify(json)
-  return wrong(location, `${text.length > SHOWN ? `${text.slice(0, SHOWN)}...` : text} is not ${wanted}`)
+  return throwBadValue(
+    location,
+    `${text.length > PREVIEW_CHARS_MAX ? `${text.slice(0, PREVIEW_CHARS_MAX)}...` : text} is not ${wanted}`,
+  )
 }
 
-function wrong(location: string, text: string): never {
+function throwBadValue(location: string, text: string): never {
   throw new StackError('ERR_BAD_ARGUMENT', `${location}: ${text}`)
 }

@@ -20,7 +20,7 @@ interface Tokens {
 }
 
 /** State shared by all files of one run. */
-class Lexing {
+class LexerState {
   readonly tokens: Token[] = []
   readonly directives: Directives
   readonly problems: Problems
@@ -57,7 +57,7 @@ class Lexing {
 
 /** @returns tokens, with one of kind `end` as the last */
 export function tokenize(files: readonly SourceFile[], problems: Problems, options: LexerOptions): Tokens {
-  const lexing = new Lexing(problems, options)
+  const lexing = new LexerState(problems, options)
   for (const file of files) lexFile(lexing, file)
   const last = files.at(-1)!
   const span = { file: last, offset: last.text.length, length: 1 }
@@ -65,7 +65,7 @@ export function tokenize(files: readonly SourceFile[], problems: Problems, optio
   return { tokens: lexing.tokens, constants: lexing.directives.constants }
 }
 
-function lexFile(lexing: Lexing, file: SourceFile): void {
+function lexFile(lexing: LexerState, file: SourceFile): void {
   const scanner = new Scanner(file, lexing.problems)
   const conditions = lexing.directives.enter(file)
   while (!scanner.isAtEnd && lexing.tokens.length <= MAX_TOKENS) {

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { procedureForms } from './names.ts'
+import { methodNames } from './names.ts'
 
 it.each([
   ['DESK_RENT', 'deskRent'],
@@ -11,6 +11,6 @@ it.each([
 ])(
   'programs call the methods of %s by the names that docs/distributed/your-first-rpc.md says: %s',
   (names, methods) => {
-    expect([...procedureForms(names.split(' ')).values()].join(' ')).toBe(methods)
+    expect([...methodNames(names.split(' ')).values()].join(' ')).toBe(methods)
   },
 )

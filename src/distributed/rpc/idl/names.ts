@@ -28,7 +28,7 @@ export function pascalCase(name: string): string {
   const joined = words(name)
     .map(word => word[0]!.toUpperCase() + word.slice(1))
     .join('')
-  return usable(joined, name)
+  return toIdentifier(joined, name)
 }
 
 /**
@@ -36,8 +36,8 @@ export function pascalCase(name: string): string {
  * would set the prototype or make the value a thenable.
  */
 export function propertyCase(name: string): string {
-  const made = camelWords(name)
-  return /^[A-Za-z]/.test(made) && made !== 'then' ? made : `${name}_`
+  const converted = camelWords(name)
+  return /^[A-Za-z]/.test(converted) && converted !== 'then' ? converted : `${name}_`
 }
 
 /** Keeps an enum member's name, except `__proto__`, which would set the prototype in an object literal. */
@@ -47,8 +47,8 @@ export function memberName(name: string): string {
 
 /** Like {@link propertyCase}, for a method: also avoids `constructor`. */
 function methodCase(name: string): string {
-  const made = propertyCase(name)
-  return made === 'constructor' ? `${made}_` : made
+  const converted = propertyCase(name)
+  return converted === 'constructor' ? `${converted}_` : converted
 }
 
 function camelWords(name: string): string {
@@ -58,13 +58,13 @@ function camelWords(name: string): string {
   return head.slice(0, 1).toLowerCase() + head.slice(1) + tail
 }
 
-function usable(made: string, original: string): string {
-  const name = /^[A-Za-z]/.test(made) ? made : original
+function toIdentifier(converted: string, original: string): string {
+  const name = /^[A-Za-z]/.test(converted) ? converted : original
   return RESERVED.has(name) ? `${name}_` : name
 }
 
 /** @returns the converted form of each name, or the original name if that form is a duplicate or is in `taken` */
-export function formsOf(
+export function convertNames(
   names: readonly string[],
   form: (name: string) => string,
   taken: ReadonlySet<string> = new Set(),
@@ -74,18 +74,18 @@ export function formsOf(
   for (const name of distinct) counts.set(form(name), (counts.get(form(name)) ?? 0) + 1)
   return new Map(
     distinct.map(name => {
-      const made = form(name)
-      const clashes = counts.get(made)! > 1 || taken.has(made)
-      return [name, clashes ? usable(name, name) : made]
+      const converted = form(name)
+      const clashes = counts.get(converted)! > 1 || taken.has(converted)
+      return [name, clashes ? toIdentifier(name, name) : converted]
     }),
   )
 }
 
 /** Returns method names for procedures, without a prefix that all share or that only means "procedure". */
-export function procedureForms(names: readonly string[]): ReadonlyMap<string, string> {
+export function methodNames(names: readonly string[]): ReadonlyMap<string, string> {
   const prefix = sharedPrefix(names)
   const short = names.map(name => name.slice(prefix.length))
-  const forms = formsOf(short, methodCase)
+  const forms = convertNames(short, methodCase)
   return new Map(names.map((name, at) => [name, forms.get(short[at]!)!]))
 }
 
@@ -101,7 +101,7 @@ function sharedPrefix(names: readonly string[]): string {
 }
 
 /** Returns a version's name: version 3 of `NFS_PROGRAM` is `NfsV3`. */
-export function versionForm(program: string, version: number): string {
+export function versionName(program: string, version: number): string {
   const short = program.replace(/_?(PROGRAM|PROG|program|prog)$/, '')
   return `${pascalCase(short === '' ? program : short)}V${version}`
 }

@@ -36,8 +36,8 @@ export function parseMacro(macro: MacroConstant, problems: Problems): Definition
   const { name, span, passedThrough, doc } = macro
   const end: Token = { kind: 'end', text: '', span, line: -1, comments: [] }
   // Text passed through to C need not be valid in the interface language.
-  const quiet = passedThrough ? ({ error: () => {} } as unknown as Problems) : problems
-  const reader = new TokenReader([...macro.body, end], quiet)
+  const problemSink = passedThrough ? ({ error: () => {} } as unknown as Problems) : problems
+  const reader = new TokenReader([...macro.body, end], problemSink)
   let definition: Definition | null = null
   statements(reader, () => {
     const value = parseExpression(reader)
@@ -152,9 +152,9 @@ function parseParameters(reader: TokenReader): Procedure['parameters'] {
   if (reader.is(')')) return []
   const parameters = [parseParameter(reader, 'an argument', true)]
   while (reader.accept(',')) parameters.push(parseParameter(reader, 'an argument', true))
-  const nothing = parameters.find(({ type }) => type.kind === 'void')
-  if (nothing === undefined) return parameters
-  if (parameters.length > 1 && nothing.type.kind === 'void')
-    reader.fail(nothing.type.span, 'void is not an argument beside others')
+  const voidParameter = parameters.find(({ type }) => type.kind === 'void')
+  if (voidParameter === undefined) return parameters
+  if (parameters.length > 1 && voidParameter.type.kind === 'void')
+    reader.fail(voidParameter.type.span, 'void is not an argument beside others')
   return []
 }

@@ -13,12 +13,12 @@ export function resolvePrograms(definitions: readonly Definition[], resolver: Id
    * Version numbers by program. A program may be declared in parts, each with its own versions; in C each version is
    * independent.
    */
-  const numbers = new Map<number, Numbers>()
+  const numbers = new Map<number, UniqueNumbers>()
   for (const { name, number, versions, doc } of found) {
     const value = resolver.constants.number(number, 'a program number', 0n, MAX_SIZE)
     if (versions.length === 0 && resolver.problems.errorCount === 0)
       resolver.problems.error(name.span, `"${name.text}" has no version`)
-    const taken = numbers.get(value ?? -1) ?? new Numbers(resolver, 'a version number')
+    const taken = numbers.get(value ?? -1) ?? new UniqueNumbers(resolver, 'a version number')
     const resolved = resolveVersions(versions, resolver, taken)
     if (value === null) continue
     numbers.set(value, taken)
@@ -38,27 +38,27 @@ function named({ text, span }: Identifier): { name: string; span: Identifier['sp
 function resolveVersions(
   versions: readonly Version[],
   resolver: IdlResolver,
-  numbers: Numbers,
+  numbers: UniqueNumbers,
 ): ResolvedVersion[] {
-  resolver.distinct(
+  resolver.checkDistinct(
     versions.map(({ name }) => named(name)),
     'version',
   )
   return versions.flatMap(({ name, number, procedures, doc }) => {
-    const value = numbers.take(number)
+    const value = numbers.claim(number)
     const resolved = resolveProcedures(procedures, resolver)
     return value === null ? [] : [{ name: name.text, number: value, procedures: resolved, doc }]
   })
 }
 
 function resolveProcedures(procedures: readonly Procedure[], resolver: IdlResolver): ResolvedProcedure[] {
-  resolver.distinct(
+  resolver.checkDistinct(
     procedures.map(({ name }) => named(name)),
     'procedure',
   )
-  const numbers = new Numbers(resolver, 'a procedure number')
+  const numbers = new UniqueNumbers(resolver, 'a procedure number')
   return procedures.flatMap(procedure => {
-    const number = numbers.take(procedure.number)
+    const number = numbers.claim(procedure.number)
     if (number === null) return []
     const { doc, tags } = readTags(procedure.doc)
     const parameters = resolveParameters(procedure, resolver)
@@ -85,26 +85,26 @@ function resolveParameters({ parameters, name, doc }: Procedure, resolver: IdlRe
     const own = parameters.length === 1 ? 'argument' : `argument${at + 1}`
     return { name: parameter.name?.text ?? own, type, doc: null, span }
   })
-  resolver.distinct(fields, 'argument')
+  resolver.checkDistinct(fields, 'argument')
   return fields
 }
 
 /** Checks that the numbers of one kind are unique. */
-class Numbers {
+class UniqueNumbers {
   readonly #seen = new Set<number>()
   readonly #resolver: IdlResolver
-  readonly #what: string
+  readonly #label: string
 
   constructor(resolver: IdlResolver, label: string) {
     this.#resolver = resolver
-    this.#what = label
+    this.#label = label
   }
 
-  take(expression: Expression): number | null {
-    const value = this.#resolver.constants.number(expression, this.#what, 0n, MAX_SIZE)
+  claim(expression: Expression): number | null {
+    const value = this.#resolver.constants.number(expression, this.#label, 0n, MAX_SIZE)
     if (value === null) return null
     if (this.#seen.has(value)) {
-      this.#resolver.problems.error(expression.span, `${this.#what} ${value} is there already`)
+      this.#resolver.problems.error(expression.span, `${this.#label} ${value} is there already`)
       return null
     }
     this.#seen.add(value)

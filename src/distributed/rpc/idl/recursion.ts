@@ -15,10 +15,10 @@ const MAX_DEPTH = 1_000
 export function checkRecursion(types: readonly NamedType[], problems: Problems): void {
   const tooDeep = (type: NamedType): void =>
     problems.error(type.span, `more than ${MAX_DEPTH} types are made of each other`)
-  const isSize = (body: TypeBody) => typesIn(body).flatMap(heldDirectly)
+  const containedTypes = (body: TypeBody) => typesIn(body).flatMap(embeddedTypes)
   reportCycles(
     types,
-    isSize,
+    containedTypes,
     (type, path) => {
       const hint = `make one of them a pointer (*) or an array (<>): ${path}`
       problems.error(type.span, `"${type.name}" holds itself, so it has no end`, hint)
@@ -27,11 +27,11 @@ export function checkRecursion(types: readonly NamedType[], problems: Problems):
   )
   if (problems.errorCount > 0) return
   // A typedef may refer to itself only through a type with fields: TypeScript and the codecs require it.
-  const byAlias = (body: TypeBody) =>
-    body.kind === 'alias' ? [named(body.type)].flatMap(type => type ?? []) : []
+  const aliasedTypes = (body: TypeBody) =>
+    body.kind === 'alias' ? [innerNamedType(body.type)].flatMap(type => type ?? []) : []
   reportCycles(
     types,
-    byAlias,
+    aliasedTypes,
     (type, path) => {
       problems.error(
         type.span,
@@ -44,12 +44,12 @@ export function checkRecursion(types: readonly NamedType[], problems: Problems):
 }
 
 /** The named types that a value always contains; a pointer and a variable-length array may be empty. */
-function heldDirectly(type: WireType): NamedType[] {
+function embeddedTypes(type: WireType): NamedType[] {
   if (type.kind === 'named') return [type.type]
-  return type.kind === 'array' && type.isFixed && type.size !== 0 ? heldDirectly(type.of) : []
+  return type.kind === 'array' && type.isFixed && type.size !== 0 ? embeddedTypes(type.of) : []
 }
 
-function named(type: WireType): NamedType | null {
+function innerNamedType(type: WireType): NamedType | null {
   while (type.kind === 'optional' || type.kind === 'array') type = type.of
   return type.kind === 'named' ? type.type : null
 }
@@ -86,9 +86,9 @@ function reportCycles(
 
 /** A struct is a list entry if its last field points to the next one, and it is never used on its own. */
 export function markLists(types: readonly NamedType[], programs: readonly IdlProgram[]): void {
-  const heldAlone = new Set<NamedType>()
+  const usedDirectly = new Set<NamedType>()
   const visit = (type: WireType): void => {
-    if (type.kind === 'named') heldAlone.add(type.type)
+    if (type.kind === 'named') usedDirectly.add(type.type)
     if (type.kind === 'array') visit(type.of)
     if (type.kind === 'optional' && type.of.kind !== 'named') visit(type.of)
   }
@@ -99,7 +99,7 @@ export function markLists(types: readonly NamedType[], programs: readonly IdlPro
         [...parameters.map(({ type }) => type), result].forEach(visit)
   for (const type of types) {
     const last = type.body.kind === 'struct' && type.body.fields.length > 1 ? type.body.fields.at(-1)! : null
-    if (last === null || heldAlone.has(type)) continue
+    if (last === null || usedDirectly.has(type)) continue
     const to = resolveAliases(last.type)
     type.isListEntry = to.kind === 'optional' && to.of.kind === 'named' && to.of.type === type
   }

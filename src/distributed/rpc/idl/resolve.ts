@@ -1,7 +1,7 @@
 /** Resolves the names of an interface file: its types, with their sizes, and its constants. */
 import type { BodySyntax, Declaration, Definition, Expression, Identifier, TypeSyntax } from './ast.ts'
-import { Constants, nearest } from './constants.ts'
-import { readTags, styleBy } from './doc-tags.ts'
+import { Constants, suggestName } from './constants.ts'
+import { readTags, styleFromTags } from './doc-tags.ts'
 import type { Constant, IdlField, NamedType, TypeBody, ValueStyle, WireType } from './model.ts'
 import type { Problems, SourceSpan } from './source.ts'
 import { resolveUnion } from './unions.ts'
@@ -12,7 +12,7 @@ export interface ResolveOptions {
   readonly style: ValueStyle
 }
 
-interface Declared {
+interface DeclaredConstant {
   readonly definition: Extract<Definition, { kind: 'const' }>
   readonly isPredeclared: boolean
 }
@@ -22,10 +22,10 @@ export class IdlResolver {
   readonly constants: Constants
   readonly types = new Map<string, NamedType>()
   readonly #style: ValueStyle
-  readonly #constants = new Map<string, Declared>()
+  readonly #constants = new Map<string, DeclaredConstant>()
   readonly #unions = new Set<NamedType>()
   /** Bodies that are resolved when all names are known. */
-  readonly #waiting = new Map<NamedType, () => TypeBody>()
+  readonly #pending = new Map<NamedType, () => TypeBody>()
 
   constructor(problems: Problems, options: ResolveOptions) {
     this.problems = problems
@@ -53,7 +53,7 @@ export class IdlResolver {
     }
   }
 
-  #declareConstant(declared: Declared): void {
+  #declareConstant(declared: DeclaredConstant): void {
     const { name, value, passedThrough, isMacro } = declared.definition
     const before = this.#constants.get(name.text)?.definition
     // C allows the same #define twice, and headers often repeat them. A const also becomes a #define in C.
@@ -116,17 +116,17 @@ export class IdlResolver {
       isListEntry: false,
     }
     this.types.set(name.text, type)
-    this.#waiting.set(type, body)
+    this.#pending.set(type, body)
     return type
   }
 
-  settle(): void {
-    this.constants.settle()
+  resolvePending(): void {
+    this.constants.evaluatePending()
     const isUnion = (type: NamedType) => this.#unions.has(type)
     const types = [...this.types.values()]
-    for (const type of types) if (!isUnion(type)) type.body = this.#waiting.get(type)!()
+    for (const type of types) if (!isUnion(type)) type.body = this.#pending.get(type)!()
     // Resolve unions last: their cases are checked against enum members, which are known by now.
-    for (const type of types) if (isUnion(type)) type.body = this.#waiting.get(type)!()
+    for (const type of types) if (isUnion(type)) type.body = this.#pending.get(type)!()
   }
 
   #body(owner: string, body: BodySyntax): TypeBody {
@@ -135,7 +135,7 @@ export class IdlResolver {
         return { kind: 'enum', members: this.constants.members(body.members) }
       case 'struct': {
         const fields = body.fields.map(field => this.field(field, owner))
-        this.distinct(fields, 'field')
+        this.checkDistinct(fields, 'field')
         return { kind: 'struct', fields }
       }
       case 'union':
@@ -149,7 +149,7 @@ export class IdlResolver {
     return { name: name.text, type: this.type(declaration, owner), doc, span: name.span }
   }
 
-  distinct(named: readonly { readonly name: string; readonly span: SourceSpan }[], label: string): void {
+  checkDistinct(named: readonly { readonly name: string; readonly span: SourceSpan }[], label: string): void {
     const seen = new Set<string>()
     for (const { name, span } of named) {
       if (seen.has(name)) this.problems.error(span, `there is a ${label} "${name}" already`)
@@ -158,7 +158,7 @@ export class IdlResolver {
   }
 
   type(declaration: Declaration, owner: string): WireType {
-    const style = styleBy(readTags(declaration.doc).tags, this.#style)
+    const style = styleFromTags(readTags(declaration.doc).tags, this.#style)
     const { type, shape } = declaration
     const size =
       declaration.bound === null ? null : this.constants.number(declaration.bound, 'a length', 0n, MAX_SIZE)
@@ -184,8 +184,8 @@ export class IdlResolver {
     if (!this.types.has(name.text)) {
       this.#declareBody(name, type.body, null)
       const added = this.types.get(name.text)!
-      this.constants.settle()
-      added.body = this.#waiting.get(added)!()
+      this.constants.evaluatePending()
+      added.body = this.#pending.get(added)!()
     }
     return this.#lookUp(name)
   }
@@ -193,7 +193,7 @@ export class IdlResolver {
   #lookUp(name: Identifier): WireType {
     const type = this.types.get(name.text)
     if (type !== undefined) return { kind: 'named', type }
-    const near = this.problems.isFull ? null : nearest(name.text, [...this.types.keys()])
+    const near = this.problems.isFull ? null : suggestName(name.text, [...this.types.keys()])
     const hint =
       near === null ? 'declare it, or read the file that does by --with FILE.x' : `"${near}" is one`
     this.problems.error(name.span, `there is no type "${name.text}"`, hint)
@@ -204,7 +204,7 @@ export class IdlResolver {
     return [...this.#constants.values()].flatMap(({ definition, isPredeclared }) => {
       const { text } = definition.name
       const isCs = definition.passedThrough || isPredeclared
-      const value = isCs ? this.constants.quietValueOf(text) : this.constants.valueOf(text)
+      const value = isCs ? this.constants.tryValueOf(text) : this.constants.valueOf(text)
       if (value === null) return []
       return [{ name: definition.name.text, value, doc: readTags(definition.doc).doc, isPredeclared }]
     })

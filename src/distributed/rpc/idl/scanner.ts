@@ -63,17 +63,17 @@ export class Scanner {
     SPECIAL_LINE.lastIndex = this.#at
     const match = SPECIAL_LINE.exec(this.#text)
     if (match === null) return null
-    const whole = match[0]
+    const matched = match[0]
     const raw = match[2]!
-    const offset = this.#at + whole.indexOf(match[1]!)
+    const offset = this.#at + matched.indexOf(match[1]!)
     // A comment that begins in a directive may span several lines. Comments in `%` lines are left to C.
     const open = match[1] === '#' ? openComment(raw) : -1
-    const size = open === -1 ? whole.length : offset + 1 + open - this.#at
+    const size = open === -1 ? matched.length : offset + 1 + open - this.#at
     const line = {
       sign: match[1] as '#' | '%',
       file: this.#file,
       offset,
-      text: blanked(open === -1 ? raw : raw.slice(0, open)),
+      text: blankComments(open === -1 ? raw : raw.slice(0, open)),
       doc: commentIn(raw),
     }
     this.#advance(this.#at + size)
@@ -96,7 +96,7 @@ export class Scanner {
       return
     }
     this.#at++
-    if (active) this.#strange(start)
+    if (active) this.#reportUnexpected(start)
   }
 
   #kindOfNext(): { kind: TokenKind; text: string } | null {
@@ -152,14 +152,14 @@ export class Scanner {
     this.#comments.push({ text, trailing, firstLine, lastLine: this.#line })
   }
 
-  #strange(start: number): void {
+  #reportUnexpected(start: number): void {
     const character = String.fromCodePoint(this.#text.codePointAt(start)!)
     this.#at = start + character.length
     this.#problems.error(
       { file: this.#file, offset: start, length: character.length },
       character === '"'
         ? 'this string has no end on its line'
-        : `the character ${shown(character)} has no meaning here`,
+        : `the character ${formatCharacter(character)} has no meaning here`,
       character === "'" ? "strings stand in double quotes, one character as 'a'" : null,
     )
   }
@@ -187,7 +187,7 @@ export class Scanner {
   }
 }
 
-function shown(character: string): string {
+function formatCharacter(character: string): string {
   const code = character.codePointAt(0)!
   return code > 0x20 && code < 0x7f ? character : `U+${code.toString(16).toUpperCase().padStart(4, '0')}`
 }
@@ -198,7 +198,7 @@ function openComment(line: string): number {
   return closed.indexOf('/*')
 }
 
-function blanked(line: string): string {
+function blankComments(line: string): string {
   return line
     .replace(/\\\r?\n/g, match => ' '.repeat(match.length))
     .replace(/\/\*.*?(?:\*\/|$)|\/\/.*/g, comment => ' '.repeat(comment.length))

@@ -1,5 +1,5 @@
 /** The names at the top level of the generated file: what it declares and what it imports. */
-import { namesLine, order } from './code.ts'
+import { formatImportExport, order } from './code.ts'
 import type { IdlInterface, WireType } from './model.ts'
 import { TypeScriptNames, typeText } from './typescript-names.ts'
 
@@ -57,12 +57,12 @@ export class FileScope {
   importLines(specifiers: Specifiers): string {
     const { rpc, xdr } = this.#imports
     const rpcLine = (isType: boolean): string =>
-      namesLine(
+      formatImportExport(
         'import',
         specifiers.rpc,
         [...rpc].filter(name => name.startsWith('type ') === isType),
       )
-    const lines = [rpcLine(true) + rpcLine(false), namesLine('import', specifiers.xdr, xdr)]
+    const lines = [rpcLine(true) + rpcLine(false), formatImportExport('import', specifiers.xdr, xdr)]
     // The formatter sorts imports by their paths.
     return (order(specifiers.rpc, specifiers.xdr) < 0 ? lines : lines.reverse()).join('')
   }

@@ -70,11 +70,11 @@ const SHOWN_COLUMNS = 100
 export function formatProblem({ severity, message, hint, span }: Problem): string {
   const { file, line, column, text } = locate(span)
   const skipped = column > SHOWN_COLUMNS ? column - SHOWN_COLUMNS / 2 : 0
-  const shown = text.slice(skipped, skipped + SHOWN_COLUMNS)
+  const excerpt = text.slice(skipped, skipped + SHOWN_COLUMNS)
   // Keep tabs, so that the caret lines up with the character in a terminal.
-  const indent = shown.slice(0, column - 1 - skipped).replace(/[^\t]/g, ' ')
-  const tail = '~'.repeat(Math.max(0, Math.min(span.length, shown.length - indent.length) - 1))
-  const lines = [`${file}:${line}:${column}: ${severity}: ${message}`, `  ${shown}`, `  ${indent}^${tail}`]
+  const indent = excerpt.slice(0, column - 1 - skipped).replace(/[^\t]/g, ' ')
+  const tail = '~'.repeat(Math.max(0, Math.min(span.length, excerpt.length - indent.length) - 1))
+  const lines = [`${file}:${line}:${column}: ${severity}: ${message}`, `  ${excerpt}`, `  ${indent}^${tail}`]
   if (hint !== null) lines.push(`  hint: ${hint}`)
   return lines.join('\n')
 }

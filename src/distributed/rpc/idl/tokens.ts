@@ -67,7 +67,7 @@ export function docBefore(token: Token): string | null {
  * an annotation.
  */
 export function withTrailingDoc(above: string | null, next: Token): string | null {
-  const behind = next.comments.filter(comment => comment.trailing).map(comment => comment.text)
-  const text = [above ?? '', ...behind].filter(part => part !== '').join('\n')
+  const trailing = next.comments.filter(comment => comment.trailing).map(comment => comment.text)
+  const text = [above ?? '', ...trailing].filter(part => part !== '').join('\n')
   return text === '' ? null : text
 }

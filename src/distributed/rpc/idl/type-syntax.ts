@@ -3,7 +3,7 @@ import type { Primitive, TypeSyntax } from './ast.ts'
 import type { TokenReader } from './token-reader.ts'
 
 /** Type names from C headers that rpcgen accepts. */
-const NAMED: Readonly<Record<string, Primitive>> = {
+const C_TYPE_NAMES: Readonly<Record<string, Primitive>> = {
   bool: 'bool',
   bool_t: 'bool',
   float: 'float',
@@ -40,7 +40,7 @@ export function parsePrimitive(reader: TokenReader): TypeSyntax | null {
   const { text, span, kind } = reader.peek()
   if (kind !== 'identifier') return null
   if (INTEGER_WORDS.has(text)) return { kind: 'primitive', primitive: integer(reader), span }
-  if (!Object.hasOwn(NAMED, text)) return null
+  if (!Object.hasOwn(C_TYPE_NAMES, text)) return null
   reader.take()
   if (text === 'quadruple')
     reader.problems.warn(
@@ -48,7 +48,7 @@ export function parsePrimitive(reader: TokenReader): TypeSyntax | null {
       'no JavaScript value holds a quadruple: a message with one is refused when it is sent or received',
       'opaque[16] takes its bytes as they are',
     )
-  return { kind: 'primitive', primitive: NAMED[text]!, span }
+  return { kind: 'primitive', primitive: C_TYPE_NAMES[text]!, span }
 }
 
 /** `long` is 32 bits, as in C when ONC RPC was made; `long long` is a hyper. */

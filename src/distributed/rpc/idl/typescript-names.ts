@@ -7,7 +7,7 @@ import {
   resolveAliases,
   type WireType,
 } from './model.ts'
-import { formsOf, lowerFirst, pascalCase, procedureForms, propertyCase } from './names.ts'
+import { convertNames, lowerFirst, methodNames, pascalCase, propertyCase } from './names.ts'
 
 /** The TypeScript names of types, codecs, fields and procedures. */
 export class TypeScriptNames {
@@ -17,8 +17,8 @@ export class TypeScriptNames {
   constructor({ types, constants }: IdlInterface) {
     const names = types.map(({ name }) => name)
     const values = new Set(constants.map(({ name }) => name))
-    this.#types = formsOf(names, pascalCase, values)
-    this.#codecs = formsOf([...this.#types.values()], name => `${lowerFirst(name)}Xdr`)
+    this.#types = convertNames(names, pascalCase, values)
+    this.#codecs = convertNames([...this.#types.values()], name => `${lowerFirst(name)}Xdr`)
   }
 
   type({ name }: NamedType): string {
@@ -31,14 +31,14 @@ export class TypeScriptNames {
   }
 
   fields(fields: readonly IdlField[]): ReadonlyMap<string, string> {
-    return formsOf(
+    return convertNames(
       fields.map(({ name }) => name),
       propertyCase,
     )
   }
 
   procedures({ procedures }: ResolvedVersion): ReadonlyMap<string, string> {
-    return procedureForms(procedures.map(({ name }) => name))
+    return methodNames(procedures.map(({ name }) => name))
   }
 }
 

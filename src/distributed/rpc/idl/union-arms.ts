@@ -55,17 +55,17 @@ function allValues({ type }: IdlField): number[] | null {
 
 function armText({ cases, field }: ResolvedArm, discriminant: IdlField, names: TypeScriptNames): ArmText {
   const texts = cases.map(({ value, name }) => valueText(value, name, discriminant, names))
-  return { field, cases: texts, type: texts.map(typeOf).join(' | ') }
+  return { field, cases: texts, type: texts.map(literalType).join(' | ') }
 }
 
-function typeOf(text: string): string {
+function literalType(text: string): string {
   return text.includes('.') ? `typeof ${text}` : text
 }
 
 function valueText(value: number, name: string | null, { type }: IdlField, names: TypeScriptNames): string {
   const of = underlyingEnum(type)
   if (of?.body.kind === 'enum') {
-    const member = memberOf(of.body.members, value, name)
+    const member = findMember(of.body.members, value, name)
     return `${names.type(of)}.${memberName(member.name)}`
   }
   const real = resolveAliases(type)
@@ -75,7 +75,7 @@ function valueText(value: number, name: string | null, { type }: IdlField, names
 const BY_VALUE = new WeakMap<readonly IdlEnumMember[], ReadonlyMap<number, readonly IdlEnumMember[]>>()
 
 /** Returns the enum member with this value and name, or else the first member with this value. */
-function memberOf(members: readonly IdlEnumMember[], value: number, name: string | null): IdlEnumMember {
+function findMember(members: readonly IdlEnumMember[], value: number, name: string | null): IdlEnumMember {
   const byValue = BY_VALUE.getOrInsertComputed(members, () => Map.groupBy(members, member => member.value))
   const own = byValue.get(value)!
   return (own.find(one => one.name === name) ?? own[0])!
@@ -91,6 +91,6 @@ function restType(
   const of = underlyingEnum(discriminant.type)
   if (of !== null && arms.length === 0) return names.type(of)
   if (of === null || left.length <= arms.length)
-    return left.map(value => typeOf(valueText(value, null, discriminant, names))).join(' | ')
+    return left.map(value => literalType(valueText(value, null, discriminant, names))).join(' | ')
   return `Exclude<${names.type(of)}, ${arms.map(({ type }) => type).join(' | ')}>`
 }

@@ -6,7 +6,7 @@ import { type IdlField, type ResolvedArm, resolveAliases, type TypeBody } from '
 import type { Problems } from './source.ts'
 
 /** The parts of the enclosing interface that a union needs. */
-interface Surroundings {
+interface UnionContext {
   readonly problems: Problems
   readonly constants: Constants
   field(declaration: Declaration, owner: string): IdlField
@@ -24,7 +24,7 @@ const INT: Range = { min: -(2n ** 31n), max: 2n ** 31n - 1n, members: null }
 export function resolveUnion(
   body: Extract<BodySyntax, { kind: 'union' }>,
   owner: string,
-  resolver: Surroundings,
+  resolver: UnionContext,
 ): TypeBody {
   const discriminant = resolver.field(body.discriminant, owner)
   const range = rangeOf(discriminant)
@@ -32,14 +32,14 @@ export function resolveUnion(
     resolver.problems.error(discriminant.span, 'a discriminant is an int, an unsigned int, a bool or an enum')
   const arms = body.arms.map(arm => resolveArm(arm, owner, resolver, range ?? INT))
   checkCases(body.arms, arms, resolver)
-  return { kind: 'union', discriminant, arms: besides(discriminant, arms) }
+  return { kind: 'union', discriminant, arms: renameClashingArms(discriminant, arms) }
 }
 
 /**
  * Renames an arm that has the discriminant's name (RFC 5531 §9, `rejected_reply`). C puts the two in different structs;
  * here they share one object.
  */
-function besides(discriminant: IdlField, arms: readonly ResolvedArm[]): readonly ResolvedArm[] {
+function renameClashingArms(discriminant: IdlField, arms: readonly ResolvedArm[]): readonly ResolvedArm[] {
   const taken = new Set(arms.map(({ field }) => field?.name))
   let name = `${discriminant.name}_`
   while (taken.has(name)) name += '_'
@@ -48,7 +48,7 @@ function besides(discriminant: IdlField, arms: readonly ResolvedArm[]): readonly
   )
 }
 
-function resolveArm(arm: UnionArm, owner: string, resolver: Surroundings, range: Range): ResolvedArm {
+function resolveArm(arm: UnionArm, owner: string, resolver: UnionContext, range: Range): ResolvedArm {
   const cases = arm.cases.flatMap(expression => {
     const value = resolver.constants.number(expression, 'a case', range.min, range.max)
     if (value === null) return []
@@ -75,7 +75,7 @@ function rangeOf({ type }: IdlField): Range | null {
 function checkCases(
   written: readonly UnionArm[],
   arms: readonly ResolvedArm[],
-  resolver: Surroundings,
+  resolver: UnionContext,
 ): void {
   const seen = new Set<number>()
   let defaults = 0

@@ -6,7 +6,7 @@ import { FAMILY, FLAGS, LOCAL, UD_NOT_UNICAST } from '../../../stack/transport/u
 import { StreamChannel } from '../channel/stream-channel.ts'
 import { ServerCall } from '../server/call.ts'
 import type { RpcContext } from '../stub-types.ts'
-import { isFromHere, type RpcbindCaller } from './caller.ts'
+import { isLocalCall, type RpcbindCaller } from './caller.ts'
 import { netidOf } from './netid.ts'
 
 /** The anonymous caller used for any other kind of channel, as in a test. */
@@ -25,18 +25,18 @@ export function callOrigin(context: RpcContext): RpcbindCaller {
   const channel = context.channel?.channel
   if (envelope !== null) {
     const remote = remoteOf(envelope)
-    const local = localOf(envelope)
-    return { netid: netidOf('udp', remote.family), isLocal: isFromHere(remote, local), local, credentials }
+    const local = destinationAddress(envelope)
+    return { netid: netidOf('udp', remote.family), isLocal: isLocalCall(remote, local), local, credentials }
   }
   if (!(channel instanceof StreamChannel)) return { ...ANONYMOUS, credentials }
   const remote = parseAddress(channel.connection.remote.address)
   const local = parseAddress(channel.connection.local.address)
   if (remote === null) return { ...ANONYMOUS, credentials }
-  return { netid: netidOf('tcp', remote.family), isLocal: isFromHere(remote, local), local, credentials }
+  return { netid: netidOf('tcp', remote.family), isLocal: isLocalCall(remote, local), local, credentials }
 }
 
 /** @returns the destination address; null for a broadcast or multicast, which is not an address of ours */
-function localOf(envelope: BorrowedMblk): IpAddress | null {
+function destinationAddress(envelope: BorrowedMblk): IpAddress | null {
   const { words } = envelope.dblk.arena
   const at = envelope.rptr >> 2
   if ((words[at + FLAGS]! & UD_NOT_UNICAST) !== 0) return null

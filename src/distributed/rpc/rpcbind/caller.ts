@@ -18,6 +18,6 @@ export interface RpcbindCaller {
  * Whether a call comes from this machine: from loopback, or from the address it was sent to.
  * @param local - the destination address; null if unknown
  */
-export function isFromHere(remote: IpAddress, local: IpAddress | null): boolean {
+export function isLocalCall(remote: IpAddress, local: IpAddress | null): boolean {
   return isLoopback(remote) || (local !== null && sameAddress(remote, local))
 }

@@ -1,6 +1,6 @@
 /** rpcbind client: looks up programs, and sets and unsets entries (RFC 1833). */
 
-import { parseAddress, rezoned } from '../../../stack/base/address/address.ts'
+import { parseAddress, withZoneOf } from '../../../stack/base/address/address.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { requireTime } from '../../../stack/base/require-time.ts'
 import type { SocketHost } from '../../../stack/socket/host.ts'
@@ -8,7 +8,7 @@ import type { OpaqueAuth } from '../auth.ts'
 import { RpcClient } from '../client/client.ts'
 import type { RpcLookup } from '../client/options.ts'
 import { RpcError } from '../outcome.ts'
-import { leaseText } from './lease.ts'
+import { formatLease } from './lease.ts'
 import { type NetidTransport, netidOf } from './netid.ts'
 import type { RegistrationEntry, RegistrationTarget } from './registration.ts'
 import type { RpcbindEntry } from './registrations.ts'
@@ -78,12 +78,12 @@ export class RpcbindClient implements RegistrationTarget {
   ): Promise<SocketAddress | null> {
     const caller = await this.caller(transport)
     const netid = netidOf(transport, this.family)
-    const asked: Rpcb = { prog: program, vers: version, netid: netid.name, address: this.hint, owner: '' }
+    const query: Rpcb = { prog: program, vers: version, netid: netid.name, address: this.hint, owner: '' }
     if (isExact)
-      return this.withZone(parseUniversal(await caller.call(rpcbindV4Procedures.getversaddr, asked)))
+      return this.withZone(parseUniversal(await caller.call(rpcbindV4Procedures.getversaddr, query)))
     const found = await newestFirst<SocketAddress | null>([
-      async () => parseUniversal(await caller.call(rpcbindV4Procedures.getaddr, asked)),
-      async () => parseUniversal(await caller.call(rpcbindV3Procedures.getaddr, asked)),
+      async () => parseUniversal(await caller.call(rpcbindV4Procedures.getaddr, query)),
+      async () => parseUniversal(await caller.call(rpcbindV3Procedures.getaddr, query)),
       async () => {
         if (this.family === 6) return null
         const { protocol } = netid
@@ -102,7 +102,7 @@ export class RpcbindClient implements RegistrationTarget {
   /** rpcbind reports a link-local address without its zone: use the zone through which rpcbind was reached. */
   private withZone(found: SocketAddress | null): SocketAddress | null {
     if (found === null) return null
-    return { address: rezoned(found.address, parseAddress(this.options.address)), port: found.port }
+    return { address: withZoneOf(found.address, parseAddress(this.options.address)), port: found.port }
   }
 
   /**
@@ -134,8 +134,8 @@ export class RpcbindClient implements RegistrationTarget {
 
   /** Returns a program version's addresses on all transports. Uses rpcbind version 4. */
   async addresses(program: number, version: number): Promise<readonly RpcbEntry[]> {
-    const asked: Rpcb = { prog: program, vers: version, netid: '', address: this.hint, owner: '' }
-    const list = await (await this.caller('tcp')).call(rpcbindV4Procedures.getaddrlist, asked)
+    const query: Rpcb = { prog: program, vers: version, netid: '', address: this.hint, owner: '' }
+    const list = await (await this.caller('tcp')).call(rpcbindV4Procedures.getaddrlist, query)
     return list.map(({ entry }) => entry)
   }
 
@@ -157,7 +157,7 @@ export class RpcbindClient implements RegistrationTarget {
       vers: version,
       netid,
       address,
-      owner: leaseSeconds === null ? '' : leaseText(leaseSeconds),
+      owner: leaseSeconds === null ? '' : formatLease(leaseSeconds),
     }
     const done = await newestFirst<boolean>([
       () => caller.call(rpcbindV4Procedures.set, map),
@@ -212,15 +212,15 @@ export class RpcbindClient implements RegistrationTarget {
  * @returns the first answer, and the version that gave it
  */
 async function newestFirst<T>(
-  questions: readonly (() => Promise<T>)[],
+  queries: readonly (() => Promise<T>)[],
 ): Promise<{ version: number; value: T }> {
-  for (const [at, ask] of questions.entries()) {
+  for (const [at, query] of queries.entries()) {
     try {
-      return { version: 4 - at, value: await ask() }
+      return { version: 4 - at, value: await query() }
     } catch (error) {
       const isOld =
         error instanceof RpcError && (error.status === 'PROG_MISMATCH' || error.status === 'PROC_UNAVAIL')
-      if (!isOld || at === questions.length - 1) throw error
+      if (!isOld || at === queries.length - 1) throw error
     }
   }
   throw new StackError('ERR_BAD_ARGUMENT', 'nothing was asked')

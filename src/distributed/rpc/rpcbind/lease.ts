@@ -6,15 +6,15 @@
 const LEASE_SECONDS_MIN = 5
 const LEASE_SECONDS_MAX = 3_600
 
-const FORM = /^putnext lease=([1-9][0-9]{0,3})$/
+const PATTERN = /^putnext lease=([1-9][0-9]{0,3})$/
 
-export function leaseText(leaseSeconds: number): string {
+export function formatLease(leaseSeconds: number): string {
   return `putnext lease=${Math.min(LEASE_SECONDS_MAX, Math.max(LEASE_SECONDS_MIN, Math.ceil(leaseSeconds)))}`
 }
 
 /** @returns seconds, or null for an entry that stays until it is unset */
-export function leaseOf(owner: string): number | null {
-  const match = FORM.exec(owner)
+export function parseLease(owner: string): number | null {
+  const match = PATTERN.exec(owner)
   if (match === null) return null
   return Math.min(LEASE_SECONDS_MAX, Math.max(LEASE_SECONDS_MIN, Number(match[1])))
 }

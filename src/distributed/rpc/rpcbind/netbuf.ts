@@ -14,7 +14,7 @@ const SOCKADDR_IN6_BYTES = 28
 const ADDRESS_4 = 4
 const ADDRESS_6 = 8
 
-export function netbufOf({ address, port }: SocketAddress): Netbuf {
+export function toNetbuf({ address, port }: SocketAddress): Netbuf {
   const isV4 = address.family === 4
   const bytes = new Uint8Array(isV4 ? SOCKADDR_IN_BYTES : SOCKADDR_IN6_BYTES)
   const view = new DataView(bytes.buffer)

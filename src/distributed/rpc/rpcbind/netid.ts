@@ -15,11 +15,12 @@ export interface Netid {
   readonly familyName: 'inet' | 'inet6'
 }
 
-const DATAGRAMS = 1
-const CONNECTIONS = 3
+const NC_TPI_CLTS = 1
+const NC_TPI_COTS_ORD = 3
 
 function netid(name: Netid['name'], transport: NetidTransport, family: 4 | 6): Netid {
-  const [protocol, semantics] = transport === 'udp' ? [IPPROTO_UDP, DATAGRAMS] : [IPPROTO_TCP, CONNECTIONS]
+  const [protocol, semantics] =
+    transport === 'udp' ? [IPPROTO_UDP, NC_TPI_CLTS] : [IPPROTO_TCP, NC_TPI_COTS_ORD]
   return { name, transport, family, protocol, semantics, familyName: family === 4 ? 'inet' : 'inet6' }
 }
 

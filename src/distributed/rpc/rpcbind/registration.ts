@@ -56,13 +56,13 @@ const LEASE_SECONDS = 60
 const RENEWALS = 3
 
 /** Returns a server's entries, one per version and transport. `::` also accepts IPv4, so it yields two entries. */
-export function entriesOf(
+export function buildEntries(
   { services }: RegisteredServer,
   listening: readonly RpcListening[],
   address?: string,
 ): RegistrationEntry[] {
   return listening.flatMap(listening =>
-    addressesOf(address ?? listening.address).flatMap(one => {
+    parseAddresses(address ?? listening.address).flatMap(one => {
       const netid = netidOf(listening.transport, one.family).name
       const universal = formatUniversal({ address: one, port: listening.port })
       return services.map(({ program, version }) => ({ program, version, netid, address: universal }))
@@ -71,7 +71,7 @@ export function entriesOf(
 }
 
 /** @throws StackError `ERR_BAD_ADDRESS` */
-function addressesOf(text: string): IpAddress[] {
+function parseAddresses(text: string): IpAddress[] {
   const address = parseAddress(text)
   if (address === null)
     throw new StackError('ERR_BAD_ADDRESS', `${JSON.stringify(text)} is not an IP address`)
@@ -118,10 +118,10 @@ export class RpcRegistration {
     places: readonly RpcListening[],
     options: RegistrationOptions = {},
   ): Promise<RpcRegistration> {
-    const entries = entriesOf(server, places, options.address)
+    const entries = buildEntries(server, places, options.address)
     const registration = new RpcRegistration(runtime, target, entries, options)
     try {
-      for (const entry of entries) await registration.make(entry)
+      for (const entry of entries) await registration.register(entry)
     } catch (error) {
       await registration.close()
       throw error
@@ -145,7 +145,7 @@ export class RpcRegistration {
     return this.work
   }
 
-  private async make(entry: RegistrationEntry): Promise<void> {
+  private async register(entry: RegistrationEntry): Promise<void> {
     if (await this.target.set(entry, this.leaseSeconds)) return
     // Assume, as C servers do, that the existing entry is from an earlier run with another port.
     await this.target.unset(entry.program, entry.version, entry.netid)
@@ -164,7 +164,7 @@ export class RpcRegistration {
     this.work = this.work.then(async () => {
       for (const entry of this.entries) {
         if (this.isClosed) return
-        await this.make(entry).catch(error => this.reportError(error))
+        await this.register(entry).catch(error => this.reportError(error))
       }
       this.renewLater()
     })

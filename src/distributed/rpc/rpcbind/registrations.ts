@@ -7,7 +7,7 @@
  * entry never evicts an existing one.
  */
 
-import { ASKED, declareCounters, plainCounters, TALLY } from '../../../stack/base/counter-classes.ts'
+import { declareCounters, plainCounters, REQUESTED, TALLY } from '../../../stack/base/counter-classes.ts'
 import type { Counters } from '../../../stack/base/counters.ts'
 import { after, type Duration, earlier, type Instant } from '../../../stack/base/time.ts'
 
@@ -27,7 +27,7 @@ interface Entry extends RpcbindEntry {
 /** The owner that may change any entry. */
 export const SUPERUSER = 'superuser'
 /** The owner name of an anonymous caller. */
-export const NOBODY = 'unknown'
+export const UNKNOWN_OWNER = 'unknown'
 
 export const REGISTRATIONS_MAX = 1_024
 
@@ -37,9 +37,9 @@ const COUNTERS = declareCounters({
   renewed: TALLY,
   unset: TALLY,
   expired: TALLY,
-  'refused-taken': ASKED,
-  'refused-full': ASKED,
-  'refused-not-owner': ASKED,
+  'refused-taken': REQUESTED,
+  'refused-full': REQUESTED,
+  'refused-not-owner': REQUESTED,
 })
 
 export class Registrations {
@@ -51,7 +51,7 @@ export class Registrations {
   private readonly permanent = new Set<Entry>()
   private count = 0
   /** Lower bound on the earliest lease expiry. */
-  private nextEnd: Instant | null = null
+  private nextExpiry: Instant | null = null
 
   constructor(maxEntries = REGISTRATIONS_MAX) {
     this.maxEntries = maxEntries
@@ -77,7 +77,7 @@ export class Registrations {
     this.expire(now)
     const expiresAt = lease === null ? null : after(now, lease)
     const entry: Entry = { ...registration, expiresAt }
-    const there = this.exactly(registration.program, registration.version, registration.netid)
+    const there = this.findExact(registration.program, registration.version, registration.netid)
     if (there === null) {
       if (this.count >= this.maxEntries) return this.refuse('refused-full')
       this.add(entry)
@@ -114,7 +114,7 @@ export class Registrations {
   /** Returns the entry for exactly the given version. */
   find(program: number, version: number, netid: string, now: Instant): RpcbindEntry | null {
     this.expire(now)
-    return this.exactly(program, version, netid)
+    return this.findExact(program, version, netid)
   }
 
   /**
@@ -134,7 +134,7 @@ export class Registrations {
     return version === undefined ? entries : entries.filter(entry => entry.version === version)
   }
 
-  private exactly(program: number, version: number, netid: string): Entry | null {
+  private findExact(program: number, version: number, netid: string): Entry | null {
     const entries = this.programs.get(program)
     return entries?.find(entry => entry.version === version && entry.netid === netid) ?? null
   }
@@ -144,11 +144,11 @@ export class Registrations {
   }
 
   private expire(now: Instant): void {
-    if (this.nextEnd === null || now < this.nextEnd) return
-    this.nextEnd = null
+    if (this.nextExpiry === null || now < this.nextExpiry) return
+    this.nextExpiry = null
     for (const entry of [...this.programs.values()].flat()) {
       if (entry.expiresAt === null || now < entry.expiresAt) {
-        this.nextEnd = earlier(this.nextEnd, entry.expiresAt)
+        this.nextExpiry = earlier(this.nextExpiry, entry.expiresAt)
       } else {
         this.remove(entry)
         this.counters.expired++
@@ -161,13 +161,13 @@ export class Registrations {
     if (entries === undefined) this.programs.set(entry.program, [entry])
     else entries.push(entry)
     this.count++
-    this.nextEnd = earlier(this.nextEnd, entry.expiresAt)
+    this.nextExpiry = earlier(this.nextExpiry, entry.expiresAt)
   }
 
   private replace(entry: Entry, by: Entry): void {
     const entries = this.programs.get(entry.program)!
     entries[entries.indexOf(entry)] = by
-    this.nextEnd = earlier(this.nextEnd, by.expiresAt)
+    this.nextExpiry = earlier(this.nextExpiry, by.expiresAt)
   }
 
   private remove(entry: Entry): void {

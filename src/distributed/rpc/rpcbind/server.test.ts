@@ -7,7 +7,7 @@ import { RpcServer } from '../server/server.ts'
 import { type RpcProcedure, type RpcService, rpcHandler } from '../stub-types.ts'
 import { xdrInt } from '../xdr/index.ts'
 import { RpcbindClient, rpcbindLookup } from './client.ts'
-import { entriesOf, RpcRegistration } from './registration.ts'
+import { buildEntries, RpcRegistration } from './registration.ts'
 import { RpcbindServer } from './server.ts'
 import { formatUniversal } from './universal-address.ts'
 
@@ -179,7 +179,7 @@ describe('rpc/rpcbind/registration', () => {
     const server = { services: [{ program: PROGRAM, version: 1 }] }
     const endpoint = { transport: 'tcp', address: '::', port: 1_000 } as const
     const told = (address?: string) =>
-      entriesOf(server, [endpoint], address).map(one => `${one.netid} ${one.address}`)
+      buildEntries(server, [endpoint], address).map(one => `${one.netid} ${one.address}`)
     expect(told()).toEqual(['tcp6 ::.3.232', 'tcp 0.0.0.0.3.232'])
     expect(told('10.77.1.2')).toEqual(['tcp 10.77.1.2.3.232'])
     expect(() => told('n1')).toThrow('not an IP address')

@@ -106,7 +106,7 @@ export class RpcbindServer {
           await server.close()
           throw error
         })
-    for (const endpoint of listening) enterOwn(table, endpoint.transport, endpoint.port)
+    for (const endpoint of listening) registerSelf(table, endpoint.transport, endpoint.port)
     const now = () => clock.now()
     const here: RegistrationTarget = {
       set: async (entry, leaseSeconds) => {
@@ -130,7 +130,7 @@ export class RpcbindServer {
 }
 
 /** Registers rpcbind itself, like any other program. The port mapper (version 2) is IPv4 only. */
-function enterOwn(table: Registrations, transport: 'tcp' | 'udp', port: number): void {
+function registerSelf(table: Registrations, transport: 'tcp' | 'udp', port: number): void {
   for (const { name, family } of NETIDS.filter(netid => netid.transport === transport)) {
     const address = formatUniversal({ address: family === 4 ? UNSPECIFIED_V4 : UNSPECIFIED_V6, port })
     for (const version of family === 4 ? [4, 3, 2] : [4, 3])

@@ -4,8 +4,8 @@ import { ManualClock, seconds } from '../../../stack/base/time.ts'
 import { AUTH_TOOWEAK, PROC_UNAVAIL } from '../status.ts'
 import type { RpcCaller, RpcContext, RpcProcedure } from '../stub-types.ts'
 import type { XdrCodec } from '../xdr/index.ts'
-import { isFromHere, type RpcbindCaller } from './caller.ts'
-import { leaseOf, leaseText } from './lease.ts'
+import { isLocalCall, type RpcbindCaller } from './caller.ts'
+import { formatLease, parseLease } from './lease.ts'
 import { netidNamed } from './netid.ts'
 import { Registrations } from './registrations.ts'
 import { rpcbindV2Procedures, rpcbindV3Procedures, rpcbindV4Procedures } from './rpcbind-types.ts'
@@ -166,9 +166,9 @@ describe.each([3, 4] as const)('rpc/rpcbind/services: RFC 1833 §2.2, version %i
   it('the lease of a server that died ends', async () => {
     const { as, clock } = rpcbind()
     const v = pick(as('udp'))
-    await v.set(map(1, 'udp', '0.0.0.0.3.232', leaseText(60)))
+    await v.set(map(1, 'udp', '0.0.0.0.3.232', formatLease(60)))
     clock.advance(seconds(59))
-    expect(await v.set(map(1, 'udp', '0.0.0.0.3.232', leaseText(60)))).toBe(true)
+    expect(await v.set(map(1, 'udp', '0.0.0.0.3.232', formatLease(60)))).toBe(true)
     clock.advance(seconds(59))
     expect(await v.getaddr(map(1, '', ''))).not.toBe('')
     clock.advance(seconds(1))
@@ -246,7 +246,7 @@ describe('rpc/rpcbind/services: who may what', () => {
 
   it('who is here: loopback, or the address that the call came to', () => {
     const from = (remote: string, local: string | null) =>
-      isFromHere(parseAddress(remote)!, local === null ? null : parseAddress(local))
+      isLocalCall(parseAddress(remote)!, local === null ? null : parseAddress(local))
     expect([from('127.0.0.1', null), from('::1', null), from('10.77.1.2', '10.77.1.2')]).toEqual(
       Array(3).fill(true),
     )
@@ -280,9 +280,15 @@ describe('rpc/rpcbind/services: who may what', () => {
   })
 
   it('a lease is asked for in a field that other servers do not read, and bounded', () => {
-    expect([leaseOf(leaseText(60)), leaseOf(leaseText(1)), leaseOf(leaseText(99_999))]).toEqual([
-      60, 5, 3_600,
+    expect([
+      parseLease(formatLease(60)),
+      parseLease(formatLease(1)),
+      parseLease(formatLease(99_999)),
+    ]).toEqual([60, 5, 3_600])
+    expect([parseLease(''), parseLease('superuser'), parseLease('putnext lease=0')]).toEqual([
+      null,
+      null,
+      null,
     ])
-    expect([leaseOf(''), leaseOf('superuser'), leaseOf('putnext lease=0')]).toEqual([null, null, null])
   })
 })

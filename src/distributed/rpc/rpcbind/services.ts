@@ -15,10 +15,10 @@ import { RpcStatusError } from '../server/status-error.ts'
 import { AUTH_TOOWEAK, PROC_UNAVAIL } from '../status.ts'
 import type { RpcContext, RpcHandler, RpcService } from '../stub-types.ts'
 import type { RpcbindCaller } from './caller.ts'
-import { leaseOf } from './lease.ts'
-import { NO_NETBUF, netbufOf, readNetbuf } from './netbuf.ts'
+import { parseLease } from './lease.ts'
+import { NO_NETBUF, readNetbuf, toNetbuf } from './netbuf.ts'
 import { type Netid, netidNamed, netidOfProtocol } from './netid.ts'
-import { NOBODY, type Registrations, type RpcbindEntry, SUPERUSER } from './registrations.ts'
+import { type Registrations, type RpcbindEntry, SUPERUSER, UNKNOWN_OWNER } from './registrations.ts'
 import {
   type Netbuf,
   type Pmap,
@@ -74,19 +74,19 @@ export class RpcbindServices {
   /** Versions 2, 3 and 4, to be registered with a server. */
   services(): RpcService[] {
     return [
-      this.counted(2, rpcbindV2Service(this.portMapper())),
-      this.counted(3, rpcbindV3Service(this.version3())),
-      this.counted(4, rpcbindV4Service(this.version4())),
+      this.withCallCounts(2, rpcbindV2Service(this.portMapper())),
+      this.withCallCounts(3, rpcbindV3Service(this.version3())),
+      this.withCallCounts(4, rpcbindV4Service(this.version4())),
     ]
   }
 
-  private counted(version: ProtocolVersion, service: RpcService): RpcService {
+  private withCallCounts(version: ProtocolVersion, service: RpcService): RpcService {
     const count = (handler: RpcHandler): RpcHandler => {
       const number = handler.procedure.procedure
       return {
         procedure: handler.procedure,
         handle: (argument, context) => {
-          this.statistics.called(version, number)
+          this.statistics.countCall(version, number)
           return handler.handle(argument, context)
         },
       }
@@ -110,11 +110,11 @@ export class RpcbindServices {
       getport: ({ prog, vers, protocol }) => {
         const netid = netidOfProtocol(protocol)?.name ?? ''
         const found = table.findAnyVersion(prog, vers, netid, now())
-        this.statistics.looked(2, prog, vers, netid, found !== null)
+        this.statistics.countLookup(2, prog, vers, netid, found !== null)
         return found === null ? 0 : (parseUniversal(found.address)?.port ?? 0)
       },
       dump: context => {
-        this.mayList(context)
+        this.checkListAllowed(context)
         return table.list(now()).flatMap(entry => {
           const map = toPmap(entry)
           return map === null ? [] : [{ map }]
@@ -136,7 +136,7 @@ export class RpcbindServices {
       getversaddr: (map, context) => this.lookUp(4, map, context, true),
       getaddrlist: (map, context) => this.addresses(map, context),
       getstat: context => {
-        this.mayList(context)
+        this.checkListAllowed(context)
         return this.statistics.byVersion()
       },
     }
@@ -150,13 +150,13 @@ export class RpcbindServices {
       unset: (map, context) => this.unset(version, map, context),
       getaddr: (map, context) => this.lookUp(version, map, context, false),
       dump: context => {
-        this.mayList(context)
+        this.checkListAllowed(context)
         return table.list(now()).map(entry => ({ map: toRpcb(entry) }))
       },
       gettime: () => unixSeconds() >>> 0,
       uaddr2taddr: address => {
         const parsed = parseUniversal(address)
-        return parsed === null ? NO_NETBUF : netbufOf(parsed)
+        return parsed === null ? NO_NETBUF : toNetbuf(parsed)
       },
       taddr2uaddr: (netbuf: Netbuf) => {
         const read = readNetbuf(netbuf)
@@ -184,9 +184,9 @@ export class RpcbindServices {
       address: formatUniversal(address),
       owner: ownerOf(caller),
     }
-    const lease = leaseOf(map.owner)
+    const lease = parseLease(map.owner)
     const isSet = this.options.table.set(entry, lease === null ? null : seconds(lease), this.options.now())
-    if (isSet) this.statistics.changed(version, 'set')
+    if (isSet) this.statistics.countChange(version, 'set')
     return isSet
   }
 
@@ -199,7 +199,7 @@ export class RpcbindServices {
     if (!this.mayChange(caller)) return false
     const { table, now } = this.options
     const isUnset = table.unset(map.prog, map.vers, map.netid, ownerOf(caller), now())
-    if (isUnset) this.statistics.changed(version, 'unset')
+    if (isUnset) this.statistics.countChange(version, 'unset')
     return isUnset
   }
 
@@ -219,8 +219,8 @@ export class RpcbindServices {
     const found = isExact
       ? table.find(map.prog, map.vers, netid, now())
       : table.findAnyVersion(map.prog, map.vers, netid, now())
-    this.statistics.looked(version, map.prog, map.vers, netid, found !== null)
-    return found === null ? '' : merged(found, caller)
+    this.statistics.countLookup(version, map.prog, map.vers, netid, found !== null)
+    return found === null ? '' : addressForCaller(found, caller)
   }
 
   private addresses({ prog, vers }: Rpcb, context: RpcContext): RpcbEntryList[] {
@@ -228,12 +228,12 @@ export class RpcbindServices {
     const caller = callerOf(context)
     const found = table.list(now(), prog, vers).flatMap((entry): RpcbEntryList[] => {
       const netid = netidNamed(entry.netid)
-      const address = merged(entry, caller)
+      const address = addressForCaller(entry, caller)
       // Skip a wildcard address of the other family: the caller could not connect to it.
       if (netid === null || isWildcard(address)) return []
-      return [{ entry: entryOf(address, netid) }]
+      return [{ entry: toRpcbEntry(address, netid) }]
     })
-    this.statistics.looked(4, prog, vers, caller.netid.name, found.length > 0)
+    this.statistics.countLookup(4, prog, vers, caller.netid.name, found.length > 0)
     return found
   }
 
@@ -241,7 +241,7 @@ export class RpcbindServices {
    * Refuses to send a list over UDP to another machine. This prevents amplification (27): a long reply to a small
    * request with a forged source.
    */
-  private mayList(context: RpcContext): void {
+  private checkListAllowed(context: RpcContext): void {
     const { netid, isLocal } = this.options.callerOf(context)
     if (netid.transport === 'tcp' || isLocal || this.options.amplifies === true) return
     this.counters['refused-amplification']++
@@ -256,11 +256,11 @@ export class RpcbindServices {
 
 /** Returns the caller's owner name. AUTH_SYS is unverified, so uid 0 is the superuser only for a local caller. */
 function ownerOf({ credentials, isLocal }: RpcbindCaller): string {
-  if (credentials === null) return NOBODY
+  if (credentials === null) return UNKNOWN_OWNER
   return credentials.uid === 0 && isLocal ? SUPERUSER : String(credentials.uid)
 }
 
-function merged(entry: RpcbindEntry, caller: RpcbindCaller): string {
+function addressForCaller(entry: RpcbindEntry, caller: RpcbindCaller): string {
   const address = parseUniversal(entry.address)
   return address === null ? entry.address : formatUniversal(mergedAddress(address, caller.local))
 }
@@ -270,7 +270,10 @@ function isWildcard(universal: string): boolean {
   return parsed !== null && isUnspecified(parsed.address)
 }
 
-function entryOf(address: string, { name, semantics, familyName, transport }: Netid): RpcbEntryList['entry'] {
+function toRpcbEntry(
+  address: string,
+  { name, semantics, familyName, transport }: Netid,
+): RpcbEntryList['entry'] {
   return { address, netid: name, semantics, family: familyName, protocol: transport }
 }
 

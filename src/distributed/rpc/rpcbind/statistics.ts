@@ -18,7 +18,7 @@ interface Lookups {
   failure: number
 }
 
-interface OfVersion {
+interface VersionStatistics {
   readonly calls: Int32Array
   readonly addresses: Lookups[]
   set: number
@@ -26,26 +26,26 @@ interface OfVersion {
 }
 
 export class RpcbindStatistics {
-  private readonly versions: readonly OfVersion[] = [2, 3, 4].map(() => ({
+  private readonly versions: readonly VersionStatistics[] = [2, 3, 4].map(() => ({
     calls: new Int32Array(RPCB_STAT_PROCEDURES),
     addresses: [],
     set: 0,
     unset: 0,
   }))
 
-  called(version: ProtocolVersion, procedure: number): void {
+  countCall(version: ProtocolVersion, procedure: number): void {
     const { calls } = this.of(version)
     if (procedure < calls.length) calls[procedure]!++
   }
 
-  changed(version: ProtocolVersion, what: 'set' | 'unset'): void {
+  countChange(version: ProtocolVersion, operation: 'set' | 'unset'): void {
     const counts = this.of(version)
     // The protocol's counts are ints, and a larger number could not be sent.
-    counts[what] = (counts[what] + 1) | 0
+    counts[operation] = (counts[operation] + 1) | 0
   }
 
   /** Counts an address lookup. */
-  looked(version: ProtocolVersion, prog: number, vers: number, netid: string, isFound: boolean): void {
+  countLookup(version: ProtocolVersion, prog: number, vers: number, netid: string, isFound: boolean): void {
     const { addresses } = this.of(version)
     let lookups = addresses.find(one => one.prog === prog && one.vers === vers && one.netid === netid)
     if (lookups === undefined) {
@@ -64,7 +64,7 @@ export class RpcbindStatistics {
     })
   }
 
-  private of(version: ProtocolVersion): OfVersion {
+  private of(version: ProtocolVersion): VersionStatistics {
     return this.versions[version - FIRST_VERSION]!
   }
 }

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { parseAddress } from '../../../stack/base/address/address.ts'
-import { netbufOf, readNetbuf } from './netbuf.ts'
+import { readNetbuf, toNetbuf } from './netbuf.ts'
 import { formatUniversal, mergedAddress, parseUniversal } from './universal-address.ts'
 
 const address = (text: string) => parseAddress(text)!
@@ -53,20 +53,20 @@ describe('rpc/rpcbind/netbuf: the socket addresses of Linux', () => {
   it('IPv4 and IPv6, there and back', () => {
     const v4 = { address: address('10.77.1.2'), port: 111 }
     const v6 = { address: address('fd77:1::2'), port: 2_049 }
-    expect(netbufOf(v4)).toEqual({
+    expect(toNetbuf(v4)).toEqual({
       maxlen: 16,
       bytes: Uint8Array.of(2, 0, 0, 111, 10, 77, 1, 2, 0, 0, 0, 0, 0, 0, 0, 0),
     })
-    expect(netbufOf(v6)).toMatchObject({ maxlen: 28 })
-    expect([netbufOf(v6).bytes.slice(0, 4), netbufOf(v6).bytes.slice(8, 14)]).toEqual([
+    expect(toNetbuf(v6)).toMatchObject({ maxlen: 28 })
+    expect([toNetbuf(v6).bytes.slice(0, 4), toNetbuf(v6).bytes.slice(8, 14)]).toEqual([
       Uint8Array.of(10, 0, 8, 1),
       Uint8Array.of(0xfd, 0x77, 0, 1, 0, 0),
     ])
-    for (const one of [v4, v6]) expect(readNetbuf(netbufOf(one))).toEqual(one)
+    for (const one of [v4, v6]) expect(readNetbuf(toNetbuf(one))).toEqual(one)
   })
 
   it('a family in the other byte order is read; what is too short or of another family is not', () => {
-    const bytes = netbufOf({ address: address('10.77.1.2'), port: 111 }).bytes
+    const bytes = toNetbuf({ address: address('10.77.1.2'), port: 111 }).bytes
     const turned = bytes.slice()
     turned.set([0, 2])
     expect(readNetbuf({ maxlen: 16, bytes: turned })).toEqual(readNetbuf({ maxlen: 16, bytes }))

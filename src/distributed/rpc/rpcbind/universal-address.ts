@@ -7,7 +7,7 @@ import {
   type IpAddress,
   isUnspecified,
   parseAddress,
-  rezoned,
+  withZoneOf,
 } from '../../../stack/base/address/address.ts'
 
 export interface SocketAddress {
@@ -18,12 +18,12 @@ export interface SocketAddress {
 /** Maximum length: 45 characters for an IPv6 address, plus 8 for the port. */
 const UNIVERSAL_CHARACTERS_MAX = 53
 
-const FORM = /^(.+)\.(0|[1-9][0-9]{0,2})\.(0|[1-9][0-9]{0,2})$/
+const PATTERN = /^(.+)\.(0|[1-9][0-9]{0,2})\.(0|[1-9][0-9]{0,2})$/
 
 /** @returns null if `text` is not a universal address, or its port is 0, which cannot be reached */
 export function parseUniversal(text: string): SocketAddress | null {
   if (text.length > UNIVERSAL_CHARACTERS_MAX) return null
-  const match = FORM.exec(text)
+  const match = PATTERN.exec(text)
   if (match === null) return null
   const [high, low] = [Number(match[2]), Number(match[3])]
   const address = parseAddress(match[1]!)
@@ -33,7 +33,7 @@ export function parseUniversal(text: string): SocketAddress | null {
 
 /** Formats without the zone: this machine's link names mean nothing to other machines. */
 export function formatUniversal({ address, port }: SocketAddress): string {
-  return `${formatAddress(rezoned(address, null))}.${port >>> 8}.${port & 255}`
+  return `${formatAddress(withZoneOf(address, null))}.${port >>> 8}.${port & 255}`
 }
 
 /**

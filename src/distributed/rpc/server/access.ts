@@ -8,7 +8,7 @@ import { gatedPort, gateOf, type Seal, type Trust, trustOf } from '../../../stac
 import type { RpcServerOptions } from './settings.ts'
 
 /** The rule of a server that has no name and belongs to no service. */
-const UNNAMED: readonly string[] = ['rpc']
+const DEFAULT_RULES: readonly string[] = ['rpc']
 
 export class ServerAccess {
   readonly gate: CallerGate | undefined
@@ -19,7 +19,7 @@ export class ServerAccess {
   private readonly rule: RpcServerOptions['rule']
   private readonly service: string | null
   private readonly transport: string | undefined
-  private known: Trust | null = null
+  private cachedTrust: Trust | null = null
   /** The rules of each port at which the server listens. */
   private readonly ports = new Map<number, readonly string[]>()
 
@@ -37,7 +37,7 @@ export class ServerAccess {
 
   /** The stack's trust. A program may enable it after the server has started. */
   get trust(): Trust | null {
-    return (this.known ??= trustOf(this.runtime))
+    return (this.cachedTrust ??= trustOf(this.runtime))
   }
 
   /**
@@ -48,10 +48,10 @@ export class ServerAccess {
   refusalOf(trust: Trust, seal: Seal | null, port: number, program: number): StackError | null {
     if (seal !== null && seal.refusal !== null) return seal.refusal
     const named = typeof this.rule === 'function' ? this.rule(program) : this.rule
-    if (named !== undefined) return refusalBy(trust, named, seal)
+    if (named !== undefined) return checkRule(trust, named, seal)
     const rules = this.rulesAt(port)
     for (let i = 0; i < rules.length; i++) {
-      const refusal = refusalBy(trust, rules[i]!, seal)
+      const refusal = checkRule(trust, rules[i]!, seal)
       if (refusal !== null) return refusal
     }
     return null
@@ -67,14 +67,14 @@ export class ServerAccess {
     if (rules === undefined) {
       const at = gatedPort(this.runtime, port, this.transport)
       const services = this.service === null ? (gateOf(this.runtime)?.servicesAt(at) ?? []) : [this.service]
-      rules = services.length > 0 ? services : UNNAMED
+      rules = services.length > 0 ? services : DEFAULT_RULES
       this.ports.set(port, rules)
     }
     return rules
   }
 }
 
-function refusalBy(trust: Trust, rule: string, seal: Seal | null): StackError | null {
+function checkRule(trust: Trust, rule: string, seal: Seal | null): StackError | null {
   const refusal = trust.refusalOf(rule, seal === null ? null : seal.peer)
   if (refusal === null || seal !== null) return refusal
   return new StackError('ERR_ACCESS', `the service ${rule} takes calls only over TLS`, {

@@ -3,7 +3,7 @@ import { StackError } from '../../../stack/base/errors.ts'
 import type { PeerIdentity } from '../../../stack/transport/trust.ts'
 import { AUTH_NONE, AUTH_SHORT, AUTH_SYS, NO_AUTH, type OpaqueAuth, readSysAuth, shortAuth } from '../auth.ts'
 import type { CallHeader } from '../message.ts'
-import { NOBODY, ownerOf, type RpcPrincipal } from '../principal.ts'
+import { ANONYMOUS_PRINCIPAL, ownerKey, type RpcPrincipal } from '../principal.ts'
 import { AUTH_SESSION, readSessionRequest, SessionCall } from '../session-wire.ts'
 import {
   AUTH_BADCRED,
@@ -40,12 +40,12 @@ export class LastCredentials {
   identity: PeerIdentity | null = null
   owner = ''
   private claimed: RpcPrincipal | null = null
-  private verified: RpcPrincipal = NOBODY
+  private verified: RpcPrincipal = ANONYMOUS_PRINCIPAL
 
   identify(identity: PeerIdentity | null): void {
     if (identity === this.identity) return
     this.identity = identity
-    this.owner = ownerOf(identity)
+    this.owner = ownerKey(identity)
     this.claimed = null
   }
 
@@ -61,7 +61,7 @@ export class LastCredentials {
 
 /** A server's authenticator. The result of {@link check} stays in its fields until the next check. */
 export class ServerAuth {
-  principal: RpcPrincipal = NOBODY
+  principal: RpcPrincipal = ANONYMOUS_PRINCIPAL
   /** The session of the call, if it has one; set together with {@link call}. */
   session: RpcSession | null = null
   readonly call = new SessionCall()
@@ -93,7 +93,7 @@ export class ServerAuth {
     this.session = null
     this.verifier = NO_AUTH
     let known: RpcPrincipal | null = null
-    if (credentials.flavor === AUTH_NONE) known = NOBODY
+    if (credentials.flavor === AUTH_NONE) known = ANONYMOUS_PRINCIPAL
     else if (credentials.flavor === AUTH_SYS) {
       known = this.readSys(last, credentials.body)
       if (known === null) return AUTH_BADCRED
@@ -104,19 +104,24 @@ export class ServerAuth {
       known = open.principal
     }
     if (this.hook !== null) {
-      const found = this.ask(this.hook, call, procedure, known === null ? null : last.withIdentity(known))
+      const found = this.callHook(
+        this.hook,
+        call,
+        procedure,
+        known === null ? null : last.withIdentity(known),
+      )
       if (typeof found === 'number') return found
       known = found
     }
     // An unknown flavor. For AUTH_TLS (RFC 9289 §4.1) this answer means that the stack has no `trust`.
     if (known === null) return AUTH_BADCRED
     this.principal = last.withIdentity(known)
-    if (call.procedure === 0 && credentials.flavor === AUTH_SYS) this.answerRequest(known, now, last.owner)
+    if (call.procedure === 0 && credentials.flavor === AUTH_SYS) this.grantSession(known, now, last.owner)
     return AUTH_OK
   }
 
   private readSys(last: LastCredentials, body: Uint8Array): RpcPrincipal | null {
-    if (last.principal !== null && isSame(last.body, body)) return last.principal
+    if (last.principal !== null && bytesEqual(last.body, body)) return last.principal
     const sys = readSysAuth(body)
     if (sys === null) return null
     last.body = body
@@ -135,7 +140,7 @@ export class ServerAuth {
     return true
   }
 
-  private ask(
+  private callHook(
     hook: Authenticate,
     { credentials, verifier }: CallHeader,
     procedure: RpcProcedure<unknown, unknown> | null,
@@ -153,7 +158,7 @@ export class ServerAuth {
     }
   }
 
-  private answerRequest(principal: RpcPrincipal, now: number, owner: string): void {
+  private grantSession(principal: RpcPrincipal, now: number, owner: string): void {
     if (principal.sys === null) return
     const request = readSessionRequest(principal.sys)
     if (request === null) return
@@ -173,7 +178,7 @@ export class ServerAuth {
   }
 }
 
-function isSame(a: Uint8Array, b: Uint8Array): boolean {
+function bytesEqual(a: Uint8Array, b: Uint8Array): boolean {
   if (a.length !== b.length) return false
   for (let i = 0; i < a.length; i++) if (a[i] !== b[i]) return false
   return true

@@ -17,7 +17,7 @@ export type CachedState =
   | 'shed'
 
 /** One remembered call. */
-export interface RememberedCall {
+export interface CallRecord {
   readonly state: CachedState
   /** The reply, if the call is `answered`. Borrowed: `dupmsg` it to send it. */
   readonly reply: Mblk | null
@@ -31,22 +31,22 @@ export class ReplyBudget {
   /** Bytes that may be held beyond the holders' own shares. */
   readonly maxBytes: number
   /** Bytes guaranteed to each holder. */
-  readonly partBytes: number
+  readonly shareBytes: number
   bytes = 0
 
   /** @param holders - largest number of holders; 0 if no shares are reserved */
   constructor(maxBytes: number, holders = 0) {
     this.maxBytes = holders === 0 ? maxBytes : maxBytes / 2
-    this.partBytes = holders === 0 ? 0 : maxBytes / 2 / holders
+    this.shareBytes = holders === 0 ? 0 : maxBytes / 2 / holders
   }
 
-  get isSpent(): boolean {
+  get isExhausted(): boolean {
     return this.bytes >= this.maxBytes
   }
 
   /** @param held - bytes that the holder already has @param more - additional bytes it requests */
   fits(held: number, more: number): boolean {
-    return this.bytes + more <= this.maxBytes || held + more <= this.partBytes
+    return this.bytes + more <= this.maxBytes || held + more <= this.shareBytes
   }
 }
 

@@ -20,7 +20,7 @@ import type { Seal, Trust } from '../../../stack/transport/trust.ts'
 import { NO_AUTH } from '../auth.ts'
 import {
   AUTH_SIGNATURE,
-  argumentsOf,
+  copyArguments,
   optionalText,
   SIGNATURE_BYTES_MAX,
   serverAudits,
@@ -118,10 +118,10 @@ export class CallIntake {
     from.isUnadmitted = trust !== null
     if (fault !== null) {
       counters[fault]++
-      return this.answerFault(from, envelope, body, fault)
+      return this.replyToFault(from, envelope, body, fault)
     }
-    if (header.program === CLIENTS_PROGRAM && from.isStream) return this.takeClients(from, body)
-    if (header.program === RELAY_PROGRAM && this.takeRelayCall(from, body, size)) return
+    if (header.program === CLIENTS_PROGRAM && from.isStream) return this.receiveClientNames(from, body)
+    if (header.program === RELAY_PROGRAM && this.receiveRelayCall(from, body, size)) return
     counters.calls++
     if (trust !== null && !this.admits(trust, from, envelope, body)) return
     if (this.access.gate !== undefined && !from.hasPassedGate && !this.passesGate(from, envelope, body, size))
@@ -130,45 +130,45 @@ export class CallIntake {
     const now = this.runtime.recent[0]!
     const status = this.auth.check(from.credentials, header, entry?.procedure ?? null, now)
     if (status !== AUTH_OK) return this.deny(from, envelope, body, status)
-    if (entry === null) return this.answerUnknown(from, envelope, body)
+    if (entry === null) return this.replyUnavailable(from, envelope, body)
     entry.metrics.counters.calls++
     const isOnce = from.isStream && this.auth.session === null
     if (entry.isIdempotent || (isOnce && !this.settings.remembersStreams)) {
       this.admit(from, envelope, body, size, entry, null, null)
     } else if (isOnce) {
-      this.takeOfStream(from, body, size, entry, now)
+      this.receiveFromStream(from, body, size, entry, now)
     } else {
-      this.takeOnce(from, envelope, body, size, entry, now)
+      this.receiveAtMostOnce(from, envelope, body, size, entry, now)
     }
   }
 
   /** A balancer names its clients, and expects no reply. */
-  private takeClients(from: CallChannel, body: Mblk): void {
+  private receiveClientNames(from: CallChannel, body: Mblk): void {
     const text = optionalText(this.runner.decoder, CLIENTS_TEXT_MAX) ?? ''
     const { connection } = from.channel
-    this.done(body)
+    this.discard(body)
     if (connection === undefined) return
     forwardedClients.set(connection, withClients(forwardedClients.get(connection) ?? NO_CLIENTS, text))
     from.hasPassedGate = false
   }
 
   /** @returns false if this is not a valid call of `relay-call.ts`; otherwise `body` is consumed */
-  private takeRelayCall(from: CallChannel, body: Mblk, size: number): boolean {
+  private receiveRelayCall(from: CallChannel, body: Mblk, size: number): boolean {
     const { relays, gate } = this.access
     const { channel } = from
     const { xid, procedure } = this.header
     if (relays === undefined || !(channel instanceof StreamChannel)) return false
     if (channel.seal !== null || from.calls > 0 || from.unsent > 0) return false
     if (procedure === RELAY_FOR) {
-      this.takeClients(from, body)
+      this.receiveClientNames(from, body)
       if (gate !== undefined && !acceptRelayed(channel.connection, gate)) from.abort()
-      else this.answer(from, null, () => writeAccepted(this.runner.encoder, xid, SUCCESS, NO_AUTH))
+      else this.reply(from, null, () => writeAccepted(this.runner.encoder, xid, SUCCESS, NO_AUTH))
       return true
     }
     if (procedure !== RELAY_CONNECT || this.runner.decoder.left !== START.length) return false
     if (gate !== undefined && !this.passesGate(from, null, body, size)) return true
     readMessage(body, size - START.length, START, 0, START.length, 'stack')
-    this.done(body)
+    this.discard(body)
     from.detach()
     relays.open(channel, xid, { group: START.readBigInt64BE(0), member: START.readBigInt64BE(8) })
     return true
@@ -202,16 +202,16 @@ export class CallIntake {
     const { header } = this
     const seal = from.channel.seal ?? null
     if (header.credentials.flavor === AUTH_TLS) {
-      this.answerProbe(trust, from, envelope, body)
+      this.replyToProbe(trust, from, envelope, body)
       return false
     }
-    const refusal = this.refusalOf(trust, seal, from.port)
+    const refusal = this.checkAccess(trust, seal, from.port)
     if (header.credentials.flavor === AUTH_SIGNATURE && seal !== null) {
       // No reply, not even a refusal: the client would take it for that of the signed call.
       const text = refusal === null ? optionalText(this.runner.decoder, SIGNATURE_BYTES_MAX) : null
       from.signature = text === null ? null : { xid: header.xid, text }
       from.isUnadmitted = refusal !== null
-      this.done(body)
+      this.discard(body)
       return false
     }
     if (refusal !== null) {
@@ -224,7 +224,7 @@ export class CallIntake {
   }
 
   /** Refuses the caller if the program's function `rule` throws. */
-  private refusalOf(trust: Trust, seal: Seal | null, port: number): StackError | null {
+  private checkAccess(trust: Trust, seal: Seal | null, port: number): StackError | null {
     try {
       return this.access.refusalOf(trust, seal, port, this.header.program)
     } catch (error) {
@@ -234,19 +234,19 @@ export class CallIntake {
   }
 
   /** RFC 9289 §4.1. A probe is valid only as a NULL call, on a connection in plain text that has nothing else to answer. */
-  private answerProbe(trust: Trust, from: CallChannel, envelope: Mblk | null, body: Mblk): void {
+  private replyToProbe(trust: Trust, from: CallChannel, envelope: Mblk | null, body: Mblk): void {
     const { channel } = from
     const { xid, procedure, credentials } = this.header
     const isIdle = (channel.seal ?? null) === null && from.calls === 0 && from.unsent === 0
     if (channel.acceptTls === undefined || !isIdle || procedure !== 0 || credentials.body.length > 0)
       return this.deny(from, envelope, body, AUTH_BADCRED)
-    this.done(body)
-    this.answer(from, envelope, () => {
+    this.discard(body)
+    this.reply(from, envelope, () => {
       const audit = serverAudits.get(this.runtime)
       writeAccepted(this.runner.encoder, xid, SUCCESS, STARTTLS)
       if (audit !== undefined) this.runner.encoder.putLatin1('run', audit.run)
     })
-    if (from.isOver || from.unsent > 0) return from.abort()
+    if (from.isClosed || from.unsent > 0) return from.abort()
     try {
       channel.acceptTls(trust)
       this.counters['tls-probes']++
@@ -263,11 +263,11 @@ export class CallIntake {
     { message, hint }: StackError,
   ): void {
     const { encoder } = this.runner
-    this.done(body)
+    this.discard(body)
     this.counters['denied-auth']++
     this.counters['denied-trust']++
     this.runtime.watcher?.mark({ kind: 'trust', text: `refuses a call: ${message}` })
-    this.answer(from, envelope, () => {
+    this.reply(from, envelope, () => {
       writeAuthError(encoder, this.header.xid, AUTH_TOOWEAK)
       // A datagram's source may be forged, so its reply must not be longer than the call.
       if (from.isStream) writeRefusal(encoder, message, hint)
@@ -276,7 +276,7 @@ export class CallIntake {
 
   // ---- at most once
 
-  private takeOnce(
+  private receiveAtMostOnce(
     from: CallChannel,
     envelope: Mblk | null,
     body: Mblk,
@@ -294,21 +294,27 @@ export class CallIntake {
       const { record } = session
       if (verdict === 'run') return this.admit(from, envelope, body, size, entry, record, null)
       if (verdict === 'in-progress') this.redirect(record!.holder as ServerCall | null, from, envelope)
-      return this.answerDuplicate(from, envelope, body, entry, verdict, record)
+      return this.replyToDuplicate(from, envelope, body, entry, verdict, record)
     }
     const peer = from.channel.peerOf(envelope)
     const { program, version, procedure } = header
     const call = `${program}.${version}.${procedure}`
     const verdict = cache.begin(peer, xid, call, messageChecksum(body), now)
     if (verdict === 'run') return this.admit(from, envelope, body, size, entry, null, cache.record)
-    this.answerDuplicate(from, envelope, body, entry, verdict, cache.record)
+    this.replyToDuplicate(from, envelope, body, entry, verdict, cache.record)
   }
 
   /**
    * Handles a call received over a connection. A duplicate can come only on another connection, from any port of the
    * same address. No call is dropped here, because the peer would not retransmit it.
    */
-  private takeOfStream(from: CallChannel, body: Mblk, size: number, entry: ServerEntry, now: number): void {
+  private receiveFromStream(
+    from: CallChannel,
+    body: Mblk,
+    size: number,
+    entry: ServerEntry,
+    now: number,
+  ): void {
     const { header, cache } = this
     const { program, version, procedure, xid } = header
     const host = from.channel.peerOf(null).replace(/:\d+$/, '')
@@ -323,7 +329,7 @@ export class CallIntake {
       return this.admit(from, null, body, size, entry, null, null)
     if (verdict === 'in-progress') this.redirect(record.holder as ServerCall | null, from, null)
     // `unkept`: the call ran, but its result is lost.
-    this.answerDuplicate(from, null, body, entry, verdict === 'unkept' ? 'shed' : verdict, record)
+    this.replyToDuplicate(from, null, body, entry, verdict === 'unkept' ? 'shed' : verdict, record)
   }
 
   /** Redirects a call's reply after its client retried on another connection or from another port. */
@@ -337,7 +343,7 @@ export class CallIntake {
   }
 
   /** @param body - consumed, as is `envelope` */
-  private answerDuplicate(
+  private replyToDuplicate(
     from: CallChannel,
     envelope: Mblk | null,
     body: Mblk,
@@ -347,7 +353,7 @@ export class CallIntake {
   ): void {
     const { counters } = this
     const { xid } = this.header
-    this.done(body)
+    this.discard(body)
     if (verdict === 'full') {
       counters['shed-replies-full']++
       entry.metrics.counters.shed++
@@ -363,7 +369,7 @@ export class CallIntake {
   }
 
   private refuse(from: CallChannel, envelope: Mblk | null, xid: number): void {
-    this.answer(from, envelope, () => writeAccepted(this.runner.encoder, xid, SYSTEM_ERR, this.auth.verifier))
+    this.reply(from, envelope, () => writeAccepted(this.runner.encoder, xid, SYSTEM_ERR, this.auth.verifier))
   }
 
   // ---- now or later
@@ -380,17 +386,17 @@ export class CallIntake {
   ): void {
     const { runner, auth } = this
     const { queue } = entry
-    const call = runner.pool.take()
+    const call = runner.pool.acquire()
     call.id = this.header.xid
     call.channel = from
-    call.home = from
+    call.originChannel = from
     call.envelope = envelope
     call.entry = entry
     call.principal = auth.principal
     call.verifier = auth.verifier
     if (from.signature !== null) {
       const { xid, text } = from.signature
-      if (xid === call.id) call.signature = { text, args: argumentsOf(body, size - runner.decoder.left) }
+      if (xid === call.id) call.signature = { text, args: copyArguments(body, size - runner.decoder.left) }
       from.signature = null
     }
     const lane = from.laneOf(queue)
@@ -406,8 +412,8 @@ export class CallIntake {
     if (auth.session !== null) this.setDeadline(call)
     const { watcher } = this.runtime
     if (watcher !== null) markRun(watcher, entry.procedure, call.id, call.peer)
-    if (queue.enter(lane)) return runner.run(call, body)
-    this.wait(call, body, size)
+    if (queue.tryStart(lane)) return runner.run(call, body)
+    this.enqueue(call, body, size)
   }
 
   private setDeadline(call: ServerCall): void {
@@ -415,11 +421,11 @@ export class CallIntake {
     if (millisecondsLeft !== NO_DEADLINE) call.deadlineAt = this.runtime.recent[0]! + millisecondsLeft * 1_000
   }
 
-  private wait(call: ServerCall, body: Mblk, size: number): void {
+  private enqueue(call: ServerCall, body: Mblk, size: number): void {
     const { decoder } = this.runner
     const { queue } = call.entry!
     const lane = call.lane!
-    const mp = this.condense(body, size - decoder.left)
+    const mp = this.compactArguments(body, size - decoder.left)
     decoder.abort()
     const now = this.runtime.recent[0]!
     call.beganAt = now
@@ -427,7 +433,7 @@ export class CallIntake {
     call.waitUntil = now + Math.min(this.settings.maxWaitMs * 1_000, this.maxWait(call, now))
     call.waitingBytes = replyBytes(mp)
     call.mp = mp
-    if (queue.wait(lane, call)) this.onWaiting()
+    if (queue.enqueue(lane, call)) this.onWaiting()
     else this.runner.refuseWaiting(call, 'shed-queue-full')
   }
 
@@ -440,7 +446,7 @@ export class CallIntake {
   }
 
   /** Strips the header and returns the arguments in tightly fitting blocks. @param mp - consumed */
-  private condense(mp: Mblk, headerBytes: number): Mblk {
+  private compactArguments(mp: Mblk, headerBytes: number): Mblk {
     adjmsg(mp, headerBytes)
     const rest = dropEmptyHead(mp)
     const size = messageBytes(rest)
@@ -455,41 +461,41 @@ export class CallIntake {
 
   // ---- what is answered without being a call
 
-  private answerFault(from: CallChannel, envelope: Mblk | null, body: Mblk, fault: string): void {
+  private replyToFault(from: CallChannel, envelope: Mblk | null, body: Mblk, fault: string): void {
     const { encoder } = this.runner
     const { xid } = this.header
     if (fault === 'call-credentials') return this.deny(from, envelope, body, AUTH_BADCRED)
     if (fault === 'call-verifier') return this.deny(from, envelope, body, AUTH_BADVERF)
-    this.done(body)
+    this.discard(body)
     if (fault === 'call-rpc-version') {
       this.counters['denied-rpc-version']++
-      return this.answer(from, envelope, () => writeRpcMismatch(encoder, xid))
+      return this.reply(from, envelope, () => writeRpcMismatch(encoder, xid))
     }
     if (envelope !== null) freemsg(envelope)
   }
 
   private deny(from: CallChannel, envelope: Mblk | null, body: Mblk, status: number): void {
-    this.done(body)
+    this.discard(body)
     this.counters['denied-auth']++
-    this.answer(from, envelope, () => writeAuthError(this.runner.encoder, this.header.xid, status))
+    this.reply(from, envelope, () => writeAuthError(this.runner.encoder, this.header.xid, status))
   }
 
-  private answerUnknown(from: CallChannel, envelope: Mblk | null, body: Mblk): void {
+  private replyUnavailable(from: CallChannel, envelope: Mblk | null, body: Mblk): void {
     const { dispatch, counters, runner, auth } = this
     const { encoder } = runner
     const { xid } = this.header
-    this.done(body)
+    this.discard(body)
     if (dispatch.status === PROG_MISMATCH) {
       counters['prog-mismatch']++
       const { low, high } = dispatch
-      return this.answer(from, envelope, () => writeProgramMismatch(encoder, xid, low, high, auth.verifier))
+      return this.reply(from, envelope, () => writeProgramMismatch(encoder, xid, low, high, auth.verifier))
     }
     runner.countStatus(dispatch.status)
-    this.answer(from, envelope, () => writeAccepted(encoder, xid, dispatch.status, auth.verifier))
+    this.reply(from, envelope, () => writeAccepted(encoder, xid, dispatch.status, auth.verifier))
   }
 
   /** @param envelope - consumed */
-  private answer(from: CallChannel, envelope: Mblk | null, write: () => void): void {
+  private reply(from: CallChannel, envelope: Mblk | null, write: () => void): void {
     const reply = this.runner.write(write)
     if (reply !== null) return from.reply(envelope, reply)
     this.counters['no-buffers']++
@@ -497,7 +503,7 @@ export class CallIntake {
     else from.abort()
   }
 
-  private done(body: Mblk): void {
+  private discard(body: Mblk): void {
     this.runner.decoder.abort()
     freemsg(body)
   }

@@ -7,7 +7,7 @@ import { Timer } from '../../../stack/base/timers.ts'
 import { freemsg } from '../../../stack/streams/mblk/alloc.ts'
 import type { Mblk } from '../../../stack/streams/mblk/mblk.ts'
 import type { Runtime } from '../../../stack/streams/runtime.ts'
-import { markAnswered } from '../marks.ts'
+import { markReplied } from '../marks.ts'
 import { writeAccepted, writeAuthError } from '../message.ts'
 import {
   AUTH_OK,
@@ -21,11 +21,11 @@ import {
 import { XdrDecoder } from '../xdr/decoder.ts'
 import { XdrEncoder } from '../xdr/encoder.ts'
 import { XdrError } from '../xdr/error.ts'
-import { AsideAnswers } from './aside-answers.ts'
 import { cachedReply } from './cached-reply.ts'
 import { CallPool, ServerCall, type ServerQueue } from './call.ts'
+import { DeferredReplies } from './deferred-replies.ts'
 import type { DuplicateCache } from './duplicate-cache.ts'
-import { warnOfEach } from './handler-warnings.ts'
+import { createErrorWarner } from './handler-warnings.ts'
 import type { ProcedureCounter, RpcServerOptions, ServerCounter, ServerSettings } from './settings.ts'
 import { RpcStatusError } from './status-error.ts'
 
@@ -40,20 +40,20 @@ export class CallRunner {
   readonly encoder: XdrEncoder
   readonly pool: CallPool
   /** Called when no block was left for a result. */
-  onShort: () => void = () => {}
+  onLowMemory: () => void = () => {}
   private readonly runtime: Runtime
   private readonly settings: ServerSettings
   private readonly counters: Record<ServerCounter, number>
   private readonly options: RpcServerOptions
   private readonly cache: DuplicateCache
   private readonly onError: (error: unknown, where: string) => void
-  private readonly aside: AsideAnswers
+  private readonly deferredReplies: DeferredReplies
   private readonly pumping = new Set<ServerQueue>()
   /** Queues that may have more to run. */
   private readonly pending = new Set<ServerQueue>()
   private readonly pumpTimer = new Timer(() => this.pumpPending())
   /** Set when the loop has been asked to yield so that pending promises can run. */
-  private letsPromisesRun = false
+  private isYieldRequested = false
   private measured = 0
 
   constructor(
@@ -68,12 +68,13 @@ export class CallRunner {
     this.counters = counters
     this.options = options
     this.cache = cache
-    this.onError = options.onError ?? warnOfEach()
+    this.onError = options.onError ?? createErrorWarner()
     this.decoder = new XdrDecoder(options.decoder)
     this.encoder = new XdrEncoder(runtime.arena)
-    this.aside = new AsideAnswers(runtime)
+    this.deferredReplies = new DeferredReplies(runtime)
     const settled = (call: ServerCall, result: unknown): void => {
-      if (call.isAside && this.aside.isToWait) this.aside.add(() => this.settled(call, result, null))
+      if (call.isBlocking && this.deferredReplies.mustWait)
+        this.deferredReplies.add(() => this.settled(call, result, null))
       else this.settled(call, result, null)
     }
     const failed = (call: ServerCall, error: unknown): void => this.settled(call, undefined, { error })
@@ -130,7 +131,7 @@ export class CallRunner {
     this.pumping.add(queue)
     let left = PUMP_CALLS
     for (; left > 0 && queue.isReady; left--) {
-      const call = queue.take()
+      const call = queue.dequeue()
       if (call !== null) this.resume(call)
     }
     this.pumping.delete(queue)
@@ -154,7 +155,7 @@ export class CallRunner {
   /** Called when the server has stopped. */
   close(): void {
     this.runtime.timers.cancel(this.pumpTimer)
-    this.aside.close()
+    this.deferredReplies.close()
   }
 
   private resume(call: ServerCall): void {
@@ -176,25 +177,25 @@ export class CallRunner {
       call.isMeasured = true
       call.beganAt = this.runtime.recent[0]!
     }
-    call.home!.awaits(call)
-    this.letPromisesRun()
+    call.originChannel!.addRunning(call)
+    this.yieldToMicrotasks()
     promise.then(call.onResult, call.onFailure)
   }
 
   /** Asks the loop to yield: microtasks cannot run while it polls for packets. */
-  private letPromisesRun(): void {
-    if (this.letsPromisesRun) return
-    this.letsPromisesRun = true
+  private yieldToMicrotasks(): void {
+    if (this.isYieldRequested) return
+    this.isYieldRequested = true
     const { scheduler } = this.runtime
     scheduler.programEvents++
     queueMicrotask(() => {
-      this.letsPromisesRun = false
+      this.isYieldRequested = false
       scheduler.eventDue()
     })
   }
 
   private settled(call: ServerCall, result: unknown, failure: { readonly error: unknown } | null): void {
-    call.home!.settled(call)
+    call.originChannel!.removeRunning(call)
     if (failure !== null) this.fail(call, failure.error)
     else this.succeed(call, result)
   }
@@ -214,7 +215,7 @@ export class CallRunner {
       reply = encoder.finish()
     } catch (error) {
       encoder.abort()
-      if (error instanceof XdrError && error.code === 'ERR_NO_BUFFERS') this.onShort()
+      if (error instanceof XdrError && error.code === 'ERR_NO_BUFFERS') this.onLowMemory()
       return this.fail(call, error)
     }
     this.complete(call, reply, 'answered', 'ok')
@@ -254,7 +255,7 @@ export class CallRunner {
     freemsg(call.mp!)
     call.mp = null
     // Shedding expects the queue to count the call as running.
-    call.entry!.queue.force(call.lane!)
+    call.entry!.queue.forceStart(call.lane!)
     this.shed(call, reason)
   }
 
@@ -265,7 +266,7 @@ export class CallRunner {
     if (cached !== null) this.cache.refused(cached, this.runtime.clock.now())
     call.session = null
     call.cached = null
-    this.complete(call, this.status(call, SYSTEM_ERR), 'shed', reason)
+    this.complete(call, this.encodeStatus(call, SYSTEM_ERR), 'shed', reason)
   }
 
   countStatus(status: number): void {
@@ -276,7 +277,7 @@ export class CallRunner {
   }
 
   private refuse(call: ServerCall, status: number, counter: ProcedureCounter): void {
-    this.complete(call, this.status(call, status), counter, acceptName(status))
+    this.complete(call, this.encodeStatus(call, status), counter, acceptName(status))
   }
 
   private deny(call: ServerCall, status: number): void {
@@ -285,7 +286,7 @@ export class CallRunner {
     this.complete(call, reply, 'refused', 'AUTH_ERROR')
   }
 
-  private status(call: ServerCall, status: number): Mblk | null {
+  private encodeStatus(call: ServerCall, status: number): Mblk | null {
     return this.write(() => writeAccepted(this.encoder, call.id, status, call.verifier))
   }
 
@@ -304,27 +305,27 @@ export class CallRunner {
 
   /** @param reply - consumed; null if no block was left for the reply */
   private complete(call: ServerCall, reply: Mblk | null, counter: ProcedureCounter, result: string): void {
-    const { envelope, home, lane, isAside } = call
+    const { envelope, originChannel: home, lane, isBlocking: isAside } = call
     const channel = call.channel!
     const { metrics, queue } = call.entry!
     metrics.counters[counter]++
     if (call.isCancelled) metrics.counters.cancelled++
     if (call.isMeasured || this.options.trace !== undefined) this.measure(call, result)
     const { watcher } = this.runtime
-    if (watcher !== null) markAnswered(watcher, call.entry!.procedure, call.id, result)
+    if (watcher !== null) markReplied(watcher, call.entry!.procedure, call.id, result)
     call.freeViews()
-    if (call.session !== null || call.cached !== null) this.remember(call, reply)
+    if (call.session !== null || call.cached !== null) this.cacheReply(call, reply)
     call.envelope = null
-    this.pool.give(call)
+    this.pool.release(call)
     home!.callEnded()
     if (!isAside) queue.ended(lane!)
     if (reply !== null) channel.reply(envelope, reply)
-    else this.cannotAnswer(channel, envelope)
+    else this.onNoReplyBuffer(channel, envelope)
     if (queue.waiting > 0) this.pump(queue)
     home!.endIfDone()
   }
 
-  private remember(call: ServerCall, reply: Mblk | null): void {
+  private cacheReply(call: ServerCall, reply: Mblk | null): void {
     const cachedNames = reply === null ? null : cachedReply(reply)
     const { session, cached } = call
     if (session !== null) session.session.answered(session, cachedNames)
@@ -335,7 +336,7 @@ export class CallRunner {
    * Handles a reply for which no block is left. A connection is aborted, so the peer stops waiting; a datagram reply is
    * dropped.
    */
-  private cannotAnswer(channel: ServerCall['channel'], envelope: Mblk | null): void {
+  private onNoReplyBuffer(channel: ServerCall['channel'], envelope: Mblk | null): void {
     this.counters['no-buffers']++
     if (envelope !== null) freemsg(envelope)
     else channel!.abort()

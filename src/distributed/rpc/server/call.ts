@@ -4,7 +4,7 @@ import { Timer } from '../../../stack/base/timers.ts'
 import type { Mblk } from '../../../stack/streams/mblk/mblk.ts'
 import type { Runtime } from '../../../stack/streams/runtime.ts'
 import { NO_AUTH, type OpaqueAuth } from '../auth.ts'
-import { NOBODY, type RpcPrincipal } from '../principal.ts'
+import { ANONYMOUS_PRINCIPAL, type RpcPrincipal } from '../principal.ts'
 import type { RpcContext } from '../stub-types.ts'
 import type { XdrOpaque } from '../xdr/opaque.ts'
 import type { ServerChannel } from './channel.ts'
@@ -30,11 +30,11 @@ export class ServerCall implements RpcContext, QueueEntry {
   /** Channel on which the reply is sent. */
   channel: CallChannel | null = null
   /** Channel on which the call first arrived. A session call may be answered on another connection. */
-  home: CallChannel | null = null
+  originChannel: CallChannel | null = null
   envelope: Mblk | null = null
   entry: ServerEntry | null = null
   lane: Lane<ServerCall> | null = null
-  principal: RpcPrincipal = NOBODY
+  principal: RpcPrincipal = ANONYMOUS_PRINCIPAL
   signature: NonNullable<RpcContext['signature']> | null = null
   /** The verifier to send with the reply. */
   verifier: OpaqueAuth = NO_AUTH
@@ -53,7 +53,7 @@ export class ServerCall implements RpcContext, QueueEntry {
   private moreViews: XdrOpaque[] | null = null
   isCancelled = false
   /** Whether the handler called `stepAside`: the call waits without occupying a slot in its queue. */
-  isAside = false
+  isBlocking = false
   /** Links in the connection's list of calls whose handler promise is pending. */
   prevRunning: ServerCall | null = null
   nextRunning: ServerCall | null = null
@@ -61,7 +61,7 @@ export class ServerCall implements RpcContext, QueueEntry {
   readonly onResult: (result: unknown) => void
   readonly onFailure: (error: unknown) => void
   private readonly runtime: Runtime
-  private readonly aside: (call: ServerCall) => void
+  private readonly onStepAside: (call: ServerCall) => void
   private controller: AbortController | null = null
   private timer: Timer | null = null
 
@@ -69,10 +69,10 @@ export class ServerCall implements RpcContext, QueueEntry {
     runtime: Runtime,
     settled: (call: ServerCall, result: unknown) => void,
     failed: (call: ServerCall, error: unknown) => void,
-    aside: (call: ServerCall) => void,
+    onStepAside: (call: ServerCall) => void,
   ) {
     this.runtime = runtime
-    this.aside = aside
+    this.onStepAside = onStepAside
     this.onResult = result => settled(this, result)
     this.onFailure = error => failed(this, error)
   }
@@ -108,9 +108,9 @@ export class ServerCall implements RpcContext, QueueEntry {
   }
 
   stepAside(): void {
-    if (this.isAside) return
-    this.isAside = true
-    this.aside(this)
+    if (this.isBlocking) return
+    this.isBlocking = true
+    this.onStepAside(this)
   }
 
   /** Cancels the call: its reply is no longer awaited. */
@@ -132,11 +132,11 @@ export class ServerCall implements RpcContext, QueueEntry {
   /** Resets the object for another call. The caller must already have freed its resources. */
   reset(): void {
     this.channel = null
-    this.home = null
+    this.originChannel = null
     this.envelope = null
     this.entry = null
     this.lane = null
-    this.principal = NOBODY
+    this.principal = ANONYMOUS_PRINCIPAL
     this.signature = null
     this.verifier = NO_AUTH
     this.mp = null
@@ -146,7 +146,7 @@ export class ServerCall implements RpcContext, QueueEntry {
     this.waitUntil = NEVER
     this.isMeasured = false
     this.isCancelled = false
-    this.isAside = false
+    this.isBlocking = false
     this.controller = null
     if (this.timer?.armed) this.runtime.timers.cancel(this.timer)
   }
@@ -164,22 +164,22 @@ const FREE_MAX = 1_024
 export class CallPool {
   private first: ServerCall | null = null
   private free = 0
-  private readonly make: () => ServerCall
+  private readonly createCall: () => ServerCall
 
   constructor(make: () => ServerCall) {
-    this.make = make
+    this.createCall = make
   }
 
-  take(): ServerCall {
+  acquire(): ServerCall {
     const call = this.first
-    if (call === null) return this.make()
+    if (call === null) return this.createCall()
     this.first = call.next
     call.next = null
     this.free--
     return call
   }
 
-  give(call: ServerCall): void {
+  release(call: ServerCall): void {
     call.reset()
     if (this.free >= FREE_MAX) return
     call.next = this.first

@@ -27,13 +27,13 @@ export interface ChannelOwner<C extends Call<C>> {
   /** A message arrived. @param mp - consumed */
   take(from: ServerChannel<C>, mp: Mblk): void
   /** The channel received its first message. */
-  spoke(channel: ServerChannel<C>): void
+  onFirstMessage(channel: ServerChannel<C>): void
   /** The channel is no longer usable. */
   gone(channel: ServerChannel<C>): void
   /** Called when a reply has to be queued while memory is low. */
   isShort(): void
   /** Calls that were paused because the channel had unsent replies may start now. */
-  released(channel: ServerChannel<C>): void
+  onResumed(channel: ServerChannel<C>): void
 }
 
 /** @typeParam C - `ServerCall`, which refers back to its channel */
@@ -42,11 +42,11 @@ export class ServerChannel<C extends Call<C>> {
   readonly isStream: boolean
   readonly credentials = new LastCredentials()
   /** Whether reading is paused because the peer does not read its replies. */
-  isHeld = false
+  isPaused = false
   /** The port that was given to `listen`; -1 if the channel came another way. */
   port = -1
   /** Whether any message has been received. On a stack with `trust`, only an admitted call counts. */
-  hasSpoken = false
+  hasReceived = false
   /** When the channel was last read or a call of it ended, in µs. */
   usedAt = 0
   /** Whether the last call was a probe for TLS, or was refused by the rules. */
@@ -56,7 +56,7 @@ export class ServerChannel<C extends Call<C>> {
   /** The signature that arrived for the next call, and that call's xid. */
   signature: { readonly xid: number; readonly text: string } | null = null
   /** Whether the channel is closed. */
-  isOver = false
+  isClosed = false
   /** Whether reading has stopped because the server is stopping. */
   isStopping = false
   /** Number of queued or running calls. */
@@ -79,16 +79,16 @@ export class ServerChannel<C extends Call<C>> {
    * Lower bound on when the oldest unsent reply was queued, in µs. Advanced to the current time once the replies that
    * were waiting at the previous update have been sent.
    */
-  lateSince = 0
-  private lateBytes = 0
-  private readonly stall: Timer
+  backlogSince = 0
+  private backlogBytes = 0
+  private readonly stallTimer: Timer
   private readonly readMore = (): void => this.read()
 
   constructor(channel: RpcChannel, owner: ChannelOwner<C>) {
     this.channel = channel
     this.isStream = channel.isStream
     this.owner = owner
-    this.stall = new Timer(() => this.stalled())
+    this.stallTimer = new Timer(() => this.stalled())
     channel.onWritable = () => this.drain()
     channel.onTrouble = () => {
       owner.counters.trouble++
@@ -108,7 +108,7 @@ export class ServerChannel<C extends Call<C>> {
     let lane = this.lanes.find(one => one[0] === queue)?.[1]
     if (lane === undefined) {
       lane = queue.lane(this.isStream)
-      lane.isHeld = this.isHeld
+      lane.isHeld = this.isPaused
       this.lanes.push([queue, lane])
     }
     this.lastQueue = queue
@@ -133,19 +133,19 @@ export class ServerChannel<C extends Call<C>> {
     const { callsPerTurn, maxCallsPerConnection } = owner.settings
     this.usedAt = channel.runtime.recent[0]!
     for (let left = callsPerTurn; left > 0; left--) {
-      if (this.isHeld || this.isOver || this.isStopping) return
+      if (this.isPaused || this.isClosed || this.isStopping) return
       this.isBusy = this.isStream && this.calls >= maxCallsPerConnection
       if (this.isBusy) return
       const mp = channel.receive()
       if (mp === null) return
       owner.take(this, mp)
-      if (!this.hasSpoken && !this.isUnadmitted && !this.isOver) {
-        this.hasSpoken = true
-        owner.spoke(this)
+      if (!this.hasReceived && !this.isUnadmitted && !this.isClosed) {
+        this.hasReceived = true
+        owner.onFirstMessage(this)
       }
     }
     // Yield to other channels. Setting the callback again schedules another call from the run queue.
-    if (!this.isOver) channel.onReadable = this.readMore
+    if (!this.isClosed) channel.onReadable = this.readMore
   }
 
   // ---- answering
@@ -157,19 +157,19 @@ export class ServerChannel<C extends Call<C>> {
    */
   reply(envelope: Mblk | null, mp: Mblk): void {
     const { counters } = this.owner
-    if (this.isOver) {
+    if (this.isClosed) {
       counters['connection-gone']++
       freemsg(mp)
       if (envelope !== null) freemsg(envelope)
       return
     }
     counters.replies++
-    if (this.firstReply === null && this.offer(envelope, mp)) return
-    if (!this.isOver) this.keep(envelope, mp)
+    if (this.firstReply === null && this.trySend(envelope, mp)) return
+    if (!this.isClosed) this.enqueueReply(envelope, mp)
   }
 
   /** @returns whether `envelope` and `mp` were consumed */
-  private offer(envelope: Mblk | null, mp: Mblk): boolean {
+  private trySend(envelope: Mblk | null, mp: Mblk): boolean {
     try {
       return this.channel.reply(envelope, mp)
     } catch (error) {
@@ -183,7 +183,7 @@ export class ServerChannel<C extends Call<C>> {
     }
   }
 
-  private keep(envelope: Mblk | null, mp: Mblk): void {
+  private enqueueReply(envelope: Mblk | null, mp: Mblk): void {
     const { settings } = this.owner
     const entry = envelope ?? mp
     if (envelope !== null) envelope.cont = mp
@@ -193,17 +193,17 @@ export class ServerChannel<C extends Call<C>> {
     this.lastReply = entry
     this.waitingBytes += messageBytes(entry)
     if (++this.waitingReplies === 1) {
-      this.watch()
-      this.waitsFromNow()
+      this.updateStallTimer()
+      this.restartBacklogAge()
     }
     const { maxWaitingReplies, maxWaitingReplyBytes } = settings
-    if (this.waitingReplies >= maxWaitingReplies || this.waitingBytes >= maxWaitingReplyBytes) this.hold()
+    if (this.waitingReplies >= maxWaitingReplies || this.waitingBytes >= maxWaitingReplyBytes) this.pause()
     if (this.channel.runtime.arena.isLow) this.owner.isShort()
   }
 
-  private waitsFromNow(): void {
-    this.lateSince = this.channel.runtime.clock.now()
-    this.lateBytes = this.waitingBytes
+  private restartBacklogAge(): void {
+    this.backlogSince = this.channel.runtime.clock.now()
+    this.backlogBytes = this.waitingBytes
   }
 
   private drain(): void {
@@ -215,7 +215,7 @@ export class ServerChannel<C extends Call<C>> {
       if (this.firstReply === null) this.lastReply = null
       entry.next = null
       const mp = this.isStream ? entry : takeEnvelope(entry)!
-      if (!this.offer(this.isStream ? null : entry, mp)) {
+      if (!this.trySend(this.isStream ? null : entry, mp)) {
         if (!this.isStream) entry.cont = mp
         entry.next = this.firstReply
         this.firstReply = entry
@@ -223,42 +223,42 @@ export class ServerChannel<C extends Call<C>> {
         break
       }
       // Sending may have closed the channel and freed all its replies.
-      if (this.isOver) return
+      if (this.isClosed) return
       isProgress = true
       this.waitingReplies--
       this.waitingBytes -= bytes
-      this.lateBytes -= bytes
-      if (this.lateBytes <= 0) this.waitsFromNow()
+      this.backlogBytes -= bytes
+      if (this.backlogBytes <= 0) this.restartBacklogAge()
     }
-    if (isProgress) this.watch()
-    if (this.isHeld) this.mayRelease()
+    if (isProgress) this.updateStallTimer()
+    if (this.isPaused) this.resumeIfDrained()
     this.endIfDone()
   }
 
   // ---- the bound
 
-  private hold(): void {
-    if (this.isHeld) return
-    this.isHeld = true
+  private pause(): void {
+    if (this.isPaused) return
+    this.isPaused = true
     this.owner.counters['reading-held']++
-    for (const [queue, lane] of this.lanes) queue.hold(lane, true)
+    for (const [queue, lane] of this.lanes) queue.setPaused(lane, true)
   }
 
-  private mayRelease(): void {
+  private resumeIfDrained(): void {
     const { maxWaitingReplies, maxWaitingReplyBytes } = this.owner.settings
     if (this.waitingReplies > maxWaitingReplies / 2 || this.waitingBytes > maxWaitingReplyBytes / 2) return
-    this.isHeld = false
-    for (const [queue, lane] of this.lanes) queue.hold(lane, false)
-    this.owner.released(this)
-    if (!this.isOver && !this.isStopping) this.channel.onReadable = this.readMore
+    this.isPaused = false
+    for (const [queue, lane] of this.lanes) queue.setPaused(lane, false)
+    this.owner.onResumed(this)
+    if (!this.isClosed && !this.isStopping) this.channel.onReadable = this.readMore
   }
 
   /** Arms or cancels the stall timer. Only for connections: a datagram is blocked by the device, not by the peer. */
-  private watch(): void {
+  private updateStallTimer(): void {
     if (!this.isStream) return
     const { timers, clock } = this.channel.runtime
-    if (this.waitingReplies === 0) timers.cancel(this.stall)
-    else timers.arm(this.stall, after(clock.now(), milliseconds(this.owner.settings.stallMs)))
+    if (this.waitingReplies === 0) timers.cancel(this.stallTimer)
+    else timers.arm(this.stallTimer, after(clock.now(), milliseconds(this.owner.settings.stallMs)))
   }
 
   private stalled(): void {
@@ -274,18 +274,18 @@ export class ServerChannel<C extends Call<C>> {
     this.usedAt = this.channel.runtime.recent[0]!
     if (!this.isBusy) return
     this.isBusy = false
-    if (!this.isHeld && !this.isOver && !this.isStopping) this.channel.onReadable = this.readMore
+    if (!this.isPaused && !this.isClosed && !this.isStopping) this.channel.onReadable = this.readMore
   }
 
   /** Records that a call's handler returned a pending promise. */
-  awaits(call: C): void {
+  addRunning(call: C): void {
     call.prevRunning = null
     call.nextRunning = this.firstRunning
     if (this.firstRunning !== null) this.firstRunning.prevRunning = call
     this.firstRunning = call
   }
 
-  settled(call: C): void {
+  removeRunning(call: C): void {
     const { prevRunning, nextRunning } = call
     if (prevRunning === null) this.firstRunning = nextRunning
     else prevRunning.nextRunning = nextRunning
@@ -309,13 +309,13 @@ export class ServerChannel<C extends Call<C>> {
 
   /** Sends the replies that the channel already accepted, then closes. */
   close(): void {
-    if (this.isOver) return
+    if (this.isClosed) return
     this.channel.close()
     this.end()
   }
 
   abort(): void {
-    if (this.isOver) return
+    if (this.isClosed) return
     this.channel.abort()
     this.end()
   }
@@ -326,9 +326,9 @@ export class ServerChannel<C extends Call<C>> {
   }
 
   private end(): void {
-    if (this.isOver) return
-    this.isOver = true
-    this.channel.runtime.timers.cancel(this.stall)
+    if (this.isClosed) return
+    this.isClosed = true
+    this.channel.runtime.timers.cancel(this.stallTimer)
     for (let entry = this.firstReply; entry !== null;) {
       const { next } = entry
       entry.next = null

@@ -3,10 +3,10 @@ import type { Runtime } from '../../../stack/streams/runtime.ts'
 import type { CallChannel } from './call.ts'
 
 /**
- * When memory is low, a connection whose replies have waited `LATE_US` may be closed, at most one every `RELIEF_US`.
+ * When memory is low, a connection whose replies have waited `BACKLOG_US` may be closed, at most one every `RECLAIM_INTERVAL_US`.
  */
-const LATE_US = 1_000_000
-const RELIEF_US = 20_000
+const BACKLOG_US = 1_000_000
+const RECLAIM_INTERVAL_US = 20_000
 /** Time without calls after which a connection must make room for a new one, in µs. Its client may have vanished. */
 const IDLE_US = 300_000_000
 /** Pause after a search that found no idle connection, in µs. */
@@ -18,8 +18,8 @@ export class ServerChannels implements Iterable<CallChannel> {
   private readonly counters: Record<'connections-displaced' | 'connections-late', number>
   private readonly all = new Set<CallChannel>()
   /** Connections that have sent no message yet, oldest first. */
-  private readonly silent = new Set<CallChannel>()
-  private relieveAt = 0
+  private readonly unused = new Set<CallChannel>()
+  private reclaimAt = 0
   private searchAt = 0
 
   constructor(
@@ -43,17 +43,17 @@ export class ServerChannels implements Iterable<CallChannel> {
 
   add(channel: CallChannel): void {
     this.all.add(channel)
-    if (channel.isStream) this.silent.add(channel)
+    if (channel.isStream) this.unused.add(channel)
   }
 
   /** Records that a channel received its first message. */
   spoke(channel: CallChannel): void {
-    this.silent.delete(channel)
+    this.unused.delete(channel)
   }
 
   delete(channel: CallChannel): void {
     this.all.delete(channel)
-    this.silent.delete(channel)
+    this.unused.delete(channel)
   }
 
   /**
@@ -62,7 +62,7 @@ export class ServerChannels implements Iterable<CallChannel> {
    */
   makeRoom(): boolean {
     if (this.all.size < this.maxConnections) return true
-    const [displaced = this.findIdle()] = this.silent
+    const [displaced = this.findIdle()] = this.unused
     if (displaced === null) return false
     this.counters['connections-displaced']++
     displaced.abort()
@@ -82,14 +82,14 @@ export class ServerChannels implements Iterable<CallChannel> {
   }
 
   /** Closes the connection with the most unread replies, so that it does not pin memory that other replies need. */
-  relieve(): void {
+  reclaimMemory(): void {
     const now = this.runtime.clock.now()
-    if (now < this.relieveAt) return
-    this.relieveAt = now + RELIEF_US
+    if (now < this.reclaimAt) return
+    this.reclaimAt = now + RECLAIM_INTERVAL_US
     let worst: CallChannel | null = null
     for (const channel of this.all) {
-      const { isStream, waitingBytes, lateSince } = channel
-      if (!isStream || waitingBytes === 0 || now - lateSince < LATE_US) continue
+      const { isStream, waitingBytes, backlogSince: lateSince } = channel
+      if (!isStream || waitingBytes === 0 || now - lateSince < BACKLOG_US) continue
       if (worst === null || waitingBytes > worst.waitingBytes) worst = channel
     }
     if (worst === null) return

@@ -64,7 +64,7 @@ export class Dispatch<Q, Name extends string> {
     if (known?.versions.has(version)) {
       throw new StackError('ERR_ALREADY', `program ${program} version ${version} is served already`)
     }
-    const entries = this.entriesOf(service, queue)
+    const entries = this.buildEntries(service, queue)
     const owner = known ?? { versions: new Map(), low: version, high: version }
     owner.versions.set(version, { program, version, service, entries })
     owner.low = Math.min(owner.low, version)
@@ -106,7 +106,7 @@ export class Dispatch<Q, Name extends string> {
     return null
   }
 
-  private entriesOf(service: RpcService, queue: Q): Map<number, DispatchEntry<Q, Name>> {
+  private buildEntries(service: RpcService, queue: Q): Map<number, DispatchEntry<Q, Name>> {
     const entries = new Map<number, DispatchEntry<Q, Name>>()
     const put = (procedure: RpcProcedure<unknown, unknown>, handler: RpcHandler | null): void => {
       const isIdempotent = procedure.isIdempotent || procedure.procedure === 0
@@ -123,13 +123,13 @@ export class Dispatch<Q, Name extends string> {
       }
       put(procedure, handler)
     }
-    if (!entries.has(0)) put(nullOf(service), null)
+    if (!entries.has(0)) put(nullProcedureFor(service), null)
     return entries
   }
 }
 
 /** RFC 5531 §12.1: every program has a procedure 0 with no arguments, no result and no authentication. */
-function nullOf({ name, program, version }: RpcService): RpcProcedure<unknown, unknown> {
+function nullProcedureFor({ name, program, version }: RpcService): RpcProcedure<unknown, unknown> {
   const codec = xdrVoid as never
   return {
     name: `${name}_NULL`,

@@ -135,7 +135,7 @@ describe('rpc/server/duplicate-cache: at most once by datagrams without a sessio
     cache.refused(cache.record!, 0)
     expect(cache.begin('a:1', 1, 'p', 0, 1)).toBe('shed')
     cache.begin('a:1', 2, 'p', 0, 0)
-    cache.forgotten(cache.record!)
+    cache.discard(cache.record!)
     expect(cache.begin('a:1', 2, 'p', 0, 1)).toBe('run')
     cache.close()
   })
@@ -162,7 +162,7 @@ describe('rpc/server/duplicate-cache: how a peer numbers its calls', () => {
   it('is not sure of one that goes back, jumps, or has called a few times only', () => {
     const after = (...xids: number[]): boolean => {
       const order = new XidOrder()
-      for (const xid of xids) order.see(xid)
+      for (const xid of xids) order.observe(xid)
       return order.isIncreasing
     }
     const up = Array.from({ length: 12 }, (_, n) => 50 + n)

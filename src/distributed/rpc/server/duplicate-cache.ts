@@ -11,13 +11,7 @@
 import { assert } from '../../../stack/base/assert.ts'
 import { HEADER_BLOCK_BYTES } from '../../../stack/streams/mblk/arena.ts'
 import type { Mblk } from '../../../stack/streams/mblk/mblk.ts'
-import {
-  type CachedState,
-  freeReply,
-  type RememberedCall,
-  type ReplyBudget,
-  replyBytes,
-} from './cached-reply.ts'
+import { type CachedState, type CallRecord, freeReply, type ReplyBudget, replyBytes } from './cached-reply.ts'
 import { seqDiff } from './seq32.ts'
 import type { CallVerdict } from './session.ts'
 
@@ -28,7 +22,7 @@ interface DuplicateCacheLimits {
   readonly retentionUs: number
 }
 
-export class CachedCall implements RememberedCall {
+export class CachedCall implements CallRecord {
   readonly peer: CachedPeer
   readonly xid: number
   readonly key: string
@@ -82,10 +76,10 @@ export class XidOrder {
   private isSwapped = false
   private first = 0
   private highest = 0
-  private ups = 0
+  private increases = 0
 
   get isIncreasing(): boolean {
-    return this.kind === 'known' && this.ups >= IN_ORDER_CALLS
+    return this.kind === 'known' && this.increases >= IN_ORDER_CALLS
   }
 
   /** Returns an xid's position in the peer's sequence, undoing any byte swap. */
@@ -94,9 +88,9 @@ export class XidOrder {
   }
 
   /** Records the xid of a new call. */
-  see(xid: number): void {
+  observe(xid: number): void {
     if (this.kind === 'none') return
-    if (this.kind === 'unknown') return this.learn(xid)
+    if (this.kind === 'unknown') return this.detectOrder(xid)
     const step = seqDiff(this.positionOf(xid), this.highest)
     if (step < -REORDER_CALLS || step > STEP_CALLS) {
       this.kind = 'none'
@@ -104,11 +98,11 @@ export class XidOrder {
     }
     if (step <= 0) return
     this.highest = this.positionOf(xid)
-    if (this.ups < IN_ORDER_CALLS) this.ups++
+    if (this.increases < IN_ORDER_CALLS) this.increases++
   }
 
-  private learn(xid: number): void {
-    if (this.ups++ === 0) {
+  private detectOrder(xid: number): void {
+    if (this.increases++ === 0) {
       this.first = xid
       return
     }
@@ -188,7 +182,7 @@ export class DuplicateCache {
     // Check again: making room may have raised this peer's floor (the lower edge of its window) above this xid.
     const caller = this.peers.get(peer) ?? this.addPeer(peer)
     if (this.isBelowFloor(caller, xid, now)) return this.release(caller, now)
-    caller.order.see(xid)
+    caller.order.observe(xid)
     caller.calls++
     const record = new CachedCall(caller, xid, key)
     this.calls.set(key, record)
@@ -205,7 +199,7 @@ export class DuplicateCache {
     const bytes = reply === null ? 0 : replyBytes(reply)
     // Always keep small replies: `maxCalls` bounds them, and one peer's large replies must not displace another's small
     // ones.
-    const fits = bytes <= HEADER_BLOCK_BYTES || !this.budget.isSpent
+    const fits = bytes <= HEADER_BLOCK_BYTES || !this.budget.isExhausted
     if (reply === null || !fits || this.isClosed) {
       freeReply(reply)
       record.state = 'unkept'
@@ -224,7 +218,7 @@ export class DuplicateCache {
   }
 
   /** Forgets an admitted call that did not run and got no reply: it may be sent again. */
-  forgotten(record: CachedCall): void {
+  discard(record: CachedCall): void {
     assert(record.state === 'running', 'a call ends once')
     this.remove(record)
   }
@@ -328,9 +322,9 @@ export class DuplicateCache {
 
   /** @param ended - oldest first */
   private makeRoomIn(ended: ReadonlySet<CachedCall>): boolean {
-    let looked = 0
+    let scanned = 0
     for (const record of ended) {
-      if (++looked > SCAN_CALLS) return false
+      if (++scanned > SCAN_CALLS) return false
       const { peer } = record
       if (!peer.order.isIncreasing) continue
       this.raiseFloor(peer, record)

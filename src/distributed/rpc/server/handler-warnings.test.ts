@@ -1,5 +1,5 @@
 import { afterEach, describe, expect, it, vi } from 'vitest'
-import { warnOfEach } from './handler-warnings.ts'
+import { createErrorWarner } from './handler-warnings.ts'
 
 const emitted = vi.spyOn(process, 'emitWarning').mockImplementation(() => {})
 
@@ -11,7 +11,7 @@ const told = () => emitted.mock.calls.map(([text, options]) => [String(text).spl
 
 describe('rpc/server/handler-warnings: handlers that throw, without onError', () => {
   it('tells once of each place in each procedure, with the stack, whatever a peer puts in the message', () => {
-    const tell = warnOfEach()
+    const tell = createErrorWarner()
     const errors = ['anna', 'ben\n    at home'].map(name => new Error(`no account of ${name}`))
     const [error, other] = [errors[0]!, new Error('another bug')]
     for (const one of [...errors, other]) tell(one, 'PAY')
@@ -24,7 +24,7 @@ describe('rpc/server/handler-warnings: handlers that throw, without onError', ()
   })
 
   it('tells of so many procedures, and no more', () => {
-    const tell = warnOfEach()
+    const tell = createErrorWarner()
     for (let i = 0; i < 1_000; i++) tell(new Error('x'), `P${i}`)
     expect(emitted).toHaveBeenCalledTimes(64)
     expect(emitted.mock.lastCall?.[0]).toContain('no further exceptions')

@@ -9,7 +9,7 @@ import { traceFrames } from '../../../stack/base/stack-trace.ts'
 const REPORTED_MAX = 64
 
 /** The first frame of an error's stack. The message is cut off first, since it may contain a peer's text. */
-function locationOf(error: unknown): string {
+function firstStackFrame(error: unknown): string {
   if (!(error instanceof Error)) return ''
   const stack = String(error.stack)
   const frames = stack.slice(stack.indexOf(error.message) + String(error.message).length)
@@ -17,10 +17,10 @@ function locationOf(error: unknown): string {
 }
 
 /** @returns a default `onError` for a server */
-export function warnOfEach(): (error: unknown, where: string) => void {
+export function createErrorWarner(): (error: unknown, where: string) => void {
   const reported = new Set<string>()
   return (error, where) => {
-    const key = where + locationOf(error)
+    const key = where + firstStackFrame(error)
     if (reported.has(key) || reported.size >= REPORTED_MAX) return
     reported.add(key)
     const extent = reported.size < REPORTED_MAX ? 'logged once' : 'this server logs no further exceptions'

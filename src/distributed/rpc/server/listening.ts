@@ -41,7 +41,7 @@ export interface OpenListener {
   close(): void
 }
 
-interface RuledListenOptions extends RpcListenOptions {
+interface ListenOptionsWithRules extends RpcListenOptions {
   /** Names of the rules that admit callers under `trust`. */
   readonly rules: readonly string[]
   readonly gate: CallerGate | undefined
@@ -58,7 +58,7 @@ const PORT_TRIES = 16
 /** @throws StackError if the stack refuses to listen; nothing is left open then */
 export async function openListening(
   host: SocketHost,
-  options: RuledListenOptions,
+  options: ListenOptionsWithRules,
   records: RpcmodOptions,
   events: ListenerEvents,
 ): Promise<OpenListener[]> {
@@ -93,7 +93,7 @@ export async function openListening(
 
 async function openTcp(
   host: SocketHost,
-  options: RuledListenOptions,
+  options: ListenOptionsWithRules,
   records: RpcmodOptions,
   events: ListenerEvents,
 ): Promise<OpenListener> {

@@ -4,11 +4,11 @@ import { after, milliseconds } from '../../../stack/base/time.ts'
 import { Timer } from '../../../stack/base/timers.ts'
 import { type CallerGate, clientAt } from '../../../stack/socket/caller-gate.ts'
 import { resolveName } from '../../../stack/socket/connect-name.ts'
-import { clientText, forwardedClients, NO_CLIENTS } from '../../../stack/socket/forwarded.ts'
+import { formatClient, forwardedClients, NO_CLIENTS } from '../../../stack/socket/forwarded.ts'
 import type { SocketHost } from '../../../stack/socket/host.ts'
 import type { TcpConnection } from '../../../stack/socket/tcp/connection.ts'
 import { freemsg } from '../../../stack/streams/mblk/alloc.ts'
-import { isRelayAgreed, makeRelayFor, type RelayConnect } from '../channel/relay-call.ts'
+import { isRelayAccepted, makeRelayFor, type RelayConnect } from '../channel/relay-call.ts'
 import { StreamChannel } from '../channel/stream-channel.ts'
 import { isAddress } from '../client/source.ts'
 import { peerAddress } from '../peer-address.ts'
@@ -82,7 +82,7 @@ export class RpcRelays {
   open(client: StreamChannel, xid: number, request: RelayConnect): void {
     const from = client.connection.remote.address
     const endpoint = this.hasRoomFor(from) ? this.route(request) : null
-    const names = this.namesOf(client.connection)
+    const names = this.clientNames(client.connection)
     if (endpoint === null || names === null) return client.abort()
     const pair: RelayedPair = { client, from, server: null, ended: new AbortController(), sweptAt: -1 }
     this.pairs.add(pair)
@@ -90,7 +90,7 @@ export class RpcRelays {
     client.onReadable = client.onWritable = client.onTrouble = null
     client.onClosed = client.connection.onError = () => this.end(pair)
     this.connect(endpoint, pair.ended.signal)
-      .then(server => (this.pairs.has(pair) ? this.introduce(pair, server, xid, names) : server.abort()))
+      .then(server => (this.pairs.has(pair) ? this.sendRelayFor(pair, server, xid, names) : server.abort()))
       .catch(() => this.end(pair))
   }
 
@@ -109,14 +109,14 @@ export class RpcRelays {
   }
 
   /** @returns null for a caller on this machine. The server would take it for this node, and it needs no relay */
-  private namesOf(connection: TcpConnection): string | null {
+  private clientNames(connection: TcpConnection): string | null {
     const caller = clientAt(this.host.runtime, connection)
     const address = parseAddress(caller.address.split('%')[0]!)
     if (!caller.isOutside && (address === null || isLoopback(address))) return null
-    return [...(forwardedClients.get(connection) ?? NO_CLIENTS), caller].map(clientText).join(' ')
+    return [...(forwardedClients.get(connection) ?? NO_CLIENTS), caller].map(formatClient).join(' ')
   }
 
-  private introduce(pair: RelayedPair, server: StreamChannel, xid: number, names: string): void {
+  private sendRelayFor(pair: RelayedPair, server: StreamChannel, xid: number, names: string): void {
     const { client } = pair
     pair.server = server
     server.onClosed = server.connection.onError = () => this.end(pair)
@@ -124,13 +124,13 @@ export class RpcRelays {
       const reply = server.receive()
       if (reply === null) return
       // Only a server that has understood the names does not take the client for this node.
-      if (!isRelayAgreed(reply, xid) || !client.send(reply)) {
+      if (!isRelayAccepted(reply, xid) || !client.send(reply)) {
         freemsg(reply)
         return this.end(pair)
       }
-      const [near, far] = [client.unframed(), server.unframed()]
-      this.carry(near, far)
-      this.carry(far, near)
+      const [near, upstream] = [client.stopFraming(), server.stopFraming()]
+      this.pipe(near, upstream)
+      this.pipe(upstream, near)
     }
     const call = makeRelayFor(this.host.runtime.arena, xid, names)
     if (server.send(call)) return
@@ -138,7 +138,7 @@ export class RpcRelays {
     this.end(pair)
   }
 
-  private carry(from: TcpConnection, to: TcpConnection): void {
+  private pipe(from: TcpConnection, to: TcpConnection): void {
     const move = (): void => {
       for (let mp = from.getmsg(); mp !== null; mp = from.getmsg()) if (!to.putmsg(mp)) return from.unread(mp)
     }

@@ -17,7 +17,7 @@
  * TCP slows that peer alone. Connections with waiting calls take turns.
  *
  * Ownership. A ServerCall comes from a pool and owns its message, its envelope (a datagram's return address) and the
- * views in its arguments. It ends exactly once: in `CallRunner.complete`, or in `forget` if its channel ends while it
+ * views in its arguments. It ends exactly once: in `CallRunner.complete`, or in `dropCall` if its channel ends while it
  * waits. A running handler cannot be stopped, only signalled, so its call stays out of the pool until it settles.
  */
 import type { Counters } from '../../../stack/base/counters.ts'
@@ -117,11 +117,11 @@ export class RpcServer {
   private readonly intake: CallIntake
   private readonly owner: ChannelOwner<ServerCall>
   private readonly channels: ServerChannels
-  private readonly doors: OpenListener[] = []
+  private readonly listeners: OpenListener[] = []
   private readonly sweepTimer = new Timer(now => this.sweep(now))
   private readonly expiryTimer = new Timer(now => this.expire(now))
   private stopping: Promise<void> | null = null
-  private stopped: (() => void) | null = null
+  private onStopped: (() => void) | null = null
   private graceTimer: Timer | null = null
   /** This server's sessions, saved for its successor, if there is one. */
   private handedOver: readonly SavedSession[] | null = null
@@ -143,8 +143,8 @@ export class RpcServer {
     )
     this.channels = new ServerChannels(runtime, settings.maxConnections, this.counters)
     this.queue = new ServiceQueue(options.service)
-    const keptBytes = Math.min(settings.maxKeptBytes, runtime.arena.bytes.length * CACHE_SHARE)
-    const budget = new ReplyBudget(keptBytes, settings.maxSessions)
+    const cacheBytes = Math.min(settings.maxKeptBytes, runtime.arena.bytes.length * CACHE_SHARE)
+    const budget = new ReplyBudget(cacheBytes, settings.maxSessions)
     this.sessions = new SessionTable(
       {
         maxSessions: settings.maxSessions,
@@ -155,13 +155,13 @@ export class RpcServer {
       },
       budget,
     )
-    this.sessions.onGivenUp = record => this.givenUp(record)
+    this.sessions.onAbandoned = record => this.onAbandoned(record)
     this.cache = new DuplicateCache(
       { maxCalls: settings.maxCalls, retentionUs: settings.retentionMs * 1_000 },
       budget,
     )
     this.runner = new CallRunner(runtime, settings, this.counters, options, this.cache)
-    this.runner.onShort = () => this.channels.relieve()
+    this.runner.onLowMemory = () => this.channels.reclaimMemory()
     this.auth = new ServerAuth(this.sessions, options.authenticate ?? null, error =>
       this.runner.reportError(error, 'authenticate'),
     )
@@ -181,10 +181,10 @@ export class RpcServer {
       settings,
       counters: this.counters,
       take: (from, mp) => this.intake.take(from, mp),
-      spoke: channel => this.channels.spoke(channel),
-      gone: channel => this.gone(channel),
-      isShort: () => this.channels.relieve(),
-      released: channel => {
+      onFirstMessage: channel => this.channels.spoke(channel),
+      gone: channel => this.onChannelClosed(channel),
+      isShort: () => this.channels.reclaimMemory(),
+      onResumed: channel => {
         for (const [queue] of channel.queues) this.runner.pumpLater(queue)
       },
     }
@@ -238,8 +238,8 @@ export class RpcServer {
         for (const handle of doors) handle.close()
         this.checkOpen()
       }
-      if (this.doors.length === 0) keepalive?.ref()
-      this.doors.push(...doors)
+      if (this.listeners.length === 0) keepalive?.ref()
+      this.listeners.push(...doors)
       return doors.map(handle => handle.at)
     } finally {
       keepalive?.unref()
@@ -287,12 +287,12 @@ export class RpcServer {
       return this.stopping
     }
     this.stopping = new Promise(done => {
-      this.stopped = () => {
+      this.onStopped = () => {
         this.runtime.drops.release(this.counters)
         done()
       }
     })
-    for (const handle of this.doors) handle.close()
+    for (const handle of this.listeners) handle.close()
     for (const channel of this.channels) channel.stop()
     if (graceMs <= 0) this.endNow()
     else {
@@ -340,9 +340,9 @@ export class RpcServer {
   }
 
   private endIfDone(): void {
-    const { stopped, runtime } = this
+    const { onStopped: stopped, runtime } = this
     if (stopped === null || this.channels.size > 0) return
-    this.stopped = null
+    this.onStopped = null
     const { timers } = runtime
     if (this.graceTimer !== null) timers.cancel(this.graceTimer)
     timers.cancel(this.expiryTimer)
@@ -352,7 +352,7 @@ export class RpcServer {
     if (this.handedOver !== null) this.handedOver = this.sessions.save()
     this.sessions.close()
     this.cache.close()
-    if (this.doors.length > 0) keepaliveOf(this.host)?.unref()
+    if (this.listeners.length > 0) keepaliveOf(this.host)?.unref()
     stopped()
   }
 
@@ -363,12 +363,12 @@ export class RpcServer {
   // ---- for its parts
 
   /** A channel ended: drops its calls that have not started, and cancels the running ones. */
-  private gone(channel: CallChannel): void {
+  private onChannelClosed(channel: CallChannel): void {
     this.channels.delete(channel)
     for (const [queue, lane] of channel.queues) {
       for (let call = queue.remove(lane); call !== null; call = queue.remove(lane)) {
-        if (call.channel !== channel && !call.channel!.isOver) this.move(call, queue)
-        else this.forget(call)
+        if (call.channel !== channel && !call.channel!.isClosed) this.move(call, queue)
+        else this.dropCall(call)
       }
       // This channel's queued calls are gone, so other calls may be able to run.
       this.runner.pumpLater(queue)
@@ -377,7 +377,7 @@ export class RpcServer {
       // Let a session call keep running: its client may reconnect for the reply.
       if (call.session === null || this.stopping !== null) call.cancel()
       // Free the envelope now: the handler may never finish, and no reply can be sent on that channel.
-      if (call.envelope !== null && call.channel!.isOver) {
+      if (call.envelope !== null && call.channel!.isClosed) {
         freemsg(call.envelope)
         call.envelope = null
       }
@@ -391,25 +391,25 @@ export class RpcServer {
   private move(call: ServerCall, queue: ServerQueue): void {
     const to = call.channel!
     const lane = to.laneOf(queue)
-    call.home!.callEnded()
+    call.originChannel!.callEnded()
     to.calls++
-    call.home = to
+    call.originChannel = to
     call.lane = lane
-    if (!queue.wait(lane, call)) this.runner.refuseWaiting(call, 'shed-queue-full')
+    if (!queue.enqueue(lane, call)) this.runner.refuseWaiting(call, 'shed-queue-full')
   }
 
   /** @param call - a waiting call for which no reply was sent */
-  private forget(call: ServerCall): void {
+  private dropCall(call: ServerCall): void {
     this.counters['connection-gone']++
     freemsg(call.mp!)
     if (call.envelope !== null) freemsg(call.envelope)
-    if (call.session !== null) call.session.session.forgotten(call.session)
-    if (call.cached !== null) this.cache.forgotten(call.cached)
-    call.home!.callEnded()
-    this.runner.pool.give(call)
+    if (call.session !== null) call.session.session.discard(call.session)
+    if (call.cached !== null) this.cache.discard(call.cached)
+    call.originChannel!.callEnded()
+    this.runner.pool.release(call)
   }
 
-  private givenUp(record: SessionRecord): void {
+  private onAbandoned(record: SessionRecord): void {
     const call = record.holder as ServerCall | null
     if (call === null) return
     this.counters['given-up']++
@@ -424,9 +424,9 @@ export class RpcServer {
     for (const channel of this.channels) {
       for (const [queue, lane] of channel.queues) {
         if (lane.waiting === 0) continue
-        const over: ServerCall[] = []
-        queue.sweep(lane, call => Math.min(call.waitUntil, call.deadlineAt) <= now, over)
-        for (const call of over) this.runner.refuseWaiting(call, 'shed-deadline')
+        const expired: ServerCall[] = []
+        queue.sweep(lane, call => Math.min(call.waitUntil, call.deadlineAt) <= now, expired)
+        for (const call of expired) this.runner.refuseWaiting(call, 'shed-deadline')
         isMore ||= lane.waiting > 0
       }
     }
@@ -441,8 +441,8 @@ export class RpcServer {
   private expire(now: Instant): void {
     if (this.channels.size === 0 && this.sessions.size === 0 && this.cache.size === 0) return
     const times = [this.sessions.expire(now), this.cache.expire(now)].filter(at => at !== null)
-    const soon = now + Math.min(this.settings.sessionIdleMs, this.settings.retentionMs) * 1_000
-    const at = Math.max(now + 1_000, Math.min(soon, ...times))
+    const nextCheckAt = now + Math.min(this.settings.sessionIdleMs, this.settings.retentionMs) * 1_000
+    const at = Math.max(now + 1_000, Math.min(nextCheckAt, ...times))
     this.runtime.timers.arm(this.expiryTimer, at as Instant)
   }
 

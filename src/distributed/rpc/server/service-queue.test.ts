@@ -18,14 +18,14 @@ function queueOf(options: ServiceOptions): ServiceQueue<Call> {
 
 /** A call came. @returns how it fared */
 function come(queue: ServiceQueue<Call>, lane: Lane<Call>, name: string, bytes?: number): string {
-  if (queue.enter(lane)) return 'runs'
-  return queue.wait(lane, new Call(name, bytes)) ? 'waits' : 'shed'
+  if (queue.tryStart(lane)) return 'runs'
+  return queue.enqueue(lane, new Call(name, bytes)) ? 'waits' : 'shed'
 }
 
 /** All that may be begun now, by name. */
 function taken(queue: ServiceQueue<Call>): string[] {
   const names: string[] = []
-  for (let call = queue.take(); call !== null; call = queue.take()) names.push(call.name)
+  for (let call = queue.dequeue(); call !== null; call = queue.dequeue()) names.push(call.name)
   return names
 }
 
@@ -105,13 +105,13 @@ describe('rpc/server/service-queue: which call runs when', () => {
     come(queue, a, 'a1')
     come(queue, a, 'a2')
     come(queue, b, 'b1')
-    queue.hold(a, true)
+    queue.setPaused(a, true)
     queue.ended(a)
     expect(taken(queue)).toEqual(['b1'])
     queue.ended(b)
     expect(taken(queue)).toEqual([])
     expect(come(queue, a, 'a3')).toBe('waits')
-    queue.hold(a, false)
+    queue.setPaused(a, false)
     expect(taken(queue)).toEqual(['a2'])
   })
 
@@ -191,11 +191,11 @@ describe('rpc/server/service-queue: which call runs when', () => {
     const over: Call[] = []
     if (how === 'swept') queue.sweep(a, () => true, over)
     else if (how === 'removed') queue.remove(a)
-    else queue.hold(a, true)
+    else queue.setPaused(a, true)
     queue.ended(a)
     expect(come(queue, b, 'b1')).toBe('runs')
     queue.ended(b)
-    queue.hold(a, false)
+    queue.setPaused(a, false)
     expect(come(queue, a, 'a3')).toBe(how === 'held' ? 'waits' : 'runs')
     expect(taken(queue)).toEqual(how === 'held' ? ['a2'] : [])
   })

@@ -48,22 +48,22 @@ const DEFAULTS: Required<ServiceOptions> = {
 }
 
 /** One in this many queue slots is reserved for connections that hold only a few. */
-const RESERVED_PART = 4
-const FEW_PART = 64
+const RESERVED_DIVISOR = 4
+const SMALL_LANE_DIVISOR = 64
 
 /** @throws StackError `ERR_BAD_CONFIG` */
 function checkServiceOptions(options: ServiceOptions): Required<ServiceOptions> {
   const all = { ...DEFAULTS, ...options }
-  if (!MODES.includes(all.mode)) throw bad('mode', all.mode, `one of ${MODES.join(', ')}`)
+  if (!MODES.includes(all.mode)) throw badOption('mode', all.mode, `one of ${MODES.join(', ')}`)
   for (const [name, value] of Object.entries(all)) {
     const least = name.startsWith('concurrency') ? 1 : 0
     if (name !== 'mode' && !(Number.isSafeInteger(value) && (value as number) >= least))
-      throw bad(name, value)
+      throw badOption(name, value)
   }
   return all
 }
 
-function bad(name: string, value: unknown, hint = 'a whole number'): StackError {
+function badOption(name: string, value: unknown, hint = 'a whole number'): StackError {
   return new StackError('ERR_BAD_CONFIG', `${JSON.stringify(value)} is not a valid ${name} of a service`, {
     hint,
   })
@@ -119,7 +119,7 @@ export class ServiceQueue<C extends QueueEntry> {
   }
 
   /** Admits a new call if it can run immediately. It then counts as running until {@link ended}. */
-  enter(lane: Lane<C>): boolean {
+  tryStart(lane: Lane<C>): boolean {
     if (this.running >= this.maxRunning || lane.running >= lane.maxRunning) return false
     if (lane.first !== null || lane.isHeld || this.isAnyReady()) return false
     this.running++
@@ -128,7 +128,7 @@ export class ServiceQueue<C extends QueueEntry> {
   }
 
   /** Counts a call as running, until {@link ended}, without waiting for its turn. */
-  force(lane: Lane<C>): void {
+  forceStart(lane: Lane<C>): void {
     this.running++
     lane.running++
   }
@@ -137,11 +137,11 @@ export class ServiceQueue<C extends QueueEntry> {
   ended(lane: Lane<C>): void {
     this.running--
     lane.running--
-    this.offer(lane)
+    this.scheduleLane(lane)
   }
 
   /** @returns false if the queue is full */
-  wait(lane: Lane<C>, call: C): boolean {
+  enqueue(lane: Lane<C>, call: C): boolean {
     const { options } = this
     const bytes = call.waitingBytes
     if (this.waiting >= queueLimitFor(lane.waiting, options.maxWaiting)) return false
@@ -153,12 +153,12 @@ export class ServiceQueue<C extends QueueEntry> {
     else lane.last.next = call
     lane.last = call
     this.count(lane, 1, bytes)
-    this.offer(lane)
+    this.scheduleLane(lane)
     return true
   }
 
   /** @returns the call that is next to run, counted as running; null if none may */
-  take(): C | null {
+  dequeue(): C | null {
     while (this.running < this.maxRunning) {
       const lane = this.shift()
       if (lane === null) return null
@@ -166,13 +166,13 @@ export class ServiceQueue<C extends QueueEntry> {
       const call = this.unlink(lane)
       this.running++
       lane.running++
-      this.offer(lane)
+      this.scheduleLane(lane)
       return call
     }
     return null
   }
 
-  /** Whether {@link take} would return a call. */
+  /** Whether {@link dequeue} would return a call. */
   get isReady(): boolean {
     return this.ringFirst !== null && this.running < this.maxRunning
   }
@@ -184,9 +184,9 @@ export class ServiceQueue<C extends QueueEntry> {
 
   /**
    * Removes the queued calls that should no longer run.
-   * @param over - receives them, oldest first
+   * @param expired - receives them, oldest first
    */
-  sweep(lane: Lane<C>, isOver: (call: C) => boolean, over: C[]): void {
+  sweep(lane: Lane<C>, isExpired: (call: C) => boolean, expired: C[]): void {
     let rest = lane.first
     lane.first = null
     lane.last = null
@@ -194,9 +194,9 @@ export class ServiceQueue<C extends QueueEntry> {
       const call: C = rest
       rest = call.next as C | null
       call.next = null
-      if (isOver(call)) {
+      if (isExpired(call)) {
         this.count(lane, -1, -call.waitingBytes)
-        over.push(call)
+        expired.push(call)
       } else {
         if (lane.last === null) lane.first = call
         else lane.last.next = call
@@ -206,9 +206,9 @@ export class ServiceQueue<C extends QueueEntry> {
   }
 
   /** Pauses or resumes starting a connection's calls. */
-  hold(lane: Lane<C>, isHeld: boolean): void {
+  setPaused(lane: Lane<C>, isHeld: boolean): void {
     lane.isHeld = isHeld
-    this.offer(lane)
+    this.scheduleLane(lane)
   }
 
   private count(lane: Lane<C>, calls: number, bytes: number): void {
@@ -228,7 +228,7 @@ export class ServiceQueue<C extends QueueEntry> {
     return call
   }
 
-  private offer(lane: Lane<C>): void {
+  private scheduleLane(lane: Lane<C>): void {
     if (lane.inRing || !isReady(lane)) return
     lane.inRing = true
     lane.nextInRing = null
@@ -259,7 +259,7 @@ export class ServiceQueue<C extends QueueEntry> {
  * @param held - how much of the capacity the connection already holds
  */
 function queueLimitFor(held: number, all: number): number {
-  return held * FEW_PART < all ? all : all - Math.floor(all / RESERVED_PART)
+  return held * SMALL_LANE_DIVISOR < all ? all : all - Math.floor(all / RESERVED_DIVISOR)
 }
 
 function isReady(lane: Lane<QueueEntry>): boolean {

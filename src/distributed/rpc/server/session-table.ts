@@ -41,13 +41,13 @@ export interface OpenSession {
 
 const SECRET_WORDS = 4
 /** When the table is full, a session may be evicted after the idle timeout divided by this. */
-const IDLE_PART = 4
-/** Like `IDLE_PART`, for a session with no calls yet: 10 s of the default 5 minutes, as its first call is due soon. */
-const UNUSED_PART = 30
+const IDLE_DIVISOR = 4
+/** Like `IDLE_DIVISOR`, for a session with no calls yet: 10 s of the default 5 minutes, as its first call is due soon. */
+const UNUSED_DIVISOR = 30
 
 export class SessionTable {
   /** Called for each call in progress that its client abandoned. */
-  onGivenUp: ((record: SessionRecord) => void) | null = null
+  onAbandoned: ((record: SessionRecord) => void) | null = null
   /** Number of sessions that expired because they were idle. */
   expired = 0
   private readonly options: SessionTableOptions
@@ -85,7 +85,7 @@ export class SessionTable {
       return known
     }
     if (this.open.size >= this.options.maxSessions && !this.makeRoom(now)) return null
-    const entry = this.make(request, now, owner)
+    const entry = this.createSession(request, now, owner)
     this.add(entry)
     return entry
   }
@@ -99,7 +99,7 @@ export class SessionTable {
     if (handle === null || handle.serverBootHigh !== this.bootHigh) return null
     if (handle.serverBootLow !== this.bootLow) return null
     const known = this.open.get(handle.session | 0)
-    if (known === undefined || !isSecret(known.secret, handle.secret)) return null
+    if (known === undefined || !secretsEqual(known.secret, handle.secret)) return null
     if ((known.owner ??= owner) !== owner) return null
     this.touch(known, now)
     return known
@@ -140,7 +140,7 @@ export class SessionTable {
       if (request === null || known === null) continue
       this.bootHigh = known.serverBootHigh
       this.bootLow = known.serverBootLow
-      const entry = this.entryOf(known.session | 0, request, handle, known.secret, now, null)
+      const entry = this.createEntry(known.session | 0, request, handle, known.secret, now, null)
       entry.session.restore(oldest, calls, replyOf)
       this.add(entry)
     }
@@ -152,7 +152,7 @@ export class SessionTable {
     this.byClient.clear()
   }
 
-  private make(request: SessionRequest, now: number, owner: string): OpenSession {
+  private createSession(request: SessionRequest, now: number, owner: string): OpenSession {
     const { windowCalls, secretWord } = this.options
     // Skip ids in use by sessions taken over from an earlier server.
     do this.lastId = (this.lastId + 1) | 0
@@ -165,10 +165,10 @@ export class SessionTable {
       windowCalls,
       secret,
     }
-    return this.entryOf(this.lastId, request, writeSessionHandle(handle), secret, now, owner)
+    return this.createEntry(this.lastId, request, writeSessionHandle(handle), secret, now, owner)
   }
 
-  private entryOf(
+  private createEntry(
     id: number,
     request: SessionRequest,
     handle: Uint8Array,
@@ -177,7 +177,7 @@ export class SessionTable {
     owner: string | null,
   ): OpenSession {
     const session = new RpcSession(id, request.clientId, request.boot, this.options, this.budget, now)
-    session.onGivenUp = record => this.onGivenUp?.(record)
+    session.onAbandoned = record => this.onAbandoned?.(record)
     const { credentials } = request
     const principal = { flavor: credentials === null ? AUTH_NONE : AUTH_SYS, sys: credentials }
     return { session, request, principal, handle, secret, key: keyOf(request, owner ?? ''), owner }
@@ -210,11 +210,11 @@ export class SessionTable {
     for (const entry of this.open.values()) {
       const { session } = entry
       const idleFor = now - session.usedAt
-      if (!session.isUsed && idleFor >= idleUs / UNUSED_PART) {
+      if (!session.isUsed && idleFor >= idleUs / UNUSED_DIVISOR) {
         this.drop(entry)
         return true
       }
-      if (session.running > 0 || idleFor < idleUs / IDLE_PART) continue
+      if (session.running > 0 || idleFor < idleUs / IDLE_DIVISOR) continue
       if (idle === null || session.usedAt < idle.session.usedAt) idle = entry
     }
     if (idle === null) return false
@@ -235,7 +235,7 @@ function keyOf(request: SessionRequest, owner: string): string {
 }
 
 /** Compares two secrets in constant time. */
-function isSecret(a: Int32Array, b: Int32Array): boolean {
+function secretsEqual(a: Int32Array, b: Int32Array): boolean {
   let difference = 0
   for (let i = 0; i < SECRET_WORDS; i++) difference |= a[i]! ^ b[i]!
   return difference === 0

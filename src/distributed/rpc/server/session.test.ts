@@ -143,7 +143,7 @@ describe('rpc/server/session: at most once', () => {
     session.refused(session.record!)
     expect(session.begin(1, 1, 0)).toBe('shed')
     session.begin(2, 1, 0)
-    session.forgotten(session.record!)
+    session.discard(session.record!)
     expect(session.begin(2, 1, 0)).toBe('run')
     expect(session.running).toBe(1)
     session.answered(session.record!, null)
@@ -152,7 +152,7 @@ describe('rpc/server/session: at most once', () => {
   it('what is given up in the works is told, and its reply is not kept', () => {
     const session = sessionOf()
     const told: number[] = []
-    session.onGivenUp = record => told.push(record.xid)
+    session.onAbandoned = record => told.push(record.xid)
     session.begin(1, 1, 0)
     const record = session.record!
     ran(session, 2, 2, null)
@@ -343,7 +343,7 @@ class World {
   private dropUnbegun(at: number): void {
     const [work] = this.works.splice(at % (this.works.length || 1), 1)
     if (work === undefined) return
-    if (at % 2 === 0) return work.record.session.forgotten(work.record)
+    if (at % 2 === 0) return work.record.session.discard(work.record)
     work.record.session.refused(work.record)
     this.refused[work.call] = true
   }

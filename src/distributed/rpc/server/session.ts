@@ -9,13 +9,7 @@
  */
 import { assert } from '../../../stack/base/assert.ts'
 import type { Mblk } from '../../../stack/streams/mblk/mblk.ts'
-import {
-  type CachedState,
-  freeReply,
-  type RememberedCall,
-  type ReplyBudget,
-  replyBytes,
-} from './cached-reply.ts'
+import { type CachedState, type CallRecord, freeReply, type ReplyBudget, replyBytes } from './cached-reply.ts'
 import { type SavedCall, savedReply } from './saved-sessions.ts'
 import { seqAdd, seqDiff, seqGeq, seqGt, seqLt } from './seq32.ts'
 
@@ -48,7 +42,7 @@ export interface SessionLimits {
 }
 
 /** One call of a session. */
-export class SessionRecord implements RememberedCall {
+export class SessionRecord implements CallRecord {
   readonly session: RpcSession
   readonly xid: number
   readonly checksum: number
@@ -82,7 +76,7 @@ export class RpcSession {
   /** The record that the last verdict was about. */
   record: SessionRecord | null = null
   /** Called for each call in progress that its client abandons. */
-  onGivenUp: ((record: SessionRecord) => void) | null = null
+  onAbandoned: ((record: SessionRecord) => void) | null = null
   private readonly limits: SessionLimits
   private readonly budget: ReplyBudget
   private readonly records = new Map<number, SessionRecord>()
@@ -129,7 +123,7 @@ export class RpcSession {
       if (known.checksum !== checksum) return 'changed'
       return known.state === 'running' ? 'in-progress' : known.state
     }
-    const isFull = !this.mayKeep
+    const isFull = !this.canCacheReply
     const record = new SessionRecord(this, xid, checksum, isFull ? 'shed' : 'running')
     this.records.set(xid, record)
     this.record = record
@@ -143,9 +137,9 @@ export class RpcSession {
    * @param reply - consumed; the reply for duplicates, or null if there is none to keep
    */
   answered(record: SessionRecord, reply: Mblk | null): void {
-    this.ended(record)
+    this.endCall(record)
     const bytes = reply === null ? 0 : replyBytes(reply)
-    const fits = this.mayKeep && this.budget.fits(this.replyBytes, bytes)
+    const fits = this.canCacheReply && this.budget.fits(this.replyBytes, bytes)
     if (reply === null || !fits || !this.holds(record)) {
       freeReply(reply)
       record.state = 'unkept'
@@ -160,13 +154,13 @@ export class RpcSession {
 
   /** Records that an admitted call was refused: its caller gets the refusal, and it will never run. */
   refused(record: SessionRecord): void {
-    this.ended(record)
+    this.endCall(record)
     record.state = 'shed'
   }
 
   /** Forgets an admitted call that did not run and got no reply: it may be sent again. */
-  forgotten(record: SessionRecord): void {
-    this.ended(record)
+  discard(record: SessionRecord): void {
+    this.endCall(record)
     if (this.holds(record)) this.records.delete(record.xid)
   }
 
@@ -210,12 +204,12 @@ export class RpcSession {
   }
 
   /** Whether there is room for one more reply. */
-  private get mayKeep(): boolean {
+  private get canCacheReply(): boolean {
     const { replyBytes, budget } = this
-    return replyBytes < this.limits.maxReplyBytes && (!budget.isSpent || replyBytes < budget.partBytes)
+    return replyBytes < this.limits.maxReplyBytes && (!budget.isExhausted || replyBytes < budget.shareBytes)
   }
 
-  private ended(record: SessionRecord): void {
+  private endCall(record: SessionRecord): void {
     assert(record.state === 'running', 'a call ends once')
     record.holder = null
     this.running--
@@ -250,7 +244,7 @@ export class RpcSession {
   }
 
   private drop(record: SessionRecord): void {
-    if (record.state === 'running') return this.onGivenUp?.(record)
+    if (record.state === 'running') return this.onAbandoned?.(record)
     freeReply(record.reply)
     record.reply = null
     this.replyBytes -= record.replyBytes

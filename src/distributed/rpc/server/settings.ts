@@ -1,12 +1,12 @@
 /** A server's options, counters and default limits. */
 
 import {
-  ASKED,
-  allAs,
+  classifyAll,
   declareCounters,
   limit,
   NO_MEMORY,
   PROTOCOL,
+  REQUESTED,
   TALLY,
 } from '../../../stack/base/counter-classes.ts'
 import { StackError } from '../../../stack/base/errors.ts'
@@ -190,12 +190,12 @@ export const SERVER_COUNTERS = declareCounters({
   /** Calls with a readable header. */
   calls: TALLY,
   replies: TALLY,
-  ...allAs(CALL_FAULTS, PROTOCOL),
+  ...classifyAll(CALL_FAULTS, PROTOCOL),
   /** Calls answered with MSG_DENIED. */
   'denied-rpc-version': PROTOCOL,
   'denied-auth': PROTOCOL,
   /** Calls among `denied-auth` that the rules of `trust`, or a service's `from`, refused. */
-  'denied-trust': ASKED,
+  'denied-trust': REQUESTED,
   /** Connections that began TLS (RFC 9289). */
   'tls-probes': TALLY,
   /** Calls answered with the status that the counter names. */
@@ -203,17 +203,17 @@ export const SERVER_COUNTERS = declareCounters({
   'prog-mismatch': PROTOCOL,
   'proc-unavail': PROTOCOL,
   'garbage-args': PROTOCOL,
-  'system-err': ASKED,
+  'system-err': REQUESTED,
   /** Calls with extra bytes after the arguments. They are run, as C implementations do. */
   'args-longer': TALLY,
   /**
    * Calls answered with SYSTEM_ERR without being run. In order: the queue was full; the deadline passed; no more
    * replies may be cached; the server is stopping.
    */
-  'shed-queue-full': ASKED,
-  'shed-deadline': ASKED,
-  'shed-replies-full': ASKED,
-  'shed-stopping': ASKED,
+  'shed-queue-full': REQUESTED,
+  'shed-deadline': REQUESTED,
+  'shed-replies-full': REQUESTED,
+  'shed-stopping': REQUESTED,
   /**
    * Duplicate calls (at-most-once). In order: dropped because the original is in progress; answered with the cached
    * reply; dropped because the reply was too large to cache.
@@ -222,7 +222,7 @@ export const SERVER_COUNTERS = declareCounters({
   'duplicate-answered': TALLY,
   'duplicate-unkept': PROTOCOL,
   /** Duplicates that were refused because the original call was refused. */
-  'duplicate-shed': ASKED,
+  'duplicate-shed': REQUESTED,
   /**
    * Calls dropped without being run. In order: the client has the reply or gave up; the xid belongs to another call;
    * the call is beyond the window or cannot be cached.
@@ -231,18 +231,18 @@ export const SERVER_COUNTERS = declareCounters({
   'duplicate-changed': PROTOCOL,
   'duplicate-beyond': PROTOCOL,
   /** Calls that their client abandoned while they were in progress. */
-  'given-up': ASKED,
+  'given-up': REQUESTED,
   /** Calls that were not started, and replies that were not delivered, because their connection was gone. */
   'connection-gone': PROTOCOL,
   'reply-too-long': PROTOCOL,
   /** No block was left for a reply. */
   'no-buffers': NO_MEMORY,
   connections: TALLY,
-  'connections-refused': ASKED,
+  'connections-refused': REQUESTED,
   /** Connections closed to make room for a new one, because they had sent no call, or none for 5 minutes. */
   'connections-displaced': PROTOCOL,
   /** Connections closed because they read no reply for `stallMs`. */
-  'connections-stalled': ASKED,
+  'connections-stalled': REQUESTED,
   /** Connections closed when memory was low, because they held the most unread replies. */
   'connections-late': limit(
     'memory',

@@ -5,7 +5,7 @@ import { copyBytes } from '../../../stack/streams/mblk/copy.ts'
 import type { BorrowedMblk, Mblk } from '../../../stack/streams/mblk/mblk.ts'
 import { msgdsize } from '../../../stack/streams/mblk/message.ts'
 import { M_DATA } from '../../../stack/streams/mblk/types.ts'
-import { unfilled } from '../../base/unfilled.ts'
+import { allocUninitialized } from '../../base/alloc-uninitialized.ts'
 
 /**
  * Arrays up to this size, in bytes, are copied: V8 keeps them in its own heap, so a copy is cheaper than a subarray.
@@ -19,7 +19,7 @@ export class BlockReader {
   /** Read position and end of the current block, and the number of bytes in later blocks. */
   protected at = 0
   protected end = 0
-  private behind = 0
+  private laterBytes = 0
   /** Whether the source memory stays unchanged, so that longer values may be views of it. */
   protected lends = false
   /** Where the bytes of the last {@link run} begin. */
@@ -27,11 +27,11 @@ export class BlockReader {
 
   /** Bytes not read yet. */
   get left(): number {
-    return this.end - this.at + this.behind
+    return this.end - this.at + this.laterBytes
   }
 
   protected begins(mp: BorrowedMblk): void {
-    this.behind = msgdsize(mp)
+    this.laterBytes = msgdsize(mp)
     this.open(mp)
   }
 
@@ -40,21 +40,21 @@ export class BlockReader {
     this.bytes = block.dblk.bytes
     this.at = block.rptr
     this.end = block.wptr
-    this.behind -= block.wptr - block.rptr
+    this.laterBytes -= block.wptr - block.rptr
   }
 
   /** Advances to the next block with unread bytes, if the current one has none. */
-  private more(): void {
+  private advanceBlock(): void {
     while (this.at >= this.end) this.open(this.block!.cont!)
   }
 
   protected byte(): number {
-    if (this.at >= this.end) this.more()
+    if (this.at >= this.end) this.advanceBlock()
     return this.bytes[this.at++]!
   }
 
   /** Reads a 4-byte word that is not wholly in the current block. */
-  protected dividedWord(): number {
+  protected splitWord(): number {
     let value = 0
     for (let i = 0; i < 4; i++) value = (value << 8) | this.byte()
     return value
@@ -82,10 +82,10 @@ export class BlockReader {
       this.at += length
       return bytes.subarray(at, at + length)
     }
-    const into = unfilled(length)
+    const into = allocUninitialized(length)
     let done = 0
     while (done < length) {
-      this.more()
+      this.advanceBlock()
       const part = Math.min(length - done, this.end - this.at)
       copyBytes(this.block!.dblk.arena, 'edge', into, done, this.bytes, this.at, part)
       this.at += part
@@ -99,7 +99,7 @@ export class BlockReader {
     let head: Mblk | null = null
     let tail: Mblk | null = null
     while (length > 0) {
-      this.more()
+      this.advanceBlock()
       const part = Math.min(length, this.end - this.at)
       const view = dupb(this.block!)
       if (view === null) {

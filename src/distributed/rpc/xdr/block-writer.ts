@@ -27,8 +27,8 @@ export abstract class BlockWriter {
   private at = 0
   private limit = 0
   /** Bytes in the blocks before the current one, and the start of the current block. */
-  private before = 0
-  private begin = 0
+  private earlierBytes = 0
+  private blockStart = 0
   /** Bytes up to the end of the last block that `link` appended; 0 if there is none. */
   private linkedEnd = 0
   private readonly borrows: boolean
@@ -66,15 +66,15 @@ export abstract class BlockWriter {
     this.tail = null
     this.at = 0
     this.limit = 0
-    this.begin = 0
-    this.before = 0
+    this.blockStart = 0
+    this.earlierBytes = 0
     this.linkedEnd = 0
     if (head !== null) freemsg(head)
   }
 
   /** Bytes put so far. */
   get size(): number {
-    return this.before + this.at - this.begin
+    return this.earlierBytes + this.at - this.blockStart
   }
 
   /**
@@ -154,18 +154,18 @@ export abstract class BlockWriter {
     block.type = M_DATA
     this.tail!.cont = block
     this.tail = block
-    this.before += block.wptr - block.rptr
-    this.linkedEnd = this.before
+    this.earlierBytes += block.wptr - block.rptr
+    this.linkedEnd = this.earlierBytes
     this.at = 0
     this.limit = 0
-    this.begin = 0
+    this.blockStart = 0
   }
 
   private closeBlock(): void {
     if (this.limit === 0) return
     this.tail!.wptr = this.at
-    this.before += this.at - this.begin
-    this.begin = this.at
+    this.earlierBytes += this.at - this.blockStart
+    this.blockStart = this.at
   }
 
   /** The first block is small; later ones are larger. */
@@ -185,7 +185,7 @@ export abstract class BlockWriter {
     }
     this.tail = block
     this.at = block.rptr
-    this.begin = block.rptr
+    this.blockStart = block.rptr
     this.limit = block.dblk.lim
   }
 }

@@ -360,7 +360,7 @@ export class XdrDecoder extends BlockReader {
 
   private slowInt(name: string): number {
     if (this.left < 4) this.fail('xdr-truncated', name, `${this.left} bytes left of 4`)
-    return this.dividedWord()
+    return this.splitWord()
   }
 
   private padding(name: string, length: number): void {

@@ -194,7 +194,7 @@ export class XdrEncoder extends BlockWriter {
 
   /** Encodes a top-level value: a whole message, or one part of it. */
   put<T>(value: T, of: Encodes<T>): void {
-    if (value === null || value === undefined) this.putNothing(value, of)
+    if (value === null || value === undefined) this.putNullish(value, of)
     else of.encode(this, value)
   }
 
@@ -202,7 +202,7 @@ export class XdrEncoder extends BlockWriter {
   putNested<T>(name: string, value: T, of: Encodes<T>): void {
     if (value === undefined) this.refuseValue(name, value, 'a value')
     this.enter(name)
-    if (value === null) this.putNothing(value, of)
+    if (value === null) this.putNullish(value, of)
     else of.encode(this, value)
     this.path.leave()
   }
@@ -266,7 +266,7 @@ export class XdrEncoder extends BlockWriter {
   /** @internal */
   putElement<T>(value: T | undefined, of: Encodes<T>): void {
     if (value === undefined) this.refuseValue('', value, 'a value')
-    if (value === null) this.putNothing(value, of)
+    if (value === null) this.putNullish(value, of)
     else of.encode(this, value)
   }
 
@@ -284,7 +284,7 @@ export class XdrEncoder extends BlockWriter {
    * Encodes null (valid for an optional type) or undefined (for void). If the codec expects fields, its TypeError is
    * reported as a missing value.
    */
-  private putNothing<T>(value: T, of: Encodes<T>): void {
+  private putNullish<T>(value: T, of: Encodes<T>): void {
     try {
       of.encode(this, value)
     } catch (error) {
@@ -316,7 +316,7 @@ export class XdrEncoder extends BlockWriter {
   }
 
   private refuseValue(name: string, value: unknown, wanted: string): never {
-    return this.refuse('xdr-value', name, `${shown(value)} is not ${wanted}`)
+    return this.refuse('xdr-value', name, `${formatValue(value)} is not ${wanted}`)
   }
 
   private refuse(fault: XdrRefusal, name: string, detail: string): never {
@@ -331,7 +331,7 @@ function padded(length: number): number {
   return (length + 3) & ~3
 }
 
-function shown(value: unknown): string {
+function formatValue(value: unknown): string {
   if (typeof value === 'bigint') return `${value}n`
   if (typeof value === 'string')
     return value.length > 40 ? `a string of ${value.length}` : JSON.stringify(value)

@@ -50,7 +50,7 @@ export function builtIn<T>(put: PutField<T>, get: GetField<T>, inner: XdrInner |
 }
 
 /** A field of any type that is not built in counts as one level of nesting. */
-export function fieldOf(name: string, codec: XdrCodec<unknown>): XdrField {
+export function createField(name: string, codec: XdrCodec<unknown>): XdrField {
   const direct = BUILT_IN.get(codec)
   if (direct !== undefined) return { name, ...direct }
   return {

@@ -4,7 +4,7 @@ import { dupmsg, esballoc, freemsg } from '../../../stack/streams/mblk/alloc.ts'
 import type { Arena } from '../../../stack/streams/mblk/arena.ts'
 import type { BorrowedMblk, Mblk } from '../../../stack/streams/mblk/mblk.ts'
 import { readMessage } from '../../../stack/streams/mblk/pullup.ts'
-import { unfilled } from '../../base/unfilled.ts'
+import { allocUninitialized } from '../../base/alloc-uninitialized.ts'
 
 /**
  * The input for encoding an `opaque`: a `Uint8Array` is copied and can be reused at once, an {@link XdrOpaque} is lent.
@@ -33,7 +33,7 @@ export class XdrOpaque {
   private readonly memory: Uint8Array | null
   private readonly onReleased: ((bytes: Uint8Array) => void) | null
   private mp: Mblk | null
-  private spent = false
+  private isReleased = false
 
   private constructor(
     length: number,
@@ -66,7 +66,7 @@ export class XdrOpaque {
 
   /** Whether the value was freed, or its message was taken. */
   get isFreed(): boolean {
-    return this.spent
+    return this.isReleased
   }
 
   /** For the encoder: the lent memory and its release callback; null for a view of a message. @internal */
@@ -85,7 +85,7 @@ export class XdrOpaque {
 
   /** Returns a copy of the bytes. The copy is counted under `edge`. */
   toBytes(): Uint8Array {
-    const bytes = unfilled(this.length)
+    const bytes = allocUninitialized(this.length)
     this.copyTo(bytes, 0)
     return bytes
   }
@@ -132,7 +132,7 @@ export class XdrOpaque {
     if (this.memory !== null) return this.length === 0 ? null : lend(arena, this.memory, this.onReleased)
     const mp = this.mp
     this.mp = null
-    this.spent = true
+    this.isReleased = true
     return mp
   }
 
@@ -140,7 +140,7 @@ export class XdrOpaque {
   free(): void {
     if (this.mp !== null) freemsg(this.mp)
     this.mp = null
-    this.spent = this.memory === null
+    this.isReleased = this.memory === null
   }
 
   [Symbol.dispose](): void {
@@ -149,12 +149,12 @@ export class XdrOpaque {
 
   /** Formats the value for `console.log`. */
   [Symbol.for('nodejs.util.inspect.custom')](): string {
-    const what = this.memory === null ? 'a view' : 'lent'
-    return `XdrOpaque { ${this.length} bytes, ${this.spent ? 'freed' : what} }`
+    const kind = this.memory === null ? 'a view' : 'lent'
+    return `XdrOpaque { ${this.length} bytes, ${this.isReleased ? 'freed' : kind} }`
   }
 
   private check(): void {
-    if (this.spent) throw new StackError('ERR_BAD_ARGUMENT', 'the view was freed')
+    if (this.isReleased) throw new StackError('ERR_BAD_ARGUMENT', 'the view was freed')
   }
 }
 

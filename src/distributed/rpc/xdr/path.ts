@@ -43,13 +43,13 @@ export class XdrPath {
   describe(field: string): string {
     let text = this.root
     for (let i = 0; i < this.depth; i++) {
-      text = joined(text, this.names[i]!)
+      text = joinPath(text, this.names[i]!)
       if (this.indices[i]! >= 0) text += `[${this.indices[i]}]`
     }
-    return joined(text, field)
+    return joinPath(text, field)
   }
 }
 
-function joined(text: string, name: string): string {
+function joinPath(text: string, name: string): string {
   return text === '' || name === '' ? text + name : `${text}.${name}`
 }

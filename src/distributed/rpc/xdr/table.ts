@@ -6,7 +6,7 @@
  * pays only for the types that it uses. A loop goes over the fields; a table that is used often is unrolled
  * (unroll.ts), where Node allows it.
  */
-import { fieldOf, type XdrCodec, type XdrField, type XdrFields, type XdrLayout } from './field.ts'
+import { createField, type XdrCodec, type XdrField, type XdrFields, type XdrLayout } from './field.ts'
 import { unroll } from './unroll.ts'
 
 /** Number of values that the generic loop handles for a table before specialized code is generated for it. */
@@ -32,8 +32,8 @@ export function xdrUnion<T>(
   return tableCodec(() => {
     const { default: rest, ...cases } = table()
     const armOf = (arm: XdrFieldTable): XdrField | null => fieldsOf(arm)[0] ?? null
-    const arms = new Map(Object.entries(cases).map(([key, arm]) => [caseOf(key), armOf(arm)]))
-    return { fields: [fieldOf(name, discriminant)], arms, rest: rest && armOf(rest) }
+    const arms = new Map(Object.entries(cases).map(([key, arm]) => [parseCase(key), armOf(arm)]))
+    return { fields: [createField(name, discriminant)], arms, rest: rest && armOf(rest) }
   })
 }
 
@@ -41,7 +41,7 @@ export function xdrUnion<T>(
 export function xdrArguments<T extends readonly unknown[]>(
   ...table: { readonly [At in keyof T]: readonly [name: string, codec: XdrCodec<T[At]>] }
 ): XdrCodec<Readonly<T>> & { readonly count: number } {
-  const fields = table.map(([name, codec]) => fieldOf(name, codec))
+  const fields = table.map(([name, codec]) => createField(name, codec))
   return {
     count: fields.length,
     encode(xdr, values) {
@@ -52,10 +52,10 @@ export function xdrArguments<T extends readonly unknown[]>(
 }
 
 function fieldsOf(table: XdrFieldTable): XdrField[] {
-  return Object.entries(table).map(([name, codec]) => fieldOf(name, codec))
+  return Object.entries(table).map(([name, codec]) => createField(name, codec))
 }
 
-function caseOf(key: string): number | boolean {
+function parseCase(key: string): number | boolean {
   return key === 'true' || key === 'false' ? key === 'true' : Number(key)
 }
 
@@ -73,9 +73,9 @@ function tableCodec<T>(read: () => XdrLayout): XdrCodec<T> {
       for (const { name, put } of fields) put(xdr, name, value[name])
       if (arms === null) return
       const { name } = fields[0]!
-      const chosen = value[name] as number | boolean
-      const arm = arms.has(chosen) ? arms.get(chosen) : rest
-      if (arm === undefined) return xdr.refuseDiscriminant(name, chosen)
+      const tag = value[name] as number | boolean
+      const arm = arms.has(tag) ? arms.get(tag) : rest
+      if (arm === undefined) return xdr.refuseDiscriminant(name, tag)
       arm?.put(xdr, arm.name, value[arm.name])
     },
     decode(xdr) {
@@ -84,9 +84,9 @@ function tableCodec<T>(read: () => XdrLayout): XdrCodec<T> {
       for (const { name, get } of fields) setField(value, name, get(xdr, name))
       if (arms === null) return value
       const { name } = fields[0]!
-      const chosen = value[name] as number | boolean
-      const arm = arms.has(chosen) ? arms.get(chosen) : rest
-      if (arm === undefined) return xdr.failDiscriminant(name, Number(chosen))
+      const tag = value[name] as number | boolean
+      const arm = arms.has(tag) ? arms.get(tag) : rest
+      if (arm === undefined) return xdr.failDiscriminant(name, Number(tag))
       if (arm !== null) setField(value, arm.name, arm.get(xdr, arm.name))
       return value
     },

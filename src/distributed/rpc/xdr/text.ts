@@ -56,11 +56,13 @@ export function writeLatin1(into: Uint8Array, at: number, text: string): void {
 const CHUNK_BYTES = 4_096
 
 /** An array for the characters of each short length. A call takes its arguments far faster from it than from a view. */
-const SHORT: readonly number[][] = Array.from({ length: 65 }, (_, length) => Array.from({ length }, () => 0))
+const SCRATCH_BY_LENGTH: readonly number[][] = Array.from({ length: 65 }, (_, length) =>
+  Array.from({ length }, () => 0),
+)
 
 export function readLatin1(bytes: Uint8Array, start: number, end: number): string {
-  if (end - start < SHORT.length) {
-    const codes = SHORT[end - start]!
+  if (end - start < SCRATCH_BY_LENGTH.length) {
+    const codes = SCRATCH_BY_LENGTH[end - start]!
     for (let i = 0; i < codes.length; i++) codes[i] = bytes[start + i]!
     return String.fromCharCode.apply(null, codes)
   }

@@ -51,7 +51,7 @@ const INNER: Readonly<Record<XdrInner['form'], typeof NESTED>> = {
 }
 
 /** Source of an expression with the `put` and `get` of the field at this index. */
-function accessorsOf({ inner }: XdrField, at: number): string {
+function accessorSource({ inner }: XdrField, at: number): string {
   if (inner === null) return `fields[${at}]`
   const { put, get } = INNER[inner.form]
   return `(({ put, inner: { of, max } }) => ({
@@ -77,25 +77,25 @@ export function unroll({ fields, arms, rest }: XdrLayout): XdrCodec<XdrFields> |
   let decode = `return { ${fields.map(property).join('\n')} }`
   if (arms !== null) {
     const name = key(fields[0]!)
-    const choose = (chosen: string, then: (arm: XdrField | null) => string, refuse: string): string => `
-      switch (${chosen}) {
+    const emitSwitch = (tag: string, then: (arm: XdrField | null) => string, refuse: string): string => `
+      switch (${tag}) {
         ${[...arms].map(([value, arm]) => `case ${value}: ${then(arm)}`).join('\n')}
         default: ${rest === undefined ? refuse : then(rest)}
       }`
-    encode += choose(
+    encode += emitSwitch(
       `value[${name}]`,
       arm => `${arm === null ? '' : put(arm)} break`,
       `xdr.refuseDiscriminant(${name}, value[${name}])`,
     )
     decode = `const chosen = ${get(fields[0]!)}`
-    decode += choose(
+    decode += emitSwitch(
       'chosen',
       arm => `return { ${name}: chosen, ${arm === null ? '' : property(arm)} }`,
       `xdr.failDiscriminant(${name}, Number(chosen))`,
     )
   }
   const source = `
-    ${all.map((field, at) => `const { put: put${at}, get: get${at} } = ${accessorsOf(field, at)};`).join('\n')}
+    ${all.map((field, at) => `const { put: put${at}, get: get${at} } = ${accessorSource(field, at)};`).join('\n')}
     return { encode(xdr, value) { ${encode} }, decode(xdr) { ${decode} } }`
   try {
     return new Function('fields', source)(all)

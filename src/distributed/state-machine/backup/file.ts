@@ -4,10 +4,10 @@
  */
 import { StackError } from '../../../stack/base/errors.ts'
 import type { Disk } from '../../../stack/machine/disk.ts'
-import { removeRest } from '../../base/whole-file.ts'
+import { removeTemporary } from '../../base/whole-file.ts'
 import { isDamage } from '../../store/journal/recover.ts'
 import { readSnapshot, writeSnapshotFile } from '../../store/journal/snapshot.ts'
-import { type BackupRecord, chunksOf } from './records.ts'
+import { type BackupRecord, encodeChunks } from './records.ts'
 
 const FORMAT = 1
 const START = '{"machineBackupFormat":'
@@ -22,9 +22,12 @@ const HEADER = {
   previous: 0,
 }
 
-async function* partsOf(machine: string, records: AsyncIterable<BackupRecord>): AsyncGenerator<Uint8Array> {
+async function* encodeBackup(
+  machine: string,
+  records: AsyncIterable<BackupRecord>,
+): AsyncGenerator<Uint8Array> {
   yield Buffer.from(JSON.stringify({ machineBackupFormat: FORMAT, machine }))
-  yield* chunksOf(records)
+  yield* encodeChunks(records)
 }
 
 /**
@@ -48,9 +51,9 @@ export async function writeBackup(
   try {
     if ((await disk.list(folder)).includes(name))
       throw new StackError('ERR_ALREADY', `${path} already exists`, { hint: 'give each backup a new name' })
-    await writeSnapshotFile(disk, path, HEADER, partsOf(machine, records))
+    await writeSnapshotFile(disk, path, HEADER, encodeBackup(machine, records))
   } finally {
-    await removeRest(disk, `${path}.lock`)
+    await removeTemporary(disk, `${path}.lock`)
     await lock.release()
   }
 }
@@ -76,11 +79,11 @@ export async function* readBackup(disk: Disk, path: string, machine: string): As
     const isFolder = !hasHead && (await disk.list(path).catch(() => null)) !== null
     if (!isFolder && !isDamage(cause)) throw cause
   }
-  if (!hasHead) throw noBackup(path)
+  if (!hasHead) throw notBackupError(path)
 }
 
 function checkHead(text: string, path: string, machine: string): void {
-  if (!text.startsWith(START)) throw noBackup(path)
+  if (!text.startsWith(START)) throw notBackupError(path)
   const head = JSON.parse(text) as { machineBackupFormat: number; machine: string }
   if (head.machineBackupFormat !== FORMAT)
     throw new StackError('ERR_NOT_SUPPORTED', `a later version of Putnext wrote the backup ${path}`, {
@@ -94,7 +97,7 @@ function checkHead(text: string, path: string, machine: string): void {
     )
 }
 
-const noBackup = (path: string): StackError =>
+const notBackupError = (path: string): StackError =>
   new StackError('ERR_NOT_FOUND', `${path} is not a backup of a state machine`, {
     hint: 'name a file that "putnext kv save --machine" or saveStateMachine() wrote',
   })

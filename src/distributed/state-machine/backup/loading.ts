@@ -53,7 +53,7 @@ interface Draft {
 
 const INTERRUPTED: LoadRefusal = { reason: 'backup-interrupted' }
 const HAS_DATA: LoadRefusal = { reason: 'has-data' }
-const unfit = (detail: string): LoadRefusal => ({ reason: 'backup-unfit', detail })
+const incompatible = (detail: string): LoadRefusal => ({ reason: 'backup-unfit', detail })
 
 export interface LoadTarget {
   readonly applier: Applier
@@ -89,9 +89,9 @@ export class BackupLoading {
     const request = xdr.decode(loadRequestXdr, entry.subarray(1))
     const { id, number, step } = request
     const { commandCount, version, fault } = this.target.applier
-    const isBarred = !request.replaces && commandCount > 0
+    const wouldOverwrite = !request.replaces && commandCount > 0
     if (step === LoadStep.LOAD_BEGIN && id !== this.draft?.id) {
-      if (isBarred) return HAS_DATA
+      if (wouldOverwrite) return HAS_DATA
       this.draft = this.newDraft(id)
     }
     const { draft } = this
@@ -106,7 +106,7 @@ export class BackupLoading {
     draft.next++
     if (step !== LoadStep.LOAD_COMMIT) return (draft.refusal ??= this.build(draft, index, request))
     this.draft = null
-    if (isBarred) return HAS_DATA
+    if (wouldOverwrite) return HAS_DATA
     // The leader found the backup fit. A member that did not must not go on with the former state.
     if (draft.refusal !== null) throw new Error(`the restored state is missing here: ${draft.refusal.detail}`)
     this.commit(draft.loading.target.applier, index, id)
@@ -153,21 +153,21 @@ export class BackupLoading {
       if (step !== LoadStep.LOAD_CHECK) return null
       endSnapshot()
     } catch (error) {
-      return unfit(`the members cannot read the backup: ${messageWithHint(error as Error)}`)
+      return incompatible(`the members cannot read the backup: ${messageWithHint(error as Error)}`)
     }
     const { applier } = target
-    if (!reader.isAtEnd) return unfit('the backup is cut off')
+    if (!reader.isAtEnd) return incompatible('the backup is cut off')
     if (applier.version > own.version)
-      return unfit(
+      return incompatible(
         `the backup has version ${applier.version}, and the group runs version ${own.version}: upgrade all members first`,
       )
     if (applier.fault === null)
       applier.apply(index, leadEntry(own.nowMs, label.machine, own.version, own.cluster))
     if (applier.fault !== null)
-      return unfit(`the members cannot run the backup: ${messageWithHint(applier.fault.error)}`)
+      return incompatible(`the members cannot run the backup: ${messageWithHint(applier.fault.error)}`)
     return applier.version === own.version
       ? null
-      : unfit(`the backup cannot be migrated to version ${own.version}`)
+      : incompatible(`the backup cannot be migrated to version ${own.version}`)
   }
 
   private commit(applier: Applier, index: number, id: bigint): void {

@@ -2,7 +2,7 @@
 import type { Disk } from '../../../stack/machine/disk.ts'
 import { HostMachine } from '../../../stack/machine/host.ts'
 import type { SocketHost } from '../../rpc/index.ts'
-import { checkOptions, need } from '../../store/client/arguments.ts'
+import { checkOptions, requireArgument } from '../../store/client/arguments.ts'
 import { randomId } from '../../store/replication/random-id.ts'
 import { linkToMember } from '../client/link.ts'
 import type { StateMachine } from '../definition.ts'
@@ -41,15 +41,23 @@ function check(
   needed: readonly string[],
 ): string {
   const name = typeof machine === 'string' ? machine : machine?.name
-  need(typeof name === 'string', `${call} needs a definition or a name`, 'pass it before the options')
+  requireArgument(
+    typeof name === 'string',
+    `${call} needs a definition or a name`,
+    'pass it before the options',
+  )
   for (const key of needed) {
     const value = (options as Record<string, unknown> | undefined)?.[key]
-    need(typeof value === 'string' && value !== '', `${call} needs the option ${key}`, 'give it as a string')
+    requireArgument(
+      typeof value === 'string' && value !== '',
+      `${call} needs the option ${key}`,
+      'give it as a string',
+    )
   }
   return name
 }
 
-async function atGroup(
+async function withGroup(
   host: SocketHost,
   machine: string,
   { address, port = STATE_MACHINE_PORT, file, signal }: StateMachineSaveOptions,
@@ -92,7 +100,7 @@ export async function saveStateMachine(
   const call = 'saveStateMachine()'
   const name = check(call, machine, options, ['address', 'file'])
   checkOptions(call, options, KEYS)
-  await atGroup(host, name, options, saveGroup)
+  await withGroup(host, name, options, saveGroup)
 }
 
 /**
@@ -112,8 +120,12 @@ export async function loadStateMachine(
   const name = check(call, machine, options, ['address', 'file'])
   checkOptions(call, options, [...KEYS, 'replace'])
   const { replace = false } = options
-  need(typeof replace === 'boolean', `${call}: replace must be true or false`, 'leave it out for a new group')
-  await atGroup(host, name, options, transfer => loadGroup(transfer, replace))
+  requireArgument(
+    typeof replace === 'boolean',
+    `${call}: replace must be true or false`,
+    'leave it out for a new group',
+  )
+  await withGroup(host, name, options, transfer => loadGroup(transfer, replace))
 }
 
 /**

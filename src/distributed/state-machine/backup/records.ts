@@ -17,7 +17,7 @@ const INDEX_OFFSET = 4
 const HEAD_BYTES = 12
 
 /** Each chunk is valid until the next is requested. */
-export async function* chunksOf(records: AsyncIterable<BackupRecord>): AsyncGenerator<Uint8Array> {
+export async function* encodeChunks(records: AsyncIterable<BackupRecord>): AsyncGenerator<Uint8Array> {
   const chunk = new Uint8Array(CHUNK_BYTES)
   const head = new Uint8Array(HEAD_BYTES)
   let used = 0
@@ -38,16 +38,16 @@ export async function* chunksOf(records: AsyncIterable<BackupRecord>): AsyncGene
 
 /** Puts the records together again. */
 export class BackupRecordReader {
-  private rest: Uint8Array = new Uint8Array(0)
+  private remainder: Uint8Array = new Uint8Array(0)
 
   /** Whether the chunks so far end with a whole record. */
   get isAtEnd(): boolean {
-    return this.rest.length === 0
+    return this.remainder.length === 0
   }
 
   /** @returns the records that this chunk completes, each with its own copy of the bytes */
   add(chunk: Uint8Array): BackupRecord[] {
-    const bytes = Buffer.concat([this.rest, chunk])
+    const bytes = Buffer.concat([this.remainder, chunk])
     const records: BackupRecord[] = []
     let at = 0
     while (at + HEAD_BYTES <= bytes.length) {
@@ -57,7 +57,7 @@ export class BackupRecordReader {
       records.push({ index: u64(bytes, at + INDEX_OFFSET), data })
       at = end
     }
-    this.rest = bytes.subarray(at)
+    this.remainder = bytes.subarray(at)
     return records
   }
 }

@@ -16,7 +16,7 @@ const IDLE_MS = 30_000
 const WAIT_MS = 1_000
 const NO_DATA = new Uint8Array(0)
 
-interface Sending {
+interface OutgoingBackup {
   readonly parts: AsyncGenerator<Uint8Array, MachineReason | null>
   readonly expiry: Timer
   /** The part that was asked for last. A repeated call gets it again. */
@@ -26,15 +26,18 @@ interface Sending {
 
 export class BackupSaving {
   private readonly runtime: Runtime
-  private readonly sendings = new Map<bigint, Sending>()
+  private readonly outgoing = new Map<bigint, OutgoingBackup>()
 
   constructor(runtime: Runtime) {
     this.runtime = runtime
   }
 
   /** @param open - yields the parts of a new backup, or returns why it cannot */
-  async part({ id, number }: SaveRequest, open: () => Sending['parts']): Promise<SavedPart | MachineReason> {
-    const { runtime, sendings } = this
+  async part(
+    { id, number }: SaveRequest,
+    open: () => OutgoingBackup['parts'],
+  ): Promise<SavedPart | MachineReason> {
+    const { runtime, outgoing: sendings } = this
     if (number === 0 && !sendings.has(id)) {
       if (sendings.size >= BACKUPS_MAX) return 'backups-limit'
       sendings.set(id, { parts: open(), expiry: new Timer(() => this.drop(id)), number, part: null })
@@ -64,15 +67,15 @@ export class BackupSaving {
   }
 
   private drop(id: bigint): void {
-    const sending = this.sendings.get(id)
+    const sending = this.outgoing.get(id)
     if (sending === undefined) return
-    this.sendings.delete(id)
+    this.outgoing.delete(id)
     this.runtime.timers.cancel(sending.expiry)
     sending.parts.return(null).catch(() => {})
   }
 
   close(): void {
-    for (const id of this.sendings.keys()) this.drop(id)
+    for (const id of this.outgoing.keys()) this.drop(id)
   }
 }
 
@@ -80,7 +83,7 @@ export class BackupSaving {
 export async function* currentSnapshot({
   state,
   log,
-}: Replica<PlainReplica<AppliedMachine>>): Sending['parts'] {
+}: Replica<PlainReplica<AppliedMachine>>): OutgoingBackup['parts'] {
   await state.confirm()
   const { index } = state.applied
   await state.save()

@@ -14,7 +14,7 @@ export interface StateMachineRescue {
 }
 
 /** The text in a member's files that names their state machine. */
-export const identityOf = (machine: string): string => `the state machine ${machine}`
+export const machineIdentity = (machine: string): string => `the state machine ${machine}`
 
 /** @throws StackError `ERR_NOT_FOUND`, `ERR_DAMAGED`, `ERR_ALREADY`; `ERR_CONFLICT` if the directory has other data */
 export async function saveSurvivor(
@@ -43,9 +43,9 @@ export async function saveSurvivor(
 
 function checkIdentity(first: Uint8Array, directory: string, machine: string): void {
   const found = readRecord(first)?.identity ?? 'a store, or of something else'
-  if (found !== identityOf(machine))
+  if (found !== machineIdentity(machine))
     throw new StackError(
       'ERR_CONFLICT',
-      `${directory} has the data of ${found}, not of ${identityOf(machine)}`,
+      `${directory} has the data of ${found}, not of ${machineIdentity(machine)}`,
     )
 }

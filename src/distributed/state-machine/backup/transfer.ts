@@ -2,7 +2,7 @@
 import { StackError } from '../../../stack/base/errors.ts'
 import type { Disk } from '../../../stack/machine/disk.ts'
 import { GroupWait } from '../../store/client/group-wait.ts'
-import { isTemporary, maybeDone } from '../../store/client/unanswered.ts'
+import { asMayHaveRun, isTemporary } from '../../store/client/unanswered.ts'
 import { LoadStep, type MachineRefusal, type MachineV1Client } from '../machine-types.ts'
 import { errorOf, type MachineReason } from '../refusal.ts'
 import { machineGroupWording } from '../wording.ts'
@@ -38,7 +38,7 @@ class TransferInterrupted extends StackError {}
 type Reply = { readonly isDone: true } | { readonly isDone: false; readonly refusal: MachineRefusal }
 
 /** Repeats a call until a leader answers it. */
-async function ask<Answer extends Reply>(
+async function callLeader<Answer extends Reply>(
   { machine, link, signal, log }: BackupTransfer,
   goal: string,
   action: (api: MachineV1Client) => Promise<Answer>,
@@ -66,19 +66,21 @@ async function ask<Answer extends Reply>(
   }
 }
 
-async function* recordsOf(transfer: BackupTransfer): AsyncGenerator<BackupRecord> {
+async function* fetchRecords(transfer: BackupTransfer): AsyncGenerator<BackupRecord> {
   const { machine, link } = transfer
   const id = transfer.newId()
   const label = { machine, machineVersion: 0 }
-  let askedMs = link.nowMs()
+  let requestedMs = link.nowMs()
   for (let number = 0; ;) {
-    const { part } = await ask(transfer, `a backup of ${machine}`, api => api.save({ label, id, number }))
+    const { part } = await callLeader(transfer, `a backup of ${machine}`, api =>
+      api.save({ label, id, number }),
+    )
     if (part.isEnd) return
     if (part.isReady) {
       yield { index: 0, data: part.data }
       number++
-      askedMs = link.nowMs()
-    } else if (link.nowMs() - askedMs > SNAPSHOT_MS)
+      requestedMs = link.nowMs()
+    } else if (link.nowMs() - requestedMs > SNAPSHOT_MS)
       throw new StackError('ERR_TIMED_OUT', `the leader of ${machine} does not finish its snapshot`, {
         hint: 'see its log',
       })
@@ -90,7 +92,7 @@ export async function saveGroup(transfer: BackupTransfer): Promise<void> {
   const { disk, path, machine } = transfer
   for (let attempt = 1; ; attempt++)
     try {
-      return await writeBackup(disk, path, machine, recordsOf(transfer))
+      return await writeBackup(disk, path, machine, fetchRecords(transfer))
     } catch (error) {
       if (attempt === ATTEMPTS_MAX || !(error instanceof TransferInterrupted)) throw error
     }
@@ -102,7 +104,7 @@ export async function loadGroup(transfer: BackupTransfer, replaces: boolean): Pr
   const common = { label: { machine, machineVersion: 0 }, id: transfer.newId(), replaces }
   let sent = 0
   const send = async (step: LoadStep, chunk: Uint8Array = NO_CHUNK): Promise<void> => {
-    await ask(transfer, `${machine} to load the backup`, api =>
+    await callLeader(transfer, `${machine} to load the backup`, api =>
       api.load({ ...common, number: sent, step, chunk }),
     )
     sent++
@@ -119,6 +121,6 @@ export async function loadGroup(transfer: BackupTransfer, replaces: boolean): Pr
     throw error
   }
   await send(LoadStep.LOAD_COMMIT).catch(error => {
-    throw error instanceof StackError && error.code === 'ERR_ALREADY' ? error : maybeDone(error)
+    throw error instanceof StackError && error.code === 'ERR_ALREADY' ? error : asMayHaveRun(error)
   })
 }

@@ -1,7 +1,7 @@
 /** Programs on the nodes of a simulated lab, which call a group until they are asked to stop. */
 
 import { isDeepStrictEqual } from 'node:util'
-import { chance, logarithmic, pick } from '../../../lab/sim/fault-kinds.ts'
+import { chance, logUniform, pick } from '../../../lab/sim/fault-kinds.ts'
 import type { NodeHost } from '../../../node/node-host.ts'
 import { delay } from '../../../stack/base/delay.ts'
 import { StackError } from '../../../stack/base/errors.ts'
@@ -12,7 +12,13 @@ import { encodeArgument } from '../calls.ts'
 import { connectStateMachine, type StateMachineCallOptions } from '../client/connect.ts'
 import type { StateMachine, StateMachineChange } from '../definition.ts'
 import { groupMistake } from './judge.ts'
-import { type Closing, DOOM, type LedgerCommand, type LedgeredMachine, type NumberedCall } from './ledger.ts'
+import {
+  type FinalLedger,
+  INJECTED_FAILURE_CODE,
+  type LedgerCommand,
+  type LedgeredMachine,
+  type NumberedCall,
+} from './ledger.ts'
 import type { SubjectVersions } from './versions.ts'
 
 type CallOptions = StateMachineCallOptions & StateMachineChange
@@ -30,9 +36,10 @@ const RECONNECT_MS = 200
 /** Pause of a program between two waits for a change, in ms. */
 const WAIT_PAUSE_MS = 300
 
-const isDoom = (error: unknown): boolean => error instanceof Error && 'code' in error && error.code === DOOM
+const isInjectedFailure = (error: unknown): boolean =>
+  error instanceof Error && 'code' in error && error.code === INJECTED_FAILURE_CODE
 const hasFailed = (error: unknown): boolean =>
-  isDoom(error) || (error instanceof StackError && !error.mayHaveRun)
+  isInjectedFailure(error) || (error instanceof StackError && !error.mayHaveRun)
 
 export interface CallersOptions {
   readonly versions: SubjectVersions
@@ -52,7 +59,7 @@ export class CheckCallers {
     { clients: Promise<Client>[]; ended: Promise<unknown>; woken: Promise<void> }
   >()
   private calls = 0
-  private isOver = false
+  private isStopped = false
 
   constructor(options: CallersOptions) {
     this.options = options
@@ -75,7 +82,7 @@ export class CheckCallers {
 
   /** Stops the programs. @returns them and their clients, all of which must work again */
   stop(): Survivor[] {
-    this.isOver = true
+    this.isStopped = true
     return [...this.incarnations].flatMap(([name, { clients, ended }]) => [
       { name: `a program on ${name}`, use: () => ended },
       ...clients.map(client => ({ name: `a client on ${name}`, use: () => this.useOnce(client) })),
@@ -89,18 +96,20 @@ export class CheckCallers {
       const client = await incarnations[0]!.clients[0]!
       await client['setAlarm']!()
       await client['hasRung']!(undefined, { changedFrom: false })
-      await Promise.all(incarnations.map(life => life.woken))
+      await Promise.all(incarnations.map(incarnation => incarnation.woken))
     }
     let rung: Promise<void> | undefined
     return { name: 'the wait for a scheduled command', use: () => (rung ??= ring()) }
   }
 
   /** Reads the ledger, and closes the clients. */
-  async finish(): Promise<Closing> {
-    const clients = await Promise.all([...this.incarnations.values()].flatMap(life => life.clients))
+  async finish(): Promise<FinalLedger> {
+    const clients = await Promise.all(
+      [...this.incarnations.values()].flatMap(incarnation => incarnation.clients),
+    )
     const closing = await clients[0]!['closing']!()
     for (const client of clients) await client['close']!()
-    return closing as Closing
+    return closing as FinalLedger
   }
 
   private async connect(node: NodeHost, machine: StateMachine): Promise<Client> {
@@ -116,12 +125,12 @@ export class CheckCallers {
   private async run(node: NodeHost, connected: Promise<Client>, pauseMsMax: number): Promise<void> {
     const { random } = this.options
     const client = await connected
-    while (!this.isOver) {
+    while (!this.isStopped) {
       // The history has the error.
       await this.callAny(client, pick(random, TIMEOUTS_MS)).catch(() => {})
       await delay(
         node.runtime,
-        chance(random, 0.5) ? random.below(pauseMsMax) : logarithmic(random, 1, pauseMsMax),
+        chance(random, 0.5) ? random.below(pauseMsMax) : logUniform(random, 1, pauseMsMax),
       )
     }
   }
@@ -130,14 +139,14 @@ export class CheckCallers {
   private async wait(node: NodeHost, connected: Promise<Client>): Promise<void> {
     const { versions, ledgered } = this.options
     const client = await connected
-    for (; !this.isOver; await delay(node.runtime, WAIT_PAUSE_MS)) {
+    for (; !this.isStopped; await delay(node.runtime, WAIT_PAUSE_MS)) {
       try {
-        const call = this.draw('queries')
+        const call = this.randomCall('queries')
         const changedFrom = await this.call(client, 'ask', call, {})
-        if (this.isOver) return
+        if (this.isStopped) return
         if (isDeepStrictEqual(await this.call(client, 'ask', call, { changedFrom }), changedFrom))
           ledgered.recordingMistakes(() => {
-            throw groupMistake('order', `a wait for ${versions.callText(call)} ends without a change`)
+            throw groupMistake('order', `a wait for ${versions.formatCall(call)} ends without a change`)
           })
       } catch {
         // The history has the error.
@@ -152,14 +161,14 @@ export class CheckCallers {
   private async callAny(client: Client, timeoutMs: number): Promise<unknown> {
     const { versions, ledgered, upgrades, random } = this.options
     if (versions.of(ledgered.latest).commands.length === 0 || chance(random, 0.4))
-      return this.call(client, 'ask', this.draw('queries'), { timeoutMs })
+      return this.call(client, 'ask', this.randomCall('queries'), { timeoutMs })
     const mode = chance(random, 0.1) ? 'doomed' : upgrades && chance(random, 0.25) ? 'added' : 'run'
-    return this.call(client, mode, this.draw('commands'), { timeoutMs }).catch(error => {
-      if (!isDoom(error)) throw error
+    return this.call(client, mode, this.randomCall('commands'), { timeoutMs }).catch(error => {
+      if (!isInjectedFailure(error)) throw error
     })
   }
 
-  private draw(kind: 'commands' | 'queries'): NumberedCall {
+  private randomCall(kind: 'commands' | 'queries'): NumberedCall {
     const { versions, ledgered, random } = this.options
     const { version, state } = ledgered.latest
     const subject = versions.of({ version })
@@ -167,7 +176,7 @@ export class CheckCallers {
     const call =
       subject[kind].length === 0
         ? { name: 'for the ledger', argument: encodeArgument(subject.machine, '', undefined) }
-        : ledgered.recordingMistakes(() => subject.draw(pick(random, subject[kind]), random, state))
+        : ledgered.recordingMistakes(() => subject.randomCall(pick(random, subject[kind]), random, state))
     return { ...call, version, id: this.calls++ }
   }
 

@@ -1,18 +1,18 @@
 /** Checks a state machine, seed by seed: first alone, where mistakes can be named, and then as a group under faults. */
-import { Turns } from '../../../lab/base/turns.ts'
-import { parseSeeds, type SeedList, seedsIn, shardOf } from '../../../lab/sim/seeds.ts'
+import { Semaphore } from '../../../lab/base/semaphore.ts'
+import { parseSeeds, type SeedList, seedsIn, selectShard } from '../../../lab/sim/seeds.ts'
 import type { Features } from '../../../node/features.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { didYouMean } from '../../../stack/base/text/did-you-mean.ts'
 import { copySite, withLocation } from '../../../stack/base/user-code.ts'
 import { isStateMachine, type StateMachine } from '../definition.ts'
-import { Rehearsals } from './alone.ts'
 import { shown } from './deep-copy.ts'
+import { DryRuns } from './dry-runs.ts'
 import { runGroup } from './group-run.ts'
 import { judgeGroup } from './judge.ts'
 import { Mistake } from './mistake.ts'
 import type { StateMachineCheckOptions, StateMachineCheckReport } from './options.ts'
-import { type ArgumentMakers, Subject, watched } from './subject.ts'
+import { type ArgumentGenerators, runWatched, Subject } from './subject.ts'
 
 const SEEDS = 10
 const TIMEOUT_MS = 60_000
@@ -31,7 +31,7 @@ export interface CheckOutcome extends StateMachineCheckReport {
 }
 
 /** Worlds of concurrent tests take turns: each must see the event loop come to rest. */
-const turns = new Turns(1)
+const turns = new Semaphore(1)
 
 function refuse(text: string): never {
   throw new StackError('ERR_BAD_ARGUMENT', text)
@@ -39,18 +39,18 @@ function refuse(text: string): never {
 
 const namesOf = ({ commands, queries }: StateMachine): string[] => Object.keys({ ...commands, ...queries })
 
-function makersOf(given: unknown, option: string, names: readonly string[]): ArgumentMakers {
+function checkGenerators(given: unknown, option: string, names: readonly string[]): ArgumentGenerators {
   if (given === undefined) return {}
   if (typeof given !== 'object' || given === null)
     refuse(`${option} must be an object, such as { buy: random => random.below(10) }`)
-  for (const [name, maker] of Object.entries(given)) {
+  for (const [name, generator] of Object.entries(given)) {
     if (!names.includes(name)) refuse(`${option}.${name} is no command or query; ${didYouMean(name, names)}`)
-    if (typeof maker !== 'function' && maker !== null && maker !== undefined)
+    if (typeof generator !== 'function' && generator !== null && generator !== undefined)
       refuse(
-        `${option}.${name} must be a function that draws an argument; write ${name}: () => ${shown(maker)}`,
+        `${option}.${name} must be a function that draws an argument; write ${name}: () => ${shown(generator)}`,
       )
   }
-  return given as ArgumentMakers
+  return given as ArgumentGenerators
 }
 
 /** The seeds that the environment asks for, or else those of the option. @throws StackError `ERR_BAD_ARGUMENT` */
@@ -62,7 +62,7 @@ export function seedsToCheck(env: NodeJS.Dict<string>, seeds: number | readonly 
       : Array.isArray(seeds) && seeds.length > 0 && seeds.every(isSeed)
   if (!isValid)
     refuse(`seeds is ${shown(seeds)}; give a number of seeds, such as 100, or a list, such as [7]`)
-  return shardOf(seedsIn(env) ?? (typeof seeds === 'number' ? parseSeeds(`1-${seeds}`, '') : seeds), env)
+  return selectShard(seedsIn(env) ?? (typeof seeds === 'number' ? parseSeeds(`1-${seeds}`, '') : seeds), env)
 }
 
 /**
@@ -82,8 +82,11 @@ export async function findMistake(
     refuse(`timeoutMs is ${shown(timeoutMs)}; give whole milliseconds, such as 60_000`)
   if (options.formerCalls !== undefined && from === undefined)
     refuse(`formerCalls has no effect, since ${machine.name} has no upgrade`)
-  const calls = makersOf(options.calls, 'calls', namesOf(machine))
-  const formerCalls = { ...calls, ...makersOf(options.formerCalls, 'formerCalls', from ? namesOf(from) : []) }
+  const calls = checkGenerators(options.calls, 'calls', namesOf(machine))
+  const formerCalls = {
+    ...calls,
+    ...checkGenerators(options.formerCalls, 'formerCalls', from ? namesOf(from) : []),
+  }
   const skipped = namesOf(machine).filter(name => calls[name] === null)
   if (skipped.length === namesOf(machine).length)
     refuse('calls leaves out every command and query, so nothing would be checked')
@@ -94,13 +97,13 @@ export async function findMistake(
     const former = from
       ? new Subject(copySite(from, { ...from, queries: {} }), formerCalls, 'formerCalls')
       : null
-    const rehearsals = new Rehearsals(subject, former)
+    const rehearsals = new DryRuns(subject, former)
     for (const one of seeds) {
       seed = one
       signal?.throwIfAborted()
-      watched(timeoutMs, () => rehearsals.run(one))
+      runWatched(timeoutMs, () => rehearsals.run(one))
       const run = await turns.take(() => runGroup(features, subject, one, former))
-      watched(timeoutMs, () => judgeGroup(run.versions, run))
+      runWatched(timeoutMs, () => judgeGroup(run.versions, run))
       report.faults += run.faults
       report.answered += run.history.filter(({ type }) => type === 'ok').length
       onSeed(++report.seeds)

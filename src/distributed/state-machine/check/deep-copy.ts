@@ -18,17 +18,17 @@ const TEXT_MAX = 80
 
 /** A value on one short line. */
 export function shown(value: unknown): string {
-  return shortened(inspect(value, { breakLength: Number.POSITIVE_INFINITY, compact: true, depth: 3 }))
+  return truncate(inspect(value, { breakLength: Number.POSITIVE_INFINITY, compact: true, depth: 3 }))
 }
 
-const shortened = (text: string): string => (text.length > TEXT_MAX ? `${text.slice(0, TEXT_MAX)}…` : text)
+const truncate = (text: string): string => (text.length > TEXT_MAX ? `${text.slice(0, TEXT_MAX)}…` : text)
 const withArticle = (noun: string): string => `${/^[aeio]/i.test(noun) ? 'an' : 'a'} ${noun}`
 
-/** @param made - the pictures of the objects met so far, so that a cycle stays a cycle */
-export function deepCopyOf(value: unknown, made = new Map<object, DeepCopy>()): DeepCopy {
+/** @param copies - the pictures of the objects met so far, so that a cycle stays a cycle */
+export function deepCopyOf(value: unknown, copies = new Map<object, DeepCopy>()): DeepCopy {
   if (value === null || value === undefined) return { type: `${value}`, text: `${value}` }
   if (typeof value !== 'object') return { type: withArticle(typeof value), text: formatPrimitive(value) }
-  if (made.has(value)) return made.get(value)!
+  if (copies.has(value)) return copies.get(value)!
   const type = withArticle(Object.getPrototypeOf(value)?.constructor?.name || 'Object')
   if (types.isDate(value)) return { type, text: inspect(value) }
   if (types.isRegExp(value)) return { type, text: `${value}` }
@@ -36,8 +36,8 @@ export function deepCopyOf(value: unknown, made = new Map<object, DeepCopy>()): 
   if (ArrayBuffer.isView(value))
     return { type, text: Buffer.from(value.buffer, value.byteOffset, value.byteLength).toString('hex') }
   const copy = { type, text: '', parts: new Map<string, DeepCopy>() }
-  made.set(value, copy)
-  for (const [step, part] of partsOf(value)) copy.parts.set(step, deepCopyOf(part, made))
+  copies.set(value, copy)
+  for (const [step, part] of childEntries(value)) copy.parts.set(step, deepCopyOf(part, copies))
   return copy
 }
 
@@ -47,7 +47,7 @@ function formatPrimitive(value: unknown): string {
   return Object.is(value, -0) ? '-0' : String(value)
 }
 
-function partsOf(value: object): (readonly [step: string, part: unknown])[] {
+function childEntries(value: object): (readonly [step: string, part: unknown])[] {
   if (Array.isArray(value)) return Array.from(value, (part, at) => [`[${at}]`, part])
   if (types.isSet(value)) return Array.from(value, (part, at) => [`[${at}]`, part])
   if (types.isMap(value) || value instanceof Table)
@@ -70,19 +70,21 @@ function partsOf(value: object): (readonly [step: string, part: unknown])[] {
  * @param path - the value's name
  * @returns a clause such as `state.sold is 2 instead of 3`; null if they are equal
  */
-export function differenceOf(
+export function firstDifference(
   due: DeepCopy,
   found: DeepCopy,
   path: string,
   visited = new Map<DeepCopy, Set<DeepCopy>>(),
 ): string | null {
   if (due.type !== found.type) return `${path} is ${found.type} instead of ${due.type}`
-  if (due.text !== found.text) return `${path} is ${shortened(found.text)} instead of ${shortened(due.text)}`
+  if (due.text !== found.text) return `${path} is ${truncate(found.text)} instead of ${truncate(due.text)}`
   if (due.parts === undefined || visited.get(due)?.has(found)) return null
   visited.set(due, (visited.get(due) ?? new Set<DeepCopy>()).add(found))
   for (const [step, part] of due.parts) {
     const other = found.parts?.get(step)
-    const difference = other ? differenceOf(part, other, path + step, visited) : `${path}${step} is missing`
+    const difference = other
+      ? firstDifference(part, other, path + step, visited)
+      : `${path}${step} is missing`
     if (difference !== null) return difference
   }
   for (const step of found.parts?.keys() ?? []) if (!due.parts.has(step)) return `${path}${step} is new`

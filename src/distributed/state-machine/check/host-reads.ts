@@ -32,7 +32,7 @@ const OS_FUNCTIONS = [
 ]
 const FS_FUNCTIONS = ['readFileSync', 'readdirSync', 'existsSync', 'statSync']
 
-const functionsOf = (
+const functionSources = (
   owner: object,
   prefix: string,
   keys: readonly string[],
@@ -41,15 +41,15 @@ const functionsOf = (
 
 const sources = (): Source[] => [
   ...[globalThis, timers, timerPromises].flatMap(owner =>
-    functionsOf(owner, '', ['setTimeout', 'setInterval', 'setImmediate'], 'timer'),
+    functionSources(owner, '', ['setTimeout', 'setInterval', 'setImmediate'], 'timer'),
   ),
-  ...functionsOf(globalThis, '', ['queueMicrotask'], 'later'),
-  ...functionsOf(process, 'process.', ['nextTick'], 'later'),
-  ...functionsOf(process, 'process.', ['cwd', 'memoryUsage', 'cpuUsage'], 'host'),
-  ...functionsOf(os, 'os.', OS_FUNCTIONS, 'host'),
-  ...functionsOf(fs, 'fs.', FS_FUNCTIONS, 'host'),
-  ...functionsOf(globalThis, '', ['fetch'], 'host'),
-  ...functionsOf(Temporal.Now, 'Temporal.Now.', Object.getOwnPropertyNames(Temporal.Now), 'time'),
+  ...functionSources(globalThis, '', ['queueMicrotask'], 'later'),
+  ...functionSources(process, 'process.', ['nextTick'], 'later'),
+  ...functionSources(process, 'process.', ['cwd', 'memoryUsage', 'cpuUsage'], 'host'),
+  ...functionSources(os, 'os.', OS_FUNCTIONS, 'host'),
+  ...functionSources(fs, 'fs.', FS_FUNCTIONS, 'host'),
+  ...functionSources(globalThis, '', ['fetch'], 'host'),
+  ...functionSources(Temporal.Now, 'Temporal.Now.', Object.getOwnPropertyNames(Temporal.Now), 'time'),
   [Date, 'now', 'Date.now()', 'time'],
   [performance, 'now', 'performance.now()', 'time'],
   [process.hrtime, 'bigint', 'process.hrtime.bigint()', 'time'],

@@ -3,7 +3,7 @@ import type { HistoryEvent } from '../../campaign/history.ts'
 import { encodeArgument } from '../calls.ts'
 import { defineStateMachine } from '../definition.ts'
 import { judgeGroup } from './judge.ts'
-import { digestOf } from './ledger.ts'
+import { hashState } from './ledger.ts'
 import { Subject } from './subject.ts'
 import { SubjectVersions } from './versions.ts'
 
@@ -31,7 +31,7 @@ function judge(text: string, ids: number[], count = ids.length, stepsMax?: numbe
     return { type, f: f === 'read' ? 'ask' : 'run', process: id, value, time }
   })
   const ledger = ids.map(id => ({ id, nowMs: 0, seed: 0 }))
-  const closing = { ledger, scheduled: [], migratedAt: null, digest: digestOf(subject, { count }) }
+  const closing = { ledger, scheduled: [], migratedAt: null, digest: hashState(subject, { count }) }
   judgeGroup(new SubjectVersions(subject), { history, closing, areClocksRight: false }, stepsMax)
 }
 

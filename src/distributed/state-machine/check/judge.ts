@@ -8,30 +8,29 @@ import { findNoOrder, type SequentialModel } from '../../campaign/linearizable.t
 import { type DueCommand, Schedule } from '../schedule.ts'
 import { findWrongTime } from './judge-time.ts'
 import {
-  type Closing,
-  digestOf,
-  type LedgerAnswer,
+  acceptedRequests,
+  type FinalLedger,
+  hashState,
   type LedgerPosition,
+  type LedgerReply,
   type NumberedCall,
   type ScheduledLine,
-  takenRequests,
 } from './ledger.ts'
 import { type MachineRule, Mistake } from './mistake.ts'
-import { type CommandMoment, isSameOutcome, NO_MOMENT } from './subject.ts'
+import { type ContextInputs, isSameOutcome, ZERO_INPUTS } from './subject.ts'
 import type { SubjectVersions, VersionedCall } from './versions.ts'
 
 /** Most steps of the search. A run needs a few thousand. */
 const SEARCH_STEPS_MAX = 1_000_000
 
-const OUR_FAULT =
+const INTERNAL_BUG_HINT =
   'unless the message names a mistake of the machine, this is a fault of Putnext: report it, with the definition and the seed'
 
 export const groupMistake = (rule: MachineRule, text: string): Mistake =>
-  new Mistake(rule, text, { hint: OUR_FAULT })
+  new Mistake(rule, text, { hint: INTERNAL_BUG_HINT })
 
 const callOf = ({ argument }: Operation): NumberedCall => argument as NumberedCall
-const answerOf = ({ result }: Operation): LedgerAnswer | undefined =>
-  result?.value as LedgerAnswer | undefined
+const replyOf = ({ result }: Operation): LedgerReply | undefined => result?.value as LedgerReply | undefined
 
 const isCommand = ({ f }: Operation): boolean => f !== 'ask'
 
@@ -39,7 +38,7 @@ const isCommand = ({ f }: Operation): boolean => f !== 'ask'
 export interface GroupHistory {
   /** Its times are in µs since the start. */
   readonly history: readonly HistoryEvent[]
-  readonly closing: Closing
+  readonly closing: FinalLedger
   /** Whether at most one member ever had a wrong clock. */
   readonly areClocksRight: boolean
 }
@@ -55,16 +54,16 @@ export function judgeGroup(
   const queries = operations.filter(one => !isCommand(one) && one.result !== undefined)
   findOrder(versions, commands, queries, stepsMax)
   replay(versions, commands, queries, closing)
-  const msOf = (event: number): number => (history[event]?.time ?? Number.POSITIVE_INFINITY) / 1_000
+  const eventTimeMs = (event: number): number => (history[event]?.time ?? Number.POSITIVE_INFINITY) / 1_000
   const timed = commands.map((operation, at) => ({
     operation,
     nowMs: closing.ledger[at]!.nowMs,
-    startMs: msOf(operation.start),
-    endMs: msOf(operation.end),
+    startMs: eventTimeMs(operation.start),
+    endMs: eventTimeMs(operation.end),
   }))
   const wrong = findWrongTime(timed, areClocksRight)
   if (wrong !== null)
-    throw groupMistake('order', `the time ${wrong.fault} at ${versions.callText(callOf(wrong.operation))}`)
+    throw groupMistake('order', `the time ${wrong.fault} at ${versions.formatCall(callOf(wrong.operation))}`)
 }
 
 /** @returns the operation of each line of the ledger */
@@ -72,7 +71,7 @@ function commandsInOrder(
   versions: SubjectVersions,
   history: readonly HistoryEvent[],
   operations: readonly Operation[],
-  { ledger }: Closing,
+  { ledger }: FinalLedger,
 ): Operation[] {
   const open = new Map(operations.filter(isCommand).map(one => [callOf(one).id, one]))
   const commands = ledger.map(({ id }) => {
@@ -83,11 +82,11 @@ function commandsInOrder(
     const fault = isDoubled
       ? 'was called once, and ran twice'
       : 'ran, though its caller was told that it had not'
-    throw groupMistake('once', `${versions.callText(call)} ${fault}`)
+    throw groupMistake('once', `${versions.formatCall(call)} ${fault}`)
   })
   const lost = [...open.values()].find(({ result }) => result !== undefined)
   if (lost !== undefined)
-    throw groupMistake('once', `${versions.callText(callOf(lost))} was answered, and then lost`)
+    throw groupMistake('once', `${versions.formatCall(callOf(lost))} was answered, and then lost`)
   return commands
 }
 
@@ -108,7 +107,7 @@ function findOrder(
           'order',
           `could not decide in ${stepsMax} steps whether the history is linearizable`,
         )
-      if ((answerOf(operation)?.position ?? position) !== position) return undefined
+      if ((replyOf(operation)?.position ?? position) !== position) return undefined
       if (!isCommand(operation)) return position
       return commands[position] === operation ? position + 1 : undefined
     },
@@ -120,7 +119,7 @@ function findOrder(
   const stuck = found.next.reduce((a, b) => (b.end < a.end ? b : a))
   throw groupMistake(
     'order',
-    `the history is not linearizable: ${versions.callText(callOf(stuck))} saw the state after ${answerOf(stuck)?.position} commands, but the calls around it allow only the state after ${position}`,
+    `the history is not linearizable: ${versions.formatCall(callOf(stuck))} saw the state after ${replyOf(stuck)?.position} commands, but the calls around it allow only the state after ${position}`,
   )
 }
 
@@ -128,32 +127,32 @@ function replay(
   versions: SubjectVersions,
   commands: readonly Operation[],
   queries: readonly Operation[],
-  { ledger, scheduled, migratedAt, digest }: Closing,
+  { ledger, scheduled, migratedAt, digest }: FinalLedger,
 ): void {
   let own = versions.initial()
   const schedule = new Schedule()
   const hint = 'look for state outside the state, or for something that a snapshot leaves out'
-  const perform = (call: VersionedCall, moment: CommandMoment, answer?: LedgerAnswer): void => {
-    const { outcome: due, scheduled: requests } = versions.perform(own, call, moment)
-    schedule.addAll(moment.nowMs, takenRequests(requests, schedule.lastNumber))
-    if (answer === undefined || isSameOutcome(due, answer.outcome)) return
+  const perform = (call: VersionedCall, inputs: ContextInputs, reply?: LedgerReply): void => {
+    const { outcome: due, scheduled: requests } = versions.perform(own, call, inputs)
+    schedule.addAll(inputs.nowMs, acceptedRequests(requests, schedule.lastNumber))
+    if (reply === undefined || isSameOutcome(due, reply.outcome)) return
     const subject = versions.of(call)
     throw subject.mistake(
       'order',
       call.name,
-      `in the group, ${subject.callText(call)} ${subject.outcomeText(answer.outcome)}; on a single copy, after the same commands, it ${subject.outcomeText(due)}`,
+      `in the group, ${subject.formatCall(call)} ${subject.formatOutcome(reply.outcome)}; on a single copy, after the same commands, it ${subject.formatOutcome(due)}`,
       hint,
     )
   }
   let [position, scheduledCount, nowMs, isMigrated] = [0, 0, 0, false]
-  const isHere = (ledgerPosition: LedgerPosition | null): boolean =>
+  const isAtPosition = (ledgerPosition: LedgerPosition | null): boolean =>
     ledgerPosition?.position === position && ledgerPosition.scheduledCount === scheduledCount
   for (;;) {
     for (const query of queries) {
-      const answer = answerOf(query)!
-      if (isHere(answer) && answer.isMigrated === isMigrated) perform(callOf(query), NO_MOMENT, answer)
+      const reply = replyOf(query)!
+      if (isAtPosition(reply) && reply.isMigrated === isMigrated) perform(callOf(query), ZERO_INPUTS, reply)
     }
-    if (!isMigrated && isHere(migratedAt)) {
+    if (!isMigrated && isAtPosition(migratedAt)) {
       own = versions.migrate(own)
       isMigrated = true
       continue
@@ -164,17 +163,17 @@ function replay(
     const call = fired
       ? { ...dueCommand(schedule, fired), version: own.version }
       : callOf(commands[position]!)
-    if (line.nowMs < nowMs) throw groupMistake('order', `the time goes back at ${versions.callText(call)}`)
+    if (line.nowMs < nowMs) throw groupMistake('order', `the time goes back at ${versions.formatCall(call)}`)
     // Those that are due run first. A run has fewer than one entry takes.
     if (!fired && schedule.dueMs < line.nowMs)
       throw groupMistake(
         'once',
-        `a scheduled command was due before ${versions.callText(call)}, and did not run`,
+        `a scheduled command was due before ${versions.formatCall(call)}, and did not run`,
       )
-    perform(call, line, fired ? undefined : answerOf(commands[position++]!))
+    perform(call, line, fired ? undefined : replyOf(commands[position++]!))
     nowMs = line.nowMs
   }
-  if (digestOf(versions.of(own), own.state) !== digest)
+  if (hashState(versions.of(own), own.state) !== digest)
     throw new Mistake(
       'order',
       'the group ends in another state than a single copy that runs the same commands',
@@ -186,6 +185,6 @@ function replay(
 function dueCommand(schedule: Schedule, { number, nowMs }: ScheduledLine): DueCommand {
   const [due] = schedule.due(nowMs)
   if (due?.number === number) return due
-  const instead = due ? `in place of ${due.name}` : 'when none was due'
-  throw groupMistake('once', `a scheduled command ran twice, early or out of order, ${instead}`)
+  const expectedText = due ? `in place of ${due.name}` : 'when none was due'
+  throw groupMistake('once', `a scheduled command ran twice, early or out of order, ${expectedText}`)
 }

@@ -10,7 +10,7 @@ import { sizeWithin } from '../state.ts'
 import { Table } from '../table/table.ts'
 import { running } from '../table/transaction.ts'
 import { Mistake } from './mistake.ts'
-import { type CallerOutcome, type CommandMoment, NO_MOMENT, type Subject } from './subject.ts'
+import { type CallerOutcome, type ContextInputs, type Subject, ZERO_INPUTS } from './subject.ts'
 import type { SubjectVersions, VersionedCall, VersionedState } from './versions.ts'
 
 /** A call with a number that no other call of the run has. */
@@ -18,12 +18,12 @@ export interface NumberedCall extends VersionedCall {
   readonly id: number
 }
 
-export interface LedgerLine extends CommandMoment {
+export interface LedgerLine extends ContextInputs {
   readonly id: number
 }
 
 /** A scheduled command that has run. */
-export interface ScheduledLine extends CommandMoment {
+export interface ScheduledLine extends ContextInputs {
   /** Counts the scheduled commands, from 1. */
   readonly number: number
   /** Number of the clients' commands that had run before. */
@@ -36,21 +36,21 @@ export interface LedgerPosition {
   readonly scheduledCount: number
 }
 
-export interface LedgerAnswer extends LedgerPosition {
+export interface LedgerReply extends LedgerPosition {
   readonly isMigrated: boolean
   /** Whether the alarm has rung. It changes every answer, and so ends every wait. */
   readonly hasRung: boolean
   readonly outcome: CallerOutcome
 }
 
-export interface Closing {
+export interface FinalLedger {
   readonly ledger: readonly LedgerLine[]
   readonly scheduled: readonly ScheduledLine[]
   readonly migratedAt: LedgerPosition | null
   readonly digest: string
 }
 
-interface Ledgered extends VersionedState {
+interface LedgeredState extends VersionedState {
   readonly ledger: Table<number, LedgerLine>
   readonly scheduled: Table<number, ScheduledLine>
   /** The number of the last command that was scheduled. */
@@ -65,7 +65,7 @@ interface Ledgered extends VersionedState {
 export type LedgerCommand = 'run' | 'added' | 'doomed'
 
 /** The code of the error that `doomed` throws. */
-export const DOOM = 'DOOMED'
+export const INJECTED_FAILURE_CODE = 'DOOMED'
 
 const ALARM_MS = 200
 
@@ -73,20 +73,20 @@ const ALARM_MS = 200
 const SCHEDULED_PER_RUN_MAX = 500
 
 /** @returns the requests that a run still takes, when it has scheduled `count` commands */
-export const takenRequests = (requests: readonly ScheduleRequest[], count: number): ScheduleRequest[] =>
+export const acceptedRequests = (requests: readonly ScheduleRequest[], count: number): ScheduleRequest[] =>
   requests.slice(0, SCHEDULED_PER_RUN_MAX - count)
 
-const momentOf = ({ nowMs, random }: StateMachineContext): CommandMoment => ({
+const contextInputs = ({ nowMs, random }: StateMachineContext): ContextInputs => ({
   nowMs,
   seed: Math.floor(random() * 2 ** 32),
 })
 
-const positionOf = ({ ledger, scheduled }: Ledgered): LedgerPosition => ({
+const positionOf = ({ ledger, scheduled }: LedgeredState): LedgerPosition => ({
   position: ledger.size,
   scheduledCount: scheduled.size,
 })
 
-export function digestOf(subject: Subject, state: unknown): string {
+export function hashState(subject: Subject, state: unknown): string {
   const hash = createHash('sha256')
   for (const part of subject.save(state, 'at the end')) hash.update(part)
   return hash.digest('hex')
@@ -98,70 +98,71 @@ export class LedgeredMachine {
   /** The user's state on the member that ran a command last. */
   latest: VersionedState
   private readonly versions: SubjectVersions
-  private noted: Mistake | null = null
+  private firstMistake: Mistake | null = null
   /** The call that runs. It stays here if its member has stopped it. */
   private unfinished: VersionedCall | null = null
 
   constructor(versions: SubjectVersions) {
     this.versions = versions
     this.latest = versions.initial()
-    const first = this.definitionOf(versions.first)
+    const first = this.buildDefinition(versions.first)
     const commands = { ...first.commands, added: first.commands.run }
     const extended = defineStateMachine({ ...first, commands })
-    const migrate = (own: Ledgered): Ledgered => {
+    const migrate = (own: LedgeredState): LedgeredState => {
       const next = this.recordingMistakes(() => versions.migrate(own))
       return { ...own, ...next, migratedAt: positionOf(own), isSmall: own.isSmall && this.isSmall(next) }
     }
     const upgrade = { from: extended, migrate }
-    const last = defineStateMachine({ ...this.definitionOf(versions.last), version: 2, commands, upgrade })
+    const last = defineStateMachine({ ...this.buildDefinition(versions.last), version: 2, commands, upgrade })
     this.releases = [defineStateMachine(first), extended, last]
   }
 
-  private definitionOf(subject: Subject) {
-    const command = (own: Ledgered, call: NumberedCall, context: StateMachineContext): LedgerAnswer => {
-      const moment = momentOf(context)
-      const answer = this.run(own, call, moment, context)
-      own.ledger.set(own.ledger.size, { id: call.id, ...moment })
-      return answer
+  private buildDefinition(subject: Subject) {
+    const command = (own: LedgeredState, call: NumberedCall, context: StateMachineContext): LedgerReply => {
+      const inputs = contextInputs(context)
+      const reply = this.run(own, call, inputs, context)
+      own.ledger.set(own.ledger.size, { id: call.id, ...inputs })
+      return reply
     }
     const commands = {
       run: command,
-      doomed(own: Ledgered, call: NumberedCall, context: StateMachineContext): never {
+      doomed(own: LedgeredState, call: NumberedCall, context: StateMachineContext): never {
         if (own.isSmall) command(own, call, context)
-        else own.ledger.set(own.ledger.size, { id: call.id, ...momentOf(context) })
-        throw Object.assign(new Error('the check throws after this command'), { code: DOOM })
+        else own.ledger.set(own.ledger.size, { id: call.id, ...contextInputs(context) })
+        throw Object.assign(new Error('the check throws after this command'), { code: INJECTED_FAILURE_CODE })
       },
-      due: (own: Ledgered, call: NumberedCall, context: StateMachineContext): void => {
-        const moment = momentOf(context)
-        this.run(own, { ...call, version: own.version }, moment, context)
-        own.scheduled.set(own.scheduled.size, { number: call.id, position: own.ledger.size, ...moment })
+      due: (own: LedgeredState, call: NumberedCall, context: StateMachineContext): void => {
+        const inputs = contextInputs(context)
+        this.run(own, { ...call, version: own.version }, inputs, context)
+        own.scheduled.set(own.scheduled.size, { number: call.id, position: own.ledger.size, ...inputs })
       },
-      setAlarm: (_own: Ledgered, _: undefined, { schedule }: StateMachineContext): void =>
+      setAlarm: (_own: LedgeredState, _: undefined, { schedule }: StateMachineContext): void =>
         schedule('ring', undefined, { afterMs: ALARM_MS }),
-      ring: (own: Ledgered): boolean => (own.hasRung = true),
+      ring: (own: LedgeredState): boolean => (own.hasRung = true),
     }
     const queries = {
-      ask: (own: Ledgered, call: VersionedCall): LedgerAnswer => this.answer(own, call, NO_MOMENT).answer,
-      hasRung: (own: Ledgered): boolean => own.hasRung,
-      closing: ({ ledger, scheduled, migratedAt, state }: Ledgered): Closing => ({
+      ask: (own: LedgeredState, call: VersionedCall): LedgerReply =>
+        this.reply(own, call, ZERO_INPUTS).answer,
+      hasRung: (own: LedgeredState): boolean => own.hasRung,
+      closing: ({ ledger, scheduled, migratedAt, state }: LedgeredState): FinalLedger => ({
         ledger: [...ledger.values()],
         scheduled: [...scheduled.values()],
         migratedAt,
-        digest: this.recordingMistakes(() => digestOf(subject, state)),
+        digest: this.recordingMistakes(() => hashState(subject, state)),
       }),
     }
     const snapshot = {
-      save: ({ state, ledger, scheduled, ...rest }: Ledgered) => [
+      save: ({ state, ledger, scheduled, ...rest }: LedgeredState) => [
         Buffer.from(JSON.stringify([[...ledger], [...scheduled], rest])),
         ...this.recordingMistakes(() => subject.save(state, 'of a member')),
       ],
-      restore: ([lists, ...parts]: readonly Uint8Array[]): Ledgered => {
+      restore: ([lists, ...parts]: readonly Uint8Array[]): LedgeredState => {
         const [ledger, scheduled, rest] = JSON.parse(Buffer.from(lists!).toString())
         const state = this.recordingMistakes(() => subject.restore(parts, 'of a member'))
         return { ...rest, ledger: new Table(ledger), scheduled: new Table(scheduled), state }
       },
     }
-    const initial = (): Ledgered => {
+    const initial = (): LedgeredState => {
       const own = { version: subject.machine.version, state: subject.initial() }
       const lists = { ledger: new Table<number, LedgerLine>(), scheduled: new Table<number, ScheduledLine>() }
       return { ...own, ...lists, lastNumber: 0, migratedAt: null, hasRung: false, isSmall: this.isSmall(own) }
@@ -177,46 +178,46 @@ export class LedgeredMachine {
   }
 
   private run(
-    own: Ledgered,
+    own: LedgeredState,
     call: VersionedCall,
-    moment: CommandMoment,
+    inputs: ContextInputs,
     { schedule }: StateMachineContext,
-  ): LedgerAnswer {
-    const { answer, scheduled } = this.answer(own, call, moment)
-    for (const { name, argument, afterMs } of takenRequests(scheduled, own.lastNumber))
+  ): LedgerReply {
+    const { answer, scheduled } = this.reply(own, call, inputs)
+    for (const { name, argument, afterMs } of acceptedRequests(scheduled, own.lastNumber))
       schedule('due', { id: ++own.lastNumber, name, argument }, { afterMs })
     own.isSmall &&= this.isSmall(own)
     this.latest = own
     return answer
   }
 
-  private answer(own: Ledgered, call: VersionedCall, moment: CommandMoment) {
-    const { outcome, scheduled } = this.recordingMistakes(() => this.perform(own, call, moment))
-    const answer: LedgerAnswer = {
+  private reply(own: LedgeredState, call: VersionedCall, inputs: ContextInputs) {
+    const { outcome, scheduled } = this.recordingMistakes(() => this.perform(own, call, inputs))
+    const reply: LedgerReply = {
       ...positionOf(own),
       isMigrated: own.migratedAt !== null,
       hasRung: own.hasRung,
       outcome,
     }
-    return { answer, scheduled }
+    return { answer: reply, scheduled }
   }
 
   /** The first mistake that showed on a member or a client. */
   get mistake(): Mistake | null {
     const { versions, unfinished } = this
-    if (this.noted !== null || unfinished === null) return this.noted
-    const text = `${versions.callText(unfinished)} does not end within its time limit`
+    if (this.firstMistake !== null || unfinished === null) return this.firstMistake
+    const text = `${versions.formatCall(unfinished)} does not end within its time limit`
     const hint = 'look for a loop; if it is only slow, raise "timeLimitMs"'
     return versions.of(unfinished).mistake('ends', unfinished.name, text, hint)
   }
 
   /** After an endless call it makes no other, since each might take as long. */
-  private perform(own: VersionedState, call: VersionedCall, moment: CommandMoment) {
+  private perform(own: VersionedState, call: VersionedCall, inputs: ContextInputs) {
     if (this.unfinished !== null) throw this.mistake
     const { transaction } = running
     this.unfinished = call
     try {
-      return this.versions.perform(own, call, moment, transaction)
+      return this.versions.perform(own, call, inputs, transaction)
     } finally {
       this.unfinished = null
       running.transaction = transaction
@@ -228,7 +229,7 @@ export class LedgeredMachine {
     try {
       return work()
     } catch (error) {
-      if (error instanceof Mistake) this.noted ??= error
+      if (error instanceof Mistake) this.firstMistake ??= error
       throw error
     }
   }

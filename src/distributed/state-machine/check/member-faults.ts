@@ -1,5 +1,5 @@
 /** What befalls the members of a run besides a lab's faults: hung disks, wrong clocks, clean stops and new code. */
-import { chance, logarithmic, pick } from '../../../lab/sim/fault-kinds.ts'
+import { chance, logUniform, pick } from '../../../lab/sim/fault-kinds.ts'
 import type { World } from '../../../lab/sim/world.ts'
 import type { Random } from '../../../stack/base/prng.ts'
 import type { StateMachine } from '../definition.ts'
@@ -32,38 +32,38 @@ export class MemberFaults {
     const { world, members, random } = this
     const endMs = fromMs + ms
     if (chance(random, 0.5))
-      this.strike(fromMs + random.below(ms / 2), name => {
+      this.injectAt(fromMs + random.below(ms / 2), name => {
         const { disk } = world.machine(name)
         disk.hang()
         world.at(Math.min(endMs, world.nowMs + pick(random, HANGS_MS)), () => disk.resume())
       })
     if (chance(random, 0.5))
-      this.strike(fromMs + random.below(ms / 2), name => {
+      this.injectAt(fromMs + random.below(ms / 2), name => {
         const machine = world.machine(name)
-        machine.wallErrorMs = pick(random, [1, -1]) * logarithmic(random, ...CLOCK_ERROR_MINUTES) * MINUTE_MS
+        machine.wallErrorMs = pick(random, [1, -1]) * logUniform(random, ...CLOCK_ERROR_MINUTES) * MINUTE_MS
         this.wrongClocks.add(name)
         // A member distrusts a step of its clock, but not the time at its start.
         if (chance(random, 0.5)) members.restart(name)
         if (chance(random, 0.5)) world.at(endMs - random.below(ms / 2), () => (machine.wallErrorMs = 0))
       })
-    if (chance(random, 0.5)) this.strike(fromMs + random.below(ms), name => members.restart(name))
+    if (chance(random, 0.5)) this.injectAt(fromMs + random.below(ms), name => members.restart(name))
     if (chance(random, 0.1))
-      for (const name of MEMBERS) this.strike(fromMs + ms / 2, () => members.restart(name))
+      for (const name of MEMBERS) this.injectAt(fromMs + ms / 2, () => members.restart(name))
   }
 
   /** Plans a rolling restart, which begins and ends within `ms` after `fromMs`. */
-  roll(release: StateMachine, fromMs: number, ms: number): void {
+  planRollingRestart(release: StateMachine, fromMs: number, ms: number): void {
     const { random } = this
     const left = [...MEMBERS]
     let atMs = fromMs + random.below(ms - MEMBERS.length * ROLL_STEP_MS_MAX)
     for (; left.length > 0; atMs += random.below(ROLL_STEP_MS_MAX)) {
       const [name] = left.splice(random.below(left.length), 1)
-      this.strike(atMs, () => this.members.restart(name!, release))
+      this.injectAt(atMs, () => this.members.restart(name!, release))
     }
   }
 
   /** @param harm - gets the leader in half of the cases, and otherwise any member */
-  private strike(atMs: number, harm: (name: string) => void): void {
+  private injectAt(atMs: number, harm: (name: string) => void): void {
     const { members, random } = this
     this.count++
     this.world.at(atMs, () => harm((chance(random, 0.5) && members.leaders[0]) || pick(random, MEMBERS)))

@@ -12,10 +12,10 @@ import type { MemberInfo } from '../machine-types.ts'
 import { type StateMachineMember, startStateMachine } from '../member/start.ts'
 import { STATE_MACHINE_PORT } from '../port.ts'
 
-export const FOUNDERS = ['n1', 'n2', 'n3']
+export const INITIAL_MEMBERS = ['n1', 'n2', 'n3']
 /** It joins during the run, and so gets its state from a snapshot. */
-export const NEWCOMER = 'n4'
-export const MEMBERS = [...FOUNDERS, NEWCOMER]
+export const JOINING_MEMBER = 'n4'
+export const MEMBERS = [...INITIAL_MEMBERS, JOINING_MEMBER]
 
 /** Small, so that a run of seconds has many elections and snapshots. */
 const SETTINGS = { directory: '/machine', electionMs: 300, snapshotBytes: 2_048 }
@@ -30,9 +30,9 @@ export class SimulatedMembers {
   private readonly running = new Map<string, StateMachineMember>()
   private readonly startErrors = new Map<string, unknown>()
   /** By node, the last order to restart, with the code that it starts from then on. */
-  private readonly orders = new Map<string, { readonly machine: StateMachine }>()
+  private readonly restartRequests = new Map<string, { readonly machine: StateMachine }>()
   /** The orders that the running members were started by. */
-  private readonly obeyed = new Map<string, object | undefined>()
+  private readonly appliedRequests = new Map<string, object | undefined>()
   /** By node, why a member once stopped because of its code. */
   private readonly halts = new Map<string, string | null>()
   private isClosed = false
@@ -48,15 +48,15 @@ export class SimulatedMembers {
   /** Call it each time a node starts. */
   async begin(node: NodeHost): Promise<void> {
     const { name, runtime } = node
-    const members = name === NEWCOMER ? undefined : FOUNDERS.map(this.addressOf)
+    const members = name === JOINING_MEMBER ? undefined : INITIAL_MEMBERS.map(this.addressOf)
     while (!this.isClosed) {
-      const order = this.orders.get(name)
+      const order = this.restartRequests.get(name)
       this.running.delete(name)
       try {
         const member = await startStateMachine(node, order?.machine ?? this.machine, { ...SETTINGS, members })
         this.running.set(name, member)
-        this.obeyed.set(name, order)
-        while (this.orders.get(name) === order) {
+        this.appliedRequests.set(name, order)
+        while (this.restartRequests.get(name) === order) {
           await delay(runtime, POLL_MS)
           if (this.isClosed) return
           if (member.status().fault === 'version') this.halts.set(name, member.health())
@@ -71,8 +71,8 @@ export class SimulatedMembers {
   }
 
   /** Lets a member stop cleanly and start again, as soon as its node runs. */
-  restart(name: string, machine = this.orders.get(name)?.machine ?? this.machine): void {
-    this.orders.set(name, { machine })
+  restart(name: string, machine = this.restartRequests.get(name)?.machine ?? this.machine): void {
+    this.restartRequests.set(name, { machine })
   }
 
   /** The nodes that believe that they lead. */
@@ -82,23 +82,23 @@ export class SimulatedMembers {
 
   /** Adds the newcomer at some time within `ms`, and then mostly removes a founder. */
   change(operator: NodeHost, random: Random, ms: number): void {
-    this.removed = chance(random, 0.75) ? pick(random, FOUNDERS) : null
+    this.removed = chance(random, 0.75) ? pick(random, INITIAL_MEMBERS) : null
     const { removed, addressOf } = this
     this.changed = delay(operator.runtime, random.below(ms)).then(async () => {
-      const address = addressOf(NEWCOMER)
-      await this.insist(operator, async (group, members) => {
+      const address = addressOf(JOINING_MEMBER)
+      await this.retryChange(operator, async (group, members) => {
         if (!members.some(one => one.address === address && one.votes))
           await group.add({ address, port: STATE_MACHINE_PORT })
       })
       if (removed === null) return
-      await this.insist(operator, async (group, members) => {
+      await this.retryChange(operator, async (group, members) => {
         for (const { id, address } of members) if (address === addressOf(removed)) await group.remove(id)
       })
     })
   }
 
   /** Tries a change until it is done. */
-  private async insist(
+  private async retryChange(
     operator: NodeHost,
     change: (group: Group, members: readonly MemberInfo[]) => Promise<void>,
   ): Promise<void> {
@@ -111,7 +111,7 @@ export class SimulatedMembers {
           obstacle: null,
         })
         group = Group.over(operator, link!)
-        await change(group, (await group.leadersMembers()).members)
+        await change(group, (await group.membersFromLeader()).members)
         this.changeError = null
         return
       } catch (error) {
@@ -137,9 +137,11 @@ export class SimulatedMembers {
     const check = (name: string): void => {
       const member = this.running.get(name)
       if (member === undefined) throw this.startErrors.get(name) ?? new Error('it does not start')
-      if (this.obeyed.get(name) !== this.orders.get(name)) throw new Error('it does not stop')
+      if (this.appliedRequests.get(name) !== this.restartRequests.get(name))
+        throw new Error('it does not stop')
       // The newcomer may have been refused with its old code.
-      if (name !== NEWCOMER && this.halts.has(name)) throw new Error(`it had halted: ${this.halts.get(name)}`)
+      if (name !== JOINING_MEMBER && this.halts.has(name))
+        throw new Error(`it had halted: ${this.halts.get(name)}`)
       const { version, runningVersion } = member.status()
       if (runningVersion !== version) throw new Error(`it does not change to version ${version}`)
       const problem = member.health()

@@ -1,6 +1,6 @@
 /** The rules that the check tests, and the error for a broken one. */
 import { readFileSync } from 'node:fs'
-import { locationIn } from '../../../stack/base/user-code.ts'
+import { errorLocation } from '../../../stack/base/user-code.ts'
 import type { StateMachine } from '../definition.ts'
 
 export const RULES = {
@@ -20,7 +20,7 @@ export const RULES = {
 
 export type MachineRule = keyof typeof RULES
 
-interface Clues {
+interface MistakeDetails {
   /** What to do. */
   readonly hint: string
   /** File and line. */
@@ -32,7 +32,7 @@ export class Mistake extends Error {
   readonly hint: string
   readonly place: string | null
 
-  constructor(rule: MachineRule, text: string, { hint, place = null }: Clues) {
+  constructor(rule: MachineRule, text: string, { hint, place = null }: MistakeDetails) {
     super(text)
     this.rule = rule
     this.hint = hint
@@ -42,7 +42,7 @@ export class Mistake extends Error {
 
 /** Finds the line at which a definition names a function. If its text does not show that, it is the definition's line. */
 export function hookLocation(machine: StateMachine, hook: string): string | null {
-  const site = locationIn(machine, null)
+  const site = errorLocation(machine, null)
   const [, file, line] = /^(.*):(\d+)$/.exec(site ?? '') ?? []
   if (file === undefined || !/^\w+$/.test(hook)) return site
   const naming = new RegExp(`(^|[{,])\\s*\\*?${hook}\\s*([(:,]|$)`)

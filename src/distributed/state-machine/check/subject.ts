@@ -2,31 +2,31 @@
 import { runInNewContext } from 'node:vm'
 import { StackError } from '../../../stack/base/errors.ts'
 import type { Random } from '../../../stack/base/prng.ts'
-import { locationIn, thrownMessage } from '../../../stack/base/user-code.ts'
+import { errorLocation, thrownMessage } from '../../../stack/base/user-code.ts'
 import { decodeArgument, encodingError, resultReply } from '../calls.ts'
 import { commandContext } from '../context.ts'
 import type { StateMachine } from '../definition.ts'
 import { type ScheduleRequest, scheduler } from '../schedule.ts'
-import { initialState, migrated, restoreState, saveState, unsaveableError } from '../state.ts'
+import { initialState, migrateState, restoreState, saveState, unsaveableError } from '../state.ts'
 import { TableTransaction } from '../table/transaction.ts'
 import { dismissPromise } from '../thrown.ts'
-import { type DeepCopy, deepCopyOf, differenceOf, shown } from './deep-copy.ts'
+import { type DeepCopy, deepCopyOf, firstDifference, shown } from './deep-copy.ts'
 import { type HostRead, watchHostReads } from './host-reads.ts'
 import { mark } from './mark.ts'
 import { hookLocation, type MachineRule, Mistake } from './mistake.ts'
 
 /** Draws an argument. With null, the command or query is left out. */
-export type ArgumentMakers = Readonly<
+export type ArgumentGenerators = Readonly<
   Record<string, ((random: Random, state: never) => unknown) | null | undefined>
 >
 
-export interface DrawnCall {
+export interface GeneratedCall {
   readonly name: string
   readonly argument: Uint8Array
 }
 
 /** The context of a command, as values. */
-export interface CommandMoment {
+export interface ContextInputs {
   readonly nowMs: number
   readonly seed: number
 }
@@ -34,7 +34,7 @@ export interface CommandMoment {
 /** What the caller gets: the encoded result, or the text of an error. */
 export type CallerOutcome = Uint8Array | string
 
-export const NO_MOMENT: CommandMoment = { nowMs: 0, seed: 0 }
+export const ZERO_INPUTS: ContextInputs = { nowMs: 0, seed: 0 }
 
 export const isSameOutcome = (one: CallerOutcome, other: CallerOutcome): boolean =>
   typeof one === 'string' || typeof other === 'string' ? one === other : Buffer.compare(one, other) === 0
@@ -53,7 +53,7 @@ const HOST_HINTS = {
   calls: 'draw from the first parameter, so that a seed repeats: random => random.below(10)',
 }
 
-const HOST_HARMS: Record<HostRead['gives'], string> = {
+const HOST_READ_EFFECTS: Record<HostRead['gives'], string> = {
   time: 'gives another value on each member and in each run',
   random: 'gives another value on each member and in each run',
   zone: "depends on each member's time zone",
@@ -73,18 +73,18 @@ export class Subject {
   abandoned: DeepCopy | null = null
   /** What the last command scheduled; nothing if it threw. */
   scheduled: readonly ScheduleRequest[] = []
-  private readonly makers: ArgumentMakers
+  private readonly generators: ArgumentGenerators
   /** The option that the makers come from. */
   private readonly option: string
 
   /** @throws Mistake if a command or query needs an argument, and has no maker */
-  constructor(machine: StateMachine, makers: ArgumentMakers, option = 'calls') {
+  constructor(machine: StateMachine, makers: ArgumentGenerators, option = 'calls') {
     this.machine = machine
-    this.makers = Object.assign(Object.create(null), makers)
+    this.generators = Object.assign(Object.create(null), makers)
     this.option = option
-    this.commands = Object.keys(machine.commands).filter(name => this.makers[name] !== null)
-    this.queries = Object.keys(machine.queries).filter(name => this.makers[name] !== null)
-    const missing = this.names.filter(name => !this.makers[name] && this.handler(name).length > 1)
+    this.commands = Object.keys(machine.commands).filter(name => this.generators[name] !== null)
+    this.queries = Object.keys(machine.queries).filter(name => this.generators[name] !== null)
+    const missing = this.names.filter(name => !this.generators[name] && this.handler(name).length > 1)
     if (missing.length === 0) return
     const example = `${option}: { ${missing[0]}: random => random.below(10) }`
     throw this.mistake(
@@ -110,20 +110,20 @@ export class Subject {
   /** @param hook - the function whose line is given, unless `error` has a better one */
   mistake(rule: MachineRule, hook: string, text: string, hint: string, error?: unknown): Mistake {
     const { machine } = this
-    const site = locationIn(machine, null)
-    const thrownAt = error instanceof Error ? locationIn(machine, error) : null
+    const site = errorLocation(machine, null)
+    const thrownAt = error instanceof Error ? errorLocation(machine, error) : null
     const isInFile = thrownAt?.replace(/\d+$/, '') === site?.replace(/\d+$/, '')
     return new Mistake(rule, text, { hint, place: isInFile ? thrownAt : hookLocation(machine, hook) })
   }
 
   /** Such as `the command buy(2)`. */
-  callText({ name, argument }: DrawnCall): string {
+  formatCall({ name, argument }: GeneratedCall): string {
     const value = decodeArgument(this.machine, argument)
     return `the ${this.isCommand(name) ? 'command' : 'query'} ${name}(${value === undefined ? '' : shown(value)})`
   }
 
   /** Such as `returns 2`. */
-  outcomeText(outcome: CallerOutcome): string {
+  formatOutcome(outcome: CallerOutcome): string {
     return typeof outcome === 'string'
       ? `throws ${outcome}`
       : `returns ${shown(decodeArgument(this.machine, outcome))}`
@@ -169,7 +169,7 @@ export class Subject {
       'migrate',
       'migrate',
       'it must return a new state for every state of the former version',
-      () => migrated(this.machine, former),
+      () => migrateState(this.machine, former),
       error => `migrate fails: ${thrownMessage(error)}`,
     )
   }
@@ -197,17 +197,17 @@ export class Subject {
     )
   }
 
-  draw(name: string, random: Random, state: unknown): DrawnCall {
+  randomCall(name: string, random: Random, state: unknown): GeneratedCall {
     const who = `${this.option}.${name}`
     let value: unknown
     try {
-      value = this.enter(who, HOST_HINTS.calls, () => this.makers[name]?.(random, state as never))
+      value = this.enter(who, HOST_HINTS.calls, () => this.generators[name]?.(random, state as never))
     } catch (error) {
       if (error instanceof Mistake) throw error
       const hint = 'it must return an argument in every state, also in the first'
       throw new Mistake('calls', `${who} throws: ${thrownMessage(error)}`, {
         hint,
-        place: locationIn(this.machine, error),
+        place: errorLocation(this.machine, error),
       })
     }
     return { name, argument: this.encode(value, 'argument', name) }
@@ -219,13 +219,13 @@ export class Subject {
    */
   perform(
     state: unknown,
-    call: DrawnCall,
-    moment: CommandMoment,
+    call: GeneratedCall,
+    inputs: ContextInputs,
     outer?: TableTransaction | null,
   ): CallerOutcome {
     const undo = this.isCommand(call.name) ? mark(state) : null
     const tables = new TableTransaction()
-    const outcome = tables.run(() => this.call(state, call, moment))
+    const outcome = tables.run(() => this.call(state, call, inputs))
     if (undo === null || typeof outcome !== 'string')
       this.run('snapshot', call.name, 'keep only plain values in rows', () => tables.commit())
     else {
@@ -237,7 +237,11 @@ export class Subject {
     return outcome
   }
 
-  private call(state: unknown, { name, argument }: DrawnCall, { nowMs, seed }: CommandMoment): CallerOutcome {
+  private call(
+    state: unknown,
+    { name, argument }: GeneratedCall,
+    { nowMs, seed }: ContextInputs,
+  ): CallerOutcome {
     const handler = this.handler(name)
     const value = this.decode(argument, `the argument of ${name}`)
     const requests: ScheduleRequest[] = []
@@ -291,7 +295,7 @@ export class Subject {
       error => encodingError(error, label, role),
     )
     const change =
-      machine.codec && differenceOf(deepCopyOf(value), deepCopyOf(this.decode(bytes, label)), role)
+      machine.codec && firstDifference(deepCopyOf(value), deepCopyOf(this.decode(bytes, label)), role)
     if (!change) return bytes
     throw this.mistake(
       'values',
@@ -321,11 +325,11 @@ let hostRead: Mistake | null = null
 function noteHostRead({ call, gives, trace }: HostRead): boolean {
   if (running === null) return false
   const { subject, who, hostHint } = running
-  const text = `${whoText(subject, who)} ${call.endsWith(')') ? 'calls' : 'reads'} ${call}, which ${HOST_HARMS[gives]}`
+  const text = `${describeFunction(subject, who)} ${call.endsWith(')') ? 'calls' : 'reads'} ${call}, which ${HOST_READ_EFFECTS[gives]}`
   const isValue = gives === 'time' || gives === 'random'
   hostRead ??= new Mistake('host', text, {
     hint: (isValue ? hostHint : null) ?? HOST_HINTS[gives],
-    place: locationIn(subject.machine, trace),
+    place: errorLocation(subject.machine, trace),
   })
   return true
 }
@@ -336,7 +340,7 @@ function throwHostRead(): void {
   if (mistake !== null) throw mistake
 }
 
-function whoText(subject: Subject, who: string): string {
+function describeFunction(subject: Subject, who: string): string {
   if (subject.isCommand(who)) return `the command ${who}`
   return Object.hasOwn(subject.machine.queries, who) ? `the query ${who}` : who
 }
@@ -345,7 +349,7 @@ function whoText(subject: Subject, who: string): string {
  * Runs synchronous work with subjects, and watches their code.
  * @throws Mistake if it reads the host's clock or random numbers, or does not end
  */
-export function watched(timeoutMs: number, work: () => void): void {
+export function runWatched(timeoutMs: number, work: () => void): void {
   // A member may have stopped a call.
   running = null
   watchHostReads(noteHostRead, () => {
@@ -363,7 +367,7 @@ export function watched(timeoutMs: number, work: () => void): void {
       throw last.subject.mistake(
         'ends',
         last.who,
-        `${text}: ${whoText(last.subject, last.who)} still runs`,
+        `${text}: ${describeFunction(last.subject, last.who)} still runs`,
         hint,
       )
     }

@@ -1,9 +1,9 @@
 /** The user's machine before and after the upgrade of a run. Each may be the same definition. */
 import type { TableTransaction } from '../table/transaction.ts'
-import type { CallerOutcome, CommandMoment, DrawnCall, Subject } from './subject.ts'
+import type { CallerOutcome, ContextInputs, GeneratedCall, Subject } from './subject.ts'
 
 /** A call, with the version of the user's machine that it is meant for. */
-export interface VersionedCall extends DrawnCall {
+export interface VersionedCall extends GeneratedCall {
   readonly version: number
 }
 
@@ -14,7 +14,7 @@ export interface VersionedState {
 }
 
 /** The outcome of a call that an upgrade has overtaken. A machine need not understand another version's arguments. */
-const OVERTAKEN = 'it was drawn for another version'
+const SUPERSEDED = 'it was drawn for another version'
 
 export class SubjectVersions {
   readonly first: Subject
@@ -30,8 +30,8 @@ export class SubjectVersions {
     return version === this.last.machine.version ? this.last : this.first
   }
 
-  callText(call: VersionedCall): string {
-    return this.of(call).callText(call)
+  formatCall(call: VersionedCall): string {
+    return this.of(call).formatCall(call)
   }
 
   initial(): VersionedState {
@@ -44,11 +44,11 @@ export class SubjectVersions {
   }
 
   /** As {@link Subject.perform}. */
-  perform(own: VersionedState, call: VersionedCall, moment: CommandMoment, outer?: TableTransaction | null) {
+  perform(own: VersionedState, call: VersionedCall, inputs: ContextInputs, outer?: TableTransaction | null) {
     const subject = this.of(own)
     const isMeant =
       call.version === own.version && (subject.isCommand(call.name) || subject.queries.includes(call.name))
-    const outcome: CallerOutcome = isMeant ? subject.perform(own.state, call, moment, outer) : OVERTAKEN
+    const outcome: CallerOutcome = isMeant ? subject.perform(own.state, call, inputs, outer) : SUPERSEDED
     return { outcome, scheduled: isMeant ? subject.scheduled : [] }
   }
 }

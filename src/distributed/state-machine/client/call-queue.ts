@@ -10,8 +10,8 @@ import { RpcError } from '../../rpc/index.ts'
 import { OPEN_CALLS_MAX, VALUE_BYTES_MAX } from '../limits.ts'
 import { BATCH_CALLS } from '../machine-types.ts'
 import { NO_LEADER } from '../refusal.ts'
-import { type CallFailure, CLOSED, callError, cancelled, failureOf, timedOut } from './failure.ts'
-import { type CallLink, isTemporary, outOfReach } from './link.ts'
+import { type CallFailure, CLOSED, callError, cancelled, timedOut, toCallFailure } from './failure.ts'
+import { type CallLink, isTemporary, unreachableError } from './link.ts'
 
 /** Size of the arguments at which a batch takes no further call. */
 const BATCH_BYTES = VALUE_BYTES_MAX
@@ -73,7 +73,7 @@ export class CallQueue {
   private isSending = false
   private isClosed = false
   /** Why the last attempt failed; null if it did not. */
-  private obstacle: StackError | null = null
+  private lastError: StackError | null = null
   private readonly expiry = new Timer(() => this.expire())
   private readonly onAbort = ({ target }: Event): void => {
     const signal = target as AbortSignal
@@ -159,7 +159,7 @@ export class CallQueue {
     if (!call.isOpen) return false
     call.isOpen = false
     this.calls[call.position] = null
-    if (2 * --this.openCount < this.calls.length) this.closeGaps()
+    if (2 * --this.openCount < this.calls.length) this.compact()
     this.bytes -= call.argument.length
     const { signal } = call
     const sharing = signal && this.bySignal.get(signal)
@@ -170,7 +170,7 @@ export class CallQueue {
     return true
   }
 
-  private closeGaps(): void {
+  private compact(): void {
     const calls: QueuedCall[] = []
     for (const call of this.calls) if (call !== null) call.position = calls.push(call) - 1
     this.calls = calls
@@ -178,21 +178,21 @@ export class CallQueue {
 
   private async sendAll(): Promise<void> {
     const { link, runtime } = this
-    let answeredAt = runtime.clock.now()
+    let repliedAt = runtime.clock.now()
     while (this.openCount > 0) {
       const [batch, { moves }] = [this.nextBatch(), link]
       try {
         await this.send(batch, this)
-        this.obstacle = null
-        answeredAt = runtime.clock.now()
+        this.lastError = null
+        repliedAt = runtime.clock.now()
       } catch (error) {
-        const isLost = link.otherStore(answeredAt, false, false) !== null
+        const isLost = link.otherStore(repliedAt, false, false) !== null
         if (!isLost && isTemporary(error) && runtime.gone === null) {
-          this.obstacle = error
+          this.lastError = error
           if (!this.isClosed) await link.backOff(moves)
         } else
           for (const call of batch)
-            this.fail(call, isLost ? { code: 'ERR_NOT_FOUND', why: OTHER_GROUP } : failureOf(error))
+            this.fail(call, isLost ? { code: 'ERR_NOT_FOUND', why: OTHER_GROUP } : toCallFailure(error))
       }
     }
     this.isSending = false
@@ -224,10 +224,10 @@ export class CallQueue {
 
   /** A member's own refusal says more than a lost connection does. */
   private likelyCause(): StackError | null {
-    const { obstacle, link } = this
+    const { lastError: obstacle, link } = this
     const reason = link.leaderlessReason
     if (reason === 'too-slow') return new StackError('ERR_BUSY', TOO_SLOW)
-    if (reason === 'out-of-reach') return outOfReach()
+    if (reason === 'out-of-reach') return unreachableError()
     const isVague = obstacle === null || obstacle instanceof RpcError
     return isVague && reason !== null ? new StackError('ERR_BUSY', NO_LEADER) : obstacle
   }

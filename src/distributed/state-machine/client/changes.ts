@@ -8,25 +8,25 @@ import { CLOSED, callError, timedOut } from './failure.ts'
 import type { CallLink } from './link.ts'
 
 /** Makes one attempt. @returns the first reply that is not `known`; undefined if the leader has ended the wait */
-export type AskForChange = (
+export type RequestChange = (
   call: QueuedCall,
   known: Uint8Array,
   signal: AbortSignal,
 ) => Promise<Uint8Array | undefined>
 
 /** Compares two decoded plain values. The order of a map or set counts, and that of an object's keys does not. */
-function isSameAnswer(one: unknown, other: unknown): boolean {
+function isSameResult(one: unknown, other: unknown): boolean {
   if (typeof one !== 'object' || typeof other !== 'object' || one === null || other === null)
     return Object.is(one, other)
   if (one instanceof Uint8Array && other instanceof Uint8Array) return Buffer.compare(one, other) === 0
   if (Object.getPrototypeOf(one) !== Object.getPrototypeOf(other)) return false
   if (one instanceof Date) return Object.is(Number(one), Number(other))
   if (one instanceof Map || one instanceof Set)
-    return isSameAnswer([...one], [...(other as Iterable<unknown>)])
+    return isSameResult([...one], [...(other as Iterable<unknown>)])
   const fields = Object.entries(one)
   return (
     fields.length === Object.keys(other).length &&
-    fields.every(([key, value]) => Object.hasOwn(other, key) && isSameAnswer(value, Reflect.get(other, key)))
+    fields.every(([key, value]) => Object.hasOwn(other, key) && isSameResult(value, Reflect.get(other, key)))
   )
 }
 
@@ -34,15 +34,15 @@ export class AwaitedChanges {
   private readonly runtime: Runtime
   private readonly link: CallLink
   private readonly machine: StateMachine
-  private readonly ask: AskForChange
+  private readonly requestChange: RequestChange
   private readonly queues = new Set<CallQueue>()
   private isClosed = false
 
-  constructor(runtime: Runtime, link: CallLink, machine: StateMachine, ask: AskForChange) {
+  constructor(runtime: Runtime, link: CallLink, machine: StateMachine, requestChange: RequestChange) {
     this.runtime = runtime
     this.link = link
     this.machine = machine
-    this.ask = ask
+    this.requestChange = requestChange
   }
 
   /** @param former - the caller's `changedFrom`, as a reply @returns the encoded reply @throws RpcError */
@@ -56,22 +56,22 @@ export class AwaitedChanges {
     const { machine, queues } = this
     if (this.isClosed) throw callError(`${machine.name}.${name}`, CLOSED, false)
     if (queues.size >= WAITS_PER_ADDRESS_MAX) {
-      const why = `this client waits for ${WAITS_PER_ADDRESS_MAX} changes already; let one query watch several things`
-      throw callError(`${machine.name}.${name}`, { code: 'ERR_BUSY', why }, false)
+      const reason = `this client waits for ${WAITS_PER_ADDRESS_MAX} changes already; let one query watch several things`
+      throw callError(`${machine.name}.${name}`, { code: 'ERR_BUSY', why: reason }, false)
     }
     const ended = new AbortController()
     let known = former
     const send: SendBatch = async ([call], queue) => {
-      const reply = await this.ask(call!, known, ended.signal)
+      const reply = await this.requestChange(call!, known, ended.signal)
       if (reply === undefined) return
       if (this.isEqual(reply, former)) known = reply
       else queue.answer(call!, reply)
     }
     // An attempt that failed long ago says nothing about the present one.
-    const queue = new CallQueue(this.runtime, this.link, machine.name, send, (ms, obstacle) =>
+    const queue = new CallQueue(this.runtime, this.link, machine.name, send, (ms, lastError) =>
       this.link.leaderlessReason === null
         ? { code: 'ERR_TIMED_OUT', why: `no other answer than changedFrom within ${ms} ms` }
-        : timedOut(ms, obstacle),
+        : timedOut(ms, lastError),
     )
     queues.add(queue)
     try {
@@ -88,7 +88,7 @@ export class AwaitedChanges {
     const { machine } = this
     if (machine.codec !== undefined) return false
     try {
-      return isSameAnswer(readReply(machine, reply), readReply(machine, former))
+      return isSameResult(readReply(machine, reply), readReply(machine, former))
     } catch {
       // The query has failed, and its caller gets that error.
       return false

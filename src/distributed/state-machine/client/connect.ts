@@ -3,7 +3,7 @@ import { pause } from '../../../stack/base/delay.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { keepaliveOf, type SocketHost } from '../../../stack/socket/host.ts'
 import { lookupOf } from '../../../stack/socket/lookup.ts'
-import { checkOptions, need } from '../../store/client/arguments.ts'
+import { checkOptions, requireArgument } from '../../store/client/arguments.ts'
 import type { MemberAddress } from '../../store/client/identity.ts'
 import { checkNames, configuredMembers, parseMemberAddresses } from '../addresses.ts'
 import { encodeArgument, encodingError, readReply, resultReply, withOutcome } from '../calls.ts'
@@ -16,7 +16,7 @@ import {
 import { STATE_MACHINE_PORT } from '../port.ts'
 import { CallQueue } from './call-queue.ts'
 import { AwaitedChanges } from './changes.ts'
-import { callError, cancelled, failureOf, timedOut } from './failure.ts'
+import { callError, cancelled, timedOut, toCallFailure } from './failure.ts'
 import { LazyLink } from './lazy-link.ts'
 import { type CallLink, type LeaderSearch, linkToLeader, type MachineLink } from './link.ts'
 import { ClientSession } from './session.ts'
@@ -83,7 +83,11 @@ export async function connectStateMachine<Machine extends StateMachine>(
   options: StateMachineConnectOptions = {},
 ): Promise<StateMachineClient<Machine>> {
   const call = 'connectStateMachine()'
-  need(isStateMachine(machine), `${call} needs a state machine`, 'pass the result of defineStateMachine()')
+  requireArgument(
+    isStateMachine(machine),
+    `${call} needs a state machine`,
+    'pass the result of defineStateMachine()',
+  )
   checkWait(call, options, CONNECT_OPTIONS, "as in { members: ['n1', 'n2', 'n3'] }")
   const { timeoutMs = TIMEOUT_MS, signal } = options
   const { name } = machine
@@ -91,17 +95,17 @@ export async function connectStateMachine<Machine extends StateMachine>(
   const configured = isFromFile ? configuredMembers.get(host.runtime)?.get(name) : undefined
   const link =
     configured === undefined
-      ? await linkWithin(host, name, await membersOf(host, name, options), timeoutMs, signal)
+      ? await connectWithin(host, name, await resolveMembers(host, name, options), timeoutMs, signal)
       : new LazyLink(host, name, configured)
-  return clientOn(host, machine, link, timeoutMs) as StateMachineClient<Machine>
+  return createClient(host, machine, link, timeoutMs) as StateMachineClient<Machine>
 }
 
-async function membersOf(
+async function resolveMembers(
   host: SocketHost,
   name: string,
   { members, port = STATE_MACHINE_PORT }: StateMachineConnectOptions,
 ): Promise<readonly MemberAddress[]> {
-  const listed = members ?? (await addressesOf(host, name))
+  const listed = members ?? (await lookUpMembers(host, name))
   if (members !== undefined || listed.length > 0) return parseMemberAddresses(listed, port)
   const reason = `this node's file does not name ${name}, and no host has that name`
   throw new StackError('ERR_BAD_ARGUMENT', `connectStateMachine() needs members: ${reason}`, {
@@ -110,14 +114,14 @@ async function membersOf(
 }
 
 /** Nodes and labs give their programs the machine's name as a host name of all members. */
-const addressesOf = (host: SocketHost, name: string): Promise<string[]> =>
+const lookUpMembers = (host: SocketHost, name: string): Promise<string[]> =>
   new Promise(resolve =>
     (host.systemLookup ?? lookupOf(host))(name, { all: true }, (error, found) =>
       resolve(error || typeof found === 'string' ? [] : [...new Set(found.map(one => one.address))]),
     ),
   )
 
-async function linkWithin(
+async function connectWithin(
   host: SocketHost,
   name: string,
   endpoints: readonly MemberAddress[],
@@ -136,7 +140,7 @@ async function linkWithin(
     const link = await Promise.race([searching, pause(host.runtime, timeoutMs, waiting.signal)])
     if (link) return link
   } catch (error) {
-    throw callError(name, failureOf(error), false)
+    throw callError(name, toCallFailure(error), false)
   } finally {
     search.isOver = true
     signal?.removeEventListener('abort', stop)
@@ -148,11 +152,11 @@ async function linkWithin(
     late => late?.close(),
     () => {},
   )
-  if (host.runtime.gone !== null) throw callError(name, failureOf(host.runtime.gone), false)
+  if (host.runtime.gone !== null) throw callError(name, toCallFailure(host.runtime.gone), false)
   throw callError(name, signal?.aborted ? cancelled(signal) : timedOut(timeoutMs, search.obstacle), false)
 }
 
-function clientOn(host: SocketHost, machine: StateMachine, link: CallLink, usualMs: number): object {
+function createClient(host: SocketHost, machine: StateMachine, link: CallLink, defaultMs: number): object {
   const { runtime } = host
   const session = new ClientSession(link, { machine: machine.name, machineVersion: machine.version })
   const commands = new CallQueue(runtime, link, machine.name, (calls, queue) =>
@@ -178,25 +182,24 @@ function clientOn(host: SocketHost, machine: StateMachine, link: CallLink, usual
         if (options !== undefined) {
           const waits = Object.hasOwn(options ?? {}, 'changedFrom')
           const remedy = 'wait with a query, and then call the command'
-          need(!waits || queue === queries, `${call} is a command, so it takes no changedFrom`, remedy)
+          requireArgument(
+            !waits || queue === queries,
+            `${call} is a command, so it takes no changedFrom`,
+            remedy,
+          )
           checkWait(call, options, queue === queries ? QUERY_OPTIONS : CALL_OPTIONS, hint)
           if (waits) former = formerReply(machine, call, options.changedFrom)
         }
-        if (more.length > 0) need(false, `${call} got ${more.length + 2} arguments`, hint)
+        if (more.length > 0) requireArgument(false, `${call} got ${more.length + 2} arguments`, hint)
         encoded = encodeArgument(machine, name, argument)
       } catch (error) {
         throw withOutcome('refused', error as Error)
       }
+      const { timeoutMs, signal } = options ?? {}
       const reply =
         former === null
-          ? queue.add(name, encoded, options?.timeoutMs ?? usualMs, options?.signal)
-          : changes.add(
-              name,
-              encoded,
-              former,
-              options?.timeoutMs ?? Number.POSITIVE_INFINITY,
-              options?.signal,
-            )
+          ? queue.add(name, encoded, timeoutMs ?? defaultMs, signal)
+          : changes.add(name, encoded, former, timeoutMs ?? Number.POSITIVE_INFINITY, signal)
       return readReply(machine, await reply)
     }
     return [name, method]
@@ -230,9 +233,9 @@ function clientOn(host: SocketHost, machine: StateMachine, link: CallLink, usual
 }
 
 /** @throws StackError unless a query can give that answer */
-function formerReply(machine: StateMachine, call: string, answer: unknown): Uint8Array {
+function formerReply(machine: StateMachine, call: string, result: unknown): Uint8Array {
   try {
-    return resultReply(machine, answer)
+    return resultReply(machine, result)
   } catch (error) {
     throw encodingError(error, `${call}: changedFrom`, 'changedFrom')
   }
@@ -247,12 +250,16 @@ function checkWait(
 ): void {
   const isObject = typeof options === 'object' && options !== null
   const isPlain = isObject && Object.prototype.toString.call(options) === '[object Object]'
-  need(isPlain, `${call}: the last argument must be options`, hint)
+  requireArgument(isPlain, `${call}: the last argument must be options`, hint)
   checkOptions(call, options, known)
   const { signal, timeoutMs = TIMEOUT_MS } = options
-  need(signal === undefined || signal instanceof AbortSignal, `${call}: signal must be an AbortSignal`, hint)
+  requireArgument(
+    signal === undefined || signal instanceof AbortSignal,
+    `${call}: signal must be an AbortSignal`,
+    hint,
+  )
   const isTime = typeof timeoutMs === 'number' && timeoutMs > 0 && timeoutMs <= TIMEOUT_MS_MAX
-  need(
+  requireArgument(
     isTime,
     `${call}: timeoutMs must be above 0, and at most ${TIMEOUT_MS_MAX}`,
     'as in { timeoutMs: 5_000 }',

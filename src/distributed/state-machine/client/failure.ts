@@ -8,8 +8,8 @@ export interface CallFailure {
   readonly cause?: unknown
 }
 
-const NOT_DONE = 'nothing was done'
-const UNKNOWN = 'the command may have been done, but not twice: make a query to find out'
+const NOT_DONE_HINT = 'nothing was done'
+const UNKNOWN_OUTCOME_HINT = 'the command may have been done, but not twice: make a query to find out'
 
 /** @param call - such as `tickets.buy` */
 export function callError(
@@ -18,22 +18,21 @@ export function callError(
   mayHaveRun: boolean,
 ): RpcError {
   const remedy =
-    cause instanceof StackError && cause.hint !== undefined && hasOwnRemedy(cause) ? `: ${cause.hint}` : ''
+    cause instanceof StackError && cause.hint !== undefined && hasOwnHint(cause) ? `: ${cause.hint}` : ''
   return new RpcError(mayHaveRun ? 'unknown' : 'refused', code, `${call}: ${reason}`, {
     mayHaveRun,
-    hint: mayHaveRun ? UNKNOWN : `${NOT_DONE}${remedy}`,
+    hint: mayHaveRun ? UNKNOWN_OUTCOME_HINT : `${NOT_DONE_HINT}${remedy}`,
     ...(cause === undefined ? {} : { cause }),
   })
 }
 
 /** The usual hints of RPC speak of procedures and interface files. */
-const hasOwnRemedy = (error: StackError): boolean =>
-  !(error instanceof RpcError) || error.code === 'ERR_ACCESS'
+const hasOwnHint = (error: StackError): boolean => !(error instanceof RpcError) || error.code === 'ERR_ACCESS'
 
 export const withoutProcedure = (error: Error): string =>
   error instanceof RpcError ? error.why() : error.message
 
-export const failureOf = (error: unknown): CallFailure => ({
+export const toCallFailure = (error: unknown): CallFailure => ({
   code: error instanceof StackError ? error.code : 'ERR_HOST',
   why: withoutProcedure(error as Error),
   cause: error,

@@ -1,6 +1,6 @@
 /** How a program founds the group of a state machine, and changes its members. */
 import type { SocketHost } from '../../rpc/index.ts'
-import { need } from '../../store/client/arguments.ts'
+import { requireArgument } from '../../store/client/arguments.ts'
 import { ReplicaGroup, type ReplicaGroupOptions } from '../../store/client/replica-group.ts'
 import type { StateMachine } from '../definition.ts'
 import { STATE_MACHINE_PORT } from '../port.ts'
@@ -19,7 +19,11 @@ export async function connectStateMachineGroup(
 ): Promise<ReplicaGroup> {
   const call = 'connectStateMachineGroup()'
   const name = typeof machine === 'string' ? machine : machine?.name
-  need(typeof name === 'string', `${call} needs a definition or a name`, 'pass it before the options')
+  requireArgument(
+    typeof name === 'string',
+    `${call} needs a definition or a name`,
+    'pass it before the options',
+  )
   return ReplicaGroup.connect(
     host,
     {

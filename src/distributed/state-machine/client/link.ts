@@ -4,7 +4,7 @@ import { type ErrorCode, StackError } from '../../../stack/base/errors.ts'
 import { type RpcCaller, RpcError, type SocketHost } from '../../rpc/index.ts'
 import type { MemberAddress } from '../../store/client/identity.ts'
 import { LeaderLink } from '../../store/client/leader-link.ts'
-import { OUT_OF_REACH, REACH_LEADER } from '../../store/client/leaderless.ts'
+import { LEADER_UNREACHABLE, REACH_LEADER_HINT } from '../../store/client/leaderless.ts'
 import { type DescribeReply, MachineV1Client, MemberStage, type MembersReply } from '../machine-types.ts'
 import { describeMember, errorOf } from '../refusal.ts'
 
@@ -30,7 +30,7 @@ class MachineApi extends MachineV1Client {
 
 export type MachineLink = LeaderLink<MachineApi>
 
-const programOf = (name: string) => ({ apiOf: (rpc: RpcCaller) => new MachineApi(rpc, name) })
+const machineProgram = (name: string) => ({ apiOf: (rpc: RpcCaller) => new MachineApi(rpc, name) })
 
 /** Connects to one member, which need not be in a group yet. */
 export async function linkToMember(
@@ -38,7 +38,7 @@ export async function linkToMember(
   name: string,
   endpoint: MemberAddress,
 ): Promise<MachineLink> {
-  const link = await LeaderLink.connectTo(host, programOf(name), [endpoint], { staysWithFirst: true })
+  const link = await LeaderLink.connectTo(host, machineProgram(name), [endpoint], { staysWithFirst: true })
   try {
     // A link checks its connections only once it knows a group.
     await link.call('answer', api => api.describeAt(link.endpoint))
@@ -55,18 +55,19 @@ export type CallLink = Pick<
   'call' | 'callPinned' | 'backOff' | 'moves' | 'leaderlessReason' | 'otherStore' | 'close'
 >
 
-const FINAL: readonly ErrorCode[] = ['ERR_BAD_ARGUMENT', 'ERR_ACCESS', 'ERR_MSG_TOO_LONG']
-const PASSING: readonly ErrorCode[] = ['ERR_BUSY', 'ERR_DISK_FULL']
+const PERMANENT_CODES: readonly ErrorCode[] = ['ERR_BAD_ARGUMENT', 'ERR_ACCESS', 'ERR_MSG_TOO_LONG']
+const TRANSIENT_CODES: readonly ErrorCode[] = ['ERR_BUSY', 'ERR_DISK_FULL']
 
 /** Whether another attempt may succeed. A server that sheds load answers SYSTEM_ERR. */
 export const isTemporary = (error: unknown): error is StackError =>
   error instanceof RpcError
     ? error.outcome === 'answered'
       ? error.status === 'SYSTEM_ERR'
-      : !FINAL.includes(error.code)
-    : error instanceof StackError && PASSING.includes(error.code)
+      : !PERMANENT_CODES.includes(error.code)
+    : error instanceof StackError && TRANSIENT_CODES.includes(error.code)
 
-export const outOfReach = (): StackError => new StackError('ERR_BUSY', OUT_OF_REACH, { hint: REACH_LEADER })
+export const unreachableError = (): StackError =>
+  new StackError('ERR_BUSY', LEADER_UNREACHABLE, { hint: REACH_LEADER_HINT })
 
 /** The wait for a first leader, which its owner ends. */
 export interface LeaderSearch {
@@ -85,13 +86,13 @@ export async function linkToLeader(
   endpoints: readonly MemberAddress[],
   search: LeaderSearch,
 ): Promise<MachineLink | null> {
-  const program = programOf(name)
+  const program = machineProgram(name)
   let link: MachineLink | null = null
   for (let round = 0; !search.isOver; round++)
     try {
       const timeoutMs = backoff(CONNECT_MS, CONNECT_MS_MAX, round)
       link ??= await LeaderLink.connectTo(host, program, endpoints, { timeoutMs, staysWithFirst: true })
-      await recognize(link)
+      await learnGroupId(link)
       // The first connection holds calls back while its server is down, which would hide that they are not done.
       link.current.drop()
       if (!search.isOver) return link
@@ -100,18 +101,18 @@ export async function linkToLeader(
         link?.close()
         throw error
       }
-      search.obstacle = link?.leaderlessReason === 'out-of-reach' ? outOfReach() : error
+      search.obstacle = link?.leaderlessReason === 'out-of-reach' ? unreachableError() : error
       await (link?.backOff() ?? delay(host.runtime, RETRY_MS))
     }
   link?.close()
   return null
 }
 
-async function recognize(link: MachineLink): Promise<void> {
+async function learnGroupId(link: MachineLink): Promise<void> {
   const { current } = link
   const { group, founding } = await link.call('answer', api => api.describeAt(current.endpoint))
   if (group.stage === MemberStage.LEADING && group.cluster !== 0n && founding === '')
-    return link.recognize(group.cluster, current)
+    return link.pinCluster(group.cluster, current)
   const reason = group.stage === MemberStage.WAITING ? 'waiting' : 'not-leader'
   throw errorOf({ reason, detail: founding, mayHaveRun: false })
 }

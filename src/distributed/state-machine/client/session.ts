@@ -16,7 +16,7 @@ import type { CallFailure } from './failure.ts'
 import type { CallLink } from './link.ts'
 
 /** Time after which an attempt is repeated although the leader has not changed. */
-const ATTEMPT = { timeoutMs: 10_000 }
+const ATTEMPT_OPTIONS = { timeoutMs: 10_000 }
 /** Longest wait to end a session. One that is not ended expires. */
 const CLOSE_OPTIONS = { timeoutMs: 1_000 }
 
@@ -41,21 +41,23 @@ export class ClientSession {
   }
 
   /** Makes sure that no command that ended as unknown can still run, so that a query shows whether it did. */
-  private async settle(commands: CallQueue): Promise<void> {
+  private async fenceInDoubt(commands: CallQueue): Promise<void> {
     const { inDoubt, oldest } = commands
     if (inDoubt?.session === this.id) {
       if (oldest?.session === this.id && oldest.number < inDoubt.number)
         throw new StackError('ERR_BUSY', 'an earlier command of this client has no answer yet')
       const request = this.requestFor([], inDoubt.number + 1)
-      repliesIn(await this.link.call('answer', api => api.commands(request, ATTEMPT)))
+      unwrapReplies(await this.link.call('answer', api => api.commands(request, ATTEMPT_OPTIONS)))
     }
     if (commands.inDoubt === inDoubt) commands.inDoubt = null
   }
 
   async sendQueries(calls: readonly QueuedCall[], queue: CallQueue, commands: CallQueue): Promise<void> {
-    if (commands.inDoubt !== null) await this.settle(commands)
+    if (commands.inDoubt !== null) await this.fenceInDoubt(commands)
     const request = { label: this.label, calls, isSlow: false }
-    const replies = repliesIn(await this.link.call('answer', api => askQueries(api, request, ATTEMPT)))
+    const replies = unwrapReplies(
+      await this.link.call('answer', api => callQueries(api, request, ATTEMPT_OPTIONS)),
+    )
     for (const [at, reply] of replies.entries()) queue.answer(calls[at]!, reply)
     if (replies.length === 0 && calls[0]!.isOpen) await this.sendSlowQuery(calls[0]!, queue)
   }
@@ -65,8 +67,10 @@ export class ClientSession {
     const request = { label: this.label, calls: [call], isSlow: true }
     const { timeoutMs, signal } = call
     try {
-      const [reply] = repliesIn(
-        await this.link.callPinned(api => askQueries(api, request, { timeoutMs, ...(signal && { signal }) })),
+      const [reply] = unwrapReplies(
+        await this.link.callPinned(api =>
+          callQueries(api, request, { timeoutMs, ...(signal && { signal }) }),
+        ),
       )
       if (reply !== undefined) queue.answer(call, reply)
     } catch (error) {
@@ -82,21 +86,21 @@ export class ClientSession {
     signal: AbortSignal,
     commands: CallQueue,
   ): Promise<Uint8Array | undefined> {
-    if (commands.inDoubt !== null) await this.settle(commands)
+    if (commands.inDoubt !== null) await this.fenceInDoubt(commands)
     const request = { label: this.label, number: ++this.lastWait, call, known }
-    const options = { timeoutMs: WAIT_MS + ATTEMPT.timeoutMs, signal, stepsAside: true }
+    const options = { timeoutMs: WAIT_MS + ATTEMPT_OPTIONS.timeoutMs, signal, stepsAside: true }
     const reply = await this.link.call('change', api =>
       api.awaitChange(request, options).catch(error => {
-        if (signal.aborted) api.cancelWait(request.number, ATTEMPT).catch(() => {})
+        if (signal.aborted) api.cancelWait(request.number, ATTEMPT_OPTIONS).catch(() => {})
         throw error
       }),
     )
-    return repliesIn(reply)[0]
+    return unwrapReplies(reply)[0]
   }
 
   async sendCommands(batch: readonly QueuedCall[], queue: CallQueue): Promise<void> {
     if (this.id === 0) await this.open()
-    for (const call of batch) if (call.session !== this.id) this.number(call, queue)
+    for (const call of batch) if (call.session !== this.id) this.assignNumber(call, queue)
     const calls = batch.filter(call => call.isOpen)
     if (calls.length === 0) return
     const replies = await this.attempt(calls)
@@ -110,7 +114,7 @@ export class ClientSession {
   }
 
   /** A command moves to a new session only if it cannot have run in its last one. */
-  private number(call: QueuedCall, queue: CallQueue): void {
+  private assignNumber(call: QueuedCall, queue: CallQueue): void {
     if (call.mayHaveRun) queue.fail(call, SESSION_LOST)
     if (!call.isOpen) return
     call.session = this.id
@@ -131,7 +135,7 @@ export class ClientSession {
     const request = this.requestFor(calls, calls[0]!.number)
     for (const call of calls) call.isSent = true
     try {
-      return repliesIn(await this.link.call('answer', api => api.commands(request, ATTEMPT)))
+      return unwrapReplies(await this.link.call('answer', api => api.commands(request, ATTEMPT_OPTIONS)))
     } catch (error) {
       if (!(error instanceof StackError) || error.mayHaveRun) for (const call of calls) call.mayHaveRun = true
       throw error
@@ -141,7 +145,7 @@ export class ClientSession {
   }
 
   private async open(): Promise<void> {
-    const reply = await this.link.call('answer', api => api.openSession(this.label, ATTEMPT))
+    const reply = await this.link.call('answer', api => api.openSession(this.label, ATTEMPT_OPTIONS))
     if (!reply.isDone) throw errorOf(reply.refusal)
     this.id = reply.session
     this.lastNumber = 0
@@ -155,7 +159,7 @@ export class ClientSession {
 }
 
 /** A member of 0.7.0 has only the procedure without a time limit. */
-const askQueries = (
+const callQueries = (
   api: MachineV1Client,
   request: TimedQueriesRequest,
   options: Parameters<MachineV1Client['queries']>[1],
@@ -165,7 +169,7 @@ const askQueries = (
     throw error
   })
 
-function repliesIn(reply: CallsReply): readonly Uint8Array[] {
+function unwrapReplies(reply: CallsReply): readonly Uint8Array[] {
   if (!reply.isDone) throw errorOf(reply.refusal)
   return reply.replies
 }

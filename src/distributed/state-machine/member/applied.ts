@@ -3,7 +3,7 @@ import type { StackError } from '../../../stack/base/errors.ts'
 import { type Clock, milliseconds } from '../../../stack/base/time.ts'
 import { ENGINE } from '../../host/engine.ts'
 import type { PlainLog, PlainState } from '../../store/replication/replicated-state.ts'
-import { Applier, type RanCommand, type TakenSnapshot } from '../applier.ts'
+import { Applier, type CapturedSnapshot, type ExecutedCommand } from '../applier.ts'
 import { BackupLoading, LOAD_MARK, type LoadRefusal } from '../backup/loading.ts'
 import type { StateMachine } from '../definition.ts'
 import { kindOf } from '../entries.ts'
@@ -23,10 +23,10 @@ export interface AppliedEntry {
 }
 
 export interface AppliedEvents {
-  readonly onCommand?: ((command: RanCommand) => void) | undefined
+  readonly onCommand?: ((command: ExecutedCommand) => void) | undefined
   /** Called after each batch of entries. */
   onApplied(applied: AppliedMachine): void
-  onLeads(applied: AppliedMachine, leads: boolean): void
+  onLeadership(applied: AppliedMachine, leads: boolean): void
 }
 
 export class AppliedMachine implements PlainState<AppliedEntry> {
@@ -41,7 +41,10 @@ export class AppliedMachine implements PlainState<AppliedEntry> {
   private sliceEnd: number | null = null
   private isReplaced = false
   /** A snapshot that is not written until a majority has agreed with its state. */
-  private held: { readonly taken: TakenSnapshot; readonly decide: (mayWrite: boolean) => void } | null = null
+  private pendingSnapshot: {
+    readonly taken: CapturedSnapshot
+    readonly decide: (mayWrite: boolean) => void
+  } | null = null
 
   private isStopping = false
   private entryCount = 0
@@ -141,15 +144,15 @@ export class AppliedMachine implements PlainState<AppliedEntry> {
     if (this.loading.isInProgress) return Promise.resolve(null)
     const taken = this.applier.snapshot()
     return new Promise(resolve => {
-      this.held = { taken, decide: mayWrite => resolve(mayWrite ? taken.parts : null) }
+      this.pendingSnapshot = { taken, decide: mayWrite => resolve(mayWrite ? taken.parts : null) }
       this.decideOnSnapshot()
     })
   }
 
   private decideOnSnapshot(): void {
-    const { held, fault } = this
+    const { pendingSnapshot: held, fault } = this
     if (held === null || (fault === null && !held.taken.isAgreed())) return
-    this.held = null
+    this.pendingSnapshot = null
     held.decide(fault === null)
   }
 
@@ -159,8 +162,8 @@ export class AppliedMachine implements PlainState<AppliedEntry> {
   }
 
   private dropSnapshot(): void {
-    this.held?.decide(false)
-    this.held = null
+    this.pendingSnapshot?.decide(false)
+    this.pendingSnapshot = null
   }
 
   onApplied(): void {
@@ -173,10 +176,10 @@ export class AppliedMachine implements PlainState<AppliedEntry> {
   }
 
   lead(): void {
-    this.events.onLeads(this, true)
+    this.events.onLeadership(this, true)
   }
 
   follow(): void {
-    this.events.onLeads(this, false)
+    this.events.onLeadership(this, false)
   }
 }

@@ -15,7 +15,7 @@ import { machineGroupWording } from '../wording.ts'
 import type { Peers } from './peers.ts'
 
 /** What a listed member has answered, or why it has not. */
-export interface MemberAnswer {
+export interface MemberReply {
   readonly endpoint: MemberAddress
   readonly answer: DescribeReply | Error
 }
@@ -27,12 +27,12 @@ export type BootstrapStep =
 
 const wait = (reason: string): BootstrapStep => ({ kind: 'wait', why: reason })
 
-/** @param others - all listed members but this one, in their order */
-export function nextStep(isFirst: boolean, others: readonly MemberAnswer[]): BootstrapStep {
-  const answered = others.flatMap(({ endpoint, answer }) =>
+/** @param peers - all listed members but this one, in their order */
+export function nextStep(isFirst: boolean, peers: readonly MemberReply[]): BootstrapStep {
+  const replies = peers.flatMap(({ endpoint, answer }) =>
     answer instanceof Error ? [] : [{ endpoint, ...answer }],
   )
-  const inGroup = answered.filter(({ group }) => group.stage !== MemberStage.WAITING)
+  const inGroup = replies.filter(({ group }) => group.stage !== MemberStage.WAITING)
   if (new Set(inGroup.map(({ group }) => group.cluster).filter(id => id !== 0n)).size > 1)
     return wait('the listed members belong to different groups: list the members of one')
   const leader =
@@ -43,19 +43,19 @@ export function nextStep(isFirst: boolean, others: readonly MemberAnswer[]): Boo
     return wait(
       `${formatEndpoint(inGroup[0].endpoint)} is in a group that has no leader: start a majority of its members. If their disks are lost, rescue its data with "putnext kv save --survivor"`,
     )
-  for (const { endpoint, answer } of others)
+  for (const { endpoint, answer } of peers)
     if (answer instanceof Error)
       return wait(
         `a new group needs all listed members. ${formatEndpoint(endpoint)}: ${describeFailure(answer)}`,
       )
-  const founder = answered.find(({ mayFound }) => mayFound)
+  const founder = replies.find(({ mayFound }) => mayFound)
   if (isFirst && founder === undefined) return { kind: 'found' }
   if (isFirst)
     return wait(
       `${formatEndpoint(founder!.endpoint)} does not list this member first: give all members the same list`,
     )
   return wait(
-    `${formatEndpoint(others[0]!.endpoint)} is listed first, and has not founded the group: see its log`,
+    `${formatEndpoint(peers[0]!.endpoint)} is listed first, and has not founded the group: see its log`,
   )
 }
 
@@ -75,7 +75,7 @@ export interface BootstrapOptions {
 
 export class Bootstrap {
   /** What this member waits for. */
-  obstacle = 'it is asking the listed members'
+  waitReason = 'it is asking the listed members'
   private readonly options: BootstrapOptions
   private own: MemberAddress | undefined
 
@@ -84,38 +84,40 @@ export class Bootstrap {
     this.own = options.own
   }
 
-  get mayFound(): boolean {
+  get canBootstrap(): boolean {
     return this.own === undefined || this.own === this.options.listed[0]
   }
 
   /** Asks the listed members, and founds or joins if it can. Never rejects. @param self - this member's id */
   async attempt(self: bigint): Promise<void> {
     const { listed, found } = this.options
-    const heard = await Promise.all(
-      listed.filter(endpoint => endpoint !== this.own).map(endpoint => this.ask(endpoint)),
+    const replies = await Promise.all(
+      listed.filter(endpoint => endpoint !== this.own).map(endpoint => this.queryMember(endpoint)),
     )
-    const isSelf = ({ answer }: MemberAnswer): boolean =>
+    const isSelf = ({ answer }: MemberReply): boolean =>
       !(answer instanceof Error) && answer.group.self === self
-    this.own ??= heard.find(isSelf)?.endpoint
-    const others = heard.filter(({ endpoint }) => endpoint !== this.own)
+    this.own ??= replies.find(isSelf)?.endpoint
+    const peerReplies = replies.filter(({ endpoint }) => endpoint !== this.own)
     try {
-      const step = this.misfit(others.find(isSelf)) ?? nextStep(this.mayFound, others)
-      if (step.kind === 'wait') this.obstacle = step.why
+      const step = this.configMismatch(peerReplies.find(isSelf)) ?? nextStep(this.canBootstrap, peerReplies)
+      if (step.kind === 'wait') this.waitReason = step.why
       else await (step.kind === 'found' ? found() : this.join(step.leader))
     } catch (error) {
-      this.obstacle = describeFailure(error as Error)
+      this.waitReason = describeFailure(error as Error)
     }
   }
 
-  private misfit(twin: MemberAnswer | undefined): BootstrapStep | null {
+  private configMismatch(duplicate: MemberReply | undefined): BootstrapStep | null {
     if (this.own === undefined)
       return wait('it does not answer at any address in members: list it, with its port')
-    return twin
-      ? wait(`members lists it twice, as ${formatEndpoint(this.own)} and ${formatEndpoint(twin.endpoint)}`)
+    return duplicate
+      ? wait(
+          `members lists it twice, as ${formatEndpoint(this.own)} and ${formatEndpoint(duplicate.endpoint)}`,
+        )
       : null
   }
 
-  private async ask(endpoint: MemberAddress): Promise<MemberAnswer> {
+  private async queryMember(endpoint: MemberAddress): Promise<MemberReply> {
     const { peers, machine } = this.options
     const answer = await peers
       .ask(endpoint, rpc => describeMember(rpc, machine))
@@ -128,7 +130,7 @@ export class Bootstrap {
     const refusal = await this.options.peers.ask(leader, rpc =>
       new MachineV1Client(rpc).changeMembers(request),
     )
-    this.obstacle =
+    this.waitReason =
       refusal === ''
         ? 'it was added, and waits for the log'
         : `${formatEndpoint(leader)} does not add it: ${messageWithHint(new StoreRefusal(refusal, undefined, machineGroupWording(this.options.machine)))}`

@@ -4,7 +4,7 @@ import { failureText } from '../calls.ts'
 import { messageWithHint } from '../refusal.ts'
 import type { MachineSupervisor } from './service.ts'
 
-const heldText = (names: readonly string[]): string | null =>
+const describeHeld = (names: readonly string[]): string | null =>
   names.length === 0
     ? null
     : `the scheduled runs of ${names.join(', ')} wait until all members have the command; to discard them, give it an empty body`
@@ -18,18 +18,18 @@ export class MemberEvents {
     this.supervisor = supervisor
   }
 
-  noteChanges(applier: Applier): void {
+  logChanges(applier: Applier): void {
     const { fault, unsaveable, failedUpgrade } = applier
     if (fault === null && this.logged.get('fault'))
       this.supervisor.report('info', 'agrees', 'this member serves again')
     this.logOnce('error', 'fault', fault && messageWithHint(fault.error))
     this.logOnce('error', 'upgrade-failed', failedUpgrade && messageWithHint(failedUpgrade))
     this.logOnce('error', 'unsaveable', unsaveable && messageWithHint(unsaveable))
-    this.logOnce('warn', 'scheduled-held', heldText(applier.schedule.heldNames))
+    this.logOnce('warn', 'scheduled-held', describeHeld(applier.schedule.heldNames))
   }
 
   /** Once a tick, so that many failures cannot flood the log. */
-  noteFailures(applier: Applier): void {
+  logFailures(applier: Applier): void {
     if (!applier.failures) return
     const { first, count } = applier.failures
     const more = count > 1 ? `; ${count - 1} more failed after it` : ''

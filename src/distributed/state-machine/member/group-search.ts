@@ -12,9 +12,9 @@ export class GroupSearch {
   private readonly bootstrap: Bootstrap | null
   private readonly supervisor: MachineSupervisor
   private readonly log: MemberEvents
-  private isAsking = false
+  private isQuerying = false
   /** Ticks for which this member has been in no group. */
-  private waited = 0
+  private waitedTicks = 0
 
   constructor(bootstrap: Bootstrap | null, supervisor: MachineSupervisor, log: MemberEvents) {
     this.bootstrap = bootstrap
@@ -25,19 +25,19 @@ export class GroupSearch {
   /** Call it while the member is in no group. */
   tick(): void {
     const { bootstrap, supervisor } = this
-    const isEager = this.waited++ < EAGER_TICKS
-    if (bootstrap === null || this.isAsking || !(isEager || this.waited % WAIT_TICKS === 0)) return
-    if (!isEager) this.log.logOnce('warn', 'waiting', bootstrap.obstacle)
-    this.isAsking = true
+    const isEager = this.waitedTicks++ < EAGER_TICKS
+    if (bootstrap === null || this.isQuerying || !(isEager || this.waitedTicks % WAIT_TICKS === 0)) return
+    if (!isEager) this.log.logOnce('warn', 'waiting', bootstrap.waitReason)
+    this.isQuerying = true
     void bootstrap.attempt(supervisor.replica!.id).then(() => {
-      this.isAsking = false
+      this.isQuerying = false
     })
   }
 
   /** @returns whether the member was searching */
   end(): boolean {
-    const wasSearching = this.waited > 0
-    this.waited = 0
+    const wasSearching = this.waitedTicks > 0
+    this.waitedTicks = 0
     return wasSearching
   }
 }

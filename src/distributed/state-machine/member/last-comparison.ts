@@ -32,23 +32,23 @@ export function lastComparison(member: StoppingMember): Promise<void> | null {
   if (state === null || isSettled(supervisor)) return null
   // The others may go on with commands, so that no later state is agreed before this member is gone.
   if (!state.isLeading) void state.saveChanges()
-  const over = new AbortController()
-  return Promise.race([compare(member, over.signal), awaitTimeout(member, over.signal)]).then(() =>
-    over.abort(),
+  const controller = new AbortController()
+  return Promise.race([compare(member, controller.signal), awaitTimeout(member, controller.signal)]).then(
+    () => controller.abort(),
   )
 }
 
 /** A comparison must wait for a paused entry, and for the backlog of a leader. So the wait repeats while they run. */
 async function awaitTimeout(
   { runtime, supervisor, electionMs }: StoppingMember,
-  over: AbortSignal,
+  signal: AbortSignal,
 ): Promise<void> {
   const { state, log } = supervisor.replica!
   const last = state.isLeading ? log.lastIndex : state.applied.index + (state.plain.isPaused ? 1 : 0)
-  while (!over.aborted) {
+  while (!signal.aborted) {
     const isBehind = state.applied.index < last
     const { commandCount } = state.plain.applier
-    await pause(runtime, WAIT_TIMEOUTS * electionMs, over)
+    await pause(runtime, WAIT_TIMEOUTS * electionMs, signal)
     if (!isBehind || state.plain.applier.commandCount === commandCount) return
   }
 }
@@ -62,23 +62,23 @@ function isSettled({ state, replica }: MachineSupervisor): boolean {
   return isCurrent && (applier.isAgreed || !state.hasChanges)
 }
 
-async function compare(member: StoppingMember, over: AbortSignal): Promise<void> {
+async function compare(member: StoppingMember, signal: AbortSignal): Promise<void> {
   const { runtime, supervisor, electionMs } = member
-  const isOver = (): boolean => over.aborted || isSettled(supervisor)
-  while (!isOver()) {
-    const index = await askLeader(member)
+  const isDone = (): boolean => signal.aborted || isSettled(supervisor)
+  while (!isDone()) {
+    const index = await requestComparison(member)
     // A leader takes no more calls, so it goes on until its present state is agreed.
-    const isAnswered = index > 0 && supervisor.state?.isLeading === false
-    const until = after(runtime.clock.now(), milliseconds(isAnswered ? electionMs : RETRY_MS))
-    while (!isOver() && runtime.clock.now() < until) {
-      if (isAnswered && supervisor.state!.applied.index >= index) return
+    const hasReply = index > 0 && supervisor.state?.isLeading === false
+    const until = after(runtime.clock.now(), milliseconds(hasReply ? electionMs : RETRY_MS))
+    while (!isDone() && runtime.clock.now() < until) {
+      if (hasReply && supervisor.state!.applied.index >= index) return
       await delay(runtime, POLL_MS)
     }
   }
 }
 
 /** @returns the entry that ends the comparison; 0 if there was none */
-async function askLeader({ supervisor, peers, leader }: StoppingMember): Promise<number> {
+async function requestComparison({ supervisor, peers, leader }: StoppingMember): Promise<number> {
   const { id, leader: endpoint, state } = supervisor.replica!
   if (endpoint === null || endpoint.id === id) return (await leader()?.compareForStop(id)) ?? 0
   return peers

@@ -7,7 +7,7 @@ import type { Peers } from './peers.ts'
 /** For how many time limits a silent member may still be in a query that it began as the leader. */
 const BLOCKED_LIMITS = 2
 
-interface AbsenceOptions {
+interface AvailabilityOptions {
   readonly runtime: Runtime
   readonly raft: Pick<MemberLog, 'core'>
   readonly peers: Peers
@@ -16,35 +16,35 @@ interface AbsenceOptions {
 
 /** Each leadership has its own instance. */
 export class LeaderAvailability {
-  private readonly options: AbsenceOptions
-  private readonly ledSince: number
-  private asking: Promise<boolean> | null = null
+  private readonly options: AvailabilityOptions
+  private readonly leaderSince: number
+  private probing: Promise<boolean> | null = null
 
-  constructor(options: AbsenceOptions) {
+  constructor(options: AvailabilityOptions) {
     this.options = options
-    this.ledSince = options.runtime.clock.now()
+    this.leaderSince = options.runtime.clock.now()
   }
 
   /** A member that stays silent for longer than a query takes is down, and slow queries do not wait for it. */
-  async isBearable(): Promise<boolean> {
+  async canBlock(): Promise<boolean> {
     const { runtime, queryRunner } = this.options
-    const ledMs = (runtime.clock.now() - this.ledSince) / 1_000
-    if (ledMs >= BLOCKED_LIMITS * queryRunner.limitMs) return true
-    this.asking ??= this.othersAnswer().finally(() => {
-      this.asking = null
+    const leadershipMs = (runtime.clock.now() - this.leaderSince) / 1_000
+    if (leadershipMs >= BLOCKED_LIMITS * queryRunner.limitMs) return true
+    this.probing ??= this.hasPeerQuorum().finally(() => {
+      this.probing = null
     })
-    return this.asking
+    return this.probing
   }
 
   /** Whether a majority answers without this member. A group of one or two has none, so there all must answer. */
-  private async othersAnswer(): Promise<boolean> {
+  private async hasPeerQuorum(): Promise<boolean> {
     const { raft, peers } = this.options
     const { all, voters } = raft.core.members
-    const others = all.filter(({ id }) => id !== raft.core.id && voters.includes(id))
-    const answers = await Promise.allSettled(
-      others.map(other => peers.ask(other, rpc => new MachineV1Client(rpc).members())),
+    const otherVoters = all.filter(({ id }) => id !== raft.core.id && voters.includes(id))
+    const replies = await Promise.allSettled(
+      otherVoters.map(other => peers.ask(other, rpc => new MachineV1Client(rpc).members())),
     )
-    const count = answers.filter(({ status }) => status === 'fulfilled').length
-    return count === others.length || 2 * count > voters.length
+    const count = replies.filter(({ status }) => status === 'fulfilled').length
+    return count === otherVoters.length || 2 * count > voters.length
   }
 }

@@ -49,13 +49,13 @@ export class MachineLeader {
   readonly absence: LeaderAvailability
   private readonly options: LeaderOptions
   /** The level in this leader's last `leadEntry`. */
-  private announced = 0
+  private announcedLevel = 0
   private comparing: Promise<void> | null = null
   /** The voters that have said that they stop, and until when they count as gone. */
   private readonly stopping = new Map<bigint, Instant>()
   private drainUntil = 0 as Instant
   private handOverAt = 0 as Instant
-  private isOver = false
+  private isClosed = false
 
   constructor(options: LeaderOptions) {
     this.options = options
@@ -68,7 +68,7 @@ export class MachineLeader {
   advance(): void {
     const { runtime, applied, raft, founders, time } = this.options
     const { applier, log } = applied
-    if (this.isOver || !log.isLeading || log.cluster === 0n) return
+    if (this.isClosed || !log.isLeading || log.cluster === 0n) return
     const abort = applied.loading.abortEntry(runtime.clock.now() / 1_000)
     if (abort !== null) void this.propose(abort)
     this.waiting.advance()
@@ -79,8 +79,8 @@ export class MachineLeader {
     this.negotiation.advance()
     if (applier.version === 0 && !this.negotiation.isSettled) return
     if (!time.hasTime) return
-    if (log.level > this.announced) {
-      this.announced = log.level
+    if (log.level > this.announcedLevel) {
+      this.announcedLevel = log.level
       void this.propose(leadEntry(time.nowMs, this.options.name, log.level, log.cluster, ENGINE))
     }
     const checkpoint =
@@ -105,12 +105,12 @@ export class MachineLeader {
     if (!raft.core.members.all.some(({ id }) => id === member)) return 0
     this.noteStop(member)
     while (this.comparing !== null) await this.comparing
-    if (this.isOver) return 0
+    if (this.isClosed) return 0
     const hasAppliedAll = raft.lastIndex === log.committedIndex && !applier.isPaused
     const isNeeded = applier.version > 0 && !(applier.isAgreed && hasAppliedAll)
     const checkpoint = isNeeded ? applier.checkpointEntry(this.options.time.nowMs, true) : null
     if (checkpoint !== null) await (this.comparing = this.compare(checkpoint, true))
-    if (this.isOver) return 0
+    if (this.isClosed) return 0
     this.noteStop(member)
     log.announceCommit()
     return log.committedIndex
@@ -130,10 +130,10 @@ export class MachineLeader {
   /** @returns the entry's index; null if this member has stopped leading, which ends this instance */
   private async propose(entry: Uint8Array): Promise<number | null> {
     try {
-      return this.isOver ? null : (await this.options.applied.log.propose(entry)).index
+      return this.isClosed ? null : (await this.options.applied.log.propose(entry)).index
     } catch {
       // A leader refuses entries while it tries to hand over, and may stay the leader.
-      this.announced = 0
+      this.announcedLevel = 0
       return null
     }
   }
@@ -144,7 +144,7 @@ export class MachineLeader {
   }
 
   /** The voters whose majority decides. A member that goes on with the quorum device decides as in a group of one. */
-  private get judges(): readonly Member[] {
+  private get decidingVoters(): readonly Member[] {
     const { applied, raft } = this.options
     const holders = raft.core.members.witness?.holders ?? []
     // It must not end a dispute with the absent member in its own favour.
@@ -158,15 +158,15 @@ export class MachineLeader {
     const index = await this.propose(checkpoint)
     if (index !== null) {
       applied.log.announceCommit()
-      const voters = this.judges
+      const voters = this.decidingVoters
       const reports: Uint8Array[] = []
       const round = new AbortController()
-      const present = voters.filter(({ id }) => !isUrgent || !raft.isSilent(id))
-      const asked = present.map(async voter => {
-        const report = await this.reportOf(voter, index, round.signal)
+      const responsive = voters.filter(({ id }) => !isUrgent || !raft.isSilent(id))
+      const requests = responsive.map(async voter => {
+        const report = await this.fetchReport(voter, index, round.signal)
         if (report !== null) reports.push(report)
       })
-      await Promise.race([Promise.all(asked), pause(runtime, electionMs, round.signal)])
+      await Promise.race([Promise.all(requests), pause(runtime, electionMs, round.signal)])
       round.abort()
       const verdict = applied.applier.verdictEntry(reports, voters.length)
       if (verdict !== null && (await this.propose(verdict)) !== null) applied.log.announceCommit()
@@ -175,11 +175,11 @@ export class MachineLeader {
   }
 
   /** @returns null if the member does not answer in time */
-  private async reportOf(member: Member, index: number, round: AbortSignal): Promise<Uint8Array | null> {
+  private async fetchReport(member: Member, index: number, round: AbortSignal): Promise<Uint8Array | null> {
     const { runtime, applied, raft, peers } = this.options
     if (member.id === raft.core.id) return applied.applier.report(index)
     const request = { cluster: applied.log.cluster, member: member.id, index }
-    while (!round.aborted && !this.isOver) {
+    while (!round.aborted && !this.isClosed) {
       const report = await peers
         .ask(member, rpc => new MachineV1Client(rpc).report(request))
         .catch(() => null)
@@ -196,7 +196,7 @@ export class MachineLeader {
     let [faulty, isOffered] = [1, false]
     const consider = async (member: Member): Promise<void> => {
       const reply = await peers.ask(member, rpc => describeMember(rpc, name)).catch(() => null)
-      if (reply?.group.self !== member.id || this.isOver) return
+      if (reply?.group.self !== member.id || this.isClosed) return
       if (reply.fault !== '') faulty++
       else if (!isOffered && raft.core.successors(runtime.clock.now()).includes(member.id)) {
         isOffered = true
@@ -210,7 +210,7 @@ export class MachineLeader {
   }
 
   end(): void {
-    this.isOver = true
+    this.isClosed = true
     this.waiting.end()
   }
 }

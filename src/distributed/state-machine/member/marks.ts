@@ -2,7 +2,7 @@
 import { LOAD_MARK } from '../backup/loading.ts'
 import { readEntry } from '../entries.ts'
 
-const OTHERS = {
+const ENTRY_LABELS = {
   open: 'a new session',
   close: 'the end of a session',
   checkpoint: 'a comparison of states',
@@ -12,12 +12,12 @@ const OTHERS = {
 } as const
 
 /** Never throws. */
-export function entryText(machine: string, bytes: Uint8Array): string {
+export function describeEntry(machine: string, bytes: Uint8Array): string {
   if (bytes[0] === LOAD_MARK) return `a part of a backup of ${machine}`
   try {
     const entry = readEntry(bytes)!
     if (entry.kind === 'lead' || entry.kind === 'upgrade') return `version ${entry.version} of ${machine}`
-    if (entry.kind !== 'calls') return `${OTHERS[entry.kind]} in ${machine}`
+    if (entry.kind !== 'calls') return `${ENTRY_LABELS[entry.kind]} in ${machine}`
     if (entry.batches.length === 0) return `the scheduled commands of ${machine} that are due`
     const [first, ...others] = entry.batches.flatMap(({ calls }) => calls)
     if (first === undefined) return `the end of a client's unanswered calls in ${machine}`

@@ -7,7 +7,7 @@ import type { MembersReply } from '../../store/protocol/store-types.ts'
 import { ELECTION_MS } from '../../store/replication/replica.ts'
 import { ReplicaSupervisor } from '../../store/replication/replica-supervisor.ts'
 import { parseMemberAddresses } from '../addresses.ts'
-import type { RanCommand } from '../applier.ts'
+import type { ExecutedCommand } from '../applier.ts'
 import type { StateMachine } from '../definition.ts'
 import { machineV1Service } from '../machine-types.ts'
 import { STATE_MACHINE_PORT } from '../port.ts'
@@ -46,7 +46,7 @@ export interface MachineMemberOptions extends StateMachineMemberOptions {
   /** Where the user writes `from`, if not in the node's file. */
   readonly placeOfFrom?: string | undefined
   /** Called for each command that runs here, also when the log is replayed. */
-  readonly onCommand?: ((command: RanCommand) => void) | undefined
+  readonly onCommand?: ((command: ExecutedCommand) => void) | undefined
 }
 
 /** Log events begin with `machine.`, and their texts with the machine's name. */
@@ -60,9 +60,9 @@ export class MachineMember implements ServedMember {
   private readonly bootstrap: Bootstrap | null
   private readonly search: GroupSearch
   private readonly log: MemberEvents
-  private readonly founders: number
+  private readonly initialMemberCount: number
   private readonly electionMs: number
-  private readonly ticking = new Timer(() => this.tick())
+  private readonly tickTimer = new Timer(() => this.tick())
   private service: MachineService | null = null
   leader: MachineLeader | null = null
   private closing: Promise<void> | null = null
@@ -86,13 +86,13 @@ export class MachineMember implements ServedMember {
       holdsCommands: () => this.isDraining || this.negotiation?.holdsCommands === true,
     })
     this.electionMs = electionMs
-    this.founders = listed.length
+    this.initialMemberCount = listed.length
     this.bootstrap =
       members === undefined ? null : new Bootstrap({ machine: machine.name, listed, own, peers, found })
     const kind = machineKind(machine, host.runtime.clock, () => this.supervisor.state, {
       onCommand: options.onCommand,
       onApplied: () => this.advance(),
-      onLeads: (applied, leads) => this.leads(applied, leads),
+      onLeadership: (applied, leads) => this.onLeadership(applied, leads),
     })
     this.supervisor = new ReplicaSupervisor(host, kind, {
       ...settings,
@@ -128,8 +128,8 @@ export class MachineMember implements ServedMember {
     return member
   }
 
-  private leads(applied: AppliedMachine, leads: boolean): void {
-    const { host, machine, supervisor, peers, time, founders, electionMs } = this
+  private onLeadership(applied: AppliedMachine, leads: boolean): void {
+    const { host, machine, supervisor, peers, time, initialMemberCount: founders, electionMs } = this
     const raft = supervisor.replica?.log
     this.leader?.end()
     this.leader = null
@@ -157,20 +157,20 @@ export class MachineMember implements ServedMember {
     if (this.closing !== null) return
     const { clock, timers } = this.host.runtime
     const { state, membership, isWaiting } = this.supervisor
-    timers.arm(this.ticking, after(clock.now(), milliseconds(TICK_MS)))
+    timers.arm(this.tickTimer, after(clock.now(), milliseconds(TICK_MS)))
     if (isWaiting) this.search.tick()
     else if (state !== null && this.search.end()) this.peers.disconnect()
     // The founders get their votes sooner than the supervisor's own tick would give them.
     if (state?.isLeading && state.plain.applier.version === 0) membership.tick()
     this.time.readWallClock()
-    if (state !== null) this.log.noteFailures(state.plain.applier)
+    if (state !== null) this.log.logFailures(state.plain.applier)
     this.advance()
   }
 
   private advance(): void {
     const applier = this.supervisor.state?.plain.applier
     if (applier === undefined) return
-    this.log.noteChanges(applier)
+    this.log.logChanges(applier)
     this.time.advance(applier.nowMs)
     this.leader?.advance()
   }
@@ -205,17 +205,18 @@ export class MachineMember implements ServedMember {
     const error = applier?.fault?.error ?? applier?.unsaveable
     if (error) return messageWithHint(error)
     const failed = applier?.failedUpgrade
-    return this.foundingObstacle ?? this.supervisor.health() ?? (failed ? messageWithHint(failed) : null)
+    return this.bootstrapBlocker ?? this.supervisor.health() ?? (failed ? messageWithHint(failed) : null)
   }
 
-  get foundingObstacle(): string | null {
+  get bootstrapBlocker(): string | null {
     const { state, replica, isWaiting } = this.supervisor
-    if (isWaiting) return this.bootstrap && `it is in no group yet: ${this.bootstrap.obstacle}`
+    if (isWaiting) return this.bootstrap && `it is in no group yet: ${this.bootstrap.waitReason}`
     const applier = state?.plain.applier
     if (!state?.isLeading || applier?.version !== 0 || applier.fault !== null) return null
-    const silent = this.negotiation?.silent ?? []
-    if (silent.length > 0) return `its group is being founded, and waits for ${silent.join(', ')} to answer`
-    const votes = `${replica!.log.core.members.voters.length} of ${Math.max(1, this.founders)}`
+    const unresponsive = this.negotiation?.silent ?? []
+    if (unresponsive.length > 0)
+      return `its group is being founded, and waits for ${unresponsive.join(', ')} to answer`
+    const votes = `${replica!.log.core.members.voters.length} of ${Math.max(1, this.initialMemberCount)}`
     return `its group is being founded, and ${votes} listed members have joined: start the others, or see their logs`
   }
 
@@ -224,14 +225,14 @@ export class MachineMember implements ServedMember {
   }
 
   get mayFound(): boolean {
-    return this.bootstrap?.mayFound === true
+    return this.bootstrap?.canBootstrap === true
   }
 
   get negotiation(): Negotiation | null {
     return this.leader?.negotiation ?? null
   }
 
-  get hasNoHeir(): boolean {
+  get hasNoSuccessor(): boolean {
     return this.leader?.hasNoSuccessor === true
   }
 
@@ -245,7 +246,7 @@ export class MachineMember implements ServedMember {
   }
 
   get hasNoLeader(): boolean {
-    return this.supervisor.trouble === 'no-leader'
+    return this.supervisor.problem === 'no-leader'
   }
 
   get isWaiting(): boolean {
@@ -297,7 +298,7 @@ export class MachineMember implements ServedMember {
   }
 
   private stop(): void {
-    this.host.runtime.timers.cancel(this.ticking)
+    this.host.runtime.timers.cancel(this.tickTimer)
     this.leader?.end()
     this.service?.backups.close()
     this.time.follow()

@@ -4,7 +4,7 @@ import { after, type Instant, milliseconds } from '../../../stack/base/time.ts'
 import { isRefusal, refusalReply } from '../calls.ts'
 import { commandRefusal, membersWithout, nextCapabilities, unusableName } from '../capabilities.ts'
 import { type CallBatch, type CommandCall, capabilitiesEntry } from '../entries.ts'
-import { answersOf, type NegotiationOptions, type Propose, type Surveyed, survey } from './survey.ts'
+import { allReplies, type NegotiationOptions, type Propose, type SurveyResult, survey } from './survey.ts'
 import { Upgrader } from './upgrader.ts'
 
 /** Pause between two rounds of questions, in ms: while the members are alike, and while they are not. */
@@ -21,12 +21,12 @@ export class Negotiation {
   private readonly propose: Propose
   private readonly upgrader: Upgrader
   /** The last answers, for the running version. */
-  private members: Surveyed[] = []
+  private members: SurveyResult[] = []
   private roundAt = 0 as Instant
   private current: Promise<void> = Promise.resolve()
   private next: Promise<void> | null = null
   /** Set until the first round has ended, if this leader lacks an agreed command. A scheduled run of it would halt it. */
-  private opening: Promise<void> | null = null
+  private firstRound: Promise<void> | null = null
 
   constructor(options: NegotiationOptions, propose: Propose) {
     this.options = options
@@ -34,8 +34,8 @@ export class Negotiation {
     this.upgrader = new Upgrader(options, propose)
     const { capabilities, running } = options.applied.applier
     if (capabilities.commands.some(name => !Object.hasOwn(running.commands, name)))
-      this.opening = this.refresh().then(() => {
-        this.opening = null
+      this.firstRound = this.refresh().then(() => {
+        this.firstRound = null
       })
   }
 
@@ -45,7 +45,7 @@ export class Negotiation {
 
   /** While this is set, no command may be proposed. It settles within a bounded time. */
   private get hold(): Promise<void> | null {
-    return this.upgrader.hold ?? this.opening
+    return this.upgrader.hold ?? this.firstRound
   }
 
   /** The voters that did not answer the last round. */
@@ -75,17 +75,17 @@ export class Negotiation {
     const members = await survey(this.options, running || log.level, member => {
       this.members = [...this.members.filter(({ id }) => id !== member.id), member]
     })
-    const answers = answersOf(members)
+    const replies = allReplies(members)
     this.members = members
     // A leader with a fault must leave the way back to the former code open.
     if (applier.version === running && applier.fault === null) {
       const next = nextCapabilities(applier.capabilities, members)
       const isLogged = next === null || (await this.propose(capabilitiesEntry(next))) !== null
       this.isSettled ||= isLogged && this.silent.length === 0
-      if (answers !== null) await this.upgrader.consider(answers)
+      if (replies !== null) await this.upgrader.attemptIfDue(replies)
     }
     if (applier.version !== running) this.members = []
-    const isSteady = answers?.every(
+    const isSteady = replies?.every(
       ({ machineVersion, commands }) =>
         machineVersion === running && commands.length === applier.capabilities.commands.length,
     )
@@ -120,9 +120,9 @@ export class Negotiation {
     const isRefused = ({ name }: CommandCall): boolean => !this.admits(name)
     // The last member may just have come back with the command.
     if (batch.calls.some(isRefused)) {
-      const over = new AbortController()
-      await Promise.race([this.refresh(), pause(runtime, electionMs, over.signal)])
-      over.abort()
+      const controller = new AbortController()
+      await Promise.race([this.refresh(), pause(runtime, electionMs, controller.signal)])
+      controller.abort()
     }
     while (this.hold !== null) await this.hold
     const isTooNew = batch.version > applier.version

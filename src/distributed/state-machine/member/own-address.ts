@@ -4,7 +4,7 @@ import { StackError } from '../../../stack/base/errors.ts'
 import type { SocketHost } from '../../rpc/index.ts'
 import type { MemberAddress } from '../../store/client/identity.ts'
 
-export interface Whereabouts {
+export interface OwnAddressOptions {
   readonly port: number
   /** As the user gave it. */
   readonly address?: string | undefined
@@ -20,14 +20,15 @@ export interface Whereabouts {
 export function ownAddress(
   { hosts = {} }: SocketHost,
   listed: readonly MemberAddress[],
-  { port, address, addresses }: Whereabouts,
+  { port, address, addresses }: OwnAddressOptions,
 ): { readonly address: string; readonly own: MemberAddress | undefined } {
   const onPort = listed.filter(endpoint => endpoint.port === port)
   const isLocal = (endpoint: MemberAddress): boolean =>
     [endpoint.address, ...addressesOfHost(hosts, endpoint.address)].some(one => addresses?.includes(one))
   const own = onPort.find(endpoint => endpoint.address === address) ?? onPort.find(isLocal)
-  const usual = addresses !== undefined || listed.length === 0 ? (addresses?.[0] ?? '127.0.0.1') : undefined
-  const known = address ?? own?.address ?? usual ?? (onPort.length === 1 ? onPort[0]!.address : undefined)
+  const fallback =
+    addresses !== undefined || listed.length === 0 ? (addresses?.[0] ?? '127.0.0.1') : undefined
+  const known = address ?? own?.address ?? fallback ?? (onPort.length === 1 ? onPort[0]!.address : undefined)
   if (known !== undefined) return { address: known, own }
   throw new StackError(
     'ERR_BAD_ARGUMENT',

@@ -2,7 +2,7 @@
 import { RpcClient, type SocketHost } from '../../rpc/index.ts'
 import type { MemberAddress } from '../../store/client/identity.ts'
 import { RAFT_RULE } from '../../store/protocol/port.ts'
-import { askTimeoutMs } from '../../store/replication/ask-timeout.ts'
+import { queryTimeoutMs } from '../../store/replication/query-timeout.ts'
 import { formatEndpoint } from '../addresses.ts'
 
 /** Most connections. Only members that have come and gone make more. */
@@ -16,17 +16,17 @@ export class Peers {
 
   constructor(host: SocketHost, electionMs: number) {
     this.host = host
-    this.timeoutMs = askTimeoutMs(electionMs)
+    this.timeoutMs = queryTimeoutMs(electionMs)
   }
 
   /** After a failure, the next question resolves the name again, and takes a new connection. */
-  async ask<T>(endpoint: MemberAddress, question: (rpc: RpcClient) => Promise<T>): Promise<T> {
+  async ask<T>(endpoint: MemberAddress, request: (rpc: RpcClient) => Promise<T>): Promise<T> {
     const key = formatEndpoint(endpoint)
     const client = this.clients.get(key) ?? this.connect(key, endpoint)
     try {
       const rpc = await client
       if (this.isClosed) this.drop(key)
-      return await question(rpc)
+      return await request(rpc)
     } catch (error) {
       if (this.clients.get(key) === client) this.drop(key)
       throw error

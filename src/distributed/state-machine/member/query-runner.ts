@@ -10,14 +10,14 @@ import { refusalReply } from '../calls.ts'
 import type { StateMachine } from '../definition.ts'
 import { endlessQueryError } from '../faults.ts'
 import { REPLIES_BYTES } from '../limits.ts'
-import { EndlessCall, timeLimitOf, unlessEndless } from '../time-limit.ts'
+import { catchTimeout, TimedOutCall, timeLimitOf } from '../time-limit.ts'
 
 /** Most queries of each kind that are remembered. */
-const REMEMBERED_MAX = 256
+const TRACKED_MAX = 256
 /** The rest after a brief run that was stopped, as a multiple of that run. */
-const REST_FACTOR = 4
+const COOLDOWN_FACTOR = 4
 /** For how many time limits a query that was stopped is remembered by its name, and gets no second long run. */
-const MEMORY_LIMITS = 6
+const PENALTY_TIME_LIMITS = 6
 
 export interface Query {
   readonly name: string
@@ -28,9 +28,9 @@ type ReplyTo = (call: Query, limitMs: number) => Uint8Array
 
 const keyOf = ({ name, argument }: Query): string => `${name} ${crc32c(argument)}`
 
-function remember<Value>(known: Map<string, Value>, key: string, value: Value): void {
+function setBounded<Value>(known: Map<string, Value>, key: string, value: Value): void {
   known.delete(key)
-  if (known.size === REMEMBERED_MAX) known.delete(known.keys().next().value!)
+  if (known.size === TRACKED_MAX) known.delete(known.keys().next().value!)
   known.set(key, value)
 }
 
@@ -38,7 +38,7 @@ export class QueryRunner {
   readonly limitMs: number
   private readonly runtime: Runtime
   private readonly machine: StateMachine
-  private readonly brieflyMs: number
+  private readonly briefLimitMs: number
   private readonly onEndless: (error: StackError) => void
   /** Until when a query skips its brief run. */
   private readonly slow = new Map<string, number>()
@@ -48,8 +48,8 @@ export class QueryRunner {
   private readonly suspects = new Map<string, number>()
   /** The waiting queries whose last run was stopped. */
   private readonly stalled = new Map<string, true>()
-  private briefRestUntilMs = Number.NEGATIVE_INFINITY
-  private longRestUntilMs = Number.NEGATIVE_INFINITY
+  private briefCooldownEndMs = Number.NEGATIVE_INFINITY
+  private longCooldownEndMs = Number.NEGATIVE_INFINITY
 
   constructor(
     runtime: Runtime,
@@ -61,7 +61,7 @@ export class QueryRunner {
     this.onEndless = onEndless
     this.machine = machine
     this.limitMs = timeLimitOf(machine, 'query')
-    this.brieflyMs = this.isVirtual ? this.limitMs : Math.min(this.limitMs, electionMs / 2)
+    this.briefLimitMs = this.isVirtual ? this.limitMs : Math.min(this.limitMs, electionMs / 2)
   }
 
   /** In virtual time a slow query holds up nobody, and must not change the run. */
@@ -79,7 +79,7 @@ export class QueryRunner {
 
   /** Whether the query gets no brief run now, because the member rests, and one of that name was stopped lately. */
   mustWait({ name }: Query): boolean {
-    return this.isBefore(this.suspects.get(name)) && this.isBefore(this.briefRestUntilMs)
+    return this.isBefore(this.suspects.get(name)) && this.isBefore(this.briefCooldownEndMs)
   }
 
   isSlow(call: Query): boolean {
@@ -87,13 +87,13 @@ export class QueryRunner {
   }
 
   /** @returns the error of a query that was endless a moment ago */
-  knownReply(call: Query): Uint8Array | null {
+  cachedReply(call: Query): Uint8Array | null {
     const known = this.endless.get(keyOf(call))
     return known !== undefined && this.isBefore(known.untilMs) ? known.reply : null
   }
 
   get mayRunLong(): boolean {
-    return !this.isBefore(this.longRestUntilMs)
+    return !this.isBefore(this.longCooldownEndMs)
   }
 
   /**
@@ -107,25 +107,25 @@ export class QueryRunner {
   ): (Uint8Array | null)[] {
     const { stalled } = this
     const replies: (Uint8Array | null)[] = []
-    const stopped = unlessEndless(() => {
+    const stopped = catchTimeout(() => {
       let bytes = 0
       for (const call of calls) {
         if (bytes >= REPLIES_BYTES) return
-        const reply = this.mustWait(call) ? null : replyTo(call, this.brieflyMs)
+        const reply = this.mustWait(call) ? null : replyTo(call, this.briefLimitMs)
         if (reply !== null && stalled.size > 0) stalled.delete(keyOf(call))
         replies.push(reply)
         bytes += reply?.length ?? 0
       }
     })
-    if (stopped instanceof EndlessCall) replies.push(this.stalledReply(calls[replies.length]!, stopped))
+    if (stopped instanceof TimedOutCall) replies.push(this.stalledReply(calls[replies.length]!, stopped))
     return replies
   }
 
-  private stalledReply(call: Query, stopped: EndlessCall): Uint8Array | null {
+  private stalledReply(call: Query, stopped: TimedOutCall): Uint8Array | null {
     const { stalled } = this
-    this.restAfter(call, stopped)
+    this.startCooldown(call, stopped)
     if (!stalled.has(keyOf(call))) {
-      remember(stalled, keyOf(call), true)
+      setBounded(stalled, keyOf(call), true)
       return null
     }
     const text = `the query ${this.machine.name}.${stopped.name} needs more than ${stopped.limitMs} ms, which is too slow for changedFrom`
@@ -136,46 +136,46 @@ export class QueryRunner {
   /** @returns the replies to the first queries; none if the very first {@link isSlow} or {@link mustWait} */
   briefReplies(calls: readonly Query[], replyTo: ReplyTo): Uint8Array[] {
     const replies: Uint8Array[] = []
-    const stopped = unlessEndless(() => {
+    const stopped = catchTimeout(() => {
       let bytes = 0
       for (const call of calls) {
         if (bytes >= REPLIES_BYTES || this.isSlow(call) || this.mustWait(call)) return
-        const reply = replyTo(call, this.brieflyMs)
+        const reply = replyTo(call, this.briefLimitMs)
         replies.push(reply)
         bytes += reply.length
       }
     })
-    if (!(stopped instanceof EndlessCall)) return replies
+    if (!(stopped instanceof TimedOutCall)) return replies
     const call = calls[replies.length]!
-    this.restAfter(call, stopped)
-    if (this.brieflyMs === this.limitMs) replies.push(this.endlessReply(stopped))
-    else remember(this.slow, keyOf(call), this.nowMs + this.limitMs)
+    this.startCooldown(call, stopped)
+    if (this.briefLimitMs === this.limitMs) replies.push(this.endlessReply(stopped))
+    else setBounded(this.slow, keyOf(call), this.nowMs + this.limitMs)
     return replies
   }
 
   /** Call it only if {@link mayRunLong}. The member then rests as long as the query took. */
   longReply(call: Query, replyTo: ReplyTo): Uint8Array {
-    const begunMs = this.nowMs
-    const result = unlessEndless(() => replyTo(call, this.limitMs))
-    const isEndless = result instanceof EndlessCall
-    const tookMs = Math.max(this.nowMs - begunMs, isEndless ? this.limitMs : 0)
-    this.longRestUntilMs = this.nowMs + tookMs
-    if (tookMs < this.brieflyMs) this.slow.delete(keyOf(call))
+    const startMs = this.nowMs
+    const result = catchTimeout(() => replyTo(call, this.limitMs))
+    const isEndless = result instanceof TimedOutCall
+    const elapsedMs = Math.max(this.nowMs - startMs, isEndless ? this.limitMs : 0)
+    this.longCooldownEndMs = this.nowMs + elapsedMs
+    if (elapsedMs < this.briefLimitMs) this.slow.delete(keyOf(call))
     if (!isEndless) return result
-    this.restAfter(call, result)
+    this.startCooldown(call, result)
     const reply = this.endlessReply(result)
-    remember(this.endless, keyOf(call), { untilMs: this.nowMs + MEMORY_LIMITS * this.limitMs, reply })
+    setBounded(this.endless, keyOf(call), { untilMs: this.nowMs + PENALTY_TIME_LIMITS * this.limitMs, reply })
     return reply
   }
 
-  private restAfter({ name }: Query, stopped: EndlessCall): void {
+  private startCooldown({ name }: Query, stopped: TimedOutCall): void {
     stopped.transaction?.rollBack()
     if (this.isVirtual) return
-    this.briefRestUntilMs = this.nowMs + REST_FACTOR * this.brieflyMs
-    remember(this.suspects, name, this.briefRestUntilMs + MEMORY_LIMITS * this.limitMs)
+    this.briefCooldownEndMs = this.nowMs + COOLDOWN_FACTOR * this.briefLimitMs
+    setBounded(this.suspects, name, this.briefCooldownEndMs + PENALTY_TIME_LIMITS * this.limitMs)
   }
 
-  private endlessReply(stopped: EndlessCall): Uint8Array {
+  private endlessReply(stopped: TimedOutCall): Uint8Array {
     const error = endlessQueryError(this.machine, stopped)
     this.onEndless(error)
     return refusalReply(error)

@@ -4,7 +4,6 @@ import { trustOf } from '../../../stack/transport/trust.ts'
 import { GARBAGE_ARGS, RpcStatusError, SYSTEM_ERR } from '../../rpc/index.ts'
 import { clientAddressOf } from '../../rpc/server/relays.ts'
 import type { RpcContext } from '../../rpc/stub-types.ts'
-import { ROOT } from '../../store/people/records.ts'
 import { type RefusalReason, StoreRefusal } from '../../store/protocol/refusal.ts'
 import { type GroupService, groupService } from '../../store/replication/group-service.ts'
 import type { PlainReplica } from '../../store/replication/plain-replica.ts'
@@ -12,6 +11,7 @@ import { randomId } from '../../store/replication/random-id.ts'
 import type { ReplicaSupervisor } from '../../store/replication/replica-supervisor.ts'
 import { CLIENT_LIMITS } from '../../store/server/client-limits.ts'
 import { ClientQuotas } from '../../store/server/client-quotas.ts'
+import { ROOT } from '../../store/users/records.ts'
 import { loadEntry } from '../backup/loading.ts'
 import { BackupSaving, currentSnapshot } from '../backup/saving.ts'
 import type { StateMachine } from '../definition.ts'
@@ -63,8 +63,8 @@ export interface ServedMember {
   readonly isListed: boolean
   readonly mayFound: boolean
   /** What the member waits for before its group begins; null if nothing. */
-  readonly foundingObstacle: string | null
-  readonly hasNoHeir: boolean
+  readonly bootstrapBlocker: string | null
+  readonly hasNoSuccessor: boolean
   /** Null unless the member leads. */
   readonly negotiation: Negotiation | null
   /** Whether calls are refused, because this member or the majority is stopping. */
@@ -77,18 +77,18 @@ export interface ServedMember {
   readonly leader: { readonly waiting: WaitingQueries; readonly absence: LeaderAvailability } | null
 }
 
-type Refused = { readonly isDone: false; readonly refusal: MachineRefusal }
+type RefusalReply = { readonly isDone: false; readonly refusal: MachineRefusal }
 
 /** UTF-8 has at most three bytes for each code unit. */
-const fitted = (text: string): string => text.slice(0, Math.floor(REASON_BYTES / 3))
+const truncateDetail = (text: string): string => text.slice(0, Math.floor(REASON_BYTES / 3))
 
 /** Carries a refusal to the reply. */
 class Refusal extends Error {
-  readonly reply: Refused
+  readonly reply: RefusalReply
 
   constructor(reason: MachineReason, detail = '', mayHaveRun = false) {
     super(reason)
-    this.reply = { isDone: false, refusal: { reason, detail: fitted(detail), mayHaveRun } }
+    this.reply = { isDone: false, refusal: { reason, detail: truncateDetail(detail), mayHaveRun } }
   }
 }
 
@@ -96,7 +96,7 @@ class Refusal extends Error {
 const queryMustWait = (): Refusal =>
   new Refusal('requests-limit', 'slow queries take turns, so that commands go on, and this one still waits')
 
-function refusedFor(error: unknown): Refused {
+function toRefusalReply(error: unknown): RefusalReply {
   if (error instanceof Refusal) return error.reply
   if (!(error instanceof StoreRefusal)) throw error
   return { isDone: false, refusal: { reason: error.reason, detail: '', mayHaveRun: error.mayHaveRun } }
@@ -134,25 +134,25 @@ export class MachineService implements MachineV1Service {
       machine: machine.name,
       machineVersion: machine.version,
       mayFound: member.mayFound,
-      fault: fitted(fault ? messageWithHint(fault) : (supervisor.state?.distrust ?? '')),
-      founding: fitted(member.foundingObstacle ?? ''),
+      fault: truncateDetail(fault ? messageWithHint(fault) : (supervisor.state?.distrust ?? '')),
+      founding: truncateDetail(member.bootstrapBlocker ?? ''),
       group,
     }
   }
 
   openSession(label: MachineLabel, context: RpcContext): Promise<OpenReply> {
-    return this.within(context, [], async () => {
+    return this.withQuota(context, [], async () => {
       const session = Number(randomId(this.runtime.identity) % SESSION_IDS) + 1
-      await this.serving(label).log.propose(openEntry(this.nowMs(), session))
+      await this.requireServing(label).log.propose(openEntry(this.nowMs(), session))
       return { isDone: true, session }
     })
   }
 
   commands(request: CommandsRequest, context: RpcContext): Promise<CallsReply> {
     const { label, session, firstOpen } = request
-    const calls = callsIn(request)
-    return this.within(context, calls, async () => {
-      const applied = this.serving(label)
+    const calls = unpackCalls(request)
+    return this.withQuota(context, calls, async () => {
+      const applied = this.requireServing(label)
       const batch = { session, version: label.machineVersion, firstOpen, calls }
       const { negotiation } = this.member
       if (negotiation === null) throw new Refusal('not-leader')
@@ -167,28 +167,28 @@ export class MachineService implements MachineV1Service {
 
   /** For a client that cannot ask for a long run. */
   async queries(request: QueriesRequest, context: RpcContext): Promise<CallsReply> {
-    const reply = await this.answerQueries({ ...request, isSlow: false }, context)
+    const reply = await this.runQueries({ ...request, isSlow: false }, context)
     const isSlow = reply.isDone && reply.replies.length === 0
-    return isSlow ? this.answerQueries({ ...request, isSlow }, context) : reply
+    return isSlow ? this.runQueries({ ...request, isSlow }, context) : reply
   }
 
   timedQueries(request: TimedQueriesRequest, context: RpcContext): Promise<CallsReply> {
-    return this.answerQueries(request, context)
+    return this.runQueries(request, context)
   }
 
-  private answerQueries(
+  private runQueries(
     { label, calls, isSlow }: TimedQueriesRequest,
     context: RpcContext,
   ): Promise<CallsReply> {
-    return this.within(context, calls, async () => {
+    return this.withQuota(context, calls, async () => {
       const { queryRunner: runner, leader } = this.member
-      const applied = this.serving(label)
+      const applied = this.requireServing(label)
       const [first] = calls
       if (first === undefined) return { isDone: true, replies: [] }
       if (isSlow) {
-        const known = runner.knownReply(first)
+        const known = runner.cachedReply(first)
         if (known !== null) return { isDone: true, replies: [known] }
-        if (!runner.mayRunLong || !(await leader?.absence.isBearable())) throw queryMustWait()
+        if (!runner.mayRunLong || !(await leader?.absence.canBlock())) throw queryMustWait()
       }
       await applied.log.confirm()
       this.refuseOnFault(applied, false)
@@ -202,7 +202,7 @@ export class MachineService implements MachineV1Service {
 
   async awaitChange(request: WaitRequest, context: RpcContext): Promise<CallsReply> {
     try {
-      const applied = this.serving(request.label)
+      const applied = this.requireServing(request.label)
       const waiting = this.member.leader?.waiting
       if (waiting === undefined) throw new Refusal('not-leader')
       if (this.member.queryRunner.mustWait(request.call)) throw queryMustWait()
@@ -214,7 +214,7 @@ export class MachineService implements MachineV1Service {
       })
       return { isDone: true, replies: reply === null ? [] : [reply] }
     } catch (error) {
-      return refusedFor(error)
+      return toRefusalReply(error)
     }
   }
 
@@ -234,13 +234,13 @@ export class MachineService implements MachineV1Service {
   }
 
   async closeSession({ label, session }: CloseRequest, context: RpcContext): Promise<void> {
-    await this.within(context, [], () => this.serving(label).log.propose(closeEntry(session)))
+    await this.withQuota(context, [], () => this.requireServing(label).log.propose(closeEntry(session)))
   }
 
   report({ cluster, member, index }: ReportRequest, context: RpcContext): Uint8Array {
     const { state, replica } = this.supervisor
-    const isAsked = state?.cluster === cluster && replica?.id === member && this.isNode(context)
-    return (isAsked ? state.plain.applier.report(index) : null) ?? NO_REPORT
+    const isValidRequest = state?.cluster === cluster && replica?.id === member && this.isNode(context)
+    return (isValidRequest ? state.plain.applier.report(index) : null) ?? NO_REPORT
   }
 
   capabilities(version: number): CapabilitiesReply {
@@ -250,8 +250,8 @@ export class MachineService implements MachineV1Service {
   }
 
   stopping({ cluster, member }: StoppingRequest, context: RpcContext): Promise<number> | number {
-    const isAsked = this.supervisor.state?.cluster === cluster && this.isNode(context)
-    return isAsked ? this.member.compareForStop(member) : 0
+    const isValidRequest = this.supervisor.state?.cluster === cluster && this.isNode(context)
+    return isValidRequest ? this.member.compareForStop(member) : 0
   }
 
   found(context: RpcContext): Promise<string> | string {
@@ -264,9 +264,9 @@ export class MachineService implements MachineV1Service {
   }
 
   save(request: SaveRequest, context: RpcContext): Promise<SaveReply> {
-    return this.within(context, [], async () => {
+    return this.withQuota(context, [], async () => {
       if (!this.mayManage(context)) throw new Refusal(NOT_ADMINISTRATOR)
-      const { unsaveable } = this.serving(request.label).applier
+      const { unsaveable } = this.requireServing(request.label).applier
       if (unsaveable !== null) throw new Refusal('state-differs', messageWithHint(unsaveable))
       const part = await this.backups.part(request, () => currentSnapshot(this.supervisor.member()))
       if (typeof part === 'string') throw new Refusal(part)
@@ -275,9 +275,9 @@ export class MachineService implements MachineV1Service {
   }
 
   load(request: LoadRequest, context: RpcContext): Promise<LoadReply> {
-    return this.within(context, [{ argument: request.chunk }], async () => {
+    return this.withQuota(context, [{ argument: request.chunk }], async () => {
       if (!this.mayManage(context)) throw new Refusal(NOT_ADMINISTRATOR)
-      const { applier, log } = this.serving(request.label)
+      const { applier, log } = this.requireServing(request.label)
       if (applier.format < 2) throw new Refusal('backup-unfit', 'upgrade Putnext on all members first')
       const { refusal } = await log.propose(loadEntry(request))
       if (refusal) throw new Refusal(refusal.reason, refusal.detail)
@@ -295,7 +295,7 @@ export class MachineService implements MachineV1Service {
   }
 
   /** @throws unless this member answers the calls of that machine now */
-  private serving(label: MachineLabel): AppliedMachine {
+  private requireServing(label: MachineLabel): AppliedMachine {
     const { machine, supervisor, member } = this
     if (label.machine !== machine.name)
       throw new Refusal(
@@ -309,50 +309,50 @@ export class MachineService implements MachineV1Service {
     const { plain } = supervisor.current()
     this.refuseOnFault(plain, false)
     if (member.isDraining) throw new Refusal('handing-over')
-    if (plain.applier.version === 0) throw new Refusal('waiting', member.foundingObstacle ?? '')
+    if (plain.applier.version === 0) throw new Refusal('waiting', member.bootstrapBlocker ?? '')
     return plain
   }
 
   private refuseOnFault({ applier: { fault } }: AppliedMachine, mayHaveRun: boolean): void {
     if (fault === null) return
-    const lasting = fault.kind === 'version' ? 'other-version' : 'state-differs'
+    const permanentReason = fault.kind === 'version' ? 'other-version' : 'state-differs'
     throw new Refusal(
-      this.member.hasNoHeir ? lasting : 'handing-over',
+      this.member.hasNoSuccessor ? permanentReason : 'handing-over',
       messageWithHint(fault.error),
       mayHaveRun,
     )
   }
 
   /** Counts a request against the limits of its caller's address. */
-  private async within<T>(
+  private async withQuota<T>(
     context: RpcContext,
     calls: readonly { readonly argument: Uint8Array }[],
     action: () => Promise<T>,
-  ): Promise<T | Refused> {
+  ): Promise<T | RefusalReply> {
     const client = clientAddressOf(context)
     let bytes = 0
     for (const { argument } of calls) bytes += CALL_BYTES + argument.length
     const limit = this.quotas.takeRequest(client, bytes)
-    if (limit !== null) return refusedFor(new StoreRefusal(limit))
+    if (limit !== null) return toRefusalReply(new StoreRefusal(limit))
     try {
       return await action()
     } catch (error) {
-      return refusedFor(error)
+      return toRefusalReply(error)
     } finally {
-      this.quotas.giveRequest(client, bytes)
+      this.quotas.releaseRequest(client, bytes)
     }
   }
 }
 
 /** @throws RpcStatusError unless the sizes of the arguments add up */
-function callsIn({ calls, allArguments }: CommandsRequest): CommandCall[] {
+function unpackCalls({ calls, allArguments }: CommandsRequest): CommandCall[] {
   let end = 0
-  const whole = calls.map(({ number, name, argumentBytes }) => {
+  const unpacked = calls.map(({ number, name, argumentBytes }) => {
     end += argumentBytes
     return { number, name, argument: allArguments.subarray(end - argumentBytes, end) }
   })
   if (end !== allArguments.length) throw RpcStatusError.accepted(GARBAGE_ARGS)
-  return whole
+  return unpacked
 }
 
 function firstReplies(all: readonly Uint8Array[]): CallsReply {

@@ -5,7 +5,7 @@ import type { Disk } from '../../../stack/machine/disk.ts'
 import { HostMachine } from '../../../stack/machine/host.ts'
 import { DEFAULT_CALLERS, isAddressOrPrefix } from '../../../stack/socket/caller-gate.ts'
 import type { SocketHost } from '../../rpc/index.ts'
-import { checkOptions, need } from '../../store/client/arguments.ts'
+import { checkOptions, requireArgument } from '../../store/client/arguments.ts'
 import { checkNames, formatEndpoint, isAddress, parseMemberAddresses } from '../addresses.ts'
 import { isStateMachine, type StateMachine } from '../definition.ts'
 import { STATE_MACHINE_PORT } from '../port.ts'
@@ -67,7 +67,11 @@ export async function startStateMachine(
   machine: StateMachine,
   options: StateMachineMemberOptions,
 ): Promise<StateMachineMember> {
-  need(isStateMachine(machine), `${CALL} needs a state machine`, 'pass the result of defineStateMachine()')
+  requireArgument(
+    isStateMachine(machine),
+    `${CALL} needs a state machine`,
+    'pass the result of defineStateMachine()',
+  )
   check(options)
   if (options.members !== undefined)
     checkNames(host, parseMemberAddresses(options.members, options.port ?? STATE_MACHINE_PORT))
@@ -79,7 +83,7 @@ export async function startStateMachine(
     disk,
     addresses,
     placeOfFrom: `the options of ${CALL}`,
-    name: name ?? nameOf(host, options),
+    name: name ?? memberName(host, options),
   })
   const abandon = (): void => void member.abandon()
   runtime.ends.add(abandon)
@@ -88,7 +92,7 @@ export async function startStateMachine(
 }
 
 /** A member that is on no node is named after its address. */
-function nameOf(
+function memberName(
   host: SocketHost,
   { members, address, port = STATE_MACHINE_PORT }: StateMachineMemberOptions,
 ): string {
@@ -100,22 +104,30 @@ function nameOf(
 
 function check(options: StateMachineMemberOptions): void {
   const hasDirectory = typeof options?.directory === 'string' && options.directory !== ''
-  need(hasDirectory, `${CALL} needs a directory`, "as in { directory: 'data', members: ['n1', 'n2', 'n3'] }")
+  requireArgument(
+    hasDirectory,
+    `${CALL} needs a directory`,
+    "as in { directory: 'data', members: ['n1', 'n2', 'n3'] }",
+  )
   checkOptions(CALL, options, ['directory', 'members', 'address', 'from', ...Object.keys(RANGES)])
   for (const [key, [min, max]] of Object.entries(RANGES)) {
     const value = options[key as keyof typeof RANGES] ?? min
-    need(
+    requireArgument(
       Number.isInteger(value) && value >= min && value <= max,
       `${CALL}: ${key} is ${value}`,
       `give a whole number from ${min} to ${max}`,
     )
   }
   const { address = 'localhost', from = [] } = options
-  need(
+  requireArgument(
     from === 'anyone' ||
       (Array.isArray(from) && from.every(one => one === DEFAULT_CALLERS || isAddressOrPrefix(one))),
     `${CALL}: from must be a list of addresses and prefixes, or 'anyone'`,
     "as in from: ['10.0.0.0/24']",
   )
-  need(isAddress(address), `${CALL}: address must be a name or an IP address`, 'give the port as "port"')
+  requireArgument(
+    isAddress(address),
+    `${CALL}: address must be a name or an IP address`,
+    'give the port as "port"',
+  )
 }

@@ -21,7 +21,7 @@ export interface NegotiationOptions {
 /** @returns the entry's index, once it is applied; null if this member has stopped leading */
 export type Propose = (entry: Uint8Array) => Promise<number | null>
 
-export interface Surveyed extends MemberCapabilities {
+export interface SurveyResult extends MemberCapabilities {
   readonly id: bigint
   readonly answer: CapabilitiesReply | 'silent' | 'halted'
 }
@@ -48,45 +48,45 @@ export function describeCapabilities(member: bigint, applier: Applier, version: 
 
 /**
  * Never rejects.
- * @param onAnswer - is called as each member answers, which the silent ones would delay
+ * @param onReply - is called as each member answers, which the silent ones would delay
  * @returns the voters, and the learners that answer: one that is gone must not hold up the group
  */
 export async function survey(
   options: NegotiationOptions,
   version: number,
-  onAnswer?: (member: Surveyed) => void,
-): Promise<Surveyed[]> {
+  onReply?: (member: SurveyResult) => void,
+): Promise<SurveyResult[]> {
   const { all, voters, leaving } = options.raft.core.members
-  const asked = all.map(async (member): Promise<Surveyed[]> => {
+  const requests = all.map(async (member): Promise<SurveyResult[]> => {
     const { id, name } = member
-    const surveyed = { id, name, answer: await ask(options, member, version) }
+    const surveyed = { id, name, answer: await queryCapabilities(options, member, version) }
     if (surveyed.answer === 'silent' && !voters.includes(id) && !leaving.includes(id)) return []
-    onAnswer?.(surveyed)
+    onReply?.(surveyed)
     return [surveyed]
   })
-  return (await Promise.all(asked)).flat()
+  return (await Promise.all(requests)).flat()
 }
 
-async function ask(
+async function queryCapabilities(
   { applied, raft, peers }: NegotiationOptions,
   member: Member,
   version: number,
-): Promise<Surveyed['answer']> {
-  const answerOf = (reply: CapabilitiesReply): Surveyed['answer'] =>
+): Promise<SurveyResult['answer']> {
+  const checkReply = (reply: CapabilitiesReply): SurveyResult['answer'] =>
     reply.member !== member.id ? 'silent' : reply.canRun ? reply : 'halted'
-  if (member.id === raft.core.id) return answerOf(describeCapabilities(member.id, applied.applier, version))
+  if (member.id === raft.core.id) return checkReply(describeCapabilities(member.id, applied.applier, version))
   // Caught here, so that the connection to a member of 0.7.0 stays open.
   const onError = (error: unknown): 'halted' => {
     if (error instanceof RpcError && error.status === 'PROC_UNAVAIL') return 'halted'
     throw error
   }
   return peers
-    .ask(member, rpc => new MachineV1Client(rpc).capabilities(version).then(answerOf, onError))
+    .ask(member, rpc => new MachineV1Client(rpc).capabilities(version).then(checkReply, onError))
     .catch(() => 'silent' as const)
 }
 
 /** @returns null unless all have answered */
-export function answersOf(members: readonly Surveyed[]): CapabilitiesReply[] | null {
-  const answers = members.map(({ answer }) => answer)
-  return answers.every(answer => typeof answer === 'object') ? answers : null
+export function allReplies(members: readonly SurveyResult[]): CapabilitiesReply[] | null {
+  const replies = members.map(({ answer }) => answer)
+  return replies.every(answer => typeof answer === 'object') ? replies : null
 }

@@ -90,7 +90,7 @@ export class Timekeeper {
     const { applier } = leadership.applied
     // A founder is the only voter at first, and its clock alone must not set the time.
     if (applier.version === 0 && leadership.raft.core.members.voters.length < leadership.founders) return
-    if (runtime.clock.now() >= leadership.roundAt) void this.askForClocks(leadership)
+    if (runtime.clock.now() >= leadership.roundAt) void this.pollClocks(leadership)
     if (!leadership.hasTime || leadership.isProposing || applier.fault !== null) return
     const leftMs = applier.schedule.dueMs - nowMs
     if (leftMs >= ALARM_MS_MAX || this.owner.holdsCommands()) return
@@ -112,22 +112,22 @@ export class Timekeeper {
     if (this.leadership === leadership) this.runtime.timers.arm(this.alarm, this.runtime.clock.now())
   }
 
-  private async askForClocks(leadership: Leadership): Promise<void> {
+  private async pollClocks(leadership: Leadership): Promise<void> {
     const { runtime } = this
     const { id, members } = leadership.raft.core
-    const others = members.all.filter(one => one.id !== id && members.voters.includes(one.id))
-    const voterCount = others.length + 1
+    const otherVoters = members.all.filter(one => one.id !== id && members.voters.includes(one.id))
+    const voterCount = otherVoters.length + 1
     const majority = (voterCount >> 1) + 1
     const offsetsMs = [this.readWallClock() - this.atMs]
     leadership.roundAt = Number.POSITIVE_INFINITY as Instant
-    if (others.length > 0) {
+    if (otherVoters.length > 0) {
       const round = new AbortController()
-      const asked = others.map(async member => {
-        const wallMs = await this.clockOf(member, leadership)
+      const requests = otherVoters.map(async member => {
+        const wallMs = await this.fetchClock(member, leadership)
         if (wallMs !== null) offsetsMs.push(wallMs - this.atMs)
         if (isUnanimous(offsetsMs, majority)) round.abort()
       })
-      await Promise.race([Promise.all(asked), pause(runtime, leadership.electionMs, round.signal)])
+      await Promise.race([Promise.all(requests), pause(runtime, leadership.electionMs, round.signal)])
       round.abort()
       if (this.leadership !== leadership) return
     }
@@ -142,7 +142,7 @@ export class Timekeeper {
   }
 
   /** @returns null if the member does not answer */
-  private clockOf(member: Member, { peers }: Leadership): Promise<number | null> {
+  private fetchClock(member: Member, { peers }: Leadership): Promise<number | null> {
     return peers
       .ask(member, rpc =>
         new MachineV1Client(rpc).clock().catch(error => {

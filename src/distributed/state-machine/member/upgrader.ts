@@ -11,16 +11,16 @@ import { after, type Instant, milliseconds } from '../../../stack/base/time.ts'
 import { commonCommands } from '../capabilities.ts'
 import { trialEntry, upgradeEntry } from '../entries.ts'
 import { type CapabilitiesReply, TrialOutcome } from '../machine-types.ts'
-import { answersOf, type NegotiationOptions, type Propose, survey } from './survey.ts'
+import { allReplies, type NegotiationOptions, type Propose, survey } from './survey.ts'
 
 /** How long commands wait for the others' trials after this member's own, in ms. */
 const TRIAL_MS = 3_000
 /** Pause before a member that has not finished its trial is asked again, in ms. */
 const RETRY_MS = 10
 /** Pause after a trial that has failed, in ms. Commands may have mended the state by then. */
-const FAILED_MS = 60_000
+const FAILED_BACKOFF_MS = 60_000
 /** Pause after a trial that a member has not finished, in ms. */
-const UNFINISHED_MS = 10_000
+const UNFINISHED_BACKOFF_MS = 10_000
 
 export class Upgrader {
   /** While this is set, no command may be proposed. It settles within a bounded time, and never rejects. */
@@ -35,24 +35,24 @@ export class Upgrader {
   constructor(options: NegotiationOptions, propose: Propose) {
     this.options = options
     this.propose = propose
-    this.failedUntil = this.afterMs(FAILED_MS)
+    this.failedUntil = this.afterMs(FAILED_BACKOFF_MS)
     this.committed = options.raft.core.commitIndex
     // The migration of a large state may cost the leader its place. Its successor must not need another one.
     const { trial } = options.applied.applier
     if (trial?.state !== undefined) this.attempt(trial.version)
   }
 
-  /** Begins an attempt if one is due. @param answers - of all members, for the running version */
-  async consider(answers: readonly CapabilitiesReply[]): Promise<void> {
+  /** Begins an attempt if one is due. @param replies - of all members, for the running version */
+  async attemptIfDue(replies: readonly CapabilitiesReply[]): Promise<void> {
     const { runtime, applied, raft } = this.options
     const { applier } = applied
     const hasCaughtUp = ({ member }: CapabilitiesReply): boolean =>
       member === raft.core.id || raft.core.matchOf(member) >= this.committed
-    const isReady = answers.every(hasCaughtUp) && runtime.clock.now() >= this.unfinishedUntil
+    const isReady = replies.every(hasCaughtUp) && runtime.clock.now() >= this.unfinishedUntil
     this.committed = raft.core.commitIndex
-    const version = Math.min(...answers.map(({ machineVersion }) => machineVersion))
+    const version = Math.min(...replies.map(({ machineVersion }) => machineVersion))
     if (!isReady || applier.format < 2 || applier.version === 0 || version <= applier.version) return
-    const eligible = answersOf(await survey(this.options, version))
+    const eligible = allReplies(await survey(this.options, version))
     if (eligible === null || this.hold !== null) return
     const failed = eligible.find(({ trial }) => trial === TrialOutcome.FAILED)
     const isPointless =
@@ -73,33 +73,33 @@ export class Upgrader {
     if (applier.fault !== null || (await this.propose(trialEntry(version))) === null) return
     log.announceCommit()
     const { commandCount } = applier
-    const over = new AbortController()
-    const answers = await Promise.race([
-      this.trialsOf(version, commandCount, over.signal),
-      pause(this.options.runtime, TRIAL_MS, over.signal).then(() => null),
+    const controller = new AbortController()
+    const replies = await Promise.race([
+      this.awaitTrials(version, commandCount, controller.signal),
+      pause(this.options.runtime, TRIAL_MS, controller.signal).then(() => null),
     ])
-    over.abort()
-    if (answers === null) this.unfinishedUntil = this.afterMs(UNFINISHED_MS)
-    else if (answers.some(({ trial }) => trial === TrialOutcome.FAILED))
-      this.failedUntil = this.afterMs(FAILED_MS)
+    controller.abort()
+    if (replies === null) this.unfinishedUntil = this.afterMs(UNFINISHED_BACKOFF_MS)
+    else if (replies.some(({ trial }) => trial === TrialOutcome.FAILED))
+      this.failedUntil = this.afterMs(FAILED_BACKOFF_MS)
     else {
-      const commands = commonCommands(answers[0]!.commands, answers)
+      const commands = commonCommands(replies[0]!.commands, replies)
       await this.propose(upgradeEntry({ version, commandCount, commands }))
       log.announceCommit()
     }
   }
 
   /** @returns null unless all members have tried the version after that many commands */
-  private async trialsOf(
+  private async awaitTrials(
     version: number,
     commandCount: number,
-    over: AbortSignal,
+    signal: AbortSignal,
   ): Promise<CapabilitiesReply[] | null> {
     const hasTried = ({ trial, triedAfter }: CapabilitiesReply): boolean =>
       trial !== TrialOutcome.UNTRIED && triedAfter === commandCount
-    for (; !over.aborted; await delay(this.options.runtime, RETRY_MS)) {
-      const answers = answersOf(await survey(this.options, version))
-      if (answers === null || answers.every(hasTried)) return answers
+    for (; !signal.aborted; await delay(this.options.runtime, RETRY_MS)) {
+      const replies = allReplies(await survey(this.options, version))
+      if (replies === null || replies.every(hasTried)) return replies
     }
     return null
   }

@@ -40,7 +40,7 @@ const TOO_MANY = refusalReply(
   }),
 )
 
-const isSame = (one: Uint8Array, other: Uint8Array): boolean => Buffer.compare(one, other) === 0
+const bytesEqual = (one: Uint8Array, other: Uint8Array): boolean => Buffer.compare(one, other) === 0
 
 const queryOf = ({ label, call }: WaitRequest): VersionedQuery => ({
   name: call.name,
@@ -58,16 +58,16 @@ export class WaitingQueries {
   private readonly applied: { readonly applier: Applier }
   private readonly runner: QueryRunner
   /** By connection and the client's number for the wait. */
-  private readonly endings = new Map<string, AbortController>()
+  private readonly controllers = new Map<string, AbortController>()
   private readonly queries = new Map<string, WaitingQuery>()
   private readonly countsByAddress = new Map<string, number>()
   private count = 0
   private bytes = 0
   /** The state at the last pass. */
-  private seen: { readonly applier: Applier; readonly changeCount: number } | null = null
+  private lastEvaluated: { readonly applier: Applier; readonly changeCount: number } | null = null
   private passAt = 0 as Instant
-  private readonly paced = new Timer(() => this.advance())
-  private isOver = false
+  private readonly passTimer = new Timer(() => this.advance())
+  private isClosed = false
 
   constructor(runtime: Runtime, applied: { readonly applier: Applier }, runner: QueryRunner) {
     this.runner = runner
@@ -88,36 +88,38 @@ export class WaitingQueries {
     const isFull = this.count >= WAITS_MAX || this.bytes + bytes > WAITING_BYTES_MAX
     if (isFull || (this.countsByAddress.get(address) ?? 0) >= WAITS_PER_ADDRESS_MAX) return TOO_MANY
     const id = `${peer} ${request.number}`
-    const ending = new AbortController()
-    const signal = AbortSignal.any([connection, ending.signal])
-    this.endings.set(id, ending)
-    this.hold(address, 1, bytes)
+    const controller = new AbortController()
+    const signal = AbortSignal.any([connection, controller.signal])
+    this.controllers.set(id, controller)
+    this.account(address, 1, bytes)
     try {
       await confirm()
-      if (this.isOver || signal.aborted) return null
+      if (this.isClosed || signal.aborted) return null
       const key = keyOf(request)
       const equal = this.queries.get(key)
       const isCurrent = equal !== undefined && this.isUnchanged
       const reply = isCurrent ? equal.known : (this.evaluate([queryOf(request)])[0] ?? null)
-      if (equal !== undefined) this.answerIfChanged(equal, reply)
-      return reply !== null && isSame(reply, request.known) ? await this.join(key, request, signal) : reply
+      if (equal !== undefined) this.replyIfChanged(equal, reply)
+      return reply !== null && bytesEqual(reply, request.known)
+        ? await this.join(key, request, signal)
+        : reply
     } finally {
-      this.endings.delete(id)
-      this.hold(address, -1, -bytes)
+      this.controllers.delete(id)
+      this.account(address, -1, -bytes)
     }
   }
 
   /** Ends a wait that its client has given up. */
   cancel(peer: string, number: number): void {
-    this.endings.get(`${peer} ${number}`)?.abort()
+    this.controllers.get(`${peer} ${number}`)?.abort()
   }
 
   private get isUnchanged(): boolean {
     const { applier } = this.applied
-    return this.seen?.applier === applier && this.seen.changeCount === applier.changeCount
+    return this.lastEvaluated?.applier === applier && this.lastEvaluated.changeCount === applier.changeCount
   }
 
-  private hold(address: string, count: number, bytes: number): void {
+  private account(address: string, count: number, bytes: number): void {
     const held = (this.countsByAddress.get(address) ?? 0) + count
     if (held === 0) this.countsByAddress.delete(address)
     else this.countsByAddress.set(address, held)
@@ -158,8 +160,8 @@ export class WaitingQueries {
     )
   }
 
-  private answerIfChanged({ known, callers }: WaitingQuery, reply: Uint8Array | null): void {
-    if (reply === null || !isSame(reply, known)) for (const answer of callers) answer(reply)
+  private replyIfChanged({ known, callers }: WaitingQuery, reply: Uint8Array | null): void {
+    if (reply === null || !bytesEqual(reply, known)) for (const resolve of callers) resolve(reply)
   }
 
   /** Call it after entries were applied. */
@@ -167,25 +169,25 @@ export class WaitingQueries {
     const { queries } = this
     const { applier } = this.applied
     const { clock, timers } = this.runtime
-    if (applier.fault !== null) this.dismissAll()
+    if (applier.fault !== null) this.releaseAll()
     if (this.isUnchanged) return
-    if (clock.now() < this.passAt) return timers.arm(this.paced, this.passAt)
+    if (clock.now() < this.passAt) return timers.arm(this.passTimer, this.passAt)
     const pauseMs = Math.floor(queries.size / QUERIES_PER_MS)
-    this.seen = { applier, changeCount: applier.changeCount }
+    this.lastEvaluated = { applier, changeCount: applier.changeCount }
     const all = [...queries.values()]
     for (let at = 0; at < all.length;)
       for (const reply of this.evaluate(all.slice(at, at + QUERIES_PER_RUN)))
-        this.answerIfChanged(all[at++]!, reply)
+        this.replyIfChanged(all[at++]!, reply)
     this.passAt = after(clock.now(), milliseconds(pauseMs))
   }
 
-  private dismissAll(): void {
-    for (const { callers } of this.queries.values()) for (const answer of callers) answer(null)
+  private releaseAll(): void {
+    for (const { callers } of this.queries.values()) for (const resolve of callers) resolve(null)
   }
 
   end(): void {
-    this.isOver = true
-    this.runtime.timers.cancel(this.paced)
-    this.dismissAll()
+    this.isClosed = true
+    this.runtime.timers.cancel(this.passTimer)
+    this.releaseAll()
   }
 }

@@ -26,15 +26,15 @@ function hashOfText(text: string, hash: number): number {
 }
 
 /** The finalizer of MurmurHash3. */
-function mixed(hash: number): number {
+function fmix32(hash: number): number {
   hash = Math.imul(hash ^ (hash >>> 16), 0x85eb_ca6b)
   hash = Math.imul(hash ^ (hash >>> 13), 0xc2b2_ae35)
   return hash ^ (hash >>> 16)
 }
 
 function hashOfKey(key: TableKey): number {
-  if (typeof key === 'string') return mixed(hashOfText(key, 0x811c_9dc5))
-  return mixed((key | 0) === key ? key : hashOfText(`${key}`, 1))
+  if (typeof key === 'string') return fmix32(hashOfText(key, 0x811c_9dc5))
+  return fmix32((key | 0) === key ? key : hashOfText(`${key}`, 1))
 }
 
 /** The largest shard gets twice as many keys as the smallest. Equal shards would all be rehashed at the same time. */
@@ -44,7 +44,7 @@ function shardNumberOf(key: TableKey): number {
 }
 
 const hashOfRow = (sequence: number, key: TableKey, row: EncodedRow | undefined): number =>
-  row === undefined ? 0 : mixed(hashOfText(row, hashOfKey(key) ^ Math.imul(sequence, 0x9e37_79b1)))
+  row === undefined ? 0 : fmix32(hashOfText(row, hashOfKey(key) ^ Math.imul(sequence, 0x9e37_79b1)))
 
 export class EncodedRows {
   size = 0

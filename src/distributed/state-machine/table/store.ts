@@ -6,18 +6,18 @@ import { encodeRow, type StoredTable } from '../values/state-writers.ts'
 import { NotPlain, TooLarge } from '../values/writer.ts'
 import type { TableKey } from './page.ts'
 import { EncodedRows } from './rows.ts'
-import { type MadeTable, running, type TableTransaction, type TouchedTable } from './transaction.ts'
+import { type CreatedTable, running, type TableTransaction, type TouchedTable } from './transaction.ts'
 
 /** Holds the place of a new row until it is flushed. */
 const UNWRITTEN = ''
 
-export class TableStore implements StoredTable, TouchedTable, MadeTable {
+export class TableStore implements StoredTable, TouchedTable, CreatedTable {
   rows = new EncodedRows(0)
   /**
    * It is replaced, not cleared. V8 would put the storage of a long-lived Map in the old generation each time, where it
    * keeps the rows alive and lengthens the collector's pauses.
    */
-  private open = new Map<TableKey, unknown>()
+  private decodedRows = new Map<TableKey, unknown>()
   private transaction: TableTransaction | null = null
 
   constructor() {
@@ -31,37 +31,37 @@ export class TableStore implements StoredTable, TouchedTable, MadeTable {
   get(key: TableKey): unknown {
     const sequence = this.rows.sequenceOf(key)
     if (sequence === undefined) return undefined
-    this.join()
-    if (this.open.has(key)) return this.open.get(key)
+    this.joinTransaction()
+    if (this.decodedRows.has(key)) return this.decodedRows.get(key)
     const row = decodeValue(Buffer.from(this.rows.rowAt(sequence), 'latin1'))
-    if (typeof row === 'object') this.open.set(key, row)
+    if (typeof row === 'object') this.decodedRows.set(key, row)
     return row
   }
 
   set(key: TableKey, row: unknown): void {
-    this.join()
+    this.joinTransaction()
     if (this.rows.sequenceOf(key) === undefined) this.rows.write(key, UNWRITTEN, this.transaction?.undos)
-    this.open.set(key, row)
+    this.decodedRows.set(key, row)
   }
 
   delete(key: TableKey): void {
-    this.join()
+    this.joinTransaction()
     this.rows.write(key, undefined, this.transaction?.undos)
-    this.open.delete(key)
+    this.decodedRows.delete(key)
   }
 
   clear(): void {
-    this.join()
+    this.joinTransaction()
     const { rows } = this
     this.transaction?.undos.push(() => {
       this.rows = rows
     })
     this.rows = new EncodedRows(rows.nextSequence)
-    this.open = new Map()
+    this.decodedRows = new Map()
   }
 
   /** Outside a transaction, as in a unit test, rows stay decoded, and the table acts just like a Map. */
-  private join(): void {
+  private joinTransaction(): void {
     const { transaction } = running
     if (transaction === null || transaction === this.transaction) return
     this.flush()
@@ -70,13 +70,14 @@ export class TableStore implements StoredTable, TouchedTable, MadeTable {
   }
 
   flush(): void {
-    for (const [key, row] of this.open) this.rows.write(key, encoded(key, row), this.transaction?.undos)
+    for (const [key, row] of this.decodedRows)
+      this.rows.write(key, encodeRowAt(key, row), this.transaction?.undos)
     this.discard()
   }
 
   /** It leaves out the rows that cannot be stored. */
   keepRows(): () => void {
-    const { rows, open } = this
+    const { rows, decodedRows: open } = this
     const retained = new EncodedRows(0)
     for (let at = rows.from(0); at !== undefined; at = rows.from(at.sequence + 1))
       try {
@@ -91,12 +92,12 @@ export class TableStore implements StoredTable, TouchedTable, MadeTable {
   }
 
   discard(): void {
-    if (this.open.size > 0) this.open = new Map()
+    if (this.decodedRows.size > 0) this.decodedRows = new Map()
     this.transaction = null
   }
 }
 
-function encoded(key: TableKey, row: unknown): string {
+function encodeRowAt(key: TableKey, row: unknown): string {
   try {
     return encodeRow(row)
   } catch (error) {

@@ -4,7 +4,7 @@ import { Prng } from '../../../stack/base/prng.ts'
 import { digestState } from '../values/state-writers.ts'
 import { PlainStateReader, savePlainState } from './saved.ts'
 import { Table } from './table.ts'
-import { changingTables, readingTables } from './transaction.ts'
+import { withReadTransaction, withWriteTransaction } from './transaction.ts'
 
 type Rows = Table<number | string, { count: number }>
 
@@ -15,9 +15,9 @@ function restored<State>(parts: Iterable<Uint8Array>): State {
 }
 
 const hashOf = (state: unknown): number => digestState(state).hash
-const textOf = (rows: Iterable<unknown>): string => readingTables(() => JSON.stringify([...rows]))
+const textOf = (rows: Iterable<unknown>): string => withReadTransaction(() => JSON.stringify([...rows]))
 const filled = (count: number): Rows =>
-  changingTables(() => new Table(Array.from({ length: count }, (_, key) => [key, { count: key }])))
+  withWriteTransaction(() => new Table(Array.from({ length: count }, (_, key) => [key, { count: key }])))
 
 /** Changes a Table or a Map in a way that follows from the seed. */
 function change(rows: Rows | Map<number | string, { count: number }>, seed: number): void {
@@ -39,15 +39,15 @@ describe('a table', () => {
   it('keeps the rows and the order of a Map through changes, undos and snapshots', () => {
     let table = filled(5_000)
     const twin = filled(5_000)
-    const model = readingTables(() => new Map(table))
+    const model = withReadTransaction(() => new Map(table))
     for (let seed = 1; seed <= 40; seed++) {
       const [before, frozen] = [textOf(model), savePlainState(table)]
       const halfway = (): never => {
         change(table, seed + 1)
         throw new Error('halfway')
       }
-      expect(() => changingTables(halfway)).toThrow('halfway')
-      for (const rows of [table, twin, model]) changingTables(() => change(rows, seed))
+      expect(() => withWriteTransaction(halfway)).toThrow('halfway')
+      for (const rows of [table, twin, model]) withWriteTransaction(() => change(rows, seed))
       expect(textOf(table)).toBe(textOf(model))
       expect([table.size, hashOf(table)]).toEqual([model.size, hashOf(twin)])
       expect(textOf(restored<Rows>(frozen))).toBe(before)
@@ -60,7 +60,7 @@ describe('a table', () => {
       { length: 600 },
       (_, key) => [key, 'é'.repeat(key >> 1) + 'x'.repeat(key & 1)] as const,
     )
-    const table = changingTables(() => new Table(rows))
+    const table = withWriteTransaction(() => new Table(rows))
     expect([[...table], [...restored<typeof table>(savePlainState(table))]]).toEqual([rows, rows])
   })
 
@@ -90,12 +90,12 @@ describe('a table', () => {
 
   it('separates a row from other references to it when the command ends', () => {
     const state = { one: filled(1), other: filled(0), kept: { count: -1 } }
-    changingTables(() => {
+    withWriteTransaction(() => {
       state.kept = state.one.get(0)!
       state.other.set(0, state.kept)
       state.kept.count = 5
     })
-    changingTables(() => state.one.get(0)!.count++)
+    withWriteTransaction(() => state.one.get(0)!.count++)
     expect([state.one.get(0), state.other.get(0), state.kept]).toEqual([
       { count: 6 },
       { count: 5 },
@@ -124,7 +124,7 @@ describe('a table', () => {
   it('refuses other keys, rows that are not plain, and properties', () => {
     const table = new Table<number, unknown>()
     expect(() => table.set(Number.NaN, 1)).toThrow('a string or a finite number, and this one is NaN')
-    expect(() => changingTables(() => table.set(1, { inner: new Table() }))).toThrow(
+    expect(() => withWriteTransaction(() => table.set(1, { inner: new Table() }))).toThrow(
       'the key 1: row.inner is an instance of Table',
     )
     expect(() => Object.assign(table, { 1: 'row' })).toThrow(TypeError)
@@ -136,8 +136,8 @@ describe('a table', () => {
     vi.resetModules()
     const { Table: Foreign } = await import('./table.ts')
     expect(Foreign).not.toBe(Table)
-    const table = changingTables(() => new Foreign([[0, { count: 0 }]]))
-    readingTables(() => table.get(0)!.count++)
+    const table = withWriteTransaction(() => new Foreign([[0, { count: 0 }]]))
+    withReadTransaction(() => table.get(0)!.count++)
     expect(hashOf(table)).toBe(hashOf(filled(1)))
     expect(restored(savePlainState(table))).toBeInstanceOf(Foreign)
   })

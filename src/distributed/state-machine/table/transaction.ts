@@ -7,7 +7,7 @@ export interface TouchedTable {
   discard(): void
 }
 
-export interface MadeTable {
+export interface CreatedTable {
   /** Copies the rows as they are now. @returns a function that puts them back */
   keepRows(): () => void
 }
@@ -22,7 +22,7 @@ export const running: { transaction: TableTransaction | null } = ((
 export class TableTransaction {
   readonly touched: TouchedTable[] = []
   /** They have no former rows. If the rest of the state is not undone, one may stay in the place of another. */
-  readonly made: MadeTable[] = []
+  readonly made: CreatedTable[] = []
   readonly undos: (() => void)[] = []
 
   get isEmpty(): boolean {
@@ -55,7 +55,7 @@ export class TableTransaction {
 }
 
 /** Runs `work`, and keeps what it did to tables unless it throws. */
-export function changingTables<Result>(work: () => Result): Result {
+export function withWriteTransaction<Result>(work: () => Result): Result {
   const transaction = new TableTransaction()
   try {
     const result = transaction.run(work)
@@ -68,7 +68,7 @@ export function changingTables<Result>(work: () => Result): Result {
 }
 
 /** Runs `work`, and leaves all tables as they were. */
-export function readingTables<Result>(work: () => Result): Result {
+export function withReadTransaction<Result>(work: () => Result): Result {
   const transaction = new TableTransaction()
   try {
     return transaction.run(work)

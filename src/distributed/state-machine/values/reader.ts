@@ -89,13 +89,13 @@ export class CborReader {
       case cbor.NEGATIVE:
         return -1 - this.head(major)
       case cbor.BYTES:
-        return this.created(Buffer.from(this.byteString()), depth)
+        return this.register(Buffer.from(this.byteString()), depth)
       case cbor.TEXT:
         return this.text()
       case cbor.ARRAY:
-        return this.items(this.created([], depth), depth + 1)
+        return this.items(this.register([], depth), depth + 1)
       case cbor.MAP:
-        return this.fields(this.created({}, depth), depth + 1)
+        return this.fields(this.register({}, depth), depth + 1)
       case cbor.TAG:
         return this.tagged(this.head(major), depth)
       default:
@@ -104,7 +104,7 @@ export class CborReader {
   }
 
   /** Registers an object before its content is read, which may refer to it. */
-  private created<Value>(value: Value, depth: number): Value {
+  private register<Value>(value: Value, depth: number): Value {
     if (depth >= DEPTH_MAX) throw malformed(`it is nested more than ${DEPTH_MAX} deep`)
     if (this.isSharing) (this.shared ??= []).push(value)
     this.isSharing = false
@@ -161,36 +161,36 @@ export class CborReader {
       case cbor.TAG_SHAREABLE: {
         if (this.isSharing) throw malformed('a tag is repeated')
         this.isSharing = true
-        return this.created(this.value(depth), 0)
+        return this.register(this.value(depth), 0)
       }
       case cbor.TAG_SHARED:
         return this.shared?.[this.head(cbor.UNSIGNED)] ?? raise(malformed('a reference has no target'))
       case cbor.TAG_DATE:
-        return this.created(this.date(), depth)
+        return this.register(this.date(), depth)
       case cbor.TAG_BIGINT:
         return this.bigint()
       case cbor.TAG_NEGATIVE_BIGINT:
         return -1n - this.bigint()
       case cbor.TAG_UINT8_ARRAY:
-        return this.created(new Uint8Array(this.byteString()), depth)
+        return this.register(new Uint8Array(this.byteString()), depth)
       case cbor.TAG_WTF8:
-        return wtf8Text(this.byteString())
+        return decodeWtf8(this.byteString())
       case cbor.TAG_DICTIONARY:
-        return this.fields(this.created(Object.create(null), depth), depth + 1)
+        return this.fields(this.register(Object.create(null), depth), depth + 1)
       case cbor.TAG_SET: {
-        const set = this.created(new Set(), depth)
+        const set = this.register(new Set(), depth)
         for (let left = this.head(cbor.ARRAY); left > 0; left--) set.add(this.value(depth + 1))
         return set
       }
       case cbor.TAG_MAP: {
-        const map = this.created(new Map(), depth)
+        const map = this.register(new Map(), depth)
         for (let left = this.head(cbor.MAP); left > 0; left--)
           map.set(this.value(depth + 1), this.value(depth + 1))
         return map
       }
       default:
         if (tag === cbor.TAG_TABLE && this.tableOf)
-          return this.created(this.tableOf(this.head(cbor.UNSIGNED)), depth)
+          return this.register(this.tableOf(this.head(cbor.UNSIGNED)), depth)
         throw malformed(`the tag ${tag} is unknown`)
     }
   }
@@ -203,8 +203,8 @@ export class CborReader {
     const seconds = this.bytes[this.at]! >> 5 === cbor.TAG ? null : this.value(DEPTH_MAX)
     if (typeof seconds !== 'number') throw malformed('a date is not a number')
     // Multiplying the whole number would round a distant date to another millisecond.
-    const whole = Math.floor(seconds)
-    return new Date(whole * 1_000 + Math.round((seconds - whole) * 1_000))
+    const wholeSeconds = Math.floor(seconds)
+    return new Date(wholeSeconds * 1_000 + Math.round((seconds - wholeSeconds) * 1_000))
   }
 
   private simple(first: number): unknown {
@@ -236,7 +236,7 @@ function halfFloat(bits: number): number {
 const decodeUtf8 = (bytes: Uint8Array, start: number, end: number): string =>
   readUtf8(bytes, start, end) ?? raise(malformed('a text is not UTF-8'))
 
-function wtf8Text(bytes: Uint8Array): string {
+function decodeWtf8(bytes: Uint8Array): string {
   let text = ''
   let start = 0
   for (let at = 0; at + 2 < bytes.length; at++) {

@@ -28,7 +28,7 @@ export interface StoredTable {
 class StrictWriter extends CborWriter {
   protected override object(value: object, depth: number): void {
     super.object(value, depth)
-    const stray = strayKeyOf(value)
+    const stray = findStrayKey(value)
     if (stray !== undefined) throw new NotPlain(`has the property ${String(stray)}, which would be lost`)
   }
 
@@ -59,16 +59,16 @@ abstract class StateWriter extends StrictWriter {
     else {
       store.flush()
       this.head(cbor.TAG, cbor.TAG_TABLE)
-      this.head(cbor.UNSIGNED, this.standIn(value, store))
+      this.head(cbor.UNSIGNED, this.placeholder(value, store))
     }
   }
 
   /** @returns the number that is written in place of a table */
-  protected abstract standIn(table: object, store: StoredTable): number
+  protected abstract placeholder(table: object, store: StoredTable): number
 }
 
 /** Finds a property that CBOR has no place for, as after `map[key] = 1` or `array[-1] = 1`. */
-function strayKeyOf(value: object): string | symbol | undefined {
+function findStrayKey(value: object): string | symbol | undefined {
   if (ArrayBuffer.isView(value)) return undefined
   if (Array.isArray(value)) {
     // Listing the keys of a long array is slow, so count first. `reduce` skips holes.
@@ -91,7 +91,7 @@ class SharingWriter extends StateWriter {
     this.tables = tables
   }
 
-  protected standIn(table: object): number {
+  protected placeholder(table: object): number {
     return this.tables.push(table) - 1
   }
 
@@ -119,7 +119,7 @@ class DigestWriter extends StateWriter {
     this.costBytesMax = costBytesMax
   }
 
-  protected standIn(_table: object, store: StoredTable): number {
+  protected placeholder(_table: object, store: StoredTable): number {
     return store.hash >>> 0
   }
 

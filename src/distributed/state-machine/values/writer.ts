@@ -23,12 +23,12 @@ export class NotPlain extends Error {
 export class TooLarge extends Error {}
 
 const STEPS_SHOWN = 12
-const FIRST_BYTES = 1_024
+const INITIAL_BYTES = 1_024
 const HEAD_BYTES_MAX = 9
 /** V8 keeps a typed array up to this size in its heap, where it is cheap. */
 const IN_HEAP_BYTES = 64
 
-function within(error: unknown, step: string): unknown {
+function withPathStep(error: unknown, step: string): unknown {
   if (error instanceof NotPlain) error.steps.unshift(step)
   return error
 }
@@ -40,7 +40,7 @@ const mapStep = (key: unknown): string =>
   `.get(${typeof key === 'string' ? JSON.stringify(key.slice(0, 40)) : typeof key === 'object' ? '…' : String(key)})`
 
 /** The name of a value's class. Prototypes are not compared, because test runners load code into other realms. */
-function classOf(value: object): string | null {
+function className(value: object): string | null {
   const prototype = Object.getPrototypeOf(value)
   if (prototype === Object.prototype) return 'Object'
   if (prototype === Array.prototype) return 'Array'
@@ -53,7 +53,7 @@ function classOf(value: object): string | null {
 }
 
 export class CborWriter {
-  protected bytes = new Uint8Array(FIRST_BYTES)
+  protected bytes = new Uint8Array(INITIAL_BYTES)
   private view = new DataView(this.bytes.buffer)
   protected buffer = Buffer.from(this.bytes.buffer)
   /** Number of bytes written. */
@@ -180,7 +180,7 @@ export class CborWriter {
     if (text.length <= cbor.SHORT_TEXT && this.ascii(text)) return
     if (/\p{Surrogate}/u.test(text)) {
       this.head(cbor.TAG, cbor.TAG_WTF8)
-      this.byteString(wtf8Of(text))
+      this.byteString(encodeWtf8(text))
       return
     }
     const size = Buffer.byteLength(text)
@@ -209,7 +209,7 @@ export class CborWriter {
 
   protected object(value: object, depth: number): void {
     if (depth >= DEPTH_MAX) throw new NotPlain(`is nested more than ${DEPTH_MAX} deep, or contains itself`)
-    const name = classOf(value)
+    const name = className(value)
     if (name === 'Object') this.fields(value, depth + 1)
     else if (name === 'Array') this.array(value as unknown[], depth + 1)
     else if (name === 'Map') this.map(value as Map<unknown, unknown>, depth + 1)
@@ -235,7 +235,7 @@ export class CborWriter {
       try {
         this.value(this.field(object, key), depth)
       } catch (error) {
-        throw within(error, keyStep(key))
+        throw withPathStep(error, keyStep(key))
       }
     }
   }
@@ -254,7 +254,7 @@ export class CborWriter {
         this.value(item, depth)
       }
     } catch (error) {
-      throw within(error, `[${i}]`)
+      throw withPathStep(error, `[${i}]`)
     }
   }
 
@@ -268,7 +268,7 @@ export class CborWriter {
         isKey = false
         this.value(item, depth)
       } catch (error) {
-        throw within(error, isKey ? '.keys()[…]' : mapStep(key))
+        throw withPathStep(error, isKey ? '.keys()[…]' : mapStep(key))
       }
     }
   }
@@ -280,7 +280,7 @@ export class CborWriter {
 }
 
 /** UTF-8, in which a lone surrogate has three bytes like its neighbours. */
-function wtf8Of(text: string): Uint8Array {
+function encodeWtf8(text: string): Uint8Array {
   return Buffer.concat(
     text.split(/(\p{Surrogate})/u).map((chunk, i) => {
       if (i % 2 === 0) return Buffer.from(chunk)

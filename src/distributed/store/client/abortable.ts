@@ -1,6 +1,6 @@
 /** Lets a signal end the wait for a call, with an error that says whether the call may still take effect. */
 import { StackError } from '../../../stack/base/errors.ts'
-import { need } from './arguments.ts'
+import { requireArgument } from './arguments.ts'
 
 /** Options that each call of a store takes. */
 export interface StoreCallOptions {
@@ -54,7 +54,11 @@ export function abortable<T>(
 /** @throws StackError `ERR_CONN_ABORTED`, for a call that has changed nothing so far */
 export function refuseIfAborted(signal: AbortSignal | undefined): void {
   if (signal === undefined) return
-  need(typeof signal?.addEventListener === 'function', '"signal" is no AbortSignal', 'pass controller.signal')
+  requireArgument(
+    typeof signal?.addEventListener === 'function',
+    '"signal" is no AbortSignal',
+    'pass controller.signal',
+  )
   if (signal.aborted) throw aborted(signal, false)
 }
 
@@ -87,5 +91,5 @@ export function stopIfAborted({ signal }: WithSignal<object>): void {
 }
 
 /** The options that let an RPC call follow a request's signal. */
-export const signalOf = ({ signal }: WithSignal<object>): { signal: AbortSignal } | undefined =>
+export const signalOptions = ({ signal }: WithSignal<object>): { signal: AbortSignal } | undefined =>
   signal && { signal }

@@ -15,10 +15,10 @@ export function checkOptions(call: string, options: object, known: readonly stri
 /** A signal has no keys, and would pass for empty options. @throws StackError `ERR_BAD_ARGUMENT` */
 export function refuseBareSignal(call: string, options: unknown): void {
   if (options instanceof AbortSignal)
-    need(false, `${call} takes a signal among its options`, 'as in { signal }')
+    requireArgument(false, `${call} takes a signal among its options`, 'as in { signal }')
 }
 
 /** @throws StackError `ERR_BAD_ARGUMENT` that says what is missing, unless `isGiven` */
-export function need(isGiven: boolean, label: string, hint: string): void {
+export function requireArgument(isGiven: boolean, label: string, hint: string): void {
   if (!isGiven) throw new StackError('ERR_BAD_ARGUMENT', label, { hint })
 }

@@ -1,7 +1,7 @@
 /** The last parameter of the store's calls: their options, or only a holder. */
 import type { Holder } from '../protocol/store-types.ts'
 import type { StoreCallOptions } from './abortable.ts'
-import { checkOptions, need } from './arguments.ts'
+import { checkOptions, requireArgument } from './arguments.ts'
 
 /** Options of the calls that change keys. In their place, these calls also take only the holder. */
 export interface StoreChangeOptions extends StoreCallOptions {
@@ -18,7 +18,7 @@ export function changeOptions(
 ): StoreChangeOptions {
   if (given == null) return NONE
   if ('cookie' in Object(given)) return { holder: given as Holder }
-  need(
+  requireArgument(
     typeof given === 'object',
     `${call} takes a holder or options`,
     'as in { holder: lease.holder, signal }',

@@ -7,7 +7,7 @@ const CHANGES_MAX = 256
 const BYTES_MAX = 256 * 1024
 const DONE = Promise.resolve()
 
-interface Waiting {
+interface PendingReply {
   readonly resolve: (reply: TxnReply | Promise<TxnReply>) => void
   readonly reject: (error: unknown) => void
 }
@@ -23,7 +23,7 @@ export const hitLocks = (reply: TxnReply): boolean => !reply.isDone && reply.ref
 class ChangeBatcher {
   private readonly send: Send
   private changes: Change[] = []
-  private waiting: Waiting[] = []
+  private waiting: PendingReply[] = []
   private bytes = 0
 
   /** @param send - returns a reply for each change, in order */
@@ -31,7 +31,7 @@ class ChangeBatcher {
     this.send = send
   }
 
-  /** @param bytes - see {@link bytesToGather} */
+  /** @param bytes - see {@link batchableBytes} */
   add(change: Change, bytes: number): Promise<TxnReply> {
     return new Promise((resolve, reject) => {
       if (this.changes.length === 0) void DONE.then(() => this.flush())
@@ -64,41 +64,41 @@ class ChangeBatcher {
  * @param all - applies several changes, without waiting for locked keys
  */
 export function batching(
-  alone: (change: Change) => Promise<TxnReply>,
+  sendOne: (change: Change) => Promise<TxnReply>,
   all: (changes: readonly Change[]) => Promise<readonly TxnReply[]>,
 ): (change: Change) => Promise<TxnReply> {
-  return batchingWith(alone, async changes =>
-    (await all(changes)).map((reply, i) => (hitLocks(reply) ? alone(changes[i]!) : reply)),
+  return batchingWith(sendOne, async changes =>
+    (await all(changes)).map((reply, i) => (hitLocks(reply) ? sendOne(changes[i]!) : reply)),
   )
 }
 
 /** Like {@link batching}, but `several` itself retries the changes that meet locked keys. */
 export function batchingWith(
-  alone: (change: Change) => Promise<TxnReply>,
+  sendOne: (change: Change) => Promise<TxnReply>,
   several: Send,
 ): (change: Change) => Promise<TxnReply> {
   const batcher = new ChangeBatcher(async changes =>
-    changes.length === 1 ? [alone(changes[0]!)] : several(changes),
+    changes.length === 1 ? [sendOne(changes[0]!)] : several(changes),
   )
   return change => {
-    const bytes = bytesToGather(change)
-    return bytes === null ? alone(change) : batcher.add(change, bytes)
+    const bytes = batchableBytes(change)
+    return bytes === null ? sendOne(change) : batcher.add(change, bytes)
   }
 }
 
 /** @returns the size of a change that can be batched (small reply, no lease to check); null for any other */
-function bytesToGather({ txn: { compares, success, failure }, holder }: Change): number | null {
+function batchableBytes({ txn: { compares, success, failure }, holder }: Change): number | null {
   if (holder !== null || compares.length > 0 || failure.length > 0) return null
   let bytes = 0
   for (const operation of success) {
-    const own = bytesOf(operation)
+    const own = operationBytes(operation)
     if (own === null) return null
     bytes += own
   }
   return bytes < BYTES_MAX ? bytes : null
 }
 
-function bytesOf(operation: Operation): number | null {
+function operationBytes(operation: Operation): number | null {
   if (operation.kind === OperationKind.PUT)
     return operation.put.previous ? null : operation.put.key.length + operation.put.value.length
   if (operation.kind !== OperationKind.REMOVE || operation.remove.previous) return null

@@ -38,13 +38,13 @@ import {
 import type { guarded } from '../server/guarded.ts'
 import type { ServedStore } from '../server/served.ts'
 import { isReadOnly } from '../state/execute.ts'
-import { doneIn } from '../state/replies.ts'
+import { unwrapTxnReply } from '../state/replies.ts'
 import { abortable, refuseIfAborted, type StoreCallOptions, type WithSignal } from './abortable.ts'
-import { checkOptions, need } from './arguments.ts'
+import { checkOptions, requireArgument } from './arguments.ts'
 import { changeOptions, type StoreChangeOptions } from './call-options.ts'
 import type { JointApi } from './joint-api.ts'
 import { type Look, readRange, readRangeAsText } from './pages.ts'
-import { type StoreReadOptions, wantedRange } from './read-options.ts'
+import { parseReadOptions, type StoreReadOptions } from './read-options.ts'
 import {
   endOfPrefix,
   storedSpan,
@@ -57,7 +57,7 @@ import {
   type WithKeys,
 } from './text-keys.ts'
 import { Transaction } from './transaction.ts'
-import { notDone } from './unanswered.ts'
+import { asNotRun } from './unanswered.ts'
 import { sendFenced, type WriteFence } from './write-fence.ts'
 
 /**
@@ -129,11 +129,11 @@ export interface WatchOptions extends StoreCallOptions {
 /** Maximum attempts of a transaction that keeps conflicting. */
 export const ATTEMPTS_MAX = 100
 /** Attempt number passed to the backoff, to set how long a watch pauses while its store is being reopened. */
-const UNAVAILABLE_PAUSE = 10
+const UNAVAILABLE_BACKOFF_STEP = 10
 /** How long one request for changes waits before it is repeated, in ms. */
 const WAIT_MS = 30_000
 
-const changeOf = (success: readonly Operation[], holder: Holder | null): Change => ({
+const buildChange = (success: readonly Operation[], holder: Holder | null): Change => ({
   txn: { compares: [], success, failure: [] },
   holder,
   request: null,
@@ -224,18 +224,18 @@ export class StoreClient {
 
   /** All keys that begin with `prefix`, in the order of their bytes. `more.key` and `more.end` replace its bounds. */
   async list(prefix: Bytes, more: StoreReadOptions = {}): Promise<WithKeyBytes<RangeResult>> {
-    const range = { key: prefix, end: endOfPrefix(prefix), ...wantedRange('list()', more) }
+    const range = { key: prefix, end: endOfPrefix(prefix), ...parseReadOptions('list()', more) }
     return (await this.read(range, more?.signal)).range
   }
 
   /** Reads a range of keys. */
   async range(range: StoreReadOptions): Promise<WithKeyBytes<RangeResult>> {
-    return (await this.read(wantedRange('range()', range), range.signal)).range
+    return (await this.read(parseReadOptions('range()', range), range.signal)).range
   }
 
   /** Reads a range, along with the store's revision at that read. */
   async look(range: StoreReadOptions): Promise<WithKeyBytes<Look>> {
-    return await this.read(wantedRange('look()', range), range.signal)
+    return await this.read(parseReadOptions('look()', range), range.signal)
   }
 
   private read(
@@ -260,7 +260,7 @@ export class StoreClient {
       keepValue: false,
       keepLease: false,
     }
-    const change = changeOf([{ kind: OperationKind.PUT, put }], holder ?? this.holder)
+    const change = buildChange([{ kind: OperationKind.PUT, put }], holder ?? this.holder)
     return (await this.change(change, signal)).revision
   }
 
@@ -271,7 +271,7 @@ export class StoreClient {
   async remove(key: Bytes, options?: Holder | StoreChangeOptions): Promise<boolean> {
     const { holder, signal } = changeOptions('remove()', options)
     const remove = { key: keyOf(key), end: '', previous: false }
-    const change = changeOf([{ kind: OperationKind.REMOVE, remove }], holder ?? this.holder)
+    const change = buildChange([{ kind: OperationKind.REMOVE, remove }], holder ?? this.holder)
     const { result } = await this.change(change, signal)
     const [done] = result.results
     return done?.kind === OperationKind.REMOVE && done.remove.removed > 0n
@@ -294,7 +294,7 @@ export class StoreClient {
     try {
       return await this.change({ txn, holder, request: null }, signal)
     } catch (error) {
-      throw isReadOnly(txn) ? notDone(error) : error
+      throw isReadOnly(txn) ? asNotRun(error) : error
     }
   }
 
@@ -305,8 +305,8 @@ export class StoreClient {
 
   private async execute(change: WithSignal<Change>): Promise<TxnDone> {
     const { api, fence } = this
-    if (fence === null || change.holder === null) return doneIn(await api.txn(change))
-    return sendFenced(fence, change.txn, async txn => doneIn(await api.txn({ ...change, txn })))
+    if (fence === null || change.holder === null) return unwrapTxnReply(await api.txn(change))
+    return sendFenced(fence, change.txn, async txn => unwrapTxnReply(await api.txn({ ...change, txn })))
   }
 
   /**
@@ -411,7 +411,7 @@ export class StoreClient {
     from: bigint | number,
     options: WatchOptions,
   ): AsyncGenerator<WithKeyBytes<ChangesOfRevision>> {
-    need(
+    requireArgument(
       typeof from !== 'object',
       'watch() takes a revision before its options',
       'watch("a/", 0n, { signal })',
@@ -420,7 +420,7 @@ export class StoreClient {
     const { progressMs, fragments = false, signal } = options
     const key = keyAsText(keyOf(prefix))
     const end = endOfPrefix(key)
-    let begun: WithKeyBytes<ChangeOfKey>[] = []
+    let partialChanges: WithKeyBytes<ChangeOfKey>[] = []
     // Fix the start revision first, so that a repeated request does not skip changes made meanwhile.
     const first =
       since === 0n ? (await this.look({ key, end, limit: 1n, keysOnly: true, signal })).revision + 1n : since
@@ -433,17 +433,17 @@ export class StoreClient {
       if (!reply.isTold) {
         const refusal = new StoreRefusal(reply.refusal, false)
         if (this.api.isAway?.(refusal) !== true) throw refusal
-        await abortable(signal, false, () => this.api.pause?.(UNAVAILABLE_PAUSE))
+        await abortable(signal, false, () => this.api.pause?.(UNAVAILABLE_BACKOFF_STEP))
         continue
       }
       const { next, skip, revisions } = reply.told
       for (const reported of revisions.map(textChanges)) {
         refuseIfAborted(signal)
-        if (!fragments) begun = begun.concat(reported.changes)
+        if (!fragments) partialChanges = partialChanges.concat(reported.changes)
         if (fragments) yield reported
         else if (!reported.more) {
-          yield { ...reported, changes: begun }
-          begun = []
+          yield { ...reported, changes: partialChanges }
+          partialChanges = []
         }
       }
       if (revisions.length === 0 && progressMs !== undefined && !isFirst)

@@ -1,16 +1,16 @@
 /** The outcome of an operation that makes several calls, of which only some change the store. */
 import { StackError } from '../../../stack/base/errors.ts'
 import { StoreRefusal } from '../protocol/refusal.ts'
-import { maybeDone, notDone } from './unanswered.ts'
+import { asMayHaveRun, asNotRun } from './unanswered.ts'
 
-export class Effects {
+export class EffectTracker {
   /** Whether a change was accepted, or may have been. */
   mayHaveRun = false
 
   /** Records the answer to a change. @returns its refusal; empty for none */
-  async note(answer: Promise<string>): Promise<string> {
+  async record(reply: Promise<string>): Promise<string> {
     try {
-      const refusal = await answer
+      const refusal = await reply
       this.mayHaveRun ||= refusal === '' || new StoreRefusal(refusal).mayHaveRun
       return refusal
     } catch (error) {
@@ -20,12 +20,12 @@ export class Effects {
   }
 
   /** Runs an operation of several calls, whose error says whether any of them may have changed the store. */
-  static async of(operation: (effects: Effects) => Promise<void>): Promise<void> {
-    const effects = new Effects()
+  static async track(operation: (effects: EffectTracker) => Promise<void>): Promise<void> {
+    const effects = new EffectTracker()
     try {
       await operation(effects)
     } catch (error) {
-      throw effects.mayHaveRun ? maybeDone(error) : notDone(error)
+      throw effects.mayHaveRun ? asMayHaveRun(error) : asNotRun(error)
     }
   }
 }

@@ -1,15 +1,16 @@
 /** Reads a leader's list of members for an operator: which member is meant, and why one has no vote yet. */
 import { StackError } from '../../../stack/base/errors.ts'
 import type { GroupWording } from '../protocol/group-wording.ts'
-import { memberIdText, membersCalled } from '../protocol/member-names.ts'
+import { formatMemberId, membersMatching } from '../protocol/member-names.ts'
 import { StoreRefusal } from '../protocol/refusal.ts'
 import type { MemberInfo } from '../protocol/store-types.ts'
-import type { Obstacle } from './group-wait.ts'
+import type { Blocker } from './group-wait.ts'
 
 /** A member's ID; or text with its ID, name or address. */
 export type MemberName = bigint | string
 
-export const nameText = (name: MemberName): string => (typeof name === 'string' ? name : memberIdText(name))
+export const formatMemberName = (name: MemberName): string =>
+  typeof name === 'string' ? name : formatMemberId(name)
 
 /** @throws StoreRefusal `member-missing`; StackError `ERR_BAD_ARGUMENT` if the name fits several members */
 export function chooseMember(
@@ -18,12 +19,12 @@ export function chooseMember(
   wording: GroupWording,
 ): MemberInfo {
   const matching =
-    typeof name === 'string' ? membersCalled(members, name) : members.filter(({ id }) => id === name)
+    typeof name === 'string' ? membersMatching(members, name) : members.filter(({ id }) => id === name)
   if (matching.length === 0) throw new StoreRefusal('member-missing', false, wording)
   if (matching.length === 1) return matching[0]!
   const choices = matching.map(
     one =>
-      `${memberIdText(one.id)} (${one.name} at ${one.address}, ${one.votes ? 'has a' : 'has no'} vote${one.silent ? ', does not answer' : ''})`,
+      `${formatMemberId(one.id)} (${one.name} at ${one.address}, ${one.votes ? 'has a' : 'has no'} vote${one.silent ? ', does not answer' : ''})`,
   )
   throw new StackError(
     'ERR_BAD_ARGUMENT',
@@ -40,11 +41,11 @@ export const hasJoined = (
   { id, name, address, votes }: MemberInfo,
 ): boolean => votes && !members.some(one => one.id !== id && one.name === name && one.address === address)
 
-export function notJoinedReason({ id, silent, behind, votes }: MemberInfo, wording: GroupWording): Obstacle {
-  const because = (message: string, remedy: string): Obstacle => ({
+export function notJoinedReason({ id, silent, behind, votes }: MemberInfo, wording: GroupWording): Blocker {
+  const blocker = (message: string, remedy: string): Blocker => ({
     code: 'ERR_TIMED_OUT',
     message,
-    hint: `it stays a member, and gets its vote when it has caught up: ${remedy}. To give it up, run ${wording.command('remove', 'NODE', memberIdText(id))}`,
+    hint: `it stays a member, and gets its vote when it has caught up: ${remedy}. To give it up, run ${wording.command('remove', 'NODE', formatMemberId(id))}`,
   })
   if (votes)
     return {
@@ -52,7 +53,7 @@ export function notJoinedReason({ id, silent, behind, votes }: MemberInfo, wordi
       message: 'the member that it replaces has not left yet',
       hint: `start the members that are down: ${wording.command('members')} shows them`,
     }
-  if (silent) return because('it does not answer', 'start it')
-  if (behind > 0) return because(`it is ${behind} entries behind`, 'look at its log, its disk and its link')
-  return because('it has the log, and the leader has not promoted it', 'look at its log')
+  if (silent) return blocker('it does not answer', 'start it')
+  if (behind > 0) return blocker(`it is ${behind} entries behind`, 'look at its log, its disk and its link')
+  return blocker('it has the log, and the leader has not promoted it', 'look at its log')
 }

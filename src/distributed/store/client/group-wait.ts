@@ -8,7 +8,7 @@ const TIMEOUT_MS = 30_000
 const REPORT_MS = 5_000
 
 /** What keeps an operation from finishing, and what to do about it. */
-export type Obstacle = Pick<StackError, 'code' | 'message' | 'hint'>
+export type Blocker = Pick<StackError, 'code' | 'message' | 'hint'>
 
 interface GroupWaitOptions {
   /** Completes "waiting for". */
@@ -22,13 +22,13 @@ interface GroupWaitOptions {
 
 export class GroupWait {
   private readonly options: GroupWaitOptions
-  private readonly beganMs: number
+  private readonly startMs: number
   private progressMs: number
   private reportedMs: number
 
   constructor(options: GroupWaitOptions) {
     this.options = options
-    this.beganMs = this.progressMs = this.reportedMs = options.nowMs()
+    this.startMs = this.progressMs = this.reportedMs = options.nowMs()
   }
 
   progressed(): void {
@@ -36,11 +36,11 @@ export class GroupWait {
   }
 
   /** @throws StackError with the obstacle's code and hint, once the wait is over */
-  check({ code, message, hint }: Obstacle): void {
+  check({ code, message, hint }: Blocker): void {
     const { goal, hasChanged, log, wording } = this.options
     const nowMs = this.options.nowMs()
     if (nowMs - this.progressMs >= TIMEOUT_MS) {
-      const seconds = Math.round((nowMs - this.beganMs) / 1_000)
+      const seconds = Math.round((nowMs - this.startMs) / 1_000)
       throw new StackError(code, `waited ${seconds} s for ${goal}: ${message}`, {
         mayHaveRun: hasChanged,
         hint: hint ?? `${wording.command('members')} shows the state of each member`,

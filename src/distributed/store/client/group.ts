@@ -3,7 +3,7 @@ import { delay } from '../../../stack/base/delay.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { RpcError, type SocketHost } from '../../rpc/index.ts'
 import { type GroupWording, STORE_GROUP } from '../protocol/group-wording.ts'
-import { memberIdText, membersCalled } from '../protocol/member-names.ts'
+import { formatMemberId, membersMatching } from '../protocol/member-names.ts'
 import { type RefusalReason, StoreRefusal } from '../protocol/refusal.ts'
 import {
   MemberAction,
@@ -13,11 +13,11 @@ import {
   type MembersReply,
 } from '../protocol/store-types.ts'
 import type { GroupApi } from '../replication/group-api.ts'
-import { Effects } from './effects.ts'
-import { chooseMember, hasJoined, type MemberName, nameText, notJoinedReason } from './group-state.ts'
-import { GroupWait, type Obstacle } from './group-wait.ts'
+import { EffectTracker } from './effects.ts'
+import { chooseMember, formatMemberName, hasJoined, type MemberName, notJoinedReason } from './group-state.ts'
+import { type Blocker, GroupWait } from './group-wait.ts'
 import { LeaderLink, type MemberAddress } from './leader-link.ts'
-import { inStoreWording, isTemporary, maybeDone, withCause } from './unanswered.ts'
+import { asMayHaveRun, inStoreWording, isTemporary, withCause } from './unanswered.ts'
 import { NOT_LEADER } from './unavailable.ts'
 
 export interface GroupOptions {
@@ -68,17 +68,17 @@ export class Group {
   /** @param link - owned from now on; made with `staysWithFirst` */
   static over(host: SocketHost, link: LinkToGroup, options: GroupOptions = {}): Group {
     const { clock } = host.runtime
-    let [answeredAt, mayHaveRun] = [clock.now(), false]
+    let [repliedAt, mayHaveRun] = [clock.now(), false]
     const call: LeaderCaller['call'] = async (waitsFor, action) => {
       options.beforeCall?.()
       try {
-        const answer = await link.call(waitsFor, action)
-        answeredAt = clock.now()
-        return answer
+        const reply = await link.call(waitsFor, action)
+        repliedAt = clock.now()
+        return reply
       } catch (error) {
         mayHaveRun ||= error instanceof RpcError && error.mayHaveRun
         throw (
-          link.otherStore(answeredAt, false, mayHaveRun, options.wording) ??
+          link.otherStore(repliedAt, false, mayHaveRun, options.wording) ??
           withCause(error, link.leaderlessReason, options.wording)
         )
       }
@@ -91,7 +91,7 @@ export class Group {
   }
 
   /** Returns the members as seen by the node that was contacted first. */
-  here(): Promise<MembersReply> {
+  localMembers(): Promise<MembersReply> {
     return this.link.call('answer', api => api.members())
   }
 
@@ -104,21 +104,21 @@ export class Group {
   }
 
   /** Like {@link members}, but waits for a leader. */
-  leadersMembers(): Promise<MembersReply> {
-    return this.askLeader(this.waitFor('the list of members'))
+  membersFromLeader(): Promise<MembersReply> {
+    return this.queryLeader(this.waitFor('the list of members'))
   }
 
   /** Founds a new store with the contacted node as its first member. */
-  found(): Promise<void> {
+  bootstrap(): Promise<void> {
     const wait = this.waitFor(`${this.wording.theGroup} to be founded`)
-    return Effects.of(async effects => {
-      const refusal = await this.retry(wait, api => effects.note(api.found()))
+    return EffectTracker.track(async effects => {
+      const refusal = await this.retry(wait, api => effects.record(api.found()))
       // An earlier attempt whose reply was lost may have founded the store.
-      const hasBegun =
-        refusal === FOUNDED && effects.mayHaveRun && (await this.ask(wait)).members.length === 1
-      if (refusal !== '' && !hasBegun) throw this.refusal(refusal)
+      const hasBootstrapped =
+        refusal === ALREADY_BOOTSTRAPPED && effects.mayHaveRun && (await this.ask(wait)).members.length === 1
+      if (refusal !== '' && !hasBootstrapped) throw this.refusal(refusal)
       this.options.log?.('founded')
-      await this.until(wait, ({ stage }) =>
+      await this.pollUntil(wait, ({ stage }) =>
         stage === MemberStage.LEADING ? null : this.refusal('not-leader'),
       )
     })
@@ -132,7 +132,7 @@ export class Group {
     await this.untilJoined(await this.addLearner(endpoint), (_, members) => {
       for (const { id, name } of learners.splice(0))
         if (members.every(one => one.id !== id))
-          log?.(`${name} (${memberIdText(id)}) had no vote, and is no longer a member`)
+          log?.(`${name} (${formatMemberId(id)}) had no vote, and is no longer a member`)
     })
     log?.(`${endpoint.address} has the log, and a vote`)
   }
@@ -141,10 +141,10 @@ export class Group {
   async addLearner({ address, port }: MemberAddress): Promise<MemberInfo> {
     const wait = this.waitFor(`${this.wording.theGroup} to add ${address}`)
     let added: MemberInfo | undefined
-    await Effects.of(async effects => {
+    await EffectTracker.track(async effects => {
       await this.change(wait, effects, { wish: MemberAction.ADD_MEMBER, name: '', address, port })
       // Members are listed in the order in which they were added, and dead ones may have this address too.
-      added = (await this.askLeader(wait)).members.findLast(
+      added = (await this.queryLeader(wait)).members.findLast(
         one => one.address === address && one.port === port,
       )
       if (added === undefined) throw removedMeanwhile(address)
@@ -160,9 +160,9 @@ export class Group {
     { id, name, address }: MemberInfo,
     onSeen?: (member: MemberInfo, all: readonly MemberInfo[]) => void,
   ): Promise<void> {
-    const wait = this.waitFor(`${name} (${memberIdText(id)}) to get its vote`, true)
+    const wait = this.waitFor(`${name} (${formatMemberId(id)}) to get its vote`, true)
     let closest = { behind: Number.POSITIVE_INFINITY, atMs: 0 }
-    const obstacleIn = ({ stage, members }: MembersReply): Obstacle | null => {
+    const obstacleIn = ({ stage, members }: MembersReply): Blocker | null => {
       if (stage !== MemberStage.LEADING) return this.refusal('not-leader')
       // If the node has been replaced meanwhile, its successor is the one that answers.
       const member =
@@ -176,14 +176,14 @@ export class Group {
       if (!member.silent && member.behind > 0 && nowMs - closest.atMs < COPY_MS) wait.progressed()
       return notJoinedReason(member, this.wording)
     }
-    await this.until(wait, obstacleIn).catch(error => {
-      throw maybeDone(error)
+    await this.pollUntil(wait, obstacleIn).catch(error => {
+      throw asMayHaveRun(error)
     })
   }
 
   async remove(member: MemberName): Promise<void> {
-    const wait = this.waitFor(`the removal of ${nameText(member)}`)
-    await Effects.of(async effects => {
+    const wait = this.waitFor(`the removal of ${formatMemberName(member)}`)
+    await EffectTracker.track(async effects => {
       const id = await this.identify(wait, member)
       const isGone = ({ members }: MembersReply): boolean => members.every(one => one.id !== id)
       // A leader that removes itself steps down before it can answer, and never learns the new leader. Any other
@@ -191,14 +191,14 @@ export class Group {
       const isDone = (reported: MembersReply): boolean =>
         isGone(reported) && (reported.stage === MemberStage.LEADING || reported.self === id)
       await this.changeMember(wait, effects, MemberAction.REMOVE_MEMBER, id, isDone)
-      await this.until(wait, reported => (isGone(reported) ? null : this.refusal('members-busy')))
+      await this.pollUntil(wait, reported => (isGone(reported) ? null : this.refusal('members-busy')))
     })
   }
 
   /** @throws StoreRefusal if the member does not take over, perhaps because it is down */
   async lead(member: MemberName): Promise<void> {
-    const wait = this.waitFor(`${nameText(member)} to lead`)
-    await Effects.of(async effects => {
+    const wait = this.waitFor(`${formatMemberName(member)} to lead`)
+    await EffectTracker.track(async effects => {
       const id = await this.identify(wait, member)
       for (let requests = 0; requests < REQUESTS_MAX; requests++) {
         await this.changeMember(wait, effects, MemberAction.TRANSFER_LEADERSHIP, id)
@@ -217,20 +217,22 @@ export class Group {
    */
   async setWitness(endpoint: string): Promise<void> {
     const wait = this.waitFor('the change of the quorum device')
-    await Effects.of(async effects => {
+    await EffectTracker.track(async effects => {
       await this.change(wait, effects, {
         wish: MemberAction.SET_WITNESS,
         name: '',
         address: endpoint,
         port: 0,
       })
-      await this.until(wait, ({ witness }) => (witness === endpoint ? null : this.refusal('members-busy')))
+      await this.pollUntil(wait, ({ witness }) =>
+        witness === endpoint ? null : this.refusal('members-busy'),
+      )
     })
   }
 
   /** Resolves a name once, so that a repeated request cannot hit another member of that name. */
   private async identify(wait: GroupWait, member: MemberName): Promise<bigint> {
-    const { stage, members } = await this.askLeader(wait)
+    const { stage, members } = await this.queryLeader(wait)
     // A store that is not replicated, or not founded, says in its refusal why it has no members.
     if (stage !== MemberStage.LEADING)
       await this.request(wait, api =>
@@ -239,14 +241,14 @@ export class Group {
     return chooseMember(members, member, this.wording).id
   }
 
-  private change(wait: GroupWait, effects: Effects, request: MemberRequest): Promise<void> {
-    return this.request(wait, api => effects.note(api.changeMembers(request)))
+  private change(wait: GroupWait, effects: EffectTracker, request: MemberRequest): Promise<void> {
+    return this.request(wait, api => effects.record(api.changeMembers(request)))
   }
 
   private changeMember(
     wait: GroupWait,
-    effects: Effects,
-    wish: MemberAction,
+    effects: EffectTracker,
+    memberAction: MemberAction,
     id: bigint,
     isDone: (reported: MembersReply) => boolean = () => false,
   ): Promise<void> {
@@ -254,9 +256,11 @@ export class Group {
       const before = await api.members()
       if (isDone(before)) return ''
       // An ID that is also another member's name would be ambiguous.
-      const isOthersName = membersCalled(before.members, memberIdText(id)).some(one => one.id !== id)
-      const name = isOthersName ? chooseMember(before.members, id, this.wording).name : memberIdText(id)
-      const refusal = await effects.note(api.changeMembers({ wish, name, address: '', port: 0 }))
+      const isAmbiguous = membersMatching(before.members, formatMemberId(id)).some(one => one.id !== id)
+      const name = isAmbiguous ? chooseMember(before.members, id, this.wording).name : formatMemberId(id)
+      const refusal = await effects.record(
+        api.changeMembers({ wish: memberAction, name, address: '', port: 0 }),
+      )
       if (refusal !== MISSING) return refusal
       const reported = await api.members()
       if (isDone(reported)) return ''
@@ -282,37 +286,37 @@ export class Group {
     }
   }
 
-  private askLeader(wait: GroupWait): Promise<MembersReply> {
-    return this.until(wait, ({ stage }) =>
+  private queryLeader(wait: GroupWait): Promise<MembersReply> {
+    return this.pollUntil(wait, ({ stage }) =>
       stage === MemberStage.FOLLOWING ? this.refusal('not-leader') : null,
     )
   }
 
-  /** @param obstacleIn - returns null when the wait is over */
-  private async until(
+  /** @param findBlocker - returns null when the wait is over */
+  private async pollUntil(
     wait: GroupWait,
-    obstacleIn: (reported: MembersReply) => Obstacle | null,
+    findBlocker: (reported: MembersReply) => Blocker | null,
   ): Promise<MembersReply> {
     for (;;) {
       const reported = await this.ask(wait)
-      const obstacle = obstacleIn(reported)
-      if (obstacle === null) return reported
-      await this.pause(wait, obstacle)
+      const blocker = findBlocker(reported)
+      if (blocker === null) return reported
+      await this.pause(wait, blocker)
     }
   }
 
   private async retry<T>(wait: GroupWait, action: (api: GroupApi) => Promise<T>): Promise<T> {
     for (;;) {
-      let obstacle: Obstacle
+      let blocker: Blocker
       try {
-        const answer = await this.link.call('answer', action)
-        if (!RETRYABLE.has(answer as string)) return answer
-        obstacle = this.refusal(answer as string)
+        const reply = await this.link.call('answer', action)
+        if (!RETRYABLE.has(reply as string)) return reply
+        blocker = this.refusal(reply as string)
       } catch (error) {
         if (!isTemporary(error)) throw error
-        obstacle = inStoreWording(error, 'read', this.wording) as StackError
+        blocker = inStoreWording(error, 'read', this.wording) as StackError
       }
-      await this.pause(wait, obstacle)
+      await this.pause(wait, blocker)
     }
   }
 
@@ -330,9 +334,9 @@ export class Group {
     })
   }
 
-  private async pause(wait: GroupWait, obstacle: Obstacle): Promise<void> {
+  private async pause(wait: GroupWait, blocker: Blocker): Promise<void> {
     this.options.signal?.throwIfAborted()
-    wait.check(obstacle)
+    wait.check(blocker)
     await this.link.backOff()
   }
 
@@ -354,7 +358,7 @@ const REQUESTS_MAX = 5
 /** Time in ms for which a member that answers counts as catching up while it gets no closer, as during a snapshot. */
 const COPY_MS = 300_000
 const MISSING = 'member-missing' satisfies RefusalReason
-const FOUNDED = 'founded-before' satisfies RefusalReason
+const ALREADY_BOOTSTRAPPED = 'founded-before' satisfies RefusalReason
 const RETRYABLE: ReadonlySet<string> = new Set(['not-leader', 'leader-lost', 'members-busy', 'reopening'])
 
 const removedMeanwhile = (name: string): StackError =>
@@ -372,7 +376,7 @@ export async function foundGroup(
   const [first, ...others] = endpoints
   const group = await Group.at(host, first, options)
   try {
-    await group.found()
+    await group.bootstrap()
     for (const endpoint of others) await group.add(endpoint)
   } finally {
     group.close()

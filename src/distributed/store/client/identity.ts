@@ -3,12 +3,12 @@
 import { StackError } from '../../../stack/base/errors.ts'
 import type { ServerCheck } from '../../rpc/client/checked-client.ts'
 import { refuseIfOld } from '../../rpc/unknown-procedure.ts'
-import { LOADING_KEY } from '../people/centre-keys.ts'
 import { keyOf } from '../protocol/bytes.ts'
 import { STORE_GROUP } from '../protocol/group-wording.ts'
 import { StoreRefusal } from '../protocol/refusal.ts'
 import { MemberStage, type MembersReply, StoreV1Client, type Txn } from '../protocol/store-types.ts'
-import { doneIn } from '../state/replies.ts'
+import { unwrapTxnReply } from '../state/replies.ts'
+import { LOADING_KEY } from '../users/centre-keys.ts'
 import { readRange } from './pages.ts'
 
 export interface MemberAddress {
@@ -56,7 +56,7 @@ export async function kindOf(api: StoreV1Client, used: readonly bigint[]): Promi
 }
 
 async function isLoading(api: StoreV1Client): Promise<boolean> {
-  const read = async (txn: Txn) => doneIn(await api.txn({ txn, holder: null, request: null }))
+  const read = async (txn: Txn) => unwrapTxnReply(await api.txn({ txn, holder: null, request: null }))
   return (await readRange(read, { key: keyOf(LOADING_KEY) })).range.values.length > 0
 }
 
@@ -74,8 +74,8 @@ export interface FoundStore {
 export const expectStore =
   (cluster: bigint, onFound: (found: FoundStore) => void): ServerCheck =>
   async server => {
-    const asked = new StoreV1Client(server).members()
-    const reply = await (cluster === 0n ? asked.catch(() => null) : asked)
+    const pendingReply = new StoreV1Client(server).members()
+    const reply = await (cluster === 0n ? pendingReply.catch(() => null) : pendingReply)
     if (reply === null) return
     onFound({
       cluster: `${reply.cluster}`,

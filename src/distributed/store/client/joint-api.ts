@@ -19,5 +19,5 @@ export interface JointApi {
     others: readonly JointApi[],
   ): Promise<string | null>
   /** Asks once whether this store has received a decision. It never rejects. */
-  decisionOf(id: Uint8Array): Promise<Outcome>
+  queryDecision(id: Uint8Array): Promise<Outcome>
 }

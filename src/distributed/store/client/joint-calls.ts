@@ -37,7 +37,7 @@ interface Reader {
   reads<T>(action: () => Promise<T>): Promise<T>
 }
 
-interface Introduced {
+interface Introduction {
   readonly until: Instant
   /** The store's latest decision then. */
   readonly since: Uint8Array
@@ -48,7 +48,7 @@ export class JointCalls implements JointApi {
   private readonly link: LeaderLink
   private readonly changes: Reader
   private readonly timeoutMs: number
-  private readonly introduced = new BoundedMap<string, Introduced>(INTRODUCTIONS_MAX)
+  private readonly introduced = new BoundedMap<string, Introduction>(INTRODUCTIONS_MAX)
 
   constructor(host: SocketHost, link: LeaderLink, changes: Reader, timeoutMs: number) {
     this.host = host
@@ -106,12 +106,12 @@ export class JointCalls implements JointApi {
         throw new StoreRefusal(refusal)
       } catch (error) {
         if (error instanceof StackError && error.mayHaveRun) {
-          const outcome = await this.outcomeOf({ id, cluster, since }, others, deadline)
+          const outcome = await this.queryOutcome({ id, cluster, since }, others, deadline)
           if (outcome !== null) return outcome === Outcome.COMMITTED ? '' : 'aborted'
         }
         const isUnsent = error instanceof RpcError && error.outcome === 'refused' && link.endpoints.length > 1
-        const isElsewhere = isUnsent || (error instanceof StoreRefusal && error.reason === NOT_LEADER)
-        if (!isElsewhere || !this.mayContinue(deadline))
+        const isWrongMember = isUnsent || (error instanceof StoreRefusal && error.reason === NOT_LEADER)
+        if (!isWrongMember || !this.mayContinue(deadline))
           throw inStoreWording(link.isClosed ? error : withCause(error, link.leaderlessReason), 'change')
         await link.backOff(moves)
       }
@@ -126,34 +126,34 @@ export class JointCalls implements JointApi {
     return this.now < deadline && !this.link.isClosed && this.host.runtime.gone === null
   }
 
-  decisionOf(id: Uint8Array): Promise<Outcome> {
-    return this.askOnce(api => api.outcome({ id, coordinator: 0n }))
+  queryDecision(id: Uint8Array): Promise<Outcome> {
+    return this.queryOnce(api => api.outcome({ id, coordinator: 0n }))
   }
 
-  private async askOnce(question: (api: StoreV1Client) => Promise<Outcome>): Promise<Outcome> {
+  private async queryOnce(query: (api: StoreV1Client) => Promise<Outcome>): Promise<Outcome> {
     const { link } = this
-    const outcome = await link.call('answer', question).catch(() => Outcome.OTHER_MEMBER)
+    const outcome = await link.call('answer', query).catch(() => Outcome.OTHER_MEMBER)
     if (outcome === Outcome.OTHER_MEMBER && !link.isClosed && this.host.runtime.gone === null)
       await link.backOff()
     return outcome
   }
 
   /** Asks all stores, since any may have the decision while the first is down. @returns null if none has it in time */
-  private async outcomeOf(
+  private async queryOutcome(
     request: ConclusionRequest,
     others: readonly JointApi[],
     deadline: Instant,
   ): Promise<Outcome | null> {
     const idle = new Set([
-      () => this.askOnce(api => api.conclude(request)),
-      ...others.map(other => () => other.decisionOf(request.id)),
+      () => this.queryOnce(api => api.conclude(request)),
+      ...others.map(other => () => other.queryDecision(request.id)),
     ])
     let decision: Outcome | null = null
     while (decision === null && this.mayContinue(deadline)) {
-      for (const ask of idle)
-        void ask().then(outcome => {
+      for (const query of idle)
+        void query().then(outcome => {
           if (outcome === Outcome.COMMITTED || outcome === Outcome.ABORTED) decision ??= outcome
-          idle.add(ask)
+          idle.add(query)
         })
       idle.clear()
       await delay(this.host.runtime, RETRY_MS)

@@ -32,8 +32,8 @@ export function lazyStore(
   })()
   let api: StoreApi | null = null
   connected.then(
-    made => {
-      api = made
+    connectedApi => {
+      api = connectedApi
     },
     () => {},
   )
@@ -63,7 +63,7 @@ export function lazyStore(
   })
 }
 
-export const storeAt = (
+export const storeConnectOptions = (
   [address = '127.0.0.1', ...others]: readonly string[],
   port: number,
 ): StoreConnectOptions => ({
@@ -73,7 +73,7 @@ export const storeAt = (
 })
 
 /** Logs why a store cannot be reached. */
-export const noStore =
+export const logUnreachableStore =
   (runtime: SocketHost['runtime'], event: string) =>
   (error: unknown): void => {
     const isUnreachable = error instanceof RpcError && error.isUnreachable
@@ -99,13 +99,13 @@ export class SharedStore {
     const { promise, resolve: onFailed } = Promise.withResolvers<unknown>()
     this.failure = promise
     this.host = host
-    this.owned = lazyStore(host, storeAt(addresses, port), onFailed)
+    this.owned = lazyStore(host, storeConnectOptions(addresses, port), onFailed)
     this.client = new StoreClient({ ...this.owned.api, close() {} })
   }
 
   /** Logs this event, once, if the first attempt to reach the store fails. */
   warnAs(event: string): void {
-    if (!this.events.has(event)) void this.failure.then(noStore(this.host.runtime, event))
+    if (!this.events.has(event)) void this.failure.then(logUnreachableStore(this.host.runtime, event))
     this.events.add(event)
   }
 

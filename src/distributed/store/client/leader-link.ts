@@ -11,14 +11,14 @@ import { callGuarded } from '../../../stack/base/rethrow.ts'
 import { after, type Instant, milliseconds } from '../../../stack/base/time.ts'
 import { Timer } from '../../../stack/base/timers.ts'
 import type { SocketHost } from '../../rpc/index.ts'
-import { asTooOld } from '../../rpc/unknown-procedure.ts'
+import { asOldPeerError } from '../../rpc/unknown-procedure.ts'
 import type { GroupWording } from '../protocol/group-wording.ts'
 import { MemberStage, type MembersReply, StoreV1Client } from '../protocol/store-types.ts'
 import type { GroupApi } from '../replication/group-api.ts'
-import { Detour } from './detour.ts'
 import { formatEndpoint, kindOf, type MemberAddress, OtherStore, usedAfterMove } from './identity.ts'
-import { Leaderless, type LeaderlessReason } from './leaderless.ts'
+import { type LeaderlessReason, LeaderlessTracker } from './leaderless.ts'
 import { type GroupProgram, keyOfEndpoint, type LineOwner, MemberConnection } from './member-connection.ts'
+import { Detour } from './relay-route.ts'
 import { SuccessorSearch } from './successor-search.ts'
 import { inStoreWording } from './unanswered.ts'
 
@@ -29,8 +29,8 @@ export type { MemberAddress }
  * an answer or a watched change. It is at least two round trips. It doubles each time the leader turns out to be
  * unchanged, so that clients do not burden a slow store with these queries.
  */
-const SILENCE_MS = { answer: 10, change: 1_000 } as const
-const SILENCE_MS_MAX = 2_000
+const REPLY_TIMEOUT_MS = { answer: 10, change: 1_000 } as const
+const REPLY_TIMEOUT_MS_MAX = 2_000
 /** Interval between queries for the leader while there is none. */
 const REQUERY_MS = 4
 /** Delay between attempts to reach the only member, or an address that has none, in ms. */
@@ -44,7 +44,7 @@ const OTHER_ADDRESS_MS = 1_000
 /** Most addresses besides the given ones. */
 const LEARNED_MAX = 128
 
-export type WaitsFor = keyof typeof SILENCE_MS
+export type WaitsFor = keyof typeof REPLY_TIMEOUT_MS
 
 export interface LeaderLinkOptions {
   /** Timeout of the first connection and its calls, in ms. */
@@ -65,7 +65,7 @@ export class LeaderLink<Api extends GroupApi = StoreV1Client> implements LineOwn
   readonly program: GroupProgram<Api>
   /** The member that led at the last query. */
   current: MemberConnection<Api>
-  used: readonly bigint[]
+  usedClusters: readonly bigint[]
   /** Number of times the link has switched to another member. */
   moves = 0
   /** Called after the link has moved to a successor. */
@@ -76,22 +76,22 @@ export class LeaderLink<Api extends GroupApi = StoreV1Client> implements LineOwn
   private leader: { readonly id: bigint; elsewhereSince: Instant | null } | null = null
   private readonly host: SocketHost
   private readonly search: SuccessorSearch<Api>
-  private readonly detour: Detour<Api>
+  private readonly relayRoute: Detour<Api>
   private readonly connections = new Map<string, MemberConnection<Api>>()
   private readonly pinnedConnections = new Set<MemberConnection<Api>>()
   /** The addresses that the link was made with. They are never forgotten. */
-  readonly given: readonly MemberConnection<Api>[]
+  readonly seeds: readonly MemberConnection<Api>[]
   /** The members in the leader's last answer, or in a follower's before that. */
   private members: MembersReply['members'] = []
   private readonly waiting: Record<WaitsFor, number> = { answer: 0, change: 0 }
   private repliedAt: Instant
   /** Timeout multiplier. Doubles each time the member is slow to answer but is still the leader. */
-  private slowness = 1
-  private leaderless = new Leaderless()
+  private timeoutFactor = 1
+  private leaderless = new LeaderlessTracker()
   /** Whether the current member has led since the last refresh. */
   private isConfirmed = true
   private readonly timer = new Timer(() => this.check())
-  private readonly refreshing = new Timer(() => this.refresh())
+  private readonly refreshTimer = new Timer(() => this.refresh())
   private finding: Promise<boolean> | null = null
   private onFound: (isFound: boolean) => void = () => {}
   isClosed = false
@@ -107,11 +107,11 @@ export class LeaderLink<Api extends GroupApi = StoreV1Client> implements LineOwn
     const { cluster, staysWithFirst = false } = options
     this.host = host
     this.program = program
-    this.used = cluster === undefined ? [] : [cluster]
+    this.usedClusters = cluster === undefined ? [] : [cluster]
     this.search = new SuccessorSearch(this.connections, cluster === undefined && !staysWithFirst)
-    this.detour = new Detour(host, this)
-    this.given = [...new Set(endpoints.map(endpoint => this.lineTo(endpoint)))]
-    this.current = this.given[0]!
+    this.relayRoute = new Detour(host, this)
+    this.seeds = [...new Set(endpoints.map(endpoint => this.connectionTo(endpoint)))]
+    this.current = this.seeds[0]!
     this.repliedAt = this.now
   }
 
@@ -138,19 +138,19 @@ export class LeaderLink<Api extends GroupApi = StoreV1Client> implements LineOwn
     const link = new LeaderLink(host, program, endpoints, options)
     const reach = (connection: MemberConnection<Api>): Promise<MemberConnection<Api>> =>
       connection.connect(timeoutMs).then(() => connection)
-    const [first, ...others] = link.given
+    const [first, ...others] = link.seeds
     try {
       // Without an id, the order of the addresses decides which store is used.
       link.current = await (cluster === undefined
         ? others.reduce((before, connection) => before.catch(() => reach(connection)), reach(first!))
-        : Promise.any(link.given.map(reach)))
+        : Promise.any(link.seeds.map(reach)))
     } catch (error) {
       const other = link.otherStore(link.repliedAt, true, false)
       link.close()
       const failure = error instanceof AggregateError ? error.errors[0] : error
       throw other ?? program.reword?.(failure) ?? failure
     }
-    for (const connection of link.given) if (connection !== link.current) connection.drop()
+    for (const connection of link.seeds) if (connection !== link.current) connection.drop()
     await link.find()
     return link
   }
@@ -161,7 +161,7 @@ export class LeaderLink<Api extends GroupApi = StoreV1Client> implements LineOwn
 
   /** Id of the store; 0 until one has answered. */
   get cluster(): bigint {
-    return this.used[0] ?? 0n
+    return this.usedClusters[0] ?? 0n
   }
 
   get endpoint(): MemberAddress {
@@ -180,7 +180,7 @@ export class LeaderLink<Api extends GroupApi = StoreV1Client> implements LineOwn
 
   /** Why no leader serves this client; null if one may. */
   get leaderlessReason(): LeaderlessReason | null {
-    return this.leaderless.reasonAt(this.now) ?? (this.detour.isNeeded ? 'out-of-reach' : null)
+    return this.leaderless.reasonAt(this.now) ?? (this.relayRoute.isNeeded ? 'out-of-reach' : null)
   }
 
   /** True if the last query of each address found no member of the store. */
@@ -191,11 +191,11 @@ export class LeaderLink<Api extends GroupApi = StoreV1Client> implements LineOwn
   /** Adds an address at which a member may be. It is forgotten when a leader does not list it. */
   learn(endpoint: MemberAddress): void {
     if (this.isClosed) return
-    this.lineTo(endpoint)
-    if (this.connections.size > this.given.length + LEARNED_MAX) this.forget(this.learned[0]!)
+    this.connectionTo(endpoint)
+    if (this.connections.size > this.seeds.length + LEARNED_MAX) this.dropConnection(this.learned[0]!)
   }
 
-  private lineTo({ address, port }: MemberAddress): MemberConnection<Api> {
+  private connectionTo({ address, port }: MemberAddress): MemberConnection<Api> {
     const key = keyOfEndpoint({ address, port })
     let connection = this.connections.get(key)
     if (connection === undefined)
@@ -206,11 +206,11 @@ export class LeaderLink<Api extends GroupApi = StoreV1Client> implements LineOwn
   /** The lines that may be forgotten, the oldest first. */
   private get learned(): MemberConnection<Api>[] {
     return [...this.connections.values()].filter(
-      connection => connection !== this.current && !this.given.includes(connection),
+      connection => connection !== this.current && !this.seeds.includes(connection),
     )
   }
 
-  private forget(connection: MemberConnection<Api>): void {
+  private dropConnection(connection: MemberConnection<Api>): void {
     this.connections.delete(keyOfEndpoint(connection.endpoint))
     connection.close()
   }
@@ -222,15 +222,15 @@ export class LeaderLink<Api extends GroupApi = StoreV1Client> implements LineOwn
     this.waiting[waitsFor]++
     if (this.connections.size > 1) this.arm()
     try {
-      const answer = await action(current.api)
+      const reply = await action(current.api)
       this.repliedAt = this.now
-      this.slowness = 1
+      this.timeoutFactor = 1
       this.search.end()
       current.missedAt = null
-      this.noteTime(current, waitsFor, (this.repliedAt - startedAt + 1) / 1_000)
-      return answer
+      this.recordLatency(current, waitsFor, (this.repliedAt - startedAt + 1) / 1_000)
+      return reply
     } catch (error) {
-      throw asTooOld(error, `the member at ${formatEndpoint(current.endpoint)}`)
+      throw asOldPeerError(error, `the member at ${formatEndpoint(current.endpoint)}`)
     } finally {
       this.waiting[waitsFor]--
     }
@@ -250,26 +250,26 @@ export class LeaderLink<Api extends GroupApi = StoreV1Client> implements LineOwn
   }
 
   /** A call's time includes the store's work, so only a query can show that the round trip has grown. */
-  private noteTime(connection: MemberConnection<Api>, waitsFor: WaitsFor, tookMs: number): void {
-    connection.roundTripMs = Math.min(connection.roundTripMs, tookMs)
-    const isLate = waitsFor === 'answer' && tookMs > LATE_MS + 2 * connection.roundTripMs
-    if (isLate && !this.refreshing.armed) void connection.ask()
+  private recordLatency(connection: MemberConnection<Api>, waitsFor: WaitsFor, elapsedMs: number): void {
+    connection.roundTripMs = Math.min(connection.roundTripMs, elapsedMs)
+    const isLate = waitsFor === 'answer' && elapsedMs > LATE_MS + 2 * connection.roundTripMs
+    if (isLate && !this.refreshTimer.armed) void connection.ask()
   }
 
-  private get patienceMs(): number {
-    const silenceMs = this.waiting.answer > 0 ? SILENCE_MS.answer : SILENCE_MS.change
-    return Math.max(2 * this.roundTripMs, Math.min(SILENCE_MS_MAX, silenceMs * this.slowness))
+  private get replyTimeoutMs(): number {
+    const baseMs = this.waiting.answer > 0 ? REPLY_TIMEOUT_MS.answer : REPLY_TIMEOUT_MS.change
+    return Math.max(2 * this.roundTripMs, Math.min(REPLY_TIMEOUT_MS_MAX, baseMs * this.timeoutFactor))
   }
 
   private arm(): void {
     if (this.isClosed || (this.timer.armed && this.waiting.answer === 0)) return
-    const at = after(this.now, milliseconds(this.patienceMs))
+    const at = after(this.now, milliseconds(this.replyTimeoutMs))
     if (!this.timer.armed || at < this.timer.at) this.host.runtime.timers.arm(this.timer, at)
   }
 
   private check(): void {
     if (this.isClosed || this.waiting.answer + this.waiting.change === 0) return
-    const dueAt = after(this.repliedAt, milliseconds(this.patienceMs))
+    const dueAt = after(this.repliedAt, milliseconds(this.replyTimeoutMs))
     if (this.now < dueAt) return this.host.runtime.timers.arm(this.timer, dueAt)
     void this.find()
     this.arm()
@@ -278,14 +278,14 @@ export class LeaderLink<Api extends GroupApi = StoreV1Client> implements LineOwn
   private refresh(): void {
     if (this.isConfirmed) void this.current.ask()
     else void this.find()
-    if (this.current.relay !== null) void this.lineTo(this.endpoint).ask()
+    if (this.current.relay !== null) void this.connectionTo(this.endpoint).ask()
     this.isConfirmed = false
-    this.keepRefreshing()
+    this.armRefresh()
   }
 
-  private keepRefreshing(): void {
-    if (!this.refreshing.armed)
-      this.host.runtime.timers.arm(this.refreshing, after(this.now, milliseconds(REFRESH_MS)))
+  private armRefresh(): void {
+    if (!this.refreshTimer.armed)
+      this.host.runtime.timers.arm(this.refreshTimer, after(this.now, milliseconds(REFRESH_MS)))
   }
 
   /**
@@ -305,8 +305,8 @@ export class LeaderLink<Api extends GroupApi = StoreV1Client> implements LineOwn
     return this.finding
   }
 
-  isOther({ cluster, stage, self }: MembersReply): boolean | null {
-    if (this.used.length === 0) return null
+  isForeign({ cluster, stage, self }: MembersReply): boolean | null {
+    if (this.usedClusters.length === 0) return null
     if (cluster !== 0n) return cluster !== this.cluster
     if (stage === MemberStage.WAITING) return true
     // After a restart, a member learns the id of its store only when a leader commits its log.
@@ -317,39 +317,36 @@ export class LeaderLink<Api extends GroupApi = StoreV1Client> implements LineOwn
     const { members, stage, term } = reply
     if (this.isClosed) return
     this.search.end()
-    if (this.used.length === 0 && reply.cluster !== 0n) this.recognize(reply.cluster, connection)
+    if (this.usedClusters.length === 0 && reply.cluster !== 0n) this.pinCluster(reply.cluster, connection)
     if (connection === this.current) {
       this.isWaiting = stage === MemberStage.WAITING
       this.leader = null
     }
-    this.leaderless.note(reply, this.now)
-    if (this.used.length > 0 && this.isOther(reply) === null) return
+    this.leaderless.record(reply, this.now)
+    if (this.usedClusters.length > 0 && this.isForeign(reply) === null) return
     const leads = stage === MemberStage.ALONE || (stage === MemberStage.LEADING && term >= this.term)
     if (leads || (this.members.length === 0 && reply.cluster !== 0n)) this.members = members
     for (const member of members) this.learn(member)
-    if (members.length > 0) this.keepRefreshing()
-    if (!leads) return this.considerDetour(connection, reply)
+    if (members.length > 0) this.armRefresh()
+    if (!leads) return this.tryRelay(connection, reply)
     if (this.staysAtAddress(connection, reply)) return
-    this.detour.end(connection)
+    this.relayRoute.end(connection)
     this.term = term
     this.isConfirmed = true
     if (connection !== this.current) this.follow(connection)
-    else if (this.waiting.answer > 0 || this.finding !== null) this.slowness *= 2
+    else if (this.waiting.answer > 0 || this.finding !== null) this.timeoutFactor *= 2
     if (stage === MemberStage.LEADING) this.leader = { id: reply.self, elsewhereSince: null }
     const listed = new Set(members.map(keyOfEndpoint))
-    for (const one of this.learned) if (!listed.has(keyOfEndpoint(one.endpoint))) this.forget(one)
+    for (const one of this.learned) if (!listed.has(keyOfEndpoint(one.endpoint))) this.dropConnection(one)
     this.onFound(true)
   }
 
-  private considerDetour(
-    follower: MemberConnection<Api>,
-    { members, self, term, cluster }: MembersReply,
-  ): void {
+  private tryRelay(follower: MemberConnection<Api>, { members, self, term, cluster }: MembersReply): void {
     const leader = members.find(({ leads, id }) => leads && id !== self)
     if (leader === undefined || term < this.term || follower.relay !== null || cluster === 0n) return
     const connection =
       this.leader?.id === leader.id ? this.current : this.connections.get(keyOfEndpoint(leader))
-    if (connection !== undefined) this.detour.consider(follower, leader, connection)
+    if (connection !== undefined) this.relayRoute.tryVia(follower, leader, connection)
   }
 
   /**
@@ -365,9 +362,9 @@ export class LeaderLink<Api extends GroupApi = StoreV1Client> implements LineOwn
   }
 
   /** Fixes the link's store, unless it has one. @param line - where that store has just answered */
-  recognize(cluster: bigint, connection: MemberConnection<Api> = this.current): void {
-    if (this.used.length > 0) return
-    this.used = [cluster]
+  pinCluster(cluster: bigint, connection: MemberConnection<Api> = this.current): void {
+    if (this.usedClusters.length > 0) return
+    this.usedClusters = [cluster]
     // The current connection was not checked.
     if (connection !== this.current) this.follow(connection)
   }
@@ -378,7 +375,7 @@ export class LeaderLink<Api extends GroupApi = StoreV1Client> implements LineOwn
     this.leader = null
     this.moves++
     this.repliedAt = this.now
-    this.slowness = 1
+    this.timeoutFactor = 1
     if (before === connection) return
     if (before.relay === null) before.drop()
     else before.close()
@@ -388,18 +385,18 @@ export class LeaderLink<Api extends GroupApi = StoreV1Client> implements LineOwn
     const successor =
       this.isClosed || missed.relay !== null ? null : this.search.successorAfterMiss(missed, this.now)
     if (successor === null) return
-    if (successor === 'undecided') return this.keepRefreshing()
-    this.used = usedAfterMove(this.used, successor.foreign!.cluster)
+    if (successor === 'undecided') return this.armRefresh()
+    this.usedClusters = usedAfterMove(this.usedClusters, successor.foreign!.cluster)
     this.term = 0
     this.members = []
-    this.leaderless = new Leaderless()
-    this.detour.end(null)
+    this.leaderless = new LeaderlessTracker()
+    this.relayRoute.end(null)
     this.follow(successor)
     for (const connection of this.connections.values()) connection.reset()
     this.host.runtime.event(
       'warn',
       'store.succeeded',
-      `the store ${this.used[1]} was restored as ${this.cluster}`,
+      `the store ${this.usedClusters[1]} was restored as ${this.cluster}`,
     )
     for (const listener of [...this.onReplaced]) callGuarded(listener)
   }
@@ -431,17 +428,17 @@ export class LeaderLink<Api extends GroupApi = StoreV1Client> implements LineOwn
     const isFound = await this.find()
     if (this.current !== current) return
     // Pause before retrying the same member, which needs time to give a different answer.
-    if (current.isRefused && this.isMissing) await delay(this.host.runtime, current.restMs)
+    if (current.isRefused && this.isMissing) await delay(this.host.runtime, current.backOffMs)
     else if (this.connections.size === 1 || current.isRefused) await delay(this.host.runtime, RETRY_MS)
-    else if (this.detour.isNeeded) await delay(this.host.runtime, RETRY_MS)
+    else if (this.relayRoute.isNeeded) await delay(this.host.runtime, RETRY_MS)
     else if (isFound) await delay(this.host.runtime, REQUERY_MS)
   }
 
   close(): void {
     this.isClosed = true
     this.host.runtime.timers.cancel(this.timer)
-    this.host.runtime.timers.cancel(this.refreshing)
-    this.detour.end(null)
+    this.host.runtime.timers.cancel(this.refreshTimer)
+    this.relayRoute.end(null)
     for (const connection of [this.current, ...this.connections.values(), ...this.pinnedConnections])
       connection.close()
   }

@@ -18,10 +18,10 @@ const REDIAL_ROUND_TRIPS = 6
 const SLOW_REDIAL_MS_MAX = 4_000
 const SLOW_FOR_MS = 10_000
 /** First and longest pause between connections to an address that serves another store or none, in ms. */
-const REST_MS = 100
-const REST_MS_MAX = 1_000
+const BACKOFF_MS = 100
+const BACKOFF_MS_MAX = 1_000
 /** Longest time without a query that does not interrupt an absence, in ms. A member may have run meanwhile. */
-const UNASKED_MS = 6_000
+const QUERY_GAP_MS = 6_000
 /** Interval at which a name is resolved again while the member there knows no leader, in ms. */
 const RESOLVE_MS = 5_000
 
@@ -38,10 +38,10 @@ export interface GroupProgram<Api extends GroupApi> {
 export interface LineOwner<Api extends GroupApi> {
   readonly program: GroupProgram<Api>
   /** Ids of the stores that it has used, the present one first; empty until it has found one. */
-  readonly used: readonly bigint[]
+  readonly usedClusters: readonly bigint[]
   readonly current: MemberConnection<Api>
   /** True if the reply comes from another store, false if from this one, and null if it does not say. */
-  isOther(reply: MembersReply): boolean | null
+  isForeign(reply: MembersReply): boolean | null
   /** Called with each answer to a query that does not come from another store. */
   onReply(connection: MemberConnection<Api>, reply: MembersReply): void
   /** Called when a line has found no member of the store. */
@@ -49,7 +49,7 @@ export interface LineOwner<Api extends GroupApi> {
 }
 
 /** A member that relays a line's connections. */
-interface LineRelay {
+interface ConnectionRelay {
   readonly endpoint: MemberAddress
   /** Id of the member at the far end. */
   readonly member: bigint
@@ -66,7 +66,7 @@ interface Connection<Api> {
 export class MemberConnection<Api extends GroupApi = StoreV1Client> {
   readonly endpoint: MemberAddress
   /** Null for a direct line. */
-  readonly relay: LineRelay | null
+  readonly relay: ConnectionRelay | null
   /** Estimated round trip, in ms; 0 before the first answer. */
   roundTripMs = 0
   /** When the address last turned out to have no member of the store; null if it has answered since, or may be one. */
@@ -74,21 +74,21 @@ export class MemberConnection<Api extends GroupApi = StoreV1Client> {
   /** The other store that answered then. */
   foreign: ForeignStore | null = null
   /** When a server that may be a member last answered here. */
-  answeredAt: Instant | null = null
+  repliedAt: Instant | null = null
   /** Whether that server was certainly a member. */
   isMember = false
   /** When the first of the queries began that have found no member, up to `missedAt`. */
-  private absentFrom = 0 as Instant
+  private absentSince = 0 as Instant
   /** When the first query since the last answer began. */
-  private unansweredFrom: Instant | null = null
+  private unansweredSince: Instant | null = null
   private readonly host: SocketHost
   private readonly owner: LineOwner<Api>
   private connection: Connection<Api> | null = null
   /** The connection with the pending query. */
-  private asked: Connection<Api> | null = null
+  private queried: Connection<Api> | null = null
   /** An earlier connection whose query is still awaited, since the member may be slow or distant. */
   private overdue: Connection<Api> | null = null
-  private readonly redial = new Timer(() => this.setAside())
+  private readonly redial = new Timer(() => this.markOverdue())
   /** Failed checks in a row, and when the last one failed. */
   private refusals = 0
   private refusedAt = 0 as Instant
@@ -102,7 +102,7 @@ export class MemberConnection<Api extends GroupApi = StoreV1Client> {
     host: SocketHost,
     endpoint: MemberAddress,
     owner: LineOwner<Api>,
-    relay: LineRelay | null = null,
+    relay: ConnectionRelay | null = null,
   ) {
     this.relay = relay
     this.host = host
@@ -126,17 +126,17 @@ export class MemberConnection<Api extends GroupApi = StoreV1Client> {
 
   /** How long the address is known to have had no member, in ms. */
   get absentMs(): number {
-    return this.missedAt === null ? 0 : (this.missedAt - this.absentFrom) / 1_000
+    return this.missedAt === null ? 0 : (this.missedAt - this.absentSince) / 1_000
   }
 
   /** How long queries have gone without an answer, in ms. */
   get unansweredMs(): number {
-    return this.unansweredFrom === null ? 0 : (this.now - this.unansweredFrom) / 1_000
+    return this.unansweredSince === null ? 0 : (this.now - this.unansweredSince) / 1_000
   }
 
   /** Pause before the next connection, in ms. It grows with each failed check. */
-  get restMs(): number {
-    return this.refusals === 0 ? 0 : backoff(REST_MS, REST_MS_MAX, this.refusals - 1)
+  get backOffMs(): number {
+    return this.refusals === 0 ? 0 : backoff(BACKOFF_MS, BACKOFF_MS_MAX, this.refusals - 1)
   }
 
   /** Makes the link's first connection, whose calls wait for a server that restarts. @throws RpcError */
@@ -153,46 +153,48 @@ export class MemberConnection<Api extends GroupApi = StoreV1Client> {
     const { relay, endpoint, owner } = this
     const { address, port } = relay?.endpoint ?? endpoint
     const relayedTo =
-      relay === null ? undefined : { address: endpoint.address, group: owner.used[0]!, member: relay.member }
+      relay === null
+        ? undefined
+        : { address: endpoint.address, group: owner.usedClusters[0]!, member: relay.member }
     const { apiOf } = this.owner.program
     const settings = { address, port, relayedTo, persistent: false, serverRule: RAFT_RULE, ...options }
     const client = checkedClient(this.host, settings, async server => {
-      if (this.owner.used.length > 0) made.greeting = await this.check(apiOf(server))
+      if (this.owner.usedClusters.length > 0) opened.greeting = await this.check(apiOf(server))
     })
-    const made: Connection<Api> = { client, api: apiOf(client), openedAt: this.now, greeting: null }
+    const opened: Connection<Api> = { client, api: apiOf(client), openedAt: this.now, greeting: null }
     if (this.isClosed) client.close()
-    return (this.connection = made)
+    return (this.connection = opened)
   }
 
   /** @throws StackError unless the server is a member of the owner's store */
   private async check(api: Api): Promise<MembersReply> {
     const reply = await this.query(api)
-    const isOther = this.owner.isOther(reply)
-    if (isOther !== true) this.noteAnswer(isOther === false)
+    const isOther = this.owner.isForeign(reply)
+    if (isOther !== true) this.recordReply(isOther === false)
     if (isOther === false) return reply
     const { cluster } = reply
-    const { program, used } = this.owner
+    const { program, usedClusters: used } = this.owner
     const kind = isOther && cluster !== 0n ? ((await program.kindOf?.(api, used)) ?? 'unrelated') : null
     this.refusals++
     this.refusedAt = this.now
-    if (isOther) this.noteMiss(kind === null ? null : { endpoint: this.endpoint, cluster, kind })
+    if (isOther) this.recordMiss(kind === null ? null : { endpoint: this.endpoint, cluster, kind })
     else this.owner.onReply(this, reply)
     throw notMember(reply, REFUSED)
   }
 
-  private noteAnswer(isMember: boolean): void {
-    this.answeredAt = this.now
-    this.unansweredFrom = null
+  private recordReply(isMember: boolean): void {
+    this.repliedAt = this.now
+    this.unansweredSince = null
     this.isMember = isMember
     this.missedAt = this.foreign = null
     if (isMember) this.refusals = 0
   }
 
-  /** @param askedAt - since when the address has been silent */
-  private noteMiss(foreign: ForeignStore | null, askedAt = this.now): void {
-    const isNew = this.missedAt === null || askedAt > after(this.missedAt, milliseconds(UNASKED_MS))
-    if (isNew || askedAt < this.absentFrom)
-      this.absentFrom = Math.max(askedAt, this.answeredAt ?? 0) as Instant
+  /** @param sentAt - since when the address has been silent */
+  private recordMiss(foreign: ForeignStore | null, sentAt = this.now): void {
+    const isNew = this.missedAt === null || sentAt > after(this.missedAt, milliseconds(QUERY_GAP_MS))
+    if (isNew || sentAt < this.absentSince)
+      this.absentSince = Math.max(sentAt, this.repliedAt ?? 0) as Instant
     this.missedAt = this.now
     this.isMember = false
     this.foreign = foreign
@@ -213,11 +215,12 @@ export class MemberConnection<Api extends GroupApi = StoreV1Client> {
 
   /** Asks for the members, unless a query is pending. The owner gets the result. */
   async ask(): Promise<void> {
-    const { restMs, now: askedAt } = this
-    if (this.asked !== null || this.isClosed || this.now < after(this.refusedAt, milliseconds(restMs))) return
-    this.unansweredFrom ??= askedAt
+    const { backOffMs: restMs, now: sentAt } = this
+    if (this.queried !== null || this.isClosed || this.now < after(this.refusedAt, milliseconds(restMs)))
+      return
+    this.unansweredSince ??= sentAt
     const before = this.connection
-    const connection = (this.asked = this.open())
+    const connection = (this.queried = this.open())
     const roundTripMs = Math.max(this.roundTripMs, this.owner.current.roundTripMs)
     const redialMs = Math.max(REDIAL_MS, REDIAL_ROUND_TRIPS * roundTripMs, this.slowRedialMs)
     this.host.runtime.timers.arm(this.redial, after(this.now, milliseconds(redialMs)))
@@ -225,11 +228,11 @@ export class MemberConnection<Api extends GroupApi = StoreV1Client> {
       // The check of a new connection is itself a query.
       if (connection !== before) await connection.client.ready()
       const reply = (connection !== before && connection.greeting) || (await this.query(connection.api))
-      const tookMs = (this.now - askedAt) / 1_000
-      if (tookMs > REDIAL_MS) this.noteSlow(tookMs)
-      this.answered(connection, reply)
+      const elapsedMs = (this.now - sentAt) / 1_000
+      if (elapsedMs > REDIAL_MS) this.recordSlowReply(elapsedMs)
+      this.onReply(connection, reply)
     } catch (error) {
-      this.failed(connection, error, askedAt)
+      this.onError(connection, error, sentAt)
     }
   }
 
@@ -241,31 +244,31 @@ export class MemberConnection<Api extends GroupApi = StoreV1Client> {
    * A late answer shows that the connection works, and that the member may be overloaded. New connections would add
    * handshakes to its load. Prompt answers in between do not count, since a member that lacks CPU time runs in bursts.
    */
-  private noteSlow(tookMs: number): void {
-    const redialMs = Math.min(SLOW_REDIAL_MS_MAX, 2 * tookMs)
+  private recordSlowReply(elapsedMs: number): void {
+    const redialMs = Math.min(SLOW_REDIAL_MS_MAX, 2 * elapsedMs)
     if (2 * redialMs < this.slowRedialMs) return
     const until = after(this.now, milliseconds(SLOW_FOR_MS))
     this.slow = { redialMs: Math.max(redialMs, this.slowRedialMs), until }
   }
 
   /** Lets the next query take a new connection, since TCP's retransmission backoff keeps growing on this one. */
-  private setAside(): void {
-    if (this.asked === null || this.owner.current === this) return
-    if (this.overdue === null) this.overdue = this.asked
-    else this.asked.client.close()
-    this.connection = this.asked = null
+  private markOverdue(): void {
+    if (this.queried === null || this.owner.current === this) return
+    if (this.overdue === null) this.overdue = this.queried
+    else this.queried.client.close()
+    this.connection = this.queried = null
   }
 
-  private answered(connection: Connection<Api>, reply: MembersReply): void {
+  private onReply(connection: Connection<Api>, reply: MembersReply): void {
     if (connection !== this.connection && connection !== this.overdue) return
     for (const other of [this.connection, this.overdue]) if (other !== connection) other?.client.close()
     this.connection = connection
-    this.overdue = this.asked = null
+    this.overdue = this.queried = null
     this.host.runtime.timers.cancel(this.redial)
     // The connection was made before the owner had a store. The next one is checked.
-    const isOther = this.owner.isOther(reply)
+    const isOther = this.owner.isForeign(reply)
     if (isOther === true) return this.drop()
-    this.noteAnswer(isOther === false || reply.cluster !== 0n)
+    this.recordReply(isOther === false || reply.cluster !== 0n)
     this.owner.onReply(this, reply)
     if (isLeaderless(reply) && this.mayHaveMoved(connection)) this.drop()
   }
@@ -276,29 +279,29 @@ export class MemberConnection<Api extends GroupApi = StoreV1Client> {
     return isOld && client.outstanding === 0 && parseAddress(this.endpoint.address) === null
   }
 
-  private failed(connection: Connection<Api>, error: unknown, askedAt: Instant): void {
+  private onError(connection: Connection<Api>, error: unknown, sentAt: Instant): void {
     if (connection === this.overdue) this.overdue = null
-    else if (connection !== this.asked) return
+    else if (connection !== this.queried) return
     else {
-      this.asked = null
+      this.queried = null
       this.host.runtime.timers.cancel(this.redial)
     }
     if (connection !== this.connection || this.owner.current !== this) connection.client.close()
-    const causes = causesOf(error)
+    const causes = causeChain(error)
     if (causes.includes(REFUSED)) return
     // A server that fails or denies the query may be a member.
     const isAlive = causes.some(
       one => one instanceof RpcError && (one.outcome === 'answered' || one.code === 'ERR_ACCESS'),
     )
     this.refusals = 0
-    if (isAlive) this.noteAnswer(false)
-    else this.noteMiss(null, askedAt)
+    if (isAlive) this.recordReply(false)
+    else this.recordMiss(null, sentAt)
   }
 
   /** Ends the connections, and with them the calls in progress. */
   drop(): void {
     const connections = [this.connection, this.overdue]
-    this.connection = this.overdue = this.asked = this.unansweredFrom = null
+    this.connection = this.overdue = this.queried = this.unansweredSince = null
     this.host.runtime.timers.cancel(this.redial)
     for (const connection of connections) connection?.client.close()
   }
@@ -324,5 +327,5 @@ const isLeaderless = ({ stage, members }: MembersReply): boolean =>
 /** Marks the failure of a check that has recorded its result. */
 const REFUSED = new Error('not a member of this store')
 
-const causesOf = (error: unknown): unknown[] =>
-  error instanceof Error ? [error, ...causesOf(error.cause)] : []
+const causeChain = (error: unknown): unknown[] =>
+  error instanceof Error ? [error, ...causeChain(error.cause)] : []

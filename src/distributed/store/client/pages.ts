@@ -2,7 +2,7 @@
 import { StackError } from '../../../stack/base/errors.ts'
 import { keyAfter } from '../protocol/bytes.ts'
 import { StoreRefusal } from '../protocol/refusal.ts'
-import { EVERYTHING } from '../protocol/requests.ts'
+import { FULL_RANGE } from '../protocol/requests.ts'
 import {
   type KeyValue,
   OperationKind,
@@ -29,11 +29,11 @@ const ATTEMPTS_MAX = 10
 
 /** @throws StoreRefusal `answer-too-long` if the range is not sorted by key and does not fit in one reply */
 export async function readRange(read: Read, wanted: Partial<Range>): Promise<Look> {
-  const range: Range = { ...EVERYTHING, ...wanted }
-  if (range.bytes > 0 || range.end === '' || !isByKey(range)) return once(read, range)
+  const range: Range = { ...FULL_RANGE, ...wanted }
+  if (range.bytes > 0 || range.end === '' || !isByKey(range)) return readOnce(read, range)
   for (let attempt = 1; ; attempt++)
     try {
-      return await inPages(read, range)
+      return await readPaged(read, range)
     } catch (error) {
       const isCompacted = error instanceof StoreRefusal && error.reason === 'compacted'
       if (!isCompacted || range.revision > 0n || attempt === ATTEMPTS_MAX) throw error
@@ -49,15 +49,15 @@ export async function readRangeAsText(
   return { revision, range: textRange(range) }
 }
 
-async function inPages(read: Read, range: Range): Promise<Look> {
-  const first = await once(read, { ...range, bytes: PAGE_BYTES })
+async function readPaged(read: Read, range: Range): Promise<Look> {
+  const first = await readOnce(read, { ...range, bytes: PAGE_BYTES })
   const values: KeyValue[] = [...first.range.values]
   let { more, count } = first.range
   const revision = range.revision || first.revision
   while (more && (range.limit === 0n || values.length < range.limit)) {
     const limit = range.limit === 0n ? 0n : range.limit - BigInt(values.length)
     const cursor = { key: keyAfter(values.at(-1)!.key), limit, revision, bytes: PAGE_BYTES }
-    const next = await once(read, { ...range, ...cursor })
+    const next = await readOnce(read, { ...range, ...cursor })
     for (const value of next.range.values) values.push(value)
     more = next.range.more
     count += next.range.count
@@ -65,7 +65,7 @@ async function inPages(read: Read, range: Range): Promise<Look> {
   return { revision: first.revision, range: { values, more, count } }
 }
 
-async function once(read: Read, range: Range): Promise<Look> {
+async function readOnce(read: Read, range: Range): Promise<Look> {
   const success = [{ kind: OperationKind.RANGE, range } as const]
   const { revision, result } = await read({ compares: [], success, failure: [] })
   const [found] = result.results

@@ -1,10 +1,10 @@
 /** Checks the options of a read. A wrong one that is ignored gives a wrong result. */
 import { StackError } from '../../../stack/base/errors.ts'
-import { EVERYTHING } from '../protocol/requests.ts'
+import { FULL_RANGE } from '../protocol/requests.ts'
 import { type Range, SortOrder, SortTarget } from '../protocol/store-types.ts'
 import { isByKey } from '../state/range.ts'
 import type { StoreCallOptions } from './abortable.ts'
-import { checkOptions, need } from './arguments.ts'
+import { checkOptions, requireArgument } from './arguments.ts'
 import type { WithKeys } from './text-keys.ts'
 
 /** Options of the calls that read a range: the fields of a {@link Range}, with keys as text or bytes. */
@@ -42,26 +42,30 @@ const RULES: Readonly<Record<string, Rule>> = {
   maxCreateRevision: REVISION,
 } satisfies Record<Exclude<keyof Range, 'key' | 'end'>, Rule>
 
-const KNOWN = [...Object.keys(EVERYTHING), 'signal']
+const OPTION_NAMES = [...Object.keys(FULL_RANGE), 'signal']
 
-const written = (value: unknown): string =>
+const formatValue = (value: unknown): string =>
   typeof value === 'string' ? `'${value}'` : `${String(value)}${typeof value === 'bigint' ? 'n' : ''}`
 
 /**
  * @returns the fields that are given, without those that are undefined
  * @throws StackError `ERR_BAD_ARGUMENT`
  */
-export function wantedRange(call: string, given: StoreReadOptions | null): WithKeys<Partial<Range>> {
+export function parseReadOptions(call: string, given: StoreReadOptions | null): WithKeys<Partial<Range>> {
   if (given === null) return {}
-  need(typeof given === 'object', `${call} takes its options as an object`, 'as in { limit: 10 }')
-  need(!('reverse' in given), `${call}: unknown option "reverse"`, 'write order: SortOrder.SORT_DESCENDING')
-  checkOptions(call, given, KNOWN)
+  requireArgument(typeof given === 'object', `${call} takes its options as an object`, 'as in { limit: 10 }')
+  requireArgument(
+    !('reverse' in given),
+    `${call}: unknown option "reverse"`,
+    'write order: SortOrder.SORT_DESCENDING',
+  )
+  checkOptions(call, given, OPTION_NAMES)
   const wanted: Record<string, unknown> = {}
   for (const [name, value] of Object.entries(given)) {
     if (value === undefined || name === 'signal') continue
     const rule = RULES[name]
     if (rule !== undefined && !rule[0](value))
-      throw new StackError('ERR_BAD_ARGUMENT', `${call}: "${name}" cannot be ${written(value)}`, {
+      throw new StackError('ERR_BAD_ARGUMENT', `${call}: "${name}" cannot be ${formatValue(value)}`, {
         hint: rule[1],
       })
     wanted[name] = value
@@ -70,8 +74,8 @@ export function wantedRange(call: string, given: StoreReadOptions | null): WithK
   const { limit = 0, revision = 0n } = given
   const range = { ...wanted, limit: limit > 0 ? BigInt(limit) : 0n, revision: revision > 0n ? revision : 0n }
   if (given.bytes)
-    need(
-      isByKey({ ...EVERYTHING, ...range }),
+    requireArgument(
+      isByKey({ ...FULL_RANGE, ...range }),
       `${call}: "bytes" works only in ascending order of keys`,
       'use "limit" in its place',
     )

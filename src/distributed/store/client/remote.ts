@@ -16,8 +16,8 @@ import type {
   StoreV1Client,
   Together,
 } from '../protocol/store-types.ts'
-import { abortable, signalOf, stopIfAborted } from './abortable.ts'
-import { checkOptions, need } from './arguments.ts'
+import { abortable, signalOptions, stopIfAborted } from './abortable.ts'
+import { checkOptions, requireArgument } from './arguments.ts'
 import { StoreClient } from './client.ts'
 import { AGREE_MS, mixedStores } from './identity.ts'
 import { JointCalls } from './joint-calls.ts'
@@ -25,7 +25,7 @@ import { LeaderLink } from './leader-link.ts'
 import { keyOfEndpoint, type MemberConnection } from './member-connection.ts'
 import { SentChanges } from './sent-changes.ts'
 import { ETCD_STORE, storeStatus } from './status.ts'
-import type { AskedFor } from './unanswered.ts'
+import type { RequestKind } from './unanswered.ts'
 import { answered, isUnavailable } from './unavailable.ts'
 
 /** Options of {@link connectStore}. */
@@ -46,7 +46,7 @@ const TIMEOUT_MS = 30_000
 /** Longest pause between attempts of a transaction, in ms. */
 const PAUSE_MS_MAX = 256
 /** Time added to a watch request's wait to get its call timeout, in ms. */
-const ANSWER_MS = 10_000
+const REPLY_MARGIN_MS = 10_000
 
 /**
  * Connects to a store that runs on one or more other nodes. The client finds the leader and fails over automatically:
@@ -79,7 +79,7 @@ export const connectStore = async (host: SocketHost, options: StoreConnectOption
 export interface StoreConnection {
   readonly client: StoreClient
   /** Calls the current leader, and retries while there is none. Only for calls that are safe to repeat. */
-  readonly ask: <T>(action: (api: StoreV1Client) => Promise<T>) => Promise<T>
+  readonly callLeader: <T>(action: (api: StoreV1Client) => Promise<T>) => Promise<T>
   /** Disconnects at once. The store's state for this client expires a little later. */
   readonly abandon: () => void
 }
@@ -96,16 +96,23 @@ export async function connectToStore(
   checkOptions('connectStore()', options, ['address', 'others', 'port', 'timeoutMs', 'signal'])
   const { address, others = [], port = STORE_PORT, timeoutMs = TIMEOUT_MS } = options
   requireTime('connectStore(): timeoutMs', timeoutMs, 'ms')
-  need(typeof address === 'string', 'connectStore() needs an address', 'as in { address: "10.77.1.2" }')
+  requireArgument(
+    typeof address === 'string',
+    'connectStore() needs an address',
+    'as in { address: "10.77.1.2" }',
+  )
   const endpoints = [address, ...others].map(one => ({ address: one, port }))
   const link = await LeaderLink.connect(host, endpoints, only === undefined ? {} : { cluster: only })
   const changes: SentChanges = new SentChanges(host, link, milliseconds(timeoutMs), () => client)
   const { cluster, name } = await firstStatus(host, link, changes, only === undefined, options)
-  const sure = <T>(action: (api: StoreV1Client) => Promise<T>, asked?: AskedFor): Promise<T> =>
-    changes.retryUntilAvailable(async () => answered(await link.call('answer', action)), asked)
+  const withRetries = <T>(
+    action: (api: StoreV1Client) => Promise<T>,
+    requestKind?: RequestKind,
+  ): Promise<T> =>
+    changes.retryUntilAvailable(async () => answered(await link.call('answer', action)), requestKind)
   const refusable = refusableCalls(link, changes)
   const calls = {
-    txn: (change: Change) => changes.do(change),
+    txn: (change: Change) => changes.submit(change),
     // Retrying is safe: if a grant's reply was lost, that lease expires by itself.
     grant: (request: GrantRequest) =>
       changes.retryUntilAvailable(async isUnsure => {
@@ -114,7 +121,7 @@ export async function connectToStore(
         if (isUnsure && !reply.isGranted) throw new StoreRefusal(reply.refusal)
         return reply
       }, 'lease'),
-    renew: (holder: Holder) => sure(api => api.renew(holder), 'lease'),
+    renew: (holder: Holder) => withRetries(api => api.renew(holder), 'lease'),
     release: (holder: Holder) =>
       changes.retryUntilAvailable(async isUnsure => {
         const refusal = answered(await link.call('answer', api => api.release(holder)))
@@ -125,20 +132,24 @@ export async function connectToStore(
     revoke: (lease: bigint) => refusable(api => api.revoke(lease), 'lease', 'lease-missing'),
     compact: (revision: bigint) => refusable(api => api.compact(revision), 'compaction', 'compacted'),
     jump: (revision: bigint) => refusable(api => api.jump(revision), 'compaction'),
-    predecessors: () => sure(api => api.predecessors(), 'read'),
-    people: (known: bigint) => sure(api => api.people(known), 'read'),
+    predecessors: () => withRetries(api => api.predecessors(), 'read'),
+    people: (known: bigint) => withRetries(api => api.people(known), 'read'),
     changePeople: (command: AuthCommand) => refusable(api => api.changePeople(command), 'change'),
     changes: (request: ChangesRequest) => {
       const { waitMs } = request
-      const ask = (api: StoreV1Client) => {
+      const poll = (api: StoreV1Client) => {
         stopIfAborted(request)
-        return api.changes(request, { timeoutMs: waitMs + ANSWER_MS, stepsAside: true, ...signalOf(request) })
+        return api.changes(request, {
+          timeoutMs: waitMs + REPLY_MARGIN_MS,
+          stepsAside: true,
+          ...signalOptions(request),
+        })
       }
-      return changes.reads(async () => answered(await link.call('change', ask)), waitMs)
+      return changes.reads(async () => answered(await link.call('change', poll)), waitMs)
     },
     status: () => changes.reads(async () => answered(await link.call('answer', api => api.status()))),
-    together: (together: Together) => changes.untilLed(api => api.together(together, { timeoutMs })),
-    among: (among: Among) => changes.untilLed(api => api.among(among, { timeoutMs })),
+    together: (together: Together) => changes.retryUntilLeader(api => api.together(together, { timeoutMs })),
+    among: (among: Among) => changes.retryUntilLeader(api => api.among(among, { timeoutMs })),
     joints: new JointCalls(host, link, changes, timeoutMs),
     pause: (attempt: number) => {
       const { runtime } = host
@@ -158,7 +169,7 @@ export async function connectToStore(
   const endpoint = { cluster, name, ...link.endpoint }
   link.onReplaced.add(() => Object.assign(endpoint, { cluster: link.cluster, ...link.endpoint }))
   const client: StoreClient = new StoreClient(calls, endpoint)
-  return { client, ask: sure, abandon: () => link.close() }
+  return { client, callLeader: withRetries, abandon: () => link.close() }
 }
 
 /**
@@ -169,16 +180,16 @@ const refusableCalls =
   (link: LeaderLink, changes: SentChanges) =>
   (
     action: (api: StoreV1Client) => Promise<string>,
-    asked: AskedFor,
+    requestKind: RequestKind,
     ifRepeated?: RefusalReason,
   ): Promise<string> =>
     changes.retryUntilAvailable(async isUnsure => {
-      const answer = answered(await link.call('answer', action))
-      if (answer === '' || !isUnsure) return answer
-      const refusal = new StoreRefusal(answer)
+      const reply = answered(await link.call('answer', action))
+      if (reply === '' || !isUnsure) return reply
+      const refusal = new StoreRefusal(reply)
       if (refusal.reason === ifRepeated) return ''
       throw refusal
-    }, asked)
+    }, requestKind)
 
 /**
  * @param comparesGiven - whether the given addresses must name one store
@@ -196,7 +207,7 @@ async function firstStatus(
       stopIfAborted(options)
       const status = await link.call('answer', storeStatus)
       if (status.cluster === 0n) throw new StoreRefusal(link.isWaiting ? 'waiting' : 'not-leader')
-      link.recognize(status.cluster)
+      link.pinCluster(status.cluster)
       // A node in front of etcd that is too old to have this procedure could apply a repeated change twice.
       if (status.name === ETCD_STORE) await link.call('answer', api => api.predecessors())
       return status
@@ -218,7 +229,7 @@ const RETRY_MS = 4
  * @throws StackError `ERR_BAD_CONFIG`
  */
 async function checkGivenAddresses({ runtime }: SocketHost, link: LeaderLink): Promise<void> {
-  const { given } = link
+  const { seeds: given } = link
   const isOwn = (connection: MemberConnection): boolean =>
     connection.foreign === null &&
     (connection.isMember ||

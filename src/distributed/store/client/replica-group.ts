@@ -4,10 +4,10 @@ import type { SocketHost } from '../../rpc/index.ts'
 import type { GroupWording } from '../protocol/group-wording.ts'
 import { STORE_PORT } from '../protocol/port.ts'
 import { abortable, type StoreCallOptions, stopIfAborted } from './abortable.ts'
-import { checkOptions, need } from './arguments.ts'
+import { checkOptions, requireArgument } from './arguments.ts'
 import { Group, type LinkToGroup } from './group.ts'
 import { LeaderLink, type MemberAddress } from './leader-link.ts'
-import { maybeDone } from './unanswered.ts'
+import { asMayHaveRun } from './unanswered.ts'
 
 /** Where to find a group. */
 export interface ReplicaGroupOptions {
@@ -67,7 +67,7 @@ export class ReplicaGroup {
     kind: GroupAccess,
     options: ReplicaGroupOptions,
   ): Promise<ReplicaGroup> {
-    need(
+    requireArgument(
       typeof options?.address === 'string',
       `${kind.call} needs an address`,
       'as in { address: "10.77.1.2" }',
@@ -88,20 +88,24 @@ export class ReplicaGroup {
     others: readonly (string | { readonly address: string; readonly port: number })[] = [],
     options: StoreCallOptions = {},
   ): Promise<void> {
-    need(Array.isArray(others), 'found() takes a list of the other members', 'found(["10.77.1.3"])')
-    const endpoints = others.map(other => this.endpointOf(other))
+    requireArgument(
+      Array.isArray(others),
+      'found() takes a list of the other members',
+      'found(["10.77.1.3"])',
+    )
+    const endpoints = others.map(other => this.parseEndpoint(other))
     await this.run('found()', options, true, async group => {
-      await group.found()
+      await group.bootstrap()
       for (const endpoint of endpoints)
         await group.add(endpoint).catch(error => {
-          throw maybeDone(error)
+          throw asMayHaveRun(error)
         })
     })
   }
 
   /** Lists the members. It waits for a leader, and is empty before the group is founded. */
   async members(options: StoreCallOptions = {}): Promise<ReplicaInfo[]> {
-    const { members } = await this.run('members()', options, false, group => group.leadersMembers())
+    const { members } = await this.run('members()', options, false, group => group.membersFromLeader())
     return [...members]
   }
 
@@ -114,7 +118,7 @@ export class ReplicaGroup {
     member: string | { readonly address: string; readonly port: number },
     options: StoreCallOptions = {},
   ): Promise<void> {
-    const endpoint = this.endpointOf(member)
+    const endpoint = this.parseEndpoint(member)
     await this.run('add()', options, true, group => group.add(endpoint))
   }
 
@@ -141,11 +145,11 @@ export class ReplicaGroup {
     return this.close()
   }
 
-  private endpointOf(member: string | MemberAddress): MemberAddress {
+  private parseEndpoint(member: string | MemberAddress): MemberAddress {
     const { address, port } =
       typeof member === 'string' ? { address: member, port: this.kind.port } : { ...member }
     const isEndpoint = typeof address === 'string' && Number.isInteger(port)
-    need(isEndpoint, 'a new member is an address, or { address, port }', 'add("10.77.1.3")')
+    requireArgument(isEndpoint, 'a new member is an address, or { address, port }', 'add("10.77.1.3")')
     return { address, port }
   }
 
@@ -167,7 +171,7 @@ export class ReplicaGroup {
 
 function checkName(member: unknown): void {
   const isName = typeof member === 'string' || typeof member === 'bigint'
-  need(isName, 'a member is given by its ID, name or address', 'members() lists them')
+  requireArgument(isName, 'a member is given by its ID, name or address', 'members() lists them')
 }
 
 /**

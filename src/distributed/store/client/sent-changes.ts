@@ -7,15 +7,15 @@ import { StackError } from '../../../stack/base/errors.ts'
 import { after, type Duration, type Instant, milliseconds } from '../../../stack/base/time.ts'
 import type { SocketHost } from '../../rpc/index.ts'
 import { RenewedLease } from '../lease/lease.ts'
+import { encodeChangeBatch } from '../protocol/change-batch.ts'
 import { type RefusalReason, StoreRefusal } from '../protocol/refusal.ts'
-import { writeSeveral } from '../protocol/several.ts'
 import type { Change, StoreV1Client, TxnReply } from '../protocol/store-types.ts'
 import { isReadOnly } from '../state/execute.ts'
-import { signalOf, stopIfAborted, type WithSignal } from './abortable.ts'
+import { signalOptions, stopIfAborted, type WithSignal } from './abortable.ts'
 import { batchingWith, hitLocks, type Replies } from './change-batcher.ts'
 import type { StoreClient } from './client.ts'
 import type { LeaderLink } from './leader-link.ts'
-import { type AskedFor, inStoreWording, isTemporary, notDone, withCause } from './unanswered.ts'
+import { asNotRun, inStoreWording, isTemporary, type RequestKind, withCause } from './unanswered.ts'
 import {
   answered,
   isNotLeading,
@@ -37,7 +37,7 @@ const SESSION_LOST = 'session-lost' satisfies RefusalReason
 type Attempt<T> = (isUnsure: boolean) => Promise<T>
 
 /** The changes of one call. They have consecutive numbers. */
-interface Sending {
+interface SentBatch {
   /** The store that has the session. */
   readonly cluster: bigint
   readonly session: bigint
@@ -49,9 +49,9 @@ interface Sending {
   readonly isSecond: boolean
 }
 
-const numbered = (
+const withRequestId = (
   { txn, holder }: Change,
-  { session, first }: Sending,
+  { session, first }: SentBatch,
   at: number,
   settled: number,
 ): Change => ({
@@ -70,9 +70,9 @@ export class SentChanges {
   /** The session's lease, while it lasts. */
   private lease: RenewedLease | null = null
   private isClosed = false
-  private readonly gathered = batchingWith(
-    change => this.doAlone(change),
-    changes => this.doSeveral(changes),
+  private readonly sendBatched = batchingWith(
+    change => this.sendOne(change),
+    changes => this.sendBatch(changes),
   )
   private next = 1
   /** The first number of each batch or single change that is not wholly answered, in order. */
@@ -87,35 +87,37 @@ export class SentChanges {
   }
 
   /** @throws RpcError `unknown`: the change may have been done, and the store could not be asked in time */
-  do(change: Change): Promise<TxnReply> {
+  submit(change: Change): Promise<TxnReply> {
     // A read-only transaction is safe to repeat.
     if (change.holder === null && isReadOnly(change.txn)) return this.reads(() => this.send(change, change))
-    return this.gathered(change)
+    return this.sendBatched(change)
   }
 
-  private async doAlone(change: Change, isSecond = false): Promise<TxnReply> {
-    const sending = this.number(this.lease ?? (await this.begin()), 1, isSecond)
+  private async sendOne(change: Change, isSecond = false): Promise<TxnReply> {
+    const sending = this.assignNumbers(this.lease ?? (await this.ensureSession()), 1, isSecond)
     try {
-      return this.unlessSessionLost(await this.untilDone(change, sending, 0, null), change, sending)
+      return this.retryIfSessionLost(await this.untilDone(change, sending, 0, null), change, sending)
     } finally {
       this.open.delete(sending.first)
     }
   }
 
-  private async doSeveral(changes: readonly WithSignal<Change>[]): Promise<Replies> {
-    const lease = this.lease ?? (await this.begin())
+  private async sendBatch(changes: readonly WithSignal<Change>[]): Promise<Replies> {
+    const lease = this.lease ?? (await this.ensureSession())
     // The wait for a session lasts as long as the store is down.
-    if (changes.some(({ signal }) => signal?.aborted)) return changes.map(change => this.doAlone(change))
-    const sending = this.number(lease, changes.length, false)
+    if (changes.some(({ signal }) => signal?.aborted)) return changes.map(change => this.sendOne(change))
+    const sending = this.assignNumbers(lease, changes.length, false)
     const retries: Promise<TxnReply>[] = []
-    const last = (reply: TxnReply, at: number) => this.unlessSessionLost(reply, changes[at]!, sending)
+    const last = (reply: TxnReply, at: number) => this.retryIfSessionLost(reply, changes[at]!, sending)
     const retry = (at: number, failure: unknown): Promise<TxnReply> => {
       retries.push(this.untilDone(changes[at]!, sending, at, failure))
       return retries.at(-1)!.then(reply => last(reply, at))
     }
     try {
       const { oldest } = this
-      const command = writeSeveral(changes.map((change, at) => numbered(change, sending, at, oldest)))
+      const command = encodeChangeBatch(
+        changes.map((change, at) => withRequestId(change, sending, at, oldest)),
+      )
       const replies = await this.link.call('answer', api => api.changeAll(command))
       return replies.map((reply, at) => {
         if (reply.isDone) return reply
@@ -131,45 +133,49 @@ export class SentChanges {
   }
 
   /** Gives `count` changes their numbers. */
-  private number(lease: RenewedLease, count: number, isSecond: boolean): Sending {
+  private assignNumbers(lease: RenewedLease, count: number, isSecond: boolean): SentBatch {
     const first = this.next
     this.next += count
     this.open.add(first)
     const { cluster, moves } = this.link
-    return { cluster, session: lease.grant.lease, first, end: this.end, moves, isSecond }
+    return { cluster, session: lease.grant.lease, first, end: this.newDeadline, moves, isSecond }
   }
 
   /** Sends the change at this place of a call by itself. @param failure - see {@link resume} */
-  private untilDone(change: Change, sending: Sending, at: number, failure: unknown): Promise<TxnReply> {
+  private untilDone(change: Change, sending: SentBatch, at: number, failure: unknown): Promise<TxnReply> {
     const send: Attempt<TxnReply> = isUnsure => {
       // A restored store does not know the session. `resume` comes here then only if no attempt can have run.
       if (this.link.cluster !== sending.cluster)
         return Promise.resolve({ isDone: false, refusal: SESSION_LOST })
-      const sent = this.send(numbered(change, sending, at, this.oldest), change)
-      return isUnsure ? sent.then(reply => this.conclusive(reply, sending)) : sent
+      const sent = this.send(withRequestId(change, sending, at, this.oldest), change)
+      return isUnsure ? sent.then(reply => this.requireConclusive(reply, sending)) : sent
     }
     return this.resume(send, sending.end, mayRepeatChange, failure, sending.moves, 'change', sending.cluster)
   }
 
   /** @throws StoreRefusal if the reply to a repeated change does not show what became of the earlier attempts */
-  private conclusive(reply: TxnReply, sending: Sending): TxnReply {
+  private requireConclusive(reply: TxnReply, sending: SentBatch): TxnReply {
     if (reply.isDone || isPermanent(reply.refusal)) return reply
     if (reply.refusal === SESSION_LOST) this.endSession(sending)
     throw new StoreRefusal(reply.refusal)
   }
 
   /** Repeats a change in a new session, if it had no effect because its own had ended. */
-  private unlessSessionLost(reply: TxnReply, change: Change, sending: Sending): TxnReply | Promise<TxnReply> {
+  private retryIfSessionLost(
+    reply: TxnReply,
+    change: Change,
+    sending: SentBatch,
+  ): TxnReply | Promise<TxnReply> {
     return reply.isDone || reply.refusal !== SESSION_LOST ? reply : this.inNewSession(change, sending)
   }
 
-  private async inNewSession(change: Change, sending: Sending): Promise<TxnReply> {
+  private async inNewSession(change: Change, sending: SentBatch): Promise<TxnReply> {
     this.endSession(sending)
     if (sending.isSecond || this.isClosed) throw new StoreRefusal(SESSION_LOST, false)
-    return this.doAlone(change, true)
+    return this.sendOne(change, true)
   }
 
-  private endSession({ session }: Sending): void {
+  private endSession({ session }: SentBatch): void {
     if (this.lease?.grant.lease === session) this.lease.lose()
   }
 
@@ -177,29 +183,29 @@ export class SentChanges {
     return this.open.values().next().value!
   }
 
-  /** @param asked - the change as its caller gave it */
-  private send(change: Change, asked: WithSignal<Change>): Promise<TxnReply> {
-    stopIfAborted(asked)
-    return this.link.call('answer', api => api.txn(change, signalOf(asked))).then(answered)
+  /** @param original - the change as its caller gave it */
+  private send(change: Change, original: WithSignal<Change>): Promise<TxnReply> {
+    stopIfAborted(original)
+    return this.link.call('answer', api => api.txn(change, signalOptions(original))).then(answered)
   }
 
   /** Makes a call that must not run twice. Retries only if the contacted member is not the leader. */
-  async untilLed<T>(action: (api: StoreV1Client) => Promise<T>): Promise<T> {
+  async retryUntilLeader<T>(action: (api: StoreV1Client) => Promise<T>): Promise<T> {
     return this.retryUntilAvailable(
       async () => {
-        const answer = await this.link.call('answer', action)
-        if (isNotLeading(answer)) throw new StoreRefusal(NOT_LEADER)
-        return answer
+        const reply = await this.link.call('answer', action)
+        if (isNotLeading(reply)) throw new StoreRefusal(NOT_LEADER)
+        return reply
       },
       'change',
       error => error instanceof StoreRefusal && error.reason === NOT_LEADER,
     )
   }
 
-  private begin(): Promise<RenewedLease> {
+  private ensureSession(): Promise<RenewedLease> {
     this.session ??= this.grant().catch(error => {
       // The change that waits for the session was not sent.
-      throw notDone(error)
+      throw asNotRun(error)
     })
     this.session.catch(() => {
       this.session = null
@@ -214,17 +220,17 @@ export class SentChanges {
    */
   retryUntilAvailable<T>(
     action: Attempt<T>,
-    asked: AskedFor = 'change',
+    requestKind: RequestKind = 'change',
     mayRepeat = isTemporary,
   ): Promise<T> {
-    return this.resume(action, this.end, mayRepeat, null, this.link.moves, asked)
+    return this.resume(action, this.newDeadline, mayRepeat, null, this.link.moves, requestKind)
   }
 
   /** Like {@link retryUntilAvailable}, for read-only calls. */
   reads<T>(action: () => Promise<T>, waitMs = 0): Promise<T> {
     return this.resume(
       action,
-      after(this.end, milliseconds(waitMs)),
+      after(this.newDeadline, milliseconds(waitMs)),
       isTemporary,
       null,
       this.link.moves,
@@ -233,7 +239,7 @@ export class SentChanges {
   }
 
   /** The deadline for a change that starts now. */
-  private get end(): Instant {
+  private get newDeadline(): Instant {
     return after(this.host.runtime.clock.now(), this.timeout)
   }
 
@@ -247,7 +253,7 @@ export class SentChanges {
     mayRepeat: (error: unknown) => boolean,
     failure: unknown,
     movesBefore = this.link.moves,
-    asked: AskedFor = 'change',
+    requestKind: RequestKind = 'change',
     cluster = this.link.cluster,
   ): Promise<T> {
     const startedAt = this.host.runtime.clock.now()
@@ -260,7 +266,11 @@ export class SentChanges {
         if (error instanceof StackError && error.mayHaveRun) unsure = error
         const { gone, clock } = this.host.runtime
         const other = isTemporary(error)
-          ? this.link.otherStore(startedAt, clock.now() >= deadline, unsure !== null && asked !== 'read')
+          ? this.link.otherStore(
+              startedAt,
+              clock.now() >= deadline,
+              unsure !== null && requestKind !== 'read',
+            )
           : null
         if (other !== null) throw other
         if (!mayRepeat(error) || this.link.isClosed || gone !== null || clock.now() >= deadline)
@@ -268,21 +278,21 @@ export class SentChanges {
             this.link.isClosed || gone !== null
               ? (unsure ?? error)
               : withCause(unsure ?? error, this.link.leaderlessReason),
-            asked,
+            requestKind,
           )
         await this.link.backOff(moves)
         // The backup may have the change, and a restored store cannot tell.
-        if (unsure !== null && asked === 'change' && this.link.cluster !== cluster)
-          throw inStoreWording(unsure, asked)
+        if (unsure !== null && requestKind === 'change' && this.link.cluster !== cluster)
+          throw inStoreWording(unsure, requestKind)
       }
   }
 
   private async grant(): Promise<RenewedLease> {
     const { runtime } = this.host
-    const askedAt = runtime.clock.now()
+    const sentAt = runtime.clock.now()
     const client = this.leases()
     const grant = await client.grant({ ttlMs: SESSION_MS, savepoint: false })
-    const lease = new RenewedLease(client, runtime, grant, askedAt)
+    const lease = new RenewedLease(client, runtime, grant, sentAt)
     this.lease = lease
     lease.signal.addEventListener('abort', () => {
       this.session = this.lease = null

@@ -6,7 +6,7 @@ import { answered } from './unavailable.ts'
 /** The name in the status of a store that is kept in etcd. */
 export const ETCD_STORE = 'etcd'
 
-const NOTHING = { txn: { compares: [], success: [], failure: [] }, holder: null, request: null }
+const EMPTY_CHANGE = { txn: { compares: [], success: [], failure: [] }, holder: null, request: null }
 
 /**
  * @throws StoreRefusal if the status is unavailable. A status reply cannot carry the reason, so a dummy transaction is
@@ -16,7 +16,7 @@ export async function storeStatus(api: StoreV1Client): Promise<StoreStatus> {
   try {
     return await api.status()
   } catch (error) {
-    if (error instanceof StackError && error.code === 'ERR_HOST') answered(await api.txn(NOTHING))
+    if (error instanceof StackError && error.code === 'ERR_HOST') answered(await api.txn(EMPTY_CHANGE))
     throw error
   }
 }

@@ -64,15 +64,15 @@ export class SuccessorSearch<Api extends GroupApi> {
    */
   foreignStoreInstead(since: Instant, isLast: boolean): ForeignStore | null {
     const connections = [...this.connections.values()]
-    const strangers = connections.flatMap(({ foreign, missedAt }) =>
+    const foreignStores = connections.flatMap(({ foreign, missedAt }) =>
       foreign && missedAt! >= since ? [foreign] : [],
     )
-    const awaits = (awaited: ForeignStore['kind']): boolean =>
-      this.followsSuccessors && strangers.some(({ kind }) => kind === awaited)
-    if (strangers.length === 0 || awaits('successor') || awaits('loading')) return null
+    const awaits = (awaitedKind: ForeignStore['kind']): boolean =>
+      this.followsSuccessors && foreignStores.some(({ kind }) => kind === awaitedKind)
+    if (foreignStores.length === 0 || awaits('successor') || awaits('loading')) return null
     const isLost = isLast
-      ? connections.every(({ answeredAt }) => answeredAt === null || answeredAt < since)
+      ? connections.every(({ repliedAt: answeredAt }) => answeredAt === null || answeredAt < since)
       : !awaits('unloaded') && this.isMissingSince(since)
-    return isLost ? strangers[0]! : null
+    return isLost ? foreignStores[0]! : null
   }
 }

@@ -53,13 +53,13 @@ export const storedTxn = ({ compares, success, failure }: TextTxn): Txn => ({
   failure: failure.map(storedOperation),
 })
 
-const bytesOf = (value: Bytes): Uint8Array => (typeof value === 'string' ? storedValue(value) : value)
+const toBytes = (value: Bytes): Uint8Array => (typeof value === 'string' ? storedValue(value) : value)
 
 const storedCompare = (compare: WithText<Compare>): Compare => ({
   ...compare,
   key: keyOf(compare.key),
   end: keyOf(compare.end),
-  value: bytesOf(compare.value),
+  value: toBytes(compare.value),
 })
 
 function storedOperation(operation: WithText<Operation>): Operation {
@@ -68,7 +68,7 @@ function storedOperation(operation: WithText<Operation>): Operation {
       return { kind: operation.kind, range: storedSpan(operation.range) }
     case OperationKind.PUT: {
       const { put } = operation
-      return { kind: operation.kind, put: { ...put, key: keyOf(put.key), value: bytesOf(put.value) } }
+      return { kind: operation.kind, put: { ...put, key: keyOf(put.key), value: toBytes(put.value) } }
     }
     case OperationKind.REMOVE:
       return { kind: operation.kind, remove: storedSpan(operation.remove) }

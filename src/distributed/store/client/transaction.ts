@@ -34,10 +34,10 @@ export interface ListedKey {
   readonly value: Uint8Array
 }
 
-const listed = (key: string, value: Uint8Array): ListedKey =>
+const toListedKey = (key: string, value: Uint8Array): ListedKey =>
   Object.defineProperty({ key: keyBytes(key), value }, 'keyText', { value: keyAsText(key) }) as ListedKey
 
-const NOTHING = new Uint8Array(0)
+const EMPTY_BYTES = new Uint8Array(0)
 
 /**
  * An optimistic transaction on the store: read and write in isolation, then commit or abort.
@@ -54,7 +54,7 @@ export class Transaction {
   private readonly reads = new Map<string, Compare>()
   /** New values; null for what is removed. */
   private readonly writes = new Map<string, Uint8Array | null>()
-  private isOver = false
+  private isFinished = false
   /** The signal that it was begun with. @internal */
   readonly signal: AbortSignal | undefined
 
@@ -92,7 +92,7 @@ export class Transaction {
       if (value === null) found.delete(key)
       else if (key.startsWith(start)) found.set(key, value.slice())
     const keys = [...found.keys()].sort((a, b) => (a < b ? -1 : 1))
-    return keys.map(key => listed(key, found.get(key)!))
+    return keys.map(key => toListedKey(key, found.get(key)!))
   }
 
   /** Sets the value of a key. Other clients see the change only after {@link commit}. */
@@ -132,7 +132,7 @@ export class Transaction {
 
   private asChange(conditions: readonly Compare[]): Change {
     this.end()
-    const success = [...this.writes].map(([key, value]) => operationOf(key, value))
+    const success = [...this.writes].map(([key, value]) => writeOperation(key, value))
     return {
       txn: { compares: [...conditions, ...this.reads.values()], success, failure: [] },
       holder: this.holder,
@@ -161,16 +161,16 @@ export class Transaction {
 
   /** Aborts the transaction unless it has ended, for `using` and `await using`. It never commits. */
   [Symbol.dispose](): void {
-    this.isOver = true
+    this.isFinished = true
   }
 
   private end(): void {
     this.assertOpen()
-    this.isOver = true
+    this.isFinished = true
   }
 
   private assertOpen(): void {
-    if (this.isOver) throw new StackError('ERR_ALREADY', 'the transaction was committed or aborted')
+    if (this.isFinished) throw new StackError('ERR_ALREADY', 'the transaction was committed or aborted')
   }
 
   private async values(key: string, end: string): Promise<readonly KeyValue[]> {
@@ -191,7 +191,7 @@ export class Transaction {
       target: CompareTarget.COMPARE_CHANGED,
       result: Comparison.LESS,
       number: (await this.revision!) + 1n,
-      value: NOTHING,
+      value: EMPTY_BYTES,
     })
     return range.values
   }
@@ -208,7 +208,7 @@ export class Transaction {
   }
 }
 
-function operationOf(key: string, value: Uint8Array | null): Operation {
+function writeOperation(key: string, value: Uint8Array | null): Operation {
   if (value === null) return { kind: OperationKind.REMOVE, remove: { key, end: '', previous: false } }
   return {
     kind: OperationKind.PUT,

@@ -4,7 +4,7 @@ import { type ErrorCode, StackError } from '../../../stack/base/errors.ts'
 import { RpcError } from '../../rpc/index.ts'
 import { type GroupWording, STORE_GROUP } from '../protocol/group-wording.ts'
 import { hintFor, REFUSALS, type RefusalReason, StoreRefusal } from '../protocol/refusal.ts'
-import { type LeaderlessReason, OUT_OF_REACH, REACH_LEADER } from './leaderless.ts'
+import { LEADER_UNREACHABLE, type LeaderlessReason, REACH_LEADER_HINT } from './leaderless.ts'
 import { isUnavailable } from './unavailable.ts'
 
 const hintsFor = (wording: GroupWording) => ({
@@ -19,16 +19,16 @@ const INDETERMINATE = {
   compaction: 'it may have been done: ask again',
 } as const
 /** Messages for errors that did not come from the store. */
-const OWN = new Map<ErrorCode, string>([
+const LOCAL_MESSAGES = new Map<ErrorCode, string>([
   ['ERR_BAD_ARGUMENT', 'nothing was done: correct what the message names'],
   ['ERR_BUSY', 'nothing was done: ask again when others have their answers'],
 ])
 
-export type AskedFor = keyof typeof INDETERMINATE | 'read'
+export type RequestKind = keyof typeof INDETERMINATE | 'read'
 
-const tooSlow = (wording: GroupWording): string =>
+const tooSlowMessage = (wording: GroupWording): string =>
   `no member leads ${wording.thisGroup} for long: its members reach each other, but too slowly for ${wording.configKey}.electionMs`
-const raiseTimeout = (wording: GroupWording): string =>
+const raiseTimeoutHint = (wording: GroupWording): string =>
   `set ${wording.configKey}.electionMs to five round trips between the members, which their logs show; or make their links and disks faster`
 
 /** A member's refusal, with the reason why no leader serves. */
@@ -39,20 +39,20 @@ class NoLeader extends StoreRefusal {
   constructor({ told: message, mayHaveRun, wording }: StoreRefusal, reason: LeaderlessReason) {
     super(message, mayHaveRun, wording)
     this.shortfall = reason
-    this.message = lacks(wording)[reason]
-    this.hint = hintFor(mayHaveRun === true, remedies(wording)[reason])
+    this.message = leaderlessMessages(wording)[reason]
+    this.hint = hintFor(mayHaveRun === true, leaderlessHints(wording)[reason])
   }
 }
 
-const lacks = (wording: GroupWording): Record<LeaderlessReason, string> => ({
+const leaderlessMessages = (wording: GroupWording): Record<LeaderlessReason, string> => ({
   'no-majority': REFUSALS['not-leader'][1](wording),
-  'too-slow': tooSlow(wording),
-  'out-of-reach': OUT_OF_REACH,
+  'too-slow': tooSlowMessage(wording),
+  'out-of-reach': LEADER_UNREACHABLE,
 })
-const remedies = (wording: GroupWording): Record<LeaderlessReason, string> => ({
+const leaderlessHints = (wording: GroupWording): Record<LeaderlessReason, string> => ({
   'no-majority': 'start members, or repair the network between them',
-  'too-slow': raiseTimeout(wording),
-  'out-of-reach': REACH_LEADER,
+  'too-slow': raiseTimeoutHint(wording),
+  'out-of-reach': REACH_LEADER_HINT,
 })
 const NOT_LEADING: readonly string[] = ['not-leader', 'leader-lost'] satisfies RefusalReason[]
 
@@ -63,12 +63,15 @@ const NOT_LEADING: readonly string[] = ['not-leader', 'leader-lost'] satisfies R
 export function withCause(error: unknown, reason: LeaderlessReason | null, wording = STORE_GROUP): unknown {
   if (error instanceof StoreRefusal && NOT_LEADING.includes(error.reason))
     return reason === null || reason === 'no-majority' ? error : new NoLeader(error, reason)
-  if (!(error instanceof RpcError) || error.outcome === 'answered' || OWN.has(error.code)) return error
+  if (!(error instanceof RpcError) || error.outcome === 'answered' || LOCAL_MESSAGES.has(error.code))
+    return error
   const hasMoved = error.code === 'ERR_STREAM_CLOSED'
   if (!hasMoved && reason === null) return error
   const explanation =
-    reason === null ? 'its leader changed, and the next one did not answer in time' : lacks(wording)[reason]
-  const todo = remedies(wording)[reason ?? 'no-majority']
+    reason === null
+      ? 'its leader changed, and the next one did not answer in time'
+      : leaderlessMessages(wording)[reason]
+  const todo = leaderlessHints(wording)[reason ?? 'no-majority']
   const cause = new StackError('ERR_BUSY', explanation, { cause: error, hint: `nothing was done: ${todo}` })
   return new RpcError(error.outcome, hasMoved ? 'ERR_TIMED_OUT' : error.code, explanation, { cause })
 }
@@ -80,15 +83,15 @@ const isUnanswered = (error: unknown): boolean =>
 export const isTemporary = (error: unknown): boolean => isUnavailable(error) || isUnanswered(error)
 
 /** The same error for a call that certainly changed nothing: a read, or a step before a change is sent. */
-export const notDone = (error: unknown): unknown => withOutcome(error, false)
+export const asNotRun = (error: unknown): unknown => withOutcome(error, false)
 
 /** Rethrows the error of a step that comes before the change. */
-export function beforeSending(error: unknown): never {
-  throw notDone(error)
+export function rethrowAsNotRun(error: unknown): never {
+  throw asNotRun(error)
 }
 
 /** The same error for a call of which an earlier step may have taken effect. */
-export const maybeDone = (error: unknown): unknown => withOutcome(error, true)
+export const asMayHaveRun = (error: unknown): unknown => withOutcome(error, true)
 
 /** Makes a copy, since several calls may share one error. */
 function withOutcome(error: unknown, mayHaveRun: boolean): unknown {
@@ -109,22 +112,22 @@ function withOutcome(error: unknown, mayHaveRun: boolean): unknown {
 }
 
 /** Rewords an RPC error in terms of the store. A read is never reported as possibly done. */
-export function inStoreWording(error: unknown, asked: AskedFor, wording = STORE_GROUP): unknown {
-  const reworded = error instanceof RpcError ? reword(error, asked, wording) : error
-  return asked === 'read' ? notDone(reworded) : reworded
+export function inStoreWording(error: unknown, requestKind: RequestKind, wording = STORE_GROUP): unknown {
+  const reworded = error instanceof RpcError ? reword(error, requestKind, wording) : error
+  return requestKind === 'read' ? asNotRun(reworded) : reworded
 }
 
-function reword(error: RpcError, asked: AskedFor, wording: GroupWording): RpcError {
+function reword(error: RpcError, requestKind: RequestKind, wording: GroupWording): RpcError {
   const { outcome, code, status, fault, versions, cause, mayHaveRun, reason: given } = error
   const reason = error.why(wording.theGroup)
   const message = outcome === 'unknown' ? `${wording.theGroup} did not answer: ${reason}` : reason
   const known = code === 'ERR_ACCESS' ? error.hint : cause instanceof StackError ? cause.hint : undefined
   const hint =
-    mayHaveRun && asked !== 'read'
-      ? INDETERMINATE[asked]
+    mayHaveRun && requestKind !== 'read'
+      ? INDETERMINATE[requestKind]
       : outcome === 'unknown'
         ? hintFor(false, undefined)
-        : (known ?? OWN.get(code) ?? hintsFor(wording)[outcome])
+        : (known ?? LOCAL_MESSAGES.get(code) ?? hintsFor(wording)[outcome])
   return new RpcError(outcome, code, message, {
     status,
     fault,

@@ -27,15 +27,15 @@ export const isUnavailable = (error: unknown): boolean =>
 export const NOT_LEADER = 'not-leader' satisfies RefusalReason
 
 /** Extracts the refusal reason from any kind of reply; null if it is not a refusal. */
-function reasonIn(answer: unknown): string | null {
-  if (answer === -1) return NOT_LEADER
-  if (typeof answer === 'string') return answer === '' ? null : answer
-  const { refusal = null, cluster, compacted } = (answer ?? {}) as Partial<StoreStatus> & { refusal?: string }
+function refusalReason(reply: unknown): string | null {
+  if (reply === -1) return NOT_LEADER
+  if (typeof reply === 'string') return reply === '' ? null : reply
+  const { refusal = null, cluster, compacted } = (reply ?? {}) as Partial<StoreStatus> & { refusal?: string }
   // A member that is not the leader reports a status with cluster 0.
   return cluster === 0n && compacted !== undefined ? NOT_LEADER : refusal
 }
 
-export const isNotLeading = (answer: unknown): boolean => reasonIn(answer) === NOT_LEADER
+export const isNotLeading = (reply: unknown): boolean => refusalReason(reply) === NOT_LEADER
 
 /** True for a refusal that is temporary. */
 export const isUnavailableReply = ({ refusal }: { readonly refusal: string }): boolean =>
@@ -60,7 +60,7 @@ export const isOverLimit = (error: unknown): boolean =>
 
 /** @throws StoreRefusal if the refusal is temporary, or another member can answer instead */
 export function answered<T>(answer: T): T {
-  const reason = reasonIn(answer)
+  const reason = refusalReason(answer)
   if (reason !== null && TEMPORARY_REFUSALS.has(reason)) throw new StoreRefusal(reason)
   return answer
 }

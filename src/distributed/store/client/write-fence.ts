@@ -15,7 +15,7 @@ export interface WriteFence {
 }
 
 /** Has the reason `lease-lost`, which programs already take to mean that they are a former owner. */
-class FencedOff extends StoreRefusal {
+class FencedError extends StoreRefusal {
   override readonly hint = 'stop this work when its signal aborts'
 
   constructor({ message }: WriteFence) {
@@ -26,7 +26,7 @@ class FencedOff extends StoreRefusal {
 
 /** @throws StoreRefusal `lease-lost` if the owner has given its right up */
 export function checkFence(fence: WriteFence): void {
-  if (fence.hasEnded()) throw new FencedOff(fence)
+  if (fence.hasEnded()) throw new FencedError(fence)
 }
 
 /**
@@ -48,6 +48,6 @@ export async function sendFenced(
   })
   if (result.succeeded) return { revision, result }
   const [inner] = result.results
-  if (inner?.kind !== OperationKind.TXN || !inner.txn.succeeded) throw new FencedOff(fence)
+  if (inner?.kind !== OperationKind.TXN || !inner.txn.succeeded) throw new FencedError(fence)
   return { revision, result: { succeeded: false, results: inner.txn.results } }
 }

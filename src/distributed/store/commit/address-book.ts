@@ -13,12 +13,12 @@ const ADDRESSES_MAX = 32
 
 const keyOf = ({ address, port }: StorePlace): string => `${address} ${port}`
 /** A text that is equal for equal sets of addresses. */
-export const addressesText = (stores: readonly StorePlace[]): string => stores.map(keyOf).sort().join()
+export const addressSetKey = (stores: readonly StorePlace[]): string => stores.map(keyOf).sort().join()
 
 const lacksAny = (known: readonly StorePlace[], stores: readonly StorePlace[]): boolean =>
   stores.some(({ address, port }) => !known.some(one => one.address === address && one.port === port))
 
-const merged = (newer: readonly StorePlace[], older: readonly StorePlace[]): StorePlace[] =>
+const mergeAddresses = (newer: readonly StorePlace[], older: readonly StorePlace[]): StorePlace[] =>
   [...new Map([...newer, ...older].map(storeAddress => [keyOf(storeAddress), storeAddress])).values()].slice(
     0,
     ADDRESSES_MAX,
@@ -42,17 +42,17 @@ export class AddressBook {
 
   /** The newest address comes first. */
   addressesOf(cluster: bigint): readonly StorePlace[] {
-    const logged = this.store().joint.placesOf(cluster)
+    const logged = this.store().joint.addressesOf(cluster)
     const learned = this.learned.get(cluster) ?? []
     if (logged.length === 0) return learned
-    return lacksAny(logged, learned) ? merged(learned, logged) : logged
+    return lacksAny(logged, learned) ? mergeAddresses(learned, logged) : logged
   }
 
   /** @param stores - addresses of that store @returns whether any is new */
   learn(cluster: bigint, stores: readonly StorePlace[]): boolean {
     const known = this.addressesOf(cluster)
     if (!lacksAny(known, stores)) return false
-    this.learned.setNewest(cluster, merged(stores, known))
+    this.learned.setNewest(cluster, mergeAddresses(stores, known))
     return true
   }
 
@@ -62,7 +62,7 @@ export class AddressBook {
     const stores = this.addressesOf(cluster)
     // A transaction's own records have one address of each store, and only a replicated store announces its members.
     const isNeeded = cluster !== own && (stores.length > 1 || this.isReplicated)
-    if (!isNeeded || !lacksAny(joint.placesOf(cluster), stores)) return
+    if (!isNeeded || !lacksAny(joint.addressesOf(cluster), stores)) return
     await joint.saveAddresses(cluster, stores)
     if (!lacksAny(stores, this.addressesOf(cluster))) this.learned.delete(cluster)
     this.trim().catch(() => {})

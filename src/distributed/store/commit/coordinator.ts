@@ -12,7 +12,7 @@ import type { TimeSource } from '../../../stack/base/delay.ts'
 import type { MarkTarget } from '../../../stack/base/mark.ts'
 import type { Random } from '../../../stack/base/prng.ts'
 import { Timer } from '../../../stack/base/timers.ts'
-import { TooOld } from '../../../stack/base/too-old.ts'
+import { PeerTooOldError } from '../../../stack/base/too-old.ts'
 import { asAborted, refuseIf, StoreRefusal } from '../protocol/refusal.ts'
 import {
   type Change,
@@ -32,7 +32,7 @@ import { txnLabel } from '../server/marks.ts'
 import type { Store } from '../server/store.ts'
 import { isReadOnly } from '../state/execute.ts'
 import { txnName } from '../state/state.ts'
-import { addressesOf, txnMark } from './marks.ts'
+import { formatAddresses, txnMark } from './marks.ts'
 import type { ParticipantOptions } from './participant.ts'
 import type { StorePeer } from './store-peer.ts'
 
@@ -49,7 +49,7 @@ export class Coordinator {
   private readonly sending = new Set<string>()
   /** Commits to announce in the next turn, so that the waiting client gets its answer first. */
   private unsent: Commit[] = []
-  private readonly soon = new Timer(() => {
+  private readonly announceTimer = new Timer(() => {
     const commits = this.unsent
     this.unsent = []
     for (const commit of commits) void this.sendToAll(commit)
@@ -73,13 +73,22 @@ export class Coordinator {
     this.watcher?.mark(
       txnMark(
         id,
-        `coordinates "${txnLabel(own.txn).text}", and asks ${addressesOf(parts.map(({ store }) => store))} to prepare`,
+        `coordinates "${txnLabel(own.txn).text}", and asks ${formatAddresses(parts.map(({ store }) => store))} to prepare`,
         'asked',
       ),
     )
     const votes: string[] = []
-    const isAskedFor = clientsId !== undefined
-    const plan = { id, coordinator, own, writers, readers, votes, isAskedFor, stage: 'new' as Plan['stage'] }
+    const isQueryable = clientsId !== undefined
+    const plan = {
+      id,
+      coordinator,
+      own,
+      writers,
+      readers,
+      votes,
+      isAskedFor: isQueryable,
+      stage: 'new' as Plan['stage'],
+    }
     try {
       return { isDone: true, done: await this.decide(plan) }
     } catch (cause) {
@@ -109,16 +118,20 @@ export class Coordinator {
     const atMs = this.options.wallMs()
     const stores = writers.map(part => part.store)
     const question = (participant: bigint, change: Change): Prepare => {
-      const others = stores.filter(({ cluster }) => cluster !== participant)
-      return { id, participant, coordinator, others, change, atMs }
+      const otherStores = stores.filter(({ cluster }) => cluster !== participant)
+      return { id, participant, coordinator, others: otherStores, change, atMs }
     }
-    await this.ask(plan, writers, (peer, part) => peer.prepare(question(part.store.cluster, part.change)))
+    await this.collectVotes(plan, writers, (peer, part) =>
+      peer.prepare(question(part.store.cluster, part.change)),
+    )
     // Lock the local writes too, before other stores validate their reads. Otherwise two transactions could each read
     // what the other changes.
     const isLocked = readers.length > 0 && !isReadOnly(own.txn)
     if (isLocked) await store.joint.prepare(question(store.cluster, own))
     try {
-      await this.ask(plan, readers, (peer, part) => peer.check(question(part.store.cluster, part.change)))
+      await this.collectVotes(plan, readers, (peer, part) =>
+        peer.check(question(part.store.cluster, part.change)),
+      )
     } catch (error) {
       if (isLocked)
         await store.joint.decide({ id, participant: store.cluster, isCommitted: false, byHand: false })
@@ -134,33 +147,33 @@ export class Coordinator {
     if (commit.participants.length > 0) {
       const { clock, timers } = this.options
       this.unsent.push(commit)
-      if (!this.soon.armed) timers.arm(this.soon, clock.now())
+      if (!this.announceTimer.armed) timers.arm(this.announceTimer, clock.now())
     }
     return done
   }
 
   /** @throws StoreRefusal for the first no vote */
-  private async ask(
+  private async collectVotes(
     plan: Plan,
     parts: readonly Part[],
-    question: (peer: StorePeer, part: Part) => string | Promise<string>,
+    request: (peer: StorePeer, part: Part) => string | Promise<string>,
   ): Promise<void> {
-    const answers = await Promise.all(
+    const replies = await Promise.all(
       parts.map(async part => {
-        let answer: string | null = null
+        let reply: string | null = null
         try {
-          answer = await question(await this.options.peerAt(part.store), part)
+          reply = await request(await this.options.peerAt(part.store), part)
         } catch (error) {
           // No answer counts as a no.
           if (error instanceof StoreRefusal && (error.mayHaveRun || error.reason === 'no-link'))
-            answer = error.told
-          if (error instanceof TooOld) answer = 'store-upgrade'
+            reply = error.told
+          if (error instanceof PeerTooOldError) reply = 'store-upgrade'
         }
-        this.markVote(plan, part.store, answer)
-        return answer ?? 'unreachable'
+        this.markVote(plan, part.store, reply)
+        return reply ?? 'unreachable'
       }),
     )
-    const refusal = answers.find(answer => answer !== '')
+    const refusal = replies.find(reply => reply !== '')
     if (refusal === undefined) return
     throw new StoreRefusal(refusal)
   }
@@ -169,19 +182,19 @@ export class Coordinator {
     return this.options.marks?.watcher
   }
 
-  /** @param answer - empty for yes; null if none came */
-  private markVote({ id, votes }: Plan, { address, cluster }: StorePlace, answer: string | null): void {
+  /** @param reply - empty for yes; null if none came */
+  private markVote({ id, votes }: Plan, { address, cluster }: StorePlace, reply: string | null): void {
     const { watcher } = this
     if (watcher == null) return
     const step = `counted ${cluster}`
-    if (answer === null)
+    if (reply === null)
       watcher.mark({ ...txnMark(id, `gets no vote from ${address}`, step, ['asked']), misses: address })
     else
       watcher.mark(
-        txnMark(id, `has the ${answer === '' ? 'yes' : 'no'} of ${address}`, step, [`voted ${cluster}`]),
+        txnMark(id, `has the ${reply === '' ? 'yes' : 'no'} of ${address}`, step, [`voted ${cluster}`]),
       )
     // The vote that spoils a transaction comes first among the causes.
-    if (answer === '') votes.push(step)
+    if (reply === '') votes.push(step)
     else votes.unshift(step)
   }
 
@@ -203,8 +216,8 @@ export class Coordinator {
       this.unconfirmed.set(name, still)
       if (still.length > 0) return
       const { joint, cluster } = this.options.store()
-      const isAskedFor = participants.some(storeAddress => storeAddress.cluster === cluster)
-      await (isAskedFor ? joint.keepOnlyDecision(id) : joint.forget(id))
+      const isQueryable = participants.some(storeAddress => storeAddress.cluster === cluster)
+      await (isQueryable ? joint.keepOnlyDecision(id) : joint.forget(id))
       this.unconfirmed.delete(name)
     } catch {
       // The store is being reopened: the commit is announced again later.

@@ -15,7 +15,7 @@ export type E3pcPhase = (typeof PHASES)[number]
 
 /** Each round belongs to one site: the round number modulo the number of sites. Round 0 is the fault-free round. */
 export type E3pcMessage =
-  | Answer
+  | E3pcReply
   | { readonly kind: 'vote?' | 'no' }
   | { readonly kind: 'elect'; readonly round: number }
   | { readonly kind: 'prepare'; readonly round: number; readonly phase: 'pre-commit' | 'pre-abort' }
@@ -24,7 +24,7 @@ export type E3pcMessage =
   | { readonly kind: 'decided'; readonly phase: 'committed' | 'aborted' }
 
 /** Replies that a coordinator counts. */
-type Answer =
+type E3pcReply =
   | { readonly kind: 'yes' }
   | { readonly kind: 'state'; readonly round: number; readonly phase: E3pcPhase; readonly attempt: number }
   | { readonly kind: 'ready'; readonly round: number }
@@ -82,7 +82,7 @@ const reply = (site: E3pcSite, to: number, message: E3pcMessage): Result =>
   stay(site, [{ from: site.self, to, message }])
 const broadcast = (site: E3pcSite, message: E3pcMessage): readonly Envelope<E3pcMessage>[] =>
   toAll(site.self, allOf(site.count), message)
-const at = (site: E3pcSite, stored: Partial<E3pcRecord>): E3pcSite => ({
+const withRecord = (site: E3pcSite, stored: Partial<E3pcRecord>): E3pcSite => ({
   ...site,
   kept: { ...site.kept, ...stored },
 })
@@ -91,11 +91,11 @@ const at = (site: E3pcSite, stored: Partial<E3pcRecord>): E3pcSite => ({
 export function begin(site: E3pcSite): Result {
   if (!site.isWilling) return decide(site, 'aborted')
   const task = { wants: 'votes' as const, answered: setOf(site.self) }
-  return stay({ ...at(site, { phase: 'waiting' }), task }, broadcast(site, { kind: 'vote?' }))
+  return stay({ ...withRecord(site, { phase: 'waiting' }), task }, broadcast(site, { kind: 'vote?' }))
 }
 
 function decide(site: E3pcSite, phase: 'committed' | 'aborted'): Result {
-  return stay({ ...at(site, { phase }), task: null }, broadcast(site, { kind: 'decided', phase }))
+  return stay({ ...withRecord(site, { phase }), task: null }, broadcast(site, { kind: 'decided', phase }))
 }
 
 /** Makes this site the coordinator, after a period without messages. Called again if no decision results. */
@@ -107,13 +107,13 @@ export function elect(site: E3pcSite): Result {
   const round = stored.elected + 1 + ((((self - stored.elected - 1) % count) + count) % count)
   const { attempt, phase } = stored
   const task = { wants: 'states' as const, answered: setOf(self), round, attempt, phase }
-  return stay({ ...at(site, { elected: round }), task }, broadcast(site, { kind: 'elect', round }))
+  return stay({ ...withRecord(site, { elected: round }), task }, broadcast(site, { kind: 'elect', round }))
 }
 
 export function receive(site: E3pcSite, { from, message }: Envelope<E3pcMessage>): Result {
   const { kept: stored } = site
   if (message.kind === 'decided')
-    return isDecided(site) ? stay(site) : stay({ ...at(site, { phase: message.phase }), task: null })
+    return isDecided(site) ? stay(site) : stay({ ...withRecord(site, { phase: message.phase }), task: null })
   if (stored.phase === 'committed' || stored.phase === 'aborted')
     return reply(site, from, { kind: 'decided', phase: stored.phase })
   // The other sites went ahead before this one voted. A missing vote counts as a no.
@@ -121,57 +121,58 @@ export function receive(site: E3pcSite, { from, message }: Envelope<E3pcMessage>
   switch (message.kind) {
     case 'vote?':
       if (stored.phase !== 'idle') return stay(site)
-      if (site.isWilling) return reply(at(site, { phase: 'waiting' }), from, { kind: 'yes' })
-      return reply(at(site, { phase: 'aborted' }), from, { kind: 'no' })
+      if (site.isWilling) return reply(withRecord(site, { phase: 'waiting' }), from, { kind: 'yes' })
+      return reply(withRecord(site, { phase: 'aborted' }), from, { kind: 'no' })
     case 'no':
       return site.task?.wants === 'votes' ? decide(site, 'aborted') : stay(site)
     case 'elect': {
       const { round } = message
       if (round <= stored.elected) return reply(site, from, { kind: 'late', elected: stored.elected })
       const { phase, attempt } = stored
-      const next = { ...at(site, { elected: round }), task: null }
+      const next = { ...withRecord(site, { elected: round }), task: null }
       return reply(next, from, { kind: 'state', round, phase, attempt })
     }
     case 'prepare': {
       const { round, phase } = message
       if (round < stored.elected) return reply(site, from, { kind: 'late', elected: stored.elected })
-      const next = { ...at(site, { phase, elected: round, attempt: round }), task: null }
+      const next = { ...withRecord(site, { phase, elected: round, attempt: round }), task: null }
       return reply(next, from, { kind: 'ready', round })
     }
     case 'late':
       if (message.elected <= stored.elected) return stay(site)
-      return stay({ ...at(site, { elected: message.elected }), task: null })
+      return stay({ ...withRecord(site, { elected: message.elected }), task: null })
     case 'yes':
     case 'state':
     case 'ready':
-      return count(site, from, message)
+      return countReply(site, from, message)
     default:
       return unreachable(message)
   }
 }
 
-function count(site: E3pcSite, from: number, message: Answer): Result {
+function countReply(site: E3pcSite, from: number, message: E3pcReply): Result {
   const { task, quorum } = site
   if (task === null) return stay(site)
-  const answered = task.answered | setOf(from)
+  const replied = task.answered | setOf(from)
   if (task.wants === 'votes' && message.kind === 'yes') {
-    if (answered === allOf(site.count)) return prepare(site, 0, 'pre-commit')
-    return stay({ ...site, task: { ...task, answered } })
+    if (replied === allOf(site.count)) return prepare(site, 0, 'pre-commit')
+    return stay({ ...site, task: { ...task, answered: replied } })
   }
   if (task.wants === 'votes' || message.kind === 'yes' || message.round !== task.round) return stay(site)
   if (task.wants === 'states' && message.kind === 'state') {
     const { attempt, phase } = message.attempt > task.attempt ? message : task
-    if (siteCount(answered) < quorum) return stay({ ...site, task: { ...task, answered, attempt, phase } })
+    if (siteCount(replied) < quorum)
+      return stay({ ...site, task: { ...task, answered: replied, attempt, phase } })
     return prepare(site, task.round, phase === 'pre-commit' ? 'pre-commit' : 'pre-abort')
   }
   if (task.wants === 'states' || message.kind === 'state') return stay(site)
-  if (siteCount(answered) < quorum) return stay({ ...site, task: { ...task, answered } })
+  if (siteCount(replied) < quorum) return stay({ ...site, task: { ...task, answered: replied } })
   return decide(site, site.kept.phase === 'pre-commit' ? 'committed' : 'aborted')
 }
 
 function prepare(site: E3pcSite, round: number, phase: 'pre-commit' | 'pre-abort'): Result {
   const task = { wants: 'ready' as const, answered: setOf(site.self), round }
-  const next = { ...at(site, { phase, attempt: round }), task }
+  const next = { ...withRecord(site, { phase, attempt: round }), task }
   return stay(next, broadcast(site, { kind: 'prepare', round, phase }))
 }
 

@@ -3,7 +3,7 @@
 import { BoundedMap } from '../../../stack/base/bounded-map.ts'
 import type { TimeSource } from '../../../stack/base/delay.ts'
 import { after, type Instant, milliseconds } from '../../../stack/base/time.ts'
-import { TooOld } from '../../../stack/base/too-old.ts'
+import { PeerTooOldError } from '../../../stack/base/too-old.ts'
 import type { LeaderLink, MemberAddress } from '../client/leader-link.ts'
 import { isTemporary } from '../client/unanswered.ts'
 import { answered } from '../client/unavailable.ts'
@@ -17,7 +17,7 @@ import type {
   StorePlace,
   StoreV1Client,
 } from '../protocol/store-types.ts'
-import { addressesText, STORES_MAX } from './address-book.ts'
+import { addressSetKey, STORES_MAX } from './address-book.ts'
 import type { StorePeer } from './store-peer.ts'
 
 /** Timeout for connecting to another store, in ms. A call also gets the round trips of a new connection with TLS. */
@@ -60,7 +60,7 @@ export class LinkedPeer implements StorePeer {
     return this.link.endpoints
   }
 
-  private get timed(): { readonly timeoutMs: number } {
+  private get callOptions(): { readonly timeoutMs: number } {
     return { timeoutMs: TIMEOUT_MS + CALL_ROUND_TRIPS * this.link.roundTripMs }
   }
 
@@ -68,7 +68,7 @@ export class LinkedPeer implements StorePeer {
     for (const endpoint of endpoints) this.link.learn(endpoint)
   }
 
-  private async ask<T>(action: (api: StoreV1Client) => Promise<T>): Promise<T> {
+  private async call<T>(action: (api: StoreV1Client) => Promise<T>): Promise<T> {
     const { link, time } = this
     const startedAt = time.clock.now()
     for (;;) {
@@ -79,11 +79,11 @@ export class LinkedPeer implements StorePeer {
       } catch (error) {
         const hints = this.addresses.hints()
         this.learn(hints)
-        const hasOthers = hints.length > 1 || link.endpoints.length > 1
+        const hasAlternatives = hints.length > 1 || link.endpoints.length > 1
         const isElecting = error instanceof StoreRefusal && error.reason === 'not-leader'
         const deadline = after(startedAt, milliseconds(ELECTION_MS + SEARCH_ROUND_TRIPS * link.roundTripMs))
         if (
-          !(hasOthers || isElecting) ||
+          !(hasAlternatives || isElecting) ||
           !isTemporary(error) ||
           link.isClosed ||
           time.clock.now() >= deadline
@@ -99,45 +99,45 @@ export class LinkedPeer implements StorePeer {
     const { introduced } = this
     this.usedAt = this.time.clock.now()
     const all = await this.addresses.introduction(clusters)
-    const stores = all.filter(stores => introduced.get(stores[0]!.cluster) !== addressesText(stores))
+    const stores = all.filter(stores => introduced.get(stores[0]!.cluster) !== addressSetKey(stores))
     if (stores.length === 0) return
-    const reply = await this.ask(api => api.introduce(stores.flat(), this.timed))
+    const reply = await this.call(api => api.introduce(stores.flat(), this.callOptions))
     if (reply.refusal !== '') throw new StoreRefusal(reply.refusal)
     for (const storeAddresses of stores)
-      introduced.set(storeAddresses[0]!.cluster, addressesText(storeAddresses))
+      introduced.set(storeAddresses[0]!.cluster, addressSetKey(storeAddresses))
   }
 
   /** A store that refuses the introduction gives its reason when it votes. */
   private async introduceForVote(stores: readonly StorePlace[]): Promise<void> {
     await this.introduce(stores.map(({ cluster }) => cluster)).catch(error => {
-      if (isTemporary(error) || error instanceof TooOld) throw error
+      if (isTemporary(error) || error instanceof PeerTooOldError) throw error
     })
   }
 
   async prepare(prepare: Prepare): Promise<string> {
     await this.introduceForVote([prepare.coordinator, ...prepare.others])
-    return this.ask(api => api.prepare(prepare, this.timed))
+    return this.call(api => api.prepare(prepare, this.callOptions))
   }
 
   check(prepare: Prepare): Promise<string> {
-    return this.ask(api => api.check(prepare, this.timed))
+    return this.call(api => api.check(prepare, this.callOptions))
   }
 
   decide(decide: Decide): Promise<string> {
-    return this.ask(api => api.decide(decide, this.timed))
+    return this.call(api => api.decide(decide, this.callOptions))
   }
 
   outcome(request: OutcomeRequest): Promise<Outcome> {
-    return this.ask(api => api.outcome(request, this.timed))
+    return this.call(api => api.outcome(request, this.callOptions))
   }
 
   async site(message: SiteMessage): Promise<string> {
     if (message.change !== null) await this.introduceForVote(message.sites)
-    return this.ask(api => api.site(message, this.timed))
+    return this.call(api => api.site(message, this.callOptions))
   }
 
   status(): Promise<unknown> {
-    return this.ask(api => api.status(this.timed))
+    return this.call(api => api.status(this.callOptions))
   }
 
   close(): void {

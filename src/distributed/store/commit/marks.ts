@@ -7,23 +7,23 @@ import { has, type SiteSet } from './sites.ts'
 
 /** @param step - the name of this mark within the transaction @param after - those of its causes */
 export function txnMark(id: Uint8Array, text: string, step: string, after: readonly string[] = []): Mark {
-  const nameOf = (one: string): string => `${txnName(id)} ${one}`
+  const markName = (one: string): string => `${txnName(id)} ${one}`
   const key = shortTxn(id)
   return {
     kind: 'transaction',
     text: `${text} (${key})`,
     key,
-    name: nameOf(step),
-    because: after.map(nameOf),
+    name: markName(step),
+    because: after.map(markName),
   }
 }
 
-export const addressesOf = (stores: readonly StorePlace[]): string =>
+export const formatAddresses = (stores: readonly StorePlace[]): string =>
   stores.map(({ address }) => address).join(' and ')
 
 // ---- stores that decide among themselves
 
-type About = Pick<SiteState, 'id' | 'sites' | 'self'>
+type SiteInfo = Pick<SiteState, 'id' | 'sites' | 'self'>
 
 /** The messages of E3PC and of textbook three-phase commit: the step of sending one, and its noun. */
 const MESSAGES: Readonly<Record<string, readonly [sends: string, noun: string]>> = {
@@ -40,7 +40,7 @@ const MESSAGES: Readonly<Record<string, readonly [sends: string, noun: string]>>
   'what happened?': ['has started again, and asks for the decision', 'the question about the decision'],
 }
 
-function wordsOf(body: SiteBody): readonly [sends: string, noun: string] {
+function messageLabels(body: SiteBody): readonly [sends: string, noun: string] {
   const { kind, phase, round } = body
   const isCommitted = decisionIn(body)
   if (isCommitted !== null)
@@ -56,31 +56,31 @@ const sentStep = (site: number, body: SiteBody): string => `${site} says ${decis
 /** The event that made a site take a step: its name within the transaction. */
 export const receivedStep = (self: number, from: number, { kind }: SiteBody): string =>
   `${self} has ${kind} ${from}`
-export const silenceStep = (self: number): string => `${self} waits`
+export const timeoutStep = (self: number): string => `${self} waits`
 
-export const receivedMark = ({ id, sites, self }: About, from: number, body: SiteBody): Mark =>
-  txnMark(id, `gets ${wordsOf(body)[1]} from ${sites[from]!.address}`, receivedStep(self, from, body), [
+export const receivedMark = ({ id, sites, self }: SiteInfo, from: number, body: SiteBody): Mark =>
+  txnMark(id, `gets ${messageLabels(body)[1]} from ${sites[from]!.address}`, receivedStep(self, from, body), [
     sentStep(from, body),
   ])
 
 /** @param reached - the sites that answer; 0 if the protocol does not ask */
-export function silenceMark({ id, sites, self }: About, silentMs: number, reached: SiteSet): Mark {
+export function timeoutMark({ id, sites, self }: SiteInfo, idleMs: number, reached: SiteSet): Mark {
   const missing = reached === 0 ? [] : sites.filter((_, at) => !has(reached, at))
-  const assumes = missing.length === 0 ? '' : `, and takes ${addressesOf(missing)} for dead`
-  const mark = txnMark(id, `has no decision, and no message for ${silentMs} ms${assumes}`, silenceStep(self))
-  const silent = missing[0] ?? (self === 0 ? undefined : sites[0])
-  return silent === undefined ? mark : { ...mark, misses: silent.address }
+  const assumes = missing.length === 0 ? '' : `, and takes ${formatAddresses(missing)} for dead`
+  const mark = txnMark(id, `has no decision, and no message for ${idleMs} ms${assumes}`, timeoutStep(self))
+  const unresponsive = missing[0] ?? (self === 0 ? undefined : sites[0])
+  return unresponsive === undefined ? mark : { ...mark, misses: unresponsive.address }
 }
 
 /** One mark for each kind of message of a step. @param decision - null while the site has none */
 export function stepMarks(
-  { id, self }: About,
+  { id, self }: SiteInfo,
   outgoing: readonly Outgoing[],
   decision: SiteBody | null,
   cause: string | null,
 ): Mark[] {
   const all = [...outgoing.map(({ body }) => body), ...(decision === null ? [] : [decision])]
   return [...new Map(all.map(body => [sentStep(self, body), body]))].map(([step, body]) =>
-    txnMark(id, wordsOf(body)[0], step, cause === null ? [] : [cause]),
+    txnMark(id, messageLabels(body)[0], step, cause === null ? [] : [cause]),
   )
 }

@@ -34,14 +34,15 @@ export function openTxns({ store, coordinator, participant, sites, nowMs }: Open
     coordinator,
     ageMs: ageMs(atMs),
     ...keysOf(change),
-    evidence: coordinator.cluster === 0n ? 'a majority of these stores decides' : participant.evidenceOf(id),
+    evidence:
+      coordinator.cluster === 0n ? 'a majority of these stores decides' : participant.lastResultOf(id),
   })
-  const byHand = ({ id, isCommitted, byHand }: DecisionRecord): OpenTxn => {
+  const manuallyResolved = ({ id, isCommitted, byHand }: DecisionRecord): OpenTxn => {
     const { coordinator, atMs, isContradicted } = byHand!
     const stage = isContradicted ? OpenStage.CONTRADICTED : OpenStage.DECIDED_BY_HAND
     const decision = isCommitted ? 'aborted' : 'committed'
     const isAmong = coordinator.cluster === 0n
-    const noDecision = isAmong ? 'these stores have not said what they decided' : participant.evidenceOf(id)
+    const noDecision = isAmong ? 'these stores have not said what they decided' : participant.lastResultOf(id)
     const evidence = isContradicted ? `the ${isAmong ? 'others' : 'coordinator'} ${decision} it` : noDecision
     return { id, stage, isCommitted, coordinator, ageMs: ageMs(atMs), keys: [], keyCount: 0, evidence }
   }
@@ -58,12 +59,12 @@ export function openTxns({ store, coordinator, participant, sites, nowMs }: Open
     ageMs: ageMs(atMs),
     keys: [],
     keyCount: 0,
-    evidence: `not confirmed by ${to.map(nameOf).join(', ')}`.slice(0, 1_000),
+    evidence: `not confirmed by ${to.map(formatStore).join(', ')}`.slice(0, 1_000),
   })
   const { joint } = store
   return [
     ...joint.prepared.map(inDoubt),
-    ...joint.decided.filter(decided => decided.byHand !== null).map(byHand),
+    ...joint.decided.filter(decided => decided.byHand !== null).map(manuallyResolved),
     ...joint.committed.map(commit =>
       describeOpen(commit.id, commit.atMs, true, coordinator.waitsFor(commit)),
     ),
@@ -73,7 +74,7 @@ export function openTxns({ store, coordinator, participant, sites, nowMs }: Open
   ].slice(0, LISTED_TXNS)
 }
 
-const nameOf = ({ name, address, port }: StorePlace): string => `${name} (${address}:${port})`
+const formatStore = ({ name, address, port }: StorePlace): string => `${name} (${address}:${port})`
 
 function keysOf({ txn }: Change) {
   const { reads, writes } = accessOf(txn)

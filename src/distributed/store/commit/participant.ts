@@ -21,13 +21,13 @@ export interface ParticipantOptions {
 }
 
 /** A transaction whose outcome must be requested from the coordinator. */
-interface Question {
+interface OutcomeQuery {
   readonly id: Uint8Array
   readonly coordinator: StorePlace
   readonly others: readonly StorePlace[]
 }
 
-const ANSWERS = {
+const OUTCOME_TEXTS = {
   [Outcome.UNDECIDED]: 'the coordinator has not decided yet',
   [Outcome.COMMITTED]: 'the coordinator committed it',
   [Outcome.ABORTED]: 'the coordinator aborted it',
@@ -38,8 +38,8 @@ const ANSWERS = {
 export class Participant {
   private readonly options: ParticipantOptions
   /** Results of the last queries, by transaction. */
-  private evidence = new Map<string, string>()
-  private readonly asking = new Set<bigint>()
+  private lastResults = new Map<string, string>()
+  private readonly querying = new Set<bigint>()
 
   constructor(options: ParticipantOptions) {
     this.options = options
@@ -97,8 +97,8 @@ export class Participant {
     return store
   }
 
-  evidenceOf(id: Uint8Array): string {
-    return this.evidence.get(txnName(id)) ?? 'the coordinator was not asked yet'
+  lastResultOf(id: Uint8Array): string {
+    return this.lastResults.get(txnName(id)) ?? 'the coordinator was not asked yet'
   }
 
   /**
@@ -107,38 +107,38 @@ export class Participant {
    */
   retry(): void {
     const { prepared, decided } = this.options.store().joint
-    const byCluster = new Map<bigint, Question[]>()
-    const ask = (question: Question) => byCluster.getOrInsert(question.coordinator.cluster, []).push(question)
+    const byCluster = new Map<bigint, OutcomeQuery[]>()
+    const ask = (query: OutcomeQuery) => byCluster.getOrInsert(query.coordinator.cluster, []).push(query)
     // Transactions that stores decide among themselves have no coordinator.
     for (const prepare of prepared) if (prepare.coordinator.cluster !== 0n) ask(prepare)
     for (const { id, byHand } of decided)
       if (byHand !== null && !byHand.isContradicted && byHand.coordinator.cluster !== 0n)
         ask({ id, coordinator: byHand.coordinator, others: [] })
     const names = new Set([...byCluster.values()].flat().map(({ id }) => txnName(id)))
-    this.evidence = new Map([...this.evidence].filter(([name]) => names.has(name)))
-    for (const [cluster, questions] of byCluster) void this.askOne(cluster, questions)
+    this.lastResults = new Map([...this.lastResults].filter(([name]) => names.has(name)))
+    for (const [cluster, queries] of byCluster) void this.resolveAll(cluster, queries)
   }
 
   /** Queries one coordinator. If a query gets no answer, the remaining ones wait for the next attempt. */
-  private async askOne(cluster: bigint, questions: readonly Question[]): Promise<void> {
-    if (this.asking.has(cluster)) return this.markBlocked(questions[0]!)
-    this.asking.add(cluster)
+  private async resolveAll(cluster: bigint, queries: readonly OutcomeQuery[]): Promise<void> {
+    if (this.querying.has(cluster)) return this.markBlocked(queries[0]!)
+    this.querying.add(cluster)
     try {
-      for (const question of questions)
-        if (!(await this.askCoordinator(question)) && !(await this.askOthers(question))) {
-          const evidence = this.evidenceOf(question.id)
-          this.markBlocked(question)
-          for (const { id } of questions) this.evidence.set(txnName(id), evidence)
+      for (const query of queries)
+        if (!(await this.queryCoordinator(query)) && !(await this.queryParticipants(query))) {
+          const evidence = this.lastResultOf(query.id)
+          this.markBlocked(query)
+          for (const { id } of queries) this.lastResults.set(txnName(id), evidence)
           return
         }
     } catch {
       // The store is being reopened; the next round retries.
     } finally {
-      this.asking.delete(cluster)
+      this.querying.delete(cluster)
     }
   }
 
-  private markBlocked({ id, coordinator: { address }, others }: Question): void {
+  private markBlocked({ id, coordinator: { address }, others }: OutcomeQuery): void {
     const watcher = this.options.marks?.watcher
     if (watcher == null || this.options.store().joint.outcomeOf(id) !== null) return
     const reason = `${address} gives no decision${others.length > 0 ? ', and no other participant has one' : ''}`
@@ -150,33 +150,33 @@ export class Participant {
   }
 
   /** @returns whether the coordinator answered */
-  private async askCoordinator({ id, coordinator }: Question): Promise<boolean> {
-    const outcome = await this.outcomeAt(coordinator, id, coordinator.cluster)
+  private async queryCoordinator({ id, coordinator }: OutcomeQuery): Promise<boolean> {
+    const outcome = await this.queryOutcome(coordinator, id, coordinator.cluster)
     if (typeof outcome === 'string') {
-      this.evidence.set(txnName(id), `the coordinator could not be asked: ${outcome}`)
+      this.lastResults.set(txnName(id), `the coordinator could not be asked: ${outcome}`)
       return false
     }
-    this.evidence.set(txnName(id), ANSWERS[outcome])
+    this.lastResults.set(txnName(id), OUTCOME_TEXTS[outcome])
     await this.applyOutcome(id, outcome, coordinator)
     return outcome !== Outcome.MOVED && outcome !== Outcome.OTHER_MEMBER
   }
 
   /** @returns whether another participant knew the decision */
-  private async askOthers({ id, coordinator, others }: Question): Promise<boolean> {
-    const answers = await Promise.all(
-      others.map(storeAddress => this.outcomeAt(storeAddress, id, coordinator.cluster)),
+  private async queryParticipants({ id, coordinator, others }: OutcomeQuery): Promise<boolean> {
+    const replies = await Promise.all(
+      others.map(storeAddress => this.queryOutcome(storeAddress, id, coordinator.cluster)),
     )
-    const at = answers.findIndex(answer => answer === Outcome.COMMITTED || answer === Outcome.ABORTED)
+    const at = replies.findIndex(reply => reply === Outcome.COMMITTED || reply === Outcome.ABORTED)
     if (at === -1) return false
-    const outcome = answers[at] as Outcome
-    const what = outcome === Outcome.COMMITTED ? 'committed' : 'aborted'
-    this.evidence.set(txnName(id), `${others[at]!.name} learned that it was ${what}`)
+    const outcome = replies[at] as Outcome
+    const outcomeText = outcome === Outcome.COMMITTED ? 'committed' : 'aborted'
+    this.lastResults.set(txnName(id), `${others[at]!.name} learned that it was ${outcomeText}`)
     await this.applyOutcome(id, outcome, others[at]!)
     return true
   }
 
   /** @returns the outcome, or a text that says why there is none */
-  private async outcomeAt(
+  private async queryOutcome(
     storeAddress: StorePlace,
     id: Uint8Array,
     coordinator: bigint,

@@ -13,7 +13,7 @@ import { LeaderLink } from '../client/leader-link.ts'
 import { refuseIf, StoreRefusal } from '../protocol/refusal.ts'
 import type { StorePlace } from '../protocol/store-types.ts'
 import type { Store } from '../server/store.ts'
-import { AddressBook, addressesText, STORES_MAX } from './address-book.ts'
+import { AddressBook, addressSetKey, STORES_MAX } from './address-book.ts'
 import { LinkedPeer, TIMEOUT_MS } from './linked-peer.ts'
 import type { StorePeer } from './store-peer.ts'
 
@@ -30,8 +30,8 @@ export interface CommitPeersOptions {
  * First and longest pause between announcements to a store that does not answer, in calls of {@link CommitPeers.tick}.
  * They never stop: that store may be in doubt about a transaction of which this one has no record.
  */
-const PAUSE_TURNS = 2
-const PAUSE_TURNS_MAX = 60
+const BACKOFF_TICKS = 2
+const BACKOFF_TICKS_MAX = 60
 
 /** Timeout of the second attempt to reach a store that did not answer in time, in ms. No caller waits for it. */
 const DISTANT_MS = 20_000
@@ -51,7 +51,7 @@ export class CommitPeers {
   private readonly distant = new Set<bigint>()
   /** The announcements of the current members, by store. */
   private announced = { members: '', to: new Map<bigint, Announcement>() }
-  private turns = 0
+  private ticks = 0
   private isClosed = false
 
   constructor(host: SocketHost, options: CommitPeersOptions) {
@@ -79,9 +79,9 @@ export class CommitPeers {
   }
 
   private async peerOf(cluster: bigint): Promise<LinkedPeer> {
-    const begun = this.peers.get(cluster)
+    const existing = this.peers.get(cluster)
     // An attempt that began earlier may lack an address that is known now.
-    return begun?.catch(() => this.peers.get(cluster) ?? this.connect(cluster)) ?? this.connect(cluster)
+    return existing?.catch(() => this.peers.get(cluster) ?? this.connect(cluster)) ?? this.connect(cluster)
   }
 
   private connect(cluster: bigint): Promise<LinkedPeer> {
@@ -153,13 +153,13 @@ export class CommitPeers {
   async keep(given: readonly StorePlace[]): Promise<void> {
     const stores: StorePlace[] = []
     for (const storeAddress of given)
-      stores.push(storeAddress.cluster === 0n ? await this.identified(storeAddress) : storeAddress)
+      stores.push(storeAddress.cluster === 0n ? await this.identify(storeAddress) : storeAddress)
     this.learn(stores)
     await Promise.all([...new Set(stores.map(({ cluster }) => cluster))].map(one => this.book.save(one)))
   }
 
   /** @throws StoreRefusal `store-missing`, `not-awaited` */
-  private async identified(storeAddress: StorePlace): Promise<StorePlace> {
+  private async identify(storeAddress: StorePlace): Promise<StorePlace> {
     let link: LeaderLink | null = null
     let found: StorePlace
     try {
@@ -194,20 +194,20 @@ export class CommitPeers {
   }
 
   private announce(own: bigint, clusters: ReadonlySet<bigint>): void {
-    const members = addressesText(this.addressesOf(own))
+    const members = addressSetKey(this.addressesOf(own))
     if (members !== this.announced.members) this.announced = { members, to: new Map() }
     const { to } = this.announced
     for (const cluster of to.keys()) if (!clusters.has(cluster)) to.delete(cluster)
-    this.turns++
+    this.ticks++
     for (const cluster of clusters) {
       const sent = to.get(cluster) ?? { failures: 0, dueTurn: 0 }
-      if (this.turns < sent.dueTurn) continue
+      if (this.ticks < sent.dueTurn) continue
       sent.dueTurn = Number.POSITIVE_INFINITY
       to.set(cluster, sent)
       this.peerOf(cluster)
         .then(peer => peer.introduce([own]))
         .catch(() => {
-          sent.dueTurn = this.turns + backoff(PAUSE_TURNS, PAUSE_TURNS_MAX, sent.failures++)
+          sent.dueTurn = this.ticks + backoff(BACKOFF_TICKS, BACKOFF_TICKS_MAX, sent.failures++)
         })
     }
   }

@@ -44,7 +44,7 @@ export interface SiteRules<S, M> {
   read(body: SiteBody): M | null
 }
 
-export class RuledSite<S extends { readonly self: number }, M> implements SiteMachine {
+export class RuleDrivenSite<S extends { readonly self: number }, M> implements SiteMachine {
   private readonly rules: SiteRules<S, M>
   private site: S
 
@@ -58,21 +58,21 @@ export class RuledSite<S extends { readonly self: number }, M> implements SiteMa
   }
 
   begin(): readonly Outgoing[] {
-    return this.take(this.rules.begin(this.site))
+    return this.applyStep(this.rules.begin(this.site))
   }
 
   receive(from: number, body: SiteBody): readonly Outgoing[] {
     const message = this.rules.read(body)
     return message === null
       ? []
-      : this.take(this.rules.receive(this.site, { from, to: this.site.self, message }))
+      : this.applyStep(this.rules.receive(this.site, { from, to: this.site.self, message }))
   }
 
   resume(reached: SiteSet): readonly Outgoing[] {
-    return this.take(this.rules.resume(this.site, reached))
+    return this.applyStep(this.rules.resume(this.site, reached))
   }
 
-  private take({ site, sendAfterKept }: SiteStep<S, M>): readonly Outgoing[] {
+  private applyStep({ site, sendAfterKept }: SiteStep<S, M>): readonly Outgoing[] {
     this.site = site
     return sendAfterKept.map(({ to, message }) => ({ to, body: this.rules.write(message) }))
   }
@@ -117,10 +117,10 @@ const E3PC_RULES: SiteRules<e3pc.E3pcSite, e3pc.E3pcMessage> = {
 const isPhase = (text: string): text is e3pc.E3pcPhase => e3pc.PHASES.includes(text as e3pc.E3pcPhase)
 
 export const E3PC: SiteProtocol = {
-  start: (self, count, isWilling) => new RuledSite(E3PC_RULES, e3pc.startSite(self, count, isWilling)),
+  start: (self, count, isWilling) => new RuleDrivenSite(E3PC_RULES, e3pc.startSite(self, count, isWilling)),
   restart: ({ self, sites, phase, elected, attempt }) => {
     const stored = { phase: phase as e3pc.E3pcPhase, elected, attempt }
-    return new RuledSite(
+    return new RuleDrivenSite(
       E3PC_RULES,
       e3pc.restart({ ...e3pc.startSite(self, sites.length, true), kept: stored }),
     )

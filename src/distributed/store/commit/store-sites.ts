@@ -22,7 +22,7 @@ import {
 import type { Store } from '../server/store.ts'
 import { txnName } from '../state/state.ts'
 import type { CoordinatorOptions } from './coordinator.ts'
-import { receivedMark, receivedStep, silenceMark, silenceStep, stepMarks } from './marks.ts'
+import { receivedMark, receivedStep, stepMarks, timeoutMark, timeoutStep } from './marks.ts'
 import {
   decisionIn,
   E3PC,
@@ -39,20 +39,20 @@ export interface StoreSitesOptions extends CoordinatorOptions {
 }
 
 /** Least time without messages after which a site proceeds on its own, in ms. */
-const SILENCE_MS = 1_000
+const IDLE_TIMEOUT_MS = 1_000
 /** Least time that a site has for an answer before it counts as unreachable, in ms. */
 const PROBE_MS = 500
 /** Both times are at least this many times the longest that another site took to answer. */
-const SLOWEST_TIMES = 3
+const SLOWEST_FACTOR = 3
 /** How long a client's call waits for a decision, in ms. Shorter than the client's call timeout. */
 const DECISION_MS = 8_000
 
-type About = Pick<SiteState, 'id' | 'protocol' | 'sites' | 'self' | 'atMs'>
+type SiteInfo = Pick<SiteState, 'id' | 'protocol' | 'sites' | 'self' | 'atMs'>
 
 const UNDECIDED = 'undecided' satisfies RefusalReason
 
-interface Live {
-  readonly about: About
+interface LiveSite {
+  readonly about: SiteInfo
   machine: SiteMachine
   /** The change for each site. Only the site that began the transaction has them. */
   readonly changes: readonly Change[]
@@ -78,11 +78,11 @@ interface Live {
 }
 
 const isDecided = ({ phase }: SiteMachine['kept']): boolean => phase === 'committed' || phase === 'aborted'
-const isOver = ({ machine }: Live): boolean => isDecided(machine.kept)
+const isFinished = ({ machine }: LiveSite): boolean => isDecided(machine.kept)
 
 export class StoreSites {
   private readonly options: StoreSitesOptions
-  private readonly live = new Map<string, Live>()
+  private readonly live = new Map<string, LiveSite>()
 
   constructor(options: StoreSitesOptions) {
     this.options = options
@@ -117,9 +117,9 @@ export class StoreSites {
     const connectedMs = await this.connect(sites.slice(1))
     const { joint } = this.options.store()
     if (joint.isTaken(id) || this.live.has(txnName(id))) return 'decided'
-    const about = { id, protocol, sites, self: 0, atMs: wallMs() }
+    const info = { id, protocol, sites, self: 0, atMs: wallMs() }
     const live = this.add(
-      about,
+      info,
       machine,
       parts.map(({ change }) => change),
     )
@@ -127,7 +127,7 @@ export class StoreSites {
     const decided = new Promise<void>(resolve => live.onDecided.push(resolve))
     await this.step(live, machine => machine.begin(), null, parts[0]!.change)
     await Promise.race([decided, this.pause(DECISION_MS)])
-    if (!isOver(live)) return UNDECIDED
+    if (!isFinished(live)) return UNDECIDED
     return live.machine.kept.phase === 'committed' ? '' : live.refusal
   }
 
@@ -153,12 +153,12 @@ export class StoreSites {
     })
   }
 
-  private add(about: About, machine: SiteMachine, changes: readonly Change[] = []): Live {
-    const others = about.sites.map((_, at) => at).filter(at => at !== about.self)
+  private add(info: SiteInfo, machine: SiteMachine, changes: readonly Change[] = []): LiveSite {
+    const otherSites = info.sites.map((_, at) => at).filter(at => at !== info.self)
     const store = this.options.store()
     const now = this.options.clock.now()
-    const live: Live = {
-      about,
+    const live: LiveSite = {
+      about: info,
       machine,
       changes,
       last: Promise.resolve(),
@@ -168,12 +168,12 @@ export class StoreSites {
       expectsUntil: now,
       voting: 0,
       restarted: 0,
-      uninformed: new Set(others),
+      uninformed: new Set(otherSites),
       isAnnouncing: false,
       refusal: 'aborted',
       onDecided: [],
     }
-    this.live.set(txnName(about.id), live)
+    this.live.set(txnName(info.id), live)
     return live
   }
 
@@ -182,21 +182,21 @@ export class StoreSites {
     const { id, protocol, sites } = rest
     const store = this.options.store()
     if (sites[to]?.cluster !== store.cluster || sites[from] === undefined) throw new StoreRefusal('moved')
-    const about = { id, protocol, sites, self: to, atMs: this.options.wallMs() }
+    const info = { id, protocol, sites, self: to, atMs: this.options.wallMs() }
     const live = this.find(id)
-    if (live === null && (await this.isKnown(about, from, body))) return
+    if (live === null && (await this.handleWithoutSite(info, from, body))) return
     const site =
-      live ?? this.find(id) ?? this.add(about, this.protocol(protocol).start(to, sites.length, true))
+      live ?? this.find(id) ?? this.add(info, this.protocol(protocol).start(to, sites.length, true))
     if (change !== null) site.slowestMs = Math.max(0, Math.min(body.attempt, DECISION_MS))
     if (isRestarted(body)) site.restarted |= setOf(from)
     else site.receivedAt = this.options.clock.now()
     // Unless its message carries the decision, the sender still has to be sent it.
     if (decisionIn(body) === null) site.uninformed.add(from)
     else site.uninformed.delete(from)
-    if (isOver(site)) void this.sendOutcome(site)
+    if (isFinished(site)) void this.sendOutcome(site)
     else {
       const watcher = this.options.marks?.watcher
-      watcher?.mark(receivedMark(about, from, body))
+      watcher?.mark(receivedMark(info, from, body))
       await this.step(
         site,
         machine => machine.receive(from, body),
@@ -210,15 +210,15 @@ export class StoreSites {
    * Handles a message that needs no site: one about a transaction that has ended here, or a decision on one that never
    * arrived here. @returns whether the message was handled
    */
-  private async isKnown(about: About, from: number, body: SiteBody): Promise<boolean> {
-    const { id } = about
+  private async handleWithoutSite(info: SiteInfo, from: number, body: SiteBody): Promise<boolean> {
+    const { id } = info
     const store = this.options.store()
     const known = store.joint.decisionOf(id)
     const isCommitted = decisionIn(body)
     if (isCommitted === null) {
       // A manual decision for this store is not passed on to others.
       if (known?.byHand === null)
-        void this.send(about, from, this.protocol(about.protocol).decision(known.isCommitted))
+        void this.send(info, from, this.protocol(info.protocol).decision(known.isCommitted))
       return known !== undefined
     }
     if (known !== undefined && known.byHand !== null)
@@ -227,7 +227,7 @@ export class StoreSites {
   }
 
   /** Finds a site in memory, or restores it from the store. */
-  private find(id: Uint8Array): Live | null {
+  private find(id: Uint8Array): LiveSite | null {
     const live = this.live.get(txnName(id))
     if (live !== undefined && this.isCurrent(live)) return live
     this.live.delete(txnName(id))
@@ -235,7 +235,7 @@ export class StoreSites {
     return site === undefined ? null : this.add(site, this.protocol(site.protocol).restart(site))
   }
 
-  private isCurrent({ loadedAt: [store, leadership] }: Live): boolean {
+  private isCurrent({ loadedAt: [store, leadership] }: LiveSite): boolean {
     return store === this.options.store() && store.leadership === leadership
   }
 
@@ -246,19 +246,19 @@ export class StoreSites {
 
   /** @param cause - name of the mark that caused the step; null if there is none */
   private async step(
-    live: Live,
+    live: LiveSite,
     action: (machine: SiteMachine) => readonly Outgoing[],
     cause: string | null,
     change: Change | null = null,
   ): Promise<void> {
-    const step = live.last.then(() => this.take(live, action, cause, change))
+    const step = live.last.then(() => this.commitStep(live, action, cause, change))
     live.last = step.catch(() => {})
     return step
   }
 
   /** Makes a step durable, then sends its messages. */
-  private async take(
-    live: Live,
+  private async commitStep(
+    live: LiveSite,
     action: (machine: SiteMachine) => readonly Outgoing[],
     cause: string | null,
     change: Change | null,
@@ -274,8 +274,8 @@ export class StoreSites {
         live.machine = this.protocol(about.protocol).start(about.self, about.sites.length, false)
         outgoing = action(live.machine)
       }
-      if (!isNew && !isSame(before, live.machine.kept)) await this.keep(live, null)
-      if (isNew && isOver(live)) await this.refuse(live)
+      if (!isNew && !isSameRecord(before, live.machine.kept)) await this.persist(live, null)
+      if (isNew && isFinished(live)) await this.refuse(live)
     } catch (error) {
       // Drop the in-memory site. It will resume from its state in the log.
       if (this.live.get(txnName(about.id)) === live) this.live.delete(txnName(about.id))
@@ -284,37 +284,37 @@ export class StoreSites {
     const watcher = this.options.marks?.watcher
     if (watcher != null && !isDecided(before)) {
       const { phase } = live.machine.kept
-      const decision = isOver(live) ? this.protocol(about.protocol).decision(phase === 'committed') : null
+      const decision = isFinished(live) ? this.protocol(about.protocol).decision(phase === 'committed') : null
       for (const mark of stepMarks(about, outgoing, decision, cause)) watcher.mark(mark)
     }
-    if (isOver(live) && !isNew) return this.end(live)
+    if (isFinished(live) && !isNew) return this.end(live)
     for (const one of outgoing) void this.sendStep(live, one, isNew)
   }
 
-  private async sendStep(live: Live, { to, body }: Outgoing, isOfVote: boolean): Promise<void> {
+  private async sendStep(live: LiveSite, { to, body }: Outgoing, isOfVote: boolean): Promise<void> {
     if (isOfVote) live.voting++
     const change = body.kind.endsWith('?') ? (live.changes[to] ?? null) : null
     // A request for a vote has no attempt yet, so that field carries how slow the other sites are.
     const sent = change === null ? body : { ...body, attempt: Math.round(live.slowestMs) }
-    await this.timed(live, this.send(live.about, to, sent, change))
+    await this.measureReply(live, this.send(live.about, to, sent, change))
     if (isOfVote) live.voting--
   }
 
   /** Notes how long another site takes to answer, so that a distant one does not count as silent. */
-  private async timed(live: Live, answering: Promise<boolean>): Promise<boolean> {
+  private async measureReply(live: LiveSite, reply: Promise<boolean>): Promise<boolean> {
     const { clock } = this.options
     const startedAt = clock.now()
-    if (!(await answering)) return false
+    if (!(await reply)) return false
     live.slowestMs = Math.max(live.slowestMs, (clock.now() - startedAt) / 1_000)
-    live.expectsUntil = after(clock.now(), milliseconds(SLOWEST_TIMES * live.slowestMs))
+    live.expectsUntil = after(clock.now(), milliseconds(SLOWEST_FACTOR * live.slowestMs))
     return true
   }
 
   /** @returns whether this site's part can be done; if so, it is now locked */
-  private async vote(live: Live, change: Change | null): Promise<boolean> {
+  private async vote(live: LiveSite, change: Change | null): Promise<boolean> {
     if (change === null) return false
     try {
-      await this.keep(live, this.partOf(live.about, change))
+      await this.persist(live, this.buildPrepare(live.about, change))
       return true
     } catch (error) {
       // A yes that may be in the log must not be followed by a no.
@@ -325,18 +325,18 @@ export class StoreSites {
   }
 
   /** Aborts after a no vote. The other sites are not notified: none can commit without this site's yes vote. */
-  private async refuse({ about: { id }, onDecided }: Live): Promise<void> {
+  private async refuse({ about: { id }, onDecided }: LiveSite): Promise<void> {
     const store = this.options.store()
     await store.joint.decide({ id, participant: store.cluster, isCommitted: false, byHand: false })
     this.live.delete(txnName(id))
     for (const wake of onDecided) wake()
   }
 
-  private keep({ about, machine }: Live, prepare: Prepare | null): Promise<void> {
-    return this.options.store().joint.keepSite({ ...about, ...machine.kept, prepare })
+  private persist({ about, machine }: LiveSite, prepare: Prepare | null): Promise<void> {
+    return this.options.store().joint.saveSite({ ...about, ...machine.kept, prepare })
   }
 
-  private partOf({ id, sites, atMs }: About, change: Change): Prepare {
+  private buildPrepare({ id, sites, atMs }: SiteInfo, change: Change): Prepare {
     const { cluster } = this.options.store()
     return {
       id,
@@ -349,7 +349,7 @@ export class StoreSites {
   }
 
   private async send(
-    { id, protocol, sites, self }: About,
+    { id, protocol, sites, self }: SiteInfo,
     to: number,
     body: SiteBody,
     change: Change | null = null,
@@ -363,12 +363,12 @@ export class StoreSites {
   }
 
   /** Wakes the callers that wait for the decision, and sends it to the sites that lack it. */
-  private end(live: Live): void {
+  private end(live: LiveSite): void {
     for (const wake of live.onDecided.splice(0)) wake()
     void this.sendOutcome(live)
   }
 
-  private async sendOutcome(live: Live): Promise<void> {
+  private async sendOutcome(live: LiveSite): Promise<void> {
     const { about, machine, uninformed } = live
     if (live.isAnnouncing) return
     live.isAnnouncing = true
@@ -395,23 +395,23 @@ export class StoreSites {
       if (!this.live.has(txnName(site.id))) this.add(site, this.protocol(site.protocol).restart(site))
     const { random } = this.options
     for (const live of this.live.values())
-      if (isOver(live)) void this.sendOutcome(live)
+      if (isFinished(live)) void this.sendOutcome(live)
       // Randomize, so that sites do not all take over at once: each new coordinator preempts the previous one.
       else if (this.isStalled(live) && random.below(2) === 0) void this.resume(live).catch(() => {})
   }
 
-  private isStalled({ receivedAt, expectsUntil, voting }: Live): boolean {
+  private isStalled({ receivedAt, expectsUntil, voting }: LiveSite): boolean {
     const now = this.options.clock.now()
-    return voting === 0 && now >= expectsUntil && now >= after(receivedAt, milliseconds(SILENCE_MS))
+    return voting === 0 && now >= expectsUntil && now >= after(receivedAt, milliseconds(IDLE_TIMEOUT_MS))
   }
 
-  private async resume(live: Live): Promise<void> {
+  private async resume(live: LiveSite): Promise<void> {
     const isRelying = live.about.protocol === CommitProtocol.THREE_PHASE
-    const reached = isRelying ? await this.reach(live) : 0
+    const reached = isRelying ? await this.reachableSites(live) : 0
     const { clock, marks } = this.options
-    const watcher = isOver(live) ? null : marks?.watcher
-    watcher?.mark(silenceMark(live.about, Math.round((clock.now() - live.receivedAt) / 1_000), reached))
-    await this.step(live, machine => machine.resume(reached), watcher ? silenceStep(live.about.self) : null)
+    const watcher = isFinished(live) ? null : marks?.watcher
+    watcher?.mark(timeoutMark(live.about, Math.round((clock.now() - live.receivedAt) / 1_000), reached))
+    await this.step(live, machine => machine.resume(reached), watcher ? timeoutStep(live.about.self) : null)
   }
 
   /** The sites that do not know the decision of a transaction that has ended here. */
@@ -420,20 +420,23 @@ export class StoreSites {
     return sites.filter((_, at) => unreported?.has(at))
   }
 
-  private async reach(live: Live): Promise<SiteSet> {
+  private async reachableSites(live: LiveSite): Promise<SiteSet> {
     const { sites, self } = live.about
-    const probeMs = Math.max(PROBE_MS, SLOWEST_TIMES * live.slowestMs)
-    const answers = await Promise.all(
+    const probeMs = Math.max(PROBE_MS, SLOWEST_FACTOR * live.slowestMs)
+    const replies = await Promise.all(
       sites.map(
         async (storeAddress, at) =>
           at === self ||
-          (await Promise.race([this.timed(live, this.answers(storeAddress)), this.pause(probeMs)])),
+          (await Promise.race([
+            this.measureReply(live, this.isReachable(storeAddress)),
+            this.pause(probeMs),
+          ])),
       ),
     )
-    return setOf(...answers.flatMap((exists, at) => (exists ? [at] : []))) & ~live.restarted
+    return setOf(...replies.flatMap((exists, at) => (exists ? [at] : []))) & ~live.restarted
   }
 
-  private async answers(storeAddress: StorePlace): Promise<boolean> {
+  private async isReachable(storeAddress: StorePlace): Promise<boolean> {
     try {
       await (await this.options.peerAt(storeAddress)).status()
       return true
@@ -447,7 +450,7 @@ export class StoreSites {
   }
 }
 
-const isSame = (a: SiteMachine['kept'], b: SiteMachine['kept']): boolean =>
+const isSameRecord = (a: SiteMachine['kept'], b: SiteMachine['kept']): boolean =>
   a.phase === b.phase && a.elected === b.elected && a.attempt === b.attempt
 
 /** Builds a placeholder coordinator for a transaction that has none. Its cluster is 0, so it is never queried. */

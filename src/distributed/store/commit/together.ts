@@ -17,7 +17,7 @@ import {
   type Part,
   type StorePlace,
 } from '../protocol/store-types.ts'
-import { doneIn } from '../state/replies.ts'
+import { unwrapTxnReply } from '../state/replies.ts'
 
 /** A transaction and the store that it was begun on. */
 export type Share = readonly [store: StoreClient, txn: Transaction]
@@ -35,14 +35,14 @@ export type Share = readonly [store: StoreClient, txn: Transaction]
  * @throws an error with `mayHaveRun` if no store reported the outcome in time
  */
 export async function commitTogether(...shares: readonly [Share, ...Share[]]): Promise<void> {
-  const [own, ...parts] = partsOf(shares)
+  const [own, ...parts] = buildParts(shares)
   const { api } = shares[0][0]
   const together = { coordinator: own!.store, own: own!.change, parts }
   if (parts.length === 0 && api.joints !== undefined) {
     // A change of one store takes effect once, however often it is sent.
-    const change: WithSignal<Change> = { ...own!.change, signal: signalOf(shares) }
+    const change: WithSignal<Change> = { ...own!.change, signal: combinedSignal(shares) }
     const reply = await abortable(change.signal, true, () => api.txn(change))
-    return refuseIf(!doneIn(reply).result.succeeded, 'conflict')
+    return refuseIf(!unwrapTxnReply(reply).result.succeeded, 'conflict')
   }
   await send(shares, { hasCoordinator: true, together }, async () => {
     const reply = await api.together(together)
@@ -58,23 +58,24 @@ async function send(
 ): Promise<void> {
   const stores = shares.map(([store]) => store)
   const others = stores.slice(1).flatMap(({ api }) => api.joints ?? [])
-  const request: WithSignal<JointCommit> = { ...commit, signal: signalOf(shares) }
+  const request: WithSignal<JointCommit> = { ...commit, signal: combinedSignal(shares) }
   const refusal = await abortable(
     request.signal,
     true,
-    async () => (await stores[0]!.api.joints?.commit(request, membersOf(stores), others)) ?? sendPlain(),
+    async () =>
+      (await stores[0]!.api.joints?.commit(request, memberAddresses(stores), others)) ?? sendPlain(),
   )
   if (refusal !== '') throw new StoreRefusal(refusal)
 }
 
 /** A signal that aborts with that of any transaction. */
-function signalOf(shares: readonly Share[]): AbortSignal | undefined {
+function combinedSignal(shares: readonly Share[]): AbortSignal | undefined {
   const signals = [...new Set(shares.flatMap(([, { signal }]) => signal ?? []))]
   return signals.length > 1 ? AbortSignal.any(signals) : signals[0]
 }
 
 /** The addresses of all members of these stores, as far as their clients know them. */
-const membersOf = (stores: readonly StoreClient[]): StorePlace[] =>
+const memberAddresses = (stores: readonly StoreClient[]): StorePlace[] =>
   stores.flatMap(({ place: storeAddress, api }) =>
     storeAddress === null
       ? []
@@ -95,7 +96,7 @@ export async function commitAmong(
   protocol: keyof typeof PROTOCOLS,
   ...shares: readonly [Share, Share, ...Share[]]
 ): Promise<void> {
-  const parts = partsOf(shares)
+  const parts = buildParts(shares)
   if (new Set(parts.map(({ store }) => store.cluster)).size < parts.length)
     throw new StoreRefusal('store-twice')
   const among = { protocol: PROTOCOLS[protocol], parts }
@@ -164,17 +165,17 @@ export async function transactTogether<T>(
       await commitTogether(...(shares as [Share, ...Share[]]))
       return result
     } catch (error) {
-      if (!isOfOthers(error) || (isSent && error.mayHaveRun) || attempt === ATTEMPTS_MAX) throw error
+      if (!isContention(error) || (isSent && error.mayHaveRun) || attempt === ATTEMPTS_MAX) throw error
       // The keys may be locked because a store has lost the address of another.
       if (error.reason === 'locked' && !isSent)
-        for (const { api } of stores) api.joints?.introduce(membersOf(stores)).catch(() => {})
+        for (const { api } of stores) api.joints?.introduce(memberAddresses(stores)).catch(() => {})
       await abortable(signal, false, () => first.api.pause?.(attempt))
     }
   }
 }
 
 /** Whether other transactions may be the cause, so that another attempt can succeed. */
-const isOfOthers = (error: unknown): error is StoreRefusal =>
+const isContention = (error: unknown): error is StoreRefusal =>
   error instanceof StoreRefusal && (error.code === 'ERR_CONFLICT' || error.code === 'ERR_BUSY')
 
 /**
@@ -187,17 +188,17 @@ async function runSteps<T>(steps: (...txns: Transaction[]) => Awaitable<T>, txns
   } catch (error) {
     const readers = txns.filter(txn => txn.hasRead)
     const isUnreachable = (error instanceof StoreRefusal || error instanceof RpcError) && isUnavailable(error)
-    if (isUnreachable || isOfOthers(error) || readers.length < 2) throw error
+    if (isUnreachable || isContention(error) || readers.length < 2) throw error
     const areCurrent = await Promise.all(readers.map(txn => txn.isCurrent()))
     throw areCurrent.includes(false) ? new StoreRefusal('conflict') : error
   }
 }
 
 /** @throws StackError `ERR_BAD_ARGUMENT` if the stores could not reach each other at the addresses that this program has */
-function partsOf(shares: readonly Share[]): Part[] {
+function buildParts(shares: readonly Share[]): Part[] {
   const parts = shares.map(([store, txn]) => ({ store: endpointOf(store), change: txn.finish() }))
-  const own = parts.find(({ store }) => isOwn(store.address))
-  if (own !== undefined && !parts.every(({ store }) => isOwn(store.address)))
+  const own = parts.find(({ store }) => isLoopbackAddress(store.address))
+  if (own !== undefined && !parts.every(({ store }) => isLoopbackAddress(store.address)))
     throw new StackError(
       'ERR_BAD_ARGUMENT',
       `other stores cannot reach "${own.store.name}" at ${own.store.address}`,
@@ -208,7 +209,7 @@ function partsOf(shares: readonly Share[]): Part[] {
   return parts
 }
 
-function isOwn(address: string): boolean {
+function isLoopbackAddress(address: string): boolean {
   const parsed = parseAddress(address)
   return parsed !== null && isLoopback(parsed)
 }

@@ -18,7 +18,7 @@ const STATE = 16
 /** Maximum block size: more than a state with all its holders needs. */
 export const BLOCK_BYTES_MAX = 1_024
 
-export class Blocks {
+export class BlockCodec {
   private readonly xdr = new XdrBytes()
 
   write(state: DeviceState): Uint8Array {
@@ -27,7 +27,7 @@ export class Blocks {
     bytes.set(MAGIC)
     putI32le(bytes, VERSION, FORMAT_VERSION)
     bytes.set(body, STATE)
-    putI32le(bytes, CRC, sumOf(bytes))
+    putI32le(bytes, CRC, checksum(bytes))
     return bytes
   }
 
@@ -37,7 +37,7 @@ export class Blocks {
    */
   read(bytes: Uint8Array): DeviceState | null {
     if (bytes.length <= STATE || !MAGIC.every((byte, at) => bytes[at] === byte)) return null
-    if (u32(bytes, CRC) !== sumOf(bytes)) return null
+    if (u32(bytes, CRC) !== checksum(bytes)) return null
     const version = u32(bytes, VERSION)
     if (version !== FORMAT_VERSION)
       throw new StackError(
@@ -52,4 +52,4 @@ export class Blocks {
 /**
  * Computes the checksum. It is seeded with the version, to distinguish a corrupt version field from a later version.
  */
-const sumOf = (bytes: Uint8Array): number => crc32c(bytes, STATE, bytes.length, u32(bytes, VERSION)) >>> 0
+const checksum = (bytes: Uint8Array): number => crc32c(bytes, STATE, bytes.length, u32(bytes, VERSION)) >>> 0

@@ -9,7 +9,7 @@
 import { StackError } from '../../../stack/base/errors.ts'
 import type { Random } from '../../../stack/base/prng.ts'
 import type { Disk } from '../../../stack/machine/disk.ts'
-import { BLOCK_BYTES_MAX, Blocks } from './block.ts'
+import { BLOCK_BYTES_MAX, BlockCodec } from './block.ts'
 import type { QuorumDevice } from './device.ts'
 import { type DeviceReading, decide, NOTHING } from './rule.ts'
 import { type Answer, type Ask, type DeviceState, QuestionKind } from './witness-types.ts'
@@ -18,17 +18,17 @@ import { type Answer, type Ask, type DeviceState, QuestionKind } from './witness
 const TRIES_MAX = 16
 /** Number of revisions kept, since a reader may still be reading an old one. */
 const RETAINED_REVISIONS = 8
-const LOST: readonly string[] = ['ERR_ALREADY', 'ERR_NOT_FOUND']
+const LOST_RACE_CODES: readonly string[] = ['ERR_ALREADY', 'ERR_NOT_FOUND']
 const DIGITS = 16
 const STATE_NAME = new RegExp(`^state-(\\d{${DIGITS}})$`)
 /** Matches a draft file's name, which includes its intended revision. */
-const NEW_NAME = /^new-(\d+)-/
+const DRAFT_NAME = /^new-(\d+)-/
 
 export class DeviceFolder implements QuorumDevice {
   private readonly disk: Disk
   private readonly folder: string
   private readonly random: Random
-  private readonly blocks = new Blocks()
+  private readonly blocks = new BlockCodec()
 
   /** @param random - used for file names; must differ for each start of each member */
   constructor(disk: Disk, folder: string, random: Random) {
@@ -45,21 +45,21 @@ export class DeviceFolder implements QuorumDevice {
    * @throws StackError `ERR_NOT_FOUND` if the folder is missing; `ERR_BAD_CONFIG` if it belongs to another cluster;
    * `ERR_BUSY` if other writers keep winning
    */
-  async ask(ask: Ask): Promise<Answer> {
+  async ask(request: Ask): Promise<Answer> {
     for (let i = 0; i < TRIES_MAX; i++) {
       const found = await this.find()
       if (found === null) continue
-      if (found.state !== null && found.state.cluster !== ask.cluster)
+      if (found.state !== null && found.state.cluster !== request.cluster)
         throw new StackError('ERR_BAD_CONFIG', `${this.folder} is the quorum device of another cluster`, {
           hint: 'name a folder of its own for each cluster',
         })
-      const decision = decide(found, ask)
+      const decision = decide(found, request)
       if ('next' in decision) await this.replace(decision.next)
       else {
         // Sync before answering: the hard link of the state just read may not be durable yet.
         await this.disk.syncFolder(this.folder)
         // Test a write now, before the device is needed: a full or read-only device could not vote.
-        if (ask.question.kind === QuestionKind.LOOK) await this.tryToWrite()
+        if (request.question.kind === QuestionKind.LOOK) await this.checkWritable()
         return decision.answer
       }
     }
@@ -74,7 +74,7 @@ export class DeviceFolder implements QuorumDevice {
     const name = names.findLast(one => STATE_NAME.test(one))
     if (name === undefined) return NOTHING
     try {
-      return { revision: revisionOf(name), state: this.blocks.read(await this.read(name)) }
+      return { revision: parseRevision(name), state: this.blocks.read(await this.read(name)) }
     } catch (error) {
       if (error instanceof StackError && error.code === 'ERR_NOT_FOUND') return null
       throw error
@@ -92,13 +92,13 @@ export class DeviceFolder implements QuorumDevice {
   }
 
   /** @throws StackError if the folder is not writable */
-  async tryToWrite(): Promise<void> {
-    await this.draft(0, new Uint8Array(BLOCK_BYTES_MAX))
+  async checkWritable(): Promise<void> {
+    await this.writeDraft(0, new Uint8Array(BLOCK_BYTES_MAX))
     await this.cleanUp(0)
   }
 
   /** @returns the draft's path */
-  private async draft(revision: number, bytes: Uint8Array): Promise<string> {
+  private async writeDraft(revision: number, bytes: Uint8Array): Promise<string> {
     const { disk, folder, random } = this
     const path = `${folder}/new-${revision}-${random.int32() >>> 0}-${random.int32() >>> 0}`
     const file = await disk.open(path, 'make')
@@ -117,13 +117,13 @@ export class DeviceFolder implements QuorumDevice {
 
   private async replace(next: DeviceState): Promise<void> {
     const { disk, folder } = this
-    const draft = await this.draft(next.revision, this.blocks.write(next))
+    const draft = await this.writeDraft(next.revision, this.blocks.write(next))
     try {
-      await disk.link(draft, `${folder}/${nameOf(next.revision)}`)
+      await disk.link(draft, `${folder}/${stateFileName(next.revision)}`)
     } catch (error) {
       // Expected errors: another writer linked this revision first, and may have removed our draft; or our link
       // succeeded, but the reply was lost.
-      if (!(error instanceof StackError) || !LOST.includes(error.code)) throw error
+      if (!(error instanceof StackError) || !LOST_RACE_CODES.includes(error.code)) throw error
     }
     await this.cleanUp(next.revision)
   }
@@ -133,12 +133,12 @@ export class DeviceFolder implements QuorumDevice {
     const { disk, folder } = this
     const isOver = (name: string): boolean =>
       STATE_NAME.test(name)
-        ? revisionOf(name) <= revision - RETAINED_REVISIONS
-        : Number(NEW_NAME.exec(name)?.[1]) <= revision
+        ? parseRevision(name) <= revision - RETAINED_REVISIONS
+        : Number(DRAFT_NAME.exec(name)?.[1]) <= revision
     for (const name of (await disk.list(folder)).filter(isOver))
       await disk.remove(`${folder}/${name}`).catch(() => {})
   }
 }
 
-const nameOf = (revision: number): string => `state-${String(revision).padStart(DIGITS, '0')}`
-const revisionOf = (name: string): number => Number(STATE_NAME.exec(name)![1])
+const stateFileName = (revision: number): string => `state-${String(revision).padStart(DIGITS, '0')}`
+const parseRevision = (name: string): number => Number(STATE_NAME.exec(name)![1])

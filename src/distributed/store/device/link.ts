@@ -16,7 +16,7 @@ export interface QuorumDeviceAddress {
   readonly number: number
 }
 
-const IF_FAR = 'If it is running and far away, set services.store.electionMs to five round trips'
+const DISTANT_HINT = 'If it is running and far away, set services.store.electionMs to five round trips'
 
 export class DeviceLink {
   private readonly host: SocketHost
@@ -28,8 +28,8 @@ export class DeviceLink {
   /**
    * The latest revision of the device's state seen so far. A lower revision later means that an old copy was restored.
    */
-  private seen = 0
-  private isSilent = false
+  private seenRevision = 0
+  private isUnresponsive = false
 
   constructor(host: SocketHost, disk: Disk, electionMs: number) {
     this.host = host
@@ -43,16 +43,16 @@ export class DeviceLink {
   ): Promise<Answer | null> {
     try {
       const device = await this.deviceAt(endpoint, number)
-      const answer = await device.ask({ cluster, number, seen: this.seen, question })
-      this.seen = Math.max(this.seen, answer.revision)
+      const reply = await device.ask({ cluster, number, seen: this.seenRevision, question })
+      this.seenRevision = Math.max(this.seenRevision, reply.revision)
       this.reportProblem(
-        answer.verdict === Verdict.EMPTY ? 'it is new, or has forgotten what it knew' : null,
+        reply.verdict === Verdict.EMPTY ? 'it is new, or has forgotten what it knew' : null,
         endpoint,
       )
-      return answer
+      return reply
     } catch (error) {
       const isLate = error instanceof RpcError && error.code === 'ERR_TIMED_OUT'
-      this.reportProblem(`${(error as Error).message}${isLate ? `. ${IF_FAR}` : ''}`, endpoint)
+      this.reportProblem(`${(error as Error).message}${isLate ? `. ${DISTANT_HINT}` : ''}`, endpoint)
       // Drop the connection. If its host is dead it would back off for minutes, while a new connection reaches the
       // device as soon as the host is back.
       this.close()
@@ -64,7 +64,7 @@ export class DeviceLink {
     const key = `${number} ${endpoint}`
     if (this.device?.key === key) return this.device.open
     this.close()
-    if (this.key !== key) this.seen = 0
+    if (this.key !== key) this.seenRevision = 0
     this.key = key
     this.device = { key, open: this.open(endpoint) }
     return this.device.open
@@ -88,8 +88,8 @@ export class DeviceLink {
 
   /** Logs each change of the device's health once, so that a failure is known before the device is needed. */
   private reportProblem(problem: string | null, endpoint: string): void {
-    if ((problem !== null) === this.isSilent) return
-    this.isSilent = problem !== null
+    if ((problem !== null) === this.isUnresponsive) return
+    this.isUnresponsive = problem !== null
     const { runtime } = this.host
     if (problem === null) runtime.event('info', 'witness.back', `the quorum device ${endpoint} votes`)
     else runtime.event('warn', 'witness.silent', `the quorum device ${endpoint} gives no vote: ${problem}`)

@@ -23,17 +23,17 @@ export class RemoteWitness implements QuorumDevice {
   /** Connects on the first request, and reconnects as needed. */
   static async at(host: SocketHost, address: string, port: number, electionMs = 0): Promise<RemoteWitness> {
     const timeoutMs = Math.max(TIMEOUT_MS, electionMs / 2)
-    const how = {
+    const options = {
       transport: 'tcp',
       lazy: true,
       timeoutMs: FIRST_TIMEOUTS * timeoutMs,
       serverRule: RAFT_RULE,
     } as const
-    return new RemoteWitness(await RpcClient.connect(host, { address, port, ...how }), timeoutMs)
+    return new RemoteWitness(await RpcClient.connect(host, { address, port, ...options }), timeoutMs)
   }
 
-  ask(ask: Ask): Promise<Answer> {
-    return this.api.ask(ask, this.rpc.counters.connections === 0 ? {} : { timeoutMs: this.timeoutMs })
+  ask(request: Ask): Promise<Answer> {
+    return this.api.ask(request, this.rpc.counters.connections === 0 ? {} : { timeoutMs: this.timeoutMs })
   }
 
   async close(): Promise<void> {

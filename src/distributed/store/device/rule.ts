@@ -34,31 +34,31 @@ export function decide(found: DeviceReading, { cluster, number, seen, question }
   // Ignore a state older than one already seen: it was restored from a copy, and may lack a vote or an entry.
   const counts = found.revision >= seen && found.state?.number === number
   const state = counts ? found.state : null
-  const judged = judge(state, question)
-  if (typeof judged === 'number')
-    return { answer: { verdict: judged, revision: found.revision, term: found.state?.term ?? 0 } }
-  return { next: { ...judged, cluster, number, revision: Math.max(found.revision, seen) + 1 } }
+  const result = judge(state, question)
+  if (typeof result === 'number')
+    return { answer: { verdict: result, revision: found.revision, term: found.state?.term ?? 0 } }
+  return { next: { ...result, cluster, number, revision: Math.max(found.revision, seen) + 1 } }
 }
 
-type Changed = Omit<DeviceState, 'cluster' | 'number' | 'revision'>
+type StateUpdate = Omit<DeviceState, 'cluster' | 'number' | 'revision'>
 
-function judge(state: DeviceState | null, question: Question): Verdict | Changed {
-  switch (question.kind) {
+function judge(state: DeviceState | null, request: Question): Verdict | StateUpdate {
+  switch (request.kind) {
     case QuestionKind.LOOK:
       return state === null ? Verdict.EMPTY : Verdict.YES
     case QuestionKind.VOTE:
-      return state === null ? Verdict.EMPTY : judgeCandidate(state, question.vote)
+      return state === null ? Verdict.EMPTY : judgeCandidate(state, request.vote)
     case QuestionKind.HOLD:
-      return judgeLeader(state, question.hold)
+      return judgeLeader(state, request.hold)
     default:
-      return unreachable(question)
+      return unreachable(request)
   }
 }
 
 function judgeCandidate(
   state: DeviceState,
   { term, candidate, last, votes, isTrial }: Candidacy,
-): Verdict | Changed {
+): Verdict | StateUpdate {
   if (term < state.term) return Verdict.OLD_TERM
   if (term === state.term && state.vote !== 0n && state.vote !== candidate) return Verdict.HAS_VOTED
   const order = compareEnds(last, state.last)
@@ -70,18 +70,18 @@ function judgeCandidate(
 function judgeLeader(
   state: DeviceState | null,
   { leader, last, holders, isWhole: isComplete }: Holding,
-): Verdict | Changed {
+): Verdict | StateUpdate {
   const reported = { term: last.term, vote: leader, last, holders }
   if (state === null) return isComplete ? reported : Verdict.EMPTY
   if (last.term < state.term) return Verdict.OLD_TERM
   const order = compareEnds(last, state.last)
   if (order > 0) return reported
   // An identical request is a retry after a lost answer.
-  return order === 0 && isSame(holders, state.holders) ? Verdict.YES : Verdict.OLD_LOG
+  return order === 0 && isSameIds(holders, state.holders) ? Verdict.YES : Verdict.OLD_LOG
 }
 
 /** @returns below 0 if `a` is older */
 export const compareEnds = (a: LogEnd, b: LogEnd): number => a.term - b.term || a.subterm - b.subterm
 
-const isSame = (a: readonly bigint[], b: readonly bigint[]): boolean =>
+const isSameIds = (a: readonly bigint[], b: readonly bigint[]): boolean =>
   a.length === b.length && a.every(id => b.includes(id))

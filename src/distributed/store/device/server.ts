@@ -32,7 +32,7 @@ export class Witness {
   private readonly random: Random
   private readonly clusters = new Map<bigint, DeviceFolder>()
   /** The attempt in progress, shared by all callers that ask meanwhile. */
-  private trying: Promise<void> | null = null
+  private writeCheck: Promise<void> | null = null
 
   constructor(disk: Disk, directory: string, random: Random) {
     this.disk = disk
@@ -54,8 +54,8 @@ export class Witness {
       const names = (await this.disk.list(this.directory)).filter(one => NAME.test(one))
       if (!names.includes(name)) {
         if (question.kind === QuestionKind.LOOK) await this.tryToWrite()
-        const isBegun = question.kind === QuestionKind.HOLD && question.hold.isWhole
-        if (!isBegun) return { verdict: Verdict.EMPTY, revision: 0, term: 0 }
+        const isInitialHold = question.kind === QuestionKind.HOLD && question.hold.isWhole
+        if (!isInitialHold) return { verdict: Verdict.EMPTY, revision: 0, term: 0 }
         if (names.length >= CLUSTERS_MAX)
           throw new StackError('ERR_BUSY', `this witness has ${CLUSTERS_MAX} clusters already`, {
             hint: `remove those from ${this.directory} that no longer exist`,
@@ -71,10 +71,12 @@ export class Witness {
 
   /** @throws StackError if the directory is not writable */
   private tryToWrite(): Promise<void> {
-    this.trying ??= new DeviceFolder(this.disk, this.directory, this.random).tryToWrite().finally(() => {
-      this.trying = null
-    })
-    return this.trying
+    this.writeCheck ??= new DeviceFolder(this.disk, this.directory, this.random)
+      .checkWritable()
+      .finally(() => {
+        this.writeCheck = null
+      })
+    return this.writeCheck
   }
 }
 
@@ -113,11 +115,11 @@ export class WitnessServer {
     })
     server.add(
       witnessV1Service({
-        async ask(ask, { peer }) {
-          const answer = await witness.ask(ask)
-          if (ask.question.kind !== QuestionKind.LOOK)
-            runtime.watcher?.mark(deviceMark(ask.question, answer, peerAddress(peer)))
-          return answer
+        async ask(request, { peer }) {
+          const reply = await witness.ask(request)
+          if (request.question.kind !== QuestionKind.LOOK)
+            runtime.watcher?.mark(deviceMark(request.question, reply, peerAddress(peer)))
+          return reply
         },
       }),
     )

@@ -6,7 +6,7 @@ import { FLUSH_RECORDS_MAX, RECORD_HEADER_BYTES, recordBytes, sealRecord } from 
 import type { ChainEnd } from './scan.ts'
 
 /** Initial buffer size. The buffer grows as a flush needs. */
-const START_BYTES = 64 * 1024
+const INITIAL_BYTES = 64 * 1024
 /** Most bytes that may wait for one flush. */
 export const BATCH_BYTES_MAX = 256 * 1024 * 1024
 
@@ -18,7 +18,7 @@ export interface LogState {
 }
 
 export class Batch {
-  bytes = new Uint8Array(START_BYTES)
+  bytes = new Uint8Array(INITIAL_BYTES)
   size = 0
   count = 0
   /** Sequence number and checksum of the last record, in this flush or before. */
@@ -26,7 +26,7 @@ export class Batch {
   crc: number
   /** Checksum of the record that precedes this batch. */
   previous: number
-  before: LogState
+  stateBefore: LogState
   /** Resolves when the batch is durable; null while no caller waits for it. */
   done: Promise<void> | null = null
   /** Resolves when a caller asks for the batch to be written. */
@@ -39,7 +39,7 @@ export class Batch {
     this.salt = salt
     this.sequence = last.sequence
     this.crc = this.previous = last.crc
-    this.before = before
+    this.stateBefore = before
     this.wait()
   }
 
@@ -50,11 +50,11 @@ export class Batch {
   }
 
   /** Resets this batch to follow `last`. */
-  follow(last: Batch, before: LogState): void {
+  resetAfter(last: Batch, before: LogState): void {
     this.size = this.count = this.locations.length = 0
     this.sequence = last.sequence
     this.crc = this.previous = last.crc
-    this.before = before
+    this.stateBefore = before
     this.done = null
     this.wait()
   }
@@ -94,7 +94,7 @@ export class Batch {
   }
 
   /** Updates the entry locations after the batch was written at `start` of a segment. */
-  settle(segment: number, start: number): void {
+  setLocations(segment: number, start: number): void {
     for (const location of this.locations) {
       location.segment = segment
       location.start += start

@@ -4,29 +4,29 @@ import type { OpaqueSource } from '../../rpc/xdr/opaque.ts'
 import type { MemberLog } from '../raft/member-log.ts'
 import type { Journal } from './journal.ts'
 
-export type CommandLog = OwnLog | MemberLog
+export type CommandLog = LocalLog | MemberLog
 
 /** A single node's log has one term forever. */
 const TERM = 1
 
-export interface OwnLogEvents {
+export interface LocalLogEvents {
   readonly onCommitted: () => void
   /** The journal has failed. Uncommitted entries may be durable anyway. */
   readonly onEnded: (error: StackError) => void
 }
 
 /** The log of a single node: an entry is committed once it is durable. {@link MemberLog} describes the methods. */
-export class OwnLog {
+export class LocalLog {
   readonly journal: Journal
   readonly isCertain = true
   readonly position = 0
   /** No limit: only the node that writes this log reads it. */
   readonly level = Number.POSITIVE_INFINITY
-  private readonly events: OwnLogEvents
+  private readonly events: LocalLogEvents
   /** The pending flush, shared by the commands of one turn. */
   private flush: Promise<void> | null = null
 
-  constructor(journal: Journal, events: OwnLogEvents) {
+  constructor(journal: Journal, events: LocalLogEvents) {
     this.journal = journal
     this.events = events
   }

@@ -12,7 +12,7 @@ export type JournalFileKind = 'log' | 'snapshot'
 export const fileName = (kind: JournalFileKind, number: number): string =>
   `${kind}-${String(number).padStart(DIGITS, '0')}`
 
-export const isOfJournal = (name: string): boolean => /^(log|snapshot)-\d+$/.test(name)
+export const isJournalFile = (name: string): boolean => /^(log|snapshot)-\d+$/.test(name)
 /** Temporary name of a new log's first segment, until the damaged log has been set aside. */
 export const RESET = 'log-anew'
 /**
@@ -35,7 +35,7 @@ export function refuseIncomplete(folder: string, names: readonly string[]): void
 }
 
 /** Numbers of the files of a kind, in order. */
-export function numbersOf(kind: JournalFileKind, names: readonly string[]): number[] {
+export function fileNumbers(kind: JournalFileKind, names: readonly string[]): number[] {
   const pattern = new RegExp(`^${kind}-(\\d{${DIGITS}})$`)
   return names.flatMap(name => {
     const found = pattern.exec(name)

@@ -13,13 +13,13 @@ import { isTemporaryFile } from '../../base/whole-file.ts'
 import { Batch, type LogState } from './batch.ts'
 import type { Finding } from './cases.ts'
 import { type Entry, type EntryData, readEntries } from './entries.ts'
-import { fileName, numbersOf } from './files.ts'
+import { fileName, fileNumbers } from './files.ts'
 import { putVote, VOTE_BYTES, type Vote, writeHeader } from './header.ts'
 import { ENTRY_HEAD_BYTES, type LogEnd, type LogIndex } from './log-index.ts'
 import type { JournalMark } from './mark.ts'
 import { Marker } from './marker.ts'
 import { KIND_CLOSED, KIND_ENTRY, KIND_SNAPSHOT, KIND_TRUNCATE, KIND_VOTE, putU64 } from './record.ts'
-import { type Recovered, recover, recoveryError } from './recover.ts'
+import { type RecoveryResult, recover, recoveryError } from './recover.ts'
 import { completeReset } from './reset.ts'
 import { Segments } from './segments.ts'
 import { readSnapshot, type SnapshotInfo, type SnapshotParts, saveSnapshot } from './snapshot.ts'
@@ -77,7 +77,7 @@ export const ENTRY_BYTES_MAX = 8 * 1024 * 1024
  * ```
  */
 export class Journal {
-  private readonly found: Finding[]
+  private readonly recoveryFindings: Finding[]
   private readonly options: JournalOptions
   private readonly lock: DiskLock
   private readonly salt: number
@@ -85,8 +85,8 @@ export class Journal {
   private readonly segments: Segments
   private readonly marker: Marker
   private missing: LogEnd | null
-  private cut: boolean
-  private latest: SnapshotInfo | null
+  private wasTruncated: boolean
+  private latestSnapshot: SnapshotInfo | null
   private batch: Batch
   private spare: Batch
   /** The flush in progress, and the last entry that it makes durable. */
@@ -96,18 +96,18 @@ export class Journal {
   private failure: StackError | null = null
   private isClosed = false
 
-  private constructor(options: JournalOptions, lock: DiskLock, found: Recovered) {
+  private constructor(options: JournalOptions, lock: DiskLock, found: RecoveryResult) {
     const { disk, folder } = options
     this.options = options
     this.lock = lock
-    this.found = [...found.findings]
+    this.recoveryFindings = [...found.findings]
     this.salt = found.salt ?? options.random.int32()
     this.index = found.index
     this.segments = new Segments(disk, folder, options.segmentBytes ?? SEGMENT_BYTES)
     this.marker = new Marker({ ...options, mark: () => this.mark() })
     this.missing = found.mark?.isLost === true ? found.mark : found.index.lost
-    this.cut = found.mark?.isCut === true
-    this.latest = found.snapshot
+    this.wasTruncated = found.mark?.isCut === true
+    this.latestSnapshot = found.snapshot
     this.durable = this.lastIndex
     this.batch = new Batch(this.salt, found.last, this.state())
     this.spare = new Batch(this.salt, found.last, this.state())
@@ -139,11 +139,11 @@ export class Journal {
     }
   }
 
-  private async resume({ segments, at, torn, unsure, snapshot }: Recovered): Promise<void> {
+  private async resume({ segments, at, torn, unsure, snapshot }: RecoveryResult): Promise<void> {
     const { disk, folder } = this.options
     for (const name of (await disk.list(folder)).filter(isTemporaryFile)) {
       await disk.remove(`${folder}/${name}`)
-      this.found.push({ id: 'J9', text: name })
+      this.recoveryFindings.push({ id: 'J9', text: name })
     }
     await this.segments.open(segments, at)
     if (segments.length === 0) await this.nextSegment(this.batch)
@@ -151,19 +151,20 @@ export class Journal {
     if (unsure !== null) await this.segments.rewrite(unsure.bytes, unsure.at)
     // Zero the torn tail, or every later recovery would find it after the new records.
     if (torn > 0) {
-      this.cut ||= this.found.some(({ id }) => id === 'J4')
-      if (!this.cut || (await this.marker.write())) await this.segments.rewrite(new Uint8Array(torn), at)
+      this.wasTruncated ||= this.recoveryFindings.some(({ id }) => id === 'J4')
+      if (!this.wasTruncated || (await this.marker.write()))
+        await this.segments.rewrite(new Uint8Array(torn), at)
     }
     if (snapshot !== null && this.restartAfter(snapshot))
-      this.found.push({ id: 'J13', text: fileName('snapshot', snapshot.index) })
+      this.recoveryFindings.push({ id: 'J13', text: fileName('snapshot', snapshot.index) })
     await this.flush()
     this.marker.flushed()
-    for (const name of await this.removeOld()) this.found.push({ id: 'J12', text: name })
+    for (const name of await this.removeOld()) this.recoveryFindings.push({ id: 'J12', text: name })
   }
 
   /** Findings of the recovery when the journal was opened. */
   get findings(): readonly Finding[] {
-    return this.found
+    return this.recoveryFindings
   }
 
   /** The journal's ID: 32 random bits chosen at its creation. */
@@ -193,7 +194,7 @@ export class Journal {
 
   /** The description of the stored snapshot; null if there is none. */
   get snapshot(): SnapshotInfo | null {
-    return this.latest
+    return this.latestSnapshot
   }
 
   /**
@@ -213,13 +214,13 @@ export class Journal {
    * corrupted after this member had reported it as durable.
    */
   get isCut(): boolean {
-    return this.cut
+    return this.wasTruncated
   }
 
   /** Records that the log again has all entries that others may rely on. */
   healed(): void {
-    if (!this.cut) return
-    this.cut = false
+    if (!this.wasTruncated) return
+    this.wasTruncated = false
     this.marker.flushed()
   }
 
@@ -252,7 +253,7 @@ export class Journal {
   truncate(index: number): void {
     assert(index > this.baseIndex, 'an entry that a snapshot holds is never void')
     this.index.truncate(index)
-    this.keepDurableBelow(index)
+    this.capDurableBelow(index)
     this.putWords(KIND_TRUNCATE, index, 0)
   }
 
@@ -268,12 +269,12 @@ export class Journal {
   private restartAfter({ index, term }: SnapshotInfo): boolean {
     if (this.termAt(index) === term) return false
     this.index.restartAfter(index, term)
-    this.keepDurableBelow(index + 1)
+    this.capDurableBelow(index + 1)
     this.putWords(KIND_SNAPSHOT, index, term)
     return true
   }
 
-  private keepDurableBelow(index: number): void {
+  private capDurableBelow(index: number): void {
     this.durable = Math.min(this.durable, index - 1)
     this.nextDurable = Math.min(this.nextDurable, index - 1)
   }
@@ -287,7 +288,7 @@ export class Journal {
 
   private begin(bodyBytes: number): number {
     if (this.failure !== null) throw this.failure
-    if (this.isClosed) throw closed(this.options.folder)
+    if (this.isClosed) throw closedError(this.options.folder)
     return this.batch.begin(bodyBytes)
   }
 
@@ -313,7 +314,7 @@ export class Journal {
     assert(this.flushing === null && batch === this.batch, 'flushes are written one after the other')
     this.batch = this.spare
     this.spare = batch
-    this.batch.follow(batch, this.state())
+    this.batch.resetAfter(batch, this.state())
     this.nextDurable = this.lastIndex
     this.flushing = this.put(batch).then(
       () => {
@@ -343,11 +344,11 @@ export class Journal {
   private async put(batch: Batch): Promise<void> {
     if (!this.segments.hasRoom(batch.size)) await this.nextSegment(batch)
     const at = await this.segments.write(batch.bytes.subarray(0, batch.size))
-    batch.settle(this.segments.current, at)
+    batch.setLocations(this.segments.current, at)
   }
 
   /** @param batch - the first batch for the new segment */
-  private nextSegment({ before, previous, sequence, count }: Batch): Promise<void> {
+  private nextSegment({ stateBefore: before, previous, sequence, count }: Batch): Promise<void> {
     const { owner } = this.options
     const segment = this.segments.current + 1
     const first = sequence - count + 1
@@ -365,7 +366,7 @@ export class Journal {
       term: lost?.term ?? term,
       vote,
       isLost: lost !== null,
-      isCut: this.cut,
+      isCut: this.wasTruncated,
       salt,
       owner: this.options.owner,
       segment: this.segments.current,
@@ -390,8 +391,8 @@ export class Journal {
 
   /** Yields the stored state of the state machine at {@link snapshot}. */
   readSnapshot(): AsyncGenerator<Uint8Array> {
-    assert(this.latest !== null, 'there is a snapshot')
-    return readSnapshot(this.options.disk, this.pathOf(this.latest.index))
+    assert(this.latestSnapshot !== null, 'there is a snapshot')
+    return readSnapshot(this.options.disk, this.pathOf(this.latestSnapshot.index))
   }
 
   /**
@@ -399,31 +400,31 @@ export class Journal {
    * {@link compact}. A snapshot that is not newer than the last one is ignored.
    */
   async saveSnapshot(info: SnapshotInfo, parts: SnapshotParts): Promise<void> {
-    if (info.index <= (this.latest?.index ?? 0)) return
+    if (info.index <= (this.latestSnapshot?.index ?? 0)) return
     const { disk, folder, owner } = this.options
     const header = { ...info, owner, salt: this.salt, vote: this.vote, segment: 0, sequence: 0, previous: 0 }
     await saveSnapshot(disk, folder, header, parts)
     // The leader's snapshot may have overtaken our own meanwhile.
-    if (info.index <= (this.latest?.index ?? 0)) return
-    this.latest = info
+    if (info.index <= (this.latestSnapshot?.index ?? 0)) return
+    this.latestSnapshot = info
     this.restartAfter(info)
     await this.flush()
   }
 
   /** Drops entries up to `index`, which a snapshot holds. Later ones stay for lagging members. */
-  async compact(index = this.latest?.index ?? 0): Promise<void> {
-    assert(index <= (this.latest?.index ?? 0), 'what goes is in a snapshot')
-    this.index.forget(index)
+  async compact(index = this.latestSnapshot?.index ?? 0): Promise<void> {
+    assert(index <= (this.latestSnapshot?.index ?? 0), 'what goes is in a snapshot')
+    this.index.dropThrough(index)
     // A snapshot above the latest is just being stored.
-    await this.removeOld(this.latest?.index ?? 0)
+    await this.removeOld(this.latestSnapshot?.index ?? 0)
   }
 
   /** Removes old segments, and unused snapshots with an index below `limit`. @returns the names of the removed files */
   private async removeOld(limit = Number.POSITIVE_INFINITY): Promise<string[]> {
     const { disk, folder } = this.options
     const removed: string[] = []
-    for (const number of numbersOf('snapshot', await disk.list(folder)))
-      if (number < limit && number !== this.latest?.index) {
+    for (const number of fileNumbers('snapshot', await disk.list(folder)))
+      if (number < limit && number !== this.latestSnapshot?.index) {
         await disk.remove(this.pathOf(number))
         removed.push(fileName('snapshot', number))
       }
@@ -463,12 +464,12 @@ export class Journal {
   /** Releases the files as if the process had died. */
   async abandon(): Promise<void> {
     this.isClosed = true
-    this.failure ??= closed(this.options.folder)
+    this.failure ??= closedError(this.options.folder)
     this.batch.start()
     await this.marker.close()
     await this.segments.close().finally(() => this.lock.release())
   }
 }
 
-const closed = (folder: string): StackError =>
+const closedError = (folder: string): StackError =>
   new StackError('ERR_STREAM_CLOSED', `the journal in ${folder} is closed`)

@@ -74,7 +74,7 @@ export class LogIndex {
    */
   restartAfter(index: number, term: number): void {
     const known = this.termAt(index)
-    if (known === term) this.forget(index)
+    if (known === term) this.dropThrough(index)
     else {
       this.terms.length = this.locations.length = 0
       this.baseIndex = index
@@ -83,7 +83,7 @@ export class LogIndex {
   }
 
   /** Drops the entries up to `index`. */
-  forget(index: number): void {
+  dropThrough(index: number): void {
     const term = this.termAt(index)
     if (term === null || index <= this.baseIndex) return
     this.terms.splice(0, index - this.baseIndex)

@@ -3,8 +3,8 @@
  * flush from an incomplete one, and shows a member which entries it has lost.
  */
 import type { Disk } from '../../../stack/machine/disk.ts'
-import { readWhole } from '../../base/whole-file.ts'
-import { fileName, MARK, numbersOf } from './files.ts'
+import { readWholeFile } from '../../base/whole-file.ts'
+import { fileName, fileNumbers, MARK } from './files.ts'
 import { type FileHeader, readHeader, writeHeader } from './header.ts'
 import { KIND_MARK, putU64, RECORD_HEADER_BYTES, readRecord, recordBytes, sealRecord, u64 } from './record.ts'
 
@@ -39,23 +39,23 @@ export function writeMark(mark: JournalMark): Uint8Array {
 /** @returns null if there is no mark, or a crash left it half written */
 export async function readMark(disk: Disk, folder: string): Promise<JournalMark | null> {
   const exists = (await disk.list(folder)).includes(MARK)
-  return exists ? markIn(await readWhole(disk, `${folder}/${MARK}`)) : null
+  return exists ? parseMark(await readWholeFile(disk, `${folder}/${MARK}`)) : null
 }
 
 /** @throws StackError `ERR_NOT_SUPPORTED` if a later version wrote the mark */
-export function markIn(bytes: Uint8Array): JournalMark | null {
+export function parseMark(bytes: Uint8Array): JournalMark | null {
   const found = readHeader(bytes)
   const record = found && readRecord(bytes, found.next, found.header.salt)
   if (found === null || record?.kind !== KIND_MARK) return null
-  const lacks = u64(bytes, record.start + 8)
-  const [isLost, isCut] = [(lacks & LOST) !== 0, (lacks & CUT) !== 0]
+  const lostIndex = u64(bytes, record.start + 8)
+  const [isLost, isCut] = [(lostIndex & LOST) !== 0, (lostIndex & CUT) !== 0]
   return { ...found.header, at: u64(bytes, record.start), isLost, isCut }
 }
 
 /** Whether the log was still idle when it was damaged: nothing was written after the mark. */
 export async function isLatest(disk: Disk, folder: string, { segment, at }: JournalMark): Promise<boolean> {
-  if (numbersOf('log', await disk.list(folder)).at(-1) !== segment) return false
-  const bytes = await readWhole(disk, `${folder}/${fileName('log', segment)}`)
+  if (fileNumbers('log', await disk.list(folder)).at(-1) !== segment) return false
+  const bytes = await readWholeFile(disk, `${folder}/${fileName('log', segment)}`)
   // A file shorter than `at` has lost more than its tail.
   return bytes.length >= at && bytes.subarray(at).every(byte => byte === 0)
 }

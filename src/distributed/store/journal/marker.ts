@@ -6,12 +6,12 @@
 import { after, type Clock, type Instant, milliseconds } from '../../../stack/base/time.ts'
 import { Timer, type Timers } from '../../../stack/base/timers.ts'
 import type { Disk, DiskFile } from '../../../stack/machine/disk.ts'
-import { replaceWhole } from '../../base/whole-file.ts'
+import { replaceFile } from '../../base/whole-file.ts'
 import { MARK } from './files.ts'
 import { type JournalMark, writeMark } from './mark.ts'
 
 /** Time without a flush after which a log counts as idle. */
-const QUIET = milliseconds(100)
+const IDLE_TIME = milliseconds(100)
 
 export interface MarkerOptions {
   readonly disk: Disk
@@ -22,7 +22,7 @@ export interface MarkerOptions {
   readonly mark: () => JournalMark | null
 }
 
-const isSame = (one: JournalMark, other: JournalMark | null): boolean =>
+const isSameMark = (one: JournalMark, other: JournalMark | null): boolean =>
   one.sequence === other?.sequence && one.isLost === other.isLost && one.isCut === other.isCut
 
 export class Marker {
@@ -43,12 +43,12 @@ export class Marker {
     const { clock, timers } = this.options
     if (clock === undefined || timers === undefined || this.isClosed) return
     this.flushedAt = clock.now()
-    if (!this.timer.armed) timers.arm(this.timer, after(this.flushedAt, QUIET))
+    if (!this.timer.armed) timers.arm(this.timer, after(this.flushedAt, IDLE_TIME))
   }
 
   private markIfDue(now: Instant): void {
-    const quietAt = after(this.flushedAt, QUIET)
-    if (now < quietAt) this.options.timers!.arm(this.timer, quietAt)
+    const idleAt = after(this.flushedAt, IDLE_TIME)
+    if (now < idleAt) this.options.timers!.arm(this.timer, idleAt)
     else void this.write()
   }
 
@@ -56,7 +56,7 @@ export class Marker {
   write(): Promise<boolean> {
     const written = this.writing.then(async () => {
       const mark = this.options.mark()
-      if (mark === null || isSame(mark, this.marked)) return mark !== null
+      if (mark === null || isSameMark(mark, this.marked)) return mark !== null
       try {
         await this.put(writeMark(mark))
         this.marked = mark
@@ -73,7 +73,7 @@ export class Marker {
   private async put(bytes: Uint8Array): Promise<void> {
     const { disk, folder } = this.options
     if (this.file !== null) return this.file.writeDurably(bytes, 0)
-    await replaceWhole(disk, `${folder}/${MARK}`, bytes)
+    await replaceFile(disk, `${folder}/${MARK}`, bytes)
     this.file = await disk.open(`${folder}/${MARK}`, 'write')
   }
 

@@ -5,8 +5,8 @@
  */
 
 import type { Disk } from '../../../stack/machine/disk.ts'
-import { isTemporaryFile, readWhole, replaceWhole } from '../../base/whole-file.ts'
-import { DAMAGED, fileName, isOfJournal, MARK, MARK_RESET, numbersOf, RESET } from './files.ts'
+import { isTemporaryFile, readWholeFile, replaceFile } from '../../base/whole-file.ts'
+import { DAMAGED, fileName, fileNumbers, isJournalFile, MARK, MARK_RESET, RESET } from './files.ts'
 import { readHeader, type Vote, writeHeader } from './header.ts'
 import { ENTRY_HEAD_BYTES, type LogEnd } from './log-index.ts'
 import { writeMark } from './mark.ts'
@@ -25,7 +25,7 @@ import {
 import { recoveryError } from './recover.ts'
 import type { SnapshotInfo } from './snapshot.ts'
 
-export interface Remains {
+export interface SalvageResult {
   /** The value that distinguishes this journal from others; null if no file still has it. */
   readonly salt: number | null
   /** The latest term found in any file. There may have been a later one. */
@@ -36,36 +36,36 @@ export interface Remains {
  * Receives each intact item: the data of an entry, which may have been truncated since, or a part of a snapshot.
  * @param index - index of the entry, or of the snapshot's last entry
  */
-export type TakeRemains = (kind: 'entry' | 'part', data: Uint8Array, index: number) => void
+export type SalvageSink = (kind: 'entry' | 'part', data: Uint8Array, index: number) => void
 
 /**
  * Reads the intact records from the files of a damaged journal.
  * @throws StackError `ERR_NOT_SUPPORTED` if a later version wrote it
  */
-export async function readRemains(
+export async function salvage(
   disk: Disk,
   folder: string,
   owner: string,
-  take: TakeRemains,
-): Promise<Remains> {
+  take: SalvageSink,
+): Promise<SalvageResult> {
   const names = await disk.list(folder)
   let salt: number | null = null
   let term = 0
   for (const kind of ['snapshot', 'log'] as const)
-    for (const number of numbersOf(kind, names)) {
-      const bytes = await readWhole(disk, `${folder}/${fileName(kind, number)}`)
+    for (const number of fileNumbers(kind, names)) {
+      const bytes = await readWholeFile(disk, `${folder}/${fileName(kind, number)}`)
       const found = readHeader(bytes)
       if (found !== null && found.header.owner === owner) {
         salt ??= found.header.salt
         term = Math.max(term, found.header.term, found.header.vote.term)
       }
-      if (salt !== null) takeIntact(bytes, salt, kind === 'snapshot' ? number : 0, take)
+      if (salt !== null) salvageRecords(bytes, salt, kind === 'snapshot' ? number : 0, take)
     }
   return { salt, term }
 }
 
 /** @param index - the last index, if the file is a snapshot */
-export function takeIntact(bytes: Uint8Array, salt: number, index: number, take: TakeRemains): void {
+export function salvageRecords(bytes: Uint8Array, salt: number, index: number, take: SalvageSink): void {
   for (let at = 0; at < bytes.length;) {
     const record = readRecord(bytes, at, salt)
     if (record?.kind === KIND_ENTRY)
@@ -75,7 +75,7 @@ export function takeIntact(bytes: Uint8Array, salt: number, index: number, take:
   }
 }
 
-export interface Beginning {
+export interface ResetState {
   readonly owner: string
   readonly salt: number
   readonly vote: Vote
@@ -91,8 +91,8 @@ export interface Beginning {
 }
 
 /** Puts a damaged journal aside. The caller holds its lock. */
-export async function beginReset(disk: Disk, folder: string, beginning: Beginning): Promise<void> {
-  const { snapshot, had, isUseless, ...known } = beginning
+export async function beginReset(disk: Disk, folder: string, state: ResetState): Promise<void> {
+  const { snapshot, had, isUseless, ...known } = state
   const names = await disk.list(folder)
   for (const name of names)
     if ((name.endsWith(DAMAGED) && !isUseless) || isTemporaryFile(name))
@@ -113,8 +113,8 @@ export async function beginReset(disk: Disk, folder: string, beginning: Beginnin
     sequence: had === null ? 1 : 2,
     previous: lost.crc,
   }
-  await replaceWhole(disk, `${folder}/${MARK_RESET}`, writeMark(mark))
-  await replaceWhole(disk, `${folder}/${RESET}`, log)
+  await replaceFile(disk, `${folder}/${MARK_RESET}`, writeMark(mark))
+  await replaceFile(disk, `${folder}/${RESET}`, log)
   await completeReset(disk, folder)
 }
 
@@ -130,14 +130,14 @@ function lostRecord({ index, term }: LogEnd, salt: number): { bytes: Uint8Array;
 export async function completeReset(disk: Disk, folder: string): Promise<void> {
   const names = await disk.list(folder)
   if (!names.includes(RESET)) return
-  const found = readHeader(await readWhole(disk, `${folder}/${RESET}`))
+  const found = readHeader(await readWholeFile(disk, `${folder}/${RESET}`))
   if (found === null) throw recoveryError('J6', `${folder}: ${RESET} has lost its first record`)
   const retained = fileName('snapshot', found.header.index)
   for (const name of names)
-    if (isOfJournal(name) && name !== retained) {
-      const aside = `${name}${DAMAGED}`
-      if (names.includes(aside)) await disk.remove(`${folder}/${name}`)
-      else await disk.rename(`${folder}/${name}`, `${folder}/${aside}`)
+    if (isJournalFile(name) && name !== retained) {
+      const damagedName = `${name}${DAMAGED}`
+      if (names.includes(damagedName)) await disk.remove(`${folder}/${name}`)
+      else await disk.rename(`${folder}/${name}`, `${folder}/${damagedName}`)
     }
   if (names.includes(MARK_RESET)) await disk.rename(`${folder}/${MARK_RESET}`, `${folder}/${MARK}`)
   await disk.syncFolder(folder)

@@ -2,7 +2,7 @@
 
 import { StackError } from '../../../stack/base/errors.ts'
 import type { Disk, DiskFile } from '../../../stack/machine/disk.ts'
-import { removeRest, temporaryName } from '../../base/whole-file.ts'
+import { removeTemporary, temporaryName } from '../../base/whole-file.ts'
 import { fileName } from './files.ts'
 
 /** Zeros are written in pieces of this size. */
@@ -19,7 +19,7 @@ export class Segments {
   private readonly segmentBytes: number
   private readonly files = new Map<number, DiskFile>()
   /** The next segment's file, allocated in advance. */
-  private ahead: Promise<DiskFile> | null = null
+  private preallocated: Promise<DiskFile> | null = null
 
   constructor(disk: Disk, folder: string, segmentBytes: number) {
     this.disk = disk
@@ -44,8 +44,8 @@ export class Segments {
   /** Switches to the next segment, which appears atomically with its first record. */
   async next(header: Uint8Array): Promise<void> {
     const number = this.current + 1
-    const file = await (this.ahead ?? this.allocate(number))
-    this.ahead = null
+    const file = await (this.preallocated ?? this.allocate(number))
+    this.preallocated = null
     await file.writeDurably(header, 0)
     await this.disk.rename(temporaryName(this.path(number)), this.path(number))
     await this.disk.syncFolder(this.folder)
@@ -60,10 +60,10 @@ export class Segments {
     const { at } = this
     await this.files.get(this.current)!.writeDurably(bytes, at)
     this.at += bytes.length
-    if (this.ahead === null && this.at > this.room / 2) {
-      this.ahead = this.allocate(this.current + 1)
+    if (this.preallocated === null && this.at > this.room / 2) {
+      this.preallocated = this.allocate(this.current + 1)
       // Avoid an unhandled rejection: the caller that needs the segment gets the error.
-      this.ahead.catch(() => {})
+      this.preallocated.catch(() => {})
     }
     return at
   }
@@ -83,10 +83,10 @@ export class Segments {
       return file
     } catch (error) {
       await file.close()
-      await removeRest(this.disk, temporary)
+      await removeTemporary(this.disk, temporary)
       if (!(error instanceof StackError) || error.code !== 'ERR_DISK_FULL') throw error
-      const need = `each file of the log needs ${Math.ceil(this.segmentBytes / 2 ** 20)} MiB at once`
-      throw new StackError(error.code, `${error.message}: ${need}`, {
+      const requirement = `each file of the log needs ${Math.ceil(this.segmentBytes / 2 ** 20)} MiB at once`
+      throw new StackError(error.code, `${error.message}: ${requirement}`, {
         cause: error,
         hint: 'make room there; for the store of a node, services.store.segmentBytes sets this size',
       })
@@ -112,11 +112,11 @@ export class Segments {
   }
 
   async close(): Promise<void> {
-    const next = await this.ahead?.catch(() => null)
+    const next = await this.preallocated?.catch(() => null)
     for (const file of this.files.values()) await file.close()
     if (next == null) return
     await next.close()
-    await removeRest(this.disk, temporaryName(this.path(this.current + 1)))
+    await removeTemporary(this.disk, temporaryName(this.path(this.current + 1)))
   }
 
   private path(number: number): string {

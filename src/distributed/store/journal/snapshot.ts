@@ -2,7 +2,7 @@
 
 import { StackError } from '../../../stack/base/errors.ts'
 import type { Disk, DiskFile } from '../../../stack/machine/disk.ts'
-import { replaceWhole } from '../../base/whole-file.ts'
+import { replaceFile } from '../../base/whole-file.ts'
 import { fileName } from './files.ts'
 import { type FileHeader, readHeader, writeHeader } from './header.ts'
 import {
@@ -47,7 +47,7 @@ export async function writeSnapshotFile(
   header: FileHeader,
   parts: SnapshotParts,
 ): Promise<void> {
-  await replaceWhole(disk, path, async file => {
+  await replaceFile(disk, path, async file => {
     const head = writeHeader(header)
     await file.write(head, 0)
     const out = new PartWriter(file, head.length, header.salt)
@@ -60,7 +60,7 @@ class PartWriter {
   private sequence = 0
   private crc = 0
   /** Memory for one record, reused: V8 answers much new memory with full collections. */
-  private room = new Uint8Array(0)
+  private buffer = new Uint8Array(0)
   private readonly file: DiskFile
   private at: number
   private readonly salt: number
@@ -75,8 +75,8 @@ class PartWriter {
     if (body.length > PART_BYTES_MAX)
       throw new StackError('ERR_BAD_ARGUMENT', `a part of a snapshot has ${PART_BYTES_MAX} bytes at most`)
     const size = recordBytes(body.length)
-    if (size > this.room.length) this.room = new Uint8Array(size + (size >> 2))
-    const bytes = this.room.subarray(0, size)
+    if (size > this.buffer.length) this.buffer = new Uint8Array(size + (size >> 2))
+    const bytes = this.buffer.subarray(0, size)
     bytes.set(body, RECORD_HEADER_BYTES)
     this.crc = sealRecord(bytes, 0, body.length, kind, 0, ++this.sequence, this.crc, this.salt)
     await this.file.write(bytes, this.at)
@@ -94,16 +94,16 @@ class PartWriter {
 export async function readSnapshotHeader(disk: Disk, path: string): Promise<FileHeader> {
   const file = await disk.open(path, 'read')
   try {
-    return (await headerOf(file, path)).header
+    return (await readFileHeader(file, path)).header
   } finally {
     await file.close()
   }
 }
 
-async function headerOf(file: DiskFile, path: string): Promise<{ header: FileHeader; next: number }> {
+async function readFileHeader(file: DiskFile, path: string): Promise<{ header: FileHeader; next: number }> {
   const head = new Uint8Array(HEAD_BYTES)
   const found = readHeader(head.subarray(0, await file.read(head, 0)))
-  if (found === null) throw broken(path, 0)
+  if (found === null) throw damagedError(path, 0)
   return found
 }
 
@@ -111,12 +111,13 @@ async function headerOf(file: DiskFile, path: string): Promise<{ header: FileHea
 export async function* readSnapshot(disk: Disk, path: string): AsyncGenerator<Uint8Array> {
   const file = await disk.open(path, 'read')
   try {
-    const { header, next } = await headerOf(file, path)
+    const { header, next } = await readFileHeader(file, path)
     let at = next
     let [sequence, crc] = [0, 0]
     for (let reading = readAt(file, at, header.salt); ;) {
       const record = await reading
-      if (record === null || record.sequence !== ++sequence || record.previous !== crc) throw broken(path, at)
+      if (record === null || record.sequence !== ++sequence || record.previous !== crc)
+        throw damagedError(path, at)
       if (record.kind === KIND_END) return
       crc = record.crc
       at += record.next
@@ -141,7 +142,7 @@ async function readAt(file: DiskFile, at: number, salt: number) {
   return record && { ...record, body: bytes.subarray(record.start, record.end) }
 }
 
-const broken = (path: string, at: number): StackError =>
+const damagedError = (path: string, at: number): StackError =>
   new StackError('ERR_DAMAGED', `J10: the snapshot ${path} is broken at byte ${at}`, {
     hint: 'restore the folder from a copy; nothing in it was changed',
   })

@@ -14,7 +14,7 @@ export class Fence {
 
   /** @throws StackError `ERR_BAD_ARGUMENT` if `newest` is no token */
   constructor(newest: FenceToken = 0n) {
-    this.newest = numberOf(newest)
+    this.newest = parseToken(newest)
   }
 
   /**
@@ -23,9 +23,9 @@ export class Fence {
    * @throws StackError `ERR_PERMISSION` if a later holder has already been admitted; `ERR_BAD_ARGUMENT` if it is no token
    */
   admit(token: FenceToken): void {
-    const number = numberOf(token)
+    const number = parseToken(token)
     // A program may have assigned what it had persisted.
-    this.newest = numberOf(this.newest)
+    this.newest = parseToken(this.newest)
     if (number < this.newest)
       throw new StackError('ERR_PERMISSION', 'this lease has ended: another holder has had it since', {
         hint: 'acquire it again',
@@ -34,19 +34,19 @@ export class Fence {
   }
 }
 
-function numberOf(token: unknown): bigint {
+function parseToken(token: unknown): bigint {
   const isInteger =
     typeof token === 'bigint' ||
     Number.isSafeInteger(token) ||
     (typeof token === 'string' && /^\d+$/.test(token))
   if (isInteger) return BigInt(token as FenceToken)
-  const shown =
+  const description =
     typeof token === 'string'
       ? JSON.stringify(token.slice(0, 40))
       : token === Object(token)
         ? 'an object'
         : String(token)
-  throw new StackError('ERR_BAD_ARGUMENT', `a fencing token is the number of a lease, not ${shown}`, {
+  throw new StackError('ERR_BAD_ARGUMENT', `a fencing token is the number of a lease, not ${description}`, {
     hint: 'pass lease.number as a bigint, a safe integer or decimal text',
   })
 }

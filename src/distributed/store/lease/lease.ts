@@ -22,7 +22,7 @@ const DRIFT = 0.01
 /** Number of renewals per TTL. */
 const RENEWALS = 3
 /** The delay between attempts to reach the store is the TTL divided by this. */
-const RETRY_SHARE = 20
+const RETRY_DIVISOR = 20
 /** Time for which a holder waits for a rollback even if its lease has ended, in ms; at most the TTL. */
 const ROLLBACK_MS = 2_000
 const LATE = 'it was not renewed in time'
@@ -136,7 +136,7 @@ export class Lease {
   }
 }
 
-export interface Renewals {
+export interface RenewalOptions {
   /** The lease's name, for the timeline. Only a lease with a name marks its renewals. */
   readonly name?: string
   /** Interval between renewals, in ms. Default: a third of the TTL. */
@@ -151,29 +151,35 @@ export class RenewedLease {
   private readonly store: StoreClient
   readonly time: LeaseTime
   private readonly controller = new AbortController()
-  private readonly next: Timer
-  private readonly end: Timer
+  private readonly renewTimer: Timer
+  private readonly expiryTimer: Timer
   /** A second expiry timer. After a stall, it fires before the stack handles the input that arrived meanwhile. */
-  private readonly endFirst: Timer
-  private readonly renewals: Renewals
+  private readonly earlyExpiryTimer: Timer
+  private readonly options: RenewalOptions
   private deadline: Instant
-  private renewed = 0
+  private renewalCount = 0
   /** Whether the store has refused the lease. It may still keep the lease's place in a queue. */
   isRefused = false
 
-  /** @param askedAt - when the grant was requested */
-  constructor(store: StoreClient, time: LeaseTime, grant: Grant, askedAt: Instant, renewals: Renewals = {}) {
+  /** @param sentAt - when the grant was requested */
+  constructor(
+    store: StoreClient,
+    time: LeaseTime,
+    grant: Grant,
+    sentAt: Instant,
+    renewals: RenewalOptions = {},
+  ) {
     this.store = store
     this.time = time
     this.grant = grant
-    this.renewals = renewals
-    this.next = new Timer(() => void this.renew())
-    this.end = new Timer(() => this.stop(LATE))
-    this.endFirst = new Timer(() => this.stop(LATE))
-    this.deadline = askedAt
+    this.options = renewals
+    this.renewTimer = new Timer(() => void this.renew())
+    this.expiryTimer = new Timer(() => this.stop(LATE))
+    this.earlyExpiryTimer = new Timer(() => this.stop(LATE))
+    this.deadline = sentAt
     const forget = store.api.onReplaced?.(() => this.lose())
     if (forget !== undefined) this.signal.addEventListener('abort', forget)
-    this.extend(askedAt)
+    this.extend(sentAt)
   }
 
   get signal(): AbortSignal {
@@ -187,7 +193,7 @@ export class RenewedLease {
 
   /** Whether the lease has run out before any renewal was confirmed. */
   get hasExpiredUnrenewed(): boolean {
-    return this.remainingMs === 0 && !this.isRefused && this.renewed === 0
+    return this.remainingMs === 0 && !this.isRefused && this.renewalCount === 0
   }
 
   check(): void {
@@ -195,34 +201,34 @@ export class RenewedLease {
     this.signal.throwIfAborted()
   }
 
-  private extend(askedAt: Instant): void {
+  private extend(sentAt: Instant): void {
     const { ttlMs } = this.grant
-    const { everyMs = ttlMs / RENEWALS } = this.renewals
-    this.deadline = after(askedAt, milliseconds(ttlMs * (1 - DRIFT)))
-    this.time.timers.arm(this.end, this.deadline)
-    this.time.rights?.arm(this.endFirst, this.deadline)
-    this.time.timers.arm(this.next, after(askedAt, milliseconds(everyMs)))
+    const { everyMs = ttlMs / RENEWALS } = this.options
+    this.deadline = after(sentAt, milliseconds(ttlMs * (1 - DRIFT)))
+    this.time.timers.arm(this.expiryTimer, this.deadline)
+    this.time.rights?.arm(this.earlyExpiryTimer, this.deadline)
+    this.time.timers.arm(this.renewTimer, after(sentAt, milliseconds(everyMs)))
   }
 
   private async renew(): Promise<void> {
-    const askedAt = this.time.clock.now()
-    const isGood = await this.ask()
+    const sentAt = this.time.clock.now()
+    const isGood = await this.sendRenewal()
     if (this.signal.aborted) return
     if (isGood) this.noteRenewal()
     if (isGood === false) this.lose()
     // A renewal that arrives after the deadline does not count.
-    else if (isGood && this.time.clock.now() < this.deadline) this.extend(askedAt)
+    else if (isGood && this.time.clock.now() < this.deadline) this.extend(sentAt)
     else
       this.time.timers.arm(
-        this.next,
-        after(this.time.clock.now(), milliseconds(this.grant.ttlMs / RETRY_SHARE)),
+        this.renewTimer,
+        after(this.time.clock.now(), milliseconds(this.grant.ttlMs / RETRY_DIVISOR)),
       )
   }
 
   private noteRenewal(): void {
-    const { name } = this.renewals
+    const { name } = this.options
     callGuarded(() => this.afterRenewal?.())
-    const count = ++this.renewed
+    const count = ++this.renewalCount
     // Renewals never end, so only the powers of 2 get a mark.
     if (name !== undefined && (count & (count - 1)) === 0)
       this.time.watcher?.mark(
@@ -235,7 +241,7 @@ export class RenewedLease {
   }
 
   /** @returns null if the store could not be asked */
-  private async ask(): Promise<boolean | null> {
+  private async sendRenewal(): Promise<boolean | null> {
     try {
       return (await this.store.api.renew(this.grant)) > 0
     } catch {
@@ -252,21 +258,21 @@ export class RenewedLease {
 
   private stop(reason: string): void {
     this.time.watcher?.mark({
-      ...holderMark(this.grant.lease, this.renewals.name, label =>
+      ...holderMark(this.grant.lease, this.options.name, label =>
         reason === RELEASED ? `releases ${label}` : `loses ${label}: ${reason}`,
       ),
       name: leaseMarkName(this.grant.lease, 'given up'),
     })
-    this.time.timers.cancel(this.next)
-    this.time.timers.cancel(this.end)
-    this.time.rights?.cancel(this.endFirst)
+    this.time.timers.cancel(this.renewTimer)
+    this.time.timers.cancel(this.expiryTimer)
+    this.time.rights?.cancel(this.earlyExpiryTimer)
     this.controller.abort(new StackError('ERR_TIMED_OUT', `the lease has ended: ${reason}`))
   }
 
   /** Releases a lease that is still held. It waits for the store only until the lease would have expired anyway. */
   async release(): Promise<void> {
     if (this.signal.aborted) return
-    await this.sendRelease(this.giveUp())
+    await this.sendRelease(this.stopRenewing())
   }
 
   /** Like {@link release}, but also frees the place in a queue of a lease that has ended for its holder. */
@@ -282,19 +288,19 @@ export class RenewedLease {
    */
   async commit(): Promise<void> {
     if (this.remainingMs === 0) return this.rollBack()
-    this.giveUp()
+    this.stopRenewing()
     await commitSavepoint(this.store.api, this.time, this.grant)
   }
 
   /** @throws StoreRefusal `rolled-back`, always */
   async rollBack(): Promise<never> {
-    const waitMs = Math.max(this.giveUp(), Math.min(ROLLBACK_MS, this.grant.ttlMs))
+    const waitMs = Math.max(this.stopRenewing(), Math.min(ROLLBACK_MS, this.grant.ttlMs))
     await revokeSavepoint(this.store.api, this.time, this.grant, waitMs)
     throw new StoreRefusal('rolled-back' satisfies RefusalReason)
   }
 
   /** Stops renewing. @returns the time that was left, in ms */
-  private giveUp(): number {
+  private stopRenewing(): number {
     const { remainingMs } = this
     if (!this.signal.aborted) this.stop(remainingMs === 0 ? LATE : RELEASED)
     return remainingMs

@@ -3,17 +3,17 @@
  * watches only the entry before its own, so a release wakes one waiter.
  */
 import { StackError } from '../../../stack/base/errors.ts'
-import { checkOptions, need } from '../client/arguments.ts'
+import { checkOptions, requireArgument } from '../client/arguments.ts'
 import type { StoreClient } from '../client/client.ts'
-import { notDone } from '../client/unanswered.ts'
+import { asNotRun } from '../client/unanswered.ts'
 import { keyOf } from '../protocol/bytes.ts'
-import { entryKey, foundIn, type LeaseEntry, turnQuestion } from '../protocol/queue.ts'
+import { entryKey, keyInTurnReply, type LeaseEntry, turnQuery } from '../protocol/queue.ts'
 import { type RefusalReason, StoreRefusal } from '../protocol/refusal.ts'
 import type { TxnDone } from '../protocol/store-types.ts'
-import { doneIn } from '../state/replies.ts'
+import { unwrapTxnReply } from '../state/replies.ts'
 import { Lease, type LeaseTime, RenewedLease, withKeepalive } from './lease.ts'
 import { holdsMark, waitsMark } from './marks.ts'
-import { silenceMsOf, WaitLimits } from './wait-limits.ts'
+import { replyTimeoutFor, WaitLimits } from './wait-limits.ts'
 
 /** Options of {@link Leases.acquire} and {@link Leases.hold}. */
 export interface LeaseOptions {
@@ -35,7 +35,11 @@ const RETRY_MS = 500
 /** Most leases in a row that may be granted and expire unrenewed. An outage causes one or two. */
 const EXPIRIES_MAX = 5
 /** Refusals that an outage causes: it has outlasted the lease or the session, or delays a decision on the queue's keys. */
-const AFTER_OUTAGE: readonly string[] = ['lease-missing', 'session-lost', 'locked'] satisfies RefusalReason[]
+const OUTAGE_REFUSALS: readonly string[] = [
+  'lease-missing',
+  'session-lost',
+  'locked',
+] satisfies RefusalReason[]
 
 /** One call of `acquire`. */
 interface AcquireRequest {
@@ -46,7 +50,7 @@ interface AcquireRequest {
   readonly limits: WaitLimits
 }
 
-const tooShort = ({ name, options: { ttlMs = TTL_MS } }: AcquireRequest): StackError =>
+const ttlTooShortError = ({ name, options: { ttlMs = TTL_MS } }: AcquireRequest): StackError =>
   new StackError(
     'ERR_TIMED_OUT',
     `the lease "${name}" expired ${EXPIRIES_MAX} times before it could be renewed: a TTL of ${ttlMs} ms is too short for this store`,
@@ -98,7 +102,7 @@ export class Leases {
 
   /** @param time - a node's `runtime` */
   constructor(store: StoreClient, time: LeaseTime) {
-    need(time?.timers !== undefined, 'leases need a clock', 'new Leases(store, node.runtime)')
+    requireArgument(time?.timers !== undefined, 'leases need a clock', 'new Leases(store, node.runtime)')
     this.store = store
     this.time = time
   }
@@ -116,48 +120,52 @@ export class Leases {
    * leases in a row have expired before their first renewal
    */
   async acquire(name: string, options: LeaseOptions = {}): Promise<Lease> {
-    need(typeof name === 'string' && name !== '', 'a lease needs a name', 'acquire("printer")')
+    requireArgument(typeof name === 'string' && name !== '', 'a lease needs a name', 'acquire("printer")')
     checkOptions('acquire()', options, ['ttlMs', 'waitMs', 'signal', 'savepoint'])
     const { waitMs = Number.POSITIVE_INFINITY, signal } = options
     const isTime = typeof waitMs === 'number' && !Number.isNaN(waitMs)
-    need(isTime, `waitMs is a number of milliseconds, not ${waitMs}`, 'acquire("printer", { waitMs: 5_000 })')
+    requireArgument(
+      isTime,
+      `waitMs is a number of milliseconds, not ${waitMs}`,
+      'acquire("printer", { waitMs: 5_000 })',
+    )
     signal?.throwIfAborted()
     // Escape slashes in names, so that "a/b" is not in the queue for "a".
     const queue = `${this.root}${name.replace(/[%/]/g, encodeURIComponent)}/`
     const { api } = this.store
-    const silenceMs = (): number => api.silenceMs ?? silenceMsOf(waitMs, api.roundTripMs?.())
+    const silenceMs = (): number => api.silenceMs ?? replyTimeoutFor(waitMs, api.roundTripMs?.())
     const limits = new WaitLimits(this.time, {
       waitMs,
       signal,
-      silenceMs,
+      replyTimeoutMs: silenceMs,
       probe: () => this.store.get(queue),
     })
     return withKeepalive(this.time, this.waitFor({ name, queue, options, limits })).catch(error => {
       // Whatever became of the last call, the lease is given up.
-      throw error === signal?.reason ? error : notDone(error)
+      throw error === signal?.reason ? error : asNotRun(error)
     })
   }
 
-  private async waitFor(wish: AcquireRequest): Promise<Lease> {
-    const { limits } = wish
+  private async waitFor(request: AcquireRequest): Promise<Lease> {
+    const { limits } = request
     for (let expiries = 0; expiries < EXPIRIES_MAX;) {
       let lease: RenewedLease | null = null
       try {
-        lease = await this.grant(wish)
-        return await this.waitInLine(wish, lease)
+        lease = await this.grant(request)
+        return await this.waitInQueue(request, lease)
       } catch (error) {
         const isOut = lease?.signal.aborted === true
         expiries = lease?.hasExpiredUnrenewed ? expiries + 1 : 0
         const left = lease?.leave().catch(() => {})
-        if (limits.isOver || !(isOut || this.isUnavailable(error))) {
+        if (limits.hasEnded || !(isOut || this.isUnavailable(error))) {
           if (left !== undefined) await limits.leave(left)
           throw error
         }
         await limits.pause(RETRY_MS)
-        if (limits.isOver) throw error
+        if (limits.hasEnded) throw error
       }
     }
-    throw tooShort(wish)
+    throw ttlTooShortError(request)
   }
 
   /**
@@ -168,7 +176,11 @@ export class Leases {
    * @throws the error of `act`; with a savepoint, also as {@link Lease.release}
    */
   async hold<T>(name: string, act: (lease: Lease) => Promise<T>, options?: LeaseOptions): Promise<T> {
-    need(typeof act === 'function', 'hold() needs a function', 'hold("printer", async lease => { ... })')
+    requireArgument(
+      typeof act === 'function',
+      'hold() needs a function',
+      'hold("printer", async lease => { ... })',
+    )
     const lease = await this.acquire(name, options)
     try {
       const result = await act(lease)
@@ -181,10 +193,10 @@ export class Leases {
 
   private async grant({ name, options, limits }: AcquireRequest): Promise<RenewedLease> {
     const { ttlMs = TTL_MS, savepoint = false } = options
-    const askedAt = this.time.clock.now()
+    const sentAt = this.time.clock.now()
     const granted = this.store.grant({ ttlMs, savepoint })
     try {
-      return new RenewedLease(this.store, this.time, await limits.answer(granted), askedAt, { name })
+      return new RenewedLease(this.store, this.time, await limits.answer(granted), sentAt, { name })
     } catch (error) {
       // The grant may still arrive.
       void granted.then(grant => this.store.api.release(grant)).catch(() => {})
@@ -192,7 +204,7 @@ export class Leases {
     }
   }
 
-  private async waitInLine(
+  private async waitInQueue(
     { name, queue, options, limits }: AcquireRequest,
     renewedLease: RenewedLease,
   ): Promise<Lease> {
@@ -201,23 +213,26 @@ export class Leases {
     renewedLease.check()
     const number = await limits.answer(this.store.put(key, this.entryValue, { lease }), renewedLease.signal)
     const entry = { key: keyOf(key), number }
-    for (let awaited: string | null = null; ;)
+    for (let awaitedKey: string | null = null; ;)
       try {
-        const { revision, result } = await limits.answer(this.ask(entry, renewedLease), renewedLease.signal)
+        const { revision, result } = await limits.answer(
+          this.queryTurn(entry, renewedLease),
+          renewedLease.signal,
+        )
         renewedLease.check()
         options.signal?.throwIfAborted()
-        const before = foundIn(result)
-        if (before === null) this.time.watcher?.mark(holdsMark(lease, name, number, awaited))
-        if (before === null) return this.held(name, entry, renewedLease)
-        if (before.key !== awaited) this.time.watcher?.mark(waitsMark(lease, name, before.key))
-        awaited = before.key
-        if (limits.isOver)
+        const before = keyInTurnReply(result)
+        if (before === null) this.time.watcher?.mark(holdsMark(lease, name, number, awaitedKey))
+        if (before === null) return this.createLease(name, entry, renewedLease)
+        if (before.key !== awaitedKey) this.time.watcher?.mark(waitsMark(lease, name, before.key))
+        awaitedKey = before.key
+        if (limits.hasEnded)
           throw new StackError('ERR_BUSY', `somebody has the lease "${name}"`, {
             hint: 'wait longer, or try again later',
           })
         const waitMs = Math.ceil(Math.min(WAIT_MS, limits.leftMs))
         const changes = this.store.api.changes({
-          key: awaited,
+          key: awaitedKey,
           end: '',
           since: revision + 1n,
           skip: 0,
@@ -225,27 +240,29 @@ export class Leases {
         })
         if (!(await limits.answer(changes, renewedLease.signal)).isTold) await limits.pause(RETRY_MS)
       } catch (error) {
-        if (limits.isOver || renewedLease.signal.aborted || !this.isUnavailable(error)) throw error
+        if (limits.hasEnded || renewedLease.signal.aborted || !this.isUnavailable(error)) throw error
         await limits.pause(RETRY_MS)
-        if (limits.isOver) throw error
+        if (limits.hasEnded) throw error
       }
   }
 
-  private held(name: string, entry: LeaseEntry, lease: RenewedLease): Lease {
+  private createLease(name: string, entry: LeaseEntry, lease: RenewedLease): Lease {
     // etcd goes on renewing a lease whose entry is gone.
-    lease.afterRenewal = () => void this.ask(entry, lease).catch(() => {})
+    lease.afterRenewal = () => void this.queryTurn(entry, lease).catch(() => {})
     return new Lease(this.store, name, entry.number, lease)
   }
 
   /** Asks for an entry's turn, and ends its lease if it is no longer in line. */
-  private async ask(entry: LeaseEntry, lease: RenewedLease): Promise<TxnDone> {
-    const done = doneIn(await this.store.api.txn({ txn: turnQuestion(entry), holder: null, request: null }))
+  private async queryTurn(entry: LeaseEntry, lease: RenewedLease): Promise<TxnDone> {
+    const done = unwrapTxnReply(
+      await this.store.api.txn({ txn: turnQuery(entry), holder: null, request: null }),
+    )
     if (!done.result.succeeded) lease.lose()
     return done
   }
 
   private isUnavailable(error: unknown): boolean {
-    if (error instanceof StoreRefusal && AFTER_OUTAGE.includes(error.reason)) return true
+    if (error instanceof StoreRefusal && OUTAGE_REFUSALS.includes(error.reason)) return true
     return this.store.api.isAway?.(error) ?? false
   }
 }

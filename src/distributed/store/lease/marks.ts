@@ -1,7 +1,7 @@
 /** Marks of leases, at the store and at the holder. A lease's number names them on both sides. */
 import type { Mark } from '../../../stack/base/mark.ts'
 import { keyText } from '../protocol/bytes.ts'
-import { leaseIn } from '../protocol/queue.ts'
+import { parseLeaseId } from '../protocol/queue.ts'
 import type { Grant } from '../protocol/store-types.ts'
 
 export const leaseMarkName = (lease: bigint, step: 'granted' | 'held' | 'given up' | 'ended'): string =>
@@ -23,7 +23,7 @@ export const grantedMark = ({ lease, ttlMs }: Grant): Mark => ({
 export function endedMark(
   lease: bigint,
   logged: { readonly ttlMs: number; readonly keys: ReadonlySet<string> } | null,
-  how: 'released' | 'broken' | 'expired',
+  cause: 'released' | 'broken' | 'expired',
 ): Mark {
   const mark = { kind: 'lease', name: leaseMarkName(lease, 'ended') } as const
   if (logged === null)
@@ -39,8 +39,8 @@ export function endedMark(
     released: `ends ${label}: its holder has released it`,
     broken: `breaks ${label}, on request`,
     expired: `lets ${label} expire: no renewal came for ${logged.ttlMs} ms`,
-  }[how]
-  const because = [leaseMarkName(lease, how === 'released' ? 'given up' : 'granted')]
+  }[cause]
+  const because = [leaseMarkName(lease, cause === 'released' ? 'given up' : 'granted')]
   return { ...mark, text, because, ...(key && { key }) }
 }
 
@@ -52,14 +52,14 @@ export function holderMark(lease: bigint, name: string | undefined, text: (label
 
 /** @param before - key of the place before this one in the queue */
 export function waitsMark(lease: bigint, name: string, before: string): Mark {
-  const other = leaseIn(before)
+  const other = parseLeaseId(before)
   const text = `waits for ${name}${other === null ? '' : `, behind lease ${shortLease(other)}`}`
   return { kind: 'lease', text, key: name, because: [leaseMarkName(lease, 'granted')] }
 }
 
 /** @param before - key of the last place that this one waited for; null if it did not wait */
 export function holdsMark(lease: bigint, name: string, number: bigint, before: string | null): Mark {
-  const other = before === null ? null : leaseIn(before)
+  const other = before === null ? null : parseLeaseId(before)
   return {
     ...holderMark(lease, name, label => `holds ${label}, with the fencing number ${number}`),
     name: leaseMarkName(lease, 'held'),

@@ -22,7 +22,7 @@ export async function commitSavepoint(api: StoreApi, time: TimeSource, grant: Gr
   const attempts = async (): Promise<void> => {
     for (let isUnsure = false; !late.signal.aborted; await pause(time, RETRY_MS, late.signal)) {
       outcome = UNKNOWN
-      const failure = await failureOfRelease(api, grant)
+      const failure = await tryRelease(api, grant)
       if (failure === null || (failure instanceof StoreRefusal && failure.reason === ROLLED_BACK)) {
         outcome = failure?.reason ?? ''
         return
@@ -37,7 +37,7 @@ export async function commitSavepoint(api: StoreApi, time: TimeSource, grant: Gr
   if (outcome !== '') throw new StoreRefusal(outcome)
 }
 
-async function failureOfRelease(api: StoreApi, grant: Grant): Promise<Error | null> {
+async function tryRelease(api: StoreApi, grant: Grant): Promise<Error | null> {
   try {
     const refusal = await api.release(grant)
     return refusal === '' ? null : new StoreRefusal(refusal)

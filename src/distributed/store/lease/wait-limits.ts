@@ -10,8 +10,8 @@ import type { Awaitable } from '../../rpc/stub-types.ts'
 /** Interval between probes of a store whose answer is due, in ms. */
 const PROBE_MS = 250
 /** Least silence after which a store counts as down, in ms; and the same if nothing says how long an answer may take. */
-const SILENCE_MS_MIN = 500
-const SILENCE_MS = 2_000
+const REPLY_TIMEOUT_MS_MIN = 500
+const REPLY_TIMEOUT_MS = 2_000
 /** Additional time for a call to a store that still answers reads, in ms. Its disk may be slow, or hang. */
 const WRITE_MS = 5_000
 /** Least time that the removal of an entry gets, in ms. */
@@ -21,16 +21,16 @@ const LEAVE_MS = 500
  * Returns the time without any answer after which the store counts as down. A `waitMs` of 0 only says not to wait in
  * the queue. A new connection with TLS takes four round trips.
  */
-export function silenceMsOf(waitMs: number, roundTripMs: number | undefined): number {
-  if (roundTripMs === undefined) return SILENCE_MS
-  return Math.max(waitMs > 0 ? SILENCE_MS_MIN : SILENCE_MS, PROBE_MS + 4 * roundTripMs)
+export function replyTimeoutFor(waitMs: number, roundTripMs: number | undefined): number {
+  if (roundTripMs === undefined) return REPLY_TIMEOUT_MS
+  return Math.max(waitMs > 0 ? REPLY_TIMEOUT_MS_MIN : REPLY_TIMEOUT_MS, PROBE_MS + 4 * roundTripMs)
 }
 
 export interface WaitSettings {
   readonly waitMs: number
   readonly signal: AbortSignal | undefined
   /** Time without any answer after which the store counts as down, in ms. It follows the round trip. */
-  readonly silenceMs: () => number
+  readonly replyTimeoutMs: () => number
   /** A cheap read. It resolves if the store is up. */
   readonly probe: () => Promise<unknown>
 }
@@ -38,21 +38,21 @@ export interface WaitSettings {
 export class WaitLimits {
   private readonly time: TimeSource
   private readonly settings: WaitSettings
-  private readonly end: Instant
-  private isSilent = false
+  private readonly deadline: Instant
+  private isUnresponsive = false
 
   constructor(time: TimeSource, settings: WaitSettings) {
     this.time = time
     this.settings = settings
-    this.end = (time.clock.now() + settings.waitMs * 1_000) as Instant
+    this.deadline = (time.clock.now() + settings.waitMs * 1_000) as Instant
   }
 
   /** Time until `waitMs` has passed. */
   get leftMs(): number {
-    return Math.max(0, (this.end - this.time.clock.now()) / 1_000)
+    return Math.max(0, (this.deadline - this.time.clock.now()) / 1_000)
   }
 
-  get isOver(): boolean {
+  get hasEnded(): boolean {
     return this.leftMs === 0 || this.settings.signal?.aborted === true
   }
 
@@ -63,19 +63,19 @@ export class WaitLimits {
    */
   async answer<T>(call: Awaitable<T>, lost?: AbortSignal): Promise<T> {
     const { clock, timers } = this.time
-    const { signal, silenceMs, probe } = this.settings
-    const silent = new AbortController()
+    const { signal, replyTimeoutMs: silenceMs, probe } = this.settings
+    const unresponsive = new AbortController()
     // Counted in rounds of the timer, so that a stall of this program is not taken for silence of the store.
-    let [silentMs, waitedMs, isProbing] = [0, 0, false]
+    let [idleMs, waitedMs, isProbing] = [0, 0, false]
     const onAnswer = (): void => {
-      silentMs = 0
+      idleMs = 0
     }
     const timer = new Timer(now => {
-      silentMs += PROBE_MS
+      idleMs += PROBE_MS
       waitedMs += PROBE_MS
-      if (now >= this.end && (silentMs >= silenceMs() || waitedMs >= silenceMs() + WRITE_MS)) {
-        this.isSilent = true
-        return silent.abort(noAnswer())
+      if (now >= this.deadline && (idleMs >= silenceMs() || waitedMs >= silenceMs() + WRITE_MS)) {
+        this.isUnresponsive = true
+        return unresponsive.abort(noReplyError())
       }
       if (!isProbing)
         void probe()
@@ -87,7 +87,7 @@ export class WaitLimits {
     if (Number.isFinite(this.leftMs))
       timers.arm(timer, after(clock.now(), milliseconds(Math.max(PROBE_MS, this.leftMs - silenceMs()))))
     try {
-      return await unlessAborted(call, signal, lost, silent.signal)
+      return await unlessAborted(call, signal, lost, unresponsive.signal)
     } finally {
       timers.cancel(timer)
     }
@@ -102,11 +102,12 @@ export class WaitLimits {
 
   /** Gives a store that is up a moment to remove the entry. The release goes on in the background afterwards. */
   async leave(release: Promise<void>): Promise<void> {
-    if (!this.isSilent) await within(this.time, Math.max(LEAVE_MS, this.settings.silenceMs() / 4), release)
+    if (!this.isUnresponsive)
+      await within(this.time, Math.max(LEAVE_MS, this.settings.replyTimeoutMs() / 4), release)
   }
 }
 
-const noAnswer = (): StackError =>
+const noReplyError = (): StackError =>
   new StackError('ERR_TIMED_OUT', 'the store did not answer in time, so the lease was not acquired', {
     hint: 'start the store, or repair the network or its disk; or wait longer',
   })

@@ -13,7 +13,7 @@ export type Bytes = string | Uint8Array
 
 const encoder = new TextEncoder()
 
-function bytesOf(given: Bytes, noun: string): Uint8Array {
+function toBytes(given: Bytes, noun: string): Uint8Array {
   if (typeof given === 'string') return encoder.encode(given)
   if (given instanceof Uint8Array) return given
   const type = given === null ? 'null' : typeof given
@@ -27,7 +27,7 @@ function bytesOf(given: Bytes, noun: string): Uint8Array {
  * @throws StackError `ERR_BAD_ARGUMENT` if it is too long
  */
 export function storedValue(value: Bytes): Uint8Array {
-  const bytes = bytesOf(value, 'value')
+  const bytes = toBytes(value, 'value')
   checkLength('value', bytes.length, VALUE_BYTES)
   return markConstant(typeof value === 'string' ? bytes : copyOf(bytes))
 }
@@ -57,7 +57,7 @@ function copyOf(bytes: Uint8Array): Uint8Array {
 /** @returns the key as the store keeps it @throws StackError `ERR_BAD_ARGUMENT` if it is too long, or no text */
 export function keyOf(key: Bytes): string {
   if (typeof key === 'string' && key.length <= KEY_BYTES && isAscii(key)) return key
-  const bytes = typeof key === 'string' ? encodeKey(key) : bytesOf(key, 'key')
+  const bytes = typeof key === 'string' ? encodeKey(key) : toBytes(key, 'key')
   checkLength('key', bytes.length, KEY_BYTES)
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('latin1')
 }

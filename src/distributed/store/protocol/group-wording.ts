@@ -33,7 +33,7 @@ export const STORE_GROUP: GroupWording = {
 }
 
 /** The words for a state that has a name, from its `StateWording`. */
-export const groupWordingOf = ({
+export const namedGroupWording = ({
   name,
   configKey,
   eventPrefix,

@@ -18,11 +18,11 @@ export function encodeKey(text: string): Uint8Array {
   // The split keeps the surrogates, at the odd places.
   const parts = text
     .split(LONE_SURROGATE)
-    .map((part, at) => (at % 2 === 0 ? Buffer.from(part) : byteOf(part)))
+    .map((part, at) => (at % 2 === 0 ? Buffer.from(part) : unescapeByte(part)))
   return new Uint8Array(Buffer.concat(parts))
 }
 
-function byteOf(surrogate: string): Uint8Array {
+function unescapeByte(surrogate: string): Uint8Array {
   const byte = surrogate.charCodeAt(0) - ESCAPE
   if (byte >= 0x80 && byte <= 0xff) return Uint8Array.of(byte)
   throw new StackError('ERR_BAD_ARGUMENT', `a key has half of a character: ${JSON.stringify(surrogate)}`, {

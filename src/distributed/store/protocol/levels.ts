@@ -10,7 +10,7 @@ import { type Command, CommandKind, type Operation, OperationKind, type Txn } fr
 export const LEVEL = 5
 
 /** Level that allows several changes in one entry. */
-export const SEVERAL_LEVEL = 2
+export const BATCH_LEVEL = 2
 
 /** Level that allows revision jumps, and values longer than {@link SHORT_VALUE_BYTES}. */
 export const JUMP_LEVEL = 3
@@ -20,15 +20,15 @@ const SHORT_VALUE_BYTES = 1024 * 1024
 export const LEASE_ENDS_LEVEL = 5
 
 /** Level that allows users and roles. */
-export const PEOPLE_LEVEL = 4
+export const AUTH_LEVEL = 4
 
 /** Level that allows a store to record its predecessors. */
-export const SUCCEED_LEVEL = 5
+export const PREDECESSORS_LEVEL = 5
 
 /** @param bytes - size of the command in the log @returns whether members at `level` can read the command */
-export function isKnownAt(level: number, command: Command, bytes: number): boolean {
-  if (command.kind === CommandKind.PEOPLE) return level >= PEOPLE_LEVEL
-  if (command.kind === CommandKind.SUCCEED) return level >= SUCCEED_LEVEL
+export function isSupportedAt(level: number, command: Command, bytes: number): boolean {
+  if (command.kind === CommandKind.PEOPLE) return level >= AUTH_LEVEL
+  if (command.kind === CommandKind.SUCCEED) return level >= PREDECESSORS_LEVEL
   if (level >= JUMP_LEVEL) return true
   return (
     command.kind !== CommandKind.JUMP && (bytes <= SHORT_VALUE_BYTES || !txnsOf(command).some(hasLongValue))

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
+import { decodeChangeBatch, encodeChangeBatch } from './change-batch.ts'
 import { arePlainPuts, PlainPuts } from './plain-puts.ts'
-import { readSeveral, writeSeveral } from './several.ts'
 import {
   type Change,
   CompareTarget,
@@ -22,10 +22,10 @@ const change = (operation: Operation, number = 1): Change => ({
 })
 
 it('reads what the decoder reads', () => {
-  const entry = writeSeveral([0, 1, 2, 3, 4, 5, 300].map(bytes => change(put(bytes), bytes)))
+  const entry = encodeChangeBatch([0, 1, 2, 3, 4, 5, 300].map(bytes => change(put(bytes), bytes)))
   expect(arePlainPuts(entry)).toBe(true)
   const puts = new PlainPuts(entry)
-  for (const wanted of readSeveral(entry)) {
+  for (const wanted of decodeChangeBatch(entry)) {
     expect(puts.next()).toBe(true)
     expect(puts.command.change).toEqual(wanted)
   }
@@ -57,8 +57,8 @@ it('leaves a batch with any other change to the decoder', () => {
   ]
   for (const other of others)
     for (const batch of [[other], [plain, other, plain]])
-      expect(arePlainPuts(writeSeveral(batch))).toBe(false)
-  expect(arePlainPuts(writeSeveral([plain]).subarray(0, -4))).toBe(false)
+      expect(arePlainPuts(encodeChangeBatch(batch))).toBe(false)
+  expect(arePlainPuts(encodeChangeBatch([plain]).subarray(0, -4))).toBe(false)
 })
 
 it('does not take the change behind a put without a request for that request', () => {
@@ -73,5 +73,5 @@ it('does not take the change behind a put without a request for that request', (
     { ...change(put(3)), request: null },
     { txn, holder: null, request: null },
   ]
-  expect(arePlainPuts(writeSeveral(batch))).toBe(false)
+  expect(arePlainPuts(encodeChangeBatch(batch))).toBe(false)
 })

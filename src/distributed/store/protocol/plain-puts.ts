@@ -9,7 +9,7 @@ import { type Change, CommandKind, OperationKind, type Put } from './store-types
 /** A batch begins with its kind and the number of its changes. */
 const HEAD_BYTES = 8
 /** Before the key: no comparison, one operation, and its kind. */
-const BEFORE_KEY = 12
+const KEY_OFFSET = 12
 /** After the value, all zero: the lease, three options, the operations on failure, and the holder. */
 const ZERO_BYTES = 28
 /** Then a flag and the request: its session, its number, and what is settled. */
@@ -17,7 +17,7 @@ const REQUEST_BYTES = 28
 const WORD = 2 ** 32
 
 /** @param at - where the length of a key or value stands */
-const endOf = (bytes: Uint8Array, at: number): number => at + 4 + ((i32(bytes, at) + 3) & -4)
+const opaqueEnd = (bytes: Uint8Array, at: number): number => at + 4 + ((i32(bytes, at) + 3) & -4)
 const numberAt = (bytes: Uint8Array, at: number): number => i32(bytes, at) * WORD + (i32(bytes, at + 4) >>> 0)
 
 /** @param entry - a well-formed command */
@@ -26,8 +26,8 @@ export function arePlainPuts(entry: Uint8Array): boolean {
   for (let at = HEAD_BYTES; at < entry.length; at += REQUEST_BYTES) {
     if (i32(entry, at) !== 0 || i32(entry, at + 4) !== 1 || i32(entry, at + 8) !== OperationKind.PUT)
       return false
-    const valueAt = endOf(entry, at + BEFORE_KEY)
-    const zerosAt = endOf(entry, valueAt)
+    const valueAt = opaqueEnd(entry, at + KEY_OFFSET)
+    const zerosAt = opaqueEnd(entry, valueAt)
     // A length that points backwards or beyond the end is for the decoder to refuse.
     if (valueAt <= at || zerosAt <= valueAt || zerosAt + ZERO_BYTES + REQUEST_BYTES > entry.length)
       return false
@@ -60,9 +60,9 @@ export class PlainPuts {
   next(): boolean {
     const { entry, put, request } = this
     if (this.at === entry.length) return false
-    const keyAt = this.at + BEFORE_KEY
-    const valueAt = endOf(entry, keyAt)
-    const requestAt = endOf(entry, valueAt) + ZERO_BYTES
+    const keyAt = this.at + KEY_OFFSET
+    const valueAt = opaqueEnd(entry, keyAt)
+    const requestAt = opaqueEnd(entry, valueAt) + ZERO_BYTES
     put.key = readLatin1(entry, keyAt + 4, keyAt + 4 + i32(entry, keyAt))
     put.value = entry.subarray(valueAt + 4, valueAt + 4 + i32(entry, valueAt))
     request.session = this.view.getBigInt64(requestAt + 4)

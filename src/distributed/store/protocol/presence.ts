@@ -18,7 +18,7 @@ export const isViewKey = (key: string): boolean => DECISION.exec(key)?.[0].endsW
 export const decidedCluster = (key: string): string | null => DECISION.exec(key)?.[1] ?? null
 
 /** @returns the incarnation of a view's master or a piece's owner, as in `cluster/member.x`; 0n if there is none */
-export function actorIn({ key, value }: KeyValue): bigint {
+export function ownerIncarnation({ key, value }: KeyValue): bigint {
   const data = new DataView(value.buffer, value.byteOffset, value.length)
   const afterString = (at: number): number => at + 4 + 4 * Math.ceil(data.getUint32(at) / 4)
   try {

@@ -7,7 +7,7 @@
  * a key that is no entry has no place.
  */
 import { prefixEnd } from './bytes.ts'
-import { EVERYTHING } from './requests.ts'
+import { FULL_RANGE } from './requests.ts'
 import {
   type ChangesRequest,
   CompareTarget,
@@ -34,7 +34,7 @@ export const RESTORE_LEASE = 0x726573746f726564n
 
 /** Longest wait for a change of a displaced entry, in ms. The end of its lease changes no key, so waiters poll. */
 const POLL_MS = 100
-const NOTHING = new Uint8Array(0)
+const EMPTY_BYTES = new Uint8Array(0)
 /** Queues that are recognized by their root. */
 const KNOWN_QUEUE = /^lease(?:-run)?\/[^/]+\/$/
 /** Marks the entries of other queues, which would otherwise look like the keys of etcd's locks. */
@@ -50,20 +50,20 @@ export const entryKey = (queue: string, lease: bigint): string =>
 export const isEntryOf = (key: string, lease: bigint): boolean => key === entryKey(queueOf(key), lease)
 
 /** @returns the lease whose id ends the key; null if there is none */
-export function leaseIn(key: string): bigint | null {
+export function parseLeaseId(key: string): bigint | null {
   const digits = ID.exec(key)?.[1]
   return digits === undefined ? null : BigInt(`0x${digits}`)
 }
 
 /** Whether a key is attached to the lease that it names. That is also true of the keys of etcd's locks. */
-export const isInLine = ({ key, lease }: KeyValue): boolean =>
+export const isQueued = ({ key, lease }: KeyValue): boolean =>
   lease !== 0n && key.endsWith(lease.toString(16))
 
 /** Asks whether an entry is still in line, and for the last key that was created before a revision. */
-export function turnQuestion({ key, number }: LeaseEntry, before: bigint = number): Txn {
+export function turnQuery({ key, number }: LeaseEntry, before: bigint = number): Txn {
   const queue = queueOf(key)
   const range = {
-    ...EVERYTHING,
+    ...FULL_RANGE,
     key: queue,
     end: prefixEnd(queue),
     keysOnly: true,
@@ -74,53 +74,54 @@ export function turnQuestion({ key, number }: LeaseEntry, before: bigint = numbe
   }
   const target = CompareTarget.COMPARE_CREATE
   return {
-    compares: [{ key, end: '', target, number, result: Comparison.EQUAL, value: NOTHING }],
+    compares: [{ key, end: '', target, number, result: Comparison.EQUAL, value: EMPTY_BYTES }],
     success: [{ kind: OperationKind.RANGE, range }],
     failure: [],
   }
 }
 
-/** @returns the entry that asks, if the transaction is a {@link turnQuestion}; otherwise null */
-export function requesterOf({ compares, success, failure }: Txn): LeaseEntry | null {
+/** @returns the entry that asks, if the transaction is a {@link turnQuery}; otherwise null */
+export function parseTurnQuery({ compares, success, failure }: Txn): LeaseEntry | null {
   if (compares.length !== 1 || success.length !== 1 || failure.length > 0) return null
   const [compare, operation] = [compares[0]!, success[0]!]
-  if (operation.kind !== OperationKind.RANGE || leaseIn(compare.key) === null) return null
+  if (operation.kind !== OperationKind.RANGE || parseLeaseId(compare.key) === null) return null
   const entry = { key: compare.key, number: compare.number }
-  const asked = turnQuestion(entry)
-  const { range } = asked.success[0] as typeof operation
+  const query = turnQuery(entry)
+  const { range } = query.success[0] as typeof operation
   const isSame =
-    isLike(compare, { ...asked.compares[0]!, value: compare.value }) && isLike(operation.range, range)
+    matchesFields(compare, { ...query.compares[0]!, value: compare.value }) &&
+    matchesFields(operation.range, range)
   return isSame ? entry : null
 }
 
-const isLike = <T extends object>(given: T, wanted: T): boolean =>
+const matchesFields = <T extends object>(given: T, wanted: T): boolean =>
   (Object.keys(wanted) as (keyof T)[]).every(name => given[name] === wanted[name])
 
 /** The answer to an entry that has lost its place. */
-export const OUT_OF_LINE: TxnResult = { succeeded: false, results: [] }
+export const NOT_QUEUED: TxnResult = { succeeded: false, results: [] }
 
 /** @param before - the entry to wait for; null if it is the asker's turn */
-export function turnAnswer(before: LeaseEntry | null): TxnResult {
+export function turnReply(before: LeaseEntry | null): TxnResult {
   const values = (before === null ? [] : [before]).map(({ key, number }) => ({
     key,
-    value: NOTHING,
+    value: EMPTY_BYTES,
     createRevision: number,
     modRevision: number,
     changes: 1n,
-    lease: leaseIn(key) ?? 0n,
+    lease: parseLeaseId(key) ?? 0n,
   }))
   const range = { values, more: false, count: BigInt(values.length) }
   return { succeeded: true, results: [{ kind: OperationKind.RANGE, range }] }
 }
 
-/** @returns the key that an answer to {@link turnQuestion} names; null if it names none */
-export function foundIn({ results: [found] }: TxnResult): KeyValue | null {
+/** @returns the key that an answer to {@link turnQuery} names; null if it names none */
+export function keyInTurnReply({ results: [found] }: TxnResult): KeyValue | null {
   return found?.kind === OperationKind.RANGE ? (found.range.values[0] ?? null) : null
 }
 
 /** Whether a request for changes is that of a waiter, for the entry before its own. */
-export const awaitsEntry = ({ key, end }: ChangesRequest): boolean => end === '' && leaseIn(key) !== null
+export const awaitsEntry = ({ key, end }: ChangesRequest): boolean => end === '' && parseLeaseId(key) !== null
 
 /** How long such a request may wait, in ms. @param now - the awaited key; null if it does not exist */
 export const entryWaitMs = ({ waitMs }: ChangesRequest, now: KeyValue | null): number =>
-  now !== null && isInLine(now) ? waitMs : Math.min(waitMs, POLL_MS)
+  now !== null && isQueued(now) ? waitMs : Math.min(waitMs, POLL_MS)

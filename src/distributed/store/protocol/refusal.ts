@@ -359,13 +359,14 @@ const INDETERMINATE: readonly string[] = [
 ] satisfies RefusalReason[]
 
 /** The end of a refusal's text that does not apply to a call that changed nothing. */
-const MAYBE_DONE = /(?:; what was under way|, so it is not known) .*/
+const MAY_HAVE_RUN_SUFFIX = /(?:; what was under way|, so it is not known) .*/
 
 /** Adapts a hint that was written for the other outcome. */
-export function hintFor(mayHaveRun: boolean, usual: string | undefined): string {
-  const isRemedy = usual !== undefined && !/\b(?:was|been) (?:done|changed)/.test(usual)
-  if (mayHaveRun) return `it may have been done: ${isRemedy ? usual : 'read what it changes to find out'}`
-  return isRemedy ? usual : 'nothing was changed: ask again'
+export function hintFor(mayHaveRun: boolean, defaultHint: string | undefined): string {
+  const isRemedy = defaultHint !== undefined && !/\b(?:was|been) (?:done|changed)/.test(defaultHint)
+  if (mayHaveRun)
+    return `it may have been done: ${isRemedy ? defaultHint : 'read what it changes to find out'}`
+  return isRemedy ? defaultHint : 'nothing was changed: ask again'
 }
 
 /** The error with which a store rejects a command. Nothing was changed, unless `mayHaveRun` is true. */
@@ -393,11 +394,11 @@ export class StoreRefusal extends StackError {
     const general = typeof advice === 'function' ? advice(words) : advice
     const text = transport === undefined ? plain : `${plain} over the transport ${transport}`
     const known = revision === undefined ? general : `revision ${revision} and later ones are known`
-    const usual =
+    const defaultHint =
       transport === undefined ? known : `that node needs "transport: ${transport}" too; also ${known}`
     const isUnsure = mayHaveRun ?? INDETERMINATE.includes(reason)
-    const hint = isUnsure === INDETERMINATE.includes(reason) ? usual : hintFor(isUnsure, usual)
-    super(code, isUnsure ? text : text.replace(MAYBE_DONE, ''), {
+    const hint = isUnsure === INDETERMINATE.includes(reason) ? defaultHint : hintFor(isUnsure, defaultHint)
+    super(code, isUnsure ? text : text.replace(MAY_HAVE_RUN_SUFFIX, ''), {
       mayHaveRun: isUnsure,
       ...(hint === undefined ? {} : { hint }),
     })

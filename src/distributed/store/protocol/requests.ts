@@ -2,7 +2,7 @@
 import { type Range, SortOrder, SortTarget } from './store-types.ts'
 
 /** A range without limits or filters, at the current revision. */
-export const EVERYTHING: Range = {
+export const FULL_RANGE: Range = {
   key: '',
   end: '',
   limit: 0n,

@@ -1,7 +1,7 @@
 /** How long a connection to another member may be silent. The limit follows the latest answers, up and down. */
 
 /** The least limit, in ms. */
-const SILENCE_MS = 500
+const TIMEOUT_MS_MIN = 500
 /** The limit in round trips. TCP, the probe for TLS and TLS take three before the first call. */
 const ROUND_TRIPS = 4
 /** Size from which a call's time depends on the bandwidth. */
@@ -11,10 +11,10 @@ const MS_PER_BYTE = 1 / 128
 const MS_PER_BYTE_MAX = 1 / 2
 
 /** The longest time that a call of this size may need for its bytes alone, in ms. */
-export const longestMsOf = (bytes: number): number => (bytes < LARGE_BYTES ? 0 : bytes * MS_PER_BYTE_MAX)
+export const maxTransferMs = (bytes: number): number => (bytes < LARGE_BYTES ? 0 : bytes * MS_PER_BYTE_MAX)
 
 export class AdaptiveTimeout {
-  private silenceMs = SILENCE_MS
+  private baseMs = TIMEOUT_MS_MIN
   private msPerByte = MS_PER_BYTE
   private readonly roundTripMsMax: number
 
@@ -28,24 +28,24 @@ export class AdaptiveTimeout {
 
   /** @param bytes - the size of the oldest unanswered call */
   limitMs(bytes: number): number {
-    return this.silenceMs + (bytes < LARGE_BYTES ? 0 : bytes * this.msPerByte)
+    return this.baseMs + (bytes < LARGE_BYTES ? 0 : bytes * this.msPerByte)
   }
 
   /**
-   * @param tookMs - from the call to its answer
-   * @param silentMs - the part of that time since the previous answer
+   * @param elapsedMs - from the call to its answer
+   * @param idleMs - the part of that time since the previous answer
    */
-  answered(bytes: number, tookMs: number, silentMs: number): void {
-    if (bytes >= LARGE_BYTES) this.assume((2 * (silentMs - SILENCE_MS)) / bytes)
-    else this.silenceMs = Math.max(SILENCE_MS, ROUND_TRIPS * Math.min(tookMs, this.roundTripMsMax))
+  onReply(bytes: number, elapsedMs: number, idleMs: number): void {
+    if (bytes >= LARGE_BYTES) this.setMsPerByte((2 * (idleMs - TIMEOUT_MS_MIN)) / bytes)
+    else this.baseMs = Math.max(TIMEOUT_MS_MIN, ROUND_TRIPS * Math.min(elapsedMs, this.roundTripMsMax))
   }
 
   /** A large call that is sent again competes with its earlier copy, so it gets much more time. */
-  missed(bytes: number): void {
-    if (bytes >= LARGE_BYTES) this.assume(4 * this.msPerByte)
+  onTimeout(bytes: number): void {
+    if (bytes >= LARGE_BYTES) this.setMsPerByte(4 * this.msPerByte)
   }
 
-  private assume(msPerByte: number): void {
+  private setMsPerByte(msPerByte: number): void {
     this.msPerByte = Math.min(MS_PER_BYTE_MAX, Math.max(MS_PER_BYTE, msPerByte))
   }
 }

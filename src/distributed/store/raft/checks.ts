@@ -7,7 +7,7 @@ import { StackError } from '../../../stack/base/errors.ts'
 import { checkKnownKeys } from '../../../stack/base/known-keys.ts'
 import type { MembersAt, MembersChange, RaftOptions, RaftSettings } from './core-types.ts'
 import { MEMBERS_MARK } from './members.ts'
-import { FORGOTTEN } from './raft-state.ts'
+import { VOTE_LOST } from './raft-state.ts'
 import { type Entry, RaftKind, type RaftMessage } from './raft-types.ts'
 import type { RaftLog } from './recent-log.ts'
 
@@ -19,7 +19,7 @@ const WIRE_HINT = 'send messages in a form that keeps bigints and bytes, such as
 export const misuse = (message: string, hint: string): StackError =>
   new StackError('ERR_BAD_ARGUMENT', message, { hint })
 
-function shown(value: unknown): string {
+function formatValue(value: unknown): string {
   if (typeof value === 'bigint') return `${value}n`
   if (typeof value === 'string') return `the text "${value.slice(0, 20)}"`
   if (typeof value !== 'object' || value === null) return String(value)
@@ -32,21 +32,22 @@ const isBytes = (value: unknown): value is Uint8Array =>
   ArrayBuffer.isView(value) && (value as Uint8Array)[Symbol.toStringTag] === 'Uint8Array'
 
 export function checkId(id: unknown, label = 'the ID of a member'): void {
-  if (typeof id !== 'bigint' || id === 0n || id === FORGOTTEN)
+  if (typeof id !== 'bigint' || id === 0n || id === VOTE_LOST)
     throw misuse(
-      `${label} is a bigint other than 0n and 2n ** 63n - 1n, not ${shown(id)}`,
+      `${label} is a bigint other than 0n and 2n ** 63n - 1n, not ${formatValue(id)}`,
       'write IDs as 1n, 2n, 3n',
     )
 }
 
 export function checkIndex(index: unknown, label: string): void {
-  if (!isCount(index)) throw misuse(`${label} is a whole number, not ${shown(index)}`, 'entries count from 1')
+  if (!isCount(index))
+    throw misuse(`${label} is a whole number, not ${formatValue(index)}`, 'entries count from 1')
 }
 
 export function checkNow(now: unknown): void {
   if (!Number.isFinite(now))
     throw misuse(
-      `"now" is a number of microseconds, not ${shown(now)}`,
+      `"now" is a number of microseconds, not ${formatValue(now)}`,
       'use a clock that never goes back: instant(Math.floor(performance.now() * 1000))',
     )
 }
@@ -54,7 +55,7 @@ export function checkNow(now: unknown): void {
 export function checkCommand(data: unknown): void {
   if (!isBytes(data))
     throw misuse(
-      `a command is a Uint8Array or a Buffer, not ${shown(data)}`,
+      `a command is a Uint8Array or a Buffer, not ${formatValue(data)}`,
       'encode it, as with Buffer.from(JSON.stringify(command))',
     )
   if (data.length === 0 || data[0] === MEMBERS_MARK)
@@ -74,14 +75,18 @@ export function checkRaftOptions(options: RaftOptions): void {
   if (typeof random?.below !== 'function' || typeof random.unit !== 'function')
     throw misuse('"random" needs the methods below() and unit()', 'see the type Random')
   if (typeof mayHaveForgotten !== 'boolean')
-    throw misuse(`"mayHaveForgotten" is true or false, not ${shown(mayHaveForgotten)}`, 'pass a boolean')
+    throw misuse(
+      `"mayHaveForgotten" is true or false, not ${formatValue(mayHaveForgotten)}`,
+      'pass a boolean',
+    )
 }
 
 function checkLog(log: RaftLog): void {
   for (const name of LOG_METHODS)
     if (typeof log?.[name] !== 'function') throw misuse(`the log has no method ${name}()`, LOG_HINT)
   for (const name of LOG_NUMBERS)
-    if (!isCount(log[name])) throw misuse(`log.${name} is a whole number, not ${shown(log[name])}`, LOG_HINT)
+    if (!isCount(log[name]))
+      throw misuse(`log.${name} is a whole number, not ${formatValue(log[name])}`, LOG_HINT)
   if (!isCount(log.vote?.term) || typeof log.vote.candidate !== 'bigint')
     throw misuse(
       'log.vote has a number as its term, and a bigint as its candidate',
@@ -104,7 +109,7 @@ function checkSettings(settings: RaftSettings): void {
   for (const [name, time] of Object.entries({ electionTimeout, heartbeat, loyalty }))
     if (!Number.isFinite(time) || time < 0 || (time === 0 && name !== 'loyalty'))
       throw misuse(
-        `settings.${name} is a positive number of microseconds, not ${shown(time)}`,
+        `settings.${name} is a positive number of microseconds, not ${formatValue(time)}`,
         'as in { electionTimeout: milliseconds(100), heartbeat: milliseconds(25) }',
       )
   if (heartbeat >= electionTimeout)
@@ -147,7 +152,10 @@ export function checkSnapshot(snapshot: MembersAt, { baseIndex, lastIndex }: Raf
 
 export function checkMessage({ from, to, term, body }: RaftMessage): void {
   if (typeof from !== 'bigint' || typeof to !== 'bigint')
-    throw misuse(`a message is from ${shown(from)} to ${shown(to)}, but IDs are bigints`, WIRE_HINT)
+    throw misuse(
+      `a message is from ${formatValue(from)} to ${formatValue(to)}, but IDs are bigints`,
+      WIRE_HINT,
+    )
   if (typeof term !== 'number' || typeof body?.kind !== 'number')
     throw misuse('a message lacks its term or its body', WIRE_HINT)
   if (body.kind === RaftKind.RAFT_APPEND) checkEntries(body.append.entries, 'a message', WIRE_HINT)
@@ -155,9 +163,9 @@ export function checkMessage({ from, to, term, body }: RaftMessage): void {
 
 /** One codec made all entries, so the first stands for the others. */
 export function checkEntries(entries: readonly Entry[], source: string, hint = LOG_HINT): void {
-  if (!Array.isArray(entries)) throw misuse(`${source} has ${shown(entries)} in place of entries`, hint)
+  if (!Array.isArray(entries)) throw misuse(`${source} has ${formatValue(entries)} in place of entries`, hint)
   if (entries.length > 0 && !isBytes(entries[0]?.data))
-    throw misuse(`${source} has an entry whose data is ${shown(entries[0]?.data)}, not bytes`, hint)
+    throw misuse(`${source} has an entry whose data is ${formatValue(entries[0]?.data)}, not bytes`, hint)
 }
 
 export function checkChange(change: MembersChange): void {
@@ -165,6 +173,7 @@ export function checkChange(change: MembersChange): void {
   checkKnownKeys('changeMembers()', change, known, 'ERR_BAD_ARGUMENT')
   const { add = [], promote = [], demote = [], remove = [] } = change
   for (const [name, list] of Object.entries({ add, promote, demote, remove }))
-    if (!Array.isArray(list)) throw misuse(`"${name}" is an array, not ${shown(list)}`, 'put it in brackets')
+    if (!Array.isArray(list))
+      throw misuse(`"${name}" is an array, not ${formatValue(list)}`, 'put it in brackets')
   for (const id of [...add.map(member => member?.id), ...promote, ...demote, ...remove]) checkId(id)
 }

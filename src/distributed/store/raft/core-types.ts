@@ -63,16 +63,16 @@ export type Ballot = 'yes' | 'has-leader' | 'old-term' | 'old-log' | 'taken'
 export interface ElectionObserver {
   /** @param isGone - a probe found nothing at the leader's address */
   missesLeader(leader: bigint, silence: Duration, isGone: boolean): void
-  missesMajority(silence: Duration, isSilent: (member: bigint) => boolean): void
+  onQuorumLost(silence: Duration, isSilent: (member: bigint) => boolean): void
   /** @param isReal - false for a pre-vote */
-  stands(isReal: boolean, isTransfer: boolean): void
+  onCampaign(isReal: boolean, isTransfer: boolean): void
   answers(candidate: bigint, term: number, isReal: boolean, ballot: Ballot): void
   counts(voter: bigint, term: number, isReal: boolean, isYes: boolean): void
-  onDeviceAnswer(question: Question, answer: Answer | null): void
+  onDeviceReply(question: Question, answer: Answer | null): void
   leads(): void
   /** Called before the role and the term change. @param sender - the member whose message caused this */
   follows(term: number, leader: bigint | null, sender: bigint | null): void
-  handsOver(to: bigint): void
+  onTransfer(to: bigint): void
 }
 
 /**

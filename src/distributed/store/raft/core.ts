@@ -35,7 +35,7 @@ import { Follower } from './follower.ts'
 import { Leader } from './leader.ts'
 import { loggedMembers } from './logged-members.ts'
 import { MemberHistory } from './members.ts'
-import { FORGOTTEN, RaftState } from './raft-state.ts'
+import { RaftState, VOTE_LOST } from './raft-state.ts'
 import {
   type Append,
   type AskVote,
@@ -120,7 +120,7 @@ export class Raft {
   rivalMessages = 0
   private readonly self: RaftState
   private readonly clock: ElectionClock
-  private part: Follower | Candidate | Leader
+  private roleState: Follower | Candidate | Leader
 
   /**
    * Starts a member on its log, in which it finds the changes of members since `options.members`.
@@ -139,10 +139,10 @@ export class Raft {
       life: 1 + random.below(INCARNATIONS),
       commitIndex: members.index,
     })
-    if (mayHaveForgotten === true) log.keepVote({ term: log.vote.term, candidate: FORGOTTEN })
+    if (mayHaveForgotten === true) log.keepVote({ term: log.vote.term, candidate: VOTE_LOST })
     this.clock = new ElectionClock(settings, random, now)
-    this.part = new Follower(this.self, null)
-    if (membership.isAlone(id)) this.ask(now)
+    this.roleState = new Follower(this.self, null)
+    if (membership.isSoleVoter(id)) this.startPreVote(now)
   }
 
   /** @internal */
@@ -157,7 +157,7 @@ export class Raft {
 
   /** This member's role in the current term. */
   get role(): Role {
-    return this.part.role
+    return this.roleState.role
   }
 
   /** The latest term that this member has seen. */
@@ -167,7 +167,7 @@ export class Raft {
 
   /** The leader of this term, as far as this member knows. */
   get leader(): bigint | null {
-    return this.part.leader
+    return this.roleState.leader
   }
 
   /** True if this member knows no leader, or its leader is silent. */
@@ -193,23 +193,23 @@ export class Raft {
   /** Returns the index up to which a member is known to have the log; 0 if this member is not the leader. */
   matchOf(member: bigint): number {
     checkId(member)
-    return this.part.role === 'leader' ? this.part.matchOf(member) : 0
+    return this.roleState.role === 'leader' ? this.roleState.matchOf(member) : 0
   }
 
   /** Whether a member is unresponsive. Always false unless this member is the leader. */
   isSilent(member: bigint, now: Instant): boolean {
     checkId(member)
-    return this.part.role === 'leader' && this.part.isSilent(member, now)
+    return this.roleState.role === 'leader' && this.roleState.isSilent(member, now)
   }
 
   /** @internal */
   get isDeviceSilent(): boolean {
-    return this.part.role === 'leader' && this.part.isDeviceSilent
+    return this.roleState.role === 'leader' && this.roleState.isDeviceUnresponsive
   }
 
   /** True while this member leads, and its quorum device cannot vote yet. @internal */
   get awaitsDevice(): boolean {
-    return this.part.role === 'leader' && !this.part.isDeviceReady
+    return this.roleState.role === 'leader' && !this.roleState.isDeviceReady
   }
 
   /**
@@ -229,12 +229,12 @@ export class Raft {
   }
 
   private get hasForgotten(): boolean {
-    return this.self.hasForgotten
+    return this.self.hasLostVote
   }
 
   /** When to call {@link tick}. */
   get pollAt(): Instant {
-    if (this.part.role === 'leader') return this.part.pollAt
+    if (this.roleState.role === 'leader') return this.roleState.pollAt
     const { electionAt, probeAt } = this.clock
     return this.leader === null ? electionAt : (Math.min(electionAt, probeAt) as Instant)
   }
@@ -245,7 +245,7 @@ export class Raft {
    * read, not before.
    */
   get mayServeUntil(): Instant {
-    return this.part.role === 'leader' ? this.part.mayServeUntil : (0 as Instant)
+    return this.roleState.role === 'leader' ? this.roleState.mayServeUntil : (0 as Instant)
   }
 
   /**
@@ -257,28 +257,28 @@ export class Raft {
     checkNow(now)
     const { from, to, term, body } = message
     // Reject the reserved sender IDs too: 0 means "no vote", and FORGOTTEN a forgotten vote.
-    if (to !== this.id || from === to || from === 0n || from === FORGOTTEN) return
+    if (to !== this.id || from === to || from === 0n || from === VOTE_LOST) return
     switch (body.kind) {
       case RaftKind.RAFT_APPEND:
         return this.append(from, term, body.append, now)
       case RaftKind.RAFT_APPENDED:
-        if (term > this.term) this.follow(term, null, now, from)
-        else if (term === this.term && this.part.role === 'leader')
-          this.part.onAppended(from, body.appended, now)
+        if (term > this.term) this.becomeFollower(term, null, now, from)
+        else if (term === this.term && this.roleState.role === 'leader')
+          this.roleState.onAppended(from, body.appended, now)
         return this.endLeadership(now)
       case RaftKind.RAFT_PRE_VOTE:
         return this.preVote(from, term, body.preVote, now)
       case RaftKind.RAFT_PRE_VOTED:
-        return this.count(from, body.preVoted, term, false, now)
+        return this.countVote(from, body.preVoted, term, false, now)
       case RaftKind.RAFT_VOTE:
         return this.vote(from, term, body.vote, now)
       case RaftKind.RAFT_VOTED:
-        return this.count(from, body.voted, term, true, now)
+        return this.countVote(from, body.voted, term, true, now)
       case RaftKind.RAFT_TIMEOUT_NOW:
         if (this.isFromLeader(from, term) && this.mayLead) this.campaign(now, true)
         return
       case RaftKind.RAFT_RECOVERED:
-        if (this.isFromLeader(from, term) && body.forgot === this.self.forgot) this.heal(term, from)
+        if (this.isFromLeader(from, term) && body.forgot === this.self.forgot) this.clearDataLoss(term, from)
         return
       default:
         unreachable(body)
@@ -289,7 +289,7 @@ export class Raft {
    * Clears the data-loss state, once the leader confirms that this member again has all entries that others may rely
    * on.
    */
-  private heal(term: number, leader: bigint): void {
+  private clearDataLoss(term: number, leader: bigint): void {
     const { log } = this.self
     if (this.hasForgotten) log.keepVote({ term, candidate: leader })
     else log.healed?.()
@@ -307,33 +307,33 @@ export class Raft {
         `the log is compacted up to entry ${baseIndex}, but only ${this.commitIndex} is known to be committed`,
         "call restored() right after a leader's snapshot has replaced the log; compact only up to commitIndex",
       )
-    if (!this.isLedBy(from, term, append.round, now)) this.refuse(from)
-    else if (this.part.role === 'follower') this.part.accept(append)
+    if (!this.acceptLeader(from, term, append.round, now)) this.refuse(from)
+    else if (this.roleState.role === 'follower') this.roleState.accept(append)
   }
 
   /** Follows the sender, unless its term is stale. */
-  private isLedBy(from: bigint, term: number, round: number | null, now: Instant): boolean {
+  private acceptLeader(from: bigint, term: number, round: number | null, now: Instant): boolean {
     if (term < this.term) return false
     if (!this.isFromLeader(from, term)) {
       if (term === this.term && this.leader !== null) {
         this.rivalMessages++
         return false
       }
-      this.follow(term, from, now)
+      this.becomeFollower(term, from, now)
       this.clock.newLeader()
     }
-    this.clock.noteLeader(now, round)
+    this.clock.onLeaderMessage(now, round)
     return true
   }
 
-  private follow(term: number, leader: bigint | null, now: Instant, sender = leader): void {
+  private becomeFollower(term: number, leader: bigint | null, now: Instant, sender = leader): void {
     this.self.observer?.follows(term, leader, sender)
-    if (this.part.role === 'leader') this.clock.rest(now)
+    if (this.roleState.role === 'leader') this.clock.reset(now)
     if (term > this.term) {
-      this.self.enter(term)
+      this.self.enterTerm(term)
       this.clock.newElection()
     }
-    this.part = new Follower(this.self, leader)
+    this.roleState = new Follower(this.self, leader)
   }
 
   /** Rejects a stale leader's message, so that the sender steps down. */
@@ -342,24 +342,27 @@ export class Raft {
     this.self.send(from, { kind: RaftKind.RAFT_APPENDED, appended })
   }
 
-  private preVote(from: bigint, term: number, ask: AskVote, now: Instant): void {
-    if (this.isAsMissing(term - 1, ask)) return
+  private preVote(from: bigint, term: number, request: AskVote, now: Instant): void {
+    if (this.abstains(term - 1, request)) return
     const isYes =
-      term > this.term && !this.isLoyal(now) && this.self.isUpToDate(ask) && !this.isAhead(from, ask)
-    this.self.observer?.answers(from, term, false, isYes ? 'yes' : this.voteRefusal(term - 1, ask, now))
+      term > this.term &&
+      !this.isInLeaderLease(now) &&
+      this.self.isUpToDate(request) &&
+      !this.winsTieBreak(from, request)
+    this.self.observer?.answers(from, term, false, isYes ? 'yes' : this.voteRefusal(term - 1, request, now))
     // A pre-vote promises nothing, so nothing has to be durable.
     const body = { kind: RaftKind.RAFT_PRE_VOTED, preVoted: isYes }
     this.self.outbox.send({ from: this.id, to: from, term: isYes ? term : this.term, body })
     if (!isYes || this.role !== 'candidate') return
-    this.follow(this.term, null, now, from)
+    this.becomeFollower(this.term, null, now, from)
     this.clock.lost(now)
   }
 
   /** @param term - the candidate's term */
-  private voteRefusal(term: number, ask: AskVote, now: Instant): Ballot {
+  private voteRefusal(term: number, request: AskVote, now: Instant): Ballot {
     if (term < this.term) return 'old-term'
-    if (!ask.isTransfer && this.isLoyal(now)) return 'has-leader'
-    return this.self.isUpToDate(ask) ? 'taken' : 'old-log'
+    if (!request.isTransfer && this.isInLeaderLease(now)) return 'has-leader'
+    return this.self.isUpToDate(request) ? 'taken' : 'old-log'
   }
 
   /**
@@ -368,43 +371,48 @@ export class Raft {
    * (the device knows whether they matter). A member that knows a later term always answers.
    * @param term - the candidate's term
    */
-  private isAsMissing(term: number, ask: AskVote): boolean {
-    const isSilent = this.hasForgotten || (this.self.lacksEntries && !this.self.isUpToDate(ask))
-    return isSilent && term >= this.term
+  private abstains(term: number, request: AskVote): boolean {
+    const shouldAbstain = this.hasForgotten || (this.self.lacksEntries && !this.self.isUpToDate(request))
+    return shouldAbstain && term >= this.term
   }
 
   /**
    * Tie-break between two candidates with the same log that ask each other at the same time. The winner alternates by
    * term.
    */
-  private isAhead(from: bigint, ask: AskVote): boolean {
-    return this.role === 'candidate' && this.self.isSameLog(ask) && from > this.id === (this.term % 2 === 0)
+  private winsTieBreak(from: bigint, request: AskVote): boolean {
+    return (
+      this.role === 'candidate' && this.self.isSameLog(request) && from > this.id === (this.term % 2 === 0)
+    )
   }
 
-  private isLoyal(now: Instant): boolean {
-    return this.role === 'leader' || this.clock.isLoyal(now)
+  private isInLeaderLease(now: Instant): boolean {
+    return this.role === 'leader' || this.clock.isInLeaderLease(now)
   }
 
-  private vote(from: bigint, term: number, ask: AskVote, now: Instant): void {
-    const isFree = ask.isTransfer || !this.isLoyal(now)
-    if (isFree && term > this.term) this.follow(term, null, now, from)
-    if (this.isAsMissing(term, ask)) return
+  private vote(from: bigint, term: number, request: AskVote, now: Instant): void {
+    const isFree = request.isTransfer || !this.isInLeaderLease(now)
+    if (isFree && term > this.term) this.becomeFollower(term, null, now, from)
+    if (this.abstains(term, request)) return
     const { candidate } = this.self.log.vote
     const isYes =
-      isFree && term === this.term && (candidate === 0n || candidate === from) && this.self.isUpToDate(ask)
-    this.self.observer?.answers(from, term, true, isYes ? 'yes' : this.voteRefusal(term, ask, now))
+      isFree &&
+      term === this.term &&
+      (candidate === 0n || candidate === from) &&
+      this.self.isUpToDate(request)
+    this.self.observer?.answers(from, term, true, isYes ? 'yes' : this.voteRefusal(term, request, now))
     const body = { kind: RaftKind.RAFT_VOTED, voted: isYes }
     if (!isYes) return this.self.outbox.send({ from: this.id, to: from, term: this.term, body })
-    if (candidate === 0n) this.self.enter(term, from)
+    if (candidate === 0n) this.self.enterTerm(term, from)
     assert(this.self.log.vote.candidate === from, 'a member has one vote in a term')
-    this.clock.rest(now)
+    this.clock.reset(now)
     this.self.sendAfterFlush(from, body)
   }
 
   /** @param term - the requested term if the answer is yes; otherwise the sender's term */
-  private count(from: bigint, isYes: boolean, term: number, isReal: boolean, now: Instant): void {
-    if (!isYes && term > this.term) this.follow(term, null, now, from)
-    const { part } = this
+  private countVote(from: bigint, isYes: boolean, term: number, isReal: boolean, now: Instant): void {
+    if (!isYes && term > this.term) this.becomeFollower(term, null, now, from)
+    const { roleState: part } = this
     if (part.role !== 'candidate' || part.isReal !== isReal) return
     if (isYes && term !== (isReal ? this.term : this.term + 1)) return
     if (isYes && isReal && this.self.log.durableTerm < term)
@@ -413,14 +421,14 @@ export class Raft {
         'send messagesAfterFlush only when the log and its vote are durable, and log.durableTerm says so',
       )
     this.self.observer?.counts(from, term, isReal, isYes)
-    part.count(from, isYes)
+    part.countVote(from, isYes)
     if (part.hasLost) this.clock.lost(now)
     else this.endCampaign(part, now)
   }
 
   private endCampaign(candidate: Candidate, now: Instant): void {
     if (!candidate.hasWon) return
-    if (candidate.isReal) this.lead(candidate, now)
+    if (candidate.isReal) this.becomeLeader(candidate, now)
     else this.campaign(now, false, candidate.deviceQuorum !== null)
   }
 
@@ -429,13 +437,13 @@ export class Raft {
    * @param answer - null on timeout
    */
   deviceSaid(question: Question, answer: Answer | null, now: Instant): void {
-    const { part } = this
-    this.self.observer?.onDeviceAnswer(question, answer)
+    const { roleState: part } = this
+    this.self.observer?.onDeviceReply(question, answer)
     if (answer?.verdict === Verdict.OLD_TERM && answer.term > this.term)
-      return this.follow(answer.term, null, now)
-    if (part.role === 'leader') part.onDeviceAnswer(question, answer, now)
+      return this.becomeFollower(answer.term, null, now)
+    if (part.role === 'leader') part.onDeviceReply(question, answer, now)
     if (part.role !== 'candidate' || part.hasLost) return
-    part.onDeviceAnswer(question, answer)
+    part.onDeviceReply(question, answer)
     this.endCampaign(part, now)
   }
 
@@ -449,56 +457,58 @@ export class Raft {
   }
 
   /** Starts a pre-vote: asks the others whether they would elect this member. */
-  private ask(now: Instant): void {
+  private startPreVote(now: Instant): void {
     const { leader, clock } = this
-    if (leader !== null) this.self.observer?.missesLeader(leader, between(clock.heardAt, now), clock.isGone)
-    this.clock.asked(now)
-    if (!this.mayLead) return this.missLeader(now)
+    if (leader !== null)
+      this.self.observer?.missesLeader(leader, between(clock.leaderContactAt, now), clock.isLeaderDown)
+    this.clock.onVotesRequested(now)
+    if (!this.mayLead) return this.forgetLeader(now)
     // If the last attempt was not rejected but got too few votes, members may be down: allow asking the quorum device.
-    const isRetry = this.part.role === 'candidate' && !this.part.hasLost
-    this.begin(new Candidate(this.self, false, isRetry), false, now)
+    const isRetry = this.roleState.role === 'candidate' && !this.roleState.hasLost
+    this.becomeCandidate(new Candidate(this.self, false, isRetry), false, now)
   }
 
   /**
    * Forgets the silent leader, so that clients learn that this member is cut off even though it cannot start an
    * election.
    */
-  private missLeader(now: Instant): void {
-    if (this.leader !== null && this.members.all.length > 0) this.follow(this.term, null, now)
+  private forgetLeader(now: Instant): void {
+    if (this.leader !== null && this.members.all.length > 0) this.becomeFollower(this.term, null, now)
   }
 
-  private campaign(now: Instant, isTransfer: boolean, mayAskDevice = false): void {
+  private campaign(now: Instant, isTransfer: boolean, canUseDevice = false): void {
     this.clock.newElection()
-    this.clock.rest(now)
-    this.self.enter(this.term + 1, this.id)
-    this.begin(new Candidate(this.self, true, mayAskDevice), isTransfer, now)
+    this.clock.reset(now)
+    this.self.enterTerm(this.term + 1, this.id)
+    this.becomeCandidate(new Candidate(this.self, true, canUseDevice), isTransfer, now)
   }
 
-  private begin(candidate: Candidate, isTransfer: boolean, now: Instant): void {
-    this.part = candidate
-    this.self.observer?.stands(candidate.isReal, isTransfer)
-    candidate.ask(isTransfer)
-    candidate.askDevice()
+  private becomeCandidate(candidate: Candidate, isTransfer: boolean, now: Instant): void {
+    this.roleState = candidate
+    this.self.observer?.onCampaign(candidate.isReal, isTransfer)
+    candidate.requestVotes(isTransfer)
+    candidate.requestDeviceVote()
     this.endCampaign(candidate, now)
   }
 
-  private lead(candidate: Candidate, now: Instant): void {
+  private becomeLeader(candidate: Candidate, now: Instant): void {
     assert(this.self.log.vote.candidate === this.id, 'a leader has voted for itself')
     // An elected member has all committed entries.
     this.self.log.healed?.()
     this.clock.newLeader()
     const index = this.self.log.lastIndex + 1
-    this.part = new Leader(this.self, now, candidate.deviceQuorum)
-    if (this.part.firstIndex !== index)
+    this.roleState = new Leader(this.self, now, candidate.deviceQuorum)
+    if (this.roleState.firstIndex !== index)
       throw misuse(
-        `log.append() returned ${this.part.firstIndex} for entry ${index}`,
+        `log.append() returned ${this.roleState.firstIndex} for entry ${index}`,
         'it returns the index of the new entry at once, and makes the entry durable later',
       )
     this.self.observer?.leads()
   }
 
   private endLeadership(now: Instant): void {
-    if (this.part.role === 'leader' && this.part.isOver) this.follow(this.term, null, now)
+    if (this.roleState.role === 'leader' && this.roleState.mustStepDown)
+      this.becomeFollower(this.term, null, now)
   }
 
   /**
@@ -506,21 +516,21 @@ export class Raft {
    * @internal
    */
   heartbeatEarly(now: Instant): void {
-    if (this.part.role === 'leader') this.part.heartbeatEarly(now)
+    if (this.roleState.role === 'leader') this.roleState.heartbeatEarly(now)
   }
 
   /** Call when {@link pollAt} is reached, after handling the messages received by then. */
   tick(now: Instant): void {
     checkNow(now)
-    if (this.part.role !== 'leader') {
-      if (this.clock.isDue(now)) this.ask(now)
+    if (this.roleState.role !== 'leader') {
+      if (this.clock.isDue(now)) this.startPreVote(now)
       else if (this.leader !== null && now >= this.clock.probeAt) {
         this.clock.probed(now)
         this.self.outbox.probe(this.leader)
       }
       return
     }
-    this.part.tick(now)
+    this.roleState.tick(now)
     this.endLeadership(now)
   }
 
@@ -528,14 +538,14 @@ export class Raft {
   gone(member: bigint, now: Instant): void {
     checkId(member)
     checkNow(now)
-    if (this.part.role === 'follower' && this.leader === member) this.clock.gone(now)
+    if (this.roleState.role === 'follower' && this.leader === member) this.clock.gone(now)
   }
 
   /** Call when `log.durableIndex` or `log.durableTerm` has changed. */
   flushed(now: Instant): void {
     checkNow(now)
     checkDurable(this.self.log)
-    if (this.part.role === 'leader') this.part.flushed(now)
+    if (this.roleState.role === 'leader') this.roleState.flushed(now)
     this.endLeadership(now)
   }
 
@@ -564,13 +574,15 @@ export class Raft {
 
   private appendCopy(data: Uint8Array): number | null {
     // This copy keeps the class. A Buffer's own `slice` would share the memory.
-    return this.part.role === 'leader' ? this.part.propose(Uint8Array.prototype.slice.call(data)) : null
+    return this.roleState.role === 'leader'
+      ? this.roleState.propose(Uint8Array.prototype.slice.call(data))
+      : null
   }
 
   /** Like {@link propose}, without the copy. @param data - never changes again @internal */
   appendOwned(data: Uint8Array): number | null {
     checkCommand(data)
-    return this.part.role === 'leader' ? this.part.propose(data) : null
+    return this.roleState.role === 'leader' ? this.roleState.propose(data) : null
   }
 
   /**
@@ -601,7 +613,7 @@ export class Raft {
    */
   changeMembers(change: MembersChange, _now: Instant): number | null {
     checkChange(change)
-    return this.part.role === 'leader' ? this.part.changeMembers(change) : null
+    return this.roleState.role === 'leader' ? this.roleState.changeMembers(change) : null
   }
 
   /**
@@ -612,36 +624,36 @@ export class Raft {
   transferTo(member: bigint, now: Instant): boolean {
     checkId(member)
     checkNow(now)
-    if (this.part.role !== 'leader') return false
-    this.part.transferTo(member, now)
+    if (this.roleState.role !== 'leader') return false
+    this.roleState.transferTo(member, now)
     return true
   }
 
   /** Stops leading, standing for election, or following. The term, the vote and the log stay. @internal */
   withdraw(now: Instant): void {
-    if (this.part.role === 'leader') this.part.resign()
-    this.follow(this.term, null, now)
+    if (this.roleState.role === 'leader') this.roleState.resign()
+    this.becomeFollower(this.term, null, now)
   }
 
   /** Gives a leader time to make contact, after a time in which no message was passed in. @internal */
   rejoin(now: Instant): void {
-    this.clock.rest(now)
+    this.clock.reset(now)
   }
 
   /** Returns the responsive voters that could take over soon, the most up to date first. */
   successors(now: Instant): readonly bigint[] {
-    return this.part.role === 'leader' ? this.part.successors(now) : []
+    return this.roleState.role === 'leader' ? this.roleState.successors(now) : []
   }
 
   /** Starts a linearizable read. @returns null if this member is not the leader */
   confirm(now: Instant): ReadPoint | null {
     checkNow(now)
-    return this.part.role === 'leader' ? this.part.confirm(now) : null
+    return this.roleState.role === 'leader' ? this.roleState.confirm(now) : null
   }
 
   /** @internal */
   announceCommit(): void {
-    if (this.part.role === 'leader') this.part.announceCommit()
+    if (this.roleState.role === 'leader') this.roleState.announceCommit()
   }
 
   /**
@@ -650,8 +662,8 @@ export class Raft {
    * order.
    */
   stateOf(read: ReadPoint): 'waiting' | 'confirmed' | 'void' {
-    if (this.part.role !== 'leader' || read.term !== this.term) return 'void'
-    return this.part.hasConfirmed(read) ? 'confirmed' : 'waiting'
+    if (this.roleState.role !== 'leader' || read.term !== this.term) return 'void'
+    return this.roleState.hasConfirmed(read) ? 'confirmed' : 'waiting'
   }
 
   /** Supplies the entries that `toLoad` asked for. An empty list means that they were compacted meanwhile. */
@@ -659,20 +671,20 @@ export class Raft {
     checkId(member)
     checkIndex(first, '"first"')
     checkEntries(entries, 'loaded()')
-    if (this.part.role === 'leader') this.part.loaded(member, first, entries)
+    if (this.roleState.role === 'leader') this.roleState.loaded(member, first, entries)
   }
 
   /** Reports that a member has installed a snapshot ending at `index`, or already has more. */
   snapshotSent(member: bigint, index: number, _now: Instant): void {
     checkId(member)
     checkIndex(index, 'the index of a snapshot')
-    if (this.part.role === 'leader') this.part.snapshotSent(member, index)
+    if (this.roleState.role === 'leader') this.roleState.snapshotSent(member, index)
   }
 
   /** Reports that messages or a snapshot to a member may have been lost. */
   unreachable(member: bigint, _now: Instant): void {
     checkId(member)
-    if (this.part.role === 'leader') this.part.unreachable(member)
+    if (this.roleState.role === 'leader') this.roleState.unreachable(member)
   }
 
   /**
@@ -685,7 +697,7 @@ export class Raft {
     checkIndex(term, 'the term of a leader')
     checkIndex(index, 'the index of a snapshot')
     checkNow(now)
-    return this.isLedBy(from, term, null, now) && index > this.commitIndex
+    return this.acceptLeader(from, term, null, now) && index > this.commitIndex
   }
 
   /** Reports that a snapshot from the leader is stored. Call it right after any resulting change to the log. */
@@ -698,7 +710,7 @@ export class Raft {
 
   /** The work that has accumulated since the last call. */
   take(): RaftOutput {
-    if (this.part.role !== 'candidate') this.part.act()
+    if (this.roleState.role !== 'candidate') this.roleState.sendPending()
     return this.self.outbox.take()
   }
 }

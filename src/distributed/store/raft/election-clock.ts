@@ -14,7 +14,7 @@ const STEADY_PROBES = 6
  * Longest random delay, in heartbeat intervals, so that members that lose the same leader do not ask for votes at the
  * same time.
  */
-const GONE_WAIT = 0.25
+const LEADER_DOWN_JITTER = 0.25
 /** Elections in a row that get the usual time. Each further one gets twice as long, up to the factor below. */
 const STEADY_ELECTIONS = 2
 const ELECTION_FACTOR_MAX = 16
@@ -26,13 +26,13 @@ export class ElectionClock {
    * Until this time the member votes for no other leader; the leader's reads rely on that. It also applies after a
    * start, since the member may have heard from a leader just before.
    */
-  private loyalUntil: Instant
+  private leaseUntil: Instant
   /** When to probe whether a silent leader is still there. Never, unless the `loyalty` setting is given. */
   probeAt: Instant = NEVER
   /** When the leader's last message arrived. */
-  heardAt: Instant
+  leaderContactAt: Instant
   /** True if a probe has found the leader gone since then. */
-  isGone = false
+  isLeaderDown = false
   private readonly settings: RaftSettings
   private readonly loyalty: Duration
   private readonly random: Random
@@ -48,22 +48,22 @@ export class ElectionClock {
     this.settings = settings
     this.random = random
     this.loyalty = settings.loyalty ?? settings.electionTimeout
-    this.loyalUntil = after(now, this.loyalty)
-    this.electionAt = this.loyalUntil
-    this.heardAt = now
-    this.rest(now)
+    this.leaseUntil = after(now, this.loyalty)
+    this.electionAt = this.leaseUntil
+    this.leaderContactAt = now
+    this.reset(now)
   }
 
   /**
    * @param round - of the leader's message. The leader counts its lease from the start of a round, so only the first
    * message of a round prolongs loyalty. Null prolongs it in any case
    */
-  noteLeader(now: Instant, round: number | null): void {
-    if (round === null || round > this.round) this.loyalUntil = after(now, this.loyalty)
+  onLeaderMessage(now: Instant, round: number | null): void {
+    if (round === null || round > this.round) this.leaseUntil = after(now, this.loyalty)
     this.round = Math.max(this.round, round ?? 0)
-    this.heardAt = now
-    this.hasWaited = this.isGone = false
-    this.rest(now)
+    this.leaderContactAt = now
+    this.hasWaited = this.isLeaderDown = false
+    this.reset(now)
     this.probes = 0
     this.probeIn(PROBE_WAIT, now)
   }
@@ -103,26 +103,26 @@ export class ElectionClock {
   }
 
   /**
-   * The leader is gone, so bring the election forward, but not before `loyalUntil`, on which the leader's reads rely.
+   * The leader is gone, so bring the election forward, but not before `leaseUntil`, on which the leader's reads rely.
    */
   gone(now: Instant): void {
-    const soon = Math.ceil(this.random.unit() * this.settings.heartbeat * GONE_WAIT)
-    this.hasWaited = this.isGone = true
-    this.electionAt = Math.min(this.electionAt, Math.max(now, this.loyalUntil) + soon) as Instant
+    const jitter = Math.ceil(this.random.unit() * this.settings.heartbeat * LEADER_DOWN_JITTER)
+    this.hasWaited = this.isLeaderDown = true
+    this.electionAt = Math.min(this.electionAt, Math.max(now, this.leaseUntil) + jitter) as Instant
   }
 
-  isLoyal(now: Instant): boolean {
-    return now < this.loyalUntil
+  isInLeaderLease(now: Instant): boolean {
+    return now < this.leaseUntil
   }
 
   /** Gives a leader, old or new, time to make contact. */
-  rest(now: Instant): void {
-    this.wait(now, 1, 2)
+  reset(now: Instant): void {
+    this.schedule(now, 1, 2)
   }
 
   /** Schedules a retry after asking for votes, since the answers may be lost. */
-  asked(now: Instant): void {
-    this.wait(now, 0.5, 1)
+  onVotesRequested(now: Instant): void {
+    this.schedule(now, 0.5, 1)
   }
 
   /**
@@ -130,10 +130,10 @@ export class ElectionClock {
    * leader.
    */
   lost(now: Instant): void {
-    this.wait(now, 0.1, 0.6, this.loyalty)
+    this.schedule(now, 0.1, 0.6, this.loyalty)
   }
 
-  private wait(now: Instant, min: number, max: number, of = this.timeout): void {
+  private schedule(now: Instant, min: number, max: number, of = this.timeout): void {
     const share = min + this.random.unit() * (max - min)
     this.electionAt = after(now, Math.ceil(share * of) as Duration)
   }

@@ -1,7 +1,7 @@
 /** Marks of a member's elections. Both sides of a message can compute the name of the mark that sent it. */
 import type { MarkKind, MarkTarget } from '../../../stack/base/mark.ts'
 import type { Duration } from '../../../stack/base/time.ts'
-import { candidacyName, deviceVoteName, verdictText } from '../device/marks.ts'
+import { candidacyName, deviceVoteName, formatVerdict } from '../device/marks.ts'
 import { type Answer, type Question, QuestionKind, Verdict } from '../device/witness-types.ts'
 import type { Raft } from './core.ts'
 import type { Ballot, ElectionObserver, Role } from './core-types.ts'
@@ -19,11 +19,11 @@ export interface MemberMarksOptions {
 }
 
 export const leadName = (leader: bigint, term: number): string => `${leader} leads ${term}`
-const answerName = (voter: bigint, candidate: bigint, isReal: boolean, yesInTerm: number | null): string =>
+const voteReplyName = (voter: bigint, candidate: bigint, isReal: boolean, yesInTerm: number | null): string =>
   `${voter} answers ${candidacyName(candidate, yesInTerm ?? 0, isReal)}`
 const handOverName = (to: bigint, term: number): string => `${to} gets ${term}`
-const voteOf = (isReal: boolean): string => (isReal ? 'vote' : 'pre-vote')
-const msOf = (time: Duration): number => Math.round(time / 1_000)
+const voteNoun = (isReal: boolean): string => (isReal ? 'vote' : 'pre-vote')
+const toMs = (time: Duration): number => Math.round(time / 1_000)
 
 export class ElectionMarks implements ElectionObserver {
   private readonly core: Raft
@@ -34,10 +34,10 @@ export class ElectionMarks implements ElectionObserver {
   private readonly leaderless: string
   /** Names of the marks that let the candidate take its next step: its request, or the votes for it. */
   private support: string[] = []
-  private isSilenceMarked = false
+  private isTimeoutMarked = false
   private hasRole = false
   /** Name of the request for pre-votes, if that was the member's latest step. */
-  private asked: string | null = null
+  private preVoteRequest: string | null = null
   /** The latest words about the pre-vote of each other member: this one's answer to it, or its answer. */
   private readonly preVotes = new Map<string, string>()
   /** True until the member takes part in an election, or follows a leader. */
@@ -52,7 +52,7 @@ export class ElectionMarks implements ElectionObserver {
     core.observe(this)
     if (core.role === 'leader') this.leads()
     else if (core.members.all.length > 0)
-      this.takes(
+      this.markRole(
         'member',
         'follower',
         `opens its log in term ${core.term}, and knows no leader`,
@@ -64,12 +64,12 @@ export class ElectionMarks implements ElectionObserver {
     return this.addressOf(member) ?? 'an unknown member'
   }
 
-  private becomes(role: Role, text: string, name: string, because: readonly string[] = []): void {
+  private markTransition(role: Role, text: string, name: string, because: readonly string[] = []): void {
     this.isNew = false
-    this.takes('election', role, text, name, because)
+    this.markRole('election', role, text, name, because)
   }
 
-  private takes(
+  private markRole(
     kind: MarkKind,
     role: Role,
     text: string,
@@ -77,7 +77,7 @@ export class ElectionMarks implements ElectionObserver {
     because: readonly string[] = [],
   ): void {
     this.hasRole = true
-    this.asked = null
+    this.preVoteRequest = null
     this.preVotes.clear()
     const term = role === 'leader' && { term: this.core.term }
     this.target.markRole({ kind, text, name, because, role: [this.part, role], ...term })
@@ -92,42 +92,47 @@ export class ElectionMarks implements ElectionObserver {
     return isRepeat ? 'call' : 'vote'
   }
 
-  missesLeader(leader: bigint, silence: Duration, isGone: boolean): void {
+  missesLeader(leader: bigint, elapsed: Duration, isDown: boolean): void {
     this.target.watcher?.mark({
       kind: 'election',
-      text: `has not heard from ${this.nameOf(leader)} for ${msOf(silence)} ms${isGone ? ', and finds no program at its address' : ''}`,
+      text: `has not heard from ${this.nameOf(leader)} for ${toMs(elapsed)} ms${isDown ? ', and finds no program at its address' : ''}`,
       name: this.leaderless,
       misses: this.nameOf(leader),
     })
   }
 
-  missesMajority(silence: Duration, isSilent: (member: bigint) => boolean): void {
+  onQuorumLost(elapsed: Duration, isUnresponsive: (member: bigint) => boolean): void {
     const { watcher } = this.target
-    this.isSilenceMarked = true
+    this.isTimeoutMarked = true
     if (watcher === null) return
-    const silent = this.core.members.voters.filter(isSilent).map(id => this.nameOf(id))
-    const text = `has not heard from ${silent.join(' and ') || 'a majority'} for ${msOf(silence)} ms`
-    watcher.mark({ kind: 'election', text, name: this.leaderless, ...(silent[0] && { misses: silent[0] }) })
+    const unresponsive = this.core.members.voters.filter(isUnresponsive).map(id => this.nameOf(id))
+    const text = `has not heard from ${unresponsive.join(' and ') || 'a majority'} for ${toMs(elapsed)} ms`
+    watcher.mark({
+      kind: 'election',
+      text,
+      name: this.leaderless,
+      ...(unresponsive[0] && { misses: unresponsive[0] }),
+    })
   }
 
-  stands(isReal: boolean, isTransfer: boolean): void {
+  onCampaign(isReal: boolean, isTransfer: boolean): void {
     const { id, term } = this.core
     const name = candidacyName(id, isReal ? term : term + 1, isReal)
     if (isTransfer)
-      this.becomes('candidate', `asks for votes in term ${term}, to take over`, name, [
+      this.markTransition('candidate', `asks for votes in term ${term}, to take over`, name, [
         handOverName(id, term - 1),
       ])
-    else if (isReal) this.becomes('candidate', `asks for votes in term ${term}`, name, this.support)
-    else this.asksAhead(name, `if the others would elect it in term ${term + 1} (pre-vote)`)
+    else if (isReal) this.markTransition('candidate', `asks for votes in term ${term}`, name, this.support)
+    else this.markPreVote(name, `if the others would elect it in term ${term + 1} (pre-vote)`)
     this.support = []
   }
 
   /** A member that is cut off asks several times a second. Its repeats are mere calls, or they would bury the election. */
-  private asksAhead(name: string, question: string): void {
+  private markPreVote(name: string, requestText: string): void {
     const because = [this.leaderless]
-    if (name !== this.asked) this.becomes('candidate', `asks ${question}`, name, because)
-    else this.target.watcher?.mark({ kind: 'call', text: `asks again ${question}`, name, because })
-    this.asked = name
+    if (name !== this.preVoteRequest) this.markTransition('candidate', `asks ${requestText}`, name, because)
+    else this.target.watcher?.mark({ kind: 'call', text: `asks again ${requestText}`, name, because })
+    this.preVoteRequest = name
   }
 
   answers(candidate: bigint, term: number, isReal: boolean, ballot: Ballot): void {
@@ -137,16 +142,18 @@ export class ElectionMarks implements ElectionObserver {
     const whom = `${this.nameOf(candidate)} in term ${term}`
     const yes = isReal ? `votes for ${whom}` : `would vote for ${whom} (pre-vote)`
     const text =
-      ballot === 'yes' ? yes : `refuses its ${voteOf(isReal)} to ${whom}: ${this.reasonOf(ballot, isReal)}`
+      ballot === 'yes'
+        ? yes
+        : `refuses its ${voteNoun(isReal)} to ${whom}: ${this.refusalReason(ballot, isReal)}`
     watcher.mark({
       kind: this.kindOf(isReal, `to ${candidate}`, text),
       text,
-      name: answerName(this.core.id, candidate, isReal, ballot === 'yes' ? term : null),
+      name: voteReplyName(this.core.id, candidate, isReal, ballot === 'yes' ? term : null),
       because: [candidacyName(candidate, term, isReal)],
     })
   }
 
-  private reasonOf(ballot: Exclude<Ballot, 'yes'>, isReal: boolean): string {
+  private refusalReason(ballot: Exclude<Ballot, 'yes'>, isReal: boolean): string {
     const { role, leader, term } = this.core
     if (ballot === 'old-term') return `it is in term ${term} already`
     if (ballot === 'old-log') return "the candidate's log lacks entries"
@@ -159,25 +166,30 @@ export class ElectionMarks implements ElectionObserver {
 
   counts(voter: bigint, term: number, isReal: boolean, isYes: boolean): void {
     if (this.target.watcher === null) return
-    const cause = answerName(voter, this.core.id, isReal, isYes ? term : null)
-    const text = `${isYes ? 'has' : 'is refused'} the ${voteOf(isReal)} of ${this.nameOf(voter)}`
-    this.got(this.kindOf(isReal, `from ${voter}`, text), text, cause, isYes)
+    const cause = voteReplyName(voter, this.core.id, isReal, isYes ? term : null)
+    const text = `${isYes ? 'has' : 'is refused'} the ${voteNoun(isReal)} of ${this.nameOf(voter)}`
+    this.markReceived(this.kindOf(isReal, `from ${voter}`, text), text, cause, isYes)
   }
 
-  onDeviceAnswer(question: Question, answer: Answer | null): void {
-    if (this.target.watcher === null || question.kind === QuestionKind.LOOK) return
-    const isYes = answer?.verdict === Verdict.YES
-    const isReal = question.kind !== QuestionKind.VOTE || !question.vote.isTrial
-    const label = question.kind === QuestionKind.VOTE ? voteOf(isReal) : 'consent'
-    const reason = answer === null ? 'it does not answer' : verdictText(answer)
+  onDeviceReply(request: Question, reply: Answer | null): void {
+    if (this.target.watcher === null || request.kind === QuestionKind.LOOK) return
+    const isYes = reply?.verdict === Verdict.YES
+    const isReal = request.kind !== QuestionKind.VOTE || !request.vote.isTrial
+    const label = request.kind === QuestionKind.VOTE ? voteNoun(isReal) : 'consent'
+    const reason = reply === null ? 'it does not answer' : formatVerdict(reply)
     const text = `${isYes ? 'has' : 'lacks'} the ${label} of the quorum device${isYes ? '' : `: ${reason}`}`
     // A folder reports no marks.
-    const isNode = answer !== null && this.core.members.witness?.place.startsWith('/') === false
+    const isNode = reply !== null && this.core.members.witness?.place.startsWith('/') === false
     const kind = this.kindOf(isReal, 'from the device', text)
-    this.got(kind, text, isNode ? deviceVoteName(question) : null, isYes && this.core.role === 'candidate')
+    this.markReceived(
+      kind,
+      text,
+      isNode ? deviceVoteName(request) : null,
+      isYes && this.core.role === 'candidate',
+    )
   }
 
-  private got(kind: MarkKind, text: string, cause: string | null, isSupport: boolean): void {
+  private markReceived(kind: MarkKind, text: string, cause: string | null, isSupport: boolean): void {
     const name = `${this.core.id} got ${cause ?? 'device'}`
     if (isSupport && !this.support.includes(name)) this.support.push(name)
     this.target.watcher?.mark({ kind, text, name, because: cause === null ? [] : [cause] })
@@ -186,9 +198,9 @@ export class ElectionMarks implements ElectionObserver {
   leads(): void {
     const { id, term, members } = this.core
     const text = `leads in term ${term}${members.voters.length === 1 ? ', as the only voter' : ''}`
-    this.becomes('leader', text, leadName(id, term), this.support)
+    this.markTransition('leader', text, leadName(id, term), this.support)
     this.support = []
-    this.isSilenceMarked = false
+    this.isTimeoutMarked = false
   }
 
   follows(term: number, leader: bigint | null, sender: bigint | null): void {
@@ -197,23 +209,23 @@ export class ElectionMarks implements ElectionObserver {
     if (leader !== null) {
       const text = `${core.role === 'leader' ? 'steps down, and ' : ''}follows ${this.nameOf(leader)} in term ${term}`
       // A member that joins or returns finds a leader without an election.
-      this.takes(this.isNew ? 'member' : 'election', 'follower', text, `${core.id} follows`, [
+      this.markRole(this.isNew ? 'member' : 'election', 'follower', text, `${core.id} follows`, [
         leadName(leader, term),
       ])
       this.isNew = false
     } else if (term > core.term) {
       const source = sender === null ? 'the quorum device' : this.nameOf(sender)
       const text = `${core.role === 'follower' ? `leaves term ${core.term}` : first}: ${source} is in term ${term}`
-      this.takes(this.isNew ? 'member' : 'election', 'follower', text, leaderless)
+      this.markRole(this.isNew ? 'member' : 'election', 'follower', text, leaderless)
     } else if (sender !== null)
-      this.becomes('follower', `${first}, in favour of ${this.nameOf(sender)}`, `${core.id} follows`)
+      this.markTransition('follower', `${first}, in favour of ${this.nameOf(sender)}`, `${core.id} follows`)
     else if (core.role !== 'leader') return
-    else if (this.isSilenceMarked && mayVote(core.members, core.id))
-      this.becomes('follower', `${first}: it reaches no majority`, leaderless, [leaderless])
-    else this.becomes('follower', `${first}: it has no vote any more`, leaderless)
+    else if (this.isTimeoutMarked && mayVote(core.members, core.id))
+      this.markTransition('follower', `${first}: it reaches no majority`, leaderless, [leaderless])
+    else this.markTransition('follower', `${first}: it has no vote any more`, leaderless)
   }
 
-  handsOver(to: bigint): void {
+  onTransfer(to: bigint): void {
     this.target.watcher?.mark({
       kind: 'election',
       text: `hands the lead over to ${this.nameOf(to)}`,
@@ -221,7 +233,7 @@ export class ElectionMarks implements ElectionObserver {
     })
   }
 
-  closes(): void {
+  onClose(): void {
     if (this.hasRole)
       this.target.markRole({ kind: 'member', text: 'closes its log', role: [this.part, null] })
   }

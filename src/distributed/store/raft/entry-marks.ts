@@ -17,10 +17,10 @@ export interface EntryMarksOptions extends MemberMarksOptions {
 
 const entryName = (member: bigint, term: number | null, index: number): string =>
   `${member} has ${term} ${index}`
-const spanOf = (first: number, last: number): string =>
+const formatSpan = (first: number, last: number): string =>
   first === last ? `entry ${last}` : `entries ${first} to ${last}`
 
-function membersText({ all, voters, witness }: Members): string {
+function formatMembers({ all, voters, witness }: Members): string {
   const list = (ids: readonly bigint[]): string =>
     all.flatMap(({ id, address }) => (ids.includes(id) ? [address] : [])).join(', ')
   if (witness !== null && witness.holders.length > 0)
@@ -47,7 +47,7 @@ export class EntryMarks {
   }
 
   /** Marks the changes since the last turn. Call it before the turn's messages leave and its entries are applied. */
-  turn(): void {
+  markChanges(): void {
     const { core, log, stored, committed } = this
     const retainedCount = Math.min(stored, log.takeTruncated())
     this.stored = log.lastIndex
@@ -57,13 +57,13 @@ export class EntryMarks {
     if (retainedCount < stored)
       watcher.mark({
         kind: 'entry',
-        text: `discards ${spanOf(retainedCount + 1, stored)}, which no majority had`,
+        text: `discards ${formatSpan(retainedCount + 1, stored)}, which no majority had`,
       })
     for (const [first, last] of this.spans(retainedCount, log.lastIndex))
       watcher.mark(this.storedMark(first, last))
     if (core.role !== 'leader') return
     for (const [first, last] of this.spans(committed, core.commitIndex))
-      watcher.mark({ ...this.words('commits', first, last), because: [this.lastCopy(last)] })
+      watcher.mark({ ...this.spanMark('commits', first, last), because: [this.lastCopy(last)] })
   }
 
   private spans(before: number, last: number): [first: number, last: number][] {
@@ -72,8 +72,8 @@ export class EntryMarks {
     return Array.from({ length: last - before }, (_, at) => [before + 1 + at, before + 1 + at])
   }
 
-  private words(verb: string, first: number, last: number): Mark {
-    const start = `${verb} ${spanOf(first, last)}`
+  private spanMark(verb: string, first: number, last: number): Mark {
+    const start = `${verb} ${formatSpan(first, last)}`
     if (first < last || first < this.log.firstIndex) return { kind: 'entry', text: start }
     const words = this.describe(this.log.dataAt(last))
     return { kind: 'entry', ...words, text: `${start}: ${words.text}` }
@@ -82,7 +82,7 @@ export class EntryMarks {
   private describe(data: Uint8Array): EntryLabel {
     if (data.length === 0) return { text: 'empty, to confirm the entries before it' }
     const members = readMembers(data)
-    return members === null ? this.options.describe(data) : { text: membersText(members) }
+    return members === null ? this.options.describe(data) : { text: formatMembers(members) }
   }
 
   private storedMark(first: number, last: number): Mark {
@@ -91,9 +91,9 @@ export class EntryMarks {
     const name = entryName(id, entryTerm, last)
     if (leader === id) {
       const isFirst = first <= 2 || this.log.termAt(first - 1) !== term
-      return { ...this.words('appends', first, last), name, because: isFirst ? [leadName(id, term)] : [] }
+      return { ...this.spanMark('appends', first, last), name, because: isFirst ? [leadName(id, term)] : [] }
     }
-    const mark = { ...this.words('copies', first, last), name }
+    const mark = { ...this.spanMark('copies', first, last), name }
     if (leader === null) return mark
     return { ...mark, because: [entryTerm === term ? entryName(leader, term, last) : leadName(leader, term)] }
   }

@@ -14,8 +14,8 @@ export class Follower {
   private matched = 0
   /** The latest round received, and the latest answered. */
   private round = 0
-  private answeredRound = 0
-  private isAnswerDue = false
+  private ackedRound = 0
+  private isReplyDue = false
 
   constructor(self: RaftState, leader: bigint | null) {
     this.self = self
@@ -25,14 +25,14 @@ export class Follower {
   accept(append: Append): void {
     const { previousIndex, entries, commit, round } = append
     this.round = Math.max(this.round, round)
-    if (!this.fits(append)) return this.refuse(append)
+    if (!this.matchesLog(append)) return this.refuse(append)
     this.store(previousIndex + 1, entries)
     const last = previousIndex + entries.length
     assert(last <= this.self.log.lastIndex, 'the log has each entry that was accepted')
     this.matched = Math.max(this.matched, last)
     this.self.commitUpTo(Math.min(commit, last))
     // A message that only updates the commit index needs no answer.
-    this.isAnswerDue ||= entries.length > 0 || round > this.answeredRound
+    this.isReplyDue ||= entries.length > 0 || round > this.ackedRound
   }
 
   /** Entries up to this index are the same on all members. */
@@ -40,7 +40,7 @@ export class Follower {
     return Math.max(this.self.commitIndex, this.self.log.baseIndex)
   }
 
-  private fits({ previousIndex, previousTerm }: Append): boolean {
+  private matchesLog({ previousIndex, previousTerm }: Append): boolean {
     return previousIndex <= this.settledIndex || this.self.log.termAt(previousIndex) === previousTerm
   }
 
@@ -48,8 +48,8 @@ export class Follower {
     const { log } = this.self
     const last = Math.min(log.lastIndex, previousIndex - 1)
     const index = lastOfTerm(log, this.settledIndex, last, previousTerm)
-    this.answeredRound = Math.max(this.answeredRound, round)
-    this.answer(false, index)
+    this.ackedRound = Math.max(this.ackedRound, round)
+    this.reply(false, index)
   }
 
   private store(first: number, entries: readonly Entry[]): void {
@@ -78,17 +78,17 @@ export class Follower {
   }
 
   /** Sends one reply for all messages received in a turn. */
-  act(): void {
-    if (!this.isAnswerDue) return
-    this.isAnswerDue = false
+  sendPending(): void {
+    if (!this.isReplyDue) return
+    this.isReplyDue = false
     const durable = Math.min(this.matched, this.self.log.durableIndex)
     // Answer a new heartbeat round at once: confirming leadership need not wait for the disk.
-    if (durable === this.matched || this.round > this.answeredRound) this.answer(true, durable)
-    this.answeredRound = this.round
-    if (durable < this.matched) this.answer(true, this.matched, true)
+    if (durable === this.matched || this.round > this.ackedRound) this.reply(true, durable)
+    this.ackedRound = this.round
+    if (durable < this.matched) this.reply(true, this.matched, true)
   }
 
-  private answer(isAccepted: boolean, index: number, isAfterFlush = false): void {
+  private reply(isAccepted: boolean, index: number, isAfterFlush = false): void {
     const { self, round } = this
     const term = isAccepted ? 0 : (self.log.termAt(index) ?? 0)
     const appended = { isAccepted, index, term, round, forgot: self.forgot }

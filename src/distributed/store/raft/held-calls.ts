@@ -10,7 +10,7 @@ import { type BatchReply, RaftKind, type RaftMessage, ReceiveStatus } from './ra
 /** Maximum time that a call is held, in ms. Shorter than the caller's patience. */
 export const HELD_MS = 100
 /** Message kinds that may travel in the reply to a held call: only Raft responses, never requests. */
-const ANSWERS: ReadonlySet<RaftKind> = new Set([
+const RESPONSE_KINDS: ReadonlySet<RaftKind> = new Set([
   RaftKind.RAFT_PRE_VOTED,
   RaftKind.RAFT_VOTED,
   RaftKind.RAFT_APPENDED,
@@ -27,7 +27,7 @@ export class HeldCalls {
   private readonly runtime: TimeSource
   /** Held calls, by calling member. */
   private held = new Map<bigint, Reply[]>()
-  private readonly timer = new Timer(() => this.answerAll())
+  private readonly timer = new Timer(() => this.replyToAll())
 
   constructor(runtime: TimeSource) {
     this.runtime = runtime
@@ -46,7 +46,7 @@ export class HeldCalls {
   /** @returns whether the messages were sent as the reply to a held call */
   answer(member: bigint, messages: readonly RaftMessage[]): boolean {
     const calls = this.held.get(member)
-    if (calls === undefined || !messages.every(({ body }) => ANSWERS.has(body.kind))) return false
+    if (calls === undefined || !messages.every(({ body }) => RESPONSE_KINDS.has(body.kind))) return false
     this.held.delete(member)
     for (const [i, reply] of calls.entries())
       reply(batchReply(ReceiveStatus.RECEIVED, i === 0 ? messages : []))
@@ -54,7 +54,7 @@ export class HeldCalls {
   }
 
   /** Answers all held calls with empty replies, on timeout or shutdown. */
-  answerAll(): void {
+  replyToAll(): void {
     this.runtime.timers.cancel(this.timer)
     const { held } = this
     this.held = new Map()

@@ -11,16 +11,16 @@ import { hasVote, type RaftState } from './raft-state.ts'
 import { type Appended, type Entry, type Members, RaftKind } from './raft-types.ts'
 import { Replication } from './replication.ts'
 import { Rounds } from './rounds.ts'
-import { WitnessTalk } from './witness.ts'
+import { WitnessTracker } from './witness.ts'
 
 /** Upper bound on the relative drift between two clocks. */
 const DRIFT = 0.01
 /** Election timeouts after which a leader that reaches no majority steps down. */
-const QUIET_TIMEOUTS = 2
+const STEP_DOWN_TIMEOUTS = 2
 /** Election timeouts for which an answer is overdue when a member may be gone. */
-const ANSWER_TIMEOUTS = 0.5
+const OVERDUE_TIMEOUTS = 0.5
 /** Election timeouts for which an answer is overdue when a member is shown as silent: a busy machine is late at times. */
-const SILENT_TIMEOUTS = 1
+const UNRESPONSIVE_TIMEOUTS = 1
 /**
  * Maximum wait for a message on which to piggyback the commit index. `announceCommit` skips the wait, for example if
  * the change came from a member or through etcd's API.
@@ -28,7 +28,7 @@ const SILENT_TIMEOUTS = 1
 const COMMIT_NOTICE: Duration = milliseconds(10)
 /** Maximum entries that a learner may lag when it is promoted. With more, it would hold up the others. */
 const PROMOTE_LAG = 10_000
-const NOTHING = new Uint8Array(0)
+const EMPTY_BYTES = new Uint8Array(0)
 
 interface Transfer {
   readonly to: bigint
@@ -37,7 +37,7 @@ interface Transfer {
 }
 
 /** A heartbeat may leave early by this share of its interval. */
-const EARLY_SHARE = 0.25
+const EARLY_FRACTION = 0.25
 
 export class Leader {
   readonly role = 'leader'
@@ -45,17 +45,17 @@ export class Leader {
   /** The first entry of its term. Earlier entries are committed only together with it. */
   readonly firstIndex: number
   /** Whether the leader must step down, because it was removed or cannot reach a majority. */
-  isOver = false
+  mustStepDown = false
   private readonly self: RaftState
   private readonly replication: Replication
   private readonly rounds = new Rounds()
-  private readonly witness: WitnessTalk
+  private readonly witness: WitnessTracker
   private heartbeatAt: Instant
   private isHeartbeatDue = true
   private commitNoticeAt: Instant | null = null
   private isCommitNoticeDue = false
   /** Time from which the followers' silence is measured. */
-  private awakeSince: Instant
+  private activeSince: Instant
   /**
    * Whether membership changes must wait. Also true until this leader has committed an entry, since a majority may know
    * of another change (Ongaro, raft-dev, July 2015).
@@ -63,8 +63,8 @@ export class Leader {
   private isChanging = true
   private transfer: Transfer | null = null
   private hasTransferred = false
-  private readonly leadsSince: Instant
-  private point: ReadPoint | null = null
+  private readonly electedAt: Instant
+  private readPoint: ReadPoint | null = null
 
   /**
    * @param deviceQuorum - the members that form a majority with the quorum device, if the device helped to elect this
@@ -74,34 +74,34 @@ export class Leader {
     this.self = self
     this.leader = self.id
     this.replication = new Replication(self)
-    this.firstIndex = self.log.append(self.term, NOTHING)
-    this.awakeSince = this.leadsSince = now
+    this.firstIndex = self.log.append(self.term, EMPTY_BYTES)
+    this.activeSince = this.electedAt = now
     this.rounds.begin(now)
     this.heartbeatAt = after(now, self.settings.heartbeat)
     this.countRounds()
-    this.witness = new WitnessTalk(self, this.replication, this.firstIndex)
+    this.witness = new WitnessTracker(self, this.replication, this.firstIndex)
     if (deviceQuorum !== null) this.logHolders(deviceQuorum)
   }
 
   get pollAt(): Instant {
     const { commitNoticeAt, transfer } = this
-    let at = Math.min(this.heartbeatAt, this.quietUntil)
+    let at = Math.min(this.heartbeatAt, this.stepDownAt)
     if (commitNoticeAt !== null) at = Math.min(at, commitNoticeAt)
     if (transfer !== null) at = Math.min(at, transfer.until)
     return at as Instant
   }
 
-  private get quietUntil(): Instant {
-    const since = Math.max(this.rounds.confirmed, this.awakeSince)
-    return (since + QUIET_TIMEOUTS * this.self.settings.electionTimeout) as Instant
+  private get stepDownAt(): Instant {
+    const since = Math.max(this.rounds.confirmed, this.activeSince)
+    return (since + STEP_DOWN_TIMEOUTS * this.self.settings.electionTimeout) as Instant
   }
 
   tick(now: Instant): void {
     const { heartbeat } = this.self.settings
     // This member was stalled, so replies may be waiting unread: restart the timeout. Only once, since its timer may be
     // late every time.
-    if (now > this.heartbeatAt + heartbeat && this.awakeSince < this.rounds.confirmed) this.awakeSince = now
-    if (now >= this.quietUntil) this.giveUp(now)
+    if (now > this.heartbeatAt + heartbeat && this.activeSince < this.rounds.confirmed) this.activeSince = now
+    if (now >= this.stepDownAt) this.stepDown(now)
     if (this.transfer !== null && now >= this.transfer.until) this.transfer = null
     if (this.commitNoticeAt !== null && now >= this.commitNoticeAt) this.isCommitNoticeDue = true
     if (now >= this.heartbeatAt) this.heartbeat(now)
@@ -110,26 +110,25 @@ export class Leader {
   /** Lets the entries that are about to leave carry a heartbeat that is nearly due. */
   heartbeatEarly(now: Instant): void {
     const leftTime = this.heartbeatAt - now
-    if (leftTime > 0 && leftTime < EARLY_SHARE * this.self.settings.heartbeat) this.heartbeat(now)
+    if (leftTime > 0 && leftTime < EARLY_FRACTION * this.self.settings.heartbeat) this.heartbeat(now)
   }
 
   private heartbeat(now: Instant): void {
     this.heartbeatAt = after(now, this.self.settings.heartbeat)
     this.isHeartbeatDue = true
     this.rounds.begin(now)
-    const deviceQuorum = this.witness.review(now, this.awakeSince)
+    const deviceQuorum = this.witness.review(now, this.activeSince)
     if (deviceQuorum !== null) this.logHolders(deviceQuorum)
-    this.witness.ask(now)
+    this.witness.sendIfDue(now)
   }
 
-  private giveUp(now: Instant): void {
-    this.isOver = true
-    const silence = (now - Math.max(this.rounds.confirmed, this.leadsSince)) as Duration
+  private stepDown(now: Instant): void {
+    this.mustStepDown = true
+    const elapsed = (now - Math.max(this.rounds.confirmed, this.electedAt)) as Duration
     // An answer that took too long is of no use here, even if it has just arrived.
-    const since = now - SILENT_TIMEOUTS * this.self.settings.electionTimeout
-    const isMissed = (member: bigint): boolean =>
-      (this.replication.peer(member)?.answeredRound ?? now) < since
-    this.self.observer?.missesMajority(silence, isMissed)
+    const since = now - UNRESPONSIVE_TIMEOUTS * this.self.settings.electionTimeout
+    const isMissed = (member: bigint): boolean => (this.replication.peer(member)?.ackedRound ?? now) < since
+    this.self.observer?.onQuorumLost(elapsed, isMissed)
   }
 
   /**
@@ -138,26 +137,26 @@ export class Leader {
    */
   private logHolders(holders: readonly bigint[]): void {
     const { members } = this.self.membership.latest
-    if (members.witness !== null) this.enter({ ...members, witness: { ...members.witness, holders } })
+    if (members.witness !== null) this.appendMembers({ ...members, witness: { ...members.witness, holders } })
   }
 
   /** Handles the quorum device's answer, or its timeout. */
-  onDeviceAnswer(question: Question, answer: Answer | null, now: Instant): void {
-    this.witness.receiveReply(question, answer, now)
+  onDeviceReply(request: Question, reply: Answer | null, now: Instant): void {
+    this.witness.receiveReply(request, reply, now)
     this.countRounds()
     this.commit(now)
-    this.witness.ask(now)
+    this.witness.sendIfDue(now)
   }
 
-  /** The next {@link act} sends the commit index to the followers that lack it. */
+  /** The next {@link sendPending} sends the commit index to the followers that lack it. */
   announceCommit(): void {
     this.isCommitNoticeDue = true
   }
 
   /** Sends all pending messages. */
-  act(): void {
-    this.rounds.leave(this.isHeartbeatDue)
-    this.replication.send(this.rounds.reported, this.isCommitNoticeDue)
+  sendPending(): void {
+    this.rounds.markSent(this.isHeartbeatDue)
+    this.replication.send(this.rounds.sent, this.isCommitNoticeDue)
     if (this.isHeartbeatDue || this.isCommitNoticeDue) this.commitNoticeAt = null
     this.isHeartbeatDue = this.isCommitNoticeDue = false
   }
@@ -165,7 +164,7 @@ export class Leader {
   flushed(now: Instant): void {
     this.replication.flushed()
     this.commit(now)
-    this.witness.ask(now)
+    this.witness.sendIfDue(now)
   }
 
   onAppended(from: bigint, appended: Appended, now: Instant): void {
@@ -173,7 +172,7 @@ export class Leader {
     const { isAccepted, index, term, round } = appended
     if (peer === undefined || index > this.self.log.lastIndex || peer.isOutdated(appended)) return
     this.noteIncarnation(peer, appended)
-    if (round > peer.answeredRound) {
+    if (round > peer.ackedRound) {
       peer.answered(round, now)
       this.countRounds()
     }
@@ -182,34 +181,35 @@ export class Leader {
     if (appended.forgot !== peer.forgot && hasVote(peer.forgot)) return
     peer.accepted(index)
     if (index > this.self.commitIndex) this.commit(now)
-    if (peer.forgot !== 0) this.heal(peer)
-    this.witness.ask(now)
+    if (peer.forgot !== 0) this.confirmRecovery(peer)
+    this.witness.sendIfDue(now)
     this.handOver()
   }
 
   private noteIncarnation(peer: RaftPeer, appended: Appended): void {
     const { forgot } = appended
     if (forgot === peer.forgot) return
-    if (forgot !== 0) peer.forget(forgot, this.self.log.append(this.self.term, NOTHING), this.rounds.reported)
-    else if (peer.hasAll(appended)) peer.remember()
+    if (forgot !== 0)
+      peer.recordLoss(forgot, this.self.log.append(this.self.term, EMPTY_BYTES), this.rounds.sent)
+    else if (peer.hasRecovered(appended)) peer.clearLoss()
   }
 
   /**
    * Tells a member that lost state when it has recovered: once it has an entry that the others committed without it,
    * after its return. The others would elect no candidate that lacks this entry, so a forgotten vote can do no harm.
    */
-  private heal({ id, match, completeAt, forgot }: RaftPeer): void {
+  private confirmRecovery({ id, match, completeAt, forgot }: RaftPeer): void {
     // A member that still has its vote needs only this leader's log, which has all committed entries.
     const reached = hasVote(forgot) ? match : Math.min(match, this.self.commitIndex)
     if (reached >= completeAt) this.self.send(id, { kind: RaftKind.RAFT_RECOVERED, forgot })
   }
 
   private countRounds(): void {
-    this.rounds.confirmed = this.replication.reachedRound
+    this.rounds.confirmed = this.replication.quorumRound
   }
 
   private commit(now: Instant): void {
-    const index = this.replication.reachedIndex
+    const index = this.replication.quorumIndex
     // Raft §5.4.2: an entry of an earlier term is not committed by counting replicas.
     if (index < this.firstIndex || index <= this.self.commitIndex) return
     assert(
@@ -225,20 +225,20 @@ export class Leader {
     const { id, commitIndex, membership } = this.self
     const { index, members } = membership.latest
     if (index > commitIndex) return
-    if (members.leaving.length > 0) this.enter(settled(members))
+    if (members.leaving.length > 0) this.appendMembers(settled(members))
     else {
       this.isChanging = false
       if (!mayVote(members, id)) this.resign()
     }
   }
 
-  private enter(next: Members): number {
+  private appendMembers(next: Members): number {
     const { log, membership, term } = this.self
     const members = asOfEntry(next, log.lastIndex + 1)
     const index = log.append(term, writeMembers(members))
     membership.add({ index, members }, log.baseIndex)
     this.isChanging = true
-    this.replication.regroup()
+    this.replication.updatePeers()
     this.countRounds()
     return index
   }
@@ -246,10 +246,10 @@ export class Leader {
   /** Steps down, and names a successor, so that the others need not wait for an election timeout. */
   resign(): void {
     this.isCommitNoticeDue = true
-    this.act()
+    this.sendPending()
     const successor = this.replication.successor
-    if (successor !== undefined) this.askToTakeOver(successor.id)
-    this.isOver = true
+    if (successor !== undefined) this.sendTimeoutNow(successor.id)
+    this.mustStepDown = true
   }
 
   /** @returns null while another member is about to take over */
@@ -268,7 +268,7 @@ export class Leader {
       throw busy('the group needs its quorum device now')
     const members = changed(before, change)
     for (const id of members.voters) if (!mayVote(before, id)) this.checkNewVoter(id)
-    return this.enter(members)
+    return this.appendMembers(members)
   }
 
   private checkNewVoter(id: bigint): void {
@@ -295,17 +295,17 @@ export class Leader {
 
   successors(now: Instant): readonly bigint[] {
     const { membership, settings } = this.self
-    const since = now - ANSWER_TIMEOUTS * settings.electionTimeout
+    const since = now - OVERDUE_TIMEOUTS * settings.electionTimeout
     return membership.latest.members.voters
       .flatMap(id => this.replication.peer(id) ?? [])
       .filter(
         peer =>
           peer.state === 'streaming' &&
           peer.forgot === 0 &&
-          peer.heardAt > 0 &&
-          this.answerDueAt(peer) > since,
+          peer.ackedAt > 0 &&
+          this.replyDueAt(peer) > since,
       )
-      .sort((a, b) => b.match - a.match || b.answeredRound - a.answeredRound)
+      .sort((a, b) => b.match - a.match || b.ackedRound - a.ackedRound)
       .map(({ id }) => id)
   }
 
@@ -314,20 +314,20 @@ export class Leader {
     if (transfer === null || transfer.isAsked) return
     if (this.replication.peer(transfer.to)?.match !== this.self.log.lastIndex) return
     transfer.isAsked = true
-    this.askToTakeOver(transfer.to)
+    this.sendTimeoutNow(transfer.to)
   }
 
-  private askToTakeOver(member: bigint): void {
-    this.self.observer?.handsOver(member)
+  private sendTimeoutNow(member: bigint): void {
+    this.self.observer?.onTransfer(member)
     this.self.send(member, { kind: RaftKind.RAFT_TIMEOUT_NOW })
   }
 
   confirm(now: Instant): ReadPoint {
     const round = this.rounds.beginForRead(now)
     const index = Math.max(this.self.commitIndex, this.firstIndex)
-    if (this.point?.round !== round || this.point.index !== index)
-      this.point = { term: this.self.term, round, index }
-    return this.point
+    if (this.readPoint?.round !== round || this.readPoint.index !== index)
+      this.readPoint = { term: this.self.term, round, index }
+    return this.readPoint
   }
 
   hasConfirmed({ round }: ReadPoint): boolean {
@@ -352,25 +352,25 @@ export class Leader {
   isSilent(member: bigint, now: Instant): boolean {
     const peer = this.replication.peer(member)
     if (peer === undefined) return false
-    return now > this.answerDueAt(peer) + SILENT_TIMEOUTS * this.self.settings.electionTimeout
+    return now > this.replyDueAt(peer) + UNRESPONSIVE_TIMEOUTS * this.self.settings.electionTimeout
   }
 
   /**
    * A round trip after the member's last answer. Before its first, the slowest of the others gives the measure. The
    * round trip has a limit, since a member that was paused answers late and may then die.
    */
-  private answerDueAt({ heardAt, roundTrip }: RaftPeer): number {
+  private replyDueAt({ ackedAt: heardAt, roundTrip }: RaftPeer): number {
     const { membership, settings } = this.self
-    const max = QUIET_TIMEOUTS * settings.electionTimeout
+    const max = STEP_DOWN_TIMEOUTS * settings.electionTimeout
     if (heardAt > 0) return heardAt + Math.min(roundTrip, max)
     const measured = membership.latest.members.all
       .flatMap(({ id }) => this.replication.peer(id) ?? [])
-      .filter(peer => peer.heardAt > 0)
+      .filter(peer => peer.ackedAt > 0)
       .map(peer => peer.roundTrip)
-    return this.leadsSince + (measured.length === 0 ? max : Math.min(max, Math.max(...measured)))
+    return this.electedAt + (measured.length === 0 ? max : Math.min(max, Math.max(...measured)))
   }
 
-  get isDeviceSilent(): boolean {
+  get isDeviceUnresponsive(): boolean {
     return this.witness.isSilent
   }
 
@@ -392,7 +392,7 @@ export class Leader {
   }
 
   unreachable(member: bigint): void {
-    this.replication.peer(member)?.lose()
+    this.replication.peer(member)?.onUnreachable()
   }
 }
 

@@ -6,14 +6,14 @@ import type { RpcChannel } from '../../rpc/channel/channel.ts'
 import { channelSource } from '../../rpc/client/source.ts'
 import { RpcClient, RpcError, type SocketHost } from '../../rpc/index.ts'
 import { DeviceLink } from '../device/link.ts'
-import { type DeviceTrouble, deviceProblemOf } from '../device/trouble.ts'
+import { type DeviceProblem, probeDevice } from '../device/problem.ts'
 import type { Answer, Question } from '../device/witness-types.ts'
 import type { Journal } from '../journal/journal.ts'
 import { isDamage } from '../journal/recover.ts'
 import { RAFT_RULE } from '../protocol/port.ts'
 import { HeldCalls } from './held-calls.ts'
-import { type Dialed, MemberLink } from './member-link.ts'
-import type { Others } from './member-log.ts'
+import { type DialedClient, MemberLink } from './member-link.ts'
+import type { RaftTransport } from './member-log.ts'
 import { PersistentFault } from './persistent-fault.ts'
 import {
   type BatchReply,
@@ -46,7 +46,7 @@ const CALLS_MAX = 256
 const ENTRY_CALLS_MAX = 512
 
 /** Errors that the host or network reports when a program or a node has ended. */
-const GONE: ReadonlySet<string> = new Set<ErrorCode>([
+const PEER_DOWN_CODES: ReadonlySet<string> = new Set<ErrorCode>([
   'ERR_CONN_REFUSED',
   'ERR_HOST_UNREACHABLE',
   'ERR_NETWORK_UNREACHABLE',
@@ -59,11 +59,11 @@ const CALL_BYTES = 1024 * 1024
 const ENTRY_HEAD_BYTES = 16
 
 /** Messages of one turn share a call, unless that would be too long. */
-function callsOf(messages: readonly RaftMessage[]): readonly (readonly RaftMessage[])[] {
+function splitIntoCalls(messages: readonly RaftMessage[]): readonly (readonly RaftMessage[])[] {
   const calls: RaftMessage[][] = []
   let left = 0
   for (const message of messages) {
-    const bytes = bytesOf(message)
+    const bytes = entryBytes(message)
     if (calls.length === 0 || bytes > left) {
       calls.push([])
       left = CALL_BYTES
@@ -74,13 +74,13 @@ function callsOf(messages: readonly RaftMessage[]): readonly (readonly RaftMessa
   return calls
 }
 
-function bytesOf({ body }: RaftMessage): number {
+function entryBytes({ body }: RaftMessage): number {
   if (body.kind !== RaftKind.RAFT_APPEND) return 0
   return body.append.entries.reduce((sum, { data }) => sum + ENTRY_HEAD_BYTES + data.length, 0)
 }
 
 /** A heartbeat that overtakes entries must not refer to them, or they would be sent again. Index 0 matches every log. */
-function overtaking(message: RaftMessage): RaftMessage {
+function asBypassMessage(message: RaftMessage): RaftMessage {
   const { body } = message
   if (body.kind !== RaftKind.RAFT_APPEND) return message
   return { ...message, body: { ...body, append: { ...body.append, previousIndex: 0, previousTerm: 0 } } }
@@ -103,7 +103,7 @@ export interface LinksOptions {
   /** Disk on which a quorum device's folder is accessed. */
   readonly disk: Disk
   /** Called with the answers of other members. */
-  readonly onAnswers: (messages: readonly RaftMessage[]) => void
+  readonly onReplies: (messages: readonly RaftMessage[]) => void
   /** Called when the snapshot is corrupt. */
   readonly onDamaged: () => void
   /** Called when messages sent to a member may have been lost. */
@@ -125,7 +125,7 @@ function drop({ line, bypass }: Link): void {
   bypass.drop()
 }
 
-export class Links implements Others {
+export class Links implements RaftTransport {
   private readonly host: SocketHost
   private readonly options: LinksOptions
   private readonly links = new Map<bigint, Link>()
@@ -157,7 +157,7 @@ export class Links implements Others {
     for (const [id, list] of byMember) {
       const member = members.all.find(one => one.id === id) ?? this.callers.get(id)
       if (this.held.answer(id, list) || member === undefined) continue
-      for (const call of callsOf(list)) void this.sendMessages(member, call)
+      for (const call of splitIntoCalls(list)) void this.sendMessages(member, call)
     }
   }
 
@@ -183,12 +183,12 @@ export class Links implements Others {
 
   private async sendMessages(member: Member, messages: readonly RaftMessage[]): Promise<void> {
     if (this.isClosed) return
-    const { cluster, self: from, onUnreachable, onAnswers } = this.options
+    const { cluster, self: from, onUnreachable, onReplies: onAnswers } = this.options
     const link = this.linkTo(member)
-    const bytes = messages.reduce((sum, message) => sum + bytesOf(message), 0)
+    const bytes = messages.reduce((sum, message) => sum + entryBytes(message), 0)
     try {
       if (bytes === 0 && link.line.backlogMs > this.options.electionMs / ELECTION_ROUND_TRIPS)
-        return await this.overtake(link, messages)
+        return await this.sendViaBypass(link, messages)
       if (link.line.calls >= (bytes === 0 ? CALLS_MAX : ENTRY_CALLS_MAX)) {
         if (bytes > 0) onUnreachable(member.id)
         return
@@ -208,10 +208,10 @@ export class Links implements Others {
   }
 
   /** A failure of the bypass loses no entries, so it is not reported. */
-  private async overtake({ bypass }: Link, messages: readonly RaftMessage[]): Promise<void> {
+  private async sendViaBypass({ bypass }: Link, messages: readonly RaftMessage[]): Promise<void> {
     if (bypass.calls >= CALLS_MAX) return
-    const { cluster, self: from, onAnswers } = this.options
-    const batch = { cluster: cluster(), from, messages: messages.map(overtaking) }
+    const { cluster, self: from, onReplies: onAnswers } = this.options
+    const batch = { cluster: cluster(), from, messages: messages.map(asBypassMessage) }
     const reply = await bypass.send(batch, 0).catch(() => null)
     if (reply !== null && reply.messages.length > 0) onAnswers(reply.messages)
   }
@@ -219,12 +219,12 @@ export class Links implements Others {
   private reportSpeed({ line, slowness }: Link, member: Member): void {
     const { report } = this.options
     if (line.roundTripMs > this.options.electionMs) {
-      if (slowness.persists(this.now)) report('warn', 'slow-member', this.tooSlow(member, line))
-    } else if (slowness.ends())
+      if (slowness.persists(this.now)) report('warn', 'slow-member', this.tooSlowMessage(member, line))
+    } else if (slowness.clear())
       report('info', 'member-in-time', `${member.name} at ${member.address} answers in time`)
   }
 
-  private tooSlow({ name, address }: Member, { roundTripMs }: MemberLink): string {
+  private tooSlowMessage({ name, address }: Member, { roundTripMs }: MemberLink): string {
     const label = `the round trip to ${name} at ${address} takes ${Math.round(roundTripMs)} ms`
     const needed = Math.ceil((ELECTION_ROUND_TRIPS * roundTripMs) / 100) * 100
     const { configKey } = this.options.words
@@ -244,23 +244,23 @@ export class Links implements Others {
   noLeaderReason({ all, voters }: Members): string {
     const { self, electionMs } = this.options
     if (!voters.includes(self.id)) return 'no leader has contacted this member, which has no vote'
-    const silent: string[] = []
+    const unresponsive: string[] = []
     for (const member of all) {
       if (member.id === self.id || !voters.includes(member.id)) continue
       const { line } = this.linkTo(member)
-      if (this.isSilent(member)) silent.push(`${member.name} at ${member.address}`)
-      else if (line.roundTripMs > electionMs) return this.tooSlow(member, line)
+      if (this.isSilent(member)) unresponsive.push(`${member.name} at ${member.address}`)
+      else if (line.roundTripMs > electionMs) return this.tooSlowMessage(member, line)
     }
-    return silent.length === 0
+    return unresponsive.length === 0
       ? 'the other members answer, but none is elected. Look at their logs'
-      : `no answer comes from ${silent.join(' and ')}. Start members, or repair the network between them`
+      : `no answer comes from ${unresponsive.join(' and ')}. Start members, or repair the network between them`
   }
 
   /** Whether a member has stopped answering. Valid only while it is being called, as during an election. */
   isSilent(member: Member): boolean {
-    const { answeredAt, roundTripMs } = this.linkTo(member).line
-    const silenceMs = Math.max(SLOW_MS, 2 * (this.options.electionMs + roundTripMs))
-    return answeredAt === null || this.now > after(answeredAt, milliseconds(silenceMs))
+    const { repliedAt: answeredAt, roundTripMs } = this.linkTo(member).line
+    const timeoutMs = Math.max(SLOW_MS, 2 * (this.options.electionMs + roundTripMs))
+    return answeredAt === null || this.now > after(answeredAt, milliseconds(timeoutMs))
   }
 
   /** Warns once that a member was started with the wrong directory, and is useless until an operator fixes that. */
@@ -288,8 +288,8 @@ export class Links implements Others {
     if (known !== undefined) drop(known)
     const link = {
       place: endpoint,
-      line: this.lineTo(member, () => this.options.onUnreachable(member.id)),
-      bypass: this.lineTo(member, () => {}),
+      line: this.createMemberLink(member, () => this.options.onUnreachable(member.id)),
+      bypass: this.createMemberLink(member, () => {}),
       slowness: new PersistentFault(milliseconds(SLOW_MS)),
       isForeign: false,
     }
@@ -297,18 +297,18 @@ export class Links implements Others {
     return link
   }
 
-  private lineTo(member: Member, onSilent: () => void): MemberLink {
+  private createMemberLink(member: Member, onTimeout: () => void): MemberLink {
     return new MemberLink({
       clock: this.host.runtime.clock,
       dial: () => this.dial(member, Number.POSITIVE_INFINITY),
-      firstAnswerMs: this.longWaitMs,
+      firstReplyMs: this.longWaitMs,
       roundTripMsMax: this.options.electionMs,
-      onSilent,
+      onSilent: onTimeout,
     })
   }
 
   /** The client connects at its first call. */
-  private dial({ address, port }: Member, timeoutMs: number): Dialed {
+  private dial({ address, port }: Member, timeoutMs: number): DialedClient {
     if (this.isClosed) throw new Error('closed')
     const options = {
       address,
@@ -320,10 +320,10 @@ export class Links implements Others {
     } as const
     const source = channelSource(this.host, options)
     let channel: RpcChannel | undefined
-    const keep = (made: RpcChannel): RpcChannel => (channel = made)
+    const keep = (opened: RpcChannel): RpcChannel => (channel = opened)
     const open = (): RpcChannel | Promise<RpcChannel> => {
-      const made = source()
-      return made instanceof Promise ? made.then(keep) : keep(made)
+      const opened = source()
+      return opened instanceof Promise ? opened.then(keep) : keep(opened)
     }
     const client = RpcClient.over(this.host, Object.assign(open, source), true, options)
     const abort = (): void => {
@@ -337,7 +337,7 @@ export class Links implements Others {
     const { journal, self, cluster, isTrusted } = this.options
     const member = members.all.find(one => one.id === to)
     if (member === undefined || !isTrusted()) return null
-    let dialed: Dialed | null = null
+    let dialed: DialedClient | null = null
     try {
       // Use a separate connection, so that heartbeats do not wait behind the snapshot.
       dialed = this.dial(member, this.longWaitMs)
@@ -370,23 +370,23 @@ export class Links implements Others {
       await client.ready().finally(() => client.close())
       return false
     } catch (error) {
-      return error instanceof RpcError && GONE.has(error.code)
+      return error instanceof RpcError && PEER_DOWN_CODES.has(error.code)
     }
   }
 
   /** Asks the quorum device. A store without a cluster ID yet has nothing to lose, and no device. */
-  async askDevice(question: Question, { witness }: Members): Promise<Answer | null> {
+  async queryDevice(request: Question, { witness }: Members): Promise<Answer | null> {
     const cluster = this.options.cluster()
-    return witness === null || cluster === 0n ? null : this.device.ask({ ...witness, cluster }, question)
+    return witness === null || cluster === 0n ? null : this.device.ask({ ...witness, cluster }, request)
   }
 
-  tryDevice(endpoint: string): Promise<DeviceTrouble | null> {
-    return deviceProblemOf(this.device, endpoint, this.options.cluster())
+  tryDevice(endpoint: string): Promise<DeviceProblem | null> {
+    return probeDevice(this.device, endpoint, this.options.cluster())
   }
 
   close(): void {
     this.isClosed = true
-    this.held.answerAll()
+    this.held.replyToAll()
     this.device.close()
     for (const link of this.links.values()) drop(link)
   }

@@ -9,7 +9,8 @@ import type { RaftLog } from './recent-log.ts'
 
 /** Most bytes of entries that are requested at once. */
 const READ_BYTES = 16 * 1024 * 1024
-const FROM_DISK = 'pass "changes": { index, members } for each entry that readMembers() decodes; [] if none'
+const FROM_DISK_HINT =
+  'pass "changes": { index, members } for each entry that readMembers() decodes; [] if none'
 
 /**
  * Returns the changes after a snapshot, in order.
@@ -21,9 +22,9 @@ export function loggedMembers(
   snapshot: MembersAt,
   given: readonly MembersAt[] | undefined,
 ): MembersAt[] {
-  const { found, isWhole: isComplete } = inMemory(log, snapshot.index)
+  const { found, isWhole: isComplete } = changesInMemory(log, snapshot.index)
   const before = found.findLast(({ index }) => index <= snapshot.index)
-  if (before !== undefined && !isSame(before.members, snapshot.members))
+  if (before !== undefined && !isSameMembership(before.members, snapshot.members))
     throw misuse(
       `"members" is as of entry ${snapshot.index}, but entry ${before.index} of the log lists other members`,
       'save membersAsOf(index) with each snapshot, and pass that',
@@ -31,11 +32,14 @@ export function loggedMembers(
   const isLater = ({ index }: MembersAt): boolean => index > snapshot.index
   if (given === undefined) {
     if (isComplete) return found.filter(isLater)
-    throw misuse('some entries of the log are not in memory, and may have changed the members', FROM_DISK)
+    throw misuse(
+      'some entries of the log are not in memory, and may have changed the members',
+      FROM_DISK_HINT,
+    )
   }
   for (const { index } of given)
     if (!Number.isSafeInteger(index) || index > log.lastIndex)
-      throw misuse(`"changes" names entry ${index}, but the log ends at ${log.lastIndex}`, FROM_DISK)
+      throw misuse(`"changes" names entry ${index}, but the log ends at ${log.lastIndex}`, FROM_DISK_HINT)
   const changes = given.filter(isLater).sort((a, b) => a.index - b.index)
   const wrong =
     found.find(one => isLater(one) && !has(changes, one)) ??
@@ -48,7 +52,7 @@ export function loggedMembers(
 }
 
 /** @returns the changes in memory, and whether all entries after the snapshot are there */
-function inMemory(log: RaftLog, snapshotIndex: number): { found: MembersAt[]; isWhole: boolean } {
+function changesInMemory(log: RaftLog, snapshotIndex: number): { found: MembersAt[]; isWhole: boolean } {
   const found: MembersAt[] = []
   let isComplete = true
   for (let index = log.baseIndex + 1; index <= log.lastIndex;) {
@@ -60,7 +64,7 @@ function inMemory(log: RaftLog, snapshotIndex: number): { found: MembersAt[]; is
       index++
     }
     for (const { data } of entries) {
-      const members = membersIn(data, index)
+      const members = parseMembersEntry(data, index)
       if (members !== null) found.push({ index, members })
       index++
     }
@@ -74,7 +78,7 @@ function entriesAt(log: RaftLog, first: number) {
   return entries
 }
 
-function membersIn(data: Uint8Array, index: number): Members | null {
+function parseMembersEntry(data: Uint8Array, index: number): Members | null {
   try {
     return readMembers(data)
   } catch (cause) {
@@ -86,9 +90,10 @@ function membersIn(data: Uint8Array, index: number): Members | null {
 }
 
 const has = (changes: readonly MembersAt[], { index, members }: MembersAt): boolean =>
-  changes.some(one => one.index === index && isSame(one.members, members))
+  changes.some(one => one.index === index && isSameMembership(one.members, members))
 
-const isSame = (one: Members, other: Members): boolean => membershipKey(one) === membershipKey(other)
+const isSameMembership = (one: Members, other: Members): boolean =>
+  membershipKey(one) === membershipKey(other)
 
 /** The parts of a membership that decide which members get the log, and which form a majority. */
 const membershipKey = ({ all, voters, leaving, witness }: Members): string =>

@@ -7,11 +7,11 @@
  */
 import type { Clock, Instant } from '../../../stack/base/time.ts'
 import type { RpcClient } from '../../rpc/index.ts'
-import { AdaptiveTimeout, LARGE_BYTES, longestMsOf } from './adaptive-timeout.ts'
+import { AdaptiveTimeout, LARGE_BYTES, maxTransferMs } from './adaptive-timeout.ts'
 import { HELD_MS } from './held-calls.ts'
 import { type BatchReply, type MessageBatch, RaftV1Client } from './raft-types.ts'
 
-export interface Dialed {
+export interface DialedClient {
   readonly client: RpcClient
   /** Closes the client, and discards what it has not sent yet. */
   readonly abort: () => void
@@ -20,9 +20,9 @@ export interface Dialed {
 export interface MemberLinkOptions {
   readonly clock: Clock
   /** Makes a client that connects at its first call, and has no timeout. */
-  readonly dial: () => Dialed
+  readonly dial: () => DialedClient
   /** How long the first answer on a connection is awaited, in ms. */
-  readonly firstAnswerMs: number
+  readonly firstReplyMs: number
   /** The longest round trip that is of use, in ms. */
   readonly roundTripMsMax: number
   /** Called when messages may have been lost. */
@@ -34,7 +34,7 @@ interface Call {
   readonly at: Instant
 }
 
-interface Connection extends Dialed {
+interface Connection extends DialedClient {
   readonly api: RaftV1Client
   /** The unanswered calls, the oldest first. */
   readonly calls: Set<Call>
@@ -48,7 +48,7 @@ interface Connection extends Dialed {
 export class MemberLink {
   /** The latest round trip without a handshake, in ms, including the time in queues; 0 before the first. */
   roundTripMs = 0
-  answeredAt: Instant | null = null
+  repliedAt: Instant | null = null
   private readonly options: MemberLinkOptions
   private readonly timeouts: AdaptiveTimeout
   private current: Connection | null = null
@@ -82,7 +82,7 @@ export class MemberLink {
     const call = this.begin(connection, bytes)
     try {
       const reply = await connection.api.send(batch)
-      if (this.answered(connection, call) && isWarm) {
+      if (this.onReply(connection, call) && isWarm) {
         const heldMs = reply.messages.length === 0 ? HELD_MS : 0
         this.roundTripMs = Math.max(0, this.msSince(call.at) - heldMs)
       }
@@ -110,44 +110,44 @@ export class MemberLink {
   }
 
   private connection(): Connection {
-    if (this.current !== null && this.isSilent(this.current)) this.setAside(this.current)
+    if (this.current !== null && this.hasTimedOut(this.current)) this.markOverdue(this.current)
     if (this.current === null || this.current.client.isClosed) {
       const { client, abort } = this.options.dial()
-      const silentSince = this.options.clock.now()
+      const waitingSince = this.options.clock.now()
       this.current = {
         client,
         abort,
         api: new RaftV1Client(client),
         calls: new Set(),
         bytes: 0,
-        silentSince,
+        silentSince: waitingSince,
         hasAnswered: false,
       }
     }
     return this.current
   }
 
-  private isSilent(connection: Connection): boolean {
+  private hasTimedOut(connection: Connection): boolean {
     if (connection.calls.size === 0) return false
     return this.msSince(connection.silentSince) > this.timeouts.limitMs(oldestBytesOf(connection))
   }
 
   /** Only one silent connection is kept. What the other has not sent would take bandwidth from the next one. */
-  private setAside(silent: Connection): void {
+  private markOverdue(timedOut: Connection): void {
     const { overdue } = this
-    const keepsOlder = overdue !== null && this.mayAnswerFirst(overdue, silent)
-    this.timeouts.missed(oldestBytesOf(silent))
+    const keepsOlder = overdue !== null && this.mayReplyFirst(overdue, timedOut)
+    this.timeouts.onTimeout(oldestBytesOf(timedOut))
     this.current = null
-    this.overdue = keepsOlder ? overdue : silent
-    const other = keepsOlder ? silent : overdue
+    this.overdue = keepsOlder ? overdue : timedOut
+    const other = keepsOlder ? timedOut : overdue
     other?.abort()
     this.options.onSilent()
   }
 
   /** A connection that has worked more recently has the better chance, unless the older one is amid a large call. */
-  private mayAnswerFirst(older: Connection, newer: Connection): boolean {
-    const firstAnswerMs = newer.hasAnswered ? 0 : this.options.firstAnswerMs
-    return this.msSince(older.silentSince) < firstAnswerMs + longestMsOf(oldestBytesOf(older))
+  private mayReplyFirst(older: Connection, newer: Connection): boolean {
+    const firstReplyMs = newer.hasAnswered ? 0 : this.options.firstReplyMs
+    return this.msSince(older.silentSince) < firstReplyMs + maxTransferMs(oldestBytesOf(older))
   }
 
   private begin(connection: Connection, bytes: number): Call {
@@ -159,15 +159,15 @@ export class MemberLink {
   }
 
   /** @returns whether the answer shows the link's present speed: false if a newer connection has overtaken it */
-  private answered(connection: Connection, { bytes, at }: Call): boolean {
+  private onReply(connection: Connection, { bytes, at }: Call): boolean {
     if (connection === this.overdue && this.current?.hasAnswered !== true) {
       this.overdue = this.current
       this.current = connection
       this.closeOverdueIfIdle()
     }
     if (connection !== this.current) return false
-    this.timeouts.answered(bytes, this.msSince(at), this.msSince(connection.silentSince))
-    this.answeredAt = connection.silentSince = this.options.clock.now()
+    this.timeouts.onReply(bytes, this.msSince(at), this.msSince(connection.silentSince))
+    this.repliedAt = connection.silentSince = this.options.clock.now()
     connection.hasAnswered = true
     return true
   }

@@ -52,14 +52,14 @@ import { type Entry, type Members, RaftKind, type RaftMessage } from './raft-typ
 import { type OnLogged, RecentLog } from './recent-log.ts'
 
 /** The transport to the other members. Its methods never block and never throw. */
-export interface Others {
+export interface RaftTransport {
   send(messages: readonly RaftMessage[], members: Members): void
   /** Sends the latest snapshot. @returns its last index; null if it did not arrive */
   sendSnapshot(to: bigint, members: Members, term: number): Promise<number | null>
   /** @returns whether it is certain that nothing runs at the member's address; false also if that is unknown */
   isGone(member: bigint, members: Members): Promise<boolean>
   /** @returns null if the quorum device did not answer */
-  askDevice(question: Question, members: Members): Promise<Answer | null>
+  queryDevice(question: Question, members: Members): Promise<Answer | null>
 }
 
 export interface MemberLogOptions extends TimeSource {
@@ -71,11 +71,11 @@ export interface MemberLogOptions extends TimeSource {
   readonly members: MembersAt
   readonly settings: RaftSettings
   /** Bytes of entries kept for slightly lagging members, both in memory and, after a snapshot, in the log. */
-  readonly keptBytes: number
+  readonly retainedBytes: number
   /** Called for each entry that the log has when it is opened. @internal */
   readonly onLogged?: OnLogged | undefined
   readonly random: Random
-  readonly others: Others
+  readonly others: RaftTransport
   /** Whether the journal's disk has stopped completing requests. */
   readonly isDiskHung?: (() => boolean) | undefined
   /** Without it, the member reports no marks. */
@@ -90,7 +90,7 @@ export interface MemberLogOptions extends TimeSource {
   /** Whether a leader's entries carry a heartbeat that is nearly due. Default: false. */
   readonly hasEarlyHeartbeats?: boolean | undefined
   /** Reports whether this member answers clients: it leads, and has applied all that earlier leaders acknowledged. */
-  readonly onLeads: (leads: boolean) => void
+  readonly onLeadership: (leads: boolean) => void
   /** Called when data that other members need is corrupt on disk. This member still has the data in memory. */
   readonly onDamaged: () => void
   /** Called when this member has had no working leader for some time, and when it has one again. */
@@ -115,19 +115,19 @@ const NO_CANDIDACY_TIMEOUTS = 5
 const RECOVERING_TIMEOUT_MIN = milliseconds(1_000)
 
 /** Time without a leader that is reported: this long, and at least so many election timeouts. */
-const LEADERLESS = milliseconds(5_000)
+const LEADERLESS_TIME = milliseconds(5_000)
 const LEADERLESS_TIMEOUTS = 4
 
 const RECOVERING_PAUSE = milliseconds(10)
 const WITHDRAWN_PAUSE = milliseconds(100)
 /** Delay before resending a snapshot that did not arrive. */
 const SNAPSHOT_PAUSE_MS = 200
-const SOON = microseconds(1)
+const MIN_DELAY = microseconds(1)
 /** Pause that lets pending input be read. */
 const READ_PAUSE = milliseconds(1)
 /** A member applies entries for this long, and then lets the event loop turn. */
 const APPLY_TIME = milliseconds(8)
-const LATE = milliseconds(5)
+const LATE_THRESHOLD = milliseconds(5)
 const DONE = Promise.resolve()
 
 interface Waiter<T> {
@@ -137,11 +137,11 @@ interface Waiter<T> {
   readonly reject: (error: Error) => void
 }
 
-function waiterFor<T>(what: T): Waiter<T> {
+function waiterFor<T>(target: T): Waiter<T> {
   const { promise: done, resolve, reject } = Promise.withResolvers<void>()
   // Avoid an unhandled rejection: callers that await `done` get the error.
   done.catch(() => {})
-  return { for: what, done, resolve, reject }
+  return { for: target, done, resolve, reject }
 }
 
 export class MemberLog {
@@ -154,7 +154,7 @@ export class MemberLog {
   private readonly options: MemberLogOptions
   private readonly electionMarks: ElectionMarks | undefined
   private readonly entryMarks: EntryMarks | undefined
-  private readonly timer = new Timer(() => this.event(now => this.tick(now)))
+  private readonly timer = new Timer(() => this.handleEvent(now => this.tick(now)))
   /** Time for which this member has applied entries since its last rest, in µs. */
   private applyTime = 0
   /** Waiters for the commit of an entry, in order. All callers of one turn share a waiter. */
@@ -167,7 +167,7 @@ export class MemberLog {
   /** Number of turns that wait for a flush. */
   private flushes = 0
   /** The sender of the last heartbeat that this member ignored. */
-  private overheard: { readonly leader: bigint; readonly until: Instant } | null = null
+  private ignoredLeader: { readonly leader: bigint; readonly until: Instant } | null = null
   private isDue = false
   /** When the timer was due, and whether it last fired late. */
   private dueAt = 0 as Instant
@@ -180,7 +180,7 @@ export class MemberLog {
   /** Earliest time at which a follower applies its next batch. Without a write, it waits half an interval more. */
   private applyAt = 0 as Instant
   private applied = 0
-  private leads = false
+  private isLeading = false
   /** The term in which this member leads. */
   private leadTerm = 0
   private isClosed = false
@@ -192,7 +192,7 @@ export class MemberLog {
     this.journal = options.journal
     this.log = log
     this.leaderless = new PersistentFault(
-      Math.max(LEADERLESS, LEADERLESS_TIMEOUTS * settings.electionTimeout) as Duration,
+      Math.max(LEADERLESS_TIME, LEADERLESS_TIMEOUTS * settings.electionTimeout) as Duration,
     )
     this.core = new Raft({ id, log, members, settings, random, now: clock.now() })
     this.electionMarks = marks && new ElectionMarks(this.core, marks)
@@ -201,11 +201,14 @@ export class MemberLog {
 
   /** Opens the log, which stays inactive until {@link begin}. */
   static async open(options: MemberLogOptions): Promise<MemberLog> {
-    return new MemberLog(options, await RecentLog.open(options.journal, options.keptBytes, options.onLogged))
+    return new MemberLog(
+      options,
+      await RecentLog.open(options.journal, options.retainedBytes, options.onLogged),
+    )
   }
 
   begin(): void {
-    this.soon()
+    this.scheduleTurn()
   }
 
   /** Entries up to this index are committed, and may be applied. */
@@ -234,7 +237,7 @@ export class MemberLog {
    * operation that depends on it, not before.
    */
   get isCertain(): boolean {
-    return this.leads && this.options.clock.now() < this.core.mayServeUntil
+    return this.isLeading && this.options.clock.now() < this.core.mayServeUntil
   }
 
   /**
@@ -245,14 +248,14 @@ export class MemberLog {
    */
   append(command: OpaqueSource): number {
     const data = markConstant(command instanceof Uint8Array ? command : command.toBytes())
-    const index = this.leads ? this.core.appendOwned(data) : null
+    const index = this.isLeading ? this.core.appendOwned(data) : null
     if (index === null) throw new LeaderLost()
     return index
   }
 
   /** Asks for the appended commands to be committed soon. `onCommitted` is called when {@link committedIndex} has grown. */
   decide(): void {
-    this.soon()
+    this.scheduleTurn()
   }
 
   /**
@@ -262,7 +265,7 @@ export class MemberLog {
   announceCommit(caller?: string): void {
     if (caller !== undefined && !this.core.members.all.some(({ address }) => address === caller)) return
     this.core.announceCommit()
-    this.soon()
+    this.scheduleTurn()
   }
 
   get lastIndex(): number {
@@ -271,7 +274,7 @@ export class MemberLog {
 
   /** Resolves when all appended entries are committed. @throws LeaderLost; the entries may be committed anyway */
   private flushed(): Promise<void> {
-    if (this.isClosed || !this.leads) return Promise.reject(new LeaderLost())
+    if (this.isClosed || !this.isLeading) return Promise.reject(new LeaderLost())
     const { lastIndex } = this.log
     if (lastIndex <= this.committedIndex) return Promise.resolve()
     if (this.nextCommit?.for !== lastIndex) {
@@ -293,14 +296,14 @@ export class MemberLog {
    * @throws LeaderLost
    */
   confirm(): Promise<void> | null {
-    const read = this.leads ? this.core.confirm(this.now) : null
+    const read = this.isLeading ? this.core.confirm(this.now) : null
     if (read === null) return Promise.reject(new LeaderLost())
     if (this.core.stateOf(read) === 'confirmed') return null
     const last = this.reads.at(-1)
     if (last?.for.round === read.round && last.for.term === read.term) return last.done
     const waiter = waiterFor(read)
     this.reads.push(waiter)
-    this.soon()
+    this.scheduleTurn()
     return waiter.done
   }
 
@@ -317,35 +320,35 @@ export class MemberLog {
   /** @throws LeaderLost; StackError as `Raft.changeMembers` */
   async change(change: MembersChange): Promise<void> {
     if (this.core.changeMembers(change, this.now) === null) throw new LeaderLost()
-    this.soon()
+    this.scheduleTurn()
     await this.flushed()
   }
 
   /** @throws LeaderLost; StackError as `Raft.transferTo` */
   transferTo(member: bigint): void {
-    this.event(now => {
+    this.handleEvent(now => {
       if (!this.core.transferTo(member, now)) throw new LeaderLost()
     })
   }
 
   receive(messages: readonly RaftMessage[]): void {
-    if (this.isWithdrawn) return this.overhear(messages)
-    const hadRival = this.core.rivalMessages > 0
-    this.event(now => {
-      for (const message of messages) if (!this.isWaryOf(message, now)) this.core.receive(message, now)
+    if (this.isWithdrawn) return this.noteIgnoredLeader(messages)
+    const hadSecondLeader = this.core.rivalMessages > 0
+    this.handleEvent(now => {
+      for (const message of messages) if (!this.mustIgnore(message, now)) this.core.receive(message, now)
     })
-    if (!hadRival && this.core.rivalMessages > 0) this.options.onRival?.()
+    if (!hadSecondLeader && this.core.rivalMessages > 0) this.options.onRival?.()
   }
 
-  private overhear(messages: readonly RaftMessage[]): void {
+  private noteIgnoredLeader(messages: readonly RaftMessage[]): void {
     for (const { from, term, body } of messages)
       if (body.kind === RaftKind.RAFT_APPEND && term >= this.core.term)
-        this.overheard = { leader: from, until: after(this.now, this.options.settings.electionTimeout) }
+        this.ignoredLeader = { leader: from, until: after(this.now, this.options.settings.electionTimeout) }
   }
 
   /** The member to which clients are sent. A withdrawn member knows it too. */
   get leader(): bigint | null {
-    const { overheard } = this
+    const { ignoredLeader: overheard } = this
     if (!this.isWithdrawn) return this.core.leader
     return overheard !== null && this.now < overheard.until ? overheard.leader : null
   }
@@ -354,21 +357,21 @@ export class MemberLog {
    * Handles the timer. If it fired late, first lets unread messages be processed, since they may have arrived in time.
    */
   private tick(now: Instant): void {
-    const isLate = now > after(this.dueAt, LATE)
+    const isLate = now > after(this.dueAt, LATE_THRESHOLD)
     if (isLate && !this.wasLate) {
       this.wasLate = true
       return
     }
     this.wasLate = false
     if (this.core.members.voters.length === 1) this.journal.healed()
-    if (this.isCandidate(now)) this.core.tick(now)
+    if (this.canCampaign(now)) this.core.tick(now)
   }
 
   /**
    * Whether this member may stand for election. Not while it is still applying committed entries: another member could
    * lead sooner.
    */
-  private isCandidate(now: Instant): boolean {
+  private canCampaign(now: Instant): boolean {
     if (this.isWithdrawn) return false
     if (this.hasMore && this.core.role !== 'leader') return false
     return !this.isRecovering || this.hasRunFor(NO_CANDIDACY_TIMEOUTS, now)
@@ -384,23 +387,23 @@ export class MemberLog {
     return this.journal.isCut
   }
 
-  private isWaryOf({ body: { kind } }: RaftMessage, now: Instant): boolean {
-    const isQuestion = kind === RaftKind.RAFT_VOTE || kind === RaftKind.RAFT_PRE_VOTE
-    return isQuestion && this.isRecovering && !this.hasRunFor(NO_VOTE_TIMEOUTS, now)
+  private mustIgnore({ body: { kind } }: RaftMessage, now: Instant): boolean {
+    const isVoteRequest = kind === RaftKind.RAFT_VOTE || kind === RaftKind.RAFT_PRE_VOTE
+    return isVoteRequest && this.isRecovering && !this.hasRunFor(NO_VOTE_TIMEOUTS, now)
   }
 
   /** @returns false if this member rejects the snapshot */
   takesSnapshot(from: bigint, term: number, index: number): boolean {
     if (this.isWithdrawn) return false
-    let takes = false
-    this.event(now => {
-      takes = this.core.takesSnapshot(from, term, index, now)
+    let isAccepted = false
+    this.handleEvent(now => {
+      isAccepted = this.core.takesSnapshot(from, term, index, now)
     })
-    return takes
+    return isAccepted
   }
 
   unreachable(member: bigint): void {
-    this.event(now => this.core.unreachable(member, now))
+    this.handleEvent(now => this.core.unreachable(member, now))
   }
 
   /** The current time in whole microseconds, since round numbers are based on it. */
@@ -408,14 +411,14 @@ export class MemberLog {
     return Math.floor(this.options.clock.now()) as Instant
   }
 
-  private event(happened: (now: Instant) => void): void {
+  private handleEvent(happened: (now: Instant) => void): void {
     if (this.isClosed) return
     happened(this.now)
-    this.soon()
+    this.scheduleTurn()
   }
 
   /** Batches the work of one turn. */
-  private soon(): void {
+  private scheduleTurn(): void {
     if (this.isDue || this.isClosed) return
     this.isDue = true
     void DONE.then(() => {
@@ -427,9 +430,9 @@ export class MemberLog {
   private turn(): void {
     const { core, options } = this
     this.watchDisk()
-    if (options.hasEarlyHeartbeats && this.leads && this.log.isDirty) core.heartbeatEarly(this.now)
+    if (options.hasEarlyHeartbeats && this.isLeading && this.log.isDirty) core.heartbeatEarly(this.now)
     const { messages, messagesAfterFlush, toLoad, toSnapshot, toProbe, toDevice } = core.take()
-    this.entryMarks?.turn()
+    this.entryMarks?.markChanges()
     if (messages.length > 0) options.others.send(messages, core.members)
     const isWriting = this.log.isDirty
     if (isWriting || messagesAfterFlush.length + toDevice.length > 0)
@@ -437,19 +440,19 @@ export class MemberLog {
     for (const { member, first } of toLoad) void this.load(member, first)
     for (const member of toSnapshot) void this.sendSnapshot(member)
     for (const member of toProbe) void this.probe(member)
-    const mayWait = !this.hasMore && !this.leads && this.applied < core.commitIndex
+    const mayWait = !this.hasMore && !this.isLeading && this.applied < core.commitIndex
     // A busy follower applies while it waits for its disk, and not between a write and its acknowledgement.
     const applyAt = isWriting ? this.applyAt : this.applyAt + (options.applyInterval ?? 0) / 2
     this.isCollecting = mayWait && core.role === 'follower' && this.now < applyAt
     // The leader waits for a follower's write, so that starts first. The next turn applies in any case.
     if (!this.isCollecting) {
-      const mayRest = core.role === 'leader' ? this.hasMore && !this.isDeposed : !this.leads
-      this.hasMore = (mayWait && isWriting) || !(mayRest ? this.settleOrRest() : this.settle())
+      const mayRest = core.role === 'leader' ? this.hasMore && !this.isDeposed : !this.isLeading
+      this.hasMore = (mayWait && isWriting) || !(mayRest ? this.settleOrYield() : this.settle())
     }
     this.watchLeader()
     // Always pause: a past deadline that changes nothing would otherwise cause a busy loop.
-    const usual = this.isRecovering ? RECOVERING_PAUSE : this.wasLate ? READ_PAUSE : SOON
-    const pause = this.isWithdrawn ? WITHDRAWN_PAUSE : usual
+    const delay = this.isRecovering ? RECOVERING_PAUSE : this.wasLate ? READ_PAUSE : MIN_DELAY
+    const pause = this.isWithdrawn ? WITHDRAWN_PAUSE : delay
     const pollAt = this.isCollecting ? Math.min(applyAt, core.pollAt) : core.pollAt
     const at = Math.max(this.hasMore ? 0 : pollAt, after(this.now, pause)) as Instant
     this.dueAt = at
@@ -475,7 +478,7 @@ export class MemberLog {
     if (core.leader === null) {
       const isMember = core.members.all.some(({ id }) => id === options.id)
       if (isMember && leaderless.persists(this.now)) options.onLeaderless?.(true)
-    } else if (this.log.termAt(core.commitIndex) === core.term && leaderless.ends())
+    } else if (this.log.termAt(core.commitIndex) === core.term && leaderless.clear())
       options.onLeaderless?.(false)
   }
 
@@ -500,35 +503,35 @@ export class MemberLog {
     if (this.isClosed) return
     log.durableTerm = Math.max(log.durableTerm, term)
     if (messages.length > 0) this.options.others.send(messages, this.core.members)
-    for (const question of toDevice) void this.askDevice(question)
-    this.event(now => this.core.flushed(now))
+    for (const request of toDevice) void this.queryDevice(request)
+    this.handleEvent(now => this.core.flushed(now))
   }
 
-  private async askDevice(question: Question): Promise<void> {
-    const answer = await this.options.others.askDevice(question, this.core.members)
-    this.event(now => this.core.deviceSaid(question, answer, now))
+  private async queryDevice(request: Question): Promise<void> {
+    const reply = await this.options.others.queryDevice(request, this.core.members)
+    this.handleEvent(now => this.core.deviceSaid(request, reply, now))
   }
 
   /** Each message starts a turn, and one read may bring many, so small portions alone do not keep the pauses short. */
-  private settleOrRest(): boolean {
+  private settleOrYield(): boolean {
     if (this.applyTime >= APPLY_TIME) return this.applied === this.core.commitIndex
     const startedAt = this.now
     const isSettled = this.settle()
     this.applyTime += this.now - startedAt
     // The node's own timers also run between two reads. Virtual time never gets here, since it stands during work.
-    if (this.applyTime >= APPLY_TIME) void this.rest()
+    if (this.applyTime >= APPLY_TIME) void this.yieldToLoop()
     return isSettled
   }
 
   /** The first immediate may run before the event loop has read any input, or run a timer. */
-  private async rest(): Promise<void> {
+  private async yieldToLoop(): Promise<void> {
     for (let turns = 0; turns < 2; turns++) await new Promise(resolve => setImmediate(resolve))
     this.applyTime = 0
-    this.soon()
+    this.scheduleTurn()
   }
 
   private get isDeposed(): boolean {
-    return this.leads && (this.core.role !== 'leader' || this.core.term !== this.leadTerm)
+    return this.isLeading && (this.core.role !== 'leader' || this.core.term !== this.leadTerm)
   }
 
   /** Reports committed entries and changes of leadership. @returns whether all committed entries are applied */
@@ -549,17 +552,17 @@ export class MemberLog {
     }
     if (applied < commitIndex) return false
     // Once an entry of this term is committed and applied, so is everything that an earlier leader acknowledged.
-    if (!this.leads && isLeader && log.termAt(commitIndex) === term) {
-      this.leads = true
+    if (!this.isLeading && isLeader && log.termAt(commitIndex) === term) {
+      this.isLeading = true
       this.leadTerm = term
-      options.onLeads(true)
+      options.onLeadership(true)
     }
     return true
   }
 
   private stopLeading(): void {
-    this.leads = false
-    this.options.onLeads(false)
+    this.isLeading = false
+    this.options.onLeadership(false)
     const lost = new LeaderLost()
     for (const { reject } of [...this.commits.splice(0), ...this.reads.splice(0)]) reject(lost)
     this.nextCommit = null
@@ -574,15 +577,15 @@ export class MemberLog {
         // Any other error means that the entries were compacted meanwhile.
         if (isDamage(error)) {
           this.options.onDamaged()
-          return this.event(now => this.core.unreachable(member, now))
+          return this.handleEvent(now => this.core.unreachable(member, now))
         }
       }
-    this.event(now => this.core.loaded(member, first, entries, now))
+    this.handleEvent(now => this.core.loaded(member, first, entries, now))
   }
 
   private async probe(member: bigint): Promise<void> {
     if (await this.options.others.isGone(member, this.core.members))
-      this.event(now => this.core.gone(member, now))
+      this.handleEvent(now => this.core.gone(member, now))
   }
 
   private async sendSnapshot(member: bigint): Promise<void> {
@@ -593,7 +596,7 @@ export class MemberLog {
     // The member may be starting or opening its store, which can take seconds.
     if (index === null) await delay(this.options, SNAPSHOT_PAUSE_MS)
     this.restoring.delete(member)
-    this.event(now => {
+    this.handleEvent(now => {
       if (index === null) this.core.unreachable(member, now)
       else this.core.snapshotSent(member, index, now)
     })
@@ -613,12 +616,12 @@ export class MemberLog {
   private stop(): void {
     this.isClosed = true
     this.options.timers.cancel(this.timer)
-    if (this.leads) this.stopLeading()
+    if (this.isLeading) this.stopLeading()
   }
 
   async close(): Promise<void> {
     this.pause()
-    this.electionMarks?.closes()
+    this.electionMarks?.onClose()
     await this.journal.close()
   }
 

@@ -15,7 +15,7 @@ const decoder = new TextDecoder()
 export const isCommand = (data: Uint8Array): boolean => data.length > 0 && data[0] !== MEMBERS_MARK
 
 /** The members in their JSON form. */
-type Written = [
+type MembersJson = [
   (Omit<Member, 'id'> & { id: string })[],
   voters: string[],
   leaving: string[],
@@ -27,9 +27,9 @@ type Written = [
 /** Encodes the membership of a Raft group as the data of a log entry. */
 export function writeMembers({ all, voters, leaving, removed, witness, level }: Members): Uint8Array {
   const members = all.map(member => ({ ...member, id: `${member.id}` }))
-  const written: Written = [members, idsOut(voters), idsOut(leaving), idsOut(removed)]
+  const written: MembersJson = [members, idsToJson(voters), idsToJson(leaving), idsToJson(removed)]
   if (witness !== null || level > 1)
-    written.push(witness === null ? null : { ...witness, holders: idsOut(witness.holders) })
+    written.push(witness === null ? null : { ...witness, holders: idsToJson(witness.holders) })
   if (level > 1) written.push(level)
   const bytes = encoder.encode(`-${JSON.stringify(written)}`)
   bytes[0] = MEMBERS_MARK
@@ -42,20 +42,20 @@ export function writeMembers({ all, voters, leaving, removed, witness, level }: 
  */
 export function readMembers(data: Uint8Array): Members | null {
   if (data[0] !== MEMBERS_MARK) return null
-  const written = JSON.parse(decoder.decode(data.subarray(1))) as Written
+  const written = JSON.parse(decoder.decode(data.subarray(1))) as MembersJson
   const [members, voters, leaving, removed, witness = null, level = 1] = written
   return {
     all: members.map(member => ({ ...member, id: BigInt(member.id) })),
-    voters: idsIn(voters),
-    leaving: idsIn(leaving),
-    removed: idsIn(removed),
-    witness: witness === null ? null : { ...witness, holders: idsIn(witness.holders) },
+    voters: idsFromJson(voters),
+    leaving: idsFromJson(leaving),
+    removed: idsFromJson(removed),
+    witness: witness === null ? null : { ...witness, holders: idsFromJson(witness.holders) },
     level,
   }
 }
 
-const idsOut = (ids: readonly bigint[]): string[] => ids.map(String)
-const idsIn = (ids: readonly string[]): bigint[] => ids.map(BigInt)
+const idsToJson = (ids: readonly bigint[]): string[] => ids.map(String)
+const idsFromJson = (ids: readonly string[]): bigint[] => ids.map(BigInt)
 
 export const mayVote = ({ voters, leaving }: Members, id: bigint): boolean =>
   voters.includes(id) || leaving.includes(id)
@@ -66,8 +66,8 @@ export class MemberHistory {
   private history: MembersAt[]
 
   /** @param snapshot - the membership in the latest snapshot */
-  constructor(snapshot: MembersAt, later: readonly MembersAt[]) {
-    this.history = [snapshot, ...later]
+  constructor(snapshot: MembersAt, changes: readonly MembersAt[]) {
+    this.history = [snapshot, ...changes]
   }
 
   /** The first entry whose membership is known. */
@@ -111,7 +111,7 @@ export class MemberHistory {
   }
 
   /** Whether no other member ever had a vote, as far as the log shows. */
-  isAlone(id: bigint): boolean {
+  isSoleVoter(id: bigint): boolean {
     return (
       this.history.every(({ members: { voters, leaving } }) =>
         [...voters, ...leaving].every(voter => voter === id),

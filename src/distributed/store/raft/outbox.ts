@@ -3,7 +3,7 @@ import type { Question } from '../device/witness-types.ts'
 import type { RaftOutput } from './core-types.ts'
 import type { RaftMessage } from './raft-types.ts'
 
-const NOTHING: RaftOutput = {
+const EMPTY_OUTPUT: RaftOutput = {
   messages: [],
   messagesAfterFlush: [],
   toLoad: [],
@@ -46,13 +46,13 @@ export class RaftOutbox {
     this.isEmpty = false
   }
 
-  askDevice(question: Question): void {
-    this.toDevice.push(question)
+  queryDevice(request: Question): void {
+    this.toDevice.push(request)
     this.isEmpty = false
   }
 
   take(): RaftOutput {
-    if (this.isEmpty) return NOTHING
+    if (this.isEmpty) return EMPTY_OUTPUT
     const { messages, messagesAfterFlush, toLoad, toSnapshot, toProbe, toDevice } = this
     this.messages = []
     this.messagesAfterFlush = []

@@ -18,9 +18,9 @@ export class RaftPeer {
   match = 0
   next: number
   /** The latest round that the member answered. */
-  answeredRound = 0
+  ackedRound = 0
   /** When that answer arrived; 0 before the first. */
-  heardAt = 0
+  ackedAt = 0
   /** How long it took. */
   roundTrip = 0
   reportedCommit = 0
@@ -31,10 +31,10 @@ export class RaftPeer {
   forgot = 0
   completeAt = 0
   /** The latest round when the loss was noticed. Replies to later rounds were sent after that. */
-  private forgotRound = 0
+  private lossRound = 0
   /** The incarnation (`forgot` value) of the last loss from which the member recovered. */
-  private healed = 0
-  private isProbeOut = false
+  private recoveredLossId = 0
+  private isProbeInFlight = false
   private readonly window = new MessageWindow()
 
   constructor(id: bigint, next: number) {
@@ -44,11 +44,13 @@ export class RaftPeer {
 
   /** Whether the next entries may be sent now. */
   get isReady(): boolean {
-    return this.state === 'streaming' ? !this.window.isFull : this.state === 'probing' && !this.isProbeOut
+    return this.state === 'streaming'
+      ? !this.window.isFull
+      : this.state === 'probing' && !this.isProbeInFlight
   }
 
   sent(last: number, bytes: number): void {
-    if (this.state === 'probing') this.isProbeOut = true
+    if (this.state === 'probing') this.isProbeInFlight = true
     else {
       this.window.add(last, bytes)
       this.next = last + 1
@@ -57,8 +59,8 @@ export class RaftPeer {
 
   /** A round's number is the time at which it began. */
   answered(round: number, now: number): void {
-    this.answeredRound = round
-    this.heardAt = now
+    this.ackedRound = round
+    this.ackedAt = now
     this.roundTrip = Math.max(0, now - round)
   }
 
@@ -84,41 +86,41 @@ export class RaftPeer {
   probe(next: number): void {
     this.state = 'probing'
     this.next = next
-    this.isProbeOut = false
+    this.isProbeInFlight = false
     this.window.clear()
   }
 
   /** Falls back to probing after lost messages. The next heartbeat finds out what the member has. */
-  lose(): void {
+  onUnreachable(): void {
     this.probe(this.match > 0 ? this.match + 1 : this.next)
-    this.isProbeOut = true
+    this.isProbeInFlight = true
   }
 
   /** Records that the member restarted and lost data. */
-  forget(forgot: number, completeAt: number, round: number): void {
-    this.forgot = forgot
+  recordLoss(lossId: number, completeAt: number, round: number): void {
+    this.forgot = lossId
     this.completeAt = completeAt
-    this.forgotRound = round
+    this.lossRound = round
     this.match = 0
   }
 
   /** Whether this message is stale: the member has since recovered from the loss that it reports. */
   isOutdated({ forgot }: Appended): boolean {
-    return forgot !== 0 && forgot === this.healed
+    return forgot !== 0 && forgot === this.recoveredLossId
   }
 
   /**
    * Whether this reply shows that the member has recovered, or has restarted with its whole log. Only a reply to an
    * entry or round from after the loss can show that; any other may have been sent before the loss.
    */
-  hasAll({ isAccepted, index, round }: Appended): boolean {
-    return (isAccepted && index >= this.completeAt) || (hasVote(this.forgot) && round > this.forgotRound)
+  hasRecovered({ isAccepted, index, round }: Appended): boolean {
+    return (isAccepted && index >= this.completeAt) || (hasVote(this.forgot) && round > this.lossRound)
   }
 
-  remember(): void {
+  clearLoss(): void {
     // If the member had forgotten its votes, the rounds that it answered earlier do not count.
-    if (!hasVote(this.forgot)) this.answeredRound = 0
-    this.healed = this.forgot
+    if (!hasVote(this.forgot)) this.ackedRound = 0
+    this.recoveredLossId = this.forgot
     this.forgot = 0
   }
 }

@@ -2,25 +2,25 @@
 import { after, type Duration, type Instant } from '../../../stack/base/time.ts'
 
 export class PersistentFault {
-  private readonly least: Duration
+  private readonly minDuration: Duration
   private since: Instant | null = null
   private isReported = false
 
   /** @param least - how long a trouble lasts before it is reported */
   constructor(least: Duration) {
-    this.least = least
+    this.minDuration = least
   }
 
   /** Notes that the trouble is there. @returns true once, when it has lasted */
   persists(now: Instant): boolean {
     this.since ??= now
-    if (this.isReported || now < after(this.since, this.least)) return false
+    if (this.isReported || now < after(this.since, this.minDuration)) return false
     this.isReported = true
     return true
   }
 
   /** Notes that the trouble is over. @returns whether it was reported */
-  ends(): boolean {
+  clear(): boolean {
     const { isReported } = this
     this.since = null
     this.isReported = false

@@ -17,10 +17,14 @@ function reachedBy<T>(count: number, some: readonly T[], measure: (one: T) => nu
   return best
 }
 
-type Holds<T> = (one: T) => boolean
+type IsHolder<T> = (one: T) => boolean
 
 /** @returns the highest value that a majority of the group has reached; infinite for an empty group */
-function reachedIn<T>(group: readonly T[], measure: (one: T) => number, holds: Holds<T> | null): number {
+function majorityValue<T>(
+  group: readonly T[],
+  measure: (one: T) => number,
+  holds: IsHolder<T> | null,
+): number {
   if (group.length === 0) return Number.POSITIVE_INFINITY
   const half = group.length >> 1
   const byMajority = reachedBy(half + 1, group, measure)
@@ -33,9 +37,9 @@ function reachedIn<T>(group: readonly T[], measure: (one: T) => number, holds: H
 }
 
 /** @param holds - selects the holders, which may form a majority with the quorum device; null without a device */
-export const reached = <T>(
+export const quorumValue = <T>(
   voters: readonly T[],
   leaving: readonly T[],
   measure: (one: T) => number,
-  holds: Holds<T> | null = null,
-): number => Math.min(reachedIn(voters, measure, holds), reachedIn(leaving, measure, holds))
+  holds: IsHolder<T> | null = null,
+): number => Math.min(majorityValue(voters, measure, holds), majorityValue(leaving, measure, holds))

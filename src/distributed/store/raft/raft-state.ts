@@ -8,15 +8,15 @@ import type { AskVote, RaftBody } from './raft-types.ts'
 import type { RaftLog } from './recent-log.ts'
 
 /** Placeholder candidate for a member that may have forgotten how it voted. No member has this id. */
-export const FORGOTTEN = 0x7fffffffffffffffn
+export const VOTE_LOST = 0x7fffffffffffffffn
 /**
  * Flag added to the incarnation number of a member that has lost entries but knows which. Its votes count, but its log
  * does not.
  */
-const LOST = 2 ** 31
+const ENTRIES_LOST = 2 ** 31
 
 /** Whether a member that reported this value still has its vote. */
-export const hasVote = (forgot: number): boolean => forgot === 0 || forgot >= LOST
+export const hasVote = (lossId: number): boolean => lossId === 0 || lossId >= ENTRIES_LOST
 
 export class RaftState {
   readonly id: bigint
@@ -50,8 +50,8 @@ export class RaftState {
     this.commitIndex = index
   }
 
-  get hasForgotten(): boolean {
-    return this.log.vote.candidate === FORGOTTEN
+  get hasLostVote(): boolean {
+    return this.log.vote.candidate === VOTE_LOST
   }
 
   /** Whether the member knows which entries it had, and its disk has lost some. */
@@ -60,12 +60,12 @@ export class RaftState {
   }
 
   /**
-   * The value that reports this member's data loss to a leader: its incarnation, plus `LOST` if it kept its vote. 0 for
+   * The value that reports this member's data loss to a leader: its incarnation, plus `ENTRIES_LOST` if it kept its vote. 0 for
    * no loss.
    */
   get forgot(): number {
-    if (this.hasForgotten) return this.life
-    return this.lacksEntries || this.log.isCut === true ? this.life + LOST : 0
+    if (this.hasLostVote) return this.life
+    return this.lacksEntries || this.log.isCut === true ? this.life + ENTRIES_LOST : 0
   }
 
   private get lastTerm(): number {
@@ -73,7 +73,7 @@ export class RaftState {
   }
 
   /** The facts about this member's log that a voter needs. */
-  ask(isTransfer: boolean): AskVote {
+  voteRequest(isTransfer: boolean): AskVote {
     return { lastIndex: this.log.lastIndex, lastTerm: this.lastTerm, isTransfer }
   }
 
@@ -87,11 +87,11 @@ export class RaftState {
     return lastTerm === this.lastTerm && lastIndex === this.log.lastIndex
   }
 
-  /** Enters a later term. If the member may have forgotten its votes, its vote stays `FORGOTTEN`. */
-  enter(term: number, candidate = 0n): void {
+  /** Enters a later term. If the member may have forgotten its votes, its vote stays `VOTE_LOST`. */
+  enterTerm(term: number, candidate = 0n): void {
     assert(term >= this.term, 'terms only grow')
     assert(term > this.term || this.log.vote.candidate === 0n, 'a vote is never taken back')
-    this.log.keepVote({ term, candidate: this.hasForgotten ? FORGOTTEN : candidate })
+    this.log.keepVote({ term, candidate: this.hasLostVote ? VOTE_LOST : candidate })
   }
 
   /** Sends a message in this term: immediately if the term is durable, otherwise after the flush. */

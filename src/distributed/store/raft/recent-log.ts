@@ -63,22 +63,22 @@ export class RecentLog implements RaftLog {
   private spareCount = 0
   private truncatedTo = Number.POSITIVE_INFINITY
   private spareBytes = 0
-  private readonly keptBytes: number
+  private readonly retainedBytes: number
 
-  private constructor(journal: Journal, keptBytes: number, found: readonly Entry[]) {
-    this.keptBytes = keptBytes
+  private constructor(journal: Journal, retainedBytes: number, found: readonly Entry[]) {
+    this.retainedBytes = retainedBytes
     this.journal = journal
     this.durableTerm = journal.vote.term
     this.first = journal.baseIndex + 1
     for (const entry of found) this.add(entry)
   }
 
-  /** @param keptBytes - bytes of applied entries to keep in memory */
-  static async open(journal: Journal, keptBytes: number, onLogged?: OnLogged): Promise<RecentLog> {
+  /** @param retainedBytes - bytes of applied entries to keep in memory */
+  static async open(journal: Journal, retainedBytes: number, onLogged?: OnLogged): Promise<RecentLog> {
     const found: Entry[] = []
     for await (const { term, data } of journal.read()) found.push({ term, data })
     for (const [at, entry] of found.entries()) onLogged?.(journal.baseIndex + 1 + at, entry)
-    return new RecentLog(journal, keptBytes, found)
+    return new RecentLog(journal, retainedBytes, found)
   }
 
   get lastIndex(): number {
@@ -168,7 +168,7 @@ export class RecentLog implements RaftLog {
 
   /** @param applied - entries up to this one are no longer needed locally */
   trim(applied: number): void {
-    const { keptBytes } = this
+    const { retainedBytes: keptBytes } = this
     // The others may commit an entry before this disk has it, and until then it cannot be read back for a lagging one.
     const last = Math.min(applied, this.durableIndex)
     while (this.bytes - this.spareBytes > keptBytes && this.first + this.spareCount <= last)

@@ -1,6 +1,6 @@
 /** Replicates a leader's entries to the other members, and tracks their progress. */
 import { RaftPeer } from './peer.ts'
-import { reached } from './quorum.ts'
+import { quorumValue } from './quorum.ts'
 import { hasVote, lastOfTerm, type RaftState } from './raft-state.ts'
 import { type Append, ENTRIES, type Entry, type RaftBody, RaftKind } from './raft-types.ts'
 
@@ -9,11 +9,11 @@ const APPEND_BYTES = 256 * 1024
 /**
  * Maximum entries that a voter may lag and still count as present. With more, waiting for it would hold up the others.
  */
-const LATE_ENTRIES = 1_000
+const LAG_ENTRIES_MAX = 1_000
 const NO_ENTRIES: readonly Entry[] = []
 
 /** A message that several members get. */
-interface Shared {
+interface SharedAppend {
   readonly append: Append
   readonly body: RaftBody
   readonly bytes: number
@@ -21,7 +21,7 @@ interface Shared {
 
 /** A member's match index; 0 if it may have forgotten its votes, since it then does not count. */
 const matchOf = (peer: RaftPeer): number => (hasVote(peer.forgot) ? peer.match : 0)
-const roundOf = (peer: RaftPeer): number => (hasVote(peer.forgot) ? peer.answeredRound : 0)
+const roundOf = (peer: RaftPeer): number => (hasVote(peer.forgot) ? peer.ackedRound : 0)
 
 export class Replication {
   private readonly self: RaftState
@@ -33,14 +33,14 @@ export class Replication {
   /** The holders that the quorum device has confirmed: members that may form a majority with it. */
   holders: readonly bigint[] = []
   private round = 0
-  private latest: Shared | null = null
+  private latest: SharedAppend | null = null
 
   constructor(self: RaftState) {
     this.self = self
     this.own = new RaftPeer(self.id, 0)
-    this.own.answeredRound = this.own.heardAt = Number.POSITIVE_INFINITY
+    this.own.ackedRound = this.own.ackedAt = Number.POSITIVE_INFINITY
     this.flushed()
-    this.regroup()
+    this.updatePeers()
   }
 
   flushed(): void {
@@ -48,7 +48,7 @@ export class Replication {
   }
 
   /** Updates the peers after a membership change. */
-  regroup(): void {
+  updatePeers(): void {
     const { all, voters, leaving } = this.self.membership.latest.members
     const ids = new Set([...all.map(({ id }) => id), ...voters, ...leaving])
     ids.delete(this.self.id)
@@ -71,13 +71,13 @@ export class Replication {
   }
 
   /** The last index that is durable on a majority. */
-  get reachedIndex(): number {
-    return this.reachedWith(this.holders)
+  get quorumIndex(): number {
+    return this.quorumIndexWith(this.holders)
   }
 
-  /** Like `reachedIndex`, assuming that the quorum device knew these holders. */
-  reachedWith(holders: readonly bigint[]): number {
-    return reached(this.voters, this.leaving, matchOf, ({ id }) => holders.includes(id))
+  /** Like `quorumIndex`, assuming that the quorum device knew these holders. */
+  quorumIndexWith(holders: readonly bigint[]): number {
+    return quorumValue(this.voters, this.leaving, matchOf, ({ id }) => holders.includes(id))
   }
 
   isOnAllMembers(index: number): boolean {
@@ -92,15 +92,15 @@ export class Replication {
   isResponsive(id: bigint, since: number, round: number): boolean {
     const peer = this.peers.get(id) ?? this.own
     return (
-      peer.heardAt > since &&
+      peer.ackedAt > since &&
       roundOf(peer) > Math.max(0, round) &&
-      matchOf(peer) + LATE_ENTRIES >= this.self.commitIndex
+      matchOf(peer) + LAG_ENTRIES_MAX >= this.self.commitIndex
     )
   }
 
   /** The latest round that a majority answered; infinite if no other member has a vote. */
-  get reachedRound(): number {
-    return reached(this.voters, this.leaving, roundOf, ({ id }) => this.holders.includes(id))
+  get quorumRound(): number {
+    return quorumValue(this.voters, this.leaving, roundOf, ({ id }) => this.holders.includes(id))
   }
 
   /** Sends new entries to each member, and at least a heartbeat if all must learn of a new round or commit index. */
@@ -120,7 +120,7 @@ export class Replication {
     let isReported = false
     while (peer.next <= log.lastIndex && peer.isReady) {
       if (log.termAt(peer.next - 1) === null) {
-        this.restore(peer)
+        this.beginSnapshot(peer)
         break
       }
       const shared = this.sharedFrom(peer.next)
@@ -138,7 +138,7 @@ export class Replication {
   private sendHeartbeat(peer: RaftPeer): void {
     const { log } = this.self
     const previousTerm = log.termAt(peer.next - 1)
-    if (previousTerm === null && peer.state !== 'restoring') this.restore(peer)
+    if (previousTerm === null && peer.state !== 'restoring') this.beginSnapshot(peer)
     // If the previous term is unknown, use index 0, which matches every log.
     const previousIndex = previousTerm === null ? 0 : peer.next - 1
     const { latest } = this
@@ -146,13 +146,13 @@ export class Replication {
     this.sendAppend(peer, isSame ? latest : this.share(previousIndex, previousTerm ?? 0, NO_ENTRIES))
   }
 
-  private restore(peer: RaftPeer): void {
+  private beginSnapshot(peer: RaftPeer): void {
     peer.state = 'restoring'
     this.self.outbox.snapshot(peer.id)
   }
 
   /** @returns null if the entries are not in memory */
-  private sharedFrom(first: number): Shared | null {
+  private sharedFrom(first: number): SharedAppend | null {
     const { latest } = this
     if (latest?.append.previousIndex === first - 1 && latest.bytes > 0) return latest
     const { log } = this.self
@@ -160,7 +160,7 @@ export class Replication {
     return entries && this.share(first - 1, log.termAt(first - 1)!, entries)
   }
 
-  private share(previousIndex: number, previousTerm: number, found: readonly Entry[]): Shared {
+  private share(previousIndex: number, previousTerm: number, found: readonly Entry[]): SharedAppend {
     const entries = found.length > ENTRIES ? found.slice(0, ENTRIES) : found
     const commit = this.self.commitIndex
     const append = { previousIndex, previousTerm, commit, round: this.round, entries }
@@ -171,7 +171,7 @@ export class Replication {
     return this.latest
   }
 
-  private sendAppend(peer: RaftPeer, { append, body, bytes }: Shared): void {
+  private sendAppend(peer: RaftPeer, { append, body, bytes }: SharedAppend): void {
     this.self.send(peer.id, body)
     peer.reportedCommit = append.commit
     if (bytes > 0) peer.sent(append.previousIndex + append.entries.length, bytes)

@@ -7,30 +7,30 @@ import type { Instant } from '../../../stack/base/time.ts'
 
 export class Rounds {
   /** The latest round whose messages were sent. */
-  reported = 0
+  sent = 0
   /** A majority has answered this round, or a later one. Infinite if no other member has a vote. */
   confirmed = 0
   /** The next round, if one was requested. */
-  private wanted: number | null = null
+  private requested: number | null = null
 
   /** Returns a round that starts after this call. Messages already sent do not count. */
   begin(now: Instant): number {
-    this.wanted ??= Math.max(this.reported + 1, now)
-    return this.wanted
+    this.requested ??= Math.max(this.sent + 1, now)
+    return this.requested
   }
 
   /** Returns the round that confirms a read. A sole voter needs no new round. */
   beginForRead(now: Instant): number {
-    return this.confirmed === Number.POSITIVE_INFINITY ? this.reported : this.begin(now)
+    return this.confirmed === Number.POSITIVE_INFINITY ? this.sent : this.begin(now)
   }
 
   /**
    * Starts the requested round. It waits until the previous round is confirmed, so that many reads share one round,
    * unless a heartbeat is due.
    */
-  leave(isHeartbeat: boolean): void {
-    if (this.wanted === null || (this.confirmed < this.reported && !isHeartbeat)) return
-    this.reported = this.wanted
-    this.wanted = null
+  markSent(isHeartbeat: boolean): void {
+    if (this.requested === null || (this.confirmed < this.sent && !isHeartbeat)) return
+    this.sent = this.requested
+    this.requested = null
   }
 }

@@ -8,8 +8,8 @@ import { type RaftV1Client, ReceiveStatus, type SnapshotChunk } from './raft-typ
 const CHUNK_BYTES_MIN = 32 * 1024
 const CHUNK_BYTES_MAX = 512 * 1024
 /** The share of its timeout that a chunk should take at most. */
-const CHUNK_SHARE = 1 / 4
-const NOTHING = new Uint8Array(0)
+const CHUNK_TIMEOUT_FRACTION = 1 / 4
+const EMPTY_BYTES = new Uint8Array(0)
 
 /** Name of the mark with which a leader begins a transfer. */
 export const snapshotName = (to: bigint, term: number): string => `snapshot for ${to} ${term}`
@@ -35,27 +35,28 @@ export async function sendSnapshot(
       const startedAt = clock.now()
       at += bytes.length
       status = await send(bytes, at === part.length, false)
-      const matching = (bytes.length * CHUNK_SHARE * timeoutMs * 1_000) / Math.max(1, clock.now() - startedAt)
+      const matching =
+        (bytes.length * CHUNK_TIMEOUT_FRACTION * timeoutMs * 1_000) / Math.max(1, clock.now() - startedAt)
       chunkBytes = Math.max(CHUNK_BYTES_MIN, Math.min(CHUNK_BYTES_MAX, Math.floor(matching)))
     }
     if (status !== ReceiveStatus.RECEIVED) break
   }
-  if (status === ReceiveStatus.RECEIVED) status = await send(NOTHING, false, true)
+  if (status === ReceiveStatus.RECEIVED) status = await send(EMPTY_BYTES, false, true)
   return status === ReceiveStatus.RECEIVED || status === ReceiveStatus.SNAPSHOT_COMPLETE
     ? snapshot.index
     : null
 }
 
 /** A snapshot being received: it yields the parts as they arrive. */
-export class SnapshotIntake {
+export class SnapshotReceiver {
   readonly info: SnapshotInfo
   readonly from: bigint
   private readonly onLast: () => void
   private next = 0
   private chunks: Uint8Array[] = []
   private part: Uint8Array | null = null
-  private isOver = false
-  private isGivenUp = false
+  private isComplete = false
+  private isAborted = false
   /** Wakes whichever side is waiting: the reader for a part, or `add` for the previous part to be taken. */
   private wake: () => void = () => {}
 
@@ -66,23 +67,23 @@ export class SnapshotIntake {
     this.onLast = onLast
   }
 
-  isOf({ index, indexTerm, from }: SnapshotChunk): boolean {
+  matches({ index, indexTerm, from }: SnapshotChunk): boolean {
     return index === this.info.index && indexTerm === this.info.term && from === this.from
   }
 
   /** @returns whether this was the expected chunk. Resolves when there is room for another */
   async add({ number, bytes, endsPart, isLast }: SnapshotChunk): Promise<boolean> {
-    if (number !== this.next || this.isGivenUp) return false
+    if (number !== this.next || this.isAborted) return false
     this.next++
     if (bytes.length > 0) this.chunks.push(bytes.slice())
     if (endsPart) this.part = Buffer.concat(this.chunks.splice(0))
-    this.isOver = isLast
-    this.woken()
-    while (this.part !== null && !this.isGivenUp) await this.change()
-    return !this.isGivenUp
+    this.isComplete = isLast
+    this.notify()
+    while (this.part !== null && !this.isAborted) await this.waitForChange()
+    return !this.isAborted
   }
 
-  private change(): Promise<void> {
+  private waitForChange(): Promise<void> {
     return new Promise(resolve => {
       const before = this.wake
       this.wake = () => {
@@ -92,16 +93,16 @@ export class SnapshotIntake {
     })
   }
 
-  private woken(): void {
+  private notify(): void {
     const { wake } = this
     this.wake = () => {}
     wake()
   }
 
   /** Aborts the transfer, because another one begins or the member stops. */
-  giveUp(): void {
-    this.isGivenUp = true
-    this.woken()
+  abort(): void {
+    this.isAborted = true
+    this.notify()
   }
 
   async *parts(): AsyncGenerator<Uint8Array> {
@@ -110,10 +111,10 @@ export class SnapshotIntake {
       if (part !== null) {
         yield part
         this.part = null
-        this.woken()
-      } else if (this.isGivenUp) throw new Error('the snapshot was not completed')
-      else if (this.isOver) return this.onLast()
-      else await this.change()
+        this.notify()
+      } else if (this.isAborted) throw new Error('the snapshot was not completed')
+      else if (this.isComplete) return this.onLast()
+      else await this.waitForChange()
     }
   }
 }

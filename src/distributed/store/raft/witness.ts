@@ -8,7 +8,7 @@
  */
 import type { Instant } from '../../../stack/base/time.ts'
 import { type Answer, type Holding, type Question, QuestionKind, Verdict } from '../device/witness-types.ts'
-import { reached } from './quorum.ts'
+import { quorumValue } from './quorum.ts'
 import type { RaftState } from './raft-state.ts'
 import type { Members, Witness } from './raft-types.ts'
 import type { Replication } from './replication.ts'
@@ -23,21 +23,21 @@ const DISTANT_TIMEOUTS = 1.5
 /** Interval between checks of the device, in election timeouts, so that its failure is known before it is needed. */
 const PROBE_TIMEOUTS = 10
 
-export class WitnessTalk {
+export class WitnessTracker {
   private readonly self: RaftState
   private readonly replication: Replication
   private readonly firstIndex: number
-  private asked: Question | null = null
+  private pendingRequest: Question | null = null
   /** The log's last index when the device was found empty; null if it is not known to be empty. */
   private emptyAt: number | null = null
   private probeAt = 0
-  private restUntil = 0
+  private backOffUntil = 0
   /** Number of the device that this state refers to. */
   private number: number | null = null
   /** The number of a device that did not answer. */
-  private silent: number | null = null
+  private unresponsiveNumber: number | null = null
   /** The number of a device that has shown that it knows the members. */
-  private ready: number | null = null
+  private readyNumber: number | null = null
 
   constructor(self: RaftState, replication: Replication, firstIndex: number) {
     this.self = self
@@ -47,12 +47,12 @@ export class WitnessTalk {
 
   get isSilent(): boolean {
     const { witness } = this.members
-    return witness !== null && witness.number === this.silent
+    return witness !== null && witness.number === this.unresponsiveNumber
   }
 
   /** False while a new device is empty, and so cannot vote. */
   get isReady(): boolean {
-    return this.members.witness?.number === this.ready
+    return this.members.witness?.number === this.readyNumber
   }
 
   private get members(): Members {
@@ -60,25 +60,25 @@ export class WitnessTalk {
   }
 
   /**
-   * @param awakeSince - the time from which silence counts
+   * @param activeSince - the time from which silence counts
    * @returns the new holders, or an empty list to return to a plain majority; null if nothing changes
    */
-  review(now: Instant, awakeSince: Instant): readonly bigint[] | null {
+  review(now: Instant, activeSince: Instant): readonly bigint[] | null {
     const { voters, leaving, witness } = this.members
     const since = now - MISSING_TIMEOUTS * this.self.settings.electionTimeout
-    if (witness === null || awakeSince > since) return null
+    if (witness === null || activeSince > since) return null
     const round = now - DISTANT_TIMEOUTS * this.self.settings.electionTimeout
     const responsive = new Set(
       [...voters, ...leaving].filter(id => this.replication.isResponsive(id, since, round)),
     )
     const isEnough = (holders: readonly bigint[]): boolean =>
-      reached(
+      quorumValue(
         voters,
         leaving,
         id => (responsive.has(id) ? 1 : 0),
         id => holders.includes(id),
       ) >= 1
-    if (isEnough([])) return witness.holders.length > 0 || this.isToRenew(witness) ? [] : null
+    if (isEnough([])) return witness.holders.length > 0 || this.needsRenewal(witness) ? [] : null
     return isEnough(witness.holders) || !isEnough([...responsive]) ? null : [...responsive]
   }
 
@@ -86,7 +86,7 @@ export class WitnessTalk {
    * Whether a new membership entry is needed. An empty device is initialized only with an entry written after it was
    * found empty: a member that has such an entry was not elected with the device's vote meanwhile.
    */
-  private isToRenew({ since }: Witness): boolean {
+  private needsRenewal({ since }: Witness): boolean {
     return this.emptyAt !== null && since <= this.emptyAt
   }
 
@@ -96,24 +96,29 @@ export class WitnessTalk {
    */
   private begin(number: number): void {
     this.number = number
-    this.asked = this.emptyAt = null
-    this.probeAt = this.restUntil = 0
+    this.pendingRequest = this.emptyAt = null
+    this.probeAt = this.backOffUntil = 0
   }
 
   /** Sends the device any request that is due. */
-  ask(now: Instant): void {
+  sendIfDue(now: Instant): void {
     const { witness } = this.members
     if (witness === null) return
     if (witness.number !== this.number) this.begin(witness.number)
-    if (now < this.restUntil) return
+    if (now < this.backOffUntil) return
     const hold = this.holding(witness)
     if (hold !== null) {
-      if (this.asked?.kind === QuestionKind.HOLD && this.asked.hold.last.subterm === witness.since) return
-      this.asked = { kind: QuestionKind.HOLD, hold }
-    } else if (this.asked === null && now >= this.probeAt) this.asked = { kind: QuestionKind.LOOK }
+      if (
+        this.pendingRequest?.kind === QuestionKind.HOLD &&
+        this.pendingRequest.hold.last.subterm === witness.since
+      )
+        return
+      this.pendingRequest = { kind: QuestionKind.HOLD, hold }
+    } else if (this.pendingRequest === null && now >= this.probeAt)
+      this.pendingRequest = { kind: QuestionKind.LOOK }
     else return
     this.probeAt = now + PROBE_TIMEOUTS * this.self.settings.electionTimeout
-    this.self.outbox.askDevice(this.asked)
+    this.self.outbox.queryDevice(this.pendingRequest)
   }
 
   /** @returns the update to send to the device; null until the holders have the membership entry */
@@ -122,7 +127,7 @@ export class WitnessTalk {
     const { voters, leaving } = this.members
     const reported = { leader: self.id, last: { term: self.term, subterm: since } }
     if (holders.length > 0) {
-      const isHeld = replication.reachedWith(holders) >= Math.max(since, this.firstIndex)
+      const isHeld = replication.quorumIndexWith(holders) >= Math.max(since, this.firstIndex)
       return isHeld && replication.holders !== holders ? { ...reported, holders, isWhole: false } : null
     }
     const isComplete = this.emptyAt !== null && since > this.emptyAt && leaving.length === 0
@@ -131,16 +136,16 @@ export class WitnessTalk {
       : null
   }
 
-  /** @param answer - null if the device did not answer */
-  receiveReply(question: Question, answer: Answer | null, now: Instant): void {
-    if (question !== this.asked) return
-    this.asked = null
-    this.silent = answer === null ? (this.members.witness?.number ?? null) : null
-    if (answer?.verdict === Verdict.EMPTY) this.emptyAt ??= this.self.log.lastIndex
-    if (answer?.verdict === Verdict.YES) this.ready = this.number
-    if (question.kind !== QuestionKind.HOLD) return
-    const { isWhole: isComplete, last, holders } = question.hold
-    if (answer?.verdict !== Verdict.YES) this.restUntil = now + this.self.settings.heartbeat
+  /** @param reply - null if the device did not answer */
+  receiveReply(request: Question, reply: Answer | null, now: Instant): void {
+    if (request !== this.pendingRequest) return
+    this.pendingRequest = null
+    this.unresponsiveNumber = reply === null ? (this.members.witness?.number ?? null) : null
+    if (reply?.verdict === Verdict.EMPTY) this.emptyAt ??= this.self.log.lastIndex
+    if (reply?.verdict === Verdict.YES) this.readyNumber = this.number
+    if (request.kind !== QuestionKind.HOLD) return
+    const { isWhole: isComplete, last, holders } = request.hold
+    if (reply?.verdict !== Verdict.YES) this.backOffUntil = now + this.self.settings.heartbeat
     else if (isComplete) this.emptyAt = null
     else if (last.subterm === this.members.witness?.since) this.replication.holders = holders
   }

@@ -4,14 +4,14 @@
  */
 import { StackError } from '../../../stack/base/errors.ts'
 import type { Disk } from '../../../stack/machine/disk.ts'
-import { isOfJournal, RESET, refuseIncomplete } from '../journal/files.ts'
+import { isJournalFile, RESET, refuseIncomplete } from '../journal/files.ts'
 import type { StateWording } from './replicated-state.ts'
 
 /** The first file that a journal creates. If it is the only file, a new one may start in the folder. */
 const LOCK = 'lock'
 
 const hasJournal = (names: readonly string[]): boolean =>
-  names.some(name => isOfJournal(name) || name === RESET)
+  names.some(name => isJournalFile(name) || name === RESET)
 
 /** @returns false if the folder has a journal @throws StackError `ERR_NOT_FOUND` J1; `ERR_DAMAGED` */
 export async function canBootstrap(

@@ -34,23 +34,23 @@ const procedures = rpcProcedures(CALL_BACK, 1, {
 
 const CALL_MS = 10_000
 /** Least time between two questions to a member, in µs. */
-const ASK_US = 500_000
+const REQUEST_INTERVAL_US = 500_000
 
 export interface CallBackOptions {
   /** Null while the log is closed. */
   own(): { readonly cluster: bigint; readonly self: bigint } | null
   endpointOf(member: bigint): LeaderReply | undefined
   /** Called with the address from which a member calls. */
-  onFound(member: bigint, address: string): void
+  onVerified(member: bigint, address: string): void
 }
 
 export class CallBacks {
   private readonly host: SocketHost
   private readonly options: CallBackOptions
   /** The numbers of the open questions. */
-  private readonly asking = new Map<bigint, bigint>()
-  private readonly askedAt = new BoundedMap<bigint, number>(2 * MEMBERS)
-  private readonly answering = new Set<bigint>()
+  private readonly pending = new Map<bigint, bigint>()
+  private readonly requestedAt = new BoundedMap<bigint, number>(2 * MEMBERS)
+  private readonly replying = new Set<bigint>()
 
   constructor(host: SocketHost, options: CallBackOptions) {
     this.host = host
@@ -60,31 +60,33 @@ export class CallBacks {
   /** Call it when the gate has refused a caller that says that it is this member. */
   async check(member: bigint, address: string): Promise<void> {
     const { clock, identity } = this.host.runtime
-    const isTooSoon = clock.now() < (this.askedAt.get(member) ?? Number.NEGATIVE_INFINITY) + ASK_US
-    if (isTooSoon || this.asking.has(member) || this.options.endpointOf(member) === undefined) return
+    const isTooSoon =
+      clock.now() < (this.requestedAt.get(member) ?? Number.NEGATIVE_INFINITY) + REQUEST_INTERVAL_US
+    if (isTooSoon || this.pending.has(member) || this.options.endpointOf(member) === undefined) return
     const number = randomId(identity)
-    this.asking.set(member, number)
-    this.askedAt.setNewest(member, clock.now())
+    this.pending.set(member, number)
+    this.requestedAt.setNewest(member, clock.now())
     try {
       await this.call(member, 'ask', number)
     } catch (error) {
       // A member that runs 0.7.0 cannot call back, and must keep its vote during an upgrade.
-      if (error instanceof RpcError && error.status === 'PROG_UNAVAIL') this.options.onFound(member, address)
+      if (error instanceof RpcError && error.status === 'PROG_UNAVAIL')
+        this.options.onVerified(member, address)
     } finally {
-      this.asking.delete(member)
+      this.pending.delete(member)
     }
   }
 
   get service(): RpcService {
     return rpcService('CALL_BACK', CALL_BACK, 1, procedures, {
       ask: async ({ from, number }: CallBackTicket): Promise<void> => {
-        if (this.answering.has(from)) return
-        this.answering.add(from)
+        if (this.replying.has(from)) return
+        this.replying.add(from)
         await this.call(from, 'answer', number).catch(() => {})
-        this.answering.delete(from)
+        this.replying.delete(from)
       },
       answer: ({ from, number }: CallBackTicket, { peer }: { readonly peer: string }): void => {
-        if (this.asking.get(from) === number) this.options.onFound(from, peerAddress(peer))
+        if (this.pending.get(from) === number) this.options.onVerified(from, peerAddress(peer))
       },
     })
   }

@@ -3,7 +3,7 @@ import type { SocketHost } from '../../rpc/index.ts'
 import type { ReportEvent } from '../raft/links.ts'
 import type { StateWording } from './replicated-state.ts'
 
-export const reporterOf =
+export const createReporter =
   ({ runtime }: SocketHost, { eventPrefix, name }: StateWording): ReportEvent =>
   (level, event, text) =>
     runtime.event(level, `${eventPrefix}.${event}`, name === undefined ? text : `${name}: ${text}`)

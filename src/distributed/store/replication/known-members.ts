@@ -5,9 +5,9 @@ import type { LeaderReply, MembersReply } from '../protocol/store-types.ts'
 import { MEMBERS } from '../raft/raft-types.ts'
 
 /** Least time between two rounds of questions, in µs. */
-const ASK_US = 2_000_000
+const QUERY_INTERVAL_US = 2_000_000
 /** How long the answers count, in µs. */
-const HEARD_US = 60_000_000
+const REPORT_TTL_US = 60_000_000
 
 /**
  * A member that was down may not have heard of its leader, and cannot hear of it from the log while it refuses that
@@ -15,19 +15,19 @@ const HEARD_US = 60_000_000
  */
 export class KnownMembers {
   private readonly clock: Clock
-  private readonly ask: (member: LeaderReply) => Promise<MembersReply>
+  private readonly query: (member: LeaderReply) => Promise<MembersReply>
   /** The last list of this member's own log, which also counts while that is being reopened. */
   private own: MembersReply | null = null
-  private readonly heard = new Map<bigint, { readonly at: number; readonly report: MembersReply }>()
+  private readonly reports = new Map<bigint, { readonly at: number; readonly report: MembersReply }>()
   /** The address from which each member last called. */
   private readonly senders = new BoundedMap<bigint, { readonly at: number; readonly address: string }>(
     2 * MEMBERS,
   )
-  private askedAt = Number.NEGATIVE_INFINITY
+  private queriedAt = Number.NEGATIVE_INFINITY
 
-  constructor(clock: Clock, ask: (member: LeaderReply) => Promise<MembersReply>) {
+  constructor(clock: Clock, query: (member: LeaderReply) => Promise<MembersReply>) {
     this.clock = clock
-    this.ask = ask
+    this.query = query
   }
 
   /** @param report - from this member's log; null while that is closed */
@@ -37,11 +37,15 @@ export class KnownMembers {
 
   addresses(): string[] {
     const now = this.clock.now()
-    for (const [id, { at }] of this.heard) if (now > at + HEARD_US) this.heard.delete(id)
-    const heard = [...this.heard.values()].flatMap(({ report }) => addressesIn(report))
+    for (const [id, { at }] of this.reports) if (now > at + REPORT_TTL_US) this.reports.delete(id)
+    const reported = [...this.reports.values()].flatMap(({ report }) => addressesIn(report))
     for (const [id, { at }] of this.senders)
-      if (now > at + HEARD_US && !this.own?.members.some(one => one.id === id)) this.senders.delete(id)
-    return [...addressesIn(this.own), ...heard, ...[...this.senders.values()].map(({ address }) => address)]
+      if (now > at + REPORT_TTL_US && !this.own?.members.some(one => one.id === id)) this.senders.delete(id)
+    return [
+      ...addressesIn(this.own),
+      ...reported,
+      ...[...this.senders.values()].map(({ address }) => address),
+    ]
   }
 
   /**
@@ -54,19 +58,19 @@ export class KnownMembers {
 
   /** A member's place in this member's log, or else in another's. */
   endpointOf(member: bigint): LeaderReply | undefined {
-    const lists = [this.own, ...[...this.heard.values()].map(({ report }) => report)]
+    const lists = [this.own, ...[...this.reports.values()].map(({ report }) => report)]
     return lists.flatMap(report => report?.members ?? []).find(({ id }) => id === member)
   }
 
   /** Call it when a caller was refused. The answers come in time for a member's next attempt. */
-  askOthers(): void {
+  queryPeers(): void {
     const { own } = this
     const at = this.clock.now()
-    if (own === null || at < this.askedAt + ASK_US) return
-    this.askedAt = at
+    if (own === null || at < this.queriedAt + QUERY_INTERVAL_US) return
+    this.queriedAt = at
     for (const member of own.members.filter(({ id }) => id !== own.self))
-      this.ask(member).then(
-        report => report.cluster === own.cluster && this.heard.set(member.id, { at, report }),
+      this.query(member).then(
+        report => report.cluster === own.cluster && this.reports.set(member.id, { at, report }),
         () => {},
       )
   }

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
 import { MEMBERS, type Member, type Members } from '../raft/raft-types.ts'
-import { roomFor } from './learners.ts'
+import { planAddition } from './learners.ts'
 
 const member = (id: number, more: Partial<Member> = {}): Member => ({
   id: BigInt(id),
@@ -27,12 +27,12 @@ it.each([
   ["a live voter's name, on another port", { name: 'n3', address: '10.0.0.3', port: 1 }, [], 'member-name'],
   ["a dead voter's name, on another port", { name: 'n3', address: '10.0.0.3', port: 1 }, [3n], []],
 ])('a new node with %s', (_, more, silent: bigint[], room) => {
-  expect(roomFor(membersOf(4), member(99, more), id => silent.includes(id))).toEqual(room)
+  expect(planAddition(membersOf(4), member(99, more), id => silent.includes(id))).toEqual(room)
 })
 
 it('in a full store, only a dead learner gives up its place', () => {
   const full = membersOf(MEMBERS)
-  expect(roomFor(full, member(99), id => id === 2n || id > 6n)).toEqual([7n])
-  expect(roomFor(full, member(99), id => id === 2n)).toBe('members-full')
-  expect(roomFor(full, member(5), () => true)).toEqual([])
+  expect(planAddition(full, member(99), id => id === 2n || id > 6n)).toEqual([7n])
+  expect(planAddition(full, member(99), id => id === 2n)).toBe('members-full')
+  expect(planAddition(full, member(5), () => true)).toEqual([])
 })

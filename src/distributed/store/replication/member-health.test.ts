@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest'
 import { instant } from '../../../stack/base/time.ts'
-import { type MemberFacts, MemberHealth } from './member-health.ts'
+import { type HealthSample, MemberHealth } from './member-health.ts'
 
-const WELL: MemberFacts = {
+const WELL: HealthSample = {
   isWaiting: false,
   isListed: true,
   hasLeader: true,
@@ -12,7 +12,7 @@ const WELL: MemberFacts = {
 }
 const at = (seconds: number) => instant(seconds * 1_000_000)
 
-it.each<[string, Partial<MemberFacts>]>([
+it.each<[string, Partial<HealthSample>]>([
   ['waiting', { isWaiting: true, hasLeader: false, isListed: false, applied: 0 }],
   ['no-leader', { hasLeader: false }],
   ['removed', { hasLeader: false, isListed: false }],

@@ -5,7 +5,7 @@ import { after, type Instant, milliseconds } from '../../../stack/base/time.ts'
 const GRACE_TIMEOUTS = 4
 const GRACE_MS_MIN = 2_000
 
-export const MEMBER_TROUBLES = {
+export const MEMBER_PROBLEMS = {
   waiting: (noun: string) =>
     `it belongs to no ${noun} yet: run "putnext cluster add" with it, or "putnext cluster found" for a new ${noun}`,
   removed: (noun: string) =>
@@ -15,9 +15,9 @@ export const MEMBER_TROUBLES = {
   behind: () => 'it has not caught up with its leader; see "putnext cluster members"',
 } as const
 
-export type MemberTrouble = keyof typeof MEMBER_TROUBLES
+export type MemberProblem = keyof typeof MEMBER_PROBLEMS
 
-export interface MemberFacts {
+export interface HealthSample {
   readonly isWaiting: boolean
   /** Whether the latest membership in its log has it, with or without a vote. */
   readonly isListed: boolean
@@ -34,26 +34,27 @@ export class MemberHealth {
   /** The commit index at the last two samples. A member has caught up if it has applied the earlier one. */
   private due: readonly [earlier: number, later: number] | null = null
   /** When a trouble begins to count; null while there is none. A member that has just started gets no grace. */
-  private countsAt: Instant | null = 0 as Instant
+  private graceEndsAt: Instant | null = 0 as Instant
 
   constructor(electionMs: number) {
     this.graceMs = Math.max(GRACE_MS_MIN, GRACE_TIMEOUTS * electionMs)
   }
 
-  /** Call it about once a second. @param facts - null while the member reopens its log */
-  sample(facts: MemberFacts | null, now: Instant): void {
-    if (facts !== null && facts.committed > 0) this.due = [this.due?.[1] ?? facts.committed, facts.committed]
-    this.problemAt(facts, now)
+  /** Call it about once a second. @param sample - null while the member reopens its log */
+  sample(sample: HealthSample | null, now: Instant): void {
+    if (sample !== null && sample.committed > 0)
+      this.due = [this.due?.[1] ?? sample.committed, sample.committed]
+    this.problemAt(sample, now)
   }
 
-  problemAt(facts: MemberFacts | null, now: Instant): MemberTrouble | null {
-    const trouble = facts === null ? 'behind' : this.problemIn(facts)
-    this.countsAt = trouble === null ? null : (this.countsAt ?? after(now, milliseconds(this.graceMs)))
-    return this.countsAt !== null && now >= this.countsAt ? trouble : null
+  problemAt(sample: HealthSample | null, now: Instant): MemberProblem | null {
+    const problem = sample === null ? 'behind' : this.problemIn(sample)
+    this.graceEndsAt = problem === null ? null : (this.graceEndsAt ?? after(now, milliseconds(this.graceMs)))
+    return this.graceEndsAt !== null && now >= this.graceEndsAt ? problem : null
   }
 
-  private problemIn(facts: MemberFacts): MemberTrouble | null {
-    const { isWaiting, isListed, hasLeader, hasLost, applied, committed } = facts
+  private problemIn(sample: HealthSample): MemberProblem | null {
+    const { isWaiting, isListed, hasLeader, hasLost, applied, committed } = sample
     if (isWaiting) return 'waiting'
     if (!hasLeader) return isListed || hasLost || applied === 0 ? 'no-leader' : 'removed'
     return !isListed || hasLost || applied < (this.due?.[0] ?? committed) ? 'behind' : null

@@ -5,7 +5,7 @@ import { StackError } from '../../../stack/base/errors.ts'
 import { rpcTransportOf } from '../../rpc/channel/stream-channel.ts'
 import { RpcClient, type SocketHost } from '../../rpc/index.ts'
 import { isRefusedByGate } from '../../rpc/server/gate.ts'
-import { memberIdText, membersCalled } from '../protocol/member-names.ts'
+import { formatMemberId, membersMatching } from '../protocol/member-names.ts'
 import { RAFT_RULE } from '../protocol/port.ts'
 import { type RefusalReason, refuseUnreachable, StoreRefusal } from '../protocol/refusal.ts'
 import {
@@ -18,9 +18,9 @@ import {
 import type { MembersChange } from '../raft/core-types.ts'
 import { LeaderLost } from '../raft/leader-lost.ts'
 import { type Member, RaftV1Client } from '../raft/raft-types.ts'
-import { askTimeoutMs } from './ask-timeout.ts'
-import { reporterOf } from './events.ts'
-import { formerSelves, learnersOf, replaceableBy, roomFor } from './learners.ts'
+import { createReporter } from './events.ts'
+import { formerIdentities, learnersOf, planAddition, replaceableBy } from './learners.ts'
+import { queryTimeoutMs } from './query-timeout.ts'
 import type { Replica } from './replica.ts'
 import type { GroupKind } from './replicated-state.ts'
 
@@ -38,9 +38,9 @@ export class ReplicaMembership {
   private readonly host: SocketHost
   private readonly kind: GroupKind
   private readonly replica: () => Replica
-  private readonly ended: (error: StackError) => StoreRefusal
+  private readonly toRefusal: (error: StackError) => StoreRefusal
   private readonly electionMs: number
-  private raising: Promise<void> | null = null
+  private raisingLevel: Promise<void> | null = null
   /** Learners that are being asked whether they can take a vote. */
   private readonly promoting = new Set<bigint>()
   /** The commit index at the last call of {@link tick}. A learner that has this entry has caught up. */
@@ -62,7 +62,7 @@ export class ReplicaMembership {
     this.host = host
     this.kind = kind
     this.replica = replica
-    this.ended = ended
+    this.toRefusal = ended
   }
 
   leader(): LeaderReply {
@@ -82,7 +82,7 @@ export class ReplicaMembership {
 
   /** Asks another member. @throws StoreRefusal if it does not answer */
   membersAt({ address, port }: LeaderReply): Promise<MembersReply> {
-    return this.ask(address, port, rpc => this.kind.apiOf(rpc).members())
+    return this.callMember(address, port, rpc => this.kind.apiOf(rpc).members())
   }
 
   /** See {@link Replica.untilElected}. */
@@ -98,7 +98,7 @@ export class ReplicaMembership {
     } catch (error) {
       if (!(error instanceof StackError)) throw error
       if (error.code === 'ERR_ALREADY') refuse('founded-before')
-      throw this.ended(error)
+      throw this.toRefusal(error)
     }
   }
 
@@ -109,12 +109,12 @@ export class ReplicaMembership {
     if (wish === MemberAction.ADD_MEMBER) return this.add(replica, request)
     if (wish === MemberAction.SET_WITNESS) return this.setWitness(replica, address)
     const { id: self, members, membersIndex, commitIndex } = replica.log.core
-    const [member, ...others] = membersCalled(members.all, name)
+    const [member, ...others] = membersMatching(members.all, name)
     if (others.length > 0) refuse('member-ambiguous')
     if (member === undefined) return refuse(membersIndex > commitIndex ? 'members-busy' : 'member-missing')
     if (wish !== MemberAction.TRANSFER_LEADERSHIP) {
       if (!this.hasQuorumWithout(replica, member.id)) refuse('members-down')
-      return this.enter(replica, { remove: [member.id] })
+      return this.commitChange(replica, { remove: [member.id] })
     }
     // Already done: a retried transfer request may reach the member that has taken over.
     if (member.id === self) return
@@ -130,22 +130,22 @@ export class ReplicaMembership {
     const { voters, witness } = core.members
     if (!voters.includes(id)) return true
     const left = voters.filter(one => one !== id)
-    const answering = core.successors(this.host.runtime.clock.now())
-    const there = left.filter(one => one === core.id || answering.includes(one)).length
+    const responsive = core.successors(this.host.runtime.clock.now())
+    const there = left.filter(one => one === core.id || responsive.includes(one)).length
     return left.length === 0 || there * 2 > left.length || (witness !== null && there * 2 === left.length)
   }
 
   /** @param endpoint - location of the quorum device; empty for none */
   private async setWitness(replica: Replica, endpoint: string): Promise<void> {
-    if (endpoint === '') return this.enter(replica, { witness: null })
+    if (endpoint === '') return this.commitChange(replica, { witness: null })
     const { clock } = this.host.runtime
     const startedAt = clock.now()
-    const trouble = await replica.tryDevice(endpoint)
+    const problem = await replica.tryDevice(endpoint)
     // A new leader first waits for half an election timeout. A distant device needs the time of this probe again.
     const waitMs = Math.max(DEVICE_MS, this.electionMs) + (clock.now() - startedAt) / 1_000
-    if (trouble === 'witness-unreachable') refuseUnreachable(trouble, rpcTransportOf(this.host))
-    if (trouble !== null) refuse(trouble)
-    await this.enter(replica, { witness: endpoint })
+    if (problem === 'witness-unreachable') refuseUnreachable(problem, rpcTransportOf(this.host))
+    if (problem !== null) refuse(problem)
+    await this.commitChange(replica, { witness: endpoint })
     // A leader that died before this would leave the others without the device's vote.
     for (let ms = 0; ms < waitMs && replica.log.core.awaitsDevice; ms += POLL_MS)
       await delay(this.host.runtime, POLL_MS)
@@ -153,7 +153,7 @@ export class ReplicaMembership {
 
   private async add(replica: Replica, { address, port }: MemberRequest): Promise<void> {
     const { objectionTo } = this.kind
-    const objection = objectionTo === undefined ? null : await this.ask(address, port, objectionTo)
+    const objection = objectionTo === undefined ? null : await this.callMember(address, port, objectionTo)
     if (objection !== null) throw new StoreRefusal(objection)
     const {
       self: id,
@@ -161,7 +161,7 @@ export class ReplicaMembership {
       stage,
       cluster,
       members,
-    } = await this.ask(address, port, rpc => this.kind.apiOf(rpc).members())
+    } = await this.callMember(address, port, rpc => this.kind.apiOf(rpc).members())
     if (stage === MemberStage.ALONE) refuse('one-node')
     const isMember = replica.log.core.members.all.some(one => one.id === id)
     // A leader may add a node, send it the log, and fall before the change is committed.
@@ -169,36 +169,38 @@ export class ReplicaMembership {
       cluster !== 0n && cluster === replica.state.cluster && members.some(one => one.id === id && !one.votes)
     if (!isMember && !isLeftOver && stage !== MemberStage.WAITING) refuse('member-taken')
     if (isMember && cluster !== 0n && cluster !== replica.state.cluster) refuse('member-taken')
-    const level = await this.levelOf({ id, address, port })
+    const level = await this.queryLevel({ id, address, port })
     if (level < replica.log.core.members.level) refuse('member-older')
     const node = { id, name, address, port }
     const dead = await this.deadAmong(replica, replaceableBy(replica.log.core.members, node))
-    const displaced = roomFor(
+    const displaced = planAddition(
       replica.log.core.members,
       node,
       one => dead.includes(one) && replica.log.isSilent(one),
     )
     if (typeof displaced === 'string') return refuse(displaced)
     if (displaced.length > 0) {
-      await this.enter(replica, { remove: displaced })
-      const text = `removed ${displaced.map(memberIdText).join(' and ')}, which had no vote and did not answer, to add ${name}`
-      reporterOf(this.host, this.kind.wording)('warn', 'learner-removed', text)
+      await this.commitChange(replica, { remove: displaced })
+      const text = `removed ${displaced.map(formatMemberId).join(' and ')}, which had no vote and did not answer, to add ${name}`
+      createReporter(this.host, this.kind.wording)('warn', 'learner-removed', text)
     }
-    await this.enter(replica, { add: [node] })
+    await this.commitChange(replica, { add: [node] })
   }
 
   /** Calls those that are silent, since a member that is new, busy or cut off for a moment is silent too. */
   private async deadAmong({ log }: Replica, members: readonly Member[]): Promise<readonly bigint[]> {
-    const silent = members.filter(({ id }) => log.isSilent(id))
+    const unresponsive = members.filter(({ id }) => log.isSilent(id))
     const calls = await Promise.allSettled(
-      silent.map(({ address, port }) => this.ask(address, port, rpc => this.kind.apiOf(rpc).leader())),
+      unresponsive.map(({ address, port }) =>
+        this.callMember(address, port, rpc => this.kind.apiOf(rpc).leader()),
+      ),
     )
-    return silent.filter((_, index) => calls[index]!.status === 'rejected').map(({ id }) => id)
+    return unresponsive.filter((_, index) => calls[index]!.status === 'rejected').map(({ id }) => id)
   }
 
   /** @throws StoreRefusal if the member does not answer, or another node has its address now */
-  private levelOf({ id, address, port }: Omit<Member, 'name'>): Promise<number> {
-    return this.ask(address, port, async rpc => {
+  private queryLevel({ id, address, port }: Omit<Member, 'name'>): Promise<number> {
+    return this.callMember(address, port, async rpc => {
       const [{ self }, level] = await Promise.all([
         this.kind.apiOf(rpc).members(),
         new RaftV1Client(rpc).level(),
@@ -207,17 +209,21 @@ export class ReplicaMembership {
     })
   }
 
-  private async ask<T>(address: string, port: number, question: (rpc: RpcClient) => Promise<T>): Promise<T> {
+  private async callMember<T>(
+    address: string,
+    port: number,
+    request: (rpc: RpcClient) => Promise<T>,
+  ): Promise<T> {
     let rpc: RpcClient | null = null
     try {
       rpc = await RpcClient.connect(this.host, {
         address,
         port,
         transport: 'tcp',
-        timeoutMs: askTimeoutMs(this.electionMs),
+        timeoutMs: queryTimeoutMs(this.electionMs),
         serverRule: RAFT_RULE,
       })
-      return await question(rpc)
+      return await request(rpc)
     } catch (error) {
       if (isRefusedByGate(error)) refuse('member-closed')
       return refuseUnreachable('member-unreachable', rpcTransportOf(this.host))
@@ -226,7 +232,7 @@ export class ReplicaMembership {
     }
   }
 
-  private async enter({ log }: Replica, change: MembersChange): Promise<void> {
+  private async commitChange({ log }: Replica, change: MembersChange): Promise<void> {
     try {
       await log.change(change)
     } catch (error) {
@@ -242,15 +248,15 @@ export class ReplicaMembership {
    * returns with an older version, it gets no vote.
    * @throws StoreRefusal if a voter does not answer
    */
-  private async raise(replica: Replica): Promise<void> {
+  private async raiseLevel(replica: Replica): Promise<void> {
     const { core } = replica.log
     const { members } = core
     if (members.level >= replica.level()) return
     const levels = await Promise.all(
       members.all.map(member =>
         members.voters.includes(member.id)
-          ? this.levelOf(member)
-          : this.levelOf(member).catch(() => replica.level()),
+          ? this.queryLevel(member)
+          : this.queryLevel(member).catch(() => replica.level()),
       ),
     )
     const level = Math.min(replica.level(), ...levels)
@@ -271,10 +277,10 @@ export class ReplicaMembership {
     this.lastTick = { term, commitIndex }
     if (!state.isLeading || leaving.length > 0) return
     // Raising is refused during a membership change, and retried later.
-    this.raising ??= this.raise(replica)
+    this.raisingLevel ??= this.raiseLevel(replica)
       .catch(() => {})
       .finally(() => {
-        this.raising = null
+        this.raisingLevel = null
       })
     // Update this member's address in the log if it has changed, or clients would look for their leader at the old one.
     const isMoved = ({ id, address, port }: Member): boolean =>
@@ -296,9 +302,9 @@ export class ReplicaMembership {
    * @param needed - index of the entry that the learner must have
    */
   private async promote({ log }: Replica, learner: Member, needed: number): Promise<void> {
-    const level = await this.levelOf(learner)
+    const level = await this.queryLevel(learner)
     const { members } = log.core
     if (level < members.level || log.core.matchOf(learner.id) < needed) return
-    await log.change({ promote: [learner.id], remove: formerSelves(members, learner) })
+    await log.change({ promote: [learner.id], remove: formerIdentities(members, learner) })
   }
 }

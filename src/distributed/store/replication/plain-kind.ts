@@ -16,7 +16,7 @@ export function plainKind<State extends PlainState<unknown>>(
       command[0] === RECORD_MARK ? { text: `the ${kind.wording.noun}'s number` } : describe(command),
     membersIn: part => readRecord(part)?.members ?? null,
     async restore(journal, options) {
-      const first = await firstOf(journal)
+      const first = await firstRecord(journal)
       const record = first && ownRecord(first, identity, options.folder)
       let replica: PlainReplica<State>
       let savedBytes = 0
@@ -31,7 +31,7 @@ export function plainKind<State extends PlainState<unknown>>(
       const isSaved = journal.snapshot !== null
       const plain = await restore(
         isSaved ? parts() : null,
-        logOf(() => replica),
+        lazyLog(() => replica),
       )
       // The code that wrote the covered entries may be gone. Drop them before the log reads its entries into memory.
       if (isSaved && plain.supersededUpTo !== undefined) await journal.compact()
@@ -51,7 +51,7 @@ export function plainKind<State extends PlainState<unknown>>(
 }
 
 /** The first part of the snapshot, or else the first command; null if the journal has neither. */
-async function firstOf(journal: Journal): Promise<Uint8Array | null> {
+async function firstRecord(journal: Journal): Promise<Uint8Array | null> {
   if (journal.snapshot !== null) for await (const part of journal.readSnapshot()) return part
   for await (const { data } of journal.read(undefined, false)) if (isCommand(data)) return data
   return null
@@ -67,7 +67,7 @@ function ownRecord(bytes: Uint8Array, identity: string, folder: string): Replica
 }
 
 /** A state is restored before its log exists, so it gets this view. */
-const logOf = <State extends PlainState<unknown>>(
+const lazyLog = <State extends PlainState<unknown>>(
   replica: () => PlainReplica<State>,
 ): PlainLog<ResultOf<State>> => ({
   get cluster() {

@@ -4,15 +4,15 @@ import type { Finding } from '../journal/cases.ts'
 import type { CommandLog } from '../journal/command-log.ts'
 import { refuseIf, StoreRefusal } from '../protocol/refusal.ts'
 import { RECORD_MARK, readRecord, writeRecord } from './group-record.ts'
-import { COMMAND_BYTES_MAX, type Proposal, Proposals, refuseToAnswer } from './proposals.ts'
+import { COMMAND_BYTES_MAX, type Proposal, Proposals, refuseNotLeader } from './proposals.ts'
 import { randomId } from './random-id.ts'
 import type { PlainLog, PlainState, ReplicatedState, StateOptions } from './replicated-state.ts'
 import type { Pause } from './scrubber.ts'
-import { Snapshotter, type Taken } from './snapshots.ts'
+import { type CapturedState, Snapshotter } from './snapshots.ts'
 
 export type ResultOf<State extends PlainState<unknown>> = ReturnType<State['apply']>
 
-interface Own extends Proposal {
+interface LocalProposal extends Proposal {
   readonly command: Uint8Array
   readonly resolve: (result: unknown) => void
 }
@@ -28,7 +28,7 @@ interface Applier {
 
 const SKIPPED = Symbol('skipped')
 
-class PlainProposals extends Proposals<Own> {
+class PlainProposals extends Proposals<LocalProposal> {
   private readonly applier: Applier
 
   constructor(log: CommandLog, applier: Applier) {
@@ -37,9 +37,11 @@ class PlainProposals extends Proposals<Own> {
   }
 
   propose(command: Uint8Array): Promise<unknown> {
-    const index = this.enter(command)
+    const index = this.appendToLog(command)
     this.log.decide()
-    return new Promise((resolve, reject) => this.expect({ index, command, resolve, reject }, command.length))
+    return new Promise((resolve, reject) =>
+      this.addPending({ index, command, resolve, reject }, command.length),
+    )
   }
 
   protected override get cost(): number {
@@ -50,18 +52,18 @@ class PlainProposals extends Proposals<Own> {
     return this.applier.isPaused()
   }
 
-  protected override batchOfOthers(work: () => void): void {
+  protected override batchRemote(work: () => void): void {
     this.applier.batch(work)
   }
 
-  protected applyOwn({ index, command, resolve, reject }: Own): void {
+  protected applyLocal({ index, command, resolve, reject }: LocalProposal): void {
     const result = this.applier.run(command, index)
     // The other members apply it.
     if (result === SKIPPED) reject(new StoreRefusal('leader-lost'))
     else if (!this.isPaused) resolve(result)
   }
 
-  protected applyOther(command: Uint8Array, index: number): void {
+  protected applyRemote(command: Uint8Array, index: number): void {
     this.applier.run(command, index)
   }
 
@@ -121,9 +123,9 @@ export class PlainReplica<State extends PlainState<unknown>>
         applied: () => this.proposals.applied,
         paused: () =>
           this.proposals.isPaused && !this.isEnded ? (this.pause ??= Promise.withResolvers()).promise : null,
-        take: members => (this.distrust === null && this.maySave ? this.take(members) : null),
+        take: members => (this.distrust === null && this.maySave ? this.captureSnapshot(members) : null),
         replayCost: () => this.plain.replayCost ?? 0,
-        touch: () => (this.isLeading ? this.proposals.propose(this.record(null)) : null),
+        touch: () => (this.isLeading ? this.proposals.propose(this.encodeRecord(null)) : null),
       },
       options,
     )
@@ -138,7 +140,7 @@ export class PlainReplica<State extends PlainState<unknown>>
     this.pause = null
   }
 
-  private upkeep(done: Promise<void>): Promise<void> {
+  private inBackground(done: Promise<void>): Promise<void> {
     return done.catch(this.options.onUpkeepFailed ?? (() => {}))
   }
 
@@ -172,7 +174,7 @@ export class PlainReplica<State extends PlainState<unknown>>
   confirm(): Promise<void> | null {
     if (!this.isLeading) return Promise.reject(new StoreRefusal('not-leader'))
     return (
-      this.log.confirm()?.then(() => refuseIf(this.distrust !== null, 'not-leader'), refuseToAnswer) ?? null
+      this.log.confirm()?.then(() => refuseIf(this.distrust !== null, 'not-leader'), refuseNotLeader) ?? null
     )
   }
 
@@ -214,7 +216,7 @@ export class PlainReplica<State extends PlainState<unknown>>
     this.endPause()
     if (this.isEnded || this.distrust !== null) return
     this.plain.onApplied?.()
-    this.snapshots.logged(bytes)
+    this.snapshots.countLogged(bytes)
     if (this.plain.isCatchingUp) return
     this.snapshots.snapshotIfDue()
     this.supersede()
@@ -229,16 +231,16 @@ export class PlainReplica<State extends PlainState<unknown>>
     const { supersededUpTo = 0 } = this.plain
     if (supersededUpTo === this.superseded) return
     this.superseded = supersededUpTo
-    void this.upkeep(this.snapshots.supersede(supersededUpTo))
+    void this.inBackground(this.snapshots.supersede(supersededUpTo))
   }
 
-  private async take(members: Uint8Array | null): Promise<Taken | null> {
-    const head = this.record(members)
+  private async captureSnapshot(members: Uint8Array | null): Promise<CapturedState | null> {
+    const head = this.encodeRecord(members)
     const parts = await this.plain.save()
     return parts && { parts: withHead(head, parts) }
   }
 
-  private record(members: Uint8Array | null, cluster = this.cluster): Uint8Array {
+  private encodeRecord(members: Uint8Array | null, cluster = this.cluster): Uint8Array {
     return writeRecord({ cluster, identity: this.parts.identity, members })
   }
 
@@ -247,9 +249,11 @@ export class PlainReplica<State extends PlainState<unknown>>
     if (this.distrust !== null) return
     this.isLeading = true
     // The record is appended first, so it precedes every command.
-    const founded =
-      this.cluster === 0n ? this.proposals.propose(this.record(null, randomId(this.options.random))) : null
-    founded?.catch(() => {})
+    const bootstrapped =
+      this.cluster === 0n
+        ? this.proposals.propose(this.encodeRecord(null, randomId(this.options.random)))
+        : null
+    bootstrapped?.catch(() => {})
     try {
       this.plain.lead?.()
     } catch (error) {
@@ -280,7 +284,7 @@ export class PlainReplica<State extends PlainState<unknown>>
 
   /** Makes a snapshot if {@link hasChanges}. A failure is reported, and not thrown: the log has everything. */
   saveChanges(): Promise<void> {
-    return this.upkeep(this.snapshots.save(() => this.hasChanges))
+    return this.inBackground(this.snapshots.save(() => this.hasChanges))
   }
 
   scrub(pause: Pause): Promise<void> {

@@ -17,11 +17,11 @@ class Follower extends Proposals<Proposal> {
     return this.spent
   }
 
-  protected applyOther(): void {
+  protected applyRemote(): void {
     this.spent += this.commandCost
   }
 
-  protected applyOwn(): void {}
+  protected applyLocal(): void {}
   protected afterBatch(): void {}
 }
 

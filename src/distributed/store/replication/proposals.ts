@@ -13,9 +13,9 @@ export const COMMAND_BYTES_MAX = 4 * 1024 * 1024 - 16 * 1024
  * Maximum bytes of other members' commands applied at once. A returning member must apply everything after its
  * snapshot, and keep answering meanwhile.
  */
-const OTHERS_BYTES_AT_ONCE = 64 * 1024
+const REMOTE_BATCH_BYTES = 64 * 1024
 /** The same for their {@link Proposals.cost}, since a short command may do much. Each message starts another portion. */
-const OTHERS_COST_AT_ONCE = 16 * 1024
+const REMOTE_BATCH_COST = 16 * 1024
 
 /** A command whose caller waits for the result. */
 export interface Proposal {
@@ -24,7 +24,7 @@ export interface Proposal {
 }
 
 /** Refuses a read: this member does not lead. */
-export function refuseToAnswer(): never {
+export function refuseNotLeader(): never {
   throw new StoreRefusal('not-leader')
 }
 
@@ -52,23 +52,23 @@ export abstract class Proposals<Own extends Proposal> {
   }
 
   /** As `PlainState.batch`. */
-  protected batchOfOthers(work: () => void): void {
+  protected batchRemote(work: () => void): void {
     work()
   }
 
   /** Applies a command of this member, and answers its caller. */
-  protected abstract applyOwn(own: Own): void
+  protected abstract applyLocal(own: Own): void
   /** Applies a command for which no caller waits here. */
-  protected abstract applyOther(command: Uint8Array, index: number): void
+  protected abstract applyRemote(command: Uint8Array, index: number): void
   /** Called after entries were applied. @param bytes - by which the log has grown */
   protected abstract afterBatch(bytes: number): void
 
   /**
-   * Appends a command of at most {@link COMMAND_BYTES_MAX}. {@link expect} must follow.
+   * Appends a command of at most {@link COMMAND_BYTES_MAX}. {@link addPending} must follow.
    * @returns its index
    * @throws StoreRefusal `not-leader`
    */
-  protected enter(command: OpaqueSource): number {
+  protected appendToLog(command: OpaqueSource): number {
     try {
       const index = this.log.append(command)
       assert(index > this.applied, 'a new command comes after all that are applied')
@@ -78,7 +78,7 @@ export abstract class Proposals<Own extends Proposal> {
     }
   }
 
-  protected expect(own: Own, bytes: number): void {
+  protected addPending(own: Own, bytes: number): void {
     this.bytes += bytes
     this.pending.push(own)
   }
@@ -91,8 +91,8 @@ export abstract class Proposals<Own extends Proposal> {
     const { committedIndex } = this.log
     assert(this.applied <= committedIndex, 'only committed commands are applied')
     if (this.applied === committedIndex) return this.applied
-    if (this.pending.length > 0) this.applyPortion(committedIndex)
-    else this.batchOfOthers(() => this.applyPortion(committedIndex))
+    if (this.pending.length > 0) this.applyBatch(committedIndex)
+    else this.batchRemote(() => this.applyBatch(committedIndex))
     if (this.isPaused) return this.applied
     const { bytes } = this
     this.bytes = 0
@@ -100,12 +100,12 @@ export abstract class Proposals<Own extends Proposal> {
     return this.applied
   }
 
-  private applyPortion(committedIndex: number): void {
-    const enough = this.bytes + OTHERS_BYTES_AT_ONCE
+  private applyBatch(committedIndex: number): void {
+    const enough = this.bytes + REMOTE_BATCH_BYTES
     // Under load, every portion may end in a pause. A snapshot needs one that ends between two commands.
     const last = this.isPaused ? this.applied + 1 : committedIndex
-    let [own, othersCost] = [0, 0]
-    while (this.applied < last && this.bytes < enough && othersCost < OTHERS_COST_AT_ONCE) {
+    let [own, remoteCost] = [0, 0]
+    while (this.applied < last && this.bytes < enough && remoteCost < REMOTE_BATCH_COST) {
       const index = ++this.applied
       const pending = this.pending[own]
       assert(
@@ -113,12 +113,12 @@ export abstract class Proposals<Own extends Proposal> {
         'each caller gets its answer in the order of the log',
       )
       if (pending?.index === index) {
-        this.applyOwn(pending)
+        this.applyLocal(pending)
         if (!this.isPaused) own++
       } else {
         const { cost } = this
         this.applyAt(index)
-        othersCost += this.cost - cost
+        remoteCost += this.cost - cost
       }
       if (this.isPaused) {
         this.applied--
@@ -132,7 +132,7 @@ export abstract class Proposals<Own extends Proposal> {
     const command = this.log.commandAt(index)
     if (command === null) return
     if (!this.isPaused) this.bytes += command.length
-    this.applyOther(command, index)
+    this.applyRemote(command, index)
   }
 
   /** Rejects the pending commands, whose outcome will not be known here: they may still take effect. */

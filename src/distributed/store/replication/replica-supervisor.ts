@@ -12,7 +12,7 @@ import { type Member, ReceiveStatus, raftV1Service } from '../raft/raft-types.ts
 import { CallBacks } from './call-back.ts'
 import { diskService } from './disk-report.ts'
 import { KnownMembers } from './known-members.ts'
-import { MEMBER_TROUBLES, MemberHealth, type MemberTrouble } from './member-health.ts'
+import { MEMBER_PROBLEMS, MemberHealth, type MemberProblem } from './member-health.ts'
 import { ReplicaMembership } from './membership.ts'
 import { ELECTION_MS, Replica, type ReplicaSettings } from './replica.ts'
 import type { ReplicatedKind, ReplicatedState, StateOptions } from './replicated-state.ts'
@@ -30,7 +30,7 @@ export class ReplicaSupervisor<State extends ReplicatedState> extends MemberSupe
   private readonly kind: ReplicatedKind<State>
   private readonly settings: ReplicaSettings
   private readonly memberHealth: MemberHealth
-  private readonly known: KnownMembers
+  private readonly knownMembers: KnownMembers
   private readonly callBacks: CallBacks
 
   constructor(
@@ -52,11 +52,11 @@ export class ReplicaSupervisor<State extends ReplicatedState> extends MemberSupe
       },
       options.electionMs,
     )
-    this.known = new KnownMembers(host.runtime.clock, endpoint => this.membership.membersAt(endpoint))
+    this.knownMembers = new KnownMembers(host.runtime.clock, endpoint => this.membership.membersAt(endpoint))
     this.callBacks = new CallBacks(host, {
       own: () => this.membersReport(),
-      endpointOf: member => this.known.endpointOf(member),
-      onFound: (member, address) => this.known.noteAddress(member, address),
+      endpointOf: member => this.knownMembers.endpointOf(member),
+      onVerified: (member, address) => this.knownMembers.noteAddress(member, address),
     })
     this.rpc.add(this.callBacks.service)
     this.rpc.add(diskService(() => this.disk.isHung))
@@ -76,7 +76,7 @@ export class ReplicaSupervisor<State extends ReplicatedState> extends MemberSupe
   protected async openState(options: StateOptions): Promise<State> {
     const { host, kind, settings } = this
     const events = {
-      onOver: (error: Error | null) => (error === null ? this.anew() : this.ended(error)),
+      onOver: (error: Error | null) => (error === null ? this.onLogReplaced() : this.ended(error)),
       isDiskHung: () => this.disk.isHung,
       onLeads: (leads: boolean) =>
         this.report('info', leads ? 'leads' : 'follows', `term ${this.replica?.log.core.term}`),
@@ -99,11 +99,11 @@ export class ReplicaSupervisor<State extends ReplicatedState> extends MemberSupe
 
   override memberAddresses(): readonly string[] {
     this.membersReport()
-    return [...super.memberAddresses(), ...this.known.addresses()]
+    return [...super.memberAddresses(), ...this.knownMembers.addresses()]
   }
 
   private membersReport(): MembersReply | null {
-    return this.known.update(this.replica?.describeMembers() ?? null)
+    return this.knownMembers.update(this.replica?.describeMembers() ?? null)
   }
 
   protected override isOwnId(cluster: bigint): boolean {
@@ -118,7 +118,7 @@ export class ReplicaSupervisor<State extends ReplicatedState> extends MemberSupe
   }
 
   protected override noteForeignStore(): void {
-    this.known.askOthers()
+    this.knownMembers.queryPeers()
   }
 
   protected override noteSender(cluster: bigint, member: bigint, address: string): void {
@@ -133,7 +133,7 @@ export class ReplicaSupervisor<State extends ReplicatedState> extends MemberSupe
     return this.replica?.log.position ?? 0
   }
 
-  protected override get written(): number {
+  protected override get durableIndex(): number {
     return this.replica?.log.journal.durableIndex ?? 0
   }
 
@@ -149,22 +149,22 @@ export class ReplicaSupervisor<State extends ReplicatedState> extends MemberSupe
   override health(): string | null {
     const reason = super.health()
     if (reason !== null) return reason
-    const { trouble } = this
-    return trouble && MEMBER_TROUBLES[trouble](this.wording.noun)
+    const { problem: trouble } = this
+    return trouble && MEMBER_PROBLEMS[trouble](this.wording.noun)
   }
 
-  get trouble(): MemberTrouble | null {
-    return this.memberHealth.problemAt(this.replica?.facts ?? null, this.host.runtime.clock.now())
+  get problem(): MemberProblem | null {
+    return this.memberHealth.problemAt(this.replica?.healthSample ?? null, this.host.runtime.clock.now())
   }
 
   protected override periodicWork(): void {
-    this.memberHealth.sample(this.replica?.facts ?? null, this.host.runtime.clock.now())
+    this.memberHealth.sample(this.replica?.healthSample ?? null, this.host.runtime.clock.now())
     if (this.state?.isLeading === true) this.membership.tick()
-    else this.replica?.passLead()
+    else this.replica?.handOverIfDistrusted()
   }
 
-  protected override shut(): void {
-    super.shut()
+  protected override closeState(): void {
+    super.closeState()
     this.replica = null
   }
 

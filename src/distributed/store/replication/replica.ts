@@ -2,7 +2,7 @@
 import { StackError } from '../../../stack/base/errors.ts'
 import { after, type Instant, milliseconds } from '../../../stack/base/time.ts'
 import type { SocketHost } from '../../rpc/index.ts'
-import type { DeviceTrouble } from '../device/trouble.ts'
+import type { DeviceProblem } from '../device/problem.ts'
 import { DAMAGED } from '../journal/files.ts'
 import { Journal } from '../journal/journal.ts'
 import { MemberStage, type MembersReply } from '../protocol/store-types.ts'
@@ -21,9 +21,9 @@ import {
   ReceiveStatus,
   type SnapshotChunk,
 } from '../raft/raft-types.ts'
-import { SnapshotIntake, snapshotName } from '../raft/snapshot-transfer.ts'
-import { reporterOf } from './events.ts'
-import type { MemberFacts } from './member-health.ts'
+import { SnapshotReceiver, snapshotName } from '../raft/snapshot-transfer.ts'
+import { createReporter } from './events.ts'
+import type { HealthSample } from './member-health.ts'
 import { NextLeader } from './next-leader.ts'
 import type {
   GroupKind,
@@ -32,7 +32,7 @@ import type {
   RestoredState,
   StateOptions,
 } from './replicated-state.ts'
-import { idOf, restartEmpty } from './restart-empty.ts'
+import { deriveMemberId, restartEmpty } from './restart-empty.ts'
 import { SNAPSHOT_BYTES } from './snapshots.ts'
 
 export interface ReplicaSettings {
@@ -52,12 +52,12 @@ export const ELECTION_MS = 500
  * member votes for no other leader).
  */
 const HEARTBEATS_PER_ELECTION = 25
-const LOYALTIES = 10
+const LEASES_PER_ELECTION = 10
 const NO_MEMBERS: Members = { all: [], voters: [], leaving: [], removed: [], witness: null, level: 1 }
 const TERM = 1
 /** First and longest pause between a distrusted member's attempts to hand leadership on, in ms. */
-const PASS_MS = 500
-const PASS_MS_MAX = 60_000
+const HAND_OVER_MS = 500
+const HAND_OVER_MS_MAX = 60_000
 const TWO_LEADERS =
   'two members claim to lead in one term, and the second is ignored: stop any node that runs on a copy of the directory of another'
 
@@ -78,15 +78,15 @@ export class Replica<State extends ReplicatedState = ReplicatedState> implements
   private readonly events: ReplicaEvents
   private readonly nextLeader: NextLeader
   private readonly runtime: SocketHost['runtime']
-  private intake: SnapshotIntake | null = null
+  private receiver: SnapshotReceiver | null = null
   private saved: Promise<void> = Promise.resolve()
   private resaved: Promise<void> | null = null
   private isClosed = false
   /** The highest commit index in a leader's message. The core's own ends where this member's log does. */
-  private announced = 0
+  private leaderCommit = 0
   /** Attempts to hand leadership on, and the earliest time of the next one. */
-  private passes = 0
-  private passAt = 0 as Instant
+  private handOverAttempts = 0
+  private handOverAt = 0 as Instant
 
   private constructor(
     state: State,
@@ -111,9 +111,13 @@ export class Replica<State extends ReplicatedState = ReplicatedState> implements
       return await Replica.read(given)
     } catch (error) {
       await restartEmpty(options, kind.membersIn, error)
-      const what = 'The other members send what is missing, and this one has no vote until then'
+      const consequence = 'The other members send what is missing, and this one has no vote until then'
       const files = `The damaged files are in ${options.folder}, as *${DAMAGED}`
-      reporterOf(host, kind.wording)('warn', 'damaged', `${(error as Error).message}. ${what}. ${files}`)
+      createReporter(host, kind.wording)(
+        'warn',
+        'damaged',
+        `${(error as Error).message}. ${consequence}. ${files}`,
+      )
       return Replica.read(given)
     }
   }
@@ -126,7 +130,7 @@ export class Replica<State extends ReplicatedState = ReplicatedState> implements
     const journal = await Journal.open({ ...rest, owner: name })
     try {
       const restored = await kind.restore(journal, options)
-      const self = { id: idOf(name, journal), name, address: settings.address, port: settings.port }
+      const self = { id: deriveMemberId(name, journal), name, address: settings.address, port: settings.port }
       return await Replica.join({ ...given, journal, restored, self })
     } catch (error) {
       await journal.abandon()
@@ -138,7 +142,7 @@ export class Replica<State extends ReplicatedState = ReplicatedState> implements
     const { host, kind, options, journal, restored, self, settings, events } = parts
     const { clock, timers } = host.runtime
     const electionMs = settings.electionMs ?? ELECTION_MS
-    const report = reporterOf(host, kind.wording)
+    const report = createReporter(host, kind.wording)
     let replica: Replica<State>
     const links = new Links(host, {
       report,
@@ -150,7 +154,7 @@ export class Replica<State extends ReplicatedState = ReplicatedState> implements
       disk: options.disk,
       // Fall back to the ID in the journal: the quorum device is asked before any entry is applied.
       cluster: () => replica.state.cluster || restored.cluster,
-      onAnswers: messages => replica.receive(messages),
+      onReplies: messages => replica.receive(messages),
       onDamaged: () => replica.resave(),
       onUnreachable: member => replica.log.unreachable(member),
     })
@@ -171,28 +175,28 @@ export class Replica<State extends ReplicatedState = ReplicatedState> implements
         addressOf: member => links.addressOf(member, replica.log.core.members),
         describe: kind.describe,
       },
-      keptBytes: (options.snapshotBytes ?? SNAPSHOT_BYTES) / 2,
+      retainedBytes: (options.snapshotBytes ?? SNAPSHOT_BYTES) / 2,
       settings: {
         electionTimeout: milliseconds(electionMs),
         heartbeat: milliseconds(electionMs / HEARTBEATS_PER_ELECTION),
-        loyalty: milliseconds(electionMs / LOYALTIES),
+        loyalty: milliseconds(electionMs / LEASES_PER_ELECTION),
       },
       isDiskHung: events.isDiskHung,
       onLogged: restored.onLogged,
       onCommitted: () => replica.state.apply(),
       applyInterval: kind.applyInterval,
       hasEarlyHeartbeats: kind.hasEarlyHeartbeats,
-      onLeads: leads => replica.leads(leads),
+      onLeadership: leads => replica.onLeadership(leads),
       onDamaged: () => replica.resave(),
       onEnded: error => events.onOver(error),
       onLeaderless: isLeaderless => links.reportLeader(isLeaderless, replica.log.core.members),
       onRival: () => report('error', 'two-leaders', TWO_LEADERS),
     })
     const used = log.core.members.level
-    if (used > kind.level()) throw kind.tooOld?.(used) ?? tooOld(kind, used)
+    if (used > kind.level()) throw kind.tooOld?.(used) ?? tooOldError(kind, used)
     const state = restored.join(log, reason => {
       report('error', 'not-trusted', reason)
-      replica.passLead()
+      replica.handOverIfDistrusted()
     })
     replica = new Replica(state, log, links, parts)
     log.begin()
@@ -204,7 +208,7 @@ export class Replica<State extends ReplicatedState = ReplicatedState> implements
     this.links.greet(this.log.core.members)
   }
 
-  private leads(leads: boolean): void {
+  private onLeadership(leads: boolean): void {
     // Ignore a failure here: a caller that waits for the first command gets the error.
     if (leads) this.state.lead().catch(() => {})
     else this.state.follow()
@@ -220,13 +224,16 @@ export class Replica<State extends ReplicatedState = ReplicatedState> implements
    * Hands leadership on if the state is not trusted. Such a member still stands for election, since it may have entries
    * that the others lack. The pauses grow, because no member may be trusted.
    */
-  passLead(): void {
+  handOverIfDistrusted(): void {
     if (this.isTrusted) return
     const now = this.runtime.clock.now()
     const ready = this.log.core.successors(now)
-    if (ready.length === 0 || now < this.passAt) return
-    this.passAt = after(now, milliseconds(Math.min(PASS_MS_MAX, PASS_MS * 2 ** this.passes)))
-    this.log.transferTo(ready[this.passes++ % ready.length]!)
+    if (ready.length === 0 || now < this.handOverAt) return
+    this.handOverAt = after(
+      now,
+      milliseconds(Math.min(HAND_OVER_MS_MAX, HAND_OVER_MS * 2 ** this.handOverAttempts)),
+    )
+    this.log.transferTo(ready[this.handOverAttempts++ % ready.length]!)
   }
 
   /** During an election, waits briefly for this member to win it. @returns null if there is no election */
@@ -273,7 +280,7 @@ export class Replica<State extends ReplicatedState = ReplicatedState> implements
   }
 
   /** @returns why `place` cannot be a quorum device; null if it can */
-  tryDevice(endpoint: string): Promise<DeviceTrouble | null> {
+  tryDevice(endpoint: string): Promise<DeviceProblem | null> {
     return this.links.tryDevice(endpoint)
   }
 
@@ -306,7 +313,7 @@ export class Replica<State extends ReplicatedState = ReplicatedState> implements
       votes: voters.includes(member.id),
       leads: member.id === this.log.leader,
       behind: this.state.isLeading ? Math.max(0, core.commitIndex - core.matchOf(member.id)) : 0,
-      silent: this.isSilent(member),
+      silent: this.isUnresponsive(member),
     }))
     const { id, ...self } = this.self
     return {
@@ -322,27 +329,27 @@ export class Replica<State extends ReplicatedState = ReplicatedState> implements
   }
 
   /** A leader calls all members, and a voter without a leader calls the voters. Other members cannot tell. */
-  private isSilent(member: Member): boolean {
+  private isUnresponsive(member: Member): boolean {
     const { leader, members } = this.log.core
     if (leader !== null || this.log.isWithdrawn || member.id === this.id) return this.log.isSilent(member.id)
     return [this.id, member.id].every(id => members.voters.includes(id)) && this.links.isSilent(member)
   }
 
   send({ cluster, from, messages }: MessageBatch): Promise<BatchReply> {
-    if (this.isOther(cluster)) return Promise.resolve(batchReply(ReceiveStatus.OTHER_CLUSTER))
-    const answer = this.links.receiveFrom(from, messages.length === 0)
+    if (this.isForeign(cluster)) return Promise.resolve(batchReply(ReceiveStatus.OTHER_CLUSTER))
+    const reply = this.links.receiveFrom(from, messages.length === 0)
     this.receive(messages)
-    return answer
+    return reply
   }
 
   private receive(messages: readonly RaftMessage[]): void {
     const last = messages[messages.length - 1]
     if (last?.body.kind === RaftKind.RAFT_APPEND && last.to === this.id)
-      this.announced = Math.max(this.announced, last.body.append.commit)
+      this.leaderCommit = Math.max(this.leaderCommit, last.body.append.commit)
     this.log.receive(messages)
   }
 
-  get facts(): MemberFacts {
+  get healthSample(): HealthSample {
     const { members, leader, hasLost, commitIndex } = this.log.core
     return {
       isWaiting: this.isWaiting,
@@ -350,24 +357,24 @@ export class Replica<State extends ReplicatedState = ReplicatedState> implements
       hasLeader: leader !== null,
       hasLost,
       applied: this.log.isCollecting ? commitIndex : this.state.applied.index,
-      committed: Math.max(commitIndex, this.announced),
+      committed: Math.max(commitIndex, this.leaderCommit),
     }
   }
 
-  private isOther(cluster: bigint): boolean {
+  private isForeign(cluster: bigint): boolean {
     const own = this.links.cluster
     return own !== 0n && cluster !== 0n && own !== cluster
   }
 
   async snapshotChunk(chunk: SnapshotChunk): Promise<ReceiveStatus> {
     const { cluster, from, to, term, index, number } = chunk
-    if (this.isOther(cluster)) return ReceiveStatus.OTHER_CLUSTER
+    if (this.isForeign(cluster)) return ReceiveStatus.OTHER_CLUSTER
     if (this.isClosed || to !== this.self.id) return ReceiveStatus.OUT_OF_ORDER
     if (!this.log.takesSnapshot(from, term, index))
       return index <= this.log.committedIndex ? ReceiveStatus.SNAPSHOT_COMPLETE : ReceiveStatus.OUT_OF_ORDER
-    if (number === 0) this.take(chunk)
-    const { intake } = this
-    if (intake === null || !intake.isOf(chunk) || !(await intake.add(chunk)))
+    if (number === 0) this.beginSnapshot(chunk)
+    const { receiver: intake } = this
+    if (intake === null || !intake.matches(chunk) || !(await intake.add(chunk)))
       return ReceiveStatus.OUT_OF_ORDER
     if (!chunk.isLast) return ReceiveStatus.RECEIVED
     this.runtime.watcher?.mark({
@@ -379,16 +386,16 @@ export class Replica<State extends ReplicatedState = ReplicatedState> implements
     return ReceiveStatus.RECEIVED
   }
 
-  private take(chunk: SnapshotChunk): void {
-    this.intake?.giveUp()
+  private beginSnapshot(chunk: SnapshotChunk): void {
+    this.receiver?.abort()
     const before = this.saved.catch(() => {})
     let isPaused = false
     // The snapshot's last chunk invalidates the old log, so this member stays inactive until it is reopened.
-    const intake = new SnapshotIntake(chunk, () => {
+    const intake = new SnapshotReceiver(chunk, () => {
       isPaused = true
       this.log.pause()
     })
-    this.intake = intake
+    this.receiver = intake
     this.saved = before.then(() => this.save(intake))
     this.saved.catch(error => {
       // A paused log reports no failure, and nothing else would reopen it.
@@ -396,7 +403,7 @@ export class Replica<State extends ReplicatedState = ReplicatedState> implements
     })
   }
 
-  private async save(intake: SnapshotIntake): Promise<void> {
+  private async save(intake: SnapshotReceiver): Promise<void> {
     await this.log.journal.saveSnapshot(intake.info, intake.parts())
     if (!this.isClosed) this.events.onOver(null)
   }
@@ -414,13 +421,13 @@ export class Replica<State extends ReplicatedState = ReplicatedState> implements
 
   private end(): void {
     this.isClosed = true
-    this.intake?.giveUp()
+    this.receiver?.abort()
     this.links.close()
     this.nextLeader.release()
   }
 }
 
-const tooOld = ({ wording, level }: GroupKind, used: number): StackError =>
+const tooOldError = ({ wording, level }: GroupKind, used: number): StackError =>
   new StackError(
     'ERR_NOT_SUPPORTED',
     `the ${wording.noun} uses commands of level ${used}, and this version knows ${level()}`,

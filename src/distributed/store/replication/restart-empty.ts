@@ -4,14 +4,14 @@
  */
 import { crc32c } from '../../../stack/base/crc32c.ts'
 import type { Disk } from '../../../stack/machine/disk.ts'
-import { fileName, numbersOf } from '../journal/files.ts'
+import { fileName, fileNumbers } from '../journal/files.ts'
 import type { Journal } from '../journal/journal.ts'
 import { isLatest, readMark } from '../journal/mark.ts'
 import { isDamage } from '../journal/recover.ts'
-import { beginReset, readRemains, type TakeRemains } from '../journal/reset.ts'
+import { beginReset, type SalvageSink, salvage } from '../journal/reset.ts'
 import { readSnapshot, readSnapshotHeader, type SnapshotInfo } from '../journal/snapshot.ts'
 import { readMembers } from '../raft/members.ts'
-import { FORGOTTEN } from '../raft/raft-state.ts'
+import { VOTE_LOST } from '../raft/raft-state.ts'
 import type { Members } from '../raft/raft-types.ts'
 import type { ReplicatedKind, ReplicatedState } from './replicated-state.ts'
 
@@ -20,7 +20,7 @@ type MembersIn = ReplicatedKind<ReplicatedState>['membersIn']
 /**
  * Derives a member ID from its name and journal. A new disk gives a new ID, since it lacks the old member's promises.
  */
-export function idOf(name: string, { number }: Pick<Journal, 'number'>): bigint {
+export function deriveMemberId(name: string, { number }: Pick<Journal, 'number'>): bigint {
   const half = BigInt(crc32c(new TextEncoder().encode(name)) >>> 2)
   return ((half + 1n) << 32n) | BigInt(number)
 }
@@ -46,29 +46,29 @@ export async function restartEmpty(
   if (!isDamage(error)) throw error
   const lock = await disk.lock(`${folder}/lock`)
   try {
-    const found = new MembersFound(membersIn)
-    const { salt, term } = await readRemains(disk, folder, name, found.take)
+    const found = new MembersFinder(membersIn)
+    const { salt, term } = await salvage(disk, folder, name, found.take)
     const snapshot = await lastSnapshot(disk, folder)
     const mark = await readMark(disk, folder)
     const latest = mark?.salt === salt && (await isLatest(disk, folder, mark)) ? mark : null
     // If this journal was still recovering from earlier damage, keep the earlier one: it may hold the only remaining
     // data, as on a group's last member.
-    const isUseless = mark?.isLost === true || mark?.vote.candidate === FORGOTTEN
+    const isUseless = mark?.isLost === true || mark?.vote.candidate === VOTE_LOST
     // Starting afresh needs other members. A member that has already done so once must have them.
-    if (salt === null || !(isUseless || hasOthers(found.latest, idOf(name, { number: salt >>> 0 }))))
+    if (salt === null || !(isUseless || hasPeers(found.latest, deriveMemberId(name, { number: salt >>> 0 }))))
       throw error
-    const vote = latest?.vote ?? { term, candidate: FORGOTTEN }
+    const vote = latest?.vote ?? { term, candidate: VOTE_LOST }
     await beginReset(disk, folder, { owner: name, salt, snapshot, vote, had: latest, isUseless })
   } finally {
     await lock.release()
   }
 }
 
-const hasOthers = (members: Members | null, self: bigint): boolean =>
+const hasPeers = (members: Members | null, self: bigint): boolean =>
   members !== null && [...members.voters, ...members.leaving].some(id => id !== self)
 
 /** Finds the latest membership in a member's files. */
-export class MembersFound {
+export class MembersFinder {
   latest: Members | null = null
   private index = 0
   private readonly membersIn: MembersIn
@@ -77,7 +77,7 @@ export class MembersFound {
     this.membersIn = membersIn
   }
 
-  readonly take: TakeRemains = (kind, data, index) => {
+  readonly take: SalvageSink = (kind, data, index) => {
     const bytes = kind === 'entry' ? data : this.membersIn(data)
     const members = bytes && readMembers(bytes)
     if (members === null || index < this.index) return
@@ -88,7 +88,7 @@ export class MembersFound {
 
 /** @returns null if no snapshot is intact */
 async function lastSnapshot(disk: Disk, folder: string): Promise<SnapshotInfo | null> {
-  for (const number of numbersOf('snapshot', await disk.list(folder)).reverse()) {
+  for (const number of fileNumbers('snapshot', await disk.list(folder)).reverse()) {
     const path = `${folder}/${fileName('snapshot', number)}`
     try {
       const { index, term } = await readSnapshotHeader(disk, path)

@@ -1,7 +1,7 @@
 /** Makes snapshots of a state as its log grows, and when its files are found corrupt. */
 import type { CommandLog } from '../journal/command-log.ts'
-import { damageOf, type Pause } from './scrubber.ts'
-import { staggered } from './staggered.ts'
+import { findDamage, type Pause } from './scrubber.ts'
+import { staggerFactor } from './staggered.ts'
 
 export const SNAPSHOT_BYTES = 64 * 1024 * 1024
 /** A replay may cost as much as restoring the last snapshot, or one of this size. */
@@ -20,12 +20,12 @@ export interface SnapshotterOptions {
   readonly onUpkeepFailed?: ((error: Error) => void) | undefined
 }
 
-export interface Taken {
+export interface CapturedState {
   readonly parts: Iterable<Uint8Array>
   readonly release?: () => void
 }
 
-export interface Saved {
+export interface SnapshotSource {
   readonly log: CommandLog
   /** Size of the snapshot that the state was read from, in bytes. */
   readonly savedBytes: number
@@ -38,7 +38,7 @@ export interface Saved {
    * @param members - as `CommandLog.membersAt`
    * @returns null if the state must not be saved
    */
-  take(members: Uint8Array | null): Taken | null | Promise<Taken | null>
+  take(members: Uint8Array | null): CapturedState | null | Promise<CapturedState | null>
   /** As `PlainState.replayCost`. */
   replayCost?(): number
   /** Adds an entry that changes nothing. @returns null if this member does not lead */
@@ -46,7 +46,7 @@ export interface Saved {
 }
 
 export class Snapshotter {
-  private readonly saved: Saved
+  private readonly source: SnapshotSource
   private readonly snapshotBytes: number
   private readonly onFailed: (error: Error) => void
   private loggedBytes = 0
@@ -57,23 +57,23 @@ export class Snapshotter {
   private isSaving = false
 
   constructor(
-    saved: Saved,
+    saved: SnapshotSource,
     { snapshotBytes = SNAPSHOT_BYTES, onUpkeepFailed = () => {} }: SnapshotterOptions,
   ) {
-    this.saved = saved
+    this.source = saved
     this.savedBytes = saved.savedBytes
     this.snapshotBytes = snapshotBytes
     this.onFailed = onUpkeepFailed
   }
 
   /** Counts bytes added to the log. */
-  logged(bytes: number): void {
+  countLogged(bytes: number): void {
     this.loggedBytes += bytes
   }
 
   /** Called when commands were applied. A failed snapshot is retried once the log has grown by the same amount again. */
   snapshotIfDue(): void {
-    const share = staggered(this.saved.log.position)
+    const share = staggerFactor(this.source.log.position)
     const isLong = this.loggedBytes >= Math.max(this.snapshotBytes, this.savedBytes) * share
     const isDear = this.replayCost - this.savedCost >= Math.max(REPLAY_COST_MIN, this.savedBytes) * share
     if (this.isSaving || !(isLong || isDear)) return
@@ -86,7 +86,7 @@ export class Snapshotter {
   }
 
   private get replayCost(): number {
-    return this.saved.replayCost?.() ?? 0
+    return this.source.replayCost?.() ?? 0
   }
 
   /**
@@ -94,17 +94,17 @@ export class Snapshotter {
    * @param isNeeded - asked once the earlier snapshots are done
    */
   save(isNeeded = (): boolean => true): Promise<void> {
-    const { log } = this.saved
-    return this.inTurn(async () => {
-      const paused = this.saved.paused?.()
+    const { log } = this.source
+    return this.serialize(async () => {
+      const paused = this.source.paused?.()
       if (paused) await paused
       if (!isNeeded()) return
-      const index = this.saved.applied()
+      const index = this.source.applied()
       const info = { index, term: log.journal.termAt(index)! }
       // Before `take`, which may throw.
       this.loggedBytes = 0
       this.savedCost = this.replayCost
-      const taking = this.saved.take(log.membersAt(index))
+      const taking = this.source.take(log.membersAt(index))
       const taken = taking instanceof Promise ? await taking : taking
       if (taken === null) return
       this.savedBytes = 0
@@ -119,19 +119,19 @@ export class Snapshotter {
 
   /** Replaces the entries up to `index` with a snapshot, also for lagging members. */
   async supersede(index: number): Promise<void> {
-    const { journal } = this.saved.log
+    const { journal } = this.source.log
     const isCovered = (): boolean => index <= (journal.snapshot?.index ?? 0)
     if (!isCovered()) await this.save()
-    await this.inTurn(async () => isCovered() && journal.compact(index))
+    await this.serialize(async () => isCovered() && journal.compact(index))
   }
 
   /** Rereads the files, and saves the state again if they are corrupt. */
   async scrub(pause: Pause): Promise<void> {
-    const damage = await damageOf(this.saved.log.journal, pause)
+    const damage = await findDamage(this.source.log.journal, pause)
     if (damage === null) return
     this.onFailed(damage)
     // Append an entry first, since the new snapshot must have a higher index than the corrupt one.
-    await this.saved.touch()
+    await this.source.touch()
     await this.save()
   }
 
@@ -142,7 +142,7 @@ export class Snapshotter {
     }
   }
 
-  private async inTurn(action: () => Promise<unknown>): Promise<void> {
+  private async serialize(action: () => Promise<unknown>): Promise<void> {
     const done = this.last.then(action)
     this.last = done.catch(() => {})
     await done

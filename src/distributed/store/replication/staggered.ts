@@ -5,4 +5,4 @@
  * are no multiples of each other, so they drift apart from any common start.
  * @param position - as `CommandLog.position`
  */
-export const staggered = (position: number): number => 1 / Math.sqrt(1 + position)
+export const staggerFactor = (position: number): number => 1 / Math.sqrt(1 + position)

@@ -15,7 +15,7 @@ import type { ReportEvent } from '../raft/links.ts'
 import { RAFT } from '../raft/raft-types.ts'
 import { canBootstrap } from './bootstrap.ts'
 import { CALL_BACK } from './call-back.ts'
-import { reporterOf } from './events.ts'
+import { createReporter } from './events.ts'
 import type { ReplicatedState, StateOptions, StateWording } from './replicated-state.ts'
 import { Scrubber } from './scrubber.ts'
 import { WatchedDisk } from './watched-disk.ts'
@@ -52,8 +52,8 @@ export abstract class MemberSupervisor<State extends ReplicatedState> {
   protected readonly wording: StateWording
   protected readonly disk: WatchedDisk
   private readonly options: MemberSupervisorOptions
-  private readonly retry = new Timer(() => this.inTurn(() => this.reopen()))
-  private readonly ticking = new Timer(() => this.tick())
+  private readonly reopenTimer = new Timer(() => this.serialize(() => this.reopen()))
+  private readonly tickTimer = new Timer(() => this.tick())
   private readonly scrubber: Scrubber
   private readonly relays: RpcRelays
   /** Serializes opening and closing, so that one state is closed before the next is opened. */
@@ -71,14 +71,15 @@ export abstract class MemberSupervisor<State extends ReplicatedState> {
     this.host = host
     this.wording = wording
     this.options = options
-    this.report = reporterOf(host, wording)
+    this.report = createReporter(host, wording)
     this.disk = new WatchedDisk({
       disk: options.disk,
       folder: options.folder,
       time: host.runtime,
       hungMs: HUNG_TIMEOUTS * (options.electionMs ?? 0),
-      onHangs: ms => this.report('error', 'disk-hangs', `${this.hungDisk}. It has been silent for ${ms} ms`),
-      onWorks: () => this.report('info', 'disk-works', `the disk of ${options.folder} works again`),
+      onHung: ms =>
+        this.report('error', 'disk-hangs', `${this.hungDiskMessage}. It has been silent for ${ms} ms`),
+      onRecovered: () => this.report('info', 'disk-works', `the disk of ${options.folder} works again`),
     })
     this.scrubber = new Scrubber(
       host.runtime,
@@ -144,7 +145,7 @@ export abstract class MemberSupervisor<State extends ReplicatedState> {
   }
 
   /** Index of the last durable entry; 0 while the state is closed. */
-  protected get written(): number {
+  protected get durableIndex(): number {
     return this.state?.applied.index ?? 0
   }
 
@@ -172,7 +173,7 @@ export abstract class MemberSupervisor<State extends ReplicatedState> {
     // The node stopped meanwhile.
     if (this.isClosed) return state.close()
     this.state = state
-    this.openedAt = this.written
+    this.openedAt = this.durableIndex
     if (isNew) this.report('info', 'new', `J1: a new ${this.wording.noun} begins in ${folder}`)
     for (const { id, text } of state.findings)
       if (id !== 'J2' && id !== 'J3') this.report('info', 'found', `${id}: ${text}`)
@@ -215,17 +216,17 @@ export abstract class MemberSupervisor<State extends ReplicatedState> {
 
   /** The reason why this node does not do its job; null if it does. */
   health(): string | null {
-    if (this.disk.isHung) return this.hungDisk
+    if (this.disk.isHung) return this.hungDiskMessage
     return this.endReason === null ? (this.state?.distrust ?? null) : `it is closed: ${this.endReason}`
   }
 
-  private get hungDisk(): string {
+  private get hungDiskMessage(): string {
     return `its disk hangs: requests for ${this.options.folder} do not return; check the device, or its mount`
   }
 
   /** True from a write that found the disk full until one succeeds, or a segment fits. Reopening needs no room. */
   get isDiskFull(): boolean {
-    return this.written <= this.openedAt && this.isStillFull?.() === true
+    return this.durableIndex <= this.openedAt && this.isStillFull?.() === true
   }
 
   /** The refusal for requests that arrive before the state is open again. */
@@ -242,7 +243,7 @@ export abstract class MemberSupervisor<State extends ReplicatedState> {
     this.logId()
     this.periodicWork()
     this.options.onTick?.()
-    this.arm(this.ticking, TICK_MS)
+    this.arm(this.tickTimer, TICK_MS)
   }
 
   /** The periodic work of a subclass. */
@@ -269,15 +270,15 @@ export abstract class MemberSupervisor<State extends ReplicatedState> {
     this.reportError('ended', error)
     this.endReason = error.message
     this.noteDiskError(error)
-    this.shut()
-    this.arm(this.retry, REOPEN_MS)
+    this.closeState()
+    this.arm(this.reopenTimer, REOPEN_MS)
   }
 
   /** Reopens the state, because its directory now holds another log. */
-  protected anew(): void {
+  protected onLogReplaced(): void {
     this.isStillFull = null
-    this.shut()
-    this.inTurn(() => this.reopen())
+    this.closeState()
+    this.serialize(() => this.reopen())
   }
 
   /** Resolves when a reopening that is under way has ended; at once if the disk hangs. The state may still be null. */
@@ -285,13 +286,13 @@ export abstract class MemberSupervisor<State extends ReplicatedState> {
     if (!this.disk.isHung) await this.last
   }
 
-  protected shut(): void {
+  protected closeState(): void {
     const { opened } = this
     this.state = null
-    this.inTurn(async () => opened?.close())
+    this.serialize(async () => opened?.close())
   }
 
-  private inTurn(action: () => Promise<void>): void {
+  private serialize(action: () => Promise<void>): void {
     this.last = this.last.then(action).catch(() => {})
   }
 
@@ -304,7 +305,7 @@ export abstract class MemberSupervisor<State extends ReplicatedState> {
     } catch (error) {
       this.reportError('closed', error)
       this.noteDiskError(error)
-      this.arm(this.retry, REOPEN_MS)
+      this.arm(this.reopenTimer, REOPEN_MS)
     }
   }
 
@@ -332,8 +333,8 @@ export abstract class MemberSupervisor<State extends ReplicatedState> {
     this.isClosed = true
     this.scrubber.end()
     this.relays.close()
-    this.host.runtime.timers.cancel(this.retry)
-    this.host.runtime.timers.cancel(this.ticking)
+    this.host.runtime.timers.cancel(this.reopenTimer)
+    this.host.runtime.timers.cancel(this.tickTimer)
   }
 }
 

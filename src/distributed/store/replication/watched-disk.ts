@@ -10,7 +10,7 @@ const HUNG_MS = 3_000
 const SLOW_FACTOR = 3
 const HUNG_MS_MAX = 30_000
 /** Number of syncs for which a slow one is remembered. */
-const REMEMBERED_SYNCS = 16
+const SLOW_SYNC_WINDOW = 16
 /** Interval of the checks, in ms. They are counted, so that a pause of the process is not blamed on the disk. */
 const CHECK_MS = 250
 
@@ -30,8 +30,8 @@ export interface WatchedDiskOptions {
   readonly time: TimeSource
   /** In place of {@link HUNG_MS}, if it is longer. */
   readonly hungMs: number
-  readonly onHangs: (waitedMs: number) => void
-  readonly onWorks: () => void
+  readonly onHung: (waitedMs: number) => void
+  readonly onRecovered: () => void
 }
 
 export class WatchedDisk implements Disk {
@@ -65,7 +65,7 @@ export class WatchedDisk implements Disk {
 
   private get limitMs(): number {
     const [older, newer] = this.slowSyncs
-    const isSlow = newer !== undefined && this.syncs - older!.syncs <= REMEMBERED_SYNCS
+    const isSlow = newer !== undefined && this.syncs - older!.syncs <= SLOW_SYNC_WINDOW
     const slowMs = isSlow ? SLOW_FACTOR * Math.min(older!.ms, newer.ms) : 0
     return Math.max(HUNG_MS, this.options.hungMs, Math.min(HUNG_MS_MAX, slowMs))
   }
@@ -82,7 +82,7 @@ export class WatchedDisk implements Disk {
     if (this.waitedMs < this.limitMs) return this.arm()
     if (!this.isHung) {
       this.isHung = true
-      this.options.onHangs(this.waitedMs)
+      this.options.onHung(this.waitedMs)
     }
     if (this.ending === null) return
     this.options.disk.giveUp?.()
@@ -111,7 +111,7 @@ export class WatchedDisk implements Disk {
     if (!this.isHung) return
     this.isHung = false
     this.arm()
-    this.options.onWorks()
+    this.options.onRecovered()
   }
 
   private noteSync(since: Instant): void {

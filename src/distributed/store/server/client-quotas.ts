@@ -10,11 +10,11 @@ const REFUSED = {
   leases: 'leases-limit',
 } as const satisfies Record<keyof ClientLimits, RefusalReason>
 
-type Held = Record<keyof ClientLimits, number>
+type QuotaUsage = Record<keyof ClientLimits, number>
 
 export class ClientQuotas {
   readonly limits: ClientLimits
-  private readonly clients = new Map<string, Held>()
+  private readonly clients = new Map<string, QuotaUsage>()
   /** The client that holds each lease. */
   private readonly holders = new Map<bigint, string>()
 
@@ -26,9 +26,9 @@ export class ClientQuotas {
    * Reserves amounts under several limits, all or nothing.
    * @returns the refusal for the exceeded limit; null on success
    */
-  take(client: string, wanted: Partial<Held>): RefusalReason | null {
-    const held = this.heldBy(client)
-    const names = Object.keys(wanted) as (keyof Held)[]
+  acquire(client: string, wanted: Partial<QuotaUsage>): RefusalReason | null {
+    const held = this.usageOf(client)
+    const names = Object.keys(wanted) as (keyof QuotaUsage)[]
     const full = names.find(name => held[name] + wanted[name]! > this.limits[name])
     if (full !== undefined) return REFUSED[full]
     for (const name of names) held[name] += wanted[name]!
@@ -36,15 +36,15 @@ export class ClientQuotas {
     return null
   }
 
-  give(client: string, taken: Partial<Held>): void {
+  release(client: string, taken: Partial<QuotaUsage>): void {
     const held = this.clients.get(client)!
-    for (const name of Object.keys(taken) as (keyof Held)[]) held[name] -= taken[name]!
-    this.forget(client, held)
+    for (const name of Object.keys(taken) as (keyof QuotaUsage)[]) held[name] -= taken[name]!
+    this.dropIfUnused(client, held)
   }
 
-  /** Fast path of {@link take}, for one request. */
+  /** Fast path of {@link acquire}, for one request. */
   takeRequest(client: string, bytes: number): RefusalReason | null {
-    const held = this.heldBy(client)
+    const held = this.usageOf(client)
     const { limits } = this
     if (held.requests >= limits.requests) return REFUSED.requests
     if (held.bytes + bytes > limits.bytes) return REFUSED.bytes
@@ -54,31 +54,31 @@ export class ClientQuotas {
     return null
   }
 
-  giveRequest(client: string, bytes: number): void {
+  releaseRequest(client: string, bytes: number): void {
     const held = this.clients.get(client)!
     held.requests--
     held.bytes -= bytes
-    if (held.requests === 0) this.forget(client, held)
+    if (held.requests === 0) this.dropIfUnused(client, held)
   }
 
-  private forget(client: string, held: Held): void {
+  private dropIfUnused(client: string, held: QuotaUsage): void {
     if (Object.values(held).every(count => count === 0)) this.clients.delete(client)
   }
 
-  /** Records which client holds a lease. Its quota was already reserved with `take`. */
-  holds(client: string, lease: bigint): void {
+  /** Records which client holds a lease. Its quota was already reserved with `acquire`. */
+  setHolder(client: string, lease: bigint): void {
     this.holders.set(lease, client)
   }
 
   /** Counts a renewed lease that was granted before the store started. It is never refused, even over the limit. */
   adopt(client: string, lease: bigint): void {
-    const held = this.heldBy(client)
+    const held = this.usageOf(client)
     held.leases++
     this.clients.set(client, held)
-    this.holds(client, lease)
+    this.setHolder(client, lease)
   }
 
-  private heldBy(client: string): Held {
+  private usageOf(client: string): QuotaUsage {
     return this.clients.get(client) ?? { requests: 0, bytes: 0, transactions: 0, watches: 0, leases: 0 }
   }
 
@@ -87,10 +87,10 @@ export class ClientQuotas {
   }
 
   /** Releases the quota of a lease that has ended. */
-  ended(lease: bigint): void {
+  releaseLease(lease: bigint): void {
     const client = this.holders.get(lease)
     if (client === undefined) return
     this.holders.delete(lease)
-    this.give(client, { leases: 1 })
+    this.release(client, { leases: 1 })
   }
 }

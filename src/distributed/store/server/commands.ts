@@ -5,21 +5,21 @@ import { Timer } from '../../../stack/base/timers.ts'
 import { XdrBytes } from '../../rpc/xdr/bytes.ts'
 import type { OpaqueSource } from '../../rpc/xdr/opaque.ts'
 import type { CommandLog } from '../journal/command-log.ts'
-import { isKnownAt, SEVERAL_LEVEL } from '../protocol/levels.ts'
+import { BATCH_LEVEL, isSupportedAt } from '../protocol/levels.ts'
 import { arePlainPuts, PlainPuts } from '../protocol/plain-puts.ts'
 import { refuseIf, StoreRefusal } from '../protocol/refusal.ts'
 import { type Change, type Command, CommandKind, commandXdr, type TxnReply } from '../protocol/store-types.ts'
 import { decodeStored } from '../protocol/stored.ts'
 import { COMMAND_BYTES_MAX, type Proposal, Proposals } from '../replication/proposals.ts'
-import { doneOf, refusalReply, replyOf } from '../state/replies.ts'
-import type { Applied, OneCommand, StoreState } from '../state/state.ts'
+import { refusalReply, toTxnDone, toTxnReply } from '../state/replies.ts'
+import type { ApplyResult, OneCommand, StoreState } from '../state/state.ts'
 
-type Answer<T> = (applied: Applied) => T
+type ResultSelector<T> = (applied: ApplyResult) => T
 
 interface Pending extends Proposal {
   readonly command: Command
   /** Converts the command's result to the value that the caller awaits. */
-  readonly answer: Answer<unknown>
+  readonly answer: ResultSelector<unknown>
   /** Whether the command may be retried after a refusal, as for locked keys; see `onRefused`. */
   readonly isRetryable: boolean
   readonly resolve: (answer: unknown) => void
@@ -32,19 +32,19 @@ export interface CommandsOptions {
   readonly applied: number
   readonly time: TimeSource
   /** Called for each command that was not refused. It must not keep a change, whose object may be reused. */
-  readonly onApplied: (command: Command, applied: Applied) => void
+  readonly onApplied: (command: Command, applied: ApplyResult) => void
   /** @returns a result that replaces the refusal of an `isRetryable` command; null to keep the refusal */
   readonly onRefused: (command: Command, refusal: unknown) => Promise<unknown> | null
   /** Called after commands were applied. */
   readonly afterApply: (bytes: number) => void
 }
 
-const asItIs: Answer<Applied> = applied => applied
+const identity: ResultSelector<ApplyResult> = applied => applied
 
 export class Commands extends Proposals<Pending> {
   private readonly options: CommandsOptions
   private readonly xdr = new XdrBytes(true)
-  private readonly late = new Timer(() => this.hurry())
+  private readonly flushTimer = new Timer(() => this.flushNow())
 
   constructor(options: CommandsOptions) {
     super(options.log, options.applied)
@@ -52,26 +52,26 @@ export class Commands extends Proposals<Pending> {
   }
 
   /** @throws StoreRefusal `not-leader`, synchronously; any other refusal as a rejection */
-  propose(command: Command): Promise<Applied> {
-    return this.ask(command, asItIs, false)
+  propose(command: Command): Promise<ApplyResult> {
+    return this.ask(command, identity, false)
   }
 
   /**
-   * Like `propose`, but `answer` selects the part of the result to return.
+   * Like `propose`, but `select` selects the part of the result to return.
    * @param isRetryable - see {@link CommandsOptions.onRefused}
    */
-  ask<T>(command: Command, answer: Answer<T>, isRetryable: boolean): Promise<T> {
-    const answered = this.append(command, answer, isRetryable)
+  ask<T>(command: Command, select: ResultSelector<T>, isRetryable: boolean): Promise<T> {
+    const result = this.append(command, select, isRetryable)
     this.log.decide()
-    return answered
+    return result
   }
 
   /** Several changes in one entry of the log. @param written - see `Store.changeAll` @returns a reply for each */
   changeEach(several: readonly Change[], written: Uint8Array | null): Promise<readonly TxnReply[]> {
     if (several.length === 0) return Promise.resolve([])
-    if (this.log.level < SEVERAL_LEVEL) return this.changeOneByOne(several)
-    // The result is a list of replies, not one `Applied`: see `applyOwn`.
-    const replies = this.append({ kind: CommandKind.SEVERAL, several }, asItIs, false, written)
+    if (this.log.level < BATCH_LEVEL) return this.changeOneByOne(several)
+    // The result is a list of replies, not one `Applied`: see `applyLocal`.
+    const replies = this.append({ kind: CommandKind.SEVERAL, several }, identity, false, written)
     this.log.decide()
     return replies as Promise<unknown> as Promise<readonly TxnReply[]>
   }
@@ -80,7 +80,7 @@ export class Commands extends Proposals<Pending> {
   private changeOneByOne(several: readonly Change[]): Promise<readonly TxnReply[]> {
     const replies = several.map(async change => {
       try {
-        return replyOf(await this.append({ kind: CommandKind.CHANGE, change }, doneOf, false))
+        return toTxnReply(await this.append({ kind: CommandKind.CHANGE, change }, toTxnDone, false))
       } catch (refusal) {
         return refusalReply(refusal)
       }
@@ -93,21 +93,21 @@ export class Commands extends Proposals<Pending> {
    * Proposes a command that no client waits for. It shares the sync of the next urgent command, if one comes within
    * `ms`.
    */
-  proposeLater(command: Command, ms: number): Promise<Applied> {
+  proposeLater(command: Command, ms: number): Promise<ApplyResult> {
     const { time } = this.options
-    const answered = this.append(command, asItIs, false)
+    const result = this.append(command, identity, false)
     const at = after(time.clock.now(), milliseconds(ms))
-    if (!this.late.armed || at < this.late.at) time.timers.arm(this.late, at)
-    return answered
+    if (!this.flushTimer.armed || at < this.flushTimer.at) time.timers.arm(this.flushTimer, at)
+    return result
   }
 
-  hurry(): void {
+  flushNow(): void {
     this.log.decide()
   }
 
   private append<T>(
     command: Command,
-    answer: Answer<T>,
+    select: ResultSelector<T>,
     isRetryable: boolean,
     written: Uint8Array | null = null,
   ): Promise<T> {
@@ -115,7 +115,7 @@ export class Commands extends Proposals<Pending> {
     const index = this.recordPosition(command, data)
     return new Promise((resolve, reject) => {
       const reported = resolve as Pending['resolve']
-      this.expect({ index, command, answer, isRetryable, resolve: reported, reject }, data.length)
+      this.addPending({ index, command, answer: select, isRetryable, resolve: reported, reject }, data.length)
     })
   }
 
@@ -124,14 +124,14 @@ export class Commands extends Proposals<Pending> {
     try {
       refuseIf(data.length > COMMAND_BYTES_MAX, 'txn-too-long')
       const ifUnknown = command.kind === CommandKind.PEOPLE ? 'people-upgrade' : 'upgrade-needed'
-      refuseIf(!isKnownAt(this.log.level, command, data.length), ifUnknown)
-      return this.enter(data)
+      refuseIf(!isSupportedAt(this.log.level, command, data.length), ifUnknown)
+      return this.appendToLog(data)
     } finally {
       if (!(data instanceof Uint8Array)) data.free()
     }
   }
 
-  protected applyOwn({ command, answer, isRetryable, resolve, reject }: Pending): void {
+  protected applyLocal({ command, answer, isRetryable, resolve, reject }: Pending): void {
     const { state, onApplied, onRefused } = this.options
     try {
       if (command.kind === CommandKind.SEVERAL) return resolve(changeEach(state, command.several, onApplied))
@@ -139,13 +139,13 @@ export class Commands extends Proposals<Pending> {
       onApplied(command, applied)
       resolve(answer(applied))
     } catch (refusal) {
-      const instead = isRetryable ? onRefused(command, refusal) : null
-      if (instead === null) reject(refusal)
-      else resolve(instead)
+      const replacement = isRetryable ? onRefused(command, refusal) : null
+      if (replacement === null) reject(refusal)
+      else resolve(replacement)
     }
   }
 
-  protected applyOther(command: Uint8Array): void {
+  protected applyRemote(command: Uint8Array): void {
     applyEntry(this.options.state, this.xdr, command, this.options.onApplied)
   }
 
@@ -154,7 +154,7 @@ export class Commands extends Proposals<Pending> {
   }
 
   end(): void {
-    this.options.time.timers.cancel(this.late)
+    this.options.time.timers.cancel(this.flushTimer)
   }
 }
 
@@ -185,7 +185,7 @@ function changeEach(state: StoreState, several: readonly Change[], onApplied: On
     try {
       const applied = state.apply(command)
       onApplied(command, applied)
-      return replyOf(doneOf(applied))
+      return toTxnReply(toTxnDone(applied))
     } catch (refusal) {
       return refusalReply(refusal)
     }

@@ -18,7 +18,7 @@ interface MaintainedStore {
 
 const HISTORY_REVISIONS = 100_000
 /** Compaction starts when the history exceeds its limit by this factor. */
-const HISTORY_SPARE = 1.1
+const HISTORY_SLACK = 1.1
 /** Most bytes of the keys' earlier values; above this, half of the revisions are dropped. */
 const HISTORY_BYTES = 256 * 1024 * 1024
 
@@ -42,7 +42,7 @@ export class Compactor {
   runIfDue(): void {
     if (this.isBusy || !this.target.leads()) return
     const { revision, compacted, pastBytes, isCompacting } = this.target.state.history
-    if (Number(revision - compacted) > this.historyRevisions * HISTORY_SPARE)
+    if (Number(revision - compacted) > this.historyRevisions * HISTORY_SLACK)
       this.begin(revision - BigInt(this.historyRevisions))
     else if (pastBytes > HISTORY_BYTES && !isCompacting) this.begin(revision - (revision - compacted) / 2n)
   }

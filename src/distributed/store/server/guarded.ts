@@ -1,11 +1,8 @@
 /** Applies the permissions of users to the store's RPC interface. */
 
 import type { Awaitable, RpcContext } from '../../rpc/stub-types.ts'
-import { Permit, type StoreCaller } from '../people/permit.ts'
-import { ROOT } from '../people/records.ts'
-import type { KeySpan } from '../people/rights.ts'
+import { decodeChangeBatch } from '../protocol/change-batch.ts'
 import { type RefusalReason, StoreRefusal } from '../protocol/refusal.ts'
-import { readSeveral } from '../protocol/several.ts'
 import {
   type Change,
   Outcome,
@@ -13,6 +10,9 @@ import {
   TXN_ID_BYTES,
   type TxnReply,
 } from '../protocol/store-types.ts'
+import { Permit, type StoreCaller } from '../users/permit.ts'
+import { ROOT } from '../users/records.ts'
+import type { KeySpan } from '../users/rights.ts'
 import type { ServedStore } from './served.ts'
 import type { Store } from './store.ts'
 
@@ -67,11 +67,11 @@ export function guarded(
   /** A caller whose permissions cover everything can only have been refused for the centre. */
   const reasonFor = (permit: Permit, reason: RefusalReason = DENIED): RefusalReason => {
     if (!hasTrust) return LOGIN_NEEDED
-    return permit.isBarred && (reason === DENIED ? permit.mayAll : permit.isAdministrator)
+    return permit.isBarred && (reason === DENIED ? permit.isUnrestricted : permit.isAdministrator)
       ? CENTRE_KEYS
       : reason
   }
-  const only =
+  const ifPermitted =
     <A, R>(
       may: (permit: Permit, argument: A) => boolean,
       action: (argument: A, context: RpcContext) => Awaitable<R>,
@@ -88,19 +88,19 @@ export function guarded(
     action: (argument: A, context: RpcContext) => Awaitable<string>,
     may: (permit: Permit, argument: A) => boolean = () => true,
   ) =>
-    only<A, string>(
-      (permit, argument) => permit.mayAll && may(permit, argument),
+    ifPermitted<A, string>(
+      (permit, argument) => permit.isUnrestricted && may(permit, argument),
       action,
       plain,
       NOT_ADMINISTRATOR,
     )
   /** Checks the parts of a transaction over several stores, since any of them may be for this one. */
-  const sparesCentre = (permit: Permit, parts: readonly { readonly change: Change | null }[]): boolean =>
+  const avoidsCentreKeys = (permit: Permit, parts: readonly { readonly change: Change | null }[]): boolean =>
     !permit.isBarred || parts.every(({ change }) => change === null || permit.mayRun(change.txn))
   const isAdministrator = (permit: Permit): boolean => permit.isAdministrator
   const mayCall = (permit: Permit): boolean => permit.mayCall
   /** A repeated request number gets the stored reply, which may be that of another caller's change. */
-  const screened = (reply: TxnReply, permit: Permit | string): TxnReply =>
+  const filterReply = (reply: TxnReply, permit: Permit | string): TxnReply =>
     !reply.isDone || (typeof permit !== 'string' && (permit.hasAllKeys || permit.maySee(reply.done.result)))
       ? reply
       : notDone(DENIED)
@@ -108,14 +108,18 @@ export function guarded(
     const permit = permitOf(context)
     if (typeof permit === 'string') return notDone(permit)
     return permit.mayRun(change.txn)
-      ? screened(await service.txn(change, context), permit)
+      ? filterReply(await service.txn(change, context), permit)
       : notDone(reasonFor(permit))
   }
   const changeEach: StoreV1Service['changeAll'] = async (command, context) => {
-    const [permit, changes] = [permitOf(context), readSeveral(command)]
-    if (typeof permit === 'string' || !permit.mayAll || !changes.every(({ txn }) => permit.mayRun(txn)))
+    const [permit, changes] = [permitOf(context), decodeChangeBatch(command)]
+    if (
+      typeof permit === 'string' ||
+      !permit.isUnrestricted ||
+      !changes.every(({ txn }) => permit.mayRun(txn))
+    )
       return Promise.all(changes.map(change => txn(change, context)))
-    return (await service.changeAll(command, context)).map(reply => screened(reply, permit))
+    return (await service.changeAll(command, context)).map(reply => filterReply(reply, permit))
   }
   const refusalToRead = (span: KeySpan, context: RpcContext): string => {
     if (isUnlimited(context)) return ''
@@ -123,16 +127,16 @@ export function guarded(
     if (typeof permit === 'string') return permit
     return permit.mayRead(span) ? '' : reasonFor(permit)
   }
-  const mayAll = (context: RpcContext): boolean => {
+  const isUnrestricted = (context: RpcContext): boolean => {
     if (isNode(context)) return true
     const permit = permitOf(context)
-    return typeof permit !== 'string' && permit.mayAll
+    return typeof permit !== 'string' && permit.isUnrestricted
   }
 
   return {
     txn: (change, context) => (isUnlimited(context) ? service.txn(change, context) : txn(change, context)),
     changeAll: (command, context) =>
-      mayAll(context) && !isBarred(context)
+      isUnrestricted(context) && !isBarred(context)
         ? service.changeAll(command, context)
         : changeEach(command, context),
     changes: async (request, context) => {
@@ -143,15 +147,15 @@ export function guarded(
       const after = refusalToRead(request, context)
       return after === '' ? reply : { isTold: false, refusal: after }
     },
-    grant: only(mayCall, method('grant'), notGranted),
-    grantAs: only((permit, { lease }) => permit.mayGrant(lease), method('grantAs'), notGranted),
+    grant: ifPermitted(mayCall, method('grant'), notGranted),
+    grantAs: ifPermitted((permit, { lease }) => permit.mayGrant(lease), method('grantAs'), notGranted),
     // The cookie proves that the caller holds the lease.
-    renew: only(mayCall, method('renew'), refusal =>
+    renew: ifPermitted(mayCall, method('renew'), refusal =>
       refusal === DENIED || refusal === LOGIN_NEEDED ? 0 : -1,
     ),
-    release: only(mayCall, method('release'), plain),
-    revoke: only((permit, lease) => permit.mayUseLease(lease), method('revoke'), plain),
-    lease: only(
+    release: ifPermitted(mayCall, method('release'), plain),
+    revoke: ifPermitted((permit, lease) => permit.mayUseLease(lease), method('revoke'), plain),
+    lease: ifPermitted(
       (permit, { lease, renews }) => (renews ? permit.mayUseLease(lease) : permit.mayCall),
       method('lease'),
       refusal => ({ refusal, ttlMs: 0, leftMs: 0, revision: 0n }),
@@ -165,7 +169,7 @@ export function guarded(
       )
       return { leases, others: all.others + all.leases.length - leases.length }
     },
-    savepoints: only(
+    savepoints: ifPermitted(
       permit => permit.mayRead({ key: '', end: '\0' }),
       method('savepoints'),
       refusal => ({ refusal, revision: 0n, savepoints: [], more: false }),
@@ -178,22 +182,23 @@ export function guarded(
     found: context =>
       isNode(context) || callerOf(context)?.groups?.includes(ROOT) ? service.found() : NOT_ADMINISTRATOR,
     // The other stores see this node as the caller, and cannot apply the user's permissions.
-    together: only(
-      (permit, { own, parts }) => permit.isAdministrator && sparesCentre(permit, [{ change: own }, ...parts]),
+    together: ifPermitted(
+      (permit, { own, parts }) =>
+        permit.isAdministrator && avoidsCentreKeys(permit, [{ change: own }, ...parts]),
       method('together'),
       notDone,
       NOT_ADMINISTRATOR,
     ),
-    among: only(
-      (permit, { parts }) => permit.isAdministrator && sparesCentre(permit, parts),
+    among: ifPermitted(
+      (permit, { parts }) => permit.isAdministrator && avoidsCentreKeys(permit, parts),
       method('among'),
       plain,
       NOT_ADMINISTRATOR,
     ),
-    joint: only(
+    joint: ifPermitted(
       (permit, { commit }) =>
         permit.isAdministrator &&
-        sparesCentre(
+        avoidsCentreKeys(
           permit,
           commit.hasCoordinator
             ? [{ change: commit.together.own }, ...commit.together.parts]
@@ -203,31 +208,36 @@ export function guarded(
       plain,
       NOT_ADMINISTRATOR,
     ),
-    introduce: only(
+    introduce: ifPermitted(
       isAdministrator,
       method('introduce'),
       refusal => ({ refusal, latest: new Uint8Array(TXN_ID_BYTES) }),
       NOT_ADMINISTRATOR,
     ),
-    conclude: only(isAdministrator, method('conclude'), () => Outcome.OTHER_MEMBER),
-    prepare: maintenance(method('prepare'), (permit, part) => sparesCentre(permit, [part])),
-    check: maintenance(method('check'), (permit, part) => sparesCentre(permit, [part])),
+    conclude: ifPermitted(isAdministrator, method('conclude'), () => Outcome.OTHER_MEMBER),
+    prepare: maintenance(method('prepare'), (permit, part) => avoidsCentreKeys(permit, [part])),
+    check: maintenance(method('check'), (permit, part) => avoidsCentreKeys(permit, [part])),
     decide: maintenance(method('decide')),
-    site: only(
-      (permit, part) => permit.isAdministrator && sparesCentre(permit, [part]),
+    site: ifPermitted(
+      (permit, part) => permit.isAdministrator && avoidsCentreKeys(permit, [part]),
       method('site'),
       plain,
       NOT_ADMINISTRATOR,
     ),
-    outcome: only(mayCall, method('outcome'), () => Outcome.OTHER_MEMBER),
-    openTxns: context => (mayAll(context) ? service.openTxns() : []),
-    people: only(
+    outcome: ifPermitted(mayCall, method('outcome'), () => Outcome.OTHER_MEMBER),
+    openTxns: context => (isUnrestricted(context) ? service.openTxns() : []),
+    people: ifPermitted(
       isAdministrator,
       method('people'),
       refusal => ({ refusal, revision: 0n, records: null }),
       NOT_ADMINISTRATOR,
     ),
-    changePeople: only(permit => permit.mayChangeUsers, method('changePeople'), plain, NOT_ADMINISTRATOR),
+    changePeople: ifPermitted(
+      permit => permit.mayChangeUsers,
+      method('changePeople'),
+      plain,
+      NOT_ADMINISTRATOR,
+    ),
     // Clients need these to find the leader.
     status: () => service.status(),
     leader: () => service.leader(),

@@ -13,8 +13,8 @@ import { forwardedClients, NO_CLIENTS, relayedCallers } from '../../rpc/server/g
 import type { CallConnection, RpcContext, RpcService } from '../../rpc/stub-types.ts'
 import { rpcProcedures, rpcService } from '../../rpc/stubs.ts'
 import { xdrString, xdrVoid } from '../../rpc/xdr/index.ts'
-import type { People } from '../people/people.ts'
 import { MEMBERS, type Member } from '../raft/raft-types.ts'
+import type { AuthTable } from '../users/auth-table.ts'
 
 const PROGRAM = 0x20706e13
 const procedures = rpcProcedures(PROGRAM, 1, {
@@ -32,7 +32,7 @@ export interface InternalAccessOptions {
   /** Without it, members are known only by their addresses. */
   readonly mac: Mac | undefined
   /** Null while the store is being reopened. */
-  people(): People | null
+  people(): AuthTable | null
   /** Null if the store is not replicated, or is being reopened. */
   group(): { readonly self: bigint; readonly all: readonly Member[] } | null
 }
@@ -46,7 +46,7 @@ export class InternalAccess {
   private readonly host: SocketHost
   private readonly options: InternalAccessOptions
   private readonly proven = new BoundedMap<string, Instant>(4 * MEMBERS)
-  private readonly strangers = new WeakMap<CallConnection, boolean>()
+  private readonly externalCache = new WeakMap<CallConnection, boolean>()
   private proveAt = 0 as Instant
   private wasClosed = false
 
@@ -79,22 +79,21 @@ export class InternalAccess {
 
   /** Whether the node makes this connection for a stranger at a published port. */
   private isExternal(connection: CallConnection): boolean {
-    if (!this.strangers.has(connection)) {
+    if (!this.externalCache.has(connection)) {
       const { remote, local } = connection
       const outside = relayedCallers.get(this.host.runtime)?.({ protocol: 'tcp', remote, local }) ?? null
-      this.strangers.set(connection, outside !== null)
+      this.externalCache.set(connection, outside !== null)
     }
-    return this.strangers.get(connection)!
+    return this.externalCache.get(connection)!
   }
 
   /** Takes the proofs of other members. */
   get service(): RpcService {
     const { mac } = this.options
     const prove = (proof: string, context: RpcContext): void => {
-      const [people, group] = [this.options.people(), this.options.group()]
-      if (!people?.isEnforced || group === null || mac === undefined || context.connection === undefined)
-        return
-      const { tokenKey } = people.saved
+      const [auth, group] = [this.options.people(), this.options.group()]
+      if (!auth?.isEnforced || group === null || mac === undefined || context.connection === undefined) return
+      const { tokenKey } = auth.saved
       // Compares codes of the codes, so that the time taken reveals nothing.
       if (mac(tokenKey, proof) === mac(tokenKey, mac(tokenKey, claimFor(group.self))))
         this.proven.setNewest(
@@ -107,15 +106,15 @@ export class InternalAccess {
 
   /** Sends this member's proofs when they are due. */
   tick(): void {
-    const [people, group, now] = [this.options.people(), this.options.group(), this.host.runtime.clock.now()]
-    if (!people?.isEnforced || group === null || now < this.proveAt) return
+    const [auth, group, now] = [this.options.people(), this.options.group(), this.host.runtime.clock.now()]
+    if (!auth?.isEnforced || group === null || now < this.proveAt) return
     this.proveAt = after(now, milliseconds(PROVE_MS))
     const { mac } = this.options
     if (mac === undefined || group.all.every(({ id }) => id !== group.self)) return
     // A member that is down, or too old for proofs, gets the next one.
     for (const member of group.all)
       if (member.id !== group.self)
-        this.prove(member, mac(people.saved.tokenKey, claimFor(member.id))).catch(() => {})
+        this.prove(member, mac(auth.saved.tokenKey, claimFor(member.id))).catch(() => {})
   }
 
   private async prove({ address, port }: Member, proof: string): Promise<void> {

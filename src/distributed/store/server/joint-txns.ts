@@ -23,8 +23,8 @@ import type { Commands } from './commands.ts'
  * Maximum delay before flushing records that no client waits for, in ms: another store's decision, and the record that
  * all participants have received ours.
  */
-const DECIDED_MS = 10
-const FORGOTTEN_MS = 50
+const DECIDE_FLUSH_MS = 10
+const FORGET_FLUSH_MS = 50
 
 /**
  * The addresses of another store are logged as the participants of a commit that changes nothing. Its id is this tag,
@@ -92,7 +92,7 @@ export class JointTxns {
   }
 
   async decide(decide: Decide): Promise<void> {
-    await this.commands.proposeLater({ kind: CommandKind.DECIDE, decide }, DECIDED_MS)
+    await this.commands.proposeLater({ kind: CommandKind.DECIDE, decide }, DECIDE_FLUSH_MS)
   }
 
   /**
@@ -111,7 +111,7 @@ export class JointTxns {
   }
 
   /** @throws StoreRefusal if this store's part cannot be done, or the transaction is already decided */
-  async keepSite(site: SiteState): Promise<void> {
+  async saveSite(site: SiteState): Promise<void> {
     this.checkTime(site.prepare?.change.holder ?? null)
     await this.commands.propose({ kind: CommandKind.SITE, site })
   }
@@ -156,7 +156,7 @@ export class JointTxns {
     return records.map(({ participants }) => participants[0]!.cluster)
   }
 
-  placesOf(cluster: bigint): readonly StorePlace[] {
+  addressesOf(cluster: bigint): readonly StorePlace[] {
     return this.state.committed.get(txnName(addressesId(cluster)))?.participants ?? []
   }
 
@@ -171,11 +171,11 @@ export class JointTxns {
   /** Replaces the record of this store's own commit by a decision, for a client that may still ask. */
   async keepOnlyDecision(id: Uint8Array): Promise<void> {
     const decide = { id, participant: this.state.cluster, isCommitted: true, byHand: false }
-    const decided = this.commands.proposeLater({ kind: CommandKind.DECIDE, decide }, FORGOTTEN_MS)
+    const decided = this.commands.proposeLater({ kind: CommandKind.DECIDE, decide }, FORGET_FLUSH_MS)
     await Promise.all([decided, this.forget(id)])
   }
 
   async forget(id: Uint8Array): Promise<void> {
-    await this.commands.proposeLater({ kind: CommandKind.FORGET, forgotten: id }, FORGOTTEN_MS)
+    await this.commands.proposeLater({ kind: CommandKind.FORGET, forgotten: id }, FORGET_FLUSH_MS)
   }
 }

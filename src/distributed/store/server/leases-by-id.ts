@@ -11,13 +11,13 @@ import type { LeaseTable } from '../state/leases.ts'
 import type { LeaseClock } from './lease-clock.ts'
 
 /** The facts about a lease that are in the log, and so known to every member. */
-export interface LeaseLogged {
+export interface LoggedLease {
   readonly ttlMs: number
   /** Keys attached to the lease. */
   readonly keys: ReadonlySet<string>
 }
 
-export interface LeaseTimed extends LeaseLogged {
+export interface TimedLease extends LoggedLease {
   /** Time until the lease ends, unless it is renewed. */
   readonly leftMs: number
 }
@@ -39,13 +39,13 @@ export class LeasesById {
   }
 
   /** @returns null if there is no such lease */
-  logged(lease: bigint): LeaseLogged | null {
+  logged(lease: bigint): LoggedLease | null {
     const found = this.leases.get(lease)
     return found && { ttlMs: found.grant.ttlMs, keys: found.keys ?? NONE }
   }
 
   /** @returns null if the lease has ended */
-  timeToLive(lease: bigint): LeaseTimed | null {
+  timeToLive(lease: bigint): TimedLease | null {
     const logged = this.logged(lease)
     return logged === null || !this.clock.isRunning(lease)
       ? null
@@ -54,10 +54,10 @@ export class LeasesById {
 
   /** The mark for a lease that ends now. */
   endMark(lease: bigint, isReleased: boolean): Mark {
-    const how = isReleased ? 'released' : this.clock.isRunning(lease) ? 'broken' : 'expired'
-    const mark = endedMark(lease, this.logged(lease), how)
+    const cause = isReleased ? 'released' : this.clock.isRunning(lease) ? 'broken' : 'expired'
+    const mark = endedMark(lease, this.logged(lease), cause)
     const holder = this.clock.holderOf(lease)
-    return how === 'expired' && holder?.includes(':') ? { ...mark, misses: peerAddress(holder) } : mark
+    return cause === 'expired' && holder?.includes(':') ? { ...mark, misses: peerAddress(holder) } : mark
   }
 
   /** Notes the client whose silence an expiry would mean. */

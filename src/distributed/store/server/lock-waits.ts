@@ -18,14 +18,14 @@ export const isLocked = (error: unknown): boolean =>
 export class LockWaits {
   private readonly time: TimeSource
   private readonly waiting = new Set<() => void>()
-  private readonly hurry: () => void
+  private readonly flushNow: () => void
   /** Number of transactions decided so far. */
   private wakes = 0
 
-  /** @param hurry - called when a caller begins to wait, to apply decisions that were received but not yet applied */
-  constructor(time: LockWaits['time'], hurry: () => void) {
+  /** @param flushNow - called when a caller begins to wait, to apply decisions that were received but not yet applied */
+  constructor(time: LockWaits['time'], flushNow: () => void) {
     this.time = time
-    this.hurry = hurry
+    this.flushNow = flushNow
   }
 
   /**
@@ -40,7 +40,7 @@ export class LockWaits {
       // Do not pause if a decision came since the refusal: no further wake-up may follow.
       if (wakes === this.wakes) {
         if (this.waiting.size >= WAITING_MAX) throw last
-        this.hurry()
+        this.flushNow()
         await this.pause(deadline)
       }
       wakes = this.wakes

@@ -25,7 +25,7 @@ export function txnLabel({ success, failure }: Txn): MarkLabel {
 }
 
 function commandLabel(command: Command): MarkLabel {
-  const ofTxn = (text: string, id: Uint8Array): MarkLabel => ({
+  const txnStepLabel = (text: string, id: Uint8Array): MarkLabel => ({
     text: `${text} transaction ${shortTxn(id)}`,
     key: shortTxn(id),
   })
@@ -50,15 +50,15 @@ function commandLabel(command: Command): MarkLabel {
     case CommandKind.JUMP:
       return { text: `jump to revision ${command.jumped}` }
     case CommandKind.PREPARE:
-      return ofTxn('prepare', command.prepare.id)
+      return txnStepLabel('prepare', command.prepare.id)
     case CommandKind.DECIDE:
-      return ofTxn(command.decide.isCommitted ? 'commit' : 'abort', command.decide.id)
+      return txnStepLabel(command.decide.isCommitted ? 'commit' : 'abort', command.decide.id)
     case CommandKind.COMMIT:
-      return ofTxn('commit', command.commit.id)
+      return txnStepLabel('commit', command.commit.id)
     case CommandKind.FORGET:
-      return ofTxn('forget', command.forgotten)
+      return txnStepLabel('forget', command.forgotten)
     case CommandKind.SITE:
-      return ofTxn(`note "${command.site.phase}" for`, command.site.id)
+      return txnStepLabel(`note "${command.site.phase}" for`, command.site.id)
     case CommandKind.FOUND:
       return { text: "the store's number" }
     case CommandKind.SUCCEED:

@@ -1,13 +1,13 @@
 /** A store in a folder of this machine, for one program. */
 import { HostMachine } from '../../../stack/machine/host.ts'
 import type { Machine } from '../../../stack/machine/machine.ts'
-import { timersOf } from '../../../stack/machine/timers.ts'
+import { createTimers } from '../../../stack/machine/timers.ts'
 import type { RpcCaller, RpcCallOptions, RpcContext, RpcProcedure } from '../../rpc/stub-types.ts'
 import { XdrBytes } from '../../rpc/xdr/bytes.ts'
-import { signalOf } from '../client/abortable.ts'
+import { signalOptions } from '../client/abortable.ts'
 import { batching } from '../client/change-batcher.ts'
 import { StoreClient } from '../client/client.ts'
-import { writeSeveral } from '../protocol/several.ts'
+import { encodeChangeBatch } from '../protocol/change-batch.ts'
 import { type ChangesRequest, StoreV1Client, storeV1Service } from '../protocol/store-types.ts'
 import { StoreService } from './service.ts'
 import { Store } from './store.ts'
@@ -50,7 +50,7 @@ export interface OpenStoreOptions {
 export async function openStore(folder: string, options: OpenStoreOptions = {}): Promise<StoreClient> {
   const { name = 'store', machine = new HostMachine() } = options
   const { disk, identity: random } = machine.beginLife()
-  const time = { clock: machine.clock, timers: timersOf(machine) }
+  const time = { clock: machine.clock, timers: createTimers(machine) }
   const store = await Store.open({ disk, folder, name, found: true, random, ...time })
   const caller = new LocalCaller(new StoreService(() => store, name, time), machine)
   const close = (): Promise<void> => {
@@ -60,9 +60,9 @@ export async function openStore(folder: string, options: OpenStoreOptions = {}):
   const api = new StoreV1Client(caller)
   const txn = batching(
     change => api.txn(change),
-    changes => api.changeAll(writeSeveral(changes)),
+    changes => api.changeAll(encodeChangeBatch(changes)),
   )
-  const changes = (request: ChangesRequest) => api.changes(request, signalOf(request))
+  const changes = (request: ChangesRequest) => api.changes(request, signalOptions(request))
   return new StoreClient(Object.assign(new StoreV1Client(caller), { txn, changes, close }))
 }
 
@@ -99,8 +99,8 @@ class LocalCaller implements RpcCaller {
     const given = this.xdr.decode(argument, this.xdr.encode(argument, value))
     this.count(1)
     try {
-      const answer = (await this.handlers.get(procedure)!.handle(given, context)) as R
-      return this.xdr.decode(result, this.xdr.encode(result, answer))
+      const reply = (await this.handlers.get(procedure)!.handle(given, context)) as R
+      return this.xdr.decode(result, this.xdr.encode(result, reply))
     } finally {
       this.count(-1)
     }

@@ -7,7 +7,7 @@ import { type History, type KeyRevision, owned } from '../state/history.ts'
 import { rangeTest } from './watches.ts'
 
 /** Size limit of one answer; its last change may exceed it. */
-const ANSWER_BYTES = 256 * 1024
+const REPLY_BYTES = 256 * 1024
 /** Maximum revisions scanned for one reply. */
 const SCANNED_MAX = 100_000
 
@@ -20,13 +20,13 @@ export function changesFrom(history: History, { skip, since, ...range }: Changes
   const isInRange = rangeTest(range)
   let next = since > 0n ? since : history.next
   const last = next + BigInt(SCANNED_MAX)
-  for (let bytes = 0; next <= history.revision && next < last && bytes < ANSWER_BYTES; next++, skip = 0) {
+  for (let bytes = 0; next <= history.revision && next < last && bytes < REPLY_BYTES; next++, skip = 0) {
     const positions = history.positionsAt(next)
     const changes: KeyRevision[] = []
     let [at, matched] = [0, 0]
     for (; at < positions.length; at++) {
       if (!isInRange(history.keyOf(positions[at]!)) || matched++ < skip) continue
-      if (bytes >= ANSWER_BYTES) break
+      if (bytes >= REPLY_BYTES) break
       const change = history.changeOf(positions[at]!)
       bytes += weightOfChange(change)
       changes.push(ownedChange(change))

@@ -4,7 +4,7 @@ import { StackError } from '../../../stack/base/errors.ts'
 import type { Disk } from '../../../stack/machine/disk.ts'
 import { XdrBytes } from '../../rpc/xdr/bytes.ts'
 import { type Look, readRangeAsText } from '../client/pages.ts'
-import { type StoreReadOptions, wantedRange } from '../client/read-options.ts'
+import { parseReadOptions, type StoreReadOptions } from '../client/read-options.ts'
 import type { WithKeyBytes } from '../client/text-keys.ts'
 import type { Journal } from '../journal/journal.ts'
 import { readSurvivingLog } from '../journal/survivor.ts'
@@ -24,7 +24,7 @@ import { openSavepoints } from '../state/open-savepoints.ts'
 import { StoreState } from '../state/state.ts'
 import { applyEntry } from './commands.ts'
 
-export interface Restored {
+export interface RestoredStore {
   readonly state: StoreState
   /** Index of the last applied entry. */
   readonly applied: number
@@ -35,7 +35,7 @@ export interface Restored {
 }
 
 /** Reads the last snapshot. */
-export async function restore(journal: Pick<Journal, 'snapshot' | 'readSnapshot'>): Promise<Restored> {
+export async function restore(journal: Pick<Journal, 'snapshot' | 'readSnapshot'>): Promise<RestoredStore> {
   const state = new StoreState()
   const xdr = new XdrBytes()
   let members: Uint8Array | null = null
@@ -106,7 +106,7 @@ export async function readSurvivor(disk: Disk, folder: string): Promise<Survivin
     look: range =>
       readRangeAsText(
         async txn => ({ revision: history.revision, result: execute(history, leases, txn) }),
-        wantedRange('look()', range),
+        parseReadOptions('look()', range),
       ),
   }
 }

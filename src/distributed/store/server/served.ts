@@ -24,7 +24,7 @@ import { StoreService } from './service.ts'
 /** Bytes counted for an operation or a comparison, in addition to its key and value. */
 const ITEM_BYTES = 100
 
-interface Group {
+interface PendingBatch {
   readonly changes: readonly Change[]
   readonly replies: Promise<readonly TxnReply[]>
 }
@@ -37,7 +37,7 @@ export class ServedStore extends StoreService {
   /** Pending changes, by session and number. */
   private readonly inFlight = new Map<bigint, Map<number, Promise<TxnReply>>>()
   /** Pending batches of changes. */
-  private readonly groups = new Set<Group>()
+  private readonly batches = new Set<PendingBatch>()
 
   constructor(quotas: ClientQuotas, ...more: ConstructorParameters<typeof StoreService>) {
     super(...more)
@@ -51,10 +51,11 @@ export class ServedStore extends StoreService {
   override txn(change: Change, context?: RpcContext): Promise<TxnReply> {
     const { request, txn } = change
     const ofSession = request === null ? undefined : this.inFlight.get(request.session)
-    const before = ofSession?.get(request!.number) ?? (request === null ? undefined : this.inGroup(request))
+    const before =
+      ofSession?.get(request!.number) ?? (request === null ? undefined : this.batchedReply(request))
     if (before !== undefined) return before
     const client = clientOf(context)
-    const bytes = bytesOf(txn)
+    const bytes = estimateBytes(txn)
     const refusal = this.quotas.takeRequest(client, bytes)
     if (refusal !== null) return Promise.resolve({ isDone: false, refusal })
     const reply = super.txn(change, context)
@@ -63,14 +64,14 @@ export class ServedStore extends StoreService {
       else ofSession.set(request.number, reply)
     }
     const end = (): void => {
-      this.quotas.giveRequest(client, bytes)
+      this.quotas.releaseRequest(client, bytes)
       if (request === null) return
-      this.answered(request)
+      this.clearInFlight(request)
       this.announceTo(client)
     }
-    reply.then(answer => {
+    reply.then(result => {
       end()
-      markValues(answer)
+      markValues(result)
     }, end)
     return reply
   }
@@ -84,7 +85,7 @@ export class ServedStore extends StoreService {
     const client = clientOf(context)
     const taken: number[] = []
     const refusals = changes.map(({ txn }) => {
-      const bytes = bytesOf(txn)
+      const bytes = estimateBytes(txn)
       const refusal = this.quotas.takeRequest(client, bytes)
       if (refusal === null) taken.push(bytes)
       return refusal
@@ -93,22 +94,22 @@ export class ServedStore extends StoreService {
     const accepted = areAll ? changes : changes.filter((_, i) => refusals[i] === null)
     const replies = super.changeEach(accepted, areAll ? command : null)
     const group = { changes: accepted, replies }
-    this.groups.add(group)
+    this.batches.add(group)
     try {
       const replies = await group.replies
       if (accepted === changes) return replies
       let next = 0
       return refusals.map(refusal => (refusal === null ? replies[next++]! : { isDone: false, refusal }))
     } finally {
-      this.groups.delete(group)
-      for (const bytes of taken) this.quotas.giveRequest(client, bytes)
+      this.batches.delete(group)
+      for (const bytes of taken) this.quotas.releaseRequest(client, bytes)
       this.announceTo(client)
     }
   }
 
   /** The pending reply to a change that arrived earlier as part of a batch. */
-  private inGroup(request: Request): Promise<TxnReply> | undefined {
-    for (const { changes, replies } of this.groups) {
+  private batchedReply(request: Request): Promise<TxnReply> | undefined {
+    for (const { changes, replies } of this.batches) {
       // Request numbers increase within a batch.
       if (request.number > (changes.at(-1)?.request?.number ?? 0)) continue
       const at = changes.findIndex(
@@ -119,27 +120,27 @@ export class ServedStore extends StoreService {
     return undefined
   }
 
-  private answered({ session, number }: Request): void {
+  private clearInFlight({ session, number }: Request): void {
     const ofSession = this.inFlight.get(session)!
     ofSession.delete(number)
     if (ofSession.size === 0) this.inFlight.delete(session)
   }
 
-  override together(together: Together, context?: RpcContext, id?: Uint8Array): Promise<TxnReply> {
-    const bytes = [together.own, ...together.parts.map(({ change }) => change)].reduce(
-      (sum, { txn }) => sum + bytesOf(txn),
+  override together(request: Together, context?: RpcContext, id?: Uint8Array): Promise<TxnReply> {
+    const bytes = [request.own, ...request.parts.map(({ change }) => change)].reduce(
+      (sum, { txn }) => sum + estimateBytes(txn),
       0,
     )
-    return this.within(
+    return this.withQuota(
       context,
       { transactions: 1, bytes },
-      () => super.together(together, context, id),
+      () => super.together(request, context, id),
       refusal => ({ isDone: false, refusal }),
     )
   }
 
   override changes(request: ChangesRequest, context?: RpcContext): Promise<ChangesReply> {
-    return this.within(
+    return this.withQuota(
       context,
       { watches: 1 },
       () => super.changes(request, context),
@@ -148,19 +149,19 @@ export class ServedStore extends StoreService {
   }
 
   override grant(request: GrantRequest, context?: RpcContext): Promise<GrantReply> {
-    return this.counted(context, () => super.grant(request, context))
+    return this.withLeaseQuota(context, () => super.grant(request, context))
   }
 
   override grantAs(grant: Grant, context?: RpcContext): Promise<GrantReply> {
-    return this.counted(context, () => super.grantAs(grant))
+    return this.withLeaseQuota(context, () => super.grantAs(grant))
   }
 
-  private async counted(
+  private async withLeaseQuota(
     context: RpcContext | undefined,
     action: () => Promise<GrantReply>,
   ): Promise<GrantReply> {
     const client = clientOf(context)
-    const refusal = this.quotas.take(client, { leases: 1 })
+    const refusal = this.quotas.acquire(client, { leases: 1 })
     if (refusal !== null) return { isGranted: false, refusal }
     let reply: GrantReply | null = null
     try {
@@ -169,8 +170,8 @@ export class ServedStore extends StoreService {
     } finally {
       // A duplicate gets the original's lease, which is already counted.
       if (reply?.isGranted === true && !this.quotas.isHeld(reply.grant.lease))
-        this.quotas.holds(client, reply.grant.lease)
-      else this.quotas.give(client, { leases: 1 })
+        this.quotas.setHolder(client, reply.grant.lease)
+      else this.quotas.release(client, { leases: 1 })
       this.announceTo(client)
     }
   }
@@ -204,32 +205,32 @@ export class ServedStore extends StoreService {
     return leftMs
   }
 
-  private async within<T>(
+  private async withQuota<T>(
     context: RpcContext | undefined,
     wanted: Partial<ClientLimits>,
     action: () => Awaitable<T>,
     refused: (refusal: string) => T,
   ): Promise<T> {
     const client = clientOf(context)
-    const refusal = this.quotas.take(client, wanted)
+    const refusal = this.quotas.acquire(client, wanted)
     if (refusal !== null) return refused(refusal)
     try {
       return await action()
     } finally {
-      this.quotas.give(client, wanted)
+      this.quotas.release(client, wanted)
     }
   }
 }
 
 /** Estimates a transaction's memory use. */
-function bytesOf({ compares, success, failure }: Txn): number {
+function estimateBytes({ compares, success, failure }: Txn): number {
   let bytes = 0
   for (const { key, value } of compares) bytes += ITEM_BYTES + key.length + value.length
   for (const operations of [success, failure])
     for (const operation of operations)
       if (operation.kind === OperationKind.PUT)
         bytes += ITEM_BYTES + operation.put.key.length + operation.put.value.length
-      else bytes += operation.kind === OperationKind.TXN ? bytesOf(operation.txn) : ITEM_BYTES
+      else bytes += operation.kind === OperationKind.TXN ? estimateBytes(operation.txn) : ITEM_BYTES
   return bytes
 }
 

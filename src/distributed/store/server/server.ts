@@ -18,7 +18,7 @@ import { CLIENT_LIMITS, type ClientLimits } from './client-limits.ts'
 import { ClientQuotas } from './client-quotas.ts'
 import { type CallerOf, guarded } from './guarded.ts'
 import { InternalAccess, type InternalAccessOptions, type Mac } from './internal-access.ts'
-import { LoggedPeople } from './logged-people.ts'
+import { LoggedAuth } from './logged-auth.ts'
 import { describeCommand } from './marks.ts'
 import { clusterIn, membersIn, restore } from './restored.ts'
 import { ServedStore } from './served.ts'
@@ -33,7 +33,7 @@ const CALLS_MAX = 65_536
 const OTHER_CALLS = 256
 
 /** Without `trust`, a caller that is admitted has the rights of a node. */
-const INSIDER = { kind: 'node', name: '' } as const
+const INTERNAL_CALLER = { kind: 'node', name: '' } as const
 
 export interface StoreServerOptions
   extends Pick<StoreSitesOptions, 'threePhase'>,
@@ -100,12 +100,12 @@ export class StoreServer {
     const { clock, timers, identity: random } = host.runtime
     this.host = host
     this.quotas = new ClientQuotas({ ...CLIENT_LIMITS, ...limits })
-    const own: OwnStoreOptions = { onLeaseEnded: lease => this.quotas.ended(lease) }
+    const own: OwnStoreOptions = { onLeaseEnded: lease => this.quotas.releaseLease(lease) }
     this.internalAccess =
       given.callerOf === undefined ? new InternalAccess(host, this.internalCallOptions(given.mac)) : null
     const onTick = (): void => {
       this.internalAccess?.tick()
-      this.resolve()
+      this.resolveOpenTxns()
     }
     const hooks = { onTick, onStopped: () => this.peers.close() }
     const storeOptions = {
@@ -188,7 +188,7 @@ export class StoreServer {
       const offered = guarded(service, {
         current: () => server.current(),
         hasTrust: internalAccess === null,
-        callerOf: callerOf ?? (context => (internalAccess!.admits(context) ? INSIDER : null)),
+        callerOf: callerOf ?? (context => (internalAccess!.admits(context) ? INTERNAL_CALLER : null)),
         isBarred: bars,
       })
       if (internalAccess !== null && group !== null) supervisor.rpc.add(internalAccess.service)
@@ -227,7 +227,7 @@ export class StoreServer {
 
   /** Whether this node is a member of a replicated store, and is unhealthy because it knows no leader. */
   get hasNoLeader(): boolean {
-    return this.group?.trouble === 'no-leader'
+    return this.group?.problem === 'no-leader'
   }
 
   /** Whether this node waits to be added to a replicated store. */
@@ -253,7 +253,7 @@ export class StoreServer {
   }
 
   /** Periodically asks about undecided transactions, and announces decided ones. */
-  private resolve(): void {
+  private resolveOpenTxns(): void {
     if (this.supervisor.state?.isLeading !== true) return
     this.parts.participant.retry()
     this.parts.coordinator.resendOutcomes()
@@ -318,7 +318,7 @@ const storeKind = (own: OwnStoreOptions, level = LEVEL): ReplicatedKind<Store> =
   membersIn,
   async restore(journal, options) {
     const restored = await restore(journal)
-    const logged = new LoggedPeople(restored.state.people, restored.applied)
+    const logged = new LoggedAuth(restored.state.people, restored.applied)
     return {
       onLogged: (index, entry) => logged.add(index, entry),
       members: restored.members,

@@ -7,8 +7,8 @@ import { openTxns } from '../commit/open-txns.ts'
 import type { Participant } from '../commit/participant.ts'
 import type { CommitPeers } from '../commit/peers.ts'
 import type { StoreSites } from '../commit/store-sites.ts'
+import { decodeChangeBatch } from '../protocol/change-batch.ts'
 import { type RefusalReason, refusalOr, StoreRefusal } from '../protocol/refusal.ts'
-import { readSeveral } from '../protocol/several.ts'
 import {
   type Among,
   type AuthCommand,
@@ -48,9 +48,9 @@ import {
 } from '../protocol/store-types.ts'
 import type { GroupService } from '../replication/group-service.ts'
 import { NO_ENDPOINT } from '../replication/membership.ts'
-import { refusalReply, replyOf, replyThatFits } from '../state/replies.ts'
+import { refusalReply, sizeCheckedReply, toTxnReply } from '../state/replies.ts'
+import { ChangeQueries } from './change-queries.ts'
 import { leaseTime } from './leases-by-id.ts'
-import { Questions } from './questions.ts'
 import type { Store } from './store.ts'
 
 /** The roles that a store plays in transactions across several stores. */
@@ -66,7 +66,7 @@ export interface CommitParts {
 export class StoreService implements StoreV1Service {
   protected readonly current: () => Store
   private readonly name: string
-  private readonly questions: Questions
+  private readonly changeQueries: ChangeQueries
   private readonly parts: CommitParts | null
   private readonly membership: MembershipService
 
@@ -76,13 +76,13 @@ export class StoreService implements StoreV1Service {
     name: string,
     time: TimeSource,
     parts: CommitParts | null = null,
-    membership: MembershipService = aloneWith(current, name),
+    membership: MembershipService = standaloneMembership(current, name),
   ) {
     this.parts = parts
     this.membership = membership
     this.current = current
     this.name = name
-    this.questions = new Questions(time)
+    this.changeQueries = new ChangeQueries(time)
   }
 
   /** @param context - the call's context; omitted for the store's own program */
@@ -90,14 +90,14 @@ export class StoreService implements StoreV1Service {
     try {
       return this.current()
         .change(change)
-        .then(context === undefined ? replyOf : replyThatFits, refusalReply)
+        .then(context === undefined ? toTxnReply : sizeCheckedReply, refusalReply)
     } catch (refusal) {
       return Promise.resolve(refusalReply(refusal))
     }
   }
 
   changeAll(command: Uint8Array, context?: RpcContext): Promise<readonly TxnReply[]> {
-    return this.changeEach(readSeveral(command), command, context)
+    return this.changeEach(decodeChangeBatch(command), command, context)
   }
 
   /** @param command - these changes as an encoded command; null if the original command has other changes too */
@@ -115,14 +115,14 @@ export class StoreService implements StoreV1Service {
   }
 
   grant(request: GrantRequest, context?: RpcContext): Promise<GrantReply> {
-    return this.granted(store => store.grant(request, undefined, context?.peer))
+    return this.toGrantReply(store => store.grant(request, undefined, context?.peer))
   }
 
   grantAs(grant: Grant): Promise<GrantReply> {
-    return this.granted(store => store.grantAs(grant))
+    return this.toGrantReply(store => store.grantAs(grant))
   }
 
-  private async granted(action: (store: Store) => Promise<Grant>): Promise<GrantReply> {
+  private async toGrantReply(action: (store: Store) => Promise<Grant>): Promise<GrantReply> {
     const outcome = await refusalOr(() => action(this.current()))
     return typeof outcome === 'string'
       ? { isGranted: false, refusal: outcome }
@@ -189,12 +189,12 @@ export class StoreService implements StoreV1Service {
 
   /** @param known - the revision of users and roles that the caller has */
   async people(known: bigint): Promise<PeopleSeen> {
-    const people = await refusalOr(async () => {
+    const auth = await refusalOr(async () => {
       await this.current().confirm()
       return this.current().people
     })
-    if (typeof people === 'string') return { refusal: people, revision: 0n, records: null }
-    const { revision, records } = people.saved
+    if (typeof auth === 'string') return { refusal: auth, revision: 0n, records: null }
+    const { revision, records } = auth.saved
     return { refusal: '', revision, records: revision === known ? null : records }
   }
 
@@ -203,8 +203,8 @@ export class StoreService implements StoreV1Service {
   }
 
   /** @param id - the transaction's id, if the client has drawn it */
-  together(together: Together, _context?: RpcContext, id?: Uint8Array): Promise<TxnReply> {
-    return this.commitParts().coordinator.together(together, id)
+  together(request: Together, _context?: RpcContext, id?: Uint8Array): Promise<TxnReply> {
+    return this.commitParts().coordinator.together(request, id)
   }
 
   async joint({ id, commit }: Joint, context?: RpcContext): Promise<string> {
@@ -230,7 +230,7 @@ export class StoreService implements StoreV1Service {
   }
 
   /** Notes the addresses in a request from another store: a transaction in doubt may need them. */
-  private having(stores: readonly StorePlace[]): CommitParts {
+  private learnAddresses(stores: readonly StorePlace[]): CommitParts {
     const parts = this.commitParts()
     parts.peers?.learn(stores)
     return parts
@@ -238,12 +238,12 @@ export class StoreService implements StoreV1Service {
 
   async prepare(prepare: Prepare): Promise<string> {
     const stores = [prepare.coordinator, ...prepare.others]
-    return (await refusalOr(() => this.having(stores).participant.prepare(prepare))) ?? ''
+    return (await refusalOr(() => this.learnAddresses(stores).participant.prepare(prepare))) ?? ''
   }
 
   async check(prepare: Prepare): Promise<string> {
     const stores = [prepare.coordinator, ...prepare.others]
-    return (await refusalOr(() => this.having(stores).participant.check(prepare))) ?? ''
+    return (await refusalOr(() => this.learnAddresses(stores).participant.check(prepare))) ?? ''
   }
 
   async decide(decide: Decide): Promise<string> {
@@ -254,10 +254,10 @@ export class StoreService implements StoreV1Service {
     return this.asLeader(({ coordinator }) => coordinator.outcome(request))
   }
 
-  private async asLeader(answer: (parts: CommitParts) => Awaitable<Outcome>): Promise<Outcome> {
+  private async asLeader(action: (parts: CommitParts) => Awaitable<Outcome>): Promise<Outcome> {
     try {
       await this.current().confirm()
-      return await answer(this.commitParts())
+      return await action(this.commitParts())
     } catch (error) {
       if (error instanceof StoreRefusal) return Outcome.OTHER_MEMBER
       throw error
@@ -265,7 +265,7 @@ export class StoreService implements StoreV1Service {
   }
 
   async site(message: SiteMessage): Promise<string> {
-    return (await refusalOr(() => this.having(message.sites).sites.receive(message))) ?? ''
+    return (await refusalOr(() => this.learnAddresses(message.sites).sites.receive(message))) ?? ''
   }
 
   among(among: Among): Promise<string> {
@@ -303,7 +303,9 @@ export class StoreService implements StoreV1Service {
 
   /** Returns changes from a revision on: immediately if there are any, otherwise as soon as one occurs. */
   async changes(request: ChangesRequest, context?: RpcContext): Promise<ChangesReply> {
-    const reported = await refusalOr(() => this.questions.answer(this.current(), request, context ?? null))
+    const reported = await refusalOr(() =>
+      this.changeQueries.answer(this.current(), request, context ?? null),
+    )
     return typeof reported === 'string'
       ? { isTold: false, refusal: reported }
       : { isTold: true, told: reported }
@@ -329,7 +331,7 @@ interface MembershipService extends GroupService {
 }
 
 /** The membership service of a store that is not replicated. */
-function aloneWith(store: () => Store, name: string): MembershipService {
+function standaloneMembership(store: () => Store, name: string): MembershipService {
   const none = {
     self: 0n,
     address: '',

@@ -5,7 +5,7 @@
  *
  * The state (keys with their history, leases, prepared transactions) is in memory, and changes only by commands of the
  * log. Applying one reads no clock and no random number, so a restart and every member reach the same state. Ids and
- * cookies are therefore drawn here, and travel inside the command. The log is `OwnLog`, where durable means committed,
+ * cookies are therefore drawn here, and travel inside the command. The log is `LocalLog`, where durable means committed,
  * or `MemberLog`, where a majority decides; apart from leadership, this class does not distinguish them.
  *
  * A change is appended, committed, applied, and only then answered (`commands.ts`), so no reader sees data that a crash
@@ -26,11 +26,10 @@ import { StackError } from '../../../stack/base/errors.ts'
 import { Pacer } from '../../../stack/base/steps.ts'
 import { XdrBytes } from '../../rpc/xdr/bytes.ts'
 import type { Finding } from '../journal/cases.ts'
-import { type CommandLog, OwnLog } from '../journal/command-log.ts'
+import { type CommandLog, LocalLog } from '../journal/command-log.ts'
 import { Journal } from '../journal/journal.ts'
 import { grantedMark } from '../lease/marks.ts'
-import type { People } from '../people/people.ts'
-import { SUCCEED_LEVEL } from '../protocol/levels.ts'
+import { PREDECESSORS_LEVEL } from '../protocol/levels.ts'
 import { refuseIf, StoreRefusal } from '../protocol/refusal.ts'
 import {
   type AuthCommand,
@@ -54,7 +53,7 @@ import {
 } from '../protocol/store-types.ts'
 import type { MemberLog } from '../raft/member-log.ts'
 import { isCommand } from '../raft/members.ts'
-import { refuseToAnswer } from '../replication/proposals.ts'
+import { refuseNotLeader } from '../replication/proposals.ts'
 import { randomId } from '../replication/random-id.ts'
 import type { ReplicatedState, StateOptions } from '../replication/replicated-state.ts'
 import type { Pause } from '../replication/scrubber.ts'
@@ -62,19 +61,20 @@ import { Snapshotter } from '../replication/snapshots.ts'
 import { isReadOnly } from '../state/execute.ts'
 import type { History } from '../state/history.ts'
 import { openSavepoints } from '../state/open-savepoints.ts'
-import { doneOf, refusalReply, replyOf } from '../state/replies.ts'
+import { refusalReply, toTxnDone, toTxnReply } from '../state/replies.ts'
 import { savedParts } from '../state/saved.ts'
-import type { Applied, StoreState } from '../state/state.ts'
+import type { ApplyResult, StoreState } from '../state/state.ts'
+import type { AuthTable } from '../users/auth-table.ts'
 import { applyEntry, Commands } from './commands.ts'
 import { Compactor, type CompactorOptions } from './compactor.ts'
 import { JointTxns } from './joint-txns.ts'
 import { LeaseClock } from './lease-clock.ts'
 import { LeasesById } from './leases-by-id.ts'
 import { isLocked, LockWaits } from './lock-waits.ts'
-import type { LoggedPeople } from './logged-people.ts'
+import type { LoggedAuth } from './logged-auth.ts'
 import { type ChangesCursor, changesFrom } from './reported-changes.ts'
 import { reportedKeys } from './reported-keys.ts'
-import { type Restored, restore } from './restored.ts'
+import { type RestoredStore, restore } from './restored.ts'
 import { type Watch, Watches } from './watches.ts'
 
 export interface StoreOptions extends StateOptions, CompactorOptions {
@@ -104,20 +104,20 @@ export class Store implements ReplicatedState {
   private readonly clock: LeaseClock
   private readonly compactor: Compactor
   private readonly snapshots: Snapshotter
-  private loggedPeople: LoggedPeople | undefined
+  private loggedAuth: LoggedAuth | undefined
   private isEnded = false
   /** Whether this member leads. Only the leader tracks lease times and answers clients. */
   private leads: boolean
   /** Number of times this member has become the leader. */
   leadership = 0
-  private readonly locked: LockWaits
+  private readonly lockWaits: LockWaits
   /** Called after each batch of commands was applied. */
   onApplied: (() => void) | null = null
 
-  private constructor(options: StoreOptions, log: CommandLog, { state, applied, savedBytes }: Restored) {
+  private constructor(options: StoreOptions, log: CommandLog, { state, applied, savedBytes }: RestoredStore) {
     this.options = options
     this.log = log
-    this.leads = log instanceof OwnLog
+    this.leads = log instanceof LocalLog
     this.findings = log.journal.findings
     this.state = state
     state.history.run = steps => Pacer.of(options).run(steps)
@@ -126,9 +126,9 @@ export class Store implements ReplicatedState {
       state,
       applied,
       time: options,
-      onApplied: this.after.bind(this),
+      onApplied: this.afterApply.bind(this),
       afterApply: bytes => {
-        this.snapshots.logged(bytes)
+        this.snapshots.countLogged(bytes)
         if (!this.isEnded) {
           this.compactor.runIfDue()
           this.snapshots.snapshotIfDue()
@@ -163,7 +163,7 @@ export class Store implements ReplicatedState {
       options,
     )
     this.watches = new Watches()
-    this.locked = new LockWaits(options, () => this.commands.hurry())
+    this.lockWaits = new LockWaits(options, () => this.commands.flushNow())
     this.clock = new LeaseClock(options.clock, options.timers, lease => this.revoke(lease))
     this.leasesById = new LeasesById(state.leases, this.clock)
     this.joint = new JointTxns(state, this.commands, holder => this.checkTime(holder))
@@ -176,22 +176,22 @@ export class Store implements ReplicatedState {
     const journal = await Journal.open({ ...rest, owner: name })
     try {
       const restored = await restore(journal)
-      if (restored.members !== null) throw ofSeveral(options.folder)
+      if (restored.members !== null) throw replicatedFolderError(options.folder)
       const xdr = new XdrBytes()
       let replayedBytes = 0
       for await (const { data } of journal.read(restored.applied + 1)) {
-        if (!isCommand(data)) throw ofSeveral(options.folder)
+        if (!isCommand(data)) throw replicatedFolderError(options.folder)
         applyEntry(restored.state, xdr, data, () => {})
         replayedBytes += data.length
       }
       const applied = journal.durableIndex
-      const log = new OwnLog(journal, {
+      const log = new LocalLog(journal, {
         onCommitted: () => store.apply(),
-        onEnded: error => store.lost(error),
+        onEnded: error => store.onLogFailed(error),
       })
       const store: Store = new Store(options, log, { ...restored, applied })
-      store.snapshots.logged(replayedBytes)
-      await store.found()
+      store.snapshots.countLogged(replayedBytes)
+      await store.bootstrap()
       return store
     } catch (error) {
       // Release the journal, or it could not be opened again while this program runs.
@@ -204,13 +204,18 @@ export class Store implements ReplicatedState {
    * Creates a replica on a shared log. The owner calls `lead` and `follow` on role changes, and `apply` when more is
    * committed.
    */
-  static join(options: StoreOptions, log: CommandLog, restored: Restored, people?: LoggedPeople): Store {
+  static join(
+    options: StoreOptions,
+    log: CommandLog,
+    restored: RestoredStore,
+    loggedAuth?: LoggedAuth,
+  ): Store {
     const store = new Store(options, log, restored)
-    store.loggedPeople = people
+    store.loggedAuth = loggedAuth
     return store
   }
 
-  private async found(): Promise<void> {
+  private async bootstrap(): Promise<void> {
     if (this.state.cluster === 0n)
       await this.commands.propose({ kind: CommandKind.FOUND, cluster: randomId(this.options.random) })
   }
@@ -222,7 +227,7 @@ export class Store implements ReplicatedState {
     this.leads = true
     this.leadership++
     this.startClock()
-    await this.found()
+    await this.bootstrap()
   }
 
   /** Steps down. Commands in progress fail with `leader-lost`; the new leader decides their outcome. */
@@ -230,7 +235,7 @@ export class Store implements ReplicatedState {
     this.leads = false
     this.commands.fail(new StoreRefusal('leader-lost'))
     this.clock.stopAll()
-    this.watches.follow()
+    this.watches.onStepDown()
   }
 
   private startClock(): void {
@@ -308,12 +313,12 @@ export class Store implements ReplicatedState {
     if (changes.every(({ holder, txn }) => holder === null && !queues.awaitsRestore(txn, false)))
       return this.commands.changeEach(changes, command)
     // Check each change separately: a lease may have expired before the log records it.
-    return Promise.all(changes.map(change => this.change(change).then(replyOf, refusalReply)))
+    return Promise.all(changes.map(change => this.change(change).then(toTxnReply, refusalReply)))
   }
 
   /** Retries a change that was refused because keys were locked. */
   private changeLater(change: Change, refusal: unknown): Promise<TxnDone> {
-    return this.locked.retry(refusal, async () => this.tryChange(change, false))
+    return this.lockWaits.retry(refusal, async () => this.tryChange(change, false))
   }
 
   private tryChange(change: Change, isPatient: boolean): Promise<TxnDone> {
@@ -324,12 +329,12 @@ export class Store implements ReplicatedState {
       const read = confirmed.then(() => this.read(txn))
       return isPatient ? read.catch(refusal => this.changeLater(change, refusal)) : read
     }
-    const before = request === null ? null : this.state.leases.answered(request)
+    const before = request === null ? null : this.state.leases.cachedReply(request)
     if (before !== null) return Promise.resolve(before)
     this.checkTime(holder)
-    refuseIf(holder !== null && this.state.leases.queues.holdsBack(txn, holder.lease), 'member-removed')
+    refuseIf(holder !== null && this.state.leases.queues.mustWait(txn, holder.lease), 'member-removed')
     refuseIf(this.state.leases.queues.awaitsRestore(txn, holder !== null), 'restored')
-    return this.commands.ask({ kind: CommandKind.CHANGE, change }, doneOf, isPatient)
+    return this.commands.ask({ kind: CommandKind.CHANGE, change }, toTxnDone, isPatient)
   }
 
   /** Reads this member's local state, which may be stale if it is not the leader. */
@@ -426,7 +431,7 @@ export class Store implements ReplicatedState {
    */
   confirm(): Promise<void> | null {
     const confirmed = this.log.confirm()
-    return confirmed?.catch(refuseToAnswer) ?? null
+    return confirmed?.catch(refuseNotLeader) ?? null
   }
 
   /** See {@link MemberLog.announceCommit}. */
@@ -455,19 +460,19 @@ export class Store implements ReplicatedState {
 
   /** Replaces the predecessors. @throws StoreRefusal `successor-upgrade` */
   async succeed(predecessors: readonly bigint[]): Promise<void> {
-    refuseIf(this.log.level < SUCCEED_LEVEL, 'successor-upgrade')
+    refuseIf(this.log.level < PREDECESSORS_LEVEL, 'successor-upgrade')
     await this.commands.propose({ kind: CommandKind.SUCCEED, predecessors })
     // Clients of a predecessor may know only the address of a follower.
     this.announceCommit()
   }
 
   /** Users and roles, as far as this member has applied the log. */
-  get people(): People {
-    return this.loggedPeople?.ahead(this.commands.applied, this.log.journal) ?? this.state.people
+  get people(): AuthTable {
+    return this.loggedAuth?.unapplied(this.commands.applied, this.log.journal) ?? this.state.people
   }
 
-  async changePeople(people: AuthCommand): Promise<void> {
-    await this.commands.propose({ kind: CommandKind.PEOPLE, people })
+  async changePeople(command: AuthCommand): Promise<void> {
+    await this.commands.propose({ kind: CommandKind.PEOPLE, people: command })
     // Followers check permissions against their own copy.
     this.announceCommit()
   }
@@ -493,7 +498,7 @@ export class Store implements ReplicatedState {
   }
 
   /** Handles the failure of the log. */
-  private lost(error: StackError): void {
+  private onLogFailed(error: StackError): void {
     this.commands.fail((this.options.refusalFor ?? maybeWritten)(error))
     if (this.isEnded) return
     this.stop()
@@ -512,14 +517,14 @@ export class Store implements ReplicatedState {
     return this.commands.apply()
   }
 
-  private after(command: Command, { hasChanged }: Applied): void {
+  private afterApply(command: Command, { hasChanged }: ApplyResult): void {
     if (command.kind === CommandKind.GRANT && this.leads) this.clock.start(command.grant)
     if (command.kind === CommandKind.REVOKE) this.leaseEnded(command.revoked)
     if (command.kind === CommandKind.FINISH) this.leaseEnded(command.finished)
     if (command.kind === CommandKind.JUMP && command.jumped === this.revision)
       this.watches.skip(command.jumped - 1n)
-    if (FREES_KEYS.has(command.kind)) this.locked.wake()
-    if (hasChanged && this.watches.hasSome) this.watches.publish(this.state.history)
+    if (FREES_KEYS.has(command.kind)) this.lockWaits.wake()
+    if (hasChanged && this.watches.hasAny) this.watches.publish(this.state.history)
   }
 
   private leaseEnded(lease: bigint): void {
@@ -549,7 +554,7 @@ const maybeWritten = (cause: StackError): StackError =>
   })
 
 /** Returns the error for opening a replica as a single-node store, which could diverge from the other replicas. */
-const ofSeveral = (folder: string): StackError =>
+const replicatedFolderError = (folder: string): StackError =>
   new StackError('ERR_CONFLICT', `the store in ${folder} is replicated`, {
     hint: 'write "replicated: true" in the configuration of this one, too',
   })

@@ -2,7 +2,7 @@
 import { delay } from '../../../stack/base/delay.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import type { SocketHost } from '../../rpc/index.ts'
-import { ASK_MEMBER_MS, askMember } from '../client/ask-member.ts'
+import { QUERY_MEMBER_MS, queryMember } from '../client/query-member.ts'
 import { StoreRefusal } from '../protocol/refusal.ts'
 import { MemberStage, type MembersReply } from '../protocol/store-types.ts'
 import type { Replica } from '../replication/replica.ts'
@@ -30,11 +30,11 @@ export async function trialWrite(
     if (await wasRemoved(host, replica)) return false
     throw new StackError('ERR_BUSY', 'it has no leader')
   }
-  await askMember(host, leader, async api => {
-    const reply = await api.grant({ ttlMs: 2 * ASK_MEMBER_MS, savepoint: false })
+  await queryMember(host, leader, async api => {
+    const reply = await api.grant({ ttlMs: 2 * QUERY_MEMBER_MS, savepoint: false })
     if (!reply.isGranted) throw new StoreRefusal(reply.refusal)
     for (let ms = 0; store.leasesById.logged(reply.grant.lease) === null; ms += POLL_MS) {
-      if (ms >= ASK_MEMBER_MS)
+      if (ms >= QUERY_MEMBER_MS)
         throw new StackError('ERR_TIMED_OUT', `${leader.name} does not send it the write`)
       await delay(host.runtime, POLL_MS)
     }
@@ -55,8 +55,8 @@ async function wasRemoved(host: SocketHost, replica: Replica): Promise<boolean> 
     stage === MemberStage.LEADING &&
     term >= own.term &&
     members.every(({ id }) => id !== own.self)
-  const answers = own.members
+  const replies = own.members
     .filter(({ id }) => id !== own.self)
-    .map(member => askMember(host, member, api => api.members()).then(isLeaderWithout, () => false))
-  return (await Promise.all(answers)).includes(true)
+    .map(member => queryMember(host, member, api => api.members()).then(isLeaderWithout, () => false))
+  return (await Promise.all(replies)).includes(true)
 }

@@ -26,32 +26,32 @@ export interface Watch {
 const PUBLISHED_MAX = 4_096
 
 export class Watches {
-  private readonly ofKeys = new Map<string, Set<Watch>>()
+  private readonly keyWatches = new Map<string, Set<Watch>>()
   /** By number, which counts up. Watches of ranges are called in this order. */
-  private readonly ofRanges = new Map<number, Watch>()
+  private readonly rangeWatches = new Map<number, Watch>()
   private readonly index = new RangeIndex()
   private nextNumber = 0
 
-  get hasSome(): boolean {
-    return this.ofRanges.size + this.ofKeys.size > 0
+  get hasAny(): boolean {
+    return this.rangeWatches.size + this.keyWatches.size > 0
   }
 
   /** Starts delivering changes. @returns a function that ends the watch */
   add(watch: Watch): () => void {
     if (watch.end !== '') return this.addRange(watch)
-    const set = this.ofKeys.getOrInsert(watch.key, new Set())
+    const set = this.keyWatches.getOrInsert(watch.key, new Set())
     set.add(watch)
     return () => {
-      if (set.delete(watch) && set.size === 0) this.ofKeys.delete(watch.key)
+      if (set.delete(watch) && set.size === 0) this.keyWatches.delete(watch.key)
     }
   }
 
   private addRange(watch: Watch): () => void {
     const number = this.nextNumber++
-    this.ofRanges.set(number, watch)
+    this.rangeWatches.set(number, watch)
     this.index.add(number, watch.key, rangeEnd(watch.key, watch.end))
     return () => {
-      if (this.ofRanges.delete(number)) this.index.remove(number, watch.key)
+      if (this.rangeWatches.delete(number)) this.index.remove(number, watch.key)
     }
   }
 
@@ -60,23 +60,23 @@ export class Watches {
   }
 
   /** Ends the watches that need the leader, after another member took over. */
-  follow(): void {
+  onStepDown(): void {
     for (const watch of this.all) if (watch.isOfMember !== true) watch.onEnd?.()
   }
 
   private get all(): Watch[] {
-    return [this.ofRanges.values(), ...this.ofKeys.values()].flatMap(set => [...set])
+    return [this.rangeWatches.values(), ...this.keyWatches.values()].flatMap(set => [...set])
   }
 
   /** Reports the latest revision. */
   publish(history: History): void {
     const { revision } = history
     const positions = history.positionsAt(revision)
-    if (positions.length > PUBLISHED_MAX) publishTo(this.ofRanges.values(), history, revision)
-    else if (this.ofRanges.size > 0) this.publishIndexed(history, revision)
-    if (this.ofKeys.size === 0) return
+    if (positions.length > PUBLISHED_MAX) publishTo(this.rangeWatches.values(), history, revision)
+    else if (this.rangeWatches.size > 0) this.publishIndexed(history, revision)
+    if (this.keyWatches.size === 0) return
     for (const position of positions)
-      for (const watch of this.ofKeys.get(history.keyOf(position)) ?? [])
+      for (const watch of this.keyWatches.get(history.keyOf(position)) ?? [])
         watch.onChanges(revision, [history.changeOf(position)])
   }
 
@@ -94,14 +94,14 @@ export class Watches {
     }
     const { nextNumber } = this
     for (const number of [...found.keys()].sort((a, b) => a - b))
-      this.ofRanges.get(number)?.onChanges(revision, found.get(number)!)
+      this.rangeWatches.get(number)?.onChanges(revision, found.get(number)!)
     if (this.nextNumber > nextNumber) publishTo(this.rangesFrom(nextNumber), history, revision)
   }
 
   /** The watches of ranges from a number on. Those that a watcher adds during a revision get that revision too. */
   private *rangesFrom(first: number): Iterable<Watch> {
     for (let number = first; number < this.nextNumber; number++)
-      if (this.ofRanges.has(number)) yield this.ofRanges.get(number)!
+      if (this.rangeWatches.has(number)) yield this.rangeWatches.get(number)!
   }
 
   /** Notifies the watches that the store jumped past `revision`. */

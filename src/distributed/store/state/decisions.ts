@@ -17,7 +17,7 @@ export class Decisions {
    * Manual decisions, with the same size limit. Kept separately, so that later decisions cannot evict them before an
    * operator sees them.
    */
-  private readonly byHand = new BoundedMap<string, DecisionRecord>(DECISIONS_MAX)
+  private readonly manual = new BoundedMap<string, DecisionRecord>(DECISIONS_MAX)
 
   /** ID of the last decision that was added, apart from manual ones. */
   latest: Uint8Array = new Uint8Array(TXN_ID_BYTES)
@@ -32,7 +32,7 @@ export class Decisions {
   }
 
   get(name: string): DecisionRecord | undefined {
-    return this.byHand.get(name) ?? this.decided.get(name)
+    return this.manual.get(name) ?? this.decided.get(name)
   }
 
   /**
@@ -45,7 +45,7 @@ export class Decisions {
   }
 
   all(): DecisionRecord[] {
-    return [...this.byHand.values(), ...this.decided.values()]
+    return [...this.manual.values(), ...this.decided.values()]
   }
 
   /** @param prepared - the prepared part that awaited this decision; null if there was none */
@@ -64,10 +64,10 @@ export class Decisions {
 
   restore(name: string, decided: DecisionRecord): void {
     if (decided.byHand === null) {
-      this.byHand.delete(name)
+      this.manual.delete(name)
       this.latest = decided.id
     }
-    const table = decided.byHand === null ? this.decided : this.byHand
+    const table = decided.byHand === null ? this.decided : this.manual
     table.set(name, decided)
   }
 }

@@ -28,10 +28,10 @@ const DEPTH_MAX = 16
  * Maximum reply size of a transaction that writes, in bytes. Checked beforehand: a failure to send would come after the
  * change.
  */
-const ANSWER_BYTES_MAX = 2 * 1024 * 1024
+const REPLY_BYTES_MAX = 2 * 1024 * 1024
 
 /** The lease bookkeeping that transactions use. */
-export interface LeaseBook {
+export interface LeaseRegistry {
   has(lease: bigint): boolean
   /** Records that a key moved from one lease to another; 0n means no lease. */
   move(key: string, from: bigint, to: bigint): void
@@ -52,10 +52,10 @@ type Step = { readonly operation: Operation; readonly plan: Plan | null }
  * @param by - the lease on which the transaction is conditional; 0n for none
  * @throws StoreRefusal; nothing is changed then
  */
-export function execute(history: History, leases: LeaseBook, txn: Txn, by = 0n): TxnResult {
+export function execute(history: History, leases: LeaseRegistry, txn: Txn, by = 0n): TxnResult {
   const single = onlyPut(txn)
   if (single !== null) return putOnly(history, leases, single, by)
-  const plan = planOf(history, txn, DEPTH_MAX)
+  const plan = planTxn(history, txn, DEPTH_MAX)
   checkChanges(history, leases, plan, by)
   return run(history, leases, plan)
 }
@@ -66,7 +66,7 @@ export function execute(history: History, leases: LeaseBook, txn: Txn, by = 0n):
  */
 export function* readInSteps(history: History, txn: Txn): Steps<TxnDone> {
   const { revision } = history
-  const plan = planOf(history, txn, DEPTH_MAX)
+  const plan = planTxn(history, txn, DEPTH_MAX)
   for (const operation of operationsOf(plan))
     if (operation.kind === OperationKind.RANGE) checkRange(history, operation.range)
   const release = history.hold()
@@ -102,7 +102,7 @@ const PUT_DONE: TxnResult = {
 }
 
 /** Fast path for a single put, with the same result as the general path. */
-function putOnly(history: History, leases: LeaseBook, request: Put, by: bigint): TxnResult {
+function putOnly(history: History, leases: LeaseRegistry, request: Put, by: bigint): TxnResult {
   const { key, value, lease } = request
   checkPut(history, leases, request)
   refuseIf(leases.isClaimed(key, by), 'key-claimed')
@@ -114,12 +114,12 @@ function putOnly(history: History, leases: LeaseBook, request: Put, by: bigint):
  * Checks that this store's part of a cross-store transaction could be applied now.
  * @throws StoreRefusal `conflict` if its comparisons do not hold
  */
-export function checkPart(history: History, leases: LeaseBook, txn: Txn, by: bigint): void {
+export function checkPart(history: History, leases: LeaseRegistry, txn: Txn, by: bigint): void {
   refuseIf(
     txn.success.some(({ kind }) => kind === OperationKind.TXN),
     'too-deep',
   )
-  const plan = planOf(history, txn, DEPTH_MAX)
+  const plan = planTxn(history, txn, DEPTH_MAX)
   refuseIf(!plan.succeeded, 'conflict')
   checkChanges(history, leases, plan, by)
 }
@@ -128,7 +128,7 @@ export function checkPart(history: History, leases: LeaseBook, txn: Txn, by: big
  * Applies a prepared part. If a lease has expired since the prepare, the part still commits, but keys attached to that
  * lease are gone at once.
  */
-export function executePart(history: History, leases: LeaseBook, txn: Txn): TxnResult {
+export function executePart(history: History, leases: LeaseRegistry, txn: Txn): TxnResult {
   const steps = txn.success.filter(operation => {
     if (operation.kind !== OperationKind.PUT) return true
     const { key, lease, keepValue, keepLease } = operation.put
@@ -137,52 +137,57 @@ export function executePart(history: History, leases: LeaseBook, txn: Txn): TxnR
   return run(history, leases, { succeeded: true, steps: steps.map(operation => ({ operation, plan: null })) })
 }
 
-export const isReadOnly = ({ success, failure }: Txn): boolean => success.every(reads) && failure.every(reads)
+export const isReadOnly = ({ success, failure }: Txn): boolean =>
+  success.every(isRead) && failure.every(isRead)
 
-const reads = (operation: Operation): boolean =>
+const isRead = (operation: Operation): boolean =>
   operation.kind === OperationKind.RANGE ||
   (operation.kind === OperationKind.TXN && isReadOnly(operation.txn))
 
-function planOf(history: History, txn: Txn, depth: number): Plan {
+function planTxn(history: History, txn: Txn, depth: number): Plan {
   refuseIf(depth === 0, 'too-deep')
-  const succeeded = txn.compares.every(compare => holds(history, compare))
+  const succeeded = txn.compares.every(compare => compareHolds(history, compare))
   const steps = (succeeded ? txn.success : txn.failure).map(operation => ({
     operation,
-    plan: operation.kind === OperationKind.TXN ? planOf(history, operation.txn, depth - 1) : null,
+    plan: operation.kind === OperationKind.TXN ? planTxn(history, operation.txn, depth - 1) : null,
   }))
   return { succeeded, steps }
 }
 
-function holds(history: History, compare: Compare): boolean {
+function compareHolds(history: History, compare: Compare): boolean {
   refuseIf(compare.key === '' && compare.end === '', 'key-empty')
   if (compare.target === CompareTarget.COMPARE_CHANGED)
-    return agrees(orderOf(history.lastChangeIn(compare.key, compare.end), compare.number), compare.result)
+    return matchesResult(
+      compareBigints(history.lastChangeIn(compare.key, compare.end), compare.number),
+      compare.result,
+    )
   let isEmpty = true
   let all = true
   history.visit(compare.key, compare.end, history.next, value => {
     isEmpty = false
-    all = agrees(orderOfTarget(value, compare), compare.result)
+    all = matchesResult(compareTarget(value, compare), compare.result)
     return all
   })
   // As in etcd, a missing key or empty range has 0 for all numbers, and no value to compare.
   if (isEmpty)
     return (
-      compare.target !== CompareTarget.COMPARE_VALUE && agrees(orderOf(0n, compare.number), compare.result)
+      compare.target !== CompareTarget.COMPARE_VALUE &&
+      matchesResult(compareBigints(0n, compare.number), compare.result)
     )
   return all
 }
 
-function orderOfTarget(value: KeyValue, { target, number, value: wanted }: Compare): number {
+function compareTarget(value: KeyValue, { target, number, value: wanted }: Compare): number {
   switch (target) {
     case CompareTarget.COMPARE_CHANGES:
-      return orderOf(value.changes, number)
+      return compareBigints(value.changes, number)
     case CompareTarget.COMPARE_CREATE:
-      return orderOf(value.createRevision, number)
+      return compareBigints(value.createRevision, number)
     case CompareTarget.COMPARE_MOD:
     case CompareTarget.COMPARE_CHANGED:
-      return orderOf(value.modRevision, number)
+      return compareBigints(value.modRevision, number)
     case CompareTarget.COMPARE_LEASE:
-      return orderOf(value.lease, number)
+      return compareBigints(value.lease, number)
     case CompareTarget.COMPARE_VALUE:
       return Buffer.compare(value.value, wanted)
     default:
@@ -190,9 +195,9 @@ function orderOfTarget(value: KeyValue, { target, number, value: wanted }: Compa
   }
 }
 
-const orderOf = (a: bigint, b: bigint): number => (a < b ? -1 : a > b ? 1 : 0)
+const compareBigints = (a: bigint, b: bigint): number => (a < b ? -1 : a > b ? 1 : 0)
 
-function agrees(order: number, result: Comparison): boolean {
+function matchesResult(order: number, result: Comparison): boolean {
   switch (result) {
     case Comparison.EQUAL:
       return order === 0
@@ -208,7 +213,7 @@ function agrees(order: number, result: Comparison): boolean {
 }
 
 /** Refuses invalid changes, including two changes to one key. */
-function checkChanges(history: History, leases: LeaseBook, plan: Plan, by: bigint): void {
+function checkChanges(history: History, leases: LeaseRegistry, plan: Plan, by: bigint): void {
   const puts = new Set<string>()
   const removed: Remove[] = []
   for (const operation of operationsOf(plan))
@@ -231,20 +236,19 @@ function checkChanges(history: History, leases: LeaseBook, plan: Plan, by: bigin
     const last = rangeEnd(key, end)
     for (const put of puts) refuseIf(put >= key && (last === null || put < last), 'key-twice')
   }
-  if (puts.size + removed.length > 0)
-    refuseIf(answerBytes(history, plan) > ANSWER_BYTES_MAX, 'answer-too-long')
+  if (puts.size + removed.length > 0) refuseIf(replyBytes(history, plan) > REPLY_BYTES_MAX, 'answer-too-long')
 }
 
 /**
  * Returns an upper bound on the reply's size, assuming that each range read also returns all earlier puts of the plan.
  */
-function answerBytes(history: History, plan: Plan): number {
+function replyBytes(history: History, plan: Plan): number {
   let [bytes, put, ranges] = [0, 0, 0]
   for (const operation of operationsOf(plan))
     if (operation.kind === OperationKind.RANGE) {
       ranges++
       bytes += weightOfAll(
-        readRange(history, { ...operation.range, bytes: operation.range.bytes || ANSWER_BYTES_MAX + 1 })
+        readRange(history, { ...operation.range, bytes: operation.range.bytes || REPLY_BYTES_MAX + 1 })
           .values,
       )
     } else if (operation.kind === OperationKind.PUT) {
@@ -253,7 +257,7 @@ function answerBytes(history: History, plan: Plan): number {
       if (before !== null) bytes += weightOf(before)
     } else if (operation.kind === OperationKind.REMOVE && operation.remove.previous) {
       const { key, end } = operation.remove
-      history.visit(key, end, history.next, value => (bytes += weightOf(value)) <= ANSWER_BYTES_MAX)
+      history.visit(key, end, history.next, value => (bytes += weightOf(value)) <= REPLY_BYTES_MAX)
     }
   return bytes + ranges * put
 }
@@ -264,14 +268,14 @@ function* operationsOf({ steps }: Plan): Generator<Operation> {
     else yield* operationsOf(plan)
 }
 
-function checkPut(history: History, leases: LeaseBook, put: Put): void {
+function checkPut(history: History, leases: LeaseRegistry, put: Put): void {
   refuseIf(put.key === '', 'key-empty')
   refuseIf((put.keepValue && put.value.length > 0) || (put.keepLease && put.lease !== 0n), 'value-given')
   refuseIf((put.keepValue || put.keepLease) && history.get(put.key) === null, 'key-missing')
   refuseIf(put.lease !== 0n && !leases.has(put.lease), 'lease-missing')
 }
 
-function run(history: History, leases: LeaseBook, { succeeded, steps }: Plan): TxnResult {
+function run(history: History, leases: LeaseRegistry, { succeeded, steps }: Plan): TxnResult {
   const results = steps.map(({ operation, plan }): OperationResult => {
     switch (operation.kind) {
       case OperationKind.RANGE:
@@ -289,7 +293,7 @@ function run(history: History, leases: LeaseBook, { succeeded, steps }: Plan): T
   return { succeeded, results }
 }
 
-function put(history: History, leases: LeaseBook, request: Put): KeyValue | null {
+function put(history: History, leases: LeaseRegistry, request: Put): KeyValue | null {
   const { key, keepValue, keepLease, previous } = request
   const before = keepValue || keepLease || previous ? history.get(key) : null
   const lease = keepLease ? before!.lease : request.lease
@@ -297,7 +301,7 @@ function put(history: History, leases: LeaseBook, request: Put): KeyValue | null
   return previous && before !== null ? owned(before) : null
 }
 
-function remove(history: History, leases: LeaseBook, { key, end, previous }: Remove) {
+function remove(history: History, leases: LeaseRegistry, { key, end, previous }: Remove) {
   const found: KeyValue[] = []
   if (previous) history.visit(key, end, history.next, value => found.push(owned(value)) > 0)
   const removed = history.removeRange(key, end, (leased, lease) => leases.move(leased, lease, 0n))

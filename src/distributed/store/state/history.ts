@@ -1,12 +1,12 @@
 /** All values that keys had since the last compaction, by revision. */
 import { assert } from '../../../stack/base/assert.ts'
 import { StackError } from '../../../stack/base/errors.ts'
-import { atOnce, Budget, type Steps } from '../../../stack/base/steps.ts'
+import { Budget, runStepsSync, type Steps } from '../../../stack/base/steps.ts'
 import { keyAfter } from '../protocol/bytes.ts'
 import type { KeyValue, SavedOrder } from '../protocol/store-types.ts'
 import { RevisionLog } from './revision-log.ts'
 import { type KeyBounds, type Keyed, NOW, type PartialCount, SortedKeys } from './sorted-keys.ts'
-import { NOWHERE, type VersionPosition, Versions } from './versions.ts'
+import { NO_POSITION, type VersionPosition, Versions } from './versions.ts'
 
 /**
  * One change of one key: its new and its previous value. `now.changes` is 0 for a deletion. Values are views of the
@@ -30,9 +30,9 @@ export interface KeyScan {
   readonly isDescending: boolean
 }
 
-const NOTHING = new Uint8Array(0)
+const EMPTY_BYTES = new Uint8Array(0)
 /** Number of keys read per batch when iterating over all values. */
-const PORTION = 1_000
+const BATCH_KEYS = 1_000
 
 /** Interprets the `end` of a range: see store.x. */
 export function rangeEnd(key: string, end: string): string | null {
@@ -56,9 +56,11 @@ export class History {
   compacted = 0n
   /** Bytes of the keys' earlier values. */
   pastBytes = 0
-  private readonly keys = new SortedKeys<Key>((key, revision) => this.positionAt(key, revision) !== NOWHERE)
+  private readonly keys = new SortedKeys<Key>(
+    (key, revision) => this.positionAt(key, revision) !== NO_POSITION,
+  )
   /** Keys by their numbers. */
-  private readonly numbered: Key[] = []
+  private readonly keysByNumber: Key[] = []
   private readonly freeNumbers: number[] = []
   /** Others only read them. */
   readonly versions = new Versions()
@@ -69,12 +71,12 @@ export class History {
    * Revision up to which old versions have actually been freed. It lags behind `compacted` during a {@link hold} or a
    * multi-step compaction.
    */
-  private forgotten = 0n
-  private isForgetting = false
+  private freedRevision = 0n
+  private isFreeing = false
   /** Number of versions that compactions have moved. */
   private moves = 0
   /** Runs the work of a compaction. Its progress is invisible to readers, so a store spreads it over turns. */
-  run: (steps: Steps<void>) => unknown = atOnce
+  run: (steps: Steps<void>) => unknown = runStepsSync
   /** The last key loaded, cached because a key's values are loaded consecutively. */
   private loaded: Key | null = null
   /** Changes of the transaction in progress. */
@@ -102,14 +104,14 @@ export class History {
   }
 
   private existing(position: VersionPosition): KeyValue | null {
-    return position === NOWHERE || this.versions.changes(position) === 0 ? null : this.valueOf(position)
+    return position === NO_POSITION || this.versions.changes(position) === 0 ? null : this.valueOf(position)
   }
 
   /** @param position - valid only until the next compaction is carried out; the returned value stays valid */
   valueOf(position: VersionPosition): KeyValue {
     const { versions } = this
     return {
-      key: this.numbered[versions.owner(position)]!.key,
+      key: this.keysByNumber[versions.owner(position)]!.key,
       value: versions.value(position),
       createRevision: BigInt(versions.created(position)),
       modRevision: BigInt(versions.modified(position)),
@@ -118,14 +120,14 @@ export class History {
     }
   }
 
-  /** The version that a key had at a revision; {@link NOWHERE} if it did not exist then. */
+  /** The version that a key had at a revision; {@link NO_POSITION} if it did not exist then. */
   private positionAt({ latest }: Key, revision: number): VersionPosition {
     const { versions } = this
     let position = latest
     if (revision <= this.last)
-      while (position !== NOWHERE && versions.modified(position) > revision)
+      while (position !== NO_POSITION && versions.modified(position) > revision)
         position = versions.before(position)
-    return position === NOWHERE || versions.changes(position) === 0 ? NOWHERE : position
+    return position === NO_POSITION || versions.changes(position) === 0 ? NO_POSITION : position
   }
 
   /** Visits the keys that exist in a range, in order. @param visit - returns false to stop */
@@ -156,7 +158,7 @@ export class History {
         return false
       }
       const position = this.positionAt(found, last)
-      return position === NOWHERE || visit(position)
+      return position === NO_POSITION || visit(position)
     })
     return rest
   }
@@ -207,10 +209,10 @@ export class History {
     const next = this.last + 1
     const known = this.keys.get(key) ?? this.newKey(key)
     const before = known.latest
-    const changes = before === NOWHERE ? 0 : versions.changes(before)
-    const made = this.follow(known, value)
-    this.changes.push(made)
-    versions.date(made, changes === 0 ? next : versions.created(before), next, changes + 1, lease)
+    const changes = before === NO_POSITION ? 0 : versions.changes(before)
+    const position = this.appendVersion(known, value)
+    this.changes.push(position)
+    versions.date(position, changes === 0 ? next : versions.created(before), next, changes + 1, lease)
     if (changes > 0) return versions.lease(before)
     this.keys.changed(known, 1, next)
     return 0n
@@ -238,23 +240,23 @@ export class History {
 
   private removeKey(key: Key): void {
     this.keys.changed(key, -1, this.last + 1)
-    const made = this.follow(key, NOTHING)
-    this.changes.push(made)
-    this.versions.date(made, 0, this.last + 1, 0, 0n)
+    const position = this.appendVersion(key, EMPTY_BYTES)
+    this.changes.push(position)
+    this.versions.date(position, 0, this.last + 1, 0, 0n)
   }
 
   private newKey(key: string): Key {
-    const number = this.freeNumbers.pop() ?? this.numbered.length
-    const made: Key = { key, leaf: null, number, latest: NOWHERE }
-    this.numbered[number] = made
-    this.keys.add(made)
-    return made
+    const number = this.freeNumbers.pop() ?? this.keysByNumber.length
+    const entry: Key = { key, leaf: null, number, latest: NO_POSITION }
+    this.keysByNumber[number] = entry
+    this.keys.add(entry)
+    return entry
   }
 
   /** Gives a key one more version. */
-  private follow(key: Key, value: Uint8Array): VersionPosition {
+  private appendVersion(key: Key, value: Uint8Array): VersionPosition {
     const { latest } = key
-    if (latest !== NOWHERE) this.pastBytes += this.versions.valueBytes(latest)
+    if (latest !== NO_POSITION) this.pastBytes += this.versions.valueBytes(latest)
     key.latest = this.versions.add(key.number, value, latest)
     return key.latest
   }
@@ -280,7 +282,7 @@ export class History {
   }
 
   keyOf(position: VersionPosition): string {
-    return this.numbered[this.versions.owner(position)]!.key
+    return this.keysByNumber[this.versions.owner(position)]!.key
   }
 
   changeOf(position: VersionPosition): KeyRevision {
@@ -299,7 +301,7 @@ export class History {
       'compaction goes forward, to what is known',
     )
     this.compacted = revision
-    this.forgetAll()
+    this.freeCompacted()
   }
 
   /** Jumps to a later revision without changes, and compacts all history before it. */
@@ -317,62 +319,66 @@ export class History {
     this.holds.add(hold)
     return () => {
       this.holds.delete(hold)
-      this.forgetAll()
+      this.freeCompacted()
     }
   }
 
   /** Whether {@link pastBytes} still counts versions that are compacted. */
   get isCompacting(): boolean {
-    return this.forgotten < this.compacted
+    return this.freedRevision < this.compacted
   }
 
-  private get forgettable(): bigint {
+  private get freeableRevision(): bigint {
     return this.holds.values().next().value?.compacted ?? this.compacted
   }
 
-  private forgetAll(): void {
-    if (!this.isForgetting && this.forgettable > this.forgotten) this.run(this.forgetInSteps())
+  private freeCompacted(): void {
+    if (!this.isFreeing && this.freeableRevision > this.freedRevision) this.run(this.freeInSteps())
   }
 
-  private *forgetInSteps(): Steps<void> {
+  private *freeInSteps(): Steps<void> {
     const budget = new Budget()
-    this.isForgetting = true
-    for (let revision = this.forgettable; revision > this.forgotten; revision = this.forgettable) {
+    this.isFreeing = true
+    for (
+      let revision = this.freeableRevision;
+      revision > this.freedRevision;
+      revision = this.freeableRevision
+    ) {
       // Only keys that changed since the last compaction have anything to forget.
       for (const position of this.log.removeBefore(Number(revision))) {
-        this.forget(position, true)
+        this.freeVersions(position, true)
         if (budget.spend()) yield
       }
       for (const position of this.positionsAt(revision)) {
-        this.forget(position, false)
+        this.freeVersions(position, false)
         if (budget.spend()) yield
       }
-      yield* this.versions.compact(budget, (from, to) => this.moved(from, to))
-      this.forgotten = revision
+      yield* this.versions.compact(budget, (from, to) => this.onVersionMoved(from, to))
+      this.freedRevision = revision
     }
-    this.isForgetting = false
+    this.isFreeing = false
   }
 
   /** Drops a key's versions before `position`, and `position` itself if it is a deletion before the compacted revision. */
-  private forget(position: VersionPosition, isOlder: boolean): void {
+  private freeVersions(position: VersionPosition, isOlder: boolean): void {
     const { versions } = this
-    for (let old = versions.before(position); old !== NOWHERE; old = versions.before(position)) {
+    for (let old = versions.before(position); old !== NO_POSITION; old = versions.before(position)) {
       this.pastBytes -= versions.valueBytes(old)
       versions.drop(old)
     }
     if (!isOlder || versions.changes(position) > 0) return
-    const key = this.numbered[versions.owner(position)]!
+    const key = this.keysByNumber[versions.owner(position)]!
     if (key.latest === position) {
-      key.latest = NOWHERE
+      key.latest = NO_POSITION
       this.keys.delete(key)
       this.freeNumbers.push(key.number)
     }
     versions.drop(position)
   }
 
-  private moved(from: VersionPosition, to: VersionPosition): void {
+  private onVersionMoved(from: VersionPosition, to: VersionPosition): void {
     const { versions } = this
-    const key = this.numbered[versions.owner(to)]!
+    const key = this.keysByNumber[versions.owner(to)]!
     this.moves++
     if (key.latest === from) key.latest = to
     this.log.move(versions.modified(to), from, to)
@@ -386,8 +392,8 @@ export class History {
     const [last, first] = [Number(revision), Number(compacted)]
     for (let start: string | null = ''; start !== null;) {
       const keys: Key[] = []
-      this.keys.visit({ start, end: null }, key => keys.push(key) <= PORTION)
-      start = keys.length > PORTION ? keys.pop()!.key : null
+      this.keys.visit({ start, end: null }, key => keys.push(key) <= BATCH_KEYS)
+      start = keys.length > BATCH_KEYS ? keys.pop()!.key : null
       for (const key of keys) {
         let positions = this.positionsOf(key, last, first)
         for (let i = 0; i < positions.length; i++) {
@@ -410,7 +416,7 @@ export class History {
   private positionsOf({ latest }: Key, last: number, compacted: number): VersionPosition[] {
     const { versions } = this
     const positions: VersionPosition[] = []
-    for (let position = latest; position !== NOWHERE; position = versions.before(position)) {
+    for (let position = latest; position !== NO_POSITION; position = versions.before(position)) {
       const modified = versions.modified(position)
       if (modified <= last && (modified >= compacted || versions.changes(position) > 0))
         positions.push(position)
@@ -435,7 +441,7 @@ export class History {
   }
 
   /** Restores the order of the changes of a loaded revision. */
-  arrange({ revision, places: positions }: SavedOrder): void {
+  restoreOrder({ revision, places: positions }: SavedOrder): void {
     const changes = this.positionsAt(revision)
     const arranged = [...changes]
     for (const [i, position] of positions.entries()) arranged[position] = changes[i]!
@@ -448,7 +454,7 @@ export class History {
       throw new StackError('ERR_DAMAGED', 'a snapshot is compacted beyond its last revision')
     this.revision = revision
     this.last = Number(revision)
-    this.compacted = this.forgotten = compacted
+    this.compacted = this.freedRevision = compacted
     const first = Number(firstRetained(compacted))
     this.log.continueAt(first)
     for (let i = first; i <= this.last; i++) this.log.push()
@@ -460,7 +466,7 @@ export class History {
     const key = this.loaded?.key === now.key ? this.loaded : this.newKey(now.key)
     const before = key.latest
     this.loaded = key
-    this.follow(key, now.value)
+    this.appendVersion(key, now.value)
     versions.date(
       key.latest,
       Number(now.createRevision),
@@ -468,7 +474,7 @@ export class History {
       Number(now.changes),
       now.lease,
     )
-    const existed = before !== NOWHERE && versions.changes(before) > 0
+    const existed = before !== NO_POSITION && versions.changes(before) > 0
     if (exists(now) !== existed) this.keys.changed(key, existed ? -1 : 1, Number(now.modRevision))
     this.log.add(Number(now.modRevision), key.latest)
     return existed ? versions.lease(before) : 0n

@@ -15,10 +15,10 @@ import type {
   TxnDone,
   TxnResult,
 } from '../protocol/store-types.ts'
-import { SessionReplies } from './answers.ts'
-import type { LeaseBook } from './execute.ts'
+import type { LeaseRegistry } from './execute.ts'
 import { type History, type KeyRevision, owned } from './history.ts'
 import { Queues } from './queues.ts'
+import { SessionReplies } from './session-replies.ts'
 
 interface Lease {
   readonly grant: Grant
@@ -47,14 +47,14 @@ const TTL_MS_MAX = 9_000_000_000_000
 /** Maximum keys that a lease with a savepoint may change. Its last transaction may exceed this. */
 const UNDO_MAX = 100_000
 /** Maximum cached replies per session that the client has not finished with. */
-const ANSWERS_MAX = 16_384
+const REPLIES_MAX = 16_384
 
 /** Maximum outcomes of savepoints kept for releases that are sent again. */
 const OUTCOMES_MAX = 10_000
 
-const inOrder = (keys: Iterable<string>): string[] => [...keys].sort((a, b) => (a < b ? -1 : 1))
+const sortedKeys = (keys: Iterable<string>): string[] => [...keys].sort((a, b) => (a < b ? -1 : 1))
 
-export class LeaseTable implements LeaseBook {
+export class LeaseTable implements LeaseRegistry {
   readonly queues: Queues
   /** For the last leases with a savepoint that have ended: whether their changes were committed. */
   readonly outcomes: Map<bigint, boolean> = new BoundedMap(OUTCOMES_MAX)
@@ -89,7 +89,7 @@ export class LeaseTable implements LeaseBook {
     return this.leases.has(lease)
   }
 
-  private ofSession(session: bigint): Lease | undefined {
+  private sessionLease(session: bigint): Lease | undefined {
     if (this.latest?.grant.lease !== session) this.latest = this.leases.get(session)
     return this.latest
   }
@@ -115,18 +115,18 @@ export class LeaseTable implements LeaseBook {
     this.latest = undefined
     if (found === undefined) return null
     const { grant, keys, undo } = found
-    this.queues.forget(lease)
+    this.queues.onLeaseEnded(lease)
     if (grant.savepoint) this.outcomes.set(lease, isFinished)
     if (undo !== null) for (const key of undo.keys()) this.claims.delete(key)
     return {
-      keys: inOrder(keys ?? NONE),
-      undo: undo === null ? [] : inOrder(undo.keys()).map(key => [key, undo.get(key)!]),
+      keys: sortedKeys(keys ?? NONE),
+      undo: undo === null ? [] : sortedKeys(undo.keys()).map(key => [key, undo.get(key)!]),
     }
   }
 
   move(key: string, from: bigint, to: bigint): void {
-    const others = from === 0n ? null : this.leases.get(from)?.keys
-    if (others?.delete(key) && from !== to) this.queues.detached(key, from, others)
+    const formerKeys = from === 0n ? null : this.leases.get(from)?.keys
+    if (formerKeys?.delete(key) && from !== to) this.queues.detached(key, from, formerKeys)
     const lease = to === 0n ? undefined : this.leases.get(to)
     if (lease === undefined) return
     lease.keys ??= new Set()
@@ -137,7 +137,7 @@ export class LeaseTable implements LeaseBook {
   /** Whether the lease exists and has this cookie. */
   holds({ lease, cookie }: Holder): boolean {
     const found = this.leases.get(lease)
-    return found !== undefined && isSame(found.grant.cookie, cookie)
+    return found !== undefined && constantTimeEqual(found.grant.cookie, cookie)
   }
 
   /** @throws StoreRefusal if the lease has a savepoint, since other stores could not undo their parts */
@@ -191,31 +191,31 @@ export class LeaseTable implements LeaseBook {
    * @returns the earlier reply; null if the change is new
    * @throws StoreRefusal `session-lost`, `settled`, `session-full`
    */
-  answered({ session, number }: Request): TxnDone | null {
-    const found = this.ofSession(session)
+  cachedReply({ session, number }: Request): TxnDone | null {
+    const found = this.sessionLease(session)
     refuseIf(found === undefined, 'session-lost')
     if (found!.session === null) return null
     const { settled, answers } = found!.session
     // Refuse a long-delayed duplicate: applying it again would undo later changes.
     refuseIf(number < settled, 'settled')
-    const answer = answers.get(number)
-    refuseIf(answer === null && answers.size >= ANSWERS_MAX, 'session-full')
-    return answer
+    const reply = answers.get(number)
+    refuseIf(reply === null && answers.size >= REPLIES_MAX, 'session-full')
+    return reply
   }
 
   /** Drops the cached replies to all changes below a number, which the client has finished with. */
   settle({ session, settled }: SavedSettled): void {
-    const lease = this.ofSession(session)
+    const lease = this.sessionLease(session)
     if (lease === undefined) return
-    const known = sessionOf(lease)
+    const known = ensureSession(lease)
     if (settled <= known.settled) return
     known.settled = settled
     known.answers.dropBelow(settled)
   }
 
-  remember({ session, number }: Request, revision: number, result: TxnResult): void {
-    const lease = this.ofSession(session)
-    if (lease !== undefined) sessionOf(lease).answers.add(number, revision, result)
+  cacheReply({ session, number }: Request, revision: number, result: TxnResult): void {
+    const lease = this.sessionLease(session)
+    if (lease !== undefined) ensureSession(lease).answers.add(number, revision, result)
   }
 
   get grants(): Iterable<Grant> {
@@ -250,19 +250,19 @@ export class LeaseTable implements LeaseBook {
     if (!this.leases.has(grant.lease)) this.grant(grant)
     const lease = this.leases.get(grant.lease)!
     for (const { number, done } of answers)
-      sessionOf(lease).answers.add(number, Number(done.revision), done.result)
+      ensureSession(lease).answers.add(number, Number(done.revision), done.result)
     if (undo.length > 0) lease.undo ??= new Map()
     for (const { key, before } of undo) this.claim(grant.lease, lease.undo!, key, before)
   }
 }
 
-function sessionOf(lease: Lease): Session {
+function ensureSession(lease: Lease): Session {
   lease.session ??= { settled: 0, answers: new SessionReplies() }
   return lease.session
 }
 
 /** Compares in constant time, so that a cookie cannot be guessed byte by byte. */
-function isSame(a: Uint8Array, b: Uint8Array): boolean {
+function constantTimeEqual(a: Uint8Array, b: Uint8Array): boolean {
   let difference = a.length ^ b.length
   for (let i = 0; i < a.length; i++) difference |= a[i]! ^ b[i]!
   return difference === 0

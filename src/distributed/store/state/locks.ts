@@ -76,5 +76,5 @@ export class Locks {
 
 const USES = ['reads', 'writes'] as const
 
-const overlap = (ours: readonly Span[], theirs: RangeIndex): boolean =>
-  ours.some(({ start, end }) => theirs.overlapping(start, end).length > 0)
+const overlap = (spans: readonly Span[], theirs: RangeIndex): boolean =>
+  spans.some(({ start, end }) => theirs.overlapping(start, end).length > 0)

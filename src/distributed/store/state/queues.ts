@@ -5,29 +5,29 @@
  * No command depends on this table.
  */
 
-import { hasCentreKeys } from '../people/centre-keys.ts'
 import { prefixEnd } from '../protocol/bytes.ts'
 import {
-  actorIn,
   decidedCluster,
   isFileLock,
   isPresence,
   isRunningKey,
   isViewKey,
+  ownerIncarnation,
   putsAny,
 } from '../protocol/presence.ts'
 import {
   entryKey,
   isEntryOf,
-  isInLine,
+  isQueued,
   type LeaseEntry,
-  leaseIn,
-  OUT_OF_LINE,
+  NOT_QUEUED,
+  parseLeaseId,
   queueOf,
   RESTORE_LEASE,
-  turnAnswer,
+  turnReply,
 } from '../protocol/queue.ts'
 import type { DisplacedEntry, Txn, TxnResult } from '../protocol/store-types.ts'
+import { hasCentreKeys } from '../users/centre-keys.ts'
 import type { History, KeyRevision } from './history.ts'
 
 export class Queues {
@@ -54,13 +54,13 @@ export class Queues {
 
   /**
    * Called when the latest version of a key has taken it from a live lease.
-   * @param others - the keys that the lease still has
+   * @param remainingKeys - the keys that the lease still has
    */
-  detached(key: string, lease: bigint, others: Iterable<string>): void {
+  detached(key: string, lease: bigint, remainingKeys: Iterable<string>): void {
     if (isEntryOf(key, lease) || isPresence(key))
       this.displace({ lease, key, number: this.history.createdBefore(key) })
     else if (isFileLock(key))
-      for (const other of others) {
+      for (const other of remainingKeys) {
         const entry = isEntryOf(other, lease) ? this.history.get(other) : null
         if (entry !== null) this.displace({ lease, key: other, number: entry.createRevision })
       }
@@ -87,7 +87,7 @@ export class Queues {
   /** While a member is present, only that member gives up its view or its piece. */
   private decisionChanged(cluster: string, { now, before }: KeyRevision, by: bigint): void {
     const isView = isViewKey(now.key)
-    const [former, actor] = [before === null ? 0n : actorIn(before), actorIn(now)]
+    const [former, actor] = [before === null ? 0n : ownerIncarnation(before), ownerIncarnation(now)]
     const isWritten = actor !== 0n || !isView
     if (isWritten && this.lostViews.get(now.key)?.lease === by) this.lostViews.delete(now.key)
     else if (former !== 0n && former !== actor) {
@@ -111,7 +111,7 @@ export class Queues {
   }
 
   /** Called when a lease has ended. */
-  forget(lease: bigint): void {
+  onLeaseEnded(lease: bigint): void {
     this.vacate(lease)
     this.displaced.delete(lease)
     for (const [key, master] of this.lostViews) if (master.lease === lease) this.lostViews.delete(key)
@@ -128,7 +128,7 @@ export class Queues {
   }
 
   /** True if the transaction must wait, because it replaces a member or service that may still be running. */
-  holdsBack({ success }: Txn, by: bigint): boolean {
+  mustWait({ success }: Txn, by: bigint): boolean {
     if (this.byQueue.size === 0 && this.lostViews.size === 0) return false
     return putsAny(success, key => {
       const cluster = decidedCluster(key)
@@ -161,8 +161,8 @@ export class Queues {
   answer(requester: LeaseEntry): TxnResult {
     const { history } = this
     const own = history.get(requester.key)
-    if (own?.createRevision !== requester.number || !isInLine(own) || this.displaced.has(own.lease))
-      return OUT_OF_LINE
+    if (own?.createRevision !== requester.number || !isQueued(own) || this.displaced.has(own.lease))
+      return NOT_QUEUED
     const queue = queueOf(requester.key)
     let before: LeaseEntry | null = null
     const consider = (entry: LeaseEntry): void => {
@@ -170,15 +170,15 @@ export class Queues {
     }
     history.visit(queue, prefixEnd(queue), history.next, found => {
       // A stored entry under another root may have no tag, so only its name shows that it was overwritten.
-      const named = leaseIn(found.key) ?? 0n
-      if (isInLine(found) || (this.isLive(named) && !this.displaced.has(named)))
+      const named = parseLeaseId(found.key) ?? 0n
+      if (isQueued(found) || (this.isLive(named) && !this.displaced.has(named)))
         consider({ key: found.key, number: found.createRevision })
       return true
     })
     this.byQueue.get(queue)?.forEach(consider)
     // A fleet needs its centre first. That waits only for the entries in the backup, which have its TTL.
     if (before === null && this.isLive(RESTORE_LEASE) && !hasCentreKeys({ key: requester.key, end: '' }))
-      return turnAnswer({ key: entryKey(queue, RESTORE_LEASE), number: 1n })
-    return turnAnswer(before)
+      return turnReply({ key: entryKey(queue, RESTORE_LEASE), number: 1n })
+    return turnReply(before)
   }
 }

@@ -54,13 +54,13 @@ function collect(tree: Tree, key: string, end: End, ids: number[]): void {
   }
 }
 
-const later = (end: End, tree: Tree): End =>
+const maxEndWith = (end: End, tree: Tree): End =>
   tree !== null && end !== null && isBefore(end, tree.reach) ? tree.reach : end
 
 function withChildren(node: RangeNode, left: Tree, right: Tree): RangeNode {
   node.left = left
   node.right = right
-  node.reach = later(later(node.end, left), right)
+  node.reach = maxEndWith(maxEndWith(node.end, left), right)
   return node
 }
 

@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest'
 import { Prng } from '../../../stack/base/prng.ts'
 import { keyAfter } from '../protocol/bytes.ts'
-import { EVERYTHING } from '../protocol/requests.ts'
+import { FULL_RANGE } from '../protocol/requests.ts'
 import { type Range, type RangeResult, SortOrder } from '../protocol/store-types.ts'
 import { History } from './history.ts'
 import { rangeInSteps, readRange } from './range.ts'
@@ -11,7 +11,7 @@ const VALUE = Uint8Array.of(1)
 const { SORT_ASCENDING, SORT_DESCENDING } = SortOrder
 const keyOf = (i: number): string => `k${String(i).padStart(6, '0')}`
 const read = (history: History, range: Partial<Range>): RangeResult =>
-  readRange(history, { ...EVERYTHING, key: 'k', end: 'l', ...range })
+  readRange(history, { ...FULL_RANGE, key: 'k', end: 'l', ...range })
 const keysOf = ({ values }: RangeResult): string[] => values.map(({ key }) => key)
 
 function filled(size: number): History {
@@ -72,7 +72,7 @@ it.each([1, 2, 3])('seed %i: reads agree with a list of the keys of each revisio
 
 it('a descending read in steps keeps its revision while keys come and go', () => {
   const history = filled(10_000)
-  const range = { ...EVERYTHING, key: 'k', end: '\0', order: SORT_DESCENDING, limit: 9_000n }
+  const range = { ...FULL_RANGE, key: 'k', end: '\0', order: SORT_DESCENDING, limit: 9_000n }
   const steps = rangeInSteps(history, range, history.revision)
   let step = steps.next()
   for (let i = 0; step.done !== true; i++, step = steps.next()) {

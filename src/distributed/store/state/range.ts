@@ -1,6 +1,6 @@
 /** Reads a range of keys, as of a revision, sorted and filtered. */
 import { unreachable } from '../../../stack/base/assert.ts'
-import { atOnce, type Steps, sortInSteps } from '../../../stack/base/steps.ts'
+import { runStepsSync, type Steps, sortInSteps } from '../../../stack/base/steps.ts'
 import { refuseCompacted, refuseIf } from '../protocol/refusal.ts'
 import {
   type KeyValue,
@@ -13,7 +13,7 @@ import { weightOf } from '../protocol/weight.ts'
 import { type History, type KeyScan, owned } from './history.ts'
 import type { VersionPosition } from './versions.ts'
 
-const NOTHING = new Uint8Array(0)
+const EMPTY_BYTES = new Uint8Array(0)
 /** Keys examined per step: more if they are only counted. */
 const STEP_KEYS = { read: 4_096, counted: 65_536 } as const
 
@@ -26,17 +26,17 @@ export function checkRange(history: History, range: Range): void {
 
 /** @param range - must have passed {@link checkRange} */
 export function readRange(history: History, range: Range): RangeResult {
-  const result = atOnce(rangeInSteps(history, range, history.next))
+  const result = runStepsSync(rangeInSteps(history, range, history.next))
   return range.keysOnly ? result : { ...result, values: result.values.map(owned) }
 }
 
 /**
  * Like `readRange`, without copies: values share the store's memory. Call `history.hold()` if the history can change
  * between steps.
- * @param present - the revision to read if the range names none
+ * @param currentRevision - the revision to read if the range names none
  */
-export function* rangeInSteps(history: History, range: Range, present: bigint): Steps<RangeResult> {
-  const revision = range.revision > 0n ? range.revision : present
+export function* rangeInSteps(history: History, range: Range, currentRevision: bigint): Steps<RangeResult> {
+  const revision = range.revision > 0n ? range.revision : currentRevision
   if (range.countOnly)
     return { values: [], more: false, count: yield* countInSteps(history, range, revision) }
   const found: KeyValue[] = []
@@ -45,22 +45,22 @@ export function* rangeInSteps(history: History, range: Range, present: bigint): 
   const isInOrder = range.target === SortTarget.SORT_KEY
   const isDescending = range.order === SortOrder.SORT_DESCENDING
   const limit = range.limit > 0n ? Number(range.limit) : Number.POSITIVE_INFINITY
-  const room = isInOrder ? limit + 1 : Number.POSITIVE_INFINITY
+  const maxValues = isInOrder ? limit + 1 : Number.POSITIVE_INFINITY
   const visit = (position: VersionPosition): boolean => {
     visited++
     const value = history.valueOf(position)
-    if (!passes(value, range)) return true
+    if (!passesFilters(value, range)) return true
     found.push(range.keysOnly && range.target !== SortTarget.SORT_VALUE ? withoutValue(value) : value)
     bytes += weightOf(value, range.keysOnly)
     isFull = isByKey(range) && range.bytes > 0 && bytes >= range.bytes && found.length < limit
-    return !isFull && found.length < room
+    return !isFull && found.length < maxValues
   }
   let rest: KeyScan | null = { key: range.key, end: range.end, isDescending: isInOrder && isDescending }
   while (rest !== null) {
     rest = history.scan(rest, revision, STEP_KEYS.read, visit)
     if (rest !== null) yield
   }
-  const count = found.length < room ? BigInt(visited) : yield* countInSteps(history, range, revision)
+  const count = found.length < maxValues ? BigInt(visited) : yield* countInSteps(history, range, revision)
   const sign = isDescending ? -1 : 1
   const values = isInOrder ? found : yield* sortInSteps(found, (a, b) => sign * compare(a, b, range.target))
   const isCut = values.length > limit
@@ -84,7 +84,7 @@ function* countInSteps(history: History, { key, end }: Range, revision: bigint):
   return BigInt(count)
 }
 
-const withoutValue = (value: KeyValue): KeyValue => ({ ...value, value: NOTHING })
+const withoutValue = (value: KeyValue): KeyValue => ({ ...value, value: EMPTY_BYTES })
 
 /**
  * Whether a range's values come in ascending key order. Without an explicit order, a sort by another field is ascending, as in
@@ -93,7 +93,7 @@ const withoutValue = (value: KeyValue): KeyValue => ({ ...value, value: NOTHING 
 export const isByKey = ({ order, target }: Range): boolean =>
   target === SortTarget.SORT_KEY && order !== SortOrder.SORT_DESCENDING
 
-function passes({ modRevision, createRevision }: KeyValue, range: Range): boolean {
+function passesFilters({ modRevision, createRevision }: KeyValue, range: Range): boolean {
   return (
     isWithin(modRevision, range.minModRevision, range.maxModRevision) &&
     isWithin(createRevision, range.minCreateRevision, range.maxCreateRevision)

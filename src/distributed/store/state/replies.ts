@@ -2,18 +2,18 @@
 import { type RefusalReason, StoreRefusal } from '../protocol/refusal.ts'
 import type { TxnDone, TxnReply } from '../protocol/store-types.ts'
 import { weightOfResult } from '../protocol/weight.ts'
-import type { Applied } from './state.ts'
+import type { ApplyResult } from './state.ts'
 
 /** Largest answer to a read over RPC, where a message has at most 4 MiB. */
-const ANSWER_BYTES_MAX = 3 * 1024 * 1024
+const REPLY_BYTES_MAX = 3 * 1024 * 1024
 const TOO_LONG = 'answer-too-long' satisfies RefusalReason
 
-export const doneOf = ({ revision, txn }: Applied): TxnDone => ({ revision, result: txn! })
+export const toTxnDone = ({ revision, txn }: ApplyResult): TxnDone => ({ revision, result: txn! })
 
-export const replyOf = (done: TxnDone): TxnReply => ({ isDone: true, done })
+export const toTxnReply = (done: TxnDone): TxnReply => ({ isDone: true, done })
 
-export const replyThatFits = (done: TxnDone): TxnReply =>
-  weightOfResult(done.result) > ANSWER_BYTES_MAX ? { isDone: false, refusal: TOO_LONG } : replyOf(done)
+export const sizeCheckedReply = (done: TxnDone): TxnReply =>
+  weightOfResult(done.result) > REPLY_BYTES_MAX ? { isDone: false, refusal: TOO_LONG } : toTxnReply(done)
 
 /** @throws `refusal` itself if it is not a StoreRefusal */
 export function refusalReply(refusal: unknown): TxnReply {
@@ -22,7 +22,7 @@ export function refusalReply(refusal: unknown): TxnReply {
 }
 
 /** @throws StoreRefusal */
-export function doneIn(reply: TxnReply): TxnDone {
+export function unwrapTxnReply(reply: TxnReply): TxnDone {
   if (reply.isDone) return reply.done
   throw new StoreRefusal(reply.refusal)
 }

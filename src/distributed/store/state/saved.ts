@@ -62,53 +62,53 @@ function* beforeValues(saved: SavedState, members: Uint8Array | null): Generator
   if (predecessors.length > 0) yield { kind: PartKind.SAVED_PREDECESSORS, predecessors }
   // Older versions can still read the snapshot of a store that never had users.
   if (saved.people.revision > 0n) yield { kind: PartKind.SAVED_AUTH, auth: saved.people }
-  for (const leases of portions(chunksOf(saved.leases), weightOfLease))
+  for (const leases of batches(splitLeases(saved.leases), weightOfLease))
     yield { kind: PartKind.LEASES, leases }
-  for (const settled of portions(saved.settled, () => RECORD_BYTES)) yield { kind: PartKind.SETTLED, settled }
+  for (const settled of batches(saved.settled, () => RECORD_BYTES)) yield { kind: PartKind.SETTLED, settled }
 }
 
 /** Without these parts, a member still finds the displaced entries whose change is not compacted, as it loads values. */
 function* leaseEnds(saved: SavedState): Generator<SavedPart> {
-  for (const displaced of portions(saved.displaced, ({ key }) => RECORD_BYTES + key.length))
+  for (const displaced of batches(saved.displaced, ({ key }) => RECORD_BYTES + key.length))
     yield { kind: PartKind.SAVED_DISPLACED, displaced }
-  for (const savepoints of portions(saved.savepoints, () => RECORD_BYTES))
+  for (const savepoints of batches(saved.savepoints, () => RECORD_BYTES))
     yield { kind: PartKind.SAVED_SAVEPOINTS, savepoints }
 }
 
 function* afterValues(saved: SavedState): Generator<SavedPart> {
-  for (const orders of portions(saved.orders, ({ places: positions }) => RECORD_BYTES + 4 * positions.length))
+  for (const orders of batches(saved.orders, ({ places: positions }) => RECORD_BYTES + 4 * positions.length))
     yield { kind: PartKind.ORDERS, orders }
   for (const prepared of saved.prepared) yield { kind: PartKind.SAVED_PREPARED, prepared: [prepared] }
   for (const committed of saved.committed) yield { kind: PartKind.SAVED_COMMITTED, committed: [committed] }
-  for (const decided of portions(saved.decided, () => RECORD_BYTES))
+  for (const decided of batches(saved.decided, () => RECORD_BYTES))
     yield { kind: PartKind.SAVED_DECIDED, decided }
   for (const site of saved.sites) yield { kind: PartKind.SAVED_SITES, sites: [site] }
 }
 
 /** Splits a lease with many undo entries or cached replies into several pieces. */
-function* chunksOf(leases: Iterable<SavedLease>): Generator<SavedLease> {
+function* splitLeases(leases: Iterable<SavedLease>): Generator<SavedLease> {
   for (const lease of leases) {
     const { grant, undo, answers } = lease
     if (undo.length + answers.length <= 1) yield lease
     else {
-      for (const some of portions(undo, weightOfUndo)) yield { grant, undo: some, answers: [] }
-      for (const some of portions(answers, weightOfAnswer)) yield { grant, undo: [], answers: some }
+      for (const some of batches(undo, weightOfUndo)) yield { grant, undo: some, answers: [] }
+      for (const some of batches(answers, weightOfReply)) yield { grant, undo: [], answers: some }
     }
   }
 }
 
 const weightOfUndo = ({ key, before }: Undo): number =>
   RECORD_BYTES + key.length + (before === null ? 0 : weightOf(before))
-const weightOfAnswer = ({ done }: Answer): number => RECORD_BYTES + weightOfResult(done.result)
+const weightOfReply = ({ done }: Answer): number => RECORD_BYTES + weightOfResult(done.result)
 
 function weightOfLease({ undo, answers }: SavedLease): number {
   let bytes = RECORD_BYTES
   for (const one of undo) bytes += weightOfUndo(one)
-  for (const one of answers) bytes += weightOfAnswer(one)
+  for (const one of answers) bytes += weightOfReply(one)
   return bytes
 }
 
-function* portions<T>(items: Iterable<T>, bytesOf: (item: T) => number): Generator<T[]> {
+function* batches<T>(items: Iterable<T>, bytesOf: (item: T) => number): Generator<T[]> {
   let [portion, bytes]: [T[], number] = [[], 0]
   for (const item of items) {
     portion.push(item)

@@ -50,7 +50,7 @@ export class SortedKeys<T extends Keyed> {
    * Cache of the keys that were looked up. A map of all keys would be slow to build, and most keys of a large store are
    * never looked up.
    */
-  private readonly found = new Map<string, T>()
+  private readonly cache = new Map<string, T>()
   private readonly existsAt: (record: T, revision: number) => boolean
   private readonly nodeMax: number
 
@@ -66,12 +66,12 @@ export class SortedKeys<T extends Keyed> {
   }
 
   get(key: string): T | undefined {
-    const known = this.found.get(key)
+    const known = this.cache.get(key)
     if (known !== undefined) return known
     const { records } = this.leafOf(key)
     const record = records[lowerBound(records, key)]
     if (record?.key !== key) return undefined
-    this.found.set(key, record)
+    this.cache.set(key, record)
     return record
   }
 
@@ -118,7 +118,7 @@ export class SortedKeys<T extends Keyed> {
 
   /** Deletes a record that exists at no revision that can still be read. */
   delete(record: T): void {
-    this.found.delete(record.key)
+    this.cache.delete(record.key)
     let node = record.leaf!
     node.records.splice(node.records.indexOf(record), 1)
     for (; node.parent !== null && node.records.length + node.children.length === 0; node = node.parent)
@@ -132,8 +132,8 @@ export class SortedKeys<T extends Keyed> {
    */
   visit(span: KeyBounds, visit: (record: T) => boolean, revision?: number, isDescending = false): void {
     const walk = (node: KeyNode<T>): boolean => {
-      if (revision !== undefined && knownCount(node, revision) === 0) return true
-      const [from, to] = partOf(node, span)
+      if (revision !== undefined && cachedCount(node, revision) === 0) return true
+      const [from, to] = indexRange(node, span)
       const isLeaf = node.children.length === 0
       for (let i = from; i < to; i++) {
         const at = isDescending ? from + to - 1 - i : i
@@ -154,13 +154,13 @@ export class SortedKeys<T extends Keyed> {
     let examined = 0
     const walk = (node: KeyNode<T>, hasStart: boolean, hasEnd: boolean): void => {
       const isComplete = !hasStart && !hasEnd
-      const known = knownCount(node, revision)
+      const known = cachedCount(node, revision)
       if (known === 0 || (isComplete && known !== UNKNOWN)) {
         result.count += known
         return
       }
       const before = result.count
-      const [from, to] = partOf(node, span)
+      const [from, to] = indexRange(node, span)
       for (let i = from; i < to && result.next === null; i++)
         if (node.children.length > 0) walk(node.children[i]!, hasStart && i === from, hasEnd && i === to - 1)
         else if (i === from && examined >= max) result.next = node.records[i]!.key
@@ -178,7 +178,7 @@ export class SortedKeys<T extends Keyed> {
 
   private leafOf(key: string): KeyNode<T> {
     let node = this.root
-    while (node.children.length > 0) node = node.children[childOf(node, key)]!
+    while (node.children.length > 0) node = node.children[childIndex(node, key)]!
     return node
   }
 }
@@ -206,21 +206,21 @@ function newNode<T>(key: string, children: KeyNode<T>[], records: T[]): KeyNode<
 const isLastNode = <T>(node: KeyNode<T>): boolean =>
   node.parent === null || (node.parent.children.at(-1) === node && isLastNode(node.parent))
 
-function knownCount<T>(node: KeyNode<T>, revision: number): number {
+function cachedCount<T>(node: KeyNode<T>, revision: number): number {
   if (revision >= node.since) return node.existing
   return revision === node.pastRevision ? node.pastExisting : UNKNOWN
 }
 
 /** The indexes of a node's records in a span, or of its children that may have some: the first, and the one behind. */
-function partOf<T extends Keyed>(node: KeyNode<T>, { start, end }: KeyBounds): [number, number] {
+function indexRange<T extends Keyed>(node: KeyNode<T>, { start, end }: KeyBounds): [number, number] {
   const { children, records } = node
   if (children.length > 0)
-    return [childOf(node, start), end === null ? children.length : childOf(node, end) + 1]
+    return [childIndex(node, start), end === null ? children.length : childIndex(node, end) + 1]
   return [lowerBound(records, start), end === null ? records.length : lowerBound(records, end)]
 }
 
 /** The index of the child in which a key belongs. */
-function childOf<T>({ children }: KeyNode<T>, key: string): number {
+function childIndex<T>({ children }: KeyNode<T>, key: string): number {
   let [low, high] = [0, children.length - 1]
   // Keys often arrive in order.
   if (children[high]!.key <= key) return high

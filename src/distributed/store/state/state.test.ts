@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest'
 import { Prng } from '../../../stack/base/prng.ts'
 import { XdrBytes } from '../../rpc/xdr/bytes.ts'
-import { EVERYTHING } from '../protocol/requests.ts'
+import { FULL_RANGE } from '../protocol/requests.ts'
 import {
   CommandKind,
   type Compare,
@@ -34,7 +34,7 @@ const remove = (key: string, end = ''): Operation => ({
 const range = (key: string, end = '', more: Partial<Range> = {}): Operation => ({
   kind: OperationKind.RANGE,
   range: {
-    ...EVERYTHING,
+    ...FULL_RANGE,
     key,
     end,
     ...more,

@@ -3,8 +3,7 @@
  * lease expiry and compaction are commands too.
  */
 import { unreachable } from '../../../stack/base/assert.ts'
-import { People } from '../people/people.ts'
-import { requesterOf } from '../protocol/queue.ts'
+import { parseTurnQuery } from '../protocol/queue.ts'
 import { refuseCompacted, refuseIf } from '../protocol/refusal.ts'
 import {
   type Change,
@@ -20,6 +19,7 @@ import {
   type Txn,
   type TxnResult,
 } from '../protocol/store-types.ts'
+import { AuthTable } from '../users/auth-table.ts'
 import { Decisions } from './decisions.ts'
 import { checkPart, execute, executePart } from './execute.ts'
 import { History } from './history.ts'
@@ -32,7 +32,7 @@ import { valueParts } from './saved-values.ts'
 export type OneCommand = Exclude<Command, { readonly kind: typeof CommandKind.SEVERAL }>
 
 /** The result of a command. */
-export interface Applied {
+export interface ApplyResult {
   readonly revision: bigint
   /** The result, if the command was a transaction. */
   readonly txn: TxnResult | null
@@ -60,28 +60,28 @@ export class StoreState {
   cluster = 0n
   /** Ids of the stores that this one succeeds. */
   predecessors: readonly bigint[] = []
-  people = People.NONE
+  people = AuthTable.NONE
   private readonly locks = new Locks()
   readonly history = new History()
   readonly leases = new LeaseTable(this.history)
 
   /** @throws StoreRefusal; nothing has changed then */
-  apply(command: OneCommand): Applied {
+  apply(command: OneCommand): ApplyResult {
     switch (command.kind) {
       case CommandKind.CHANGE:
         return this.change(command.change)
       case CommandKind.GRANT:
         this.leases.grant(command.grant)
-        return this.applied(null)
+        return this.commitRevision(null)
       case CommandKind.REVOKE:
-        return this.end(command.revoked, false)
+        return this.endLease(command.revoked, false)
       case CommandKind.FINISH:
-        return this.end(command.finished, true)
+        return this.endLease(command.finished, true)
       case CommandKind.COMPACT:
         return this.compact(command.compacted)
       case CommandKind.JUMP:
         if (command.jumped > this.history.revision) this.history.jump(command.jumped)
-        return this.applied(null)
+        return this.commitRevision(null)
       case CommandKind.PREPARE:
         return this.prepare(command.prepare)
       case CommandKind.DECIDE:
@@ -91,18 +91,18 @@ export class StoreState {
       case CommandKind.FORGET:
         this.committed.delete(txnName(command.forgotten))
         this.sites.delete(txnName(command.forgotten))
-        return this.applied(null)
+        return this.commitRevision(null)
       case CommandKind.FOUND:
         if (this.cluster === 0n) this.cluster = command.cluster
-        return this.applied(null)
+        return this.commitRevision(null)
       case CommandKind.SUCCEED:
         this.predecessors = command.predecessors
-        return this.applied(null)
+        return this.commitRevision(null)
       case CommandKind.SITE:
         return this.site(command.site)
       case CommandKind.PEOPLE:
-        this.people = this.people.after(command.people)
-        return this.applied(null)
+        this.people = this.people.apply(command.people)
+        return this.commitRevision(null)
       default:
         return unreachable(command)
     }
@@ -111,19 +111,19 @@ export class StoreState {
   /** Answers a transaction that changes nothing. @throws StoreRefusal */
   read(txn: Txn): TxnResult {
     refuseIf(this.locks.meets(txn), 'locked')
-    const requester = requesterOf(txn)
+    const requester = parseTurnQuery(txn)
     return requester === null ? execute(this.history, this.leases, txn) : this.leases.queues.answer(requester)
   }
 
-  private change({ txn, holder, request }: Change): Applied {
+  private change({ txn, holder, request }: Change): ApplyResult {
     if (request !== null) this.leases.settle(request)
-    const before = request === null ? null : this.leases.answered(request)
+    const before = request === null ? null : this.leases.cachedReply(request)
     if (before !== null) return { revision: before.revision, txn: before.result, hasChanged: false }
     if (holder !== null) this.leases.check(holder)
     refuseIf(this.locks.meets(txn), 'locked')
-    const applied = this.applied(execute(this.history, this.leases, txn, holder?.lease), holder?.lease)
-    if (holder !== null) this.note(holder.lease, applied)
-    if (request !== null) this.leases.remember(request, this.history.last, applied.txn!)
+    const applied = this.commitRevision(execute(this.history, this.leases, txn, holder?.lease), holder?.lease)
+    if (holder !== null) this.recordUndo(holder.lease, applied)
+    if (request !== null) this.leases.cacheReply(request, this.history.last, applied.txn!)
     return applied
   }
 
@@ -137,24 +137,24 @@ export class StoreState {
     checkPart(this.history, this.leases, txn, holder?.lease ?? 0n)
   }
 
-  private note(lease: bigint, { revision, hasChanged }: Applied): void {
+  private recordUndo(lease: bigint, { revision, hasChanged }: ApplyResult): void {
     if (hasChanged && this.leases.hasSavepoint(lease))
       this.leases.note(lease, this.history.changesAt(revision))
   }
 
-  private prepare(prepare: Prepare): Applied {
+  private prepare(prepare: Prepare): ApplyResult {
     const name = txnName(prepare.id)
     refuseIf(this.decisions.has(name), 'decided')
     if (!this.prepared.has(name)) {
       refuseIf(this.prepared.size >= PREPARED_MAX, 'locked')
       this.leases.checkShared(prepare.change.holder)
       this.check(prepare.change)
-      this.keep(prepare)
+      this.addPrepared(prepare)
     }
-    return this.applied(null)
+    return this.commitRevision(null)
   }
 
-  private keep(prepare: Prepare): void {
+  private addPrepared(prepare: Prepare): void {
     const name = txnName(prepare.id)
     this.prepared.set(name, prepare)
     this.locks.add(name, accessOf(prepare.change.txn))
@@ -168,38 +168,40 @@ export class StoreState {
     return prepared
   }
 
-  private decide(decide: Decide): Applied {
+  private decide(decide: Decide): ApplyResult {
     const name = txnName(decide.id)
     refuseIf(decide.byHand && !this.prepared.has(name), 'not-in-doubt')
     const prepared = this.unlock(name)
     // An operator's decision ends this store's part in the protocol, so drop its site state.
     if (decide.byHand) this.sites.delete(name)
     this.decisions.add(name, decide, prepared)
-    return prepared !== null && decide.isCommitted ? this.doPart(prepared.change) : this.applied(null)
+    return prepared !== null && decide.isCommitted
+      ? this.applyPart(prepared.change)
+      : this.commitRevision(null)
   }
 
-  private commit(commit: Commit): Applied {
+  private commit(commit: Commit): ApplyResult {
     const name = txnName(commit.id)
     if (commit.participants.length > 0) this.leases.checkShared(commit.change.holder)
     if (this.unlock(name) === null) this.check(commit.change)
     // Keep the commit only if it has participants: no other store will ask for the outcome.
     if (commit.participants.length > 0) this.committed.set(name, commit)
-    return this.doPart(commit.change)
+    return this.applyPart(commit.change)
   }
 
-  private site(site: SiteState): Applied {
+  private site(site: SiteState): ApplyResult {
     const name = txnName(site.id)
     refuseIf(this.decisions.has(name), 'decided')
     if (site.prepare !== null) this.prepare(site.prepare)
     this.sites.set(name, { ...site, prepare: null })
-    if (site.phase !== 'committed' && site.phase !== 'aborted') return this.applied(null)
+    if (site.phase !== 'committed' && site.phase !== 'aborted') return this.commitRevision(null)
     const isCommitted = site.phase === 'committed'
     return this.decide({ id: site.id, participant: this.cluster, isCommitted, byHand: false })
   }
 
-  private doPart({ txn, holder }: Change): Applied {
-    const applied = this.applied(executePart(this.history, this.leases, txn), holder?.lease)
-    if (holder !== null) this.note(holder.lease, applied)
+  private applyPart({ txn, holder }: Change): ApplyResult {
+    const applied = this.commitRevision(executePart(this.history, this.leases, txn), holder?.lease)
+    if (holder !== null) this.recordUndo(holder.lease, applied)
     return applied
   }
 
@@ -207,35 +209,35 @@ export class StoreState {
    * Ends a lease and removes its keys. Unless its holder released it, also rolls back the changes made under a
    * savepoint.
    */
-  private end(lease: bigint, isFinished: boolean): Applied {
+  private endLease(lease: bigint, isFinished: boolean): ApplyResult {
     const ended = this.leases.end(lease, isFinished)
     refuseIf(ended === null, 'lease-missing')
     const undo = isFinished ? [] : ended!.undo
     const isUndone = new Set(undo.map(([key]) => key))
     for (const key of ended!.keys) if (!isUndone.has(key)) this.history.remove(key)
     for (const [key, before] of undo) this.undo(key, before)
-    return this.applied(null)
+    return this.commitRevision(null)
   }
 
   private undo(key: string, before: KeyValue | null): void {
     const now = this.history.get(key)
     // The lease of the key's earlier value may have ended meanwhile.
-    const isGone = before === null || (before.lease !== 0n && !this.leases.has(before.lease))
-    if (now === null && isGone) return
-    const lease = isGone ? 0n : before.lease
-    if (isGone) this.history.remove(key)
+    const isAbsent = before === null || (before.lease !== 0n && !this.leases.has(before.lease))
+    if (now === null && isAbsent) return
+    const lease = isAbsent ? 0n : before.lease
+    if (isAbsent) this.history.remove(key)
     else this.history.put(key, before.value, lease)
     this.leases.move(key, now?.lease ?? 0n, lease)
   }
 
-  private compact(revision: bigint): Applied {
+  private compact(revision: bigint): ApplyResult {
     refuseIf(revision > this.history.revision, 'future')
     refuseCompacted(revision <= this.history.compacted, this.history.compacted)
     this.history.compact(revision)
-    return this.applied(null)
+    return this.commitRevision(null)
   }
 
-  private applied(txn: TxnResult | null, by = 0n): Applied {
+  private commitRevision(txn: TxnResult | null, by = 0n): ApplyResult {
     const hasChanged = this.history.commit()
     if (hasChanged) this.leases.queues.changed(by)
     return { revision: this.history.revision, txn, hasChanged }
@@ -263,10 +265,10 @@ export class StoreState {
         for (const value of part.values) this.leases.move(value.key, this.history.load(value), value.lease)
         return
       case PartKind.ORDERS:
-        for (const order of part.orders) this.history.arrange(order)
+        for (const order of part.orders) this.history.restoreOrder(order)
         return
       case PartKind.SAVED_PREPARED:
-        for (const prepare of part.prepared) this.keep(prepare)
+        for (const prepare of part.prepared) this.addPrepared(prepare)
         return
       case PartKind.SAVED_COMMITTED:
         for (const commit of part.committed) this.committed.set(txnName(commit.id), commit)
@@ -275,7 +277,7 @@ export class StoreState {
         for (const decided of part.decided) this.decisions.restore(txnName(decided.id), decided)
         return
       case PartKind.SAVED_AUTH:
-        this.people = new People(part.auth)
+        this.people = new AuthTable(part.auth)
         return
       case PartKind.SAVED_PREDECESSORS:
         this.predecessors = part.predecessors

@@ -6,11 +6,11 @@
 
 import { assert } from '../../../stack/base/assert.ts'
 import type { Budget, Steps } from '../../../stack/base/steps.ts'
-import { unfilled } from '../../base/unfilled.ts'
+import { allocUninitialized } from '../../base/alloc-uninitialized.ts'
 
 /** The location of a version, as a comparable number. It may later be reused for another version. */
 export type VersionPosition = number
-export const NOWHERE: VersionPosition = -1
+export const NO_POSITION: VersionPosition = -1
 
 /** Page size. A version that does not fit gets its own page. Untouched memory costs nothing. */
 const PAGE_BYTES = 256 * 1024
@@ -18,7 +18,7 @@ const WORD = 8
 /** Number of low bits of a `VersionPosition` that hold the word offset. The higher bits hold the page number. */
 const PAGE_BITS = Math.log2(PAGE_BYTES / WORD)
 const PAGE_WORDS = 2 ** PAGE_BITS
-const IN_PAGE = PAGE_WORDS - 1
+const OFFSET_MASK = PAGE_WORDS - 1
 /** Maximum number of pages: 32 GiB in total. */
 const PAGES_MAX = 2 ** (32 - PAGE_BITS)
 
@@ -28,8 +28,8 @@ const MODIFIED = 1
 const CHANGES = 2
 const LEASE = 3
 /** Links to the previous and the next version. */
-const BEFORE = 4
-const AFTER = 5
+const PREVIOUS = 4
+const NEXT = 5
 /** This word's halves hold the key's number and the value's length. */
 const SIZES = 6
 const HEAD_WORDS = 7
@@ -47,7 +47,7 @@ interface Page {
   live: number
 }
 
-const wordsOf = (valueBytes: number): number => HEAD_WORDS + Math.ceil(valueBytes / WORD)
+const wordCount = (valueBytes: number): number => HEAD_WORDS + Math.ceil(valueBytes / WORD)
 
 export class Versions {
   private readonly pages: (Page | null)[] = []
@@ -64,16 +64,16 @@ export class Versions {
   /**
    * Adds a version with a copy of the value. {@link date} sets its other fields.
    * @param owner - the key's number
-   * @param before - the previous version, or {@link NOWHERE}
+   * @param before - the previous version, or {@link NO_POSITION}
    */
   add(owner: number, value: Uint8Array, before: VersionPosition): VersionPosition {
-    const at = this.room(wordsOf(value.length))
+    const at = this.allocate(wordCount(value.length))
     const page = this.pageOf(at)
-    const word = at & IN_PAGE
+    const word = at & OFFSET_MASK
     const { numbers, halves } = page
-    numbers[word + BEFORE] = before
-    numbers[word + AFTER] = NOWHERE
-    if (before !== NOWHERE) this.setAfter(before, at)
+    numbers[word + PREVIOUS] = before
+    numbers[word + NEXT] = NO_POSITION
+    if (before !== NO_POSITION) this.setNext(before, at)
     halves[2 * (word + SIZES)] = owner
     halves[2 * (word + SIZES) + 1] = value.length
     page.bytes.set(value, (word + HEAD_WORDS) * WORD)
@@ -83,14 +83,14 @@ export class Versions {
   /** @param changes - 0 for a deletion */
   date(position: VersionPosition, created: number, modified: number, changes: number, lease: bigint): void {
     const { numbers, leases } = this.pageOf(position)
-    const word = position & IN_PAGE
+    const word = position & OFFSET_MASK
     numbers[word + CREATED] = created
     numbers[word + MODIFIED] = modified
     numbers[word + CHANGES] = changes
     leases[word + LEASE] = lease
   }
 
-  private room(words: number): VersionPosition {
+  private allocate(words: number): VersionPosition {
     if (words > PAGE_WORDS / 2) return this.newPage(words) * PAGE_WORDS
     let page = this.pages[this.current]
     if (page === undefined || page === null || page.used + words > PAGE_WORDS) {
@@ -107,7 +107,7 @@ export class Versions {
 
   /** @returns the new page's number; the whole page counts as used */
   private newPage(words: number): number {
-    const bytes = unfilled(words * WORD)
+    const bytes = allocUninitialized(words * WORD)
     const { buffer } = bytes
     const number = this.free.pop() ?? this.pages.length
     assert(number < PAGES_MAX, 'a store has no more memory than that')
@@ -128,61 +128,61 @@ export class Versions {
   }
 
   modified(position: VersionPosition): number {
-    return this.pageOf(position).numbers[(position & IN_PAGE) + MODIFIED]!
+    return this.pageOf(position).numbers[(position & OFFSET_MASK) + MODIFIED]!
   }
 
   created(position: VersionPosition): number {
-    return this.pageOf(position).numbers[(position & IN_PAGE) + CREATED]!
+    return this.pageOf(position).numbers[(position & OFFSET_MASK) + CREATED]!
   }
 
   /** Returns a version's change count; 0 for a deletion. */
   changes(position: VersionPosition): number {
-    return this.pageOf(position).numbers[(position & IN_PAGE) + CHANGES]!
+    return this.pageOf(position).numbers[(position & OFFSET_MASK) + CHANGES]!
   }
 
   lease(position: VersionPosition): bigint {
-    return this.pageOf(position).leases[(position & IN_PAGE) + LEASE]!
+    return this.pageOf(position).leases[(position & OFFSET_MASK) + LEASE]!
   }
 
   before(position: VersionPosition): VersionPosition {
-    return this.pageOf(position).numbers[(position & IN_PAGE) + BEFORE]!
+    return this.pageOf(position).numbers[(position & OFFSET_MASK) + PREVIOUS]!
   }
 
-  private setBefore(position: VersionPosition, before: VersionPosition): void {
-    this.pageOf(position).numbers[(position & IN_PAGE) + BEFORE] = before
+  private setPrevious(position: VersionPosition, before: VersionPosition): void {
+    this.pageOf(position).numbers[(position & OFFSET_MASK) + PREVIOUS] = before
   }
 
-  private after(position: VersionPosition): VersionPosition {
-    return this.pageOf(position).numbers[(position & IN_PAGE) + AFTER]!
+  private next(position: VersionPosition): VersionPosition {
+    return this.pageOf(position).numbers[(position & OFFSET_MASK) + NEXT]!
   }
 
-  private setAfter(position: VersionPosition, after: VersionPosition): void {
-    this.pageOf(position).numbers[(position & IN_PAGE) + AFTER] = after
+  private setNext(position: VersionPosition, after: VersionPosition): void {
+    this.pageOf(position).numbers[(position & OFFSET_MASK) + NEXT] = after
   }
 
   owner(position: VersionPosition): number {
-    return this.pageOf(position).halves[2 * ((position & IN_PAGE) + SIZES)]!
+    return this.pageOf(position).halves[2 * ((position & OFFSET_MASK) + SIZES)]!
   }
 
   valueBytes(position: VersionPosition): number {
-    return this.pageOf(position).halves[2 * ((position & IN_PAGE) + SIZES) + 1]!
+    return this.pageOf(position).halves[2 * ((position & OFFSET_MASK) + SIZES) + 1]!
   }
 
   /** @returns a view: it never changes, but holding it keeps the whole page alive */
   value(position: VersionPosition): Uint8Array {
-    const start = ((position & IN_PAGE) + HEAD_WORDS) * WORD
+    const start = ((position & OFFSET_MASK) + HEAD_WORDS) * WORD
     return this.pageOf(position).bytes.subarray(start, start + this.valueBytes(position))
   }
 
   /** Drops a version, and links its neighbours to each other. */
   drop(position: VersionPosition): void {
-    const [before, after] = [this.before(position), this.after(position)]
-    if (before !== NOWHERE) this.setAfter(before, after)
-    if (after !== NOWHERE) this.setBefore(after, before)
+    const [before, after] = [this.before(position), this.next(position)]
+    if (before !== NO_POSITION) this.setNext(before, after)
+    if (after !== NO_POSITION) this.setPrevious(after, before)
     const number = position >>> PAGE_BITS
     const page = this.pages[number]!
-    page.live -= wordsOf(this.valueBytes(position))
-    page.halves[2 * ((position & IN_PAGE) + SIZES)] = DROPPED
+    page.live -= wordCount(this.valueBytes(position))
+    page.halves[2 * ((position & OFFSET_MASK) + SIZES)] = DROPPED
     if (number !== this.current) this.retire(number)
   }
 
@@ -211,7 +211,7 @@ export class Versions {
       for (let word = 0; word < used;) {
         const sizes = 2 * (word + SIZES)
         const from = number * PAGE_WORDS + word
-        word += wordsOf(halves[sizes + 1]!)
+        word += wordCount(halves[sizes + 1]!)
         if (halves[sizes] === DROPPED) continue
         moved(from, this.move(from))
         if (budget.spend(halves[sizes + 1]!)) yield
@@ -220,14 +220,14 @@ export class Versions {
   }
 
   private move(from: VersionPosition): VersionPosition {
-    const after = this.after(from)
+    const after = this.next(from)
     const to = this.add(this.owner(from), this.value(from), this.before(from))
     this.date(to, this.created(from), this.modified(from), this.changes(from), this.lease(from))
-    this.setAfter(to, after)
-    if (after !== NOWHERE) this.setBefore(after, to)
+    this.setNext(to, after)
+    if (after !== NO_POSITION) this.setPrevious(after, to)
     // Unlink the old copy: its neighbours now point to the new one.
-    this.setBefore(from, NOWHERE)
-    this.setAfter(from, NOWHERE)
+    this.setPrevious(from, NO_POSITION)
+    this.setNext(from, NO_POSITION)
     this.drop(from)
     return to
   }

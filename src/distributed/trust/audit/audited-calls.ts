@@ -19,14 +19,14 @@ export interface AuditRule<Argument = unknown, Result = unknown> {
   outcome?(result: Result, entry: number): AuditAction
 }
 
-export interface KnownCall {
+export interface AuditedCall {
   readonly procedure: RpcProcedure<unknown, unknown>
   readonly action: string
   /** Undefined for a procedure that is not recorded. */
   readonly rule: AuditRule | undefined
 }
 
-type ProcedureNumbers = Pick<KnownCall['procedure'], 'program' | 'version' | 'procedure'>
+type ProcedureNumbers = Pick<AuditedCall['procedure'], 'program' | 'version' | 'procedure'>
 
 export type AuditRules<Procedures> = {
   readonly [Name in keyof Procedures]?: Procedures[Name] extends RpcProcedure<infer Argument, infer Result>
@@ -43,7 +43,7 @@ export const auditedCalls = <Procedures extends object>(
   part: string,
   procedures: Procedures,
   rules: AuditRules<Procedures>,
-): KnownCall[] =>
+): AuditedCall[] =>
   Object.entries(procedures).map(([name, procedure]) => {
     const rule = rules[name as keyof Procedures] as AuditRule | undefined
     return { procedure, action: `${part}.${rule?.verb ?? name}`, rule }
@@ -52,19 +52,19 @@ export const auditedCalls = <Procedures extends object>(
 const keyOf = ({ program, version, procedure }: ProcedureNumbers): string =>
   `${program} ${version} ${procedure}`
 
-export type CallFinder = (procedure: ProcedureNumbers) => KnownCall | undefined
+export type CallFinder = (procedure: ProcedureNumbers) => AuditedCall | undefined
 
-export function callFinder(calls: readonly KnownCall[]): CallFinder {
+export function callFinder(calls: readonly AuditedCall[]): CallFinder {
   const byKey = new Map(calls.map(call => [keyOf(call.procedure), call]))
   return procedure => byKey.get(keyOf(procedure))
 }
 
 /** @returns null if the call changes nothing */
-export function actionOfCall({ action, rule }: KnownCall, argument: unknown): AuditAction | null {
+export function actionOfCall({ action, rule }: AuditedCall, argument: unknown): AuditAction | null {
   const detail = rule?.detail(argument) ?? null
   return detail === null ? null : { action, detail }
 }
 
 /** As {@link actionOfCall}, for arguments as XDR. @throws XdrError */
-export const actionOfBytes = (call: KnownCall, args: Uint8Array): AuditAction | null =>
+export const actionOfBytes = (call: AuditedCall, args: Uint8Array): AuditAction | null =>
   actionOfCall(call, new XdrBytes().decode(call.procedure.argument, args))

@@ -6,10 +6,10 @@ import type { AuditAction } from '../../../stack/transport/audit.ts'
 import { callSigners } from '../../rpc/call-audit.ts'
 import { identityOf, parseCertificates } from '../certificates/certificate.ts'
 import type { CertifiedKey, Credentials } from '../credentials.ts'
-import { actionOfBytes, type CallFinder, callFinder, type KnownCall } from './audited-calls.ts'
+import { type AuditedCall, actionOfBytes, type CallFinder, callFinder } from './audited-calls.ts'
 import { STORE_CALLS } from './store-calls.ts'
 
-function actionOf(call: KnownCall, args: Uint8Array): AuditAction | null {
+function tryAction(call: AuditedCall, args: Uint8Array): AuditAction | null {
   try {
     return actionOfBytes(call, args)
   } catch {
@@ -18,7 +18,7 @@ function actionOf(call: KnownCall, args: Uint8Array): AuditAction | null {
   }
 }
 
-function holderOf(own: CertifiedKey): { readonly name: string; readonly signer: AuditSigner } {
+function loadSigner(own: CertifiedKey): { readonly name: string; readonly signer: AuditSigner } {
   const { kind, name } = identityOf(parseCertificates(own.chain)[0]!)
   return { name: `${kind}:${name}`, signer: new AuditSigner(own) }
 }
@@ -29,16 +29,16 @@ export function signCalls(
   credentials: Pick<Credentials, 'own'>,
   find: CallFinder = callFinder(STORE_CALLS),
 ): void {
-  let holder: ReturnType<typeof holderOf> | null = null
+  let holder: ReturnType<typeof loadSigner> | null = null
   callSigners.set(runtime, {
     isAudited: procedure => find(procedure)?.rule !== undefined,
     sign(procedure, args, server, run) {
       const { own } = credentials
       if (own === null) return null
-      if (holder?.signer.own !== own) holder = holderOf(own)
+      if (holder?.signer.own !== own) holder = loadSigner(own)
       const node = `${server.kind}:${server.name}`
       // A node signs each entry of its own log anyway.
-      const action = node === holder.name ? null : actionOf(find(procedure)!, args)
+      const action = node === holder.name ? null : tryAction(find(procedure)!, args)
       if (action === null) return null
       return signRequest(holder.signer, { node, run }, action, args, Math.floor(runtime.wallMs()))
     },

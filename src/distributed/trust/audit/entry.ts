@@ -51,13 +51,13 @@ export const signedLine = (body: string, signature: string): string =>
   `${body.slice(0, -1)}${SIGNATURE_FIELD}${signature}"}`
 
 /** A file is named after its first entry. */
-export const fileNameOf = (first: number): string => `audit-${`${first}`.padStart(12, '0')}.jsonl`
-export const firstEntryOf = (name: string): number | null => {
+export const auditFileName = (first: number): string => `audit-${`${first}`.padStart(12, '0')}.jsonl`
+export const parseAuditFileName = (name: string): number | null => {
   const digits = /^audit-(\d{12,15})\.jsonl$/.exec(name)?.[1]
   return digits === undefined ? null : Number(digits)
 }
 
-const areTexts = (...values: unknown[]): boolean => values.every(one => typeof one === 'string')
+const areStrings = (...values: unknown[]): boolean => values.every(one => typeof one === 'string')
 
 function isEntry({
   format,
@@ -76,13 +76,13 @@ function isEntry({
 }: AuditEntry): boolean {
   return (
     [format, number, batch].every(one => Number.isSafeInteger(one) && one > 0) &&
-    areTexts(time, node, by, action, previous, certificate) &&
+    areStrings(time, node, by, action, previous, certificate) &&
     !Number.isNaN(Date.parse(time)) &&
     PROOFS.includes(proof) &&
     (detail === undefined || (typeof detail === 'object' && detail !== null)) &&
     chains.every(isChain) &&
     (request === undefined ||
-      (areTexts(request.run, request.nonce, request.digest, request.signature, request.certificate) &&
+      (areStrings(request.run, request.nonce, request.digest, request.signature, request.certificate) &&
         Number.isSafeInteger(request.atMs)))
   )
 }
@@ -106,20 +106,20 @@ const utf8 = new TextDecoder()
  * A line without the byte order mark and carriage return that a copy gets on Windows. No signature covers them.
  * Damaged bytes are not refused here: the check of the signature names their entry.
  */
-const bare = (line: Uint8Array): string => utf8.decode(line).replace(/\r$/, '')
+const decodeLine = (line: Uint8Array): string => utf8.decode(line).replace(/\r$/, '')
 
 /** The lines of a file. The last one may lack its line end. */
 export function* linesIn(bytes: Buffer): Generator<string> {
   for (let at = 0; at < bytes.length;) {
     const end = bytes.indexOf(NEWLINE, at)
-    yield bare(bytes.subarray(at, end < 0 ? bytes.length : end))
+    yield decodeLine(bytes.subarray(at, end < 0 ? bytes.length : end))
     at = end < 0 ? bytes.length : end + 1
   }
 }
 
 /** @param end - offset just after a line end @returns that line */
 export const lineBefore = (bytes: Buffer, end: number): string =>
-  bare(bytes.subarray(end < 2 ? 0 : bytes.lastIndexOf(NEWLINE, end - 2) + 1, Math.max(0, end - 1)))
+  decodeLine(bytes.subarray(end < 2 ? 0 : bytes.lastIndexOf(NEWLINE, end - 2) + 1, Math.max(0, end - 1)))
 
 /**
  * The length of the newest file without a write that a crash interrupted. Such a write lacks its end, or has holes of

@@ -6,10 +6,10 @@
 import { StackError } from '../../../stack/base/errors.ts'
 import type { Disk, DiskFile, DiskLock } from '../../../stack/machine/disk.ts'
 import { readIfExists } from '../../base/whole-file.ts'
-import { AUDIT_FILE_BYTES_MAX, fileNameOf, firstEntryOf, intactLength, lineBefore } from './entry.ts'
+import { AUDIT_FILE_BYTES_MAX, auditFileName, intactLength, lineBefore, parseAuditFileName } from './entry.ts'
 
 /** Ignores one kind of error. */
-const unless =
+const ignoreCode =
   (code: string) =>
   (error: unknown): null => {
     if (error instanceof StackError && error.code === code) return null
@@ -18,7 +18,7 @@ const unless =
 
 export class AuditFiles {
   /** Number of the first entry of each file, in order. */
-  readonly firsts: number[] = []
+  readonly firstEntries: number[] = []
   /** Durable size of the newest file, in bytes. */
   size = 0
   private readonly disk: Disk
@@ -34,7 +34,7 @@ export class AuditFiles {
   }
 
   private pathOf(first: number): string {
-    return `${this.folder}/${fileNameOf(first)}`
+    return `${this.folder}/${auditFileName(first)}`
   }
 
   /**
@@ -42,10 +42,10 @@ export class AuditFiles {
    * @returns the last whole line and its file, unless the log is new; and the size of an interrupted write after it
    */
   async open(): Promise<{ last: { line: string; path: string } | null; droppedBytes: number }> {
-    const { disk, firsts } = this
+    const { disk, firstEntries: firsts } = this
     await disk.makeFolder(this.folder)
     this.lock = await disk.lock(`${this.folder}/lock`)
-    firsts.push(...(await disk.list(this.folder)).flatMap(name => firstEntryOf(name) ?? []))
+    firsts.push(...(await disk.list(this.folder)).flatMap(name => parseAuditFileName(name) ?? []))
     let droppedBytes = 0
     for (let first = firsts.at(-1); first !== undefined; first = firsts.at(-1)) {
       const path = this.pathOf(first)
@@ -63,12 +63,12 @@ export class AuditFiles {
   /** Opens the newest file, and removes all that an interrupted or failed write left. */
   private async repair(): Promise<void> {
     if (this.stray !== null) {
-      await this.disk.remove(this.pathOf(this.stray)).catch(unless('ERR_NOT_FOUND'))
+      await this.disk.remove(this.pathOf(this.stray)).catch(ignoreCode('ERR_NOT_FOUND'))
       await this.disk.syncFolder(this.folder)
       this.stray = null
     }
-    if (this.file !== null || this.firsts.length === 0) return
-    this.file = await this.disk.open(this.pathOf(this.firsts.at(-1)!), 'write')
+    if (this.file !== null || this.firstEntries.length === 0) return
+    this.file = await this.disk.open(this.pathOf(this.firstEntries.at(-1)!), 'write')
     await this.file.resize(this.size)
     await this.file.sync()
   }
@@ -77,7 +77,7 @@ export class AuditFiles {
   async append(bytes: Uint8Array, first: number | null): Promise<void> {
     try {
       await this.repair()
-      if (first !== null) await this.begin(bytes, first)
+      if (first !== null) await this.startFile(bytes, first)
       else {
         await this.file!.writeDurably(bytes, this.size)
         this.size += bytes.length
@@ -90,23 +90,23 @@ export class AuditFiles {
     }
   }
 
-  private async begin(bytes: Uint8Array, first: number): Promise<void> {
+  private async startFile(bytes: Uint8Array, first: number): Promise<void> {
     await this.closeFile()
     this.stray = first
     this.file = await this.disk.open(this.pathOf(first), 'make')
     await this.file.writeDurably(bytes, 0)
     await this.disk.syncFolder(this.folder)
     this.stray = null
-    this.firsts.push(first)
+    this.firstEntries.push(first)
     this.size = bytes.length
   }
 
   /** Removes the files before an entry, the oldest first, so that a crash leaves no gap. */
   async removeBefore(number: number): Promise<void> {
-    while (this.firsts[0]! < number) {
-      await this.disk.remove(this.pathOf(this.firsts[0]!)).catch(unless('ERR_NOT_FOUND'))
+    while (this.firstEntries[0]! < number) {
+      await this.disk.remove(this.pathOf(this.firstEntries[0]!)).catch(ignoreCode('ERR_NOT_FOUND'))
       await this.disk.syncFolder(this.folder)
-      this.firsts.shift()
+      this.firstEntries.shift()
     }
   }
 

@@ -92,7 +92,7 @@ export class AuditLog implements Audit {
     const log = new AuditLog(options)
     try {
       const { last, droppedBytes } = await log.files.open()
-      if (last !== null) log.head = headIn(last.line, last.path, options.node)
+      if (last !== null) log.head = parseHead(last.line, last.path, options.node)
       await log.record({ action: 'audit.opened', detail: droppedBytes === 0 ? undefined : { droppedBytes } })
       return log
     } catch (error) {
@@ -115,7 +115,7 @@ export class AuditLog implements Audit {
         )
       const entry = { action, asker, resolve, reject }
       if (this.waiting.length >= WAITING_MAX)
-        return this.lose([entry], new StackError('ERR_BUSY', 'its disk is too slow'))
+        return this.failEntries([entry], new StackError('ERR_BUSY', 'its disk is too slow'))
       this.waiting.push(entry)
       this.writing ??= this.writeAll()
     })
@@ -133,7 +133,7 @@ export class AuditLog implements Audit {
       try {
         await this.write(taken)
       } catch (error) {
-        this.lose(taken.length > 0 ? taken : this.waiting.splice(0), error)
+        this.failEntries(taken.length > 0 ? taken : this.waiting.splice(0), error)
       }
     }
     this.writing = null
@@ -143,9 +143,9 @@ export class AuditLog implements Audit {
   private async write(taken: PendingEntry[]): Promise<void> {
     const { files, unwritten, self } = this
     const first = this.head.number + 1
-    const isNewFile = files.firsts.length === 0 || files.size >= this.options.fileBytes
+    const isNewFile = files.firstEntries.length === 0 || files.size >= this.options.fileBytes
     const batch: Batch = { first, head: this.head, text: '', chains: new Set(isNewFile ? [] : this.chains) }
-    const firstRetained = [...files.firsts, first].slice(-this.options.files)[0]!
+    const firstRetained = [...files.firstEntries, first].slice(-this.options.files)[0]!
     if (isNewFile && first > 1)
       this.add(batch, { action: ROTATED, detail: { keptFrom: firstRetained } }, self)
     if (unwritten > 0) {
@@ -206,7 +206,7 @@ export class AuditLog implements Audit {
     batch.head = { number, hash: entryHash(body), line }
   }
 
-  private lose(entries: readonly PendingEntry[], cause: unknown): void {
+  private failEntries(entries: readonly PendingEntry[], cause: unknown): void {
     const { whenFull, disk, directory, onEvent } = this.options
     const code = cause instanceof StackError ? cause.code : 'ERR_HOST'
     const text = `the audit log cannot be written: ${(cause as Error).message}`
@@ -234,7 +234,7 @@ export class AuditLog implements Audit {
   }
 }
 
-function headIn(line: string, path: string, node: string): AuditHead {
+function parseHead(line: string, path: string, node: string): AuditHead {
   const hint = 'keep the folder as evidence, and move it away: the node then begins a new log'
   const last = parseEntry(line)
   if (last === null) throw new StackError('ERR_DAMAGED', `the last entry of ${path} is damaged`, { hint })

@@ -42,7 +42,7 @@ export class RequestCheck {
   }
 
   /** @param content - the whole request @throws StackError `ERR_ACCESS`, `ERR_BAD_ARGUMENT`, `ERR_BUSY` */
-  requesterOf(header: string, action: AuditAction, content: string | Uint8Array): AuditAsker {
+  verifyRequester(header: string, action: AuditAction, content: string | Uint8Array): AuditAsker {
     const { salt, ...request } = parseSentSignature(header)
     const chain = request.chain.map(der => Buffer.from(der, 'base64'))
     const { kind, name } = this.credentials.verify(chain, 'client')
@@ -74,7 +74,7 @@ export class RequestCheck {
     if (Math.abs(nowMs - atMs) > REQUEST_AGE_MS_MAX)
       refuse("is more than two minutes away from the node's clock", 'run the command again')
     // Only now, when a second clock agrees: one that is ahead would forget nonces that count again once it is set back.
-    this.forgetOld(nowMs)
+    this.expireNonces(nowMs)
     if (nonces.has(nonce)) refuse('was sent before', 'run the command again: it signs a new request')
     if (nonces.size >= NONCES_MAX)
       throw new StackError('ERR_BUSY', 'too many signed requests arrived', {
@@ -83,7 +83,7 @@ export class RequestCheck {
     nonces.set(nonce, atMs)
   }
 
-  private forgetOld(nowMs: number): void {
+  private expireNonces(nowMs: number): void {
     const { nonces } = this
     for (const [nonce, signedMs] of nonces) {
       if (Math.abs(nowMs - signedMs) <= REQUEST_AGE_MS_MAX) return

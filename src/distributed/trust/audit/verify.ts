@@ -15,11 +15,11 @@ import {
   type AuditEntry,
   chainId,
   entryHash,
-  firstEntryOf,
   intactLength,
   linesIn,
   type ParsedEntry,
   PROOFS,
+  parseAuditFileName,
   parseEntry,
   ROTATED,
 } from './entry.ts'
@@ -85,7 +85,7 @@ export function* linesOfCopy(files: readonly AuditCopyFile[]): Generator<AuditLi
   let tornBytes = 0
   for (const [at, { name, read }] of files.entries()) {
     const bytes = read()
-    const length = at < files.length - 1 ? bytes.length : intactLength(bytes, firstEntryOf(name) ?? 1)
+    const length = at < files.length - 1 ? bytes.length : intactLength(bytes, parseAuditFileName(name) ?? 1)
     tornBytes = bytes.length - length
     let number = 0
     for (const line of linesIn(bytes.subarray(0, length)))
@@ -96,7 +96,7 @@ export function* linesOfCopy(files: readonly AuditCopyFile[]): Generator<AuditLi
 
 type Problem = readonly [kind: AuditFault['kind'], text: string]
 
-const nameOf = (path: CertificatePath): string => {
+const holderName = (path: CertificatePath): string => {
   const { kind, name } = identityOf(path[0]!)
   return `${kind}:${name}`
 }
@@ -133,18 +133,20 @@ class Verifier {
   constructor(files: readonly AuditCopyFile[], options: AuditVerifyOptions) {
     this.options = options
     this.lines = linesOfCopy(files)
-    this.expected = firstEntryOf(files[0]?.name ?? '')
+    this.expected = parseAuditFileName(files[0]?.name ?? '')
   }
 
   run(): AuditReport {
     const { report } = this
     for (let next = this.lines.next(); ; next = this.lines.next()) {
       if (next.done && report.first > 0) this.checkLists()
-      if (next.done) return { ...report, tornBytes: next.value, fault: this.faultOfEnds() }
+      if (next.done) return { ...report, tornBytes: next.value, fault: this.checkEnds() }
       const { place: location, parsed } = next.value
       const entry = this.expected ?? parsed?.entry.number ?? 1
       const problem =
-        parsed === null ? this.misfit(entry, 'it is not a valid entry') : this.problemOf(parsed, entry)
+        parsed === null
+          ? this.foreignLineProblem(entry, 'it is not a valid entry')
+          : this.checkEntry(parsed, entry)
       if (problem !== null)
         return { ...report, fault: { kind: problem[0], entry, text: problem[1], place: location } }
       this.accept(parsed!)
@@ -185,11 +187,11 @@ class Verifier {
   }
 
   /** A line that the node did not write either replaces the real entry, or stands before it. */
-  private misfit(number: number, text: string): Problem {
+  private foreignLineProblem(number: number, text: string): Problem {
     return this.comesLater(number) ? ['forged', `a line was inserted before it: ${text}`] : ['altered', text]
   }
 
-  private problemOf({ entry, body, signature }: ParsedEntry, expected: number): Problem | null {
+  private checkEntry({ entry, body, signature }: ParsedEntry, expected: number): Problem | null {
     const { head, node } = this.report
     const follows = head.number === 0 ? expected > 1 || entry.previous === '' : entry.previous === head.hash
     if (entry.number !== expected) {
@@ -199,17 +201,17 @@ class Verifier {
       if (this.comesLater(expected)) return ['reordered', `entry ${entry.number} stands before it`]
       return ['removed', `the next entry in the copy is ${entry.number}`]
     }
-    for (const chain of entry.chains ?? []) this.paths.set(chainId(chain), this.pathOf(chain))
+    for (const chain of entry.chains ?? []) this.paths.set(chainId(chain), this.verifyChain(chain))
     const path = this.paths.get(entry.certificate)
-    if (path === undefined) return this.misfit(expected, 'its certificate is not in the log')
+    if (path === undefined) return this.foreignLineProblem(expected, 'its certificate is not in the log')
     if (typeof path === 'string') return ['forged', `the root does not vouch for its signer: ${path}`]
     if (!isSignatureOf(path[0]!.publicKey, 'entry', body, signature))
-      return this.misfit(expected, "it does not fit the node's signature")
+      return this.foreignLineProblem(expected, "it does not fit the node's signature")
     if (entry.format !== AUDIT_FORMAT)
       throw new StackError('ERR_NOT_SUPPORTED', `entry ${expected} was written by a newer Putnext`, {
         hint: 'verify it with that version',
       })
-    const signer = nameOf(path)
+    const signer = holderName(path)
     if (signer !== entry.node || signer !== (node ?? signer) || signer.startsWith('person:'))
       return ['forged', `it is signed by ${signer}, in the log of ${node ?? entry.node}`]
     if (!follows) return ['forged', "the node's key signed it, but it does not follow the entry before it"]
@@ -219,10 +221,10 @@ class Verifier {
         'forged',
         "it is not the known head: the log was written again with the node's key, here or earlier",
       ]
-    return entry.proof === 'signed' ? this.problemOfRequest(entry) : null
+    return entry.proof === 'signed' ? this.checkRequest(entry) : null
   }
 
-  private pathOf(chain: readonly string[]): CertificatePath | string {
+  private verifyChain(chain: readonly string[]): CertificatePath | string {
     try {
       return trustedPath(
         chain.map(der => parseCertificate(Buffer.from(der, 'base64'))),
@@ -235,13 +237,13 @@ class Verifier {
   }
 
   /** The node's own key cannot make these checks pass. */
-  private problemOfRequest(entry: AuditEntry): Problem | null {
+  private checkRequest(entry: AuditEntry): Problem | null {
     const { request, by } = entry
     const path = this.paths.get(request?.certificate ?? '')
     const forged = (text: string): Problem => ['forged', `it claims that ${by} signed it, but ${text}`]
     if (request === undefined || path === undefined) return forged('it has no such signature')
     if (typeof path === 'string') return forged(path)
-    if (nameOf(path) !== by) return forged(`the certificate is that of ${nameOf(path)}`)
+    if (holderName(path) !== by) return forged(`the certificate is that of ${holderName(path)}`)
     if (
       !isSignatureOf(
         path[0]!.publicKey,
@@ -283,7 +285,7 @@ class Verifier {
     this.expected = entry.number + 1
   }
 
-  private faultOfEnds(): AuditFault | null {
+  private checkEnds(): AuditFault | null {
     const { first, head } = this.report
     const { isWhole: isComplete, head: known } = this.options
     const fault = (kind: AuditFault['kind'], entry: number, text: string): AuditFault => ({

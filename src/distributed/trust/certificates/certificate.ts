@@ -6,7 +6,7 @@ import { BoundedMap } from '../../../stack/base/bounded-map.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { pemBlocks, toPem } from '../../../stack/base/text/pem.ts'
 import type { PeerIdentity } from '../../../stack/transport/trust.ts'
-import { DerFault, decode, decodeWhole, encode, extensionIn, keyFromInfo, serialText } from './der.ts'
+import { DerFault, decode, decodeUntrusted, encode, extensionIn, formatSerial, keyFromInfo } from './der.ts'
 import { isAcceptedKey } from './keys.ts'
 import { type AlternativeNames, type DistinguishedName, readAlternativeNames, readName } from './names.ts'
 import { isSignedBy, type SignedBytes, signedBytes } from './signature.ts'
@@ -46,7 +46,7 @@ export interface Certificate extends AlternativeNames {
 }
 
 /** Policies may be ignored as long as none is required (RFC 5280 §6.1.1); policy constraints are not in this list. */
-const UNDERSTOOD = [
+const SUPPORTED_EXTENSIONS = [
   x509.id_ce_basicConstraints,
   x509.id_ce_keyUsage,
   x509.id_ce_extKeyUsage,
@@ -60,7 +60,7 @@ const PURPOSES: Readonly<Record<string, string>> = {
 }
 
 const sha256 = (bytes: Uint8Array): string => createHash('sha256').update(bytes).digest('hex')
-const hexOf = (id: { buffer: ArrayBufferLike } | null | undefined): string | null =>
+const toHex = (id: { buffer: ArrayBufferLike } | null | undefined): string | null =>
   id ? Buffer.from(id.buffer).toString('hex') : null
 
 const RECENT_MAX = 256
@@ -76,10 +76,10 @@ export function parseCertificate(der: Uint8Array, source = 'the data'): Certific
 }
 
 function readCertificate(der: Uint8Array, fingerprint: string, source: string): Certificate {
-  return decodeWhole(der, source, 'a certificate', CERTIFICATE_BYTES_MAX, () => {
-    const whole = decode(der, x509.Certificate)
-    const body = whole.tbsCertificate
-    if (!encode(body.signature).equals(encode(whole.signatureAlgorithm)))
+  return decodeUntrusted(der, source, 'a certificate', CERTIFICATE_BYTES_MAX, () => {
+    const decoded = decode(der, x509.Certificate)
+    const body = decoded.tbsCertificate
+    if (!encode(body.signature).equals(encode(decoded.signatureAlgorithm)))
       throw new DerFault('it names two different signature algorithms')
     const fromMs = body.validity.notBefore.getTime().getTime()
     const untilMs = body.validity.notAfter.getTime().getTime()
@@ -87,7 +87,7 @@ function readCertificate(der: Uint8Array, fingerprint: string, source: string): 
     const certificate = {
       der,
       fingerprint,
-      serial: serialText(body.serialNumber),
+      serial: formatSerial(body.serialNumber),
       subject: readName(body.subject),
       issuer: readName(body.issuer),
       fromMs,
@@ -95,7 +95,7 @@ function readCertificate(der: Uint8Array, fingerprint: string, source: string): 
       publicKey: keyFromInfo(body.subjectPublicKeyInfo),
       keyHash: sha256(encode(body.subjectPublicKeyInfo)),
       ...readExtensions(Array.from(body.extensions ?? [])),
-      signed: signedBytes(whole.tbsCertificateRaw!, whole.signatureAlgorithm, whole.signatureValue),
+      signed: signedBytes(decoded.tbsCertificateRaw!, decoded.signatureAlgorithm, decoded.signatureValue),
     }
     // Version 1 has no extensions, so OpenSSL and Go take a self-signed one for an authority.
     const isOldRoot =
@@ -113,15 +113,15 @@ function readExtensions(all: readonly x509.Extension[]) {
   const issuerKey = extensionIn(all, x509.id_ce_authorityKeyIdentifier, x509.AuthorityKeyIdentifier)
   return {
     ...readAlternativeNames(extensionIn(all, x509.id_ce_subjectAltName, x509.SubjectAlternativeName)),
-    keyId: hexOf(extensionIn(all, x509.id_ce_subjectKeyIdentifier, x509.SubjectKeyIdentifier)),
-    issuerKeyId: hexOf(issuerKey?.keyIdentifier),
+    keyId: toHex(extensionIn(all, x509.id_ce_subjectKeyIdentifier, x509.SubjectKeyIdentifier)),
+    issuerKeyId: toHex(issuerKey?.keyIdentifier),
     isAuthority: constraints?.cA === true,
     pathLength: constraints?.pathLenConstraint === undefined ? null : Number(constraints.pathLenConstraint),
     keyUsages: extensionIn(all, x509.id_ce_keyUsage, x509.KeyUsage)?.toJSON() ?? null,
     purposes: purposes === null ? null : Array.from(purposes, id => PURPOSES[id] ?? id),
     nameConstraints: extensionIn(all, x509.id_ce_nameConstraints, x509.NameConstraints),
     unknownCritical: all
-      .filter(one => one.critical && !UNDERSTOOD.includes(one.extnID))
+      .filter(one => one.critical && !SUPPORTED_EXTENSIONS.includes(one.extnID))
       .map(one => one.extnID),
   }
 }
@@ -179,5 +179,5 @@ function hostNameOf({ subject: { commonName }, dnsNames, addresses }: Certificat
 }
 
 /** The holder's name in quotes, for messages. */
-export const holderOf = (certificate: Certificate): string =>
+export const quoteHolder = (certificate: Certificate): string =>
   `"${certificate.subject.commonName ?? (identityOf(certificate).name || certificate.subject.text)}"`

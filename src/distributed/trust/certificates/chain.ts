@@ -3,7 +3,7 @@
  * time nor connection and so can be cached; the other checks are a few comparisons.
  * A leaf must not have `CA:TRUE`. Every issuer must have it, except a root of X.509 version 1.
  */
-import { type Certificate, holderOf, identityOf } from './certificate.ts'
+import { type Certificate, identityOf, quoteHolder } from './certificate.ts'
 import { type CertificateError, certificateError } from './faults.ts'
 import { isAcceptedKey } from './keys.ts'
 import { checkNameConstraints } from './name-constraints.ts'
@@ -51,14 +51,14 @@ export function trustedPath(
         for (let at = 1; at < path.length; at++) checkAuthority(path[at]!, path.slice(0, at))
         return [path]
       }
-      const others = all.filter(one => path.every(({ fingerprint }) => fingerprint !== one.fingerprint))
+      const unvisited = all.filter(one => path.every(({ fingerprint }) => fingerprint !== one.fingerprint))
       if (!issuersOf.has(last))
         issuersOf.set(
           last,
           all.filter(one => hasIssued(one, last)),
         )
-      const issuers = issuersOf.get(last)!.filter(one => others.includes(one))
-      if (issuers.length === 0) throw missingIssuer(last, others, path.length === 1)
+      const issuers = issuersOf.get(last)!.filter(one => unvisited.includes(one))
+      if (issuers.length === 0) throw missingIssuer(last, unvisited, path.length === 1)
       return issuers.flatMap(one => (isRoot(one) || steps++ < STEPS_MAX ? pathsAbove([...path, one]) : []))
     } catch (error) {
       errors.push(error)
@@ -110,7 +110,7 @@ export function validityError(path: CertificatePath, nowMs: number): Certificate
     if (nowMs < one.fromMs) return certificateError('not-yet-valid', one, nowMs)
     if (nowMs <= one.untilMs) continue
     if (at > 0) return certificateError('authority-expired', one)
-    return certificateError('expired', holderOf(one), one.untilMs, identityOf(one).kind === 'person')
+    return certificateError('expired', quoteHolder(one), one.untilMs, identityOf(one).kind === 'person')
   }
   return null
 }

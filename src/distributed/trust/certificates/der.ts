@@ -34,14 +34,14 @@ export function extensionIn<T>(all: readonly Extension[], id: string, type: new 
   return found[0] === undefined ? null : decode(found[0].extnValue.buffer, type)
 }
 
-export const keyInfoOf = (key: KeyObject): SubjectPublicKeyInfo =>
+export const toKeyInfo = (key: KeyObject): SubjectPublicKeyInfo =>
   decode(publicKeyOf(key).export({ type: 'spki', format: 'der' }), SubjectPublicKeyInfo)
 
 export const keyFromInfo = (info: SubjectPublicKeyInfo): KeyObject =>
   createPublicKey({ key: encode(info), type: 'spki', format: 'der' })
 
 /** A serial number as OpenSSL and Node print it: upper-case hexadecimal in whole bytes, without the sign's byte. */
-export const serialText = (integer: ArrayBuffer): string =>
+export const formatSerial = (integer: ArrayBuffer): string =>
   Buffer.from(integer)
     .toString('hex')
     .toUpperCase()
@@ -66,7 +66,7 @@ function sequenceBytes(der: Uint8Array): number {
  * @param label - as `a certificate`
  * @throws StackError `ERR_BAD_ARGUMENT`
  */
-export function decodeWhole<T>(
+export function decodeUntrusted<T>(
   der: Uint8Array,
   source: string,
   label: string,

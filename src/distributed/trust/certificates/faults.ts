@@ -2,112 +2,112 @@
 
 import { StackError } from '../../../stack/base/errors.ts'
 import { timeText } from '../../../stack/base/text/timestamp.ts'
-import { type Certificate, holderOf } from './certificate.ts'
+import { type Certificate, quoteHolder } from './certificate.ts'
 import { ACCEPTED_KEYS_HINT, keyText } from './keys.ts'
 import type { Revocation } from './revocation-list.ts'
 
 type Wording = readonly [message: string, hint: string]
 
-const of = (one: Certificate): string => `the certificate of ${holderOf(one)}`
-const issuerOf = ({ issuer }: Certificate): string => `"${issuer.commonName ?? issuer.text}"`
-const REISSUE = 'ask its CA for a new certificate'
+const describeCertificate = (one: Certificate): string => `the certificate of ${quoteHolder(one)}`
+const quoteIssuer = ({ issuer }: Certificate): string => `"${issuer.commonName ?? issuer.text}"`
+const REISSUE_HINT = 'ask its CA for a new certificate'
 
 const WORDINGS = {
   absent: (): Wording => [
     'the peer sent no certificate',
     'give it a certificate and its key; people use "putnext login"',
   ],
-  malformed: (message: string): Wording => [message, REISSUE],
+  malformed: (message: string): Wording => [message, REISSUE_HINT],
   'too-long': (most: number): Wording => [
     `the chain has more than ${most} certificates`,
     "send only the holder's certificate and the CAs above it",
   ],
   'too-large': (most: number): Wording => [
     `the chain has more than ${most} bytes`,
-    `${REISSUE} with fewer names`,
+    `${REISSUE_HINT} with fewer names`,
   ],
   unexplained: (): Wording => [
     'the chain does not lead to a trusted root; too many such chains arrive to examine each',
     'find the reason with "putnext ca show FILE --root ROOT"',
   ],
   'self-signed': (one: Certificate): Wording => [
-    `${of(one)} is signed only by itself`,
+    `${describeCertificate(one)} is signed only by itself`,
     'replace it with one from the CA, or add it to the trusted roots',
   ],
   'unknown-root': (root: Certificate): Wording => [
-    `the chain ends at the root ${holderOf(root)}, which is not trusted here`,
+    `the chain ends at the root ${quoteHolder(root)}, which is not trusted here`,
     `if its fingerprint ${root.fingerprint} is the right one, add it to the trusted roots`,
   ],
   'unknown-issuer': (one: Certificate): Wording => [
-    `the CA ${holderOf(one)} was certified by ${issuerOf(one)}, which is not a trusted root`,
+    `the CA ${quoteHolder(one)} was certified by ${quoteIssuer(one)}, which is not a trusted root`,
     'both sides need the same root: compare the fingerprints with "putnext ca show"',
   ],
   'other-root': (one: Certificate): Wording => [
-    `${of(one)} comes from another ${issuerOf(one)} than the one known here: the names are equal, the keys are not`,
+    `${describeCertificate(one)} comes from another ${quoteIssuer(one)} than the one known here: the names are equal, the keys are not`,
     'the CA was probably made anew: get its current root and a new certificate',
   ],
   'missing-intermediate': (one: Certificate): Wording => [
-    `${of(one)} came without that of its issuer ${issuerOf(one)}, which is not a trusted root`,
+    `${describeCertificate(one)} came without that of its issuer ${quoteIssuer(one)}, which is not a trusted root`,
     "append the issuer's certificate to the holder's certificate file, or check that both sides have the same root",
   ],
   'bad-signature': (one: Certificate): Wording => [
-    `the signature on ${of(one)} is not that of ${issuerOf(one)}`,
-    `it was changed or forged: ${REISSUE}`,
+    `the signature on ${describeCertificate(one)} is not that of ${quoteIssuer(one)}`,
+    `it was changed or forged: ${REISSUE_HINT}`,
   ],
   'weak-signature': (one: Certificate): Wording => [
-    `${of(one)} has a signature that is weak or not supported: ${one.signed.scheme.name}`,
-    `${REISSUE}, signed with SHA-256`,
+    `${describeCertificate(one)} has a signature that is weak or not supported: ${one.signed.scheme.name}`,
+    `${REISSUE_HINT}, signed with SHA-256`,
   ],
   'weak-key': (one: Certificate): Wording => [
-    `${of(one)} has a key that is weak or not supported: ${keyText(one.publicKey)}`,
+    `${describeCertificate(one)} has a key that is weak or not supported: ${keyText(one.publicKey)}`,
     ACCEPTED_KEYS_HINT,
   ],
   'unknown-extension': (one: Certificate): Wording => [
-    `${of(one)} has the critical extension ${one.unknownCritical[0]}, which is not supported`,
-    `${REISSUE} without it`,
+    `${describeCertificate(one)} has the critical extension ${one.unknownCritical[0]}, which is not supported`,
+    `${REISSUE_HINT} without it`,
   ],
   'not-authority': (one: Certificate): Wording => [
-    `${holderOf(one)} signed a certificate, but is not a CA`,
+    `${quoteHolder(one)} signed a certificate, but is not a CA`,
     'get the certificate from a CA: one whose own certificate says CA:TRUE',
   ],
   'may-not-sign': (one: Certificate): Wording => [
-    `the key of the CA ${holderOf(one)} may not sign certificates`,
+    `the key of the CA ${quoteHolder(one)} may not sign certificates`,
     'make the CA again, with the key usage keyCertSign',
   ],
   'path-length': (one: Certificate): Wording => [
-    `${holderOf(one)} allows ${one.pathLength} CAs below itself, and the chain has more`,
+    `${quoteHolder(one)} allows ${one.pathLength} CAs below itself, and the chain has more`,
     'get the certificate from a CA that is nearer to the root',
   ],
   'outside-constraints': (authority: Certificate, name: string): Wording => [
-    `the CA ${holderOf(authority)} may not certify ${name}`,
+    `the CA ${quoteHolder(authority)} may not certify ${name}`,
     'use a name within its name constraints, or another CA',
   ],
   'unsupported-constraint': (authority: Certificate, form: string): Wording => [
-    `the CA ${holderOf(authority)} limits names of the form ${form}, which cannot be checked here`,
+    `the CA ${quoteHolder(authority)} limits names of the form ${form}, which cannot be checked here`,
     'use a CA that limits only DNS names, addresses and subjects',
   ],
   'authority-as-peer': (one: Certificate): Wording => [
-    `${of(one)} is a CA's, and cannot be used for connections`,
+    `${describeCertificate(one)} is a CA's, and cannot be used for connections`,
     'use it to issue a certificate: "putnext ca issue"',
   ],
   'key-usage': (one: Certificate): Wording => [
-    `the key of ${holderOf(one)} may not sign handshakes`,
-    `${REISSUE} with the key usage digitalSignature`,
+    `the key of ${quoteHolder(one)} may not sign handshakes`,
+    `${REISSUE_HINT} with the key usage digitalSignature`,
   ],
   purpose: (one: Certificate, role: string): Wording => [
-    `${of(one)} is not valid for a ${role}`,
-    `${REISSUE} with the extended key usage ${role}Auth`,
+    `${describeCertificate(one)} is not valid for a ${role}`,
+    `${REISSUE_HINT} with the extended key usage ${role}Auth`,
   ],
   'wrong-name': (one: Certificate, name: string): Wording => [
-    `${of(one)} is not valid for ${name}, only for ${[...one.dnsNames, ...one.addresses].slice(0, 8).join(', ')}`,
-    `connect to one of these, or ${REISSUE} that includes ${name}`,
+    `${describeCertificate(one)} is not valid for ${name}, only for ${[...one.dnsNames, ...one.addresses].slice(0, 8).join(', ')}`,
+    `connect to one of these, or ${REISSUE_HINT} that includes ${name}`,
   ],
   'no-names': (one: Certificate, name: string): Wording => [
-    `${of(one)} lists no DNS name or address, so it is not valid for ${name}`,
-    `${REISSUE} with ${name} as a subject alternative name; the common name does not count`,
+    `${describeCertificate(one)} lists no DNS name or address, so it is not valid for ${name}`,
+    `${REISSUE_HINT} with ${name} as a subject alternative name; the common name does not count`,
   ],
   'not-yet-valid': (one: Certificate, nowMs: number): Wording => [
-    `${of(one)} is not valid before ${timeText(one.fromMs)}, and it is ${timeText(nowMs)} here`,
+    `${describeCertificate(one)} is not valid before ${timeText(one.fromMs)}, and it is ${timeText(nowMs)} here`,
     'check the clocks of this machine and of the CA',
   ],
   expired: (holder: string, untilMs: number, isPerson: boolean): Wording => [
@@ -117,12 +117,12 @@ const WORDINGS = {
       : 'renew it; if that time has not come yet, check the clock here',
   ],
   'authority-expired': (one: Certificate): Wording => [
-    `the CA ${holderOf(one)} expired at ${timeText(one.untilMs)}`,
+    `the CA ${quoteHolder(one)} expired at ${timeText(one.untilMs)}`,
     'make a new CA, and issue its certificates again',
   ],
   revoked: (holder: string, { serial, atMs }: Revocation, isPerson = false): Wording => [
     `the certificate of ${holder} (serial ${serial}) was revoked at ${timeText(atMs)}`,
-    isPerson ? 'log in again: "putnext login"' : `make a new key and ${REISSUE}`,
+    isPerson ? 'log in again: "putnext login"' : `make a new key and ${REISSUE_HINT}`,
   ],
 } as const
 

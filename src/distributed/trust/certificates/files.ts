@@ -5,7 +5,7 @@ import { StackError } from '../../../stack/base/errors.ts'
 import { decodeText } from '../../../stack/base/text/decode.ts'
 import { isPem } from '../../../stack/base/text/pem.ts'
 import { readFileBytes } from '../../../stack/host/file/text-file.ts'
-import { type Certificate, holderOf, parseCertificates } from './certificate.ts'
+import { type Certificate, parseCertificates, quoteHolder } from './certificate.ts'
 import { hasIssued } from './chain.ts'
 import { HeldCredentials } from './held-credentials.ts'
 import { certifiedKeyOf, type KeyHolder } from './issue.ts'
@@ -24,7 +24,7 @@ export interface CredentialFiles {
   readonly revoked?: string | undefined
 }
 
-const nameOf = (source: string): string => (isPem(source) ? 'the PEM text' : source)
+const sourceName = (source: string): string => (isPem(source) ? 'the PEM text' : source)
 
 /**
  * @param source - a path, or PEM text
@@ -41,11 +41,11 @@ export function readPemOrDer(source: string): string | Uint8Array {
 }
 
 export const readCertificates = (source: string): Certificate[] =>
-  parseCertificates(readPemOrDer(source), nameOf(source))
+  parseCertificates(readPemOrDer(source), sourceName(source))
 
 /** @throws StackError `ERR_ACCESS` if every user of the machine may read the file */
 export function readKey(source: string): KeyObject {
-  const key = parseKey(readPemOrDer(source), nameOf(source))
+  const key = parseKey(readPemOrDer(source), sourceName(source))
   // A group may read it, as Debian's ssl-cert does.
   if (!isPem(source) && process.platform !== 'win32' && (statSync(source).mode & 0o006) !== 0)
     throw new StackError('ERR_ACCESS', `the private key ${source} is open to every user of this machine`, {
@@ -61,19 +61,19 @@ export function readKey(source: string): KeyObject {
 export function readKeyHolder(certificate: string, keySource = certificate): KeyHolder {
   const chain = readCertificates(certificate)
   const key = readKey(keySource)
-  const file = nameOf(certificate)
+  const file = sourceName(certificate)
   const own = chain.findIndex(({ publicKey }) => isSamePair(publicKey, key))
   if (own < 0)
     throw new StackError(
       'ERR_BAD_ARGUMENT',
-      `the key in ${nameOf(keySource)} does not belong to the certificate of ${holderOf(chain[0]!)} in ${file}`,
+      `the key in ${sourceName(keySource)} does not belong to the certificate of ${quoteHolder(chain[0]!)} in ${file}`,
       { hint: 'give the key that the certificate was issued for; after a renewal, replace both files' },
     )
   const isAbove = (one: Certificate, at: number) =>
     at > 1 && hasIssued(one, chain[0]!) && !hasIssued(chain[1]!, chain[0]!)
   if (own > 0 || chain.some(isAbove))
     throw new StackError('ERR_BAD_ARGUMENT', `the certificates in ${file} are in the wrong order`, {
-      hint: `put that of ${holderOf(chain[own]!)} first, and after each one that of its issuer`,
+      hint: `put that of ${quoteHolder(chain[own]!)} first, and after each one that of its issuer`,
     })
   return { key, chain }
 }
@@ -82,7 +82,7 @@ export function readKeyHolder(certificate: string, keySource = certificate): Key
 export function applyRevocationFile(
   credentials: HeldCredentials,
   source: string,
-  name = nameOf(source),
+  name = sourceName(source),
 ): void {
   const data = readPemOrDer(source)
   const hasAuthorities = typeof data === 'string' && data.includes('BEGIN CERTIFICATE')

@@ -6,7 +6,13 @@ import { StackError } from '../../../stack/base/errors.ts'
 import { callGuarded } from '../../../stack/base/rethrow.ts'
 import type { PeerIdentity } from '../../../stack/transport/trust.ts'
 import type { CertifiedKey, Credentials } from '../credentials.ts'
-import { type Certificate, certificatesPem, holderOf, identityOf, parseCertificates } from './certificate.ts'
+import {
+  type Certificate,
+  certificatesPem,
+  identityOf,
+  parseCertificates,
+  quoteHolder,
+} from './certificate.ts'
 import { type CertificatePath, CHAIN_LENGTH_MAX, checkUse, trustedPath, validityError } from './chain.ts'
 import { certificateError } from './faults.ts'
 import { type IssuerLists, isOlderList, listInForce, withList } from './issuer-lists.ts'
@@ -154,7 +160,7 @@ export class HeldCredentials implements Credentials {
   /** The reason why peers with the same roots and lists refuse the own certificate now. @internal */
   ownLapse(): StackError | null {
     const path = this.ownChain()?.path
-    return path === undefined ? null : (this.withdrawalOf(path) ?? validityError(path, this.wallMs()))
+    return path === undefined ? null : (this.revocationOf(path) ?? validityError(path, this.wallMs()))
   }
 
   /** The first end of a certificate in the own chain, in ms since 1970. */
@@ -176,7 +182,7 @@ export class HeldCredentials implements Credentials {
   /** Verifies a peer's chain, whose first certificate is the peer's own, and returns the peer's identity. */
   verify(chain: readonly Uint8Array[], role: 'client' | 'server', name?: string): PeerIdentity {
     const { path, identity } = this.verifiedChain(chain)
-    const error = this.withdrawalOf(path) ?? validityError(path, this.wallMs())
+    const error = this.revocationOf(path) ?? validityError(path, this.wallMs())
     if (error !== null) throw error
     checkUse(path, role, name)
     return identity
@@ -192,7 +198,7 @@ export class HeldCredentials implements Credentials {
     if (identity.kind !== 'node') return this.verify(chain, role, name)
     const authorities = path.slice(1)
     const nowMs = Math.max(this.wallMs(), ...authorities.map(({ fromMs }) => fromMs))
-    const error = this.withdrawalOf(path) ?? validityError(authorities, nowMs)
+    const error = this.revocationOf(path) ?? validityError(authorities, nowMs)
     if (error !== null) throw error
     checkUse(path, role, name)
     return identity
@@ -204,7 +210,7 @@ export class HeldCredentials implements Credentials {
    */
   lapseOf(peer: PeerIdentity): StackError | null {
     const path = this.paths.get((peer.node ?? peer).groups)
-    const withdrawal = path === undefined ? this.revocationBySerial(peer) : this.withdrawalOf(path)
+    const withdrawal = path === undefined ? this.revocationBySerial(peer) : this.revocationOf(path)
     if (withdrawal !== null) return withdrawal
     const untilMs =
       path !== undefined && this.mayMissSuccessor(path)
@@ -232,13 +238,13 @@ export class HeldCredentials implements Credentials {
     return null
   }
 
-  private withdrawalOf(path: CertificatePath): StackError | null {
+  private revocationOf(path: CertificatePath): StackError | null {
     for (let at = 1; at < path.length; at++) {
       const revocation = this.lists.get(path[at]!.keyHash)?.revoked.get(path[at - 1]!.serial)
       if (revocation !== undefined)
         return certificateError(
           'revoked',
-          holderOf(path[at - 1]!),
+          quoteHolder(path[at - 1]!),
           revocation,
           at === 1 && identityOf(path[0]!).kind === 'person',
         )
@@ -248,7 +254,7 @@ export class HeldCredentials implements Credentials {
       const revocation = revocationOfHolder(list, leaf)
       if (revocation === undefined) continue
       const isPerson = identityOf(leaf).kind === 'person'
-      return certificateError('revoked', holderOf(leaf), { ...revocation, serial: leaf.serial }, isPerson)
+      return certificateError('revoked', quoteHolder(leaf), { ...revocation, serial: leaf.serial }, isPerson)
     }
     const root = path[path.length - 1]!
     for (const { keyHash } of this.rootCertificates) if (keyHash === root.keyHash) return null

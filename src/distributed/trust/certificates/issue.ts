@@ -8,11 +8,11 @@ import { requireTime } from '../../../stack/base/require-time.ts'
 import { timeText } from '../../../stack/base/text/timestamp.ts'
 import type { PeerIdentity } from '../../../stack/transport/trust.ts'
 import type { CertifiedKey } from '../credentials.ts'
-import { type Certificate, certificatesPem, holderOf, parseCertificate } from './certificate.ts'
-import { encode, extension, keyInfoOf, serialInteger } from './der.ts'
+import { type Certificate, certificatesPem, parseCertificate, quoteHolder } from './certificate.ts'
+import { encode, extension, serialInteger, toKeyInfo } from './der.ts'
 import { ACCEPTED_KEYS_HINT, isAcceptedKey, keyPem, keyText, type NewKeyType, newKey } from './keys.ts'
 import { isSameName, makeAlternativeNames, makeName } from './names.ts'
-import { signerOf } from './signature.ts'
+import { createSigner } from './signature.ts'
 
 export const DAY_MS = 86_400_000
 export const LEAF_LIFETIME_MS = DAY_MS
@@ -164,12 +164,12 @@ export function signCertificate(
   if (above !== undefined && above.untilMs <= nowMs)
     throw new StackError(
       'ERR_BAD_ARGUMENT',
-      `the CA ${holderOf(above)} expired at ${timeText(above.untilMs)}`,
+      `the CA ${quoteHolder(above)} expired at ${timeText(above.untilMs)}`,
       {
         hint: "make a new CA with the root's key",
       },
     )
-  const subjectPublicKeyInfo = keyInfoOf(key)
+  const subjectPublicKeyInfo = toKeyInfo(key)
   // RFC 7093 §2, method 1.
   const keyId = createHash('sha256')
     .update(Buffer.from(subjectPublicKeyInfo.subjectPublicKey))
@@ -179,7 +179,7 @@ export function signCertificate(
     nowMs + (lifetimeMs ?? defaultLifetimeMs),
     above?.untilMs ?? Number.POSITIVE_INFINITY,
   )
-  const { algorithm, sign } = signerOf(issuer.key)
+  const { algorithm, sign } = createSigner(issuer.key)
   const tbsCertificate = new x509.TBSCertificate({
     version: x509.Version.v3,
     serialNumber: serialInteger(newSerial(random)),

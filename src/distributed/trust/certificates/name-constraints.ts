@@ -3,7 +3,7 @@ import type { GeneralName, GeneralSubtree } from '@peculiar/asn1-x509'
 import { parseAddress, parsePrefix, prefixContains } from '../../../stack/base/address/address.ts'
 import { type Certificate, identityOf } from './certificate.ts'
 import { certificateError } from './faults.ts'
-import { formOf, isNameBelow, plainAddress, readName } from './names.ts'
+import { canonicalAddress, formOf, isNameBelow, readName } from './names.ts'
 
 interface ConstrainedName {
   readonly form: string
@@ -22,14 +22,14 @@ function isInPrefix(text: string, base: string): boolean {
   return address !== null && prefix !== null && prefixContains(prefix, address)
 }
 
-function namesOf(certificate: Certificate): ConstrainedName[] {
+function constrainedNames(certificate: Certificate): ConstrainedName[] {
   const { subject, dnsNames, addresses, uris, otherForms, isAuthority } = certificate
   const { kind, name } = identityOf(certificate)
   // A host without alternative names is known by its common name, so the limits apply to that.
   const hosts = [...dnsNames, ...addresses, ...(kind === 'host' && !isAuthority ? [name.toLowerCase()] : [])]
   const names = hosts.map(
     (text): ConstrainedName =>
-      plainAddress(text) === null
+      canonicalAddress(text) === null
         ? {
             form: 'dNSName',
             text,
@@ -51,7 +51,7 @@ function namesOf(certificate: Certificate): ConstrainedName[] {
 export function checkNameConstraints(authority: Certificate, certificate: Certificate): void {
   const { nameConstraints } = authority
   if (nameConstraints === null) return
-  for (const { form, text, isWithin } of namesOf(certificate)) {
+  for (const { form, text, isWithin } of constrainedNames(certificate)) {
     const basesOf = (trees: readonly GeneralSubtree[] = []) =>
       Array.from(trees, ({ base }) => base).filter(base => formOf(base) === form)
     const permitted = basesOf(nameConstraints.permittedSubtrees)

@@ -15,7 +15,7 @@ import { printable } from '../../../stack/base/text/printable.ts'
 
 const COMMON_NAME = '2.5.4.3'
 const UNIT = '2.5.4.11'
-const SHORT: Readonly<Record<string, string>> = {
+const SHORT_NAMES: Readonly<Record<string, string>> = {
   [COMMON_NAME]: 'CN',
   [UNIT]: 'OU',
   '2.5.4.6': 'C',
@@ -53,7 +53,7 @@ export function readName(encoded: Name): DistinguishedName {
   const all = components.flat()
   const valuesOf = (id: string) => all.filter(({ type }) => type === id).map(({ value }) => value)
   return {
-    text: all.map(({ type, value }) => `${SHORT[type] ?? type}=${value}`).join(', '),
+    text: all.map(({ type, value }) => `${SHORT_NAMES[type] ?? type}=${value}`).join(', '),
     commonName: valuesOf(COMMON_NAME).at(-1) ?? null,
     units: valuesOf(UNIT),
     parts: components.map(one => JSON.stringify(one).toLowerCase().replace(/ +/g, ' ')),
@@ -85,14 +85,14 @@ export function readAlternativeNames(encoded: readonly GeneralName[] | null): Al
   const known = ['dNSName', 'iPAddress', 'uniformResourceIdentifier']
   return {
     dnsNames: names.flatMap(name => name.dNSName ?? []).map(name => printable(name).toLowerCase()),
-    addresses: names.flatMap(name => name.iPAddress ?? []).map(text => plainAddress(text) ?? 'invalid'),
+    addresses: names.flatMap(name => name.iPAddress ?? []).map(text => canonicalAddress(text) ?? 'invalid'),
     uris: names.flatMap(name => name.uniformResourceIdentifier ?? []).map(printable),
     otherForms: names.map(formOf).filter(form => !known.includes(form)),
   }
 }
 
 /** The one spelling of an address, without zone or brackets; null for any other text. */
-export function plainAddress(text: string): string | null {
+export function canonicalAddress(text: string): string | null {
   const address = parseAddress(text.replace(/^\[(.*)\]$/, '$1').split('%', 1)[0]!)
   if (address === null) return null
   const [w0, w1, w2, w3] = address.words
@@ -102,7 +102,7 @@ export function plainAddress(text: string): string | null {
 const DNS_NAME = /^(?=.{1,253}$)(?:\*\.)?(?:[a-z0-9_-]{1,63}\.)*(?!\d+$)[a-z0-9_-]{1,63}$/i
 
 /** True if a certificate can be issued for this DNS name or address. */
-export const isCertifiable = (name: string): boolean => plainAddress(name) !== null || DNS_NAME.test(name)
+export const isCertifiable = (name: string): boolean => canonicalAddress(name) !== null || DNS_NAME.test(name)
 
 /**
  * @param names - DNS names and addresses @throws StackError `ERR_BAD_ARGUMENT`
@@ -111,7 +111,7 @@ export function makeAlternativeNames(
   names: readonly string[],
   uris: readonly string[] = [],
 ): SubjectAlternativeName {
-  const unique = new Set(names.map(name => plainAddress(name) ?? name.toLowerCase()))
+  const unique = new Set(names.map(name => canonicalAddress(name) ?? name.toLowerCase()))
   const hosts = [...unique].map(name => {
     if (!isCertifiable(name))
       throw new StackError(
@@ -121,7 +121,7 @@ export function makeAlternativeNames(
           hint: 'write it as www.lab.example or 10.77.1.2, without port or prefix length',
         },
       )
-    if (plainAddress(name) === null) return new GeneralName({ dNSName: name })
+    if (canonicalAddress(name) === null) return new GeneralName({ dNSName: name })
     const bytes = Buffer.from(addressBytes(name))
     // The library reads IPv6 only as groups of hexadecimal digits.
     return new GeneralName({
@@ -136,7 +136,7 @@ export function makeAlternativeNames(
 
 /** RFC 9525 §6.3: only alternative names count, and a wildcard stands for exactly the first label. */
 export function coversName({ dnsNames, addresses }: AlternativeNames, name: string): boolean {
-  const address = plainAddress(name)
+  const address = canonicalAddress(name)
   if (address !== null) return addresses.includes(address)
   const wanted = name.toLowerCase().replace(/\.$/, '')
   return dnsNames.includes(wanted) || dnsNames.includes(wanted.replace(/^[^.]+(?=\.[^.]+\.)/, '*'))

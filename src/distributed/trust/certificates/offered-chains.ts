@@ -18,16 +18,18 @@ export class OfferedChains {
 
   /** @throws CertificateError */
   pathOf(offered: readonly Uint8Array[], roots: readonly Certificate[], nowMs: number): CertificatePath {
-    const bytes = bytesOf(offered)
+    const bytes = chainBytes(offered)
     if (bytes > CHAIN_BYTES_MAX) throw certificateError('too-large', CHAIN_BYTES_MAX)
     const second = Math.floor(nowMs / 1_000)
     if (second !== this.second) [this.second, this.refusedBytes] = [second, 0]
     const chain = this.refusedBytes > EXPLAINED_BYTES_MAX ? tracedToRoot(offered, roots) : offered
     if (chain === null) throw certificateError('unexplained')
     try {
-      const path = trustedPath(chain.map(parsed), roots, nowMs)
+      const path = trustedPath(chain.map(parseOffered), roots, nowMs)
       // A stranger can copy a trusted chain, such as this node's own, and append anything to it.
-      this.refusedBytes += bytesOf(chain.filter(der => path.every(one => Buffer.compare(one.der, der) !== 0)))
+      this.refusedBytes += chainBytes(
+        chain.filter(der => path.every(one => Buffer.compare(one.der, der) !== 0)),
+      )
       return path
     } catch (error) {
       this.refusedBytes += bytes
@@ -36,7 +38,7 @@ export class OfferedChains {
   }
 }
 
-function parsed(der: Uint8Array, at: number): Certificate {
+function parseOffered(der: Uint8Array, at: number): Certificate {
   try {
     return parseCertificate(der, `part ${at + 1} of the peer's chain`)
   } catch (error) {
@@ -44,7 +46,7 @@ function parsed(der: Uint8Array, at: number): Certificate {
   }
 }
 
-const bytesOf = (chain: readonly Uint8Array[]): number => chain.reduce((sum, der) => sum + der.length, 0)
+const chainBytes = (chain: readonly Uint8Array[]): number => chain.reduce((sum, der) => sum + der.length, 0)
 
 /**
  * Works down from the roots, so that no stranger's key is ever used.

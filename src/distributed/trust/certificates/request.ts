@@ -8,12 +8,12 @@ import { CERTIFICATE_BYTES_MAX } from './certificate.ts'
 import {
   arrayBufferOf,
   decode,
-  decodeWhole,
+  decodeUntrusted,
   encode,
   extension,
   extensionIn,
   keyFromInfo,
-  keyInfoOf,
+  toKeyInfo,
 } from './der.ts'
 import { ACCEPTED_KEYS_HINT, isAcceptedKey, keyText } from './keys.ts'
 import {
@@ -23,7 +23,7 @@ import {
   readAlternativeNames,
   readName,
 } from './names.ts'
-import { isSignedBy, signedBytes, signerOf } from './signature.ts'
+import { createSigner, isSignedBy, signedBytes } from './signature.ts'
 
 /** RFC 2985 §5.4.2. */
 const EXTENSION_REQUEST = '1.2.840.113549.1.9.14'
@@ -46,10 +46,10 @@ export function makeRequest(
   const attribute = new Attribute({ type: EXTENSION_REQUEST, values: [arrayBufferOf(encode(wanted))] })
   const certificationRequestInfo = new CertificationRequestInfo({
     subject: makeName(commonName),
-    subjectPKInfo: keyInfoOf(key),
+    subjectPKInfo: toKeyInfo(key),
     attributes: new Attributes(names.length === 0 ? [] : [attribute]),
   })
-  const { algorithm, sign } = signerOf(key)
+  const { algorithm, sign } = createSigner(key)
   const signature = sign(certificationRequestInfo)
   return encode(
     new CertificationRequest({ certificationRequestInfo, signatureAlgorithm: algorithm, signature }),
@@ -66,7 +66,7 @@ export function parseRequest(data: string | Uint8Array, source = 'the request'):
       ? (pemBlocks(data, source).find(({ label }) => label.endsWith('CERTIFICATE REQUEST'))?.der ??
         Buffer.alloc(0))
       : data
-  const { signed, ...request } = decodeWhole(
+  const { signed, ...request } = decodeUntrusted(
     der,
     source,
     'a certificate request',

@@ -7,13 +7,13 @@ import type { Certificate } from './certificate.ts'
 import {
   DerFault,
   decode,
-  decodeWhole,
+  decodeUntrusted,
   encode,
   extension,
   extensionIn,
+  formatSerial,
   integerExtension,
   serialInteger,
-  serialText,
 } from './der.ts'
 import { BACKDATE_MS, DAY_MS, issuerKeyExtensions, type KeyHolder } from './issue.ts'
 import {
@@ -23,7 +23,7 @@ import {
   readAlternativeNames,
   readName,
 } from './names.ts'
-import { isSignedBy, type SignedBytes, signedBytes, signerOf } from './signature.ts'
+import { createSigner, isSignedBy, type SignedBytes, signedBytes } from './signature.ts'
 
 /** Room for about 20,000 entries. */
 export const REVOCATION_LIST_BYTES_MAX = 1024 * 1024
@@ -94,7 +94,7 @@ export function makeRevocationList(
       ...(crlEntryExtensions.length === 0 ? {} : { crlEntryExtensions }),
     })
   })
-  const { algorithm, sign } = signerOf(key)
+  const { algorithm, sign } = createSigner(key)
   const tbsCertList = new x509.TBSCertList({
     version: x509.Version.v2,
     signature: algorithm,
@@ -132,13 +132,13 @@ export const holdersOf = (entries: readonly Revocation[]): Map<string, Revocatio
 
 /** Reads a list without verifying it. @throws StackError `ERR_BAD_ARGUMENT` */
 export function parseRevocationList(der: Uint8Array, source = 'the data'): RevocationList {
-  return decodeWhole(der, source, 'a usable revocation list', REVOCATION_LIST_BYTES_MAX, () => {
+  return decodeUntrusted(der, source, 'a usable revocation list', REVOCATION_LIST_BYTES_MAX, () => {
     const whole = decode(der, x509.CertificateList)
     const { issuer, thisUpdate, nextUpdate, revokedCertificates = [], crlExtensions = [] } = whole.tbsCertList
     const scope = scopeOf(crlExtensions)
     const entries = revokedCertificates.map(
       ({ userCertificate, revocationDate, crlEntryExtensions = [] }) => ({
-        serial: serialText(userCertificate),
+        serial: formatSerial(userCertificate),
         atMs: revocationDate.getTime().getTime() || 0,
         reason: extensionIn(crlEntryExtensions, x509.id_ce_cRLReasons, x509.CRLReason)?.reason,
         holder: readAlternativeNames(

@@ -21,25 +21,25 @@ export interface SignedBytes {
   readonly signature: Uint8Array
 }
 
-const hashed = (name: string, keyType: string, bits: number): SignatureScheme => ({
+const hashedScheme = (name: string, keyType: string, bits: number): SignatureScheme => ({
   name: `${name} with SHA-${bits}`,
   keyType,
   hash: `sha${bits}`,
 })
-const refused = (name: string): SignatureScheme => ({ name, keyType: null, hash: null })
+const refusedScheme = (name: string): SignatureScheme => ({ name, keyType: null, hash: null })
 
 const SCHEMES: ReadonlyMap<string, SignatureScheme> = new Map([
-  ['1.2.840.10045.4.3.2', hashed('ECDSA', 'ec', 256)],
-  ['1.2.840.10045.4.3.3', hashed('ECDSA', 'ec', 384)],
-  ['1.2.840.10045.4.3.4', hashed('ECDSA', 'ec', 512)],
-  ['1.2.840.113549.1.1.11', hashed('RSA', 'rsa', 256)],
-  ['1.2.840.113549.1.1.12', hashed('RSA', 'rsa', 384)],
-  ['1.2.840.113549.1.1.13', hashed('RSA', 'rsa', 512)],
+  ['1.2.840.10045.4.3.2', hashedScheme('ECDSA', 'ec', 256)],
+  ['1.2.840.10045.4.3.3', hashedScheme('ECDSA', 'ec', 384)],
+  ['1.2.840.10045.4.3.4', hashedScheme('ECDSA', 'ec', 512)],
+  ['1.2.840.113549.1.1.11', hashedScheme('RSA', 'rsa', 256)],
+  ['1.2.840.113549.1.1.12', hashedScheme('RSA', 'rsa', 384)],
+  ['1.2.840.113549.1.1.13', hashedScheme('RSA', 'rsa', 512)],
   ['1.3.101.112', { name: 'Ed25519', keyType: 'ed25519', hash: null }],
   ['1.3.101.113', { name: 'Ed448', keyType: 'ed448', hash: null }],
-  ['1.2.840.10045.4.1', refused('ECDSA with SHA-1')],
-  ['1.2.840.113549.1.1.5', refused('RSA with SHA-1')],
-  ['1.2.840.113549.1.1.4', refused('RSA with MD5')],
+  ['1.2.840.10045.4.1', refusedScheme('ECDSA with SHA-1')],
+  ['1.2.840.113549.1.1.5', refusedScheme('RSA with SHA-1')],
+  ['1.2.840.113549.1.1.4', refusedScheme('RSA with MD5')],
 ])
 
 const RSA_PSS = '1.2.840.113549.1.1.10'
@@ -53,16 +53,20 @@ export function signedBytes(
   identifier: AlgorithmIdentifier,
   signature: ArrayBuffer,
 ): SignedBytes {
-  return { bytes: new Uint8Array(bytes), scheme: schemeOf(identifier), signature: new Uint8Array(signature) }
+  return {
+    bytes: new Uint8Array(bytes),
+    scheme: parseScheme(identifier),
+    signature: new Uint8Array(signature),
+  }
 }
 
-function schemeOf({ algorithm, parameters }: AlgorithmIdentifier): SignatureScheme {
-  if (algorithm !== RSA_PSS) return SCHEMES.get(algorithm) ?? refused(algorithm)
+function parseScheme({ algorithm, parameters }: AlgorithmIdentifier): SignatureScheme {
+  if (algorithm !== RSA_PSS) return SCHEMES.get(algorithm) ?? refusedScheme(algorithm)
   const hex = Buffer.from(parameters ?? new ArrayBuffer(0)).toString('hex')
   const hash = PSS_HASH.exec(hex)?.[1]
-  if (hash === undefined) return refused('RSA-PSS with SHA-1')
+  if (hash === undefined) return refusedScheme('RSA-PSS with SHA-1')
   const saltLength = Number.parseInt(PSS_SALT.exec(hex)?.[1] ?? '14', 16)
-  return { ...hashed('RSA-PSS', 'rsa-pss', 128 + 128 * Number(hash)), saltLength }
+  return { ...hashedScheme('RSA-PSS', 'rsa-pss', 128 + 128 * Number(hash)), saltLength }
 }
 
 export function isSignedBy({ bytes, scheme, signature }: SignedBytes, key: KeyObject): boolean {
@@ -81,7 +85,7 @@ export function isSignedBy({ bytes, scheme, signature }: SignedBytes, key: KeyOb
 }
 
 /** The algorithm that `key` signs with, and a function that signs an ASN.1 value with it. */
-export function signerOf(key: KeyObject): {
+export function createSigner(key: KeyObject): {
   algorithm: AlgorithmIdentifier
   sign(value: unknown): ArrayBuffer
 } {

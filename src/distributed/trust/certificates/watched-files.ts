@@ -7,7 +7,7 @@ import { timeText } from '../../../stack/base/text/timestamp.ts'
 import { after, seconds } from '../../../stack/base/time.ts'
 import { Timer } from '../../../stack/base/timers.ts'
 import type { Runtime } from '../../../stack/streams/runtime.ts'
-import { type Certificate, holderOf } from './certificate.ts'
+import { type Certificate, quoteHolder } from './certificate.ts'
 import { checkUse, trustedPath, validityError } from './chain.ts'
 import { applyRevocationFile, type CredentialFiles, readCertificates, readKeyHolder } from './files.ts'
 import { HeldCredentials } from './held-credentials.ts'
@@ -18,7 +18,7 @@ export const FILE_POLL_SECONDS = 2
 
 type OwnFiles = CredentialFiles & { readonly certificate: string }
 
-const explained = (error: unknown): string => {
+const errorWithHint = (error: unknown): string => {
   const { message, hint } = error as StackError
   return hint === undefined ? message : `${message}; ${hint}`
 }
@@ -45,11 +45,11 @@ export function readOwnCredentials(files: OwnFiles, runtime: Runtime): HeldCrede
   const { roots, own, lapse } = readOwn(files, runtime.wallMs())
   const credentials = new HeldCredentials({ roots, own, wallMs: runtime.wallMs })
   if (files.revoked !== undefined) applyRevocationFile(credentials, files.revoked)
-  if (lapse !== null) runtime.event('warn', 'trust.invalid', explained(lapse))
+  if (lapse !== null) runtime.event('warn', 'trust.invalid', errorWithHint(lapse))
   return credentials
 }
 
-function stampOf(source: string | undefined): string {
+function fileStamp(source: string | undefined): string {
   if (source === undefined || isPem(source)) return ''
   try {
     const { ino, size, ctimeMs } = statSync(source)
@@ -66,7 +66,11 @@ export function watchCredentials(credentials: HeldCredentials, files: OwnFiles, 
     if (lapse !== null) throw lapse
     credentials.replaceRoots(roots)
     if (own.chain !== credentials.own?.chain) credentials.own = own
-    runtime.event('info', 'trust.reloaded', `${holderOf(leaf)} is certified until ${timeText(leaf.untilMs)}`)
+    runtime.event(
+      'info',
+      'trust.reloaded',
+      `${quoteHolder(leaf)} is certified until ${timeText(leaf.untilMs)}`,
+    )
   }
   const reloadRevoked = (): void => {
     applyRevocationFile(credentials, files.revoked!)
@@ -81,13 +85,13 @@ export function watchCredentials(credentials: HeldCredentials, files: OwnFiles, 
     for (const poll of polls) poll()
     arm()
   })
-  if (Object.values(files).some(source => stampOf(source) !== '')) arm()
+  if (Object.values(files).some(source => fileStamp(source) !== '')) arm()
   runtime.ends.add(() => runtime.timers.cancel(timer))
 }
 
 /** @returns a function that reloads after a change, and keeps trying until that succeeds */
 function poller(sources: readonly (string | undefined)[], reload: () => void, runtime: Runtime): () => void {
-  const stampNow = () => sources.map(stampOf).join()
+  const stampNow = () => sources.map(fileStamp).join()
   let seen = stampNow()
   let failures = 0
   return () => {
@@ -100,7 +104,7 @@ function poller(sources: readonly (string | undefined)[], reload: () => void, ru
       failures = 0
     } catch (error) {
       // After the first failure, an administrator may still be replacing the second file.
-      if (++failures === 2) runtime.event('warn', 'trust.not-reloaded', explained(error))
+      if (++failures === 2) runtime.event('warn', 'trust.not-reloaded', errorWithHint(error))
     }
   }
 }

@@ -4,7 +4,7 @@ import zlib from 'node:zlib'
 import { describe, expect, it } from 'vitest'
 import { TestAuthority } from '../../../../test/support/trust.ts'
 import { tlsMessages } from './records.ts'
-import { handshakeStory } from './steps.ts'
+import { describeHandshake } from './steps.ts'
 
 type Compress = (bytes: Buffer) => Buffer
 
@@ -30,7 +30,7 @@ const serverHello = (group: number): Buffer =>
   )
 
 function storyOf(...records: Buffer[]) {
-  return handshakeStory(tlsMessages([{ from: 'server', bytes: Buffer.concat(records) }], []))
+  return describeHandshake(tlsMessages([{ from: 'server', bytes: Buffer.concat(records) }], []))
 }
 
 const { raw } = new X509Certificate(new TestAuthority().issue('n1').chain)

@@ -1,6 +1,6 @@
 /** Says in plain words what each message of a TLS handshake does. */
 import { printable } from '../../../stack/base/text/printable.ts'
-import { type Certificate, holderOf, parseCertificate } from '../certificates/certificate.ts'
+import { type Certificate, parseCertificate, quoteHolder } from '../certificates/certificate.ts'
 import { CHAIN_LENGTH_MAX } from '../certificates/chain.ts'
 import { decompressCertificate } from './compression.ts'
 import { helloFields, TlsFields, type TlsMessage, type TlsSide } from './records.ts'
@@ -13,7 +13,7 @@ export interface HandshakeStep {
   readonly text: string
 }
 
-export interface HandshakeStory {
+export interface HandshakeTranscript {
   readonly steps: readonly HandshakeStep[]
   /** The certificates that each side sent and that can be read. */
   readonly chains: Readonly<Record<TlsSide, readonly Certificate[]>>
@@ -27,7 +27,7 @@ export interface HandshakeStory {
 const [SERVER_NAME, PROTOCOLS, VERSIONS, KEY_SHARE] = [0, 16, 43, 51]
 const TLS_1_3 = 0x0304
 /** The start of the random number that marks a HelloRetryRequest (RFC 8446 §4.1.3). */
-const RETRY = 'cf21ad74e59a6111'
+const HELLO_RETRY_PREFIX = 'cf21ad74e59a6111'
 const GROUPS: Readonly<Record<number, string>> = {
   22: 'secp256k1',
   23: 'P-256',
@@ -69,7 +69,7 @@ const ALERTS: Readonly<Record<number, string>> = {
 }
 
 const groupName = (id: number): string => GROUPS[id] ?? `group ${id}`
-const brief = (bytes: Buffer): string => `${bytes.toString('hex', 0, 6)}…`
+const shortHex = (bytes: Buffer): string => `${bytes.toString('hex', 0, 6)}…`
 const printableText = (bytes: Buffer): string => printable(bytes.toString('latin1'))
 
 function protocolsIn(extensions: Map<number, TlsFields>): string {
@@ -84,21 +84,21 @@ function keySharesIn(extensions: Map<number, TlsFields>): string[] {
   const list = new TlsFields(extensions.get(KEY_SHARE)?.vector(2) ?? Buffer.alloc(0))
   const texts: string[] = []
   while (!list.isAtEnd)
-    texts.push(`Sends the public half of a new ${groupName(list.number(2))} key: ${brief(list.vector(2))}`)
+    texts.push(`Sends the public half of a new ${groupName(list.number(2))} key: ${shortHex(list.vector(2))}`)
   return texts
 }
 
-class Narrator {
+class HandshakeDescriber {
   readonly chains: Record<TlsSide, Certificate[]> = { client: [], server: [] }
   group: string | null = null
   isClientAsked = false
   alert: string | null = null
-  private isModern = false
+  private isTls13 = false
 
   describeMessage({ from, name, body }: TlsMessage): string {
     const fields = new TlsFields(body)
     const holder = this.chains[from][0]
-    const key = holder === undefined ? 'its private key' : `the private key of ${holderOf(holder)}`
+    const key = holder === undefined ? 'its private key' : `the private key of ${quoteHolder(holder)}`
     switch (name) {
       case 'ClientHello':
         return this.clientHello(helloFields(body))
@@ -163,19 +163,19 @@ class Narrator {
     const fields = helloFields(body)
     fields.take(3)
     const extensions = fields.extensions()
-    this.isModern = extensions.get(VERSIONS)?.number(2) === TLS_1_3
+    this.isTls13 = extensions.get(VERSIONS)?.number(2) === TLS_1_3
     const share = extensions.get(KEY_SHARE)
     if (share === undefined) return `Chooses TLS 1.${(body[1] ?? 1) - 1} and a cipher suite.`
     this.group = groupName(share.number(2))
-    if (body.toString('hex', 2, 10) === RETRY)
+    if (body.toString('hex', 2, 10) === HELLO_RETRY_PREFIX)
       return `Asks the client to begin again with a ${this.group} key.`
     if (this.group.includes('MLKEM'))
       return (
-        `Chooses TLS 1.3, and answers the client's ${this.group} key: ${brief(share.vector(2))} ` +
+        `Chooses TLS 1.3, and answers the client's ${this.group} key: ${shortHex(share.vector(2))} ` +
         'The answer holds a new secret that only the private half of that key can open. It resists quantum computers.'
       )
     return (
-      `Chooses TLS 1.3, and sends the public half of its own new ${this.group} key: ${brief(share.vector(2))} ` +
+      `Chooses TLS 1.3, and sends the public half of its own new ${this.group} key: ${shortHex(share.vector(2))} ` +
       "Each side combines its private half with the other's public half, and both get the same secret."
     )
   }
@@ -187,7 +187,7 @@ class Narrator {
   }
 
   private certificate(from: TlsSide, fields: TlsFields): string {
-    if (this.isModern) fields.vector(1)
+    if (this.isTls13) fields.vector(1)
     const chain: Certificate[] = []
     this.chains[from] = chain
     for (const list = new TlsFields(fields.vector(3)); !list.isAtEnd && chain.length <= CHAIN_LENGTH_MAX;) {
@@ -196,16 +196,16 @@ class Narrator {
       } catch (error) {
         return `Sends a chain, but ${(error as Error).message}.`
       }
-      if (this.isModern) list.vector(2)
+      if (this.isTls13) list.vector(2)
     }
     if (chain.length === 0) return 'Has no certificate to show.'
-    const above = chain.slice(1).map(one => `, then that of ${holderOf(one)}`)
-    return `Shows the certificate of ${holderOf(chain[0]!)}${above.join('')}. Certificates are public, so this alone proves nothing.`
+    const above = chain.slice(1).map(one => `, then that of ${quoteHolder(one)}`)
+    return `Shows the certificate of ${quoteHolder(chain[0]!)}${above.join('')}. Certificates are public, so this alone proves nothing.`
   }
 }
 
-export function handshakeStory(messages: readonly TlsMessage[]): HandshakeStory {
-  const narrator = new Narrator()
+export function describeHandshake(messages: readonly TlsMessage[]): HandshakeTranscript {
+  const narrator = new HandshakeDescriber()
   const steps = messages.map(message => {
     const { from, name, isEncrypted, body } = message
     return { from, message: name, isEncrypted, bytes: body.length, text: narrator.describeMessage(message) }

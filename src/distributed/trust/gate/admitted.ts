@@ -1,6 +1,6 @@
 /** Counts the connections that a node's gate admits, refuses and cuts, and logs the reasons. */
 
-import { ASKED, declareCounters, plainCounters, TALLY } from '../../../stack/base/counter-classes.ts'
+import { declareCounters, plainCounters, REQUESTED, TALLY } from '../../../stack/base/counter-classes.ts'
 import type { StackError } from '../../../stack/base/errors.ts'
 import type { Runtime } from '../../../stack/streams/runtime.ts'
 import type { Stream } from '../../../stack/streams/stream.ts'
@@ -12,9 +12,9 @@ const WARN_MS = 10_000
 
 const COUNTERS = declareCounters({
   admitted: TALLY,
-  refused: ASKED,
-  cut: ASKED,
-  displaced: ASKED,
+  refused: REQUESTED,
+  cut: REQUESTED,
+  displaced: REQUESTED,
 })
 
 export interface PortRule {

@@ -30,7 +30,7 @@ export class Handshakes implements SealedBacklog {
   private readonly pending = new Set<Stream>()
   private readonly ready: { readonly stream: Stream; readonly admission: Admission }[] = []
   private readonly finished: [Stream, Seal][] = []
-  private readonly notifying = new Timer(() => this.notify())
+  private readonly notifyTimer = new Timer(() => this.notify())
 
   constructor(
     runtime: Runtime,
@@ -85,7 +85,7 @@ export class Handshakes implements SealedBacklog {
   }
 
   notifyAgain(): void {
-    if (!this.notifying.armed) this.runtime.timers.arm(this.notifying, this.runtime.clock.now())
+    if (!this.notifyTimer.armed) this.runtime.timers.arm(this.notifyTimer, this.runtime.clock.now())
   }
 
   private notify(): void {
@@ -123,7 +123,7 @@ export class Handshakes implements SealedBacklog {
   }
 
   close(): void {
-    this.runtime.timers.cancel(this.notifying)
+    this.runtime.timers.cancel(this.notifyTimer)
     for (const stream of this.pending) this.drop(stream)
     for (const { stream } of this.ready.splice(0)) reset(stream)
   }

@@ -47,7 +47,7 @@ const [SENDER, TIME, SEQUENCE] = [0, 6, 12]
 const OVERHEAD_BYTES = IPV6_BYTES + HASH_BYTES + STAMP_BYTES
 const SECRET_LENGTH_MIN = 16
 /** The hash needs finished checksums, and packets that the link does not cut. */
-const HIDDEN = LINK_CSUM | LINK_TRUSTED | LINK_TSO4 | LINK_TSO6 | LINK_USO
+const MASKED_FEATURES = LINK_CSUM | LINK_TRUSTED | LINK_TSO4 | LINK_TSO6 | LINK_USO
 
 type IntegrityCounter = (typeof COUNTERS.names)[number]
 
@@ -85,31 +85,39 @@ class Integrity {
     stamp.writeUIntBE(this.sender, SENDER, 6)
     stamp.writeUIntBE(Math.floor(this.runtime.wallMs()), TIME, 6)
     stamp.writeUInt32BE(this.sequence, SEQUENCE)
-    this.hash.set(this.hashOf(mp))
+    this.hash.set(this.computeHmac(mp))
     if (header === IPV4_BYTES) wrapIpv4(head, length)
     else wrapIpv6(head, length)
     const bytes = header + HASH_BYTES + STAMP_BYTES
-    const whole = prepend(mp, bytes)
-    if (whole === null) {
+    const wrapped = prepend(mp, bytes)
+    if (wrapped === null) {
       return this.drop(null, 'no-buffers')
     }
-    copyBytes(this.runtime.arena, 'stack', whole.dblk.bytes, whole.rptr, head, OVERHEAD_BYTES - bytes, bytes)
+    copyBytes(
+      this.runtime.arena,
+      'stack',
+      wrapped.dblk.bytes,
+      wrapped.rptr,
+      head,
+      OVERHEAD_BYTES - bytes,
+      bytes,
+    )
     this.counters.sent++
-    return whole
+    return wrapped
   }
 
-  /** @param whole - consumed @returns the packet inside; null if it was dropped */
-  verify(whole: Mblk): Mblk | null {
+  /** @param wrapped - consumed @returns the packet inside; null if it was dropped */
+  verify(wrapped: Mblk): Mblk | null {
     const { head, stamp } = this
-    const size = messageBytes(whole)
-    const header = this.readHeader(whole, size)
+    const size = messageBytes(wrapped)
+    const header = this.readHeader(wrapped, size)
     const bytes = header + HASH_BYTES + STAMP_BYTES
     const protocol = head[header === IPV4_BYTES ? IPV6_BYTES - IPV4_BYTES + 9 : 6]
-    if (header === 0 || protocol !== PROTOCOL || size <= bytes) return this.drop(whole, 'unprotected')
-    readMessage(whole, header, head, IPV6_BYTES, HASH_BYTES + STAMP_BYTES, 'stack')
-    adjmsg(whole, bytes)
-    const mp = dropEmptyHead(whole)
-    if (!timingSafeEqual(this.hash, this.hashOf(mp))) return this.drop(mp, 'altered')
+    if (header === 0 || protocol !== PROTOCOL || size <= bytes) return this.drop(wrapped, 'unprotected')
+    readMessage(wrapped, header, head, IPV6_BYTES, HASH_BYTES + STAMP_BYTES, 'stack')
+    adjmsg(wrapped, bytes)
+    const mp = dropEmptyHead(wrapped)
+    if (!timingSafeEqual(this.hash, this.computeHmac(mp))) return this.drop(mp, 'altered')
     const sender = stamp.readUIntBE(SENDER, 6)
     // Both directions share the key, so a packet could be sent back to its own sender.
     if (sender === this.sender) return this.drop(mp, 'replayed')
@@ -134,7 +142,7 @@ class Integrity {
     return bytes
   }
 
-  private hashOf(mp: Mblk): Buffer {
+  private computeHmac(mp: Mblk): Buffer {
     const hmac = createHmac('sha256', this.key).update(this.stamp)
     for (let bp: Mblk | null = mp; bp !== null; bp = bp.cont)
       hmac.update(bp.dblk.bytes.subarray(bp.rptr, bp.wptr))
@@ -167,7 +175,7 @@ function wrapIpv6(head: Buffer, payloadBytes: number): void {
   head[6] = PROTOCOL
 }
 
-function secretOf(options: unknown): string {
+function readSecret(options: unknown): string {
   const { secret, ...others } = (options ?? {}) as Record<string, unknown>
   if (typeof secret === 'string' && secret.length >= SECRET_LENGTH_MIN && Object.keys(others).length === 0)
     return secret
@@ -190,11 +198,11 @@ export const integrityModule: ModuleInfo<Integrity> = builtIn({
       throw new StackError('ERR_PLUMBING', `integrity is for links: stream ${stream.name} ends in ${name}`, {
         hint: 'push it on the stream of the link below, at both ends',
       })
-    return new Integrity(stream.runtime, secretOf(options))
+    return new Integrity(stream.runtime, readSecret(options))
   },
   close: q => q.stream.runtime.drops.release(q.state.counters),
   write: { put: (q, mp) => forward(q, mp.type === M_DATA ? q.state.protect(mp) : mp) },
-  read: { put: (q, mp) => forward(q, mp.type === M_DATA ? q.state.verify(mp) : narrowed(mp)) },
+  read: { put: (q, mp) => forward(q, mp.type === M_DATA ? q.state.verify(mp) : reduceMtu(mp)) },
   counters: ({ counters }) => counters,
 })
 
@@ -203,11 +211,11 @@ function forward(q: Queue<Integrity>, mp: Mblk | null): void {
 }
 
 /** Takes the wrapping out of the MTU that the link reports. */
-function narrowed(mp: Mblk): Mblk | null {
+function reduceMtu(mp: Mblk): Mblk | null {
   if (controlCode(mp) !== CTL_LINK_INFO || mp.wptr - mp.rptr < 16) return mp
   const info = unshare(mp)
   if (info === null) return null
-  maskLinkCapabilities(info, HIDDEN)
+  maskLinkCapabilities(info, MASKED_FEATURES)
   narrowLink(info, OVERHEAD_BYTES)
   return info
 }

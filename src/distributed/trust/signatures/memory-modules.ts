@@ -22,7 +22,7 @@ export interface VerifiedBytes {
 
 const ownRequire = nodeModule.createRequire(CODE_URL)
 
-const refusing = (label: string) =>
+const forbidden = (label: string) =>
   function refuse(): never {
     throw new Error(`signed code cannot use ${label}: it would load files that are not verified`)
   }
@@ -145,7 +145,7 @@ export class MemoryModules {
   }
 
   private builtin(id: string): unknown {
-    if (id === 'node:worker_threads') return { ...ownRequire(id), Worker: refusing('a Worker') }
+    if (id === 'node:worker_threads') return { ...ownRequire(id), Worker: forbidden('a Worker') }
     if (id !== 'node:module') return ownRequire(id)
     const { builtinModules, isBuiltin, findSourceMap, SourceMap } = nodeModule
     const guarded = {
@@ -154,8 +154,8 @@ export class MemoryModules {
       findSourceMap,
       SourceMap,
       createRequire: (path: string | URL) => this.requireFrom(path),
-      register: refusing('loader hooks'),
-      registerHooks: refusing('loader hooks'),
+      register: forbidden('loader hooks'),
+      registerHooks: forbidden('loader hooks'),
     }
     return Object.assign(guarded, { Module: guarded })
   }

@@ -5,7 +5,7 @@
 
 import { createHash, createPublicKey, type KeyObject, sign, verify } from 'node:crypto'
 import { StackError } from '../../../stack/base/errors.ts'
-import { decodeBase64, ED25519, KEY_ID_BYTES, linesOf, parseKeyWord, UNTRUSTED } from './key-word.ts'
+import { decodeBase64, ED25519, KEY_ID_BYTES, linesOf, parseEncodedKey, UNTRUSTED } from './encoded-key.ts'
 
 const TRUSTED = 'trusted comment: '
 const PREHASHED = 'ED'
@@ -28,7 +28,7 @@ export interface FileSignature {
 }
 
 /** A key's number as minisign prints it. */
-export const keyIdText = (id: Buffer): string => Buffer.from(id).reverse().toString('hex').toUpperCase()
+export const formatKeyId = (id: Buffer): string => Buffer.from(id).reverse().toString('hex').toUpperCase()
 
 export const rawPublicKey = (key: KeyObject): Buffer =>
   Buffer.from(key.export({ format: 'jwk' }).x!, 'base64url')
@@ -38,11 +38,11 @@ export const publicKeyWord = ({ id, key }: SigningKey): string =>
   Buffer.concat([Buffer.from(ED25519), id, rawPublicKey(key)]).toString('base64')
 
 export const formatPublicKey = (key: SigningKey): string =>
-  `${UNTRUSTED}minisign public key ${keyIdText(key.id)}\n${publicKeyWord(key)}\n`
+  `${UNTRUSTED}minisign public key ${formatKeyId(key.id)}\n${publicKeyWord(key)}\n`
 
-/** Takes what {@link parseKeyWord} takes. @throws StackError `ERR_BAD_CONFIG` */
+/** Takes what {@link parseEncodedKey} takes. @throws StackError `ERR_BAD_CONFIG` */
 export function parsePublicKey(text: string, name: string): SigningKey {
-  const bytes = Buffer.from(parseKeyWord(text, name), 'base64')
+  const bytes = Buffer.from(parseEncodedKey(text, name), 'base64')
   const x = bytes.subarray(2 + KEY_ID_BYTES).toString('base64url')
   const key = createPublicKey({ key: { kty: 'OKP', crv: 'Ed25519', x }, format: 'jwk' })
   return { id: bytes.subarray(2, 2 + KEY_ID_BYTES), key }
@@ -60,7 +60,7 @@ export function makeSignature(
 ): string {
   const bytes = sign(null, signedForm(content, isPrehashed), secret.key)
   return [
-    `${UNTRUSTED}signature from the key ${keyIdText(secret.id)}`,
+    `${UNTRUSTED}signature from the key ${formatKeyId(secret.id)}`,
     Buffer.concat([Buffer.from(isPrehashed ? PREHASHED : ED25519), secret.id, bytes]).toString('base64'),
     `${TRUSTED}${comment}`,
     sign(null, Buffer.concat([bytes, Buffer.from(comment)]), secret.key).toString('base64'),
@@ -117,11 +117,11 @@ export function parseSignature(file: Buffer, name: string): FileSignature {
   return { ...head, comment: { text: Buffer.from(third.slice(TRUSTED.length), 'latin1'), signature } }
 }
 
-export const fitsContent = (
+export const verifiesContent = (
   { bytes, isPrehashed }: FileSignature,
   content: Uint8Array,
   { key }: SigningKey,
 ): boolean => verify(null, signedForm(content, isPrehashed), key, bytes)
 
-export const fitsComment = ({ bytes, comment }: FileSignature, { key }: SigningKey): boolean =>
+export const verifiesComment = ({ bytes, comment }: FileSignature, { key }: SigningKey): boolean =>
   comment === null || verify(null, Buffer.concat([bytes, comment.text]), key, comment.signature)

@@ -2,7 +2,7 @@
 import { createPrivateKey, generateKeyPairSync, randomBytes, scryptSync } from 'node:crypto'
 import { blake2b } from '@noble/hashes/blake2.js'
 import { StackError } from '../../../stack/base/errors.ts'
-import { decodeBase64, ED25519, KEY_ID_BYTES, linesOf, UNTRUSTED } from './key-word.ts'
+import { decodeBase64, ED25519, KEY_ID_BYTES, linesOf, UNTRUSTED } from './encoded-key.ts'
 import { rawPublicKey, type SigningKey } from './minisign.ts'
 
 const KDF = 2

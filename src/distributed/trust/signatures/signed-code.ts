@@ -14,12 +14,12 @@ import type {
 import type { Disk } from '../../../stack/machine/disk.ts'
 import { prepareVerified } from './memory-import.ts'
 import type { SigningKey } from './minisign.ts'
-import { LIST_ENDING, readPublicKey, readSignedFiles, SIGNATURE_ENDINGS } from './signed-files.ts'
+import { LIST_SUFFIX, readPublicKey, readSignedFiles, SIGNATURE_SUFFIXES } from './signed-files.ts'
 import { LoadedVersions } from './versions.ts'
 
 /** Finds the signature beside the given path, and the further files from the real one, as Node finds imports. */
 export function locateBeside(path: string): FileLocator {
-  const own = ['', LIST_ENDING, ...SIGNATURE_ENDINGS].map(ending => basename(path) + ending)
+  const own = ['', LIST_SUFFIX, ...SIGNATURE_SUFFIXES].map(suffix => basename(path) + suffix)
   return relative => resolve(dirname(own.includes(relative) ? path : realpathSync(path)), relative)
 }
 
@@ -43,24 +43,24 @@ export class SignedCode implements CodeGate {
     this.onLoaded = onLoaded
   }
 
-  private async verify(shown: string, locate: FileLocator, allowsOlder: boolean): Promise<SignedFiles> {
-    const signed = await readSignedFiles(shown, locate, this.keys)
+  private async verify(displayPath: string, locate: FileLocator, allowsOlder: boolean): Promise<SignedFiles> {
+    const signed = await readSignedFiles(displayPath, locate, this.keys)
     if (!allowsOlder) await this.versions.refuseOlder(signed)
     return signed
   }
 
-  private async remember(signed: SignedFiles, allowsOlder: boolean): Promise<void> {
+  private async recordVersion(signed: SignedFiles, allowsOlder: boolean): Promise<void> {
     if (this.onLoaded === null) return
-    await this.versions.remember(signed, allowsOlder)
+    await this.versions.record(signed, allowsOlder)
     // Each task of a job is verified anew, so report only changes.
     const name = signed.claims.name ?? signed.file
     if (this.reported.get(name) !== signed.digest) this.onLoaded(signed)
     this.reported.set(name, signed.digest)
   }
 
-  async admit(shown: string, locate: FileLocator): Promise<SignedFiles> {
-    const signed = await this.verify(shown, locate, this.allowsOlder)
-    await this.remember(signed, this.allowsOlder)
+  async admit(displayPath: string, locate: FileLocator): Promise<SignedFiles> {
+    const signed = await this.verify(displayPath, locate, this.allowsOlder)
+    await this.recordVersion(signed, this.allowsOlder)
     return signed
   }
 
@@ -76,7 +76,7 @@ export class SignedCode implements CodeGate {
       url,
       run: async () => {
         const exported = await run()
-        await this.remember(signed, allowsOlder)
+        await this.recordVersion(signed, allowsOlder)
         return exported
       },
     }

@@ -5,7 +5,7 @@ import type { SignedFiles } from '../../../node/base/code-source.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { isoTime } from '../../../stack/base/text/timestamp.ts'
 import type { Disk } from '../../../stack/machine/disk.ts'
-import { readIfExists, replaceWhole } from '../../base/whole-file.ts'
+import { readIfExists, replaceFile } from '../../base/whole-file.ts'
 import { compareVersions } from './claims.ts'
 
 const FORMAT = 1
@@ -96,7 +96,7 @@ export class LoadedVersions {
   }
 
   /** @param isOlderAllowed - lowers the remembered version if `signed` is older */
-  remember(signed: SignedFiles, isOlderAllowed: boolean): Promise<void> {
+  record(signed: SignedFiles, isOlderAllowed: boolean): Promise<void> {
     const done = this.writing.then(async () => {
       const given = versionOf(signed)
       const all = await this.read()
@@ -116,7 +116,7 @@ export class LoadedVersions {
           },
         )
       await this.disk.makeFolder(dirname(this.path))
-      await replaceWhole(this.disk, this.path, `${JSON.stringify({ format: FORMAT, loaded }, null, 2)}\n`)
+      await replaceFile(this.disk, this.path, `${JSON.stringify({ format: FORMAT, loaded }, null, 2)}\n`)
     })
     this.writing = done.catch(() => {})
     return done

@@ -31,7 +31,7 @@ export interface EngineOptions {
   verify(chain: readonly Uint8Array[]): CertificateAlert | null
 }
 
-export interface EngineFacts {
+export interface EngineInfo {
   readonly version: string
   readonly cipher: string
   readonly protocol: string | null
@@ -71,7 +71,7 @@ export interface TlsEngine {
   shutdown(): void
   /** Returns the other bytes for the peer, such as handshake messages and alerts; null if there are none. */
   takeOutput(): Uint8Array | null
-  facts(): EngineFacts
+  info(): EngineInfo
   free(): void
 }
 

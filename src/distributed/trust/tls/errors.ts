@@ -3,15 +3,15 @@ import { StackError } from '../../../stack/base/errors.ts'
 import { CertificateError, type CertificateFault } from '../certificates/faults.ts'
 import type { CertificateAlert } from './engine.ts'
 
-const SAME_TRUST = 'give both ends "trust" with the same root, or neither'
+const SAME_TRUST_HINT = 'give both ends "trust" with the same root, or neither'
 
-export const plainText = (isServer: boolean): StackError =>
+export const plainTextError = (isServer: boolean): StackError =>
   isServer
     ? new StackError('ERR_PROTOCOL', 'the client sent plain text, but this port takes only TLS', {
-        hint: `use https:// or the client's option for TLS; between nodes, ${SAME_TRUST}`,
+        hint: `use https:// or the client's option for TLS; between nodes, ${SAME_TRUST_HINT}`,
       })
     : new StackError('ERR_PROTOCOL', 'the server answered in plain text, not with TLS', {
-        hint: `check the port, and ${SAME_TRUST}`,
+        hint: `check the port, and ${SAME_TRUST_HINT}`,
       })
 
 export const handshakeTooSlow = (ms: number): StackError =>
@@ -19,19 +19,19 @@ export const handshakeTooSlow = (ms: number): StackError =>
     hint: 'check that the peer uses TLS at this port',
   })
 
-export const oldVersion = (version: string): StackError =>
+export const oldVersionError = (version: string): StackError =>
   new StackError('ERR_PROTOCOL', `the peer uses ${version}, but this protocol needs TLS 1.3`, {
     hint: 'turn on TLS 1.3 at the peer',
   })
 
-export const renegotiating = (): StackError =>
+export const renegotiationError = (): StackError =>
   new StackError('ERR_PROTOCOL', 'the peer keeps asking for a new handshake on the same connection', {
     hint: 'turn off renegotiation at the peer, or turn on TLS 1.3',
   })
 
 export const handshakeCutOff = (): StackError =>
   new StackError('ERR_CONN_RESET', 'the peer closed the connection during the TLS handshake', {
-    hint: `see the peer's log, and ${SAME_TRUST}`,
+    hint: `see the peer's log, and ${SAME_TRUST_HINT}`,
   })
 
 export const truncated = (): StackError =>

@@ -29,7 +29,7 @@ export const tlsModule: ModuleInfo<TlsSession> = builtIn({
   read: { put, service: readService },
   write: { put, service: writeService },
   counters: session => session.counters,
-  describe: ({ isServer, isSealed, failure, facts, protocol, peer }) => ({
+  describe: ({ isServer, isSealed, failure, info: facts, protocol, peer }) => ({
     role: isServer ? 'server' : 'client',
     state: failure !== null ? 'failed' : isSealed ? 'sealed' : 'handshake',
     version: facts?.version ?? null,

@@ -8,7 +8,7 @@ import { createSecureContext, type SecureContext, TLSSocket } from 'node:tls'
 import type { JsStream } from '../../../stack/socket/net/stream-base.ts'
 import {
   CIPHERS,
-  type EngineFacts,
+  type EngineInfo,
   type EngineMaker,
   type EngineOptions,
   OPENSSL_OPTIONS,
@@ -53,7 +53,7 @@ class NodeEngine implements TlsEngine {
   private mustStart: boolean
   private isSecure = false
   /** The state that follows once {@link plain} has been read. */
-  private ending: 'ended' | 'failed' | null = null
+  private finalState: 'ended' | 'failed' | null = null
   private reason = ''
 
   constructor(secureContext: SecureContext, options: EngineOptions) {
@@ -82,7 +82,7 @@ class NodeEngine implements TlsEngine {
       this.isSecure = true
     })
     socket.push = (chunk: Uint8Array | null) => {
-      if (chunk === null) this.ending ??= 'ended'
+      if (chunk === null) this.finalState ??= 'ended'
       else this.plain.push(chunk)
       return true
     }
@@ -90,7 +90,7 @@ class NodeEngine implements TlsEngine {
   }
 
   get hasMore(): boolean {
-    return this.state === 'open' && (this.plain.length > 0 || this.ending !== null)
+    return this.state === 'open' && (this.plain.length > 0 || this.finalState !== null)
   }
 
   handshake(input: Uint8Array, start: number, end: number): void {
@@ -98,7 +98,7 @@ class NodeEngine implements TlsEngine {
     this.mustStart = false
     this.feed(input, start, end)
     if (this.isSecure) this.state = this.acceptsPeer() ? 'open' : 'failed'
-    else if (this.ending !== null) this.state = 'failed'
+    else if (this.finalState !== null) this.state = 'failed'
   }
 
   private acceptsPeer(): boolean {
@@ -122,7 +122,7 @@ class NodeEngine implements TlsEngine {
     this.consumed = 0
     if (!this.hasMore) this.feed(input, start, end)
     const done = drain(plain, output, at, limit)
-    if (done === 0 && this.ending !== null) this.state = this.ending
+    if (done === 0 && this.finalState !== null) this.state = this.finalState
     return done
   }
 
@@ -153,7 +153,7 @@ class NodeEngine implements TlsEngine {
     return this.output.length === 0 ? null : Buffer.concat(this.output.splice(0))
   }
 
-  facts(): EngineFacts {
+  info(): EngineInfo {
     const { socket, reason } = this
     const cipher = socket.getCipher()?.standardName ?? ''
     return { version: socket.getProtocol() ?? '', cipher, protocol: socket.alpnProtocol || null, reason }
@@ -177,7 +177,7 @@ class NodeEngine implements TlsEngine {
   }
 
   private fail(reason: string): void {
-    this.ending ??= 'failed'
+    this.finalState ??= 'failed'
     this.reason ||= reason
   }
 }

@@ -13,7 +13,7 @@ export class HandshakePacer {
   private readonly timer = new Timer(now => this.next(now))
   /** Read queues that wait, the oldest first. Bounded by the number of connections. */
   private readonly waiting = new Set<AnyQueue>()
-  private working: AnyQueue | null = null
+  private active: AnyQueue | null = null
 
   constructor(runtime: Runtime) {
     this.runtime = runtime
@@ -21,19 +21,19 @@ export class HandshakePacer {
 
   /** @returns whether the queue may work now. If not, it is enabled when it may */
   admits(q: AnyQueue): boolean {
-    if (this.working === null) this.begin(q, this.runtime.recent[0] as Instant)
-    else if (this.working !== q) this.waiting.add(q)
-    return this.working === q
+    if (this.active === null) this.begin(q, this.runtime.recent[0] as Instant)
+    else if (this.active !== q) this.waiting.add(q)
+    return this.active === q
   }
 
   /** Timers fire after the run queue, and so after the devices have sent the answer. */
   private begin(q: AnyQueue, at: Instant): void {
-    this.working = q
+    this.active = q
     this.runtime.timers.arm(this.timer, at)
   }
 
   private next(now: Instant): void {
-    this.working = null
+    this.active = null
     for (const q of this.waiting) {
       this.waiting.delete(q)
       if (q.removed) continue

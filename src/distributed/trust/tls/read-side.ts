@@ -15,7 +15,7 @@ import {
   primitiveOf,
 } from '../../../stack/transport/primitives.ts'
 import { blockFor } from './blocks.ts'
-import { handshakeCutOff, plainText, truncated } from './errors.ts'
+import { handshakeCutOff, plainTextError, truncated } from './errors.ts'
 import type { TlsSession } from './session.ts'
 
 /** Most messages passed up before the program reads. Each may pin a large block. */
@@ -36,11 +36,11 @@ export function readService(q: Queue<TlsSession>): void {
       if (!hasRoom(q) || !decrypt(q)) return
       continue
     }
-    if (engine.state === 'handshake' && q.first?.type === M_DATA && !session.takesTurn()) return
+    if (engine.state === 'handshake' && q.first?.type === M_DATA && !session.mayHandshake()) return
     const mp = getq(q)
     if (mp === null) return
-    if (mp.type !== M_DATA) takeEvent(q, mp)
-    else if (engine.state === 'handshake') shakeHands(q, mp)
+    if (mp.type !== M_DATA) handleEvent(q, mp)
+    else if (engine.state === 'handshake') continueHandshake(q, mp)
     // RFC 8446 §6.1: data after close_notify is ignored.
     else freemsg(mp)
   }
@@ -55,26 +55,26 @@ function hasRoom(q: AnyQueue): boolean {
 }
 
 /** Puts the unread part of a message back. @param mp - consumed */
-function keepRest(q: AnyQueue, mp: Mblk): void {
+function putBackRest(q: AnyQueue, mp: Mblk): void {
   const rest = dropEmptyHead(mp)
   if (rest.rptr === rest.wptr || q.removed) freemsg(rest)
   else putbq(q, rest)
 }
 
 /** @param mp - consumed */
-function shakeHands(q: Queue<TlsSession>, mp: Mblk): void {
+function continueHandshake(q: Queue<TlsSession>, mp: Mblk): void {
   const session = q.state
   if (mp.rptr < mp.wptr) {
     const first = mp.bytes[mp.rptr]
     const isPlain = !session.hasInput && first !== HANDSHAKE && first !== ALERT
     session.hasInput = true
-    if (isPlain) session.fail('plain-text', plainText(session.isServer))
+    if (isPlain) session.fail('plain-text', plainTextError(session.isServer))
     else {
       session.handshake(mp.dblk.bytes, mp.rptr, mp.wptr)
       mp.rptr += session.engine.consumed
     }
   }
-  keepRest(q, mp)
+  putBackRest(q, mp)
 }
 
 /** Fills one block with plain text, and passes it up. @returns false if no block is left */
@@ -104,12 +104,12 @@ function decrypt(q: Queue<TlsSession>): boolean {
       mp = null
     }
   }
-  if (mp !== null) keepRest(q, mp)
+  if (mp !== null) putBackRest(q, mp)
   session.counters['in-bytes'] += plain.wptr - plain.rptr
   if (plain.wptr === plain.rptr) freemsg(plain)
   else putnext(q, plain)
   if (engine.state === 'failed') session.engineFailed()
-  else session.sendAnswers()
+  else session.sendResponses()
   return true
 }
 
@@ -129,7 +129,7 @@ function reportEnd(q: Queue<TlsSession>): boolean {
 }
 
 /** @param mp - consumed */
-function takeEvent(q: Queue<TlsSession>, mp: Mblk): void {
+function handleEvent(q: Queue<TlsSession>, mp: Mblk): void {
   const session = q.state
   const primitive = primitiveOf(mp)
   if (primitive === ORDREL_IND) {
@@ -153,7 +153,7 @@ function reportFailure(q: Queue<TlsSession>): void {
     if (primitive === ORDREL_IND || primitive === DISCON_IND) session.isLingering = false
     freemsg(mp)
   }
-  if (session.isOver) return
+  if (session.isEndReported) return
   // An M_ERROR flushes the head. The next queue wakes this one when it is read; for those beyond it, the timer does.
   const above = q.next!.forward
   if (above.first !== null) {

@@ -2,7 +2,7 @@
 
 import { isLocalhost } from '../../../stack/base/address/hosts.ts'
 import {
-  allAs,
+  classifyAll,
   declareCounters,
   PROTOCOL,
   plainCounters,
@@ -30,8 +30,8 @@ import {
 } from '../../../stack/transport/trust.ts'
 import { parseCertificates } from '../certificates/certificate.ts'
 import type { CertifiedKey, Credentials } from '../credentials.ts'
-import type { CertificateAlert, EngineFacts, EngineOptions, TlsEngine } from './engine.ts'
-import { alertFor, engineError, handshakeTooSlow, oldVersion, renegotiating } from './errors.ts'
+import type { CertificateAlert, EngineInfo, EngineOptions, TlsEngine } from './engine.ts'
+import { alertFor, engineError, handshakeTooSlow, oldVersionError, renegotiationError } from './errors.ts'
 import type { HandshakePacer } from './pacer.ts'
 import type { PeerWatch } from './peer-watch.ts'
 
@@ -67,7 +67,7 @@ export type TlsFault = (typeof FAULTS)[number]
  */
 export type TlsCounters = Counters<TlsFault | 'handshakes'>
 
-const COUNTERS = declareCounters({ handshakes: TALLY, ...allAs(FAULTS, PROTOCOL) })
+const COUNTERS = declareCounters({ handshakes: TALLY, ...classifyAll(FAULTS, PROTOCOL) })
 
 export const makeTlsCounters = (): TlsCounters => plainCounters(COUNTERS)
 
@@ -102,14 +102,14 @@ export class TlsSession implements Seal {
   /** Bytes of plain text, and waits for memory, of this connection. */
   readonly counters: Counters<'in-bytes' | 'out-bytes' | 'no-buffers'> = plainCounters(SESSION_COUNTERS)
   readonly isServer: boolean
-  facts: EngineFacts | null = null
+  info: EngineInfo | null = null
   failure: StackError | null = null
   /** Whether the report of {@link failure} waits for the peer to read an alert. */
   isLingering = false
   /** Whether the timer has run out since {@link failure} was set. */
   hasLingered = false
   /** True while {@link onSealed} runs. If it rejects the peer with a reset, that peer must not get the queued data. */
-  isBeingJudged = false
+  isAuthorizing = false
   /** Whether any byte has arrived. */
   hasInput = false
   /** Estimate of the bytes of an incomplete record in the engine. */
@@ -117,7 +117,7 @@ export class TlsSession implements Seal {
   /** Whether the program was sent the end of the data. */
   isReadEnded = false
   /** Whether the program was sent the end of the connection. */
-  isOver = false
+  isEndReported = false
   /** Whether this side's data has ended. */
   isWriteEnded = false
   private readonly setup: SessionSetup
@@ -141,7 +141,7 @@ export class TlsSession implements Seal {
       serverName: this.isServer || /:|^[\d.]*$/.test(serverName) ? '' : serverName.replace(/\.$/, ''),
       verify: chain => this.verify(chain),
     })
-    this.timer = this.runtime.timer(q, () => this.timeIsUp())
+    this.timer = this.runtime.timer(q, () => this.onTimer())
     if (this.connection.stateName !== 'SYN-SENT') this.connected()
   }
 
@@ -165,7 +165,7 @@ export class TlsSession implements Seal {
   }
 
   /** Whether this connection may work on its handshake now. If not, its read side is enabled later. */
-  takesTurn(): boolean {
+  mayHandshake(): boolean {
     return this.setup.pacer.admits(this.q)
   }
 
@@ -201,11 +201,11 @@ export class TlsSession implements Seal {
     if (engine.state === 'failed') return this.engineFailed()
     this.sendOutput()
     if (engine.state === 'handshake') return
-    this.facts = engine.facts()
-    if (this.setup.options.needsTls13 === true && this.facts.version !== 'TLSv1.3')
-      return this.fail('protocol-errors', oldVersion(this.facts.version))
+    this.info = engine.info()
+    if (this.setup.options.needsTls13 === true && this.info.version !== 'TLSv1.3')
+      return this.fail('protocol-errors', oldVersionError(this.info.version))
     this.runtime.timers.cancel(this.timer)
-    this.protocol = this.facts.protocol
+    this.protocol = this.info.protocol
     const { claimed } = this
     this.peer =
       this.isServer && this.protocol === FORWARDED_PROTOCOL && claimed?.kind === 'node'
@@ -216,12 +216,12 @@ export class TlsSession implements Seal {
     this.setup.counters.handshakes++
     this.runtime.watcher?.mark({
       kind: 'trust',
-      text: `has a ${this.facts.version} connection ${this.isServer ? 'from' : 'to'} ${this.connection.remote.address}, which ${this.peer === null ? 'shows no certificate' : `proves to be ${this.peer.kind}:${this.peer.name}`}`,
+      text: `has a ${this.info.version} connection ${this.isServer ? 'from' : 'to'} ${this.connection.remote.address}, which ${this.peer === null ? 'shows no certificate' : `proves to be ${this.peer.kind}:${this.peer.name}`}`,
     })
     qenable(this.q.other)
-    this.isBeingJudged = true
+    this.isAuthorizing = true
     this.notify(null)
-    this.isBeingJudged = false
+    this.isAuthorizing = false
   }
 
   /** Sends the engine's own messages. They are few and small, so they ignore flow control. @returns whether any were sent */
@@ -236,9 +236,9 @@ export class TlsSession implements Seal {
   }
 
   /** Sends what the engine answers to the peer's records. Each request for a new handshake gets an alert, read or not. */
-  sendAnswers(): void {
-    if (this.sendOutput() && this.facts!.version !== 'TLSv1.3' && ++this.renegotiations > RENEGOTIATIONS_MAX)
-      this.fail('protocol-errors', renegotiating())
+  sendResponses(): void {
+    if (this.sendOutput() && this.info!.version !== 'TLSv1.3' && ++this.renegotiations > RENEGOTIATIONS_MAX)
+      this.fail('protocol-errors', renegotiationError())
   }
 
   /** Ends TCP's sending side. */
@@ -250,7 +250,7 @@ export class TlsSession implements Seal {
   }
 
   engineFailed(): void {
-    const error = (this.isSealed ? null : this.refusal) ?? engineError(this.engine.facts().reason)
+    const error = (this.isSealed ? null : this.refusal) ?? engineError(this.engine.info().reason)
     // A reset could overtake the alert, so close in order and give the peer time to read it.
     this.isLingering = this.sendOutput()
     if (this.isLingering) this.endWriting()
@@ -277,13 +277,13 @@ export class TlsSession implements Seal {
 
   /** Records that the program gets the end of the connection now. */
   end(): void {
-    this.isOver = true
+    this.isEndReported = true
     this.setup.watch.delete(this)
     this.runtime.timers.cancel(this.timer)
     qenable(this.q.other)
   }
 
-  private timeIsUp(): void {
+  private onTimer(): void {
     if (this.failure === null) return this.fail('handshake-timeouts', handshakeTooSlow(HANDSHAKE_MS))
     this.hasLingered = true
     qenable(this.q)

@@ -3,8 +3,8 @@ import { constants } from 'node:os'
 import { StackError } from '../../../stack/base/errors.ts'
 import {
   STATUS_CONSUMED,
-  STATUS_KEPT,
   STATUS_MORE,
+  STATUS_PENDING,
   STATUS_WORDS,
   type TlsHandle,
   type TlsShim,
@@ -12,7 +12,7 @@ import {
 import {
   type CertificateAlert,
   CIPHERS,
-  type EngineFacts,
+  type EngineInfo,
   type EngineMaker,
   type EngineOptions,
   OPENSSL_OPTIONS,
@@ -72,7 +72,7 @@ class ShimEngine implements TlsEngine {
   handshake(input: Uint8Array, start: number, end: number): void {
     const result = this.shim.tlsHandshake(this.session, input, start, end, this.verify, status)
     this.consumed = status[STATUS_CONSUMED]!
-    this.hasOutput = status[STATUS_KEPT]! > 0
+    this.hasOutput = status[STATUS_PENDING]! > 0
     if (result !== -EAGAIN) this.state = result === 0 ? 'open' : 'failed'
   }
 
@@ -86,7 +86,7 @@ class ShimEngine implements TlsEngine {
   ): number {
     const result = this.shim.tlsDecrypt(this.session, input, start, end, output, at, limit, status)
     this.consumed = status[STATUS_CONSUMED]!
-    this.hasOutput = status[STATUS_KEPT]! > 0
+    this.hasOutput = status[STATUS_PENDING]! > 0
     this.hasMore = status[STATUS_MORE] === 1
     if (result >= 0) return result
     if (result !== -EAGAIN) this.state = result === -EPIPE ? 'ended' : 'failed'
@@ -106,7 +106,7 @@ class ShimEngine implements TlsEngine {
       this.shim.tlsKeyUpdate(this.session)
     }
     const result = this.shim.tlsEncrypt(this.session, input, start, end, output, at, limit, status)
-    this.hasOutput = status[STATUS_KEPT]! > 0
+    this.hasOutput = status[STATUS_PENDING]! > 0
     if (result >= 0) return result
     this.state = 'failed'
     return 0
@@ -122,7 +122,7 @@ class ShimEngine implements TlsEngine {
     return this.shim.tlsOutput(this.session)
   }
 
-  facts(): EngineFacts {
+  info(): EngineInfo {
     const [version = '', cipher = '', reason = '', protocol] = this.shim.tlsFacts(this.session).split('\n')
     return { version, cipher, reason, protocol: protocol || null }
   }

@@ -18,14 +18,14 @@ const gathered = new Uint8Array(RECORD_BYTES)
 const noRelease = (): void => {}
 
 export function writeService(q: Queue<TlsSession>): void {
-  if (!q.state.isBeingJudged) sendQueued(q, false)
+  if (!q.state.isAuthorizing) sendQueued(q, false)
 }
 
 /** @param isClosing - send everything now, because the queue is about to be freed */
 export function sendQueued(q: Queue<TlsSession>, isClosing: boolean): void {
   const session = q.state
   while (q.first !== null) {
-    if (session.failure !== null || session.isOver || session.isWriteEnded) freemsg(getq(q)!)
+    if (session.failure !== null || session.isEndReported || session.isWriteEnded) freemsg(getq(q)!)
     else if (!session.isSealed) return
     else if (q.first.type !== M_DATA) sendEvent(q, getq(q)!)
     else if (!(isClosing || canputnext(q)) || !sendBlock(q, isClosing)) return
@@ -65,7 +65,7 @@ function sendBlock(q: Queue<TlsSession>, isClosing: boolean): boolean {
   while (
     q.first?.type === M_DATA &&
     session.engine.state !== 'failed' &&
-    roomIn(out) >= Math.min(q.count, RECORD_BYTES)
+    plainCapacity(out) >= Math.min(q.count, RECORD_BYTES)
   )
   if (out.wptr === out.rptr) freemsg(out)
   else putnext(q, out)
@@ -75,23 +75,23 @@ function sendBlock(q: Queue<TlsSession>, isClosing: boolean): boolean {
 }
 
 /** Bytes of plain text that fit into a block as one more record. */
-const roomIn = (out: UniqueMblk): number => out.dblk.lim - out.wptr - RECORD_OVERHEAD_BYTES
+const plainCapacity = (out: UniqueMblk): number => out.dblk.lim - out.wptr - RECORD_OVERHEAD_BYTES
 
 /** Encrypts from the front of the queue: whole records of a large block, or one record gathered from small ones. */
 function addRecords(q: Queue<TlsSession>, out: UniqueMblk): void {
   const session = q.state
-  const room = Math.min(roomIn(out), RECORD_BYTES)
+  const capacity = Math.min(plainCapacity(out), RECORD_BYTES)
   let mp: Mblk | null = dropEmptyHead(getq(q)!)
   const size = mp.wptr - mp.rptr
-  if (size >= Math.min(room, DIRECT_BYTES) || (mp.cont === null && q.first?.type !== M_DATA)) {
+  if (size >= Math.min(capacity, DIRECT_BYTES) || (mp.cont === null && q.first?.type !== M_DATA)) {
     const records = Math.floor((out.dblk.lim - out.wptr) / (RECORD_BYTES + RECORD_OVERHEAD_BYTES))
-    const part = Math.min(size, Math.max(room, records * RECORD_BYTES))
+    const part = Math.min(size, Math.max(capacity, records * RECORD_BYTES))
     encrypt(session, mp.dblk.bytes, mp.rptr, mp.rptr + part, out)
     mp.rptr += part
   } else {
     let length = 0
-    while (mp !== null && length < room) {
-      const part = Math.min(mp.wptr - mp.rptr, room - length)
+    while (mp !== null && length < capacity) {
+      const part = Math.min(mp.wptr - mp.rptr, capacity - length)
       copyBytes(session.runtime.arena, 'stack', gathered, length, mp.bytes, mp.rptr, part)
       length += part
       mp.rptr += part

@@ -7,8 +7,8 @@ import {
   AUDIT_FILE_BYTES_MAX,
   type AuditEntry,
   entryHash,
-  firstEntryOf,
   PROOFS,
+  parseAuditFileName,
   parseEntry,
 } from '../../../distributed/trust/audit/entry.ts'
 import {
@@ -42,14 +42,14 @@ const EVIDENCE: Readonly<Record<AuditProof, string>> = {
   node: 'acts of the node itself',
 }
 
-function copyOf({ args }: Invocation): { files: AuditCopyFile[]; isWhole: boolean } {
+function readLogCopy({ args }: Invocation): { files: AuditCopyFile[]; isWhole: boolean } {
   const given = args.list('LOG')
   const isComplete = statSync(given[0]!, { throwIfNoEntry: false })?.isDirectory() === true
   if (isComplete && given.length > 1)
     throw new UsageError('each directory is a log of its own', 'name one at a time')
   const paths = isComplete
     ? readdirSync(given[0]!)
-        .filter(name => firstEntryOf(name) !== null)
+        .filter(name => parseAuditFileName(name) !== null)
         .sort()
         .map(name => join(given[0]!, name))
     : given
@@ -64,10 +64,10 @@ function copyOf({ args }: Invocation): { files: AuditCopyFile[]; isWhole: boolea
   return { files, isWhole: isComplete }
 }
 
-function entryText({ number, time, by, proof, action, detail = {} }: AuditEntry): string {
-  const facts = Object.entries(detail).map(([name, value]) => `${name}=${JSON.stringify(value)}`)
+function formatEntry({ number, time, by, proof, action, detail = {} }: AuditEntry): string {
+  const details = Object.entries(detail).map(([name, value]) => `${name}=${JSON.stringify(value)}`)
   return printable(
-    [number, time.replace(/\.\d+Z$/, 'Z'), `${by} (${proof})`, [action, ...facts].join(' ')].join('  '),
+    [number, time.replace(/\.\d+Z$/, 'Z'), `${by} (${proof})`, [action, ...details].join(' ')].join('  '),
   )
 }
 
@@ -76,11 +76,11 @@ export const auditShow: CommandRun = async invocation => {
   const [requester, prefix, last] = [args.string('by'), args.string('action') ?? '', args.number('last')]
   const print = (entry: AuditEntry): void => {
     const { number, time, node, by, proof, action, detail = {} } = entry
-    out.record({ number, time, node, by, proof, action, detail }, entryText(entry))
+    out.record({ number, time, node, by, proof, action, detail }, formatEntry(entry))
   }
   let retained: AuditEntry[] = []
   let count = 0
-  for (const { place: location, parsed } of linesOfCopy(copyOf(invocation).files)) {
+  for (const { place: location, parsed } of linesOfCopy(readLogCopy(invocation).files)) {
     if (++count % ENTRIES_PER_TURN === 0) await nextTurn(undefined, { signal })
     if (parsed === null) out.warn(`${location} is not an entry; run "putnext audit verify"`)
     const entry = parsed?.entry
@@ -93,7 +93,7 @@ export const auditShow: CommandRun = async invocation => {
   for (const entry of retained.slice(-(last ?? 0))) print(entry)
 }
 
-function knownHead(given: string): KnownHead {
+function parseHead(given: string): KnownHead {
   const [, number, hash] = /^([1-9]\d{0,14}):([0-9a-f]{64})$/.exec(given) ?? []
   if (hash !== undefined) return { number: Number(number), hash }
   const parsed = existsSync(given)
@@ -107,7 +107,7 @@ function knownHead(given: string): KnownHead {
   return { number: parsed.entry.number, hash: entryHash(parsed.body) }
 }
 
-function reportText(
+function formatReport(
   { node, first, head, time, proofs, lost, lapsed, revoked, tornBytes, fault }: AuditReport,
   known?: KnownHead,
 ): string {
@@ -149,8 +149,8 @@ export const auditVerify: CommandRun = async invocation => {
   const [root, head] = [args.string('root'), args.string('head')]
   if (root === undefined)
     throw new UsageError('the root certificate is missing', 'give one that you trust: --root root.crt')
-  const { files, isWhole: isComplete } = copyOf(invocation)
-  const known = head === undefined ? undefined : knownHead(head)
+  const { files, isWhole: isComplete } = readLogCopy(invocation)
+  const known = head === undefined ? undefined : parseHead(head)
   const revocations = args.strings('revoked').flatMap(file => parseRevocationLists(readPemOrDer(file), file))
   const report = verifyAudit(files, {
     roots: readCertificates(root),
@@ -158,7 +158,7 @@ export const auditVerify: CommandRun = async invocation => {
     isWhole: isComplete,
     revocations,
   })
-  out.report(report, reportText(report, known))
+  out.report(report, formatReport(report, known))
   return report.fault === null && report.revoked.after === 0 ? EXIT_DONE : EXIT_CHECK_FAILED
 }
 

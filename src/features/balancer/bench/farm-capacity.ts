@@ -33,16 +33,16 @@ export const FARM_COSTS: FarmCosts = {
 }
 
 /** Possible bottlenecks of a farm. */
-export const PARTS = ['servers', 'link', 'balancer'] as const
-type Part = (typeof PARTS)[number]
+export const RESOURCES = ['servers', 'link', 'balancer'] as const
+type Resource = (typeof RESOURCES)[number]
 
 export interface Capacity {
   readonly servers: number
   readonly requestsPerSecond: number
   /** Utilization of each part, from 0 to 1. For the servers it is the mean. */
-  readonly busy: Readonly<Record<Part, number>>
+  readonly busy: Readonly<Record<Resource, number>>
   /** The busiest part. */
-  readonly bottleneck: Part
+  readonly bottleneck: Resource
 }
 
 export type FarmMode = 'direct' | 'nat'
@@ -52,7 +52,7 @@ const CONNECTIONS_PER_SERVER = 12
 /** Calls kept in flight per connection. */
 const CALLS = 2
 /** Lengths of the three phases in ms: clients start, queues fill up, replies are counted. */
-const BEGIN_MS = 30
+const START_MS = 30
 const FILL_MS = 120
 const COUNT_MS = 40
 /** Queue limit in packets. Larger than the number that can be in flight. */
@@ -118,12 +118,12 @@ class CapacityFarm {
       const node = await farm.add(`s${number}`, address, { link })
       const server = new RpcServer(node)
       const { answerBytes, requestUs } = this.costs
-      const answer = XdrOpaque.of(new Uint8Array(answerBytes))
+      const reply = XdrOpaque.of(new Uint8Array(answerBytes))
       const { processor } = world.machine(node.name)
       const { program, version } = BLOB_CALL
       const handler = rpcHandler(BLOB_CALL, async () => {
         await processor.work(requestUs)
-        return answer
+        return reply
       })
       server.add({ name: 'FARM', program, version, handlers: [handler] })
       await world.until(server.listen({ port: PORT_RPC, transports: ['tcp'] }))
@@ -139,38 +139,38 @@ class CapacityFarm {
     const host = world.node('clients')
     // Ping first to resolve the address, because only a few packets are queued while resolution is pending.
     await world.until(host.network.ping({ address: VIRTUAL, sequence: 1, bytes: 8, timeoutMs: 1_000 }))
-    let answers = 0
-    let isOver = false
+    let replies = 0
+    let isStopped = false
     const ask = async (client: RpcClient): Promise<void> => {
-      while (!isOver) {
-        const answer = await client.call(BLOB_CALL, this.costs.answerBytes)
-        answer.free()
-        answers++
+      while (!isStopped) {
+        const reply = await client.call(BLOB_CALL, this.costs.answerBytes)
+        reply.free()
+        replies++
       }
     }
     const connections = CONNECTIONS_PER_SERVER * this.servers.length
-    const asking = Array.from({ length: connections }, async (_, i) => {
+    const clientLoops = Array.from({ length: connections }, async (_, i) => {
       // Stagger the connections: starting all at once would overflow the switches.
-      await world.delay((i * BEGIN_MS) / connections)
+      await world.delay((i * START_MS) / connections)
       const client = await RpcClient.connect(host, { address: VIRTUAL, port: PORT_RPC, transport: 'tcp' })
       await Promise.all(Array.from({ length: CALLS }, () => ask(client)))
       client.close()
     })
-    await world.run(BEGIN_MS + FILL_MS)
-    const before = { answers, ...this.worked() }
+    await world.run(START_MS + FILL_MS)
+    const before = { answers: replies, ...this.busyUs() }
     await world.run(COUNT_MS)
-    const after = { answers, ...this.worked() }
-    isOver = true
-    await world.until(Promise.all(asking))
-    const share = (part: Part): number => (after[part] - before[part]) / (1_000 * COUNT_MS)
+    const after = { answers: replies, ...this.busyUs() }
+    isStopped = true
+    await world.until(Promise.all(clientLoops))
+    const share = (part: Resource): number => (after[part] - before[part]) / (1_000 * COUNT_MS)
     const busy = { servers: share('servers'), link: share('link'), balancer: share('balancer') }
-    const bottleneck = PARTS.reduce((most, part) => (busy[part] > busy[most] ? part : most))
+    const bottleneck = RESOURCES.reduce((most, part) => (busy[part] > busy[most] ? part : most))
     const requestsPerSecond = ((after.answers - before.answers) * 1_000) / COUNT_MS
     return { servers: this.servers.length, requestsPerSecond, busy, bottleneck }
   }
 
   /** Busy time of each part, in microseconds. */
-  private worked(): Record<Part, number> {
+  private busyUs(): Record<Resource, number> {
     const { world } = this.farm
     const { length } = this.servers
     const each = this.servers.map((_, i) => world.machine(`s${i + 1}`).processor.busyUs)

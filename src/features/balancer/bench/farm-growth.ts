@@ -14,7 +14,7 @@ import {
   type FarmCosts,
   type FarmMode,
   farmCapacity,
-  PARTS,
+  RESOURCES,
 } from './farm-capacity.ts'
 
 export const SIZES = [1, 2, 4, 8, 16, 32, 64, 100] as const
@@ -22,7 +22,7 @@ const MODES: Readonly<Record<FarmMode, string>> = { nat: 'translation', direct: 
 /** Minimum throughput that counts as linear growth, as a fraction of what the servers can deliver on their own. */
 const LINEAR = 0.95
 /** Utilization at which a part counts as saturated. */
-const FULL = 0.95
+const SATURATED = 0.95
 
 const BOTTLENECKS = {
   servers: "servers' processors",
@@ -45,29 +45,32 @@ export async function measureGrowth(
   for (const mode of ['nat', 'direct'] as const) {
     onProgress?.(`capacity: ${MODES[mode]}, up to ${SIZES.at(-1)} servers`)
     const found = await farmCapacity(features, mode, SIZES, FARM_COSTS, signal)
-    arms.push(...found.map(one => armOf(mode, one)))
+    arms.push(...found.map(one => armReport(mode, one)))
     const name = `capacity: ${mode}, of linear growth until something else is full`
     requirements.push(once(name, { atLeast: LINEAR }, '', minGrowth(found)))
   }
-  return { report: { name: 'capacity', title: titleOf(FARM_COSTS), arms, ratios: [] }, requirements }
+  return { report: { name: 'capacity', title: formatTitle(FARM_COSTS), arms, ratios: [] }, requirements }
 }
 
-const titleOf = ({ requestUs, linkBits, packetUs, answerBytes }: FarmCosts): string =>
+const formatTitle = ({ requestUs, linkBits, packetUs, answerBytes }: FarmCosts): string =>
   `virtual time; a server works ${requestUs} µs for a request, the balancer ${packetUs} µs for a packet; its link has ${linkBits / 1e9} Gbit/s, an answer ${answerBytes.toLocaleString('en')} bytes`
 
 /** The worst fraction of linear scaling, over all farm sizes at which neither link nor balancer is saturated. */
 export function minGrowth(found: readonly Capacity[]): number {
   const [first] = found
   const each = first!.requestsPerSecond / first!.servers
-  const own = found.filter(({ busy }) => busy.link < FULL && busy.balancer < FULL)
+  const own = found.filter(({ busy }) => busy.link < SATURATED && busy.balancer < SATURATED)
   return Math.min(...own.map(({ requestsPerSecond, servers }) => requestsPerSecond / (servers * each)))
 }
 
-function armOf(
+function armReport(
   mode: FarmMode,
   { bottleneck, busy, requestsPerSecond, servers }: Capacity,
 ): ScenarioReport['arms'][number] {
-  const shares = PARTS.map(part => [`busy: ${part}, %`, summarizeSamples([Math.min(100, 100 * busy[part])])])
+  const shares = RESOURCES.map(part => [
+    `busy: ${part}, %`,
+    summarizeSamples([Math.min(100, 100 * busy[part])]),
+  ])
   return {
     name: `${mode}${servers}`,
     title: `${MODES[mode]}, ${counted(servers, 'server')}`,

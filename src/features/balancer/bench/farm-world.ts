@@ -19,7 +19,7 @@ export type FarmNode = Partial<ProductConfigInput> & { readonly link?: object }
 
 export class FarmWorld<Made extends Node = Node> {
   readonly world: World<Made>
-  private readonly plugged = [0, 0]
+  private readonly usedPorts = [0, 0]
 
   constructor(features: Features, options: WorldOptions = {}) {
     this.world = new World(features, options)
@@ -47,8 +47,8 @@ export class FarmWorld<Made extends Node = Node> {
 
   /** Adds a node to the Ethernet. */
   add(name: string, address: string, { link = {}, ...more }: FarmNode = {}): Promise<Made> {
-    const number = this.plugged[0]! < PER_SWITCH ? 0 : 1
-    const wire = `w${number}.${this.plugged[number]!++}`
+    const number = this.usedPorts[0]! < PER_SWITCH ? 0 : 1
+    const wire = `w${number}.${this.usedPorts[number]!++}`
     const eth0 = { name: 'eth0', driver: 'wire', wire, ethernet: true, addresses: [`${address}/24`], ...link }
     return this.start(name, { links: [eth0], ...more })
   }

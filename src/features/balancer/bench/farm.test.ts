@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest'
 import { FEATURES } from '../../../entry/features.ts'
 import { runOf } from '../../../tools/bench/report/run.ts'
-import { runText } from '../../../tools/bench/report/tables.ts'
+import { formatRun } from '../../../tools/bench/report/tables.ts'
 import { run } from './farm.ts'
 import { type Capacity, FARM_COSTS, farmCapacity } from './farm-capacity.ts'
 import { minGrowth } from './farm-growth.ts'
@@ -12,7 +12,7 @@ describe('bench/farm', () => {
     const report = await run(FEATURES, { rounds: 1, seconds: 0.05, warmupSeconds: 0, only: ['packets'] })
     expect(report.scenarios[0]!.arms.map(({ name }) => name)).toEqual(['forward', 'direct', 'nat'])
     expect(report.requirements).toHaveLength(2)
-    expect(runText(runOf(report))).toMatch(/balancer, direct return +[0-9,]+/)
+    expect(formatRun(runOf(report))).toMatch(/balancer, direct return +[0-9,]+/)
     await expect(run(FEATURES, { only: ['speed'] })).rejects.toThrow('no scenario "speed"')
   })
 

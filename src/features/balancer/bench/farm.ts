@@ -20,7 +20,7 @@ import type { Runtime } from '../../../stack/streams/runtime.ts'
 import { Stream } from '../../../stack/streams/stream.ts'
 import type { Arm } from '../../../tools/bench/harness/harness.ts'
 import {
-  type Measured,
+  type MeasuredScenario,
   reportScenarios,
   type ScenarioOptions,
   type SuiteReport,
@@ -102,23 +102,23 @@ class Router {
       )
     }
     for (const packet of router.packets) packet[IPV4_HEADER_SIZE + 13] = SYN
-    router.pass()
+    router.sendRound()
     for (const packet of router.packets) packet[IPV4_HEADER_SIZE + 13] = ACK
-    router.pass()
-    if (router.passed !== 2 * CONNECTIONS)
+    router.sendRound()
+    if (router.forwarded !== 2 * CONNECTIONS)
       throw new StackError(
         'ERR_HOST',
-        `${TITLES[mode]}: only ${router.passed} of ${2 * CONNECTIONS} packets passed`,
+        `${TITLES[mode]}: only ${router.forwarded} of ${2 * CONNECTIONS} packets passed`,
       )
     return router
   }
 
-  private get passed(): number {
+  private get forwarded(): number {
     return this.stack.counters()['ip']!['packets-forwarded']!
   }
 
   /** Sends one packet per connection through the router. */
-  pass(): void {
+  sendRound(): void {
     const { arena, outside, packets, runtime } = this
     runtime.refresh()
     for (let i = 0; i < packets.length; i++) {
@@ -150,7 +150,7 @@ function segment(connection: number, to: number): Uint8Array {
   return bytes
 }
 
-function armOf(mode: ForwardingMode): Arm {
+function createArm(mode: ForwardingMode): Arm {
   let router: Router | null = null
   const part = {
     start: async () => {
@@ -161,13 +161,13 @@ function armOf(mode: ForwardingMode): Arm {
       router = null
     },
   }
-  const passFor = async (seconds: number, signal: AbortSignal | undefined): Promise<number> => {
+  const forwardFor = async (seconds: number, signal: AbortSignal | undefined): Promise<number> => {
     signal?.throwIfAborted()
     let count = 0
     const start = performance.now()
     let elapsed = 0
     while (elapsed < seconds * 1_000) {
-      router!.pass()
+      router!.sendRound()
       count += CONNECTIONS
       elapsed = performance.now() - start
     }
@@ -179,14 +179,14 @@ function armOf(mode: ForwardingMode): Arm {
     title: TITLES[mode],
     parts: [part],
     run: async ({ seconds, signal, warmupSeconds }) => {
-      await passFor(warmupSeconds, signal)
-      return { [FIGURE]: await passFor(seconds, signal) }
+      await forwardFor(warmupSeconds, signal)
+      return { [FIGURE]: await forwardFor(seconds, signal) }
     },
   }
 }
 
-function packetsScenario(): Measured {
-  const demand = (arm: ForwardingMode, atLeast: number) => ({
+function packetsScenario(): MeasuredScenario {
+  const requirement = (arm: ForwardingMode, atLeast: number) => ({
     figure: FIGURE,
     arm,
     against: 'forward',
@@ -195,8 +195,8 @@ function packetsScenario(): Measured {
   return {
     name: 'packets',
     title: `${CONNECTIONS.toLocaleString('en')} connections, ${BACKENDS} backends`,
-    demands: [demand('direct', 0.7), demand('nat', 0.5)],
-    arms: (['forward', 'direct', 'nat'] as const).map(armOf),
+    demands: [requirement('direct', 0.7), requirement('nat', 0.5)],
+    arms: (['forward', 'direct', 'nat'] as const).map(createArm),
   }
 }
 

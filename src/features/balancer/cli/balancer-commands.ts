@@ -1,9 +1,9 @@
 /** Declaration of `putnext farm`; see {@link CommandSpec}. */
 
 import {
+  benchLoader,
   CHECK,
   DECIDE,
-  measuring,
   ROUNDS,
   scenarios,
   seconds,
@@ -87,7 +87,7 @@ const benchFarm: CommandSpec = {
     { command: 'bench farm', text: 'Run both scenarios (needs no root, takes about a minute)' },
     { command: 'bench farm capacity', text: 'Run only the scenario "capacity"' },
   ],
-  load: measuring(async features => {
+  load: benchLoader(async features => {
     const farm = await import('../bench/farm.ts')
     return { ...farm, run: farm.run.bind(null, features) }
   }),

@@ -8,7 +8,7 @@ import { runLine, type Said } from '../../../../test/support/cli/run-line.ts'
 import { until } from '../../../../test/support/until.ts'
 import { COMMANDS, GROUPS } from '../../../entry/commands.ts'
 import type { BalancerStatus } from '../../../node/control/farm-messages.ts'
-import { statusText } from './farm.ts'
+import { formatStatus } from './farm.ts'
 
 const directory = mkdtempSync(join(tmpdir(), 'putnext-farm-'))
 const stop = new AbortController()
@@ -131,11 +131,11 @@ it.each([
   const status = (JSON.parse((await run('farm front --json')).stdout) as { result: BalancerStatus }).result
   const [farm] = status.farms
   const backends = farm!.backends.map(each => ({ ...each, isMute: true }))
-  const text = statusText({ ...status, farms: [{ ...farm!, mode, backends }] })
+  const text = formatStatus({ ...status, farms: [{ ...farm!, mode, backends }] })
   expect(text).toContain(`\n10.0.0.1 answers checks, but no client: ${why}`)
   // That one is ill, and nobody wonders.
   expect(text).not.toContain('10.0.0.3 answers')
-  expect(statusText(status)).not.toContain('answers checks')
+  expect(formatStatus(status)).not.toContain('answers checks')
 })
 
 it.each([

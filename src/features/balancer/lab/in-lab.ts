@@ -6,15 +6,15 @@ import type { LabNode, Topology } from '../../../lab/topology/topology.ts'
 import { splitHostPort } from '../../../stack/base/address/hosts.ts'
 
 /** A farm as a lab file writes it. */
-interface WrittenFarm {
+interface RawFarm {
   readonly address: string
   readonly store?: unknown
   readonly backends?: readonly (string | { readonly address: string })[]
 }
 
 /** Leaves out malformed ones: the check of the node's file, which comes later, reports them. */
-const farmsOf = ({ services }: LabNode): WrittenFarm[] =>
-  [(services['balancer'] || []) as WrittenFarm | WrittenFarm[]]
+const farmsOf = ({ services }: LabNode): RawFarm[] =>
+  [(services['balancer'] || []) as RawFarm | RawFarm[]]
     .flat()
     .filter(farm => typeof farm?.address === 'string')
 
@@ -27,7 +27,7 @@ export const balancerInLab: LabHooks = {
 export function servedAddresses({ nodes }: Topology, node: LabNode): string[] {
   const own = [node.name, ...node.addresses.map(cidrAddress)]
   // A farm without a list finds its backends by name, so any node may be one.
-  const serves = ({ backends }: WrittenFarm): boolean =>
+  const serves = ({ backends }: RawFarm): boolean =>
     backends?.some(each => own.includes(hostOf(typeof each === 'string' ? each : each.address))) ?? true
   return nodes
     .flatMap(farmsOf)
@@ -36,4 +36,4 @@ export function servedAddresses({ nodes }: Topology, node: LabNode): string[] {
 }
 
 /** Removes the port from `HOST:PORT` or `[ADDRESS]:PORT`. */
-const hostOf = (place: string): string => splitHostPort(place)[0] ?? place
+const hostOf = (endpoint: string): string => splitHostPort(endpoint)[0] ?? endpoint

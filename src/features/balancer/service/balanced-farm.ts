@@ -15,15 +15,15 @@ import { StackError } from '../../../stack/base/errors.ts'
 import { after, milliseconds } from '../../../stack/base/time.ts'
 import { Timer } from '../../../stack/base/timers.ts'
 import type { SocketHost } from '../../../stack/socket/host.ts'
-import { type Check, type CheckResult, examine } from './checks.ts'
+import { type Check, type CheckResult, runHealthCheck } from './checks.ts'
 import {
+  activeMembers,
+  applyCheckResult,
   type Backend,
   type BackendConfig,
-  checked,
+  canOthersCarryLoad,
   type HealthLimits,
-  isStarting,
-  membersOf,
-  othersCarry,
+  hasSlowStart,
   sameBackend,
   withConfigs,
 } from './farm.ts'
@@ -70,9 +70,9 @@ export interface FarmConfig {
 
 const LIMITS: HealthLimits = { fall: 2, rise: 2 }
 /** Timeout for probing a backend that seems unresponsive, in ms, unless its health checks take half as long. */
-const DOUBT_MS = 80
+const PROBE_TIMEOUT_MS = 80
 /** Number of steps in which a starting backend ramps up to its full share. */
-const STARTING_STEPS = 10
+const SLOW_START_STEPS = 10
 
 export class BalancedFarm {
   readonly config: FarmConfig
@@ -85,8 +85,8 @@ export class BalancedFarm {
    * Backends that are no longer registered and are finishing their work. They may return if the cause was only a store
    * outage.
    */
-  private readonly gone = new Set<string>()
-  private readonly asked = new Set<string>()
+  private readonly deregistered = new Set<string>()
+  private readonly checking = new Set<string>()
   /** Backends being checked because they seem unresponsive. */
   private readonly suspected = new Set<string>()
   /** Duration of each backend's successful health checks, in ms. One slow check at most doubles it. */
@@ -117,7 +117,7 @@ export class BalancedFarm {
       else if (config.check.kind === 'tcp') this.refused.add(keyOf({ address, port }))
     }
     this.endWatch =
-      service === null || names === null ? () => {} : names.watch(service, found => this.named(found))
+      service === null || names === null ? () => {} : names.watch(service, found => this.onInstances(found))
     if (backends !== null) this.setBackends(backends)
     this.checkAll()
   }
@@ -126,7 +126,7 @@ export class BalancedFarm {
     return this.host.runtime.clock.now() / 1_000
   }
 
-  private named(instances: readonly NamedInstance[]): void {
+  private onInstances(instances: readonly NamedInstance[]): void {
     const { address, mode, ports, protocol } = this.config
     const isV6 = address.includes(':')
     const found = instances.flatMap((instance): BackendConfig[] => {
@@ -147,15 +147,15 @@ export class BalancedFarm {
         },
       ]
     })
-    this.gone.clear()
+    this.deregistered.clear()
     const left = this.backends.filter(each => !found.some(one => sameBackend(one, each)) && this.isBusy(each))
-    for (const each of left) this.gone.add(keyOf(each))
+    for (const each of left) this.deregistered.add(keyOf(each))
     try {
       this.setBackends([...found, ...left])
     } catch (error) {
       this.host.runtime.event('warn', 'farm.names', `${this.text}: ${(error as Error).message}`)
     }
-    if (this.gone.size > 0 && !this.nextCheck.armed) this.checkAll()
+    if (this.deregistered.size > 0 && !this.nextCheck.armed) this.checkAll()
   }
 
   /** True if a backend has connections. UDP flows count only with health checks, or they could stay on a dead backend. */
@@ -165,11 +165,11 @@ export class BalancedFarm {
     return (check.kind !== 'none' || protocol !== 'udp') && (view?.connections ?? 0) > 0
   }
 
-  private forgetGone(): void {
-    const over = this.backends.filter(each => this.gone.has(keyOf(each)) && !this.isBusy(each))
-    if (over.length === 0) return
-    for (const each of over) this.gone.delete(keyOf(each))
-    this.setBackends(this.backends.filter(each => !over.includes(each)))
+  private dropDeregistered(): void {
+    const finished = this.backends.filter(each => this.deregistered.has(keyOf(each)) && !this.isBusy(each))
+    if (finished.length === 0) return
+    for (const each of finished) this.deregistered.delete(keyOf(each))
+    this.setBackends(this.backends.filter(each => !finished.includes(each)))
   }
 
   get text(): string {
@@ -186,7 +186,7 @@ export class BalancedFarm {
       before,
       configs.map(config => {
         const key = keyOf(config)
-        return this.drained.has(key) || this.gone.has(key) ? { ...config, isLeaving: true } : config
+        return this.drained.has(key) || this.deregistered.has(key) ? { ...config, isLeaving: true } : config
       }),
       this.config.check.kind !== 'none',
     )
@@ -203,19 +203,19 @@ export class BalancedFarm {
     if (this.isClosed) return
     const { now } = this
     const { slowStartMs } = this.config
-    this.packets.set(membersOf(this.backends, now, slowStartMs))
+    this.packets.set(activeMembers(this.backends, now, slowStartMs))
     const { clock, timers } = this.host.runtime
-    if (isStarting(this.backends, now, slowStartMs))
-      timers.arm(this.nextStep, after(clock.now(), milliseconds(slowStartMs / STARTING_STEPS)))
+    if (hasSlowStart(this.backends, now, slowStartMs))
+      timers.arm(this.nextStep, after(clock.now(), milliseconds(slowStartMs / SLOW_START_STEPS)))
   }
 
   private checkAll(): void {
     const { check, checkMs } = this.config
     if (this.isClosed) return
-    if (this.gone.size > 0) this.forgetGone()
+    if (this.deregistered.size > 0) this.dropDeregistered()
     // A registration also ends when its instance dies. Only a check tells that from a drain, even with `check: none`.
     const due = this.backends.filter(
-      each => check.kind !== 'none' || this.gone.has(keyOf(each)) || each.condition === 'ill',
+      each => check.kind !== 'none' || this.deregistered.has(keyOf(each)) || each.condition === 'ill',
     )
     if (check.kind === 'none' && due.length === 0) return
     const { clock, timers } = this.host.runtime
@@ -223,24 +223,26 @@ export class BalancedFarm {
     const keys = new Set(this.backends.map(keyOf))
     for (const table of [this.refused, this.checkedMs])
       for (const key of table.keys()) if (!keys.has(key)) table.delete(key)
-    for (const backend of due) if (!this.asked.has(keyOf(backend))) void this.ask(backend)
+    for (const backend of due) if (!this.checking.has(keyOf(backend))) void this.checkBackend(backend)
   }
 
-  private async ask(backend: Backend): Promise<void> {
+  private async checkBackend(backend: Backend): Promise<void> {
     const { checkMs, ports } = this.config
     const key = keyOf(backend)
-    const isProbed = this.config.check.kind === 'none' && this.gone.has(key)
+    const isProbed = this.config.check.kind === 'none' && this.deregistered.has(key)
     const check: Check = isProbed ? { kind: 'tcp' } : this.config.check
     const endpoint = { address: backend.address, port: backend.port || ports[0]! }
-    this.asked.add(key)
-    const chosen: Check = this.refused.has(key) ? { kind: 'tcp', isSealed: true } : check
+    this.checking.add(key)
+    const effectiveCheck: Check = this.refused.has(key) ? { kind: 'tcp', isSealed: true } : check
     const startedAt = this.host.runtime.clock.now()
-    const finding = await examine(this.host, chosen, endpoint, checkMs).catch((): CheckResult => 'silent')
-    this.asked.delete(key)
+    const finding = await runHealthCheck(this.host, effectiveCheck, endpoint, checkMs).catch(
+      (): CheckResult => 'silent',
+    )
+    this.checking.delete(key)
     const ms = (this.host.runtime.clock.now() - startedAt) / 1_000
     if (finding === 'well') this.checkedMs.set(key, Math.min(ms, 2 * (this.checkedMs.get(key) ?? ms) + 1))
-    if (finding === 'well' && chosen !== check) this.refused.delete(key)
-    if (!this.isClosed) this.answered(backend, finding)
+    if (finding === 'well' && effectiveCheck !== check) this.refused.delete(key)
+    if (!this.isClosed) this.onCheckResult(backend, finding)
   }
 
   /**
@@ -257,8 +259,10 @@ export class BalancedFarm {
     this.suspected.add(key)
     const quick: Check = protocol === 'udp' ? check : { kind: 'tcp' }
     const endpoint = { address, port: port || ports[0]! }
-    const timeoutMs = Math.max(DOUBT_MS, 2 * (this.checkedMs.get(key) ?? 0))
-    const finding = await examine(this.host, quick, endpoint, timeoutMs).catch((): CheckResult => 'silent')
+    const timeoutMs = Math.max(PROBE_TIMEOUT_MS, 2 * (this.checkedMs.get(key) ?? 0))
+    const finding = await runHealthCheck(this.host, quick, endpoint, timeoutMs).catch(
+      (): CheckResult => 'silent',
+    )
     this.suspected.delete(key)
     const index = this.backends.findIndex(each => sameBackend(each, backend))
     if (finding === 'well' || this.isClosed || index < 0) return
@@ -266,13 +270,14 @@ export class BalancedFarm {
     this.apply()
   }
 
-  private answered(asked: Backend, finding: CheckResult): void {
+  private onCheckResult(asked: Backend, finding: CheckResult): void {
     const index = this.backends.findIndex(each => sameBackend(each, asked))
     const before = this.backends[index]
     if (before === undefined) return
-    const beginsSlowly =
-      before.condition === 'ill' && othersCarry(this.backends, before, this.now, this.config.slowStartMs)
-    const backend = checked(before, finding, this.now, LIMITS, beginsSlowly)
+    const usesSlowStart =
+      before.condition === 'ill' &&
+      canOthersCarryLoad(this.backends, before, this.now, this.config.slowStartMs)
+    const backend = applyCheckResult(before, finding, this.now, LIMITS, usesSlowStart)
     this.backends = this.backends.with(index, backend)
     const isLost = backend.condition === 'ill' && backend.wasSilent && !before.wasSilent
     if (backend.condition === before.condition && backend.isDoubted === before.isDoubted && !isLost) return

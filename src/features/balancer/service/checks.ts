@@ -47,7 +47,7 @@ const LINE_BYTES = 64
 /** The result of a check: `unwell` if the backend answers wrongly or refuses; `silent` if no answer came in time. */
 export type CheckResult = 'well' | 'unwell' | 'silent'
 
-export function examine(
+export function runHealthCheck(
   host: SocketHost,
   check: Check,
   target: CheckTarget,
@@ -57,9 +57,9 @@ export function examine(
     case 'none':
       return Promise.resolve('well')
     case 'rpc':
-      return answersCall(host, check, target, timeoutMs)
+      return checkRpc(host, check, target, timeoutMs)
     default:
-      return answers(host, target, timeoutMs, check)
+      return checkTcp(host, target, timeoutMs, check)
   }
 }
 
@@ -67,7 +67,7 @@ export function examine(
 const isRefusal = (error: unknown): boolean =>
   ['ERR_CONN_REFUSED', 'ERR_CONN_RESET'].includes((error as StackError).code)
 
-async function answersCall(
+async function checkRpc(
   host: SocketHost,
   { program, transport, version }: Extract<Check, { kind: 'rpc' }>,
   target: CheckTarget,
@@ -85,7 +85,7 @@ async function answersCall(
   }
 }
 
-function answers(
+function checkTcp(
   { runtime }: SocketHost,
   target: CheckTarget,
   timeoutMs: number,

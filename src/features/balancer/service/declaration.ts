@@ -25,7 +25,7 @@ const WEIGHT_MAX = 1_000
 const CHECK_MS = 500
 const SLOW_START_MS = 10_000
 const TAKE_OVER_MS = 2_000
-const ANSWER_MS = 60_000
+const RESPONSE_MS = 60_000
 /** Upper limit of `idleMs`: a week. */
 const IDLE_MS_MAX = 604_800_000
 const IDEMPOTENT_MAX = 256
@@ -103,7 +103,7 @@ const check = v.pipe(
   ),
 )
 
-const isByRequests = (protocol: BalancedProtocol | undefined): boolean =>
+const isRequestLevel = (protocol: BalancedProtocol | undefined): boolean =>
   protocol === 'http' || protocol === 'rpc'
 
 const farm = v.pipe(
@@ -134,9 +134,9 @@ const farm = v.pipe(
       ),
     ),
     answerMs: v.pipe(
-      v.optional(wholeNumber(10, 3_600_000), ANSWER_MS),
+      v.optional(wholeNumber(10, 3_600_000), RESPONSE_MS),
       v.description(
-        `Time that an HTTP backend may take to begin its response, in milliseconds (${ANSWER_MS})`,
+        `Time that an HTTP backend may take to begin its response, in milliseconds (${RESPONSE_MS})`,
       ),
     ),
     idleMs: v.pipe(
@@ -193,7 +193,7 @@ const farm = v.pipe(
   ),
   v.check(
     ({ mode, protocol }) =>
-      mode === undefined || protocol === undefined || (mode === 'requests') === isByRequests(protocol),
+      mode === undefined || protocol === undefined || (mode === 'requests') === isRequestLevel(protocol),
     'http and rpc go with {mode: requests}, tcp and udp with nat or direct',
   ),
   v.check(
@@ -203,7 +203,7 @@ const farm = v.pipe(
   v.check(
     ({ address, backends = [], mode, protocol }) =>
       mode === 'requests' ||
-      isByRequests(protocol) ||
+      isRequestLevel(protocol) ||
       backends.every(each => isIP(each.address) === isIP(address)),
     'with tcp and udp, backends are IPv4 if the address is, else IPv6',
   ),
@@ -222,7 +222,7 @@ type FarmInput = v.InferOutput<typeof farm>
 function farmConfig(given: FarmInput): FarmConfig {
   const { address, answerMs, backends = null, idempotent, service = null } = given
   const protocol = given.protocol ?? (given.mode === 'requests' ? 'http' : 'tcp')
-  const mode = given.mode ?? (isByRequests(protocol) ? 'requests' : 'nat')
+  const mode = given.mode ?? (isRequestLevel(protocol) ? 'requests' : 'nat')
   const ports = typeof given.port === 'number' ? [given.port] : given.port
   const { checkMs, idleMs, slowStartMs } = given
   return {
@@ -234,7 +234,7 @@ function farmConfig(given: FarmInput): FarmConfig {
     service,
     answerMs,
     idempotent,
-    check: checkOf(given),
+    check: healthCheckFor(given),
     checkMs,
     idleMs,
     slowStartMs,
@@ -242,7 +242,7 @@ function farmConfig(given: FarmInput): FarmConfig {
 }
 
 /** There is no generic health check for a UDP service, so its default is none. */
-function checkOf({ check, protocol }: FarmInput): Check {
+function healthCheckFor({ check, protocol }: FarmInput): Check {
   if (check === undefined) return { kind: protocol === 'udp' ? 'none' : 'tcp' }
   if (typeof check === 'string') return { kind: check }
   if ('http' in check) return { kind: 'http', path: check.http }
@@ -279,7 +279,10 @@ const options = v.pipe(
   ),
 )
 
-function problemIn(farms: readonly FarmConfig[], { kind, forwarding, services }: NodeOutline): string | null {
+function farmsProblem(
+  farms: readonly FarmConfig[],
+  { kind, forwarding, services }: NodeOutline,
+): string | null {
   const taken = new Set<string>()
   for (const { address, ports, protocol, service } of farms) {
     if (service !== null && services['names'] === null)
@@ -324,7 +327,7 @@ export const balancer = declareClusterService({
     return { farms, store: { ...given, addresses: store, port } }
   },
   check({ farms }, node) {
-    const message = problemIn(farms, node)
+    const message = farmsProblem(farms, node)
     return message === null ? null : { message }
   },
   async start(given, { host, network, find, store, warn }) {

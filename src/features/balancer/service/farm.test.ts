@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { type Backend, checked, membersOf, othersCarry, withConfigs } from './farm.ts'
+import { activeMembers, applyCheckResult, type Backend, canOthersCarryLoad, withConfigs } from './farm.ts'
 
 const LIMITS = { fall: 2, rise: 2 }
 const SLOW_START_MS = 10_000
@@ -14,14 +14,14 @@ function find(
   let all = [...backends]
   for (let i = 0; i < LIMITS.fall; i++) {
     const before = all[index]!
-    const beginsSlowly = before.condition === 'ill' && othersCarry(all, before, now, SLOW_START_MS)
-    all = all.with(index, checked(before, finding, now, LIMITS, beginsSlowly))
+    const beginsSlowly = before.condition === 'ill' && canOthersCarryLoad(all, before, now, SLOW_START_MS)
+    all = all.with(index, applyCheckResult(before, finding, now, LIMITS, beginsSlowly))
   }
   return all
 }
 
 const shares = (backends: readonly Backend[], now: number): number[] =>
-  membersOf(backends, now, SLOW_START_MS).map(({ share }) => share)
+  activeMembers(backends, now, SLOW_START_MS).map(({ share }) => share)
 
 it('a backend that comes back begins slowly while others carry the load, but not when they have just come back, too', () => {
   const config = { port: 0, weight: 1, priority: 0, isLeaving: false }

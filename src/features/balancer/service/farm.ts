@@ -4,7 +4,7 @@ import type { PacketMember } from '../../../node/base/packet-balancer.ts'
 import type { CheckResult } from './checks.ts'
 
 /** A backend's health: `checking` until the first check result, then `well` (healthy) or `ill` (unhealthy). */
-export type Condition = 'checking' | 'well' | 'ill'
+export type BackendHealth = 'checking' | 'well' | 'ill'
 
 /** One backend of a pool, with its defaults filled in. */
 export interface BackendConfig {
@@ -20,7 +20,7 @@ export interface BackendConfig {
 }
 
 export interface Backend extends BackendConfig {
-  readonly condition: Condition
+  readonly condition: BackendHealth
   /** When the backend's slow start began; -1 if it has its full share. */
   readonly startedAt: number
   /** When the backend last became healthy again; -Infinity if it never had to recover. */
@@ -43,7 +43,7 @@ export interface HealthLimits {
 }
 
 /** Fraction of its share that a backend starts with when others are already serving. */
-const SHARE_FIRST = 0.1
+const INITIAL_SHARE = 0.1
 const SHARE_STEPS = 10
 
 export const sameBackend = (
@@ -72,30 +72,30 @@ export function withConfigs(
   })
 }
 
-/** Applies the result of a health check. @param beginsSlowly - whether to use slow start if it is healthy again */
-export function checked(
+/** Applies the result of a health check. @param usesSlowStart - whether to use slow start if it is healthy again */
+export function applyCheckResult(
   backend: Backend,
   finding: CheckResult,
   now: number,
   { fall, rise }: HealthLimits,
-  beginsSlowly: boolean,
+  usesSlowStart: boolean,
 ): Backend {
   const { condition } = backend
   const isHealthy = finding === 'well'
-  const wasSilent = finding === 'silent' || (backend.wasSilent && !(isHealthy && condition === 'well'))
+  const wasUnresponsive = finding === 'silent' || (backend.wasSilent && !(isHealthy && condition === 'well'))
   if ((condition === 'well') === isHealthy && condition !== 'checking')
-    return { ...backend, against: 0, isDoubted: false, wasSilent }
+    return { ...backend, against: 0, isDoubted: false, wasSilent: wasUnresponsive }
   const against = backend.against + 1
   const limit = condition === 'checking' ? 1 : isHealthy ? rise : fall
-  if (against < limit) return { ...backend, against, wasSilent }
+  if (against < limit) return { ...backend, against, wasSilent: wasUnresponsive }
   return {
     ...backend,
     condition: isHealthy ? 'well' : 'ill',
-    startedAt: isHealthy && beginsSlowly ? now : -1,
+    startedAt: isHealthy && usesSlowStart ? now : -1,
     recoveredAt: condition === 'ill' ? now : Number.NEGATIVE_INFINITY,
     against: 0,
     isDoubted: false,
-    wasSilent: wasSilent && !isHealthy,
+    wasSilent: wasUnresponsive && !isHealthy,
   }
 }
 
@@ -105,7 +105,7 @@ const mayServe = ({ condition, isLeaving }: Backend): boolean => condition === '
  * Whether enough other backends can carry the load while `beginner` starts slowly. Otherwise, when a whole farm
  * recovers, the first backend would get nearly all the load right after its own start.
  */
-export const othersCarry = (
+export const canOthersCarryLoad = (
   backends: readonly Backend[],
   beginner: Backend,
   now: number,
@@ -122,37 +122,41 @@ export const othersCarry = (
  * Fraction of its share that a backend gets during slow start. It changes in steps, since each change needs a new
  * table.
  */
-function shareOf(backend: Backend, now: number, slowStartMs: number): number {
+function slowStartShare(backend: Backend, now: number, slowStartMs: number): number {
   if (!mayServe(backend)) return 0
   const { startedAt } = backend
   if (startedAt < 0 || now - startedAt >= slowStartMs) return 1
   const step = Math.floor(((now - startedAt) / slowStartMs) * SHARE_STEPS) / SHARE_STEPS
-  return Math.max(SHARE_FIRST, step)
+  return Math.max(INITIAL_SHARE, step)
 }
 
 /** Whether any backend is in slow start. */
-export const isStarting = (backends: readonly Backend[], now: number, slowStartMs: number): boolean =>
+export const hasSlowStart = (backends: readonly Backend[], now: number, slowStartMs: number): boolean =>
   backends.some(
     backend => mayServe(backend) && backend.startedAt >= 0 && now - backend.startedAt < slowStartMs,
   )
 
 /** Returns the backends that serve now: the best priority group with a healthy backend, or else the spares. */
-export function membersOf(backends: readonly Backend[], now: number, slowStartMs: number): PacketMember[] {
+export function activeMembers(
+  backends: readonly Backend[],
+  now: number,
+  slowStartMs: number,
+): PacketMember[] {
   const serving = backends.filter(mayServe)
   const regular = serving.filter(({ weight }) => weight > 0)
   const priority = Math.min(...regular.map(each => each.priority))
   const isSpareTime = regular.length === 0
-  const isIn = (backend: Backend): boolean =>
+  const isActive = (backend: Backend): boolean =>
     isSpareTime ? backend.weight === 0 : backend.weight > 0 && backend.priority === priority
   // If all backends seem unresponsive, keep using them: the fault is more likely ours.
-  const someAreSure = serving.some(each => isIn(each) && !each.isDoubted)
+  const someAreSure = serving.some(each => isActive(each) && !each.isDoubted)
   return backends.map(backend => {
     const isDoubted = backend.isDoubted && someAreSure
     return {
       address: backend.address,
       port: backend.port,
-      weight: isIn(backend) ? backend.weight || 1 : 0,
-      share: isDoubted ? 0 : shareOf(backend, now, slowStartMs),
+      weight: isActive(backend) ? backend.weight || 1 : 0,
+      share: isDoubted ? 0 : slowStartShare(backend, now, slowStartMs),
       isDead: backend.condition === 'ill' && backend.wasSilent,
       isDoubted,
     }

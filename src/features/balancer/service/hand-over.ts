@@ -14,22 +14,22 @@ import type { PacketBalancer } from '../../../node/base/packet-balancer.ts'
 import { anyAborted } from '../../../stack/base/abort.ts'
 import { pause } from '../../../stack/base/delay.ts'
 import { tooOldText, UPGRADE_HINT } from '../../../stack/base/too-old.ts'
+import { type ContenderState, Contenders, FarmLeases } from './contenders.ts'
 import { flowPageXdr, type SharedFlow } from './farm-types.ts'
-import { FarmLeases, type RivalState, Rivals } from './rivals.ts'
 
 /** Format version of a stored page of connections, in its first four bytes. */
 const FORMAT = 2
 /** Interval between checks for connections to share with other balancers, in ms. */
 const SHARE_MS = 100
 /** Maximum pages written in one batch. Packets wait while a batch is written. */
-const PAGES_AT_ONCE = 8
+const BATCH_PAGES = 8
 /** Pause between batches, in ms, so that packets are processed. */
 const BATCH_PAUSE_MS = 5
 /**
  * Pages per batch for connections that the next balancer could route by itself. Their clients are served even if these
  * pages are missing.
  */
-const PLACED_PAGES_AT_ONCE = 2
+const PLACED_BATCH_PAGES = 2
 /** Delay between attempts to queue for the lease, in ms. */
 const RETRY_MS = 500
 /** Longest wait for the last pages of a balancer that gives up its addresses, in ms. */
@@ -59,13 +59,13 @@ export interface HandOverOptions {
 
 export class HandOver {
   /** Whether this balancer holds the virtual addresses. */
-  holds = false
+  isActive = false
   private readonly packets: PacketBalancer
   private readonly time: LeaseTime
   private readonly xdr: XdrBytes
   private readonly options: HandOverOptions
   private readonly standby: Standby
-  private rivals: Rivals | null = null
+  private contenders: Contenders | null = null
 
   constructor(
     packets: PacketBalancer,
@@ -85,12 +85,12 @@ export class HandOver {
       problem: options.problem,
       acquire: signal => leases.acquire(name, { ttlMs, signal }),
       serve: (lease, signal) => this.serve(lease, signal),
-      isServing: () => this.holds,
+      isServing: () => this.isActive,
       afterCheck: () => {
         options.reacquire()
         return null
       },
-      hasSuccessor: async () => this.rivals!.lists.length > 0,
+      hasSuccessor: async () => this.contenders!.lists.length > 0,
       probe: () => store.get(name),
       onHealth: problem =>
         problem === null
@@ -104,9 +104,9 @@ export class HandOver {
   }
 
   /** The addresses that this balancer holds, and for which no other balancer waits. */
-  get orphans(): string[] {
-    const awaited = this.rivals?.lists.flatMap(list => list.split(',')) ?? []
-    return this.holds ? this.options.addresses.filter(address => !awaited.includes(address)) : []
+  get unbackedAddresses(): string[] {
+    const awaited = this.contenders?.lists.flatMap(list => list.split(',')) ?? []
+    return this.isActive ? this.options.addresses.filter(address => !awaited.includes(address)) : []
   }
 
   health(): string | null {
@@ -117,22 +117,22 @@ export class HandOver {
     const turn = new AbortController()
     const { signal } = turn
     granted.addEventListener('abort', () => turn.abort(granted.reason))
-    const rivals = new Rivals(lease, this.options.addresses)
-    this.rivals = rivals
+    const contenders = new Contenders(lease, this.options.addresses)
+    this.contenders = contenders
     const lost = (): void => {
       turn.abort('its lease has ended')
       this.packets.forgetFlows()
     }
     lease.signal.addEventListener('abort', lost)
-    const over = anyAborted(signal).then(() => null)
+    const aborted = anyAborted(signal).then(() => null)
     try {
-      const pages = await Promise.race([this.awaitTurn(lease, rivals, signal), over])
+      const pages = await Promise.race([this.awaitTurn(lease, contenders, signal), aborted])
       if (pages === null || signal.aborted || this.options.problem() !== null) return
       lease.check()
       this.begin(lease, pages, signal)
-      void this.watch(rivals, turn)
+      void this.watch(contenders, turn)
       const sharing = this.share(lease, pages, signal)
-      await over
+      await aborted
       if (!lease.signal.aborted) await within(this.time, LAST_PAGES_MS, sharing)
     } finally {
       lease.signal.removeEventListener('abort', lost)
@@ -141,43 +141,48 @@ export class HandOver {
   }
 
   /** Waits for the rivals that came first. @returns their pages, the oldest first; null to queue again */
-  private async awaitTurn(lease: Lease, rivals: Rivals, signal: AbortSignal): Promise<StoredPage[] | null> {
+  private async awaitTurn(
+    lease: Lease,
+    contenders: Contenders,
+    signal: AbortSignal,
+  ): Promise<StoredPage[] | null> {
     const { addresses, onEvent } = this.options
     for (let hasWaited = false; !signal.aborted;) {
-      const standing = await this.standingAmong(rivals)
+      const standing = await this.readStanding(contenders)
       if (standing === 'overtaken') break
       if (standing === 'clear') {
-        const lists = await rivals.recall()
+        const lists = await contenders.storedLists()
         const found = await Promise.all(lists.map(list => lease.store.list(flowsPrefix(list))))
         return found.flatMap(({ values }) => values).sort((a, b) => Number(a.modRevision - b.modRevision))
       }
       if (!hasWaited)
         onEvent('info', 'farm.waits', `a balancer with other addresses has some of ${addresses.join(', ')}`)
       hasWaited = true
-      await rivals.changed()
+      await contenders.changed()
     }
     return null
   }
 
-  private async standingAmong(rivals: Rivals): Promise<RivalState> {
-    const before = rivals.oldList
-    const standing = await rivals.read()
-    if (rivals.oldList !== null && before === null)
+  private async readStanding(contenders: Contenders): Promise<ContenderState> {
+    const before = contenders.oldList
+    const standing = await contenders.read()
+    if (contenders.oldList !== null && before === null)
       this.options.onEvent(
         'warn',
         'farm.too-old',
-        `${tooOldText(`the balancer of ${rivals.oldList}`)}, so this one does not serve beside it; ${UPGRADE_HINT}`,
+        `${tooOldText(`the balancer of ${contenders.oldList}`)}, so this one does not serve beside it; ${UPGRADE_HINT}`,
       )
     return standing
   }
 
   /** Keeps the rivals known while this balancer serves. */
-  private async watch(rivals: Rivals, turn: AbortController): Promise<void> {
+  private async watch(contenders: Contenders, turn: AbortController): Promise<void> {
     for (let isStale = false; !turn.signal.aborted;)
       try {
-        if (!isStale) await rivals.changed()
+        if (!isStale) await contenders.changed()
         if (turn.signal.aborted) return
-        if ((await this.standingAmong(rivals)) !== 'clear') return turn.abort('another balancer takes over')
+        if ((await this.readStanding(contenders)) !== 'clear')
+          return turn.abort('another balancer takes over')
         isStale = false
       } catch {
         isStale = true
@@ -192,7 +197,7 @@ export class HandOver {
     // Before the first address is held, since holding a later one may fail.
     signal.addEventListener('abort', () => this.stop(signal.reason))
     for (const address of addresses) hold(address)
-    this.holds = true
+    this.isActive = true
     this.time.markRole?.({
       kind: 'service',
       text: `answers for ${addresses.join(', ')}, with ${count} connections from another balancer`,
@@ -209,8 +214,8 @@ export class HandOver {
   private stop(reason: string): void {
     const { addresses, onEvent, release } = this.options
     for (const address of addresses) release(address)
-    if (!this.holds) return
-    this.holds = false
+    if (!this.isActive) return
+    this.isActive = false
     this.time.markRole?.({
       kind: 'service',
       text: `no longer answers for ${addresses.join(', ')}`,
@@ -233,8 +238,8 @@ export class HandOver {
     const { packets, xdr } = this
     const { store } = lease
     const own = `${flowsPrefix(this.options.addresses.join(','))}${lease.number.toString(16)}/`
-    const shared = new Pages(store, xdr, own, page => packets.sharedFlows(page))
-    const placed = new Pages(store, xdr, `${own}+`, page => packets.placedFlows(page))
+    const shared = new FlowPages(store, xdr, own, page => packets.sharedFlows(page))
+    const placed = new FlowPages(store, xdr, `${own}+`, page => packets.placedFlows(page))
     let left = old.map(({ key }) => key)
     while (!lease.signal.aborted) {
       const isLast = signal.aborted
@@ -243,14 +248,14 @@ export class HandOver {
         placed.changed.add(page)
       }
       try {
-        await shared.write(PAGES_AT_ONCE)
+        await shared.write(BATCH_PAGES)
         if (shared.changed.size > 0) {
           await pause(this.time, BATCH_PAUSE_MS, signal)
           continue
         }
-        await placed.write(PLACED_PAGES_AT_ONCE)
-        await Promise.all(left.slice(0, PAGES_AT_ONCE).map(key => store.remove(key)))
-        left = left.slice(PAGES_AT_ONCE)
+        await placed.write(PLACED_BATCH_PAGES)
+        await Promise.all(left.slice(0, BATCH_PAGES).map(key => store.remove(key)))
+        left = left.slice(BATCH_PAGES)
       } catch {
         // Retry the unwritten pages later. If the store stays unavailable for too long, the lease ends.
       }
@@ -266,7 +271,7 @@ export class HandOver {
 }
 
 /** Writes pages of connections to the store. */
-class Pages {
+class FlowPages {
   /** Pages that may have to be rewritten. */
   readonly changed = new Set<number>()
   private readonly written = new Set<number>()

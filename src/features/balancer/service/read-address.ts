@@ -16,8 +16,8 @@ export function readHost(text: string): string | null {
 
 /** Parses `10.0.0.1`, `10.0.0.1:8080` or `[fd00::1]:8080`; returns null for anything else. */
 export function readBackend(text: string): { readonly address: string; readonly port: number } | null {
-  const alone = readHost(text)
-  if (alone !== null) return { address: alone, port: 0 }
+  const bareHost = readHost(text)
+  if (bareHost !== null) return { address: bareHost, port: 0 }
   const [given = '', port] = splitHostPort(text)
   const host = readHost(given)
   const number = Number(port)

@@ -10,9 +10,13 @@
  */
 
 import { XdrBytes } from '../../../distributed/rpc/xdr/bytes.ts'
-import { problemOfAny, ServedAddress } from '../../../distributed/serving/served-address.ts'
+import { firstAddressProblem, ServedAddress } from '../../../distributed/serving/served-address.ts'
 import type { StoreClient } from '../../../distributed/store/client/client.ts'
-import { lazyStore, noStore, storeAt } from '../../../distributed/store/client/lazy-store.ts'
+import {
+  lazyStore,
+  logUnreachableStore,
+  storeConnectOptions,
+} from '../../../distributed/store/client/lazy-store.ts'
 import { IDLE_MS, type PacketBalancer, type PacketService } from '../../../node/base/packet-balancer.ts'
 import type { BalancerStatus } from '../../../node/control/farm-messages.ts'
 import { StackError } from '../../../stack/base/errors.ts'
@@ -24,9 +28,9 @@ import { BalancedFarm, type FarmConfig } from './balanced-farm.ts'
 import { HandOver } from './hand-over.ts'
 import { fixedRoutes, noLinkToBackends } from './links.ts'
 import type { NameWatcher } from './named.ts'
-import { httpFront } from './requests/http-front.ts'
-import type { RequestFront } from './requests/request-front.ts'
-import { rpcFront } from './requests/rpc-front.ts'
+import { httpFrontend } from './requests/http-frontend.ts'
+import type { RequestFrontend } from './requests/request-frontend.ts'
+import { rpcFrontend } from './requests/rpc-frontend.ts'
 
 /** The backend pools of a {@link BalancerService}, and the store that it uses for failover. */
 export interface BalancerConfig {
@@ -105,12 +109,12 @@ export class BalancerService {
   private readonly host: SocketHost
   private readonly farms: BalancedFarm[] = []
   /** The fronts of the farms whose requests are balanced, by their virtual addresses. */
-  private readonly fronts: { readonly address: string; readonly front: RequestFront }[] = []
+  private readonly frontends: { readonly address: string; readonly front: RequestFrontend }[] = []
   private readonly addresses: readonly string[]
   private readonly served: readonly ServedAddress[]
   /** The client of the store, if this service made it. */
   private readonly ownStore: StoreClient | null = null
-  private readonly turn: HandOver | null = null
+  private readonly handOver: HandOver | null = null
   private readonly ticker = new Timer(() => this.tick())
   private rounds = 0
   /** The warnings about routes that have been logged, and still apply. */
@@ -137,7 +141,7 @@ export class BalancerService {
     try {
       for (const farm of config.farms) {
         checkTimes(farm)
-        this.farms.push(new BalancedFarm(host, this.serviceOf(farm), farm, names))
+        this.farms.push(new BalancedFarm(host, this.createService(farm), farm, names))
       }
       if (config.store === null) for (const address of addresses) this.hold(address)
       else {
@@ -146,12 +150,12 @@ export class BalancerService {
         if (store === null)
           this.ownStore = lazyStore(
             host,
-            storeAt(config.store.addresses, port),
-            noStore(runtime, 'farm.no-store'),
+            storeConnectOptions(config.store.addresses, port),
+            logUnreachableStore(runtime, 'farm.no-store'),
           )
         const onEvent: ConstructorParameters<typeof HandOver>[4]['onEvent'] = (level, event, text) =>
           runtime.event(level, event, text)
-        this.turn = new HandOver(packets, store ?? this.ownStore!, runtime, new XdrBytes(), {
+        this.handOver = new HandOver(packets, store ?? this.ownStore!, runtime, new XdrBytes(), {
           addresses,
           ttlMs,
           onEvent,
@@ -169,29 +173,29 @@ export class BalancerService {
     this.tick()
   }
 
-  private serviceOf(farm: FarmConfig): PacketService {
+  private createService(farm: FarmConfig): PacketService {
     const { address, answerMs, idleMs = IDLE_MS, mode, ports, protocol } = farm
     if (mode !== 'requests') {
       const transport = protocol === 'udp' ? 'udp' : 'tcp'
       return this.packets.add({ address, ports, protocol: transport, translates: mode === 'nat', idleMs })
     }
     const endpoint = { address, ports }
-    const front =
+    const frontend =
       protocol === 'rpc'
-        ? rpcFront(this.host, endpoint, farm.idempotent)
-        : httpFront(this.host, endpoint, { answerMs, idleMs })
-    this.fronts.push({ address, front })
-    return front.targets
+        ? rpcFrontend(this.host, endpoint, farm.idempotent)
+        : httpFrontend(this.host, endpoint, { answerMs, idleMs })
+    this.frontends.push({ address, front: frontend })
+    return frontend.targets
   }
 
   /** Takes over a virtual address. @throws StackError */
   private hold(address: string): void {
     this.packets.hold(address)
-    for (const each of this.fronts) if (each.address === address) each.front.listen()
+    for (const each of this.frontends) if (each.address === address) each.front.listen()
   }
 
   private release(address: string): void {
-    for (const each of this.fronts) if (each.address === address) each.front.stop(false)
+    for (const each of this.frontends) if (each.address === address) each.front.stop(false)
     this.packets.release(address)
   }
 
@@ -203,24 +207,24 @@ export class BalancerService {
   }
 
   private problem(): string | null {
-    return problemOfAny(this.served) ?? noLinkToBackends(this.packets, this.farms)
+    return firstAddressProblem(this.served) ?? noLinkToBackends(this.packets, this.farms)
   }
 
   /** Returns a sentence while this balancer cannot serve, or could not take over. @internal */
   health(): string | null {
-    return this.turn === null ? this.problem() : this.turn.health()
+    return this.handOver === null ? this.problem() : this.handOver.health()
   }
 
   private tick(): void {
     const { clock, timers } = this.host.runtime
     this.packets.tick()
-    if (this.turn === null && this.problem() === null) this.reacquire()
+    if (this.handOver === null && this.problem() === null) this.reacquire()
     if (this.rounds++ % ROUTE_ROUNDS === 0) this.warnOfRoutes()
     timers.arm(this.ticker, after(clock.now(), milliseconds(TICK_MS)))
   }
 
   private get routeWarnings(): string[] {
-    return this.turn === null ? [] : fixedRoutes(this.packets, this.farms, this.addresses)
+    return this.handOver === null ? [] : fixedRoutes(this.packets, this.farms, this.addresses)
   }
 
   private warnOfRoutes(): void {
@@ -233,7 +237,7 @@ export class BalancerService {
   /** The counters of connections that are balanced by packets, and those of requests. */
   get counters(): Readonly<Record<string, number>> {
     const sum = (name: 'answered' | 'failed'): number =>
-      this.fronts.reduce((all, { front }) => all + front.targets.requests[name], 0)
+      this.frontends.reduce((all, { front }) => all + front.targets.requests[name], 0)
     return {
       ...this.packets.counters,
       'requests-answered': sum('answered'),
@@ -246,7 +250,7 @@ export class BalancerService {
     const problem = this.health()
     const warnings = [...(problem === null ? [] : [problem]), ...this.routeWarnings]
     return {
-      serves: this.turn?.holds ?? true,
+      serves: this.handOver?.isActive ?? true,
       farms: this.farms.map(farm => farm.describe()),
       counters: this.counters,
       ...(warnings.length > 0 && { warnings }),
@@ -286,10 +290,10 @@ export class BalancerService {
   }
 
   private async end(): Promise<void> {
-    const { turn } = this
+    const { handOver: turn } = this
     this.host.runtime.timers.cancel(this.ticker)
-    const orphans = turn?.orphans ?? this.addresses
-    if (turn === null) for (const { front } of this.fronts) front.stop(true)
+    const orphans = turn?.unbackedAddresses ?? this.addresses
+    if (turn === null) for (const { front } of this.frontends) front.stop(true)
     const cut = this.farms.filter(
       ({ config }) => config.mode !== 'requests' && orphans.includes(config.address),
     )

@@ -15,8 +15,8 @@ import { afterAll, expect, it } from 'vitest'
 import { runLine } from '../../../../test/support/cli/run-line.ts'
 import { COMMANDS, GROUPS } from '../../../entry/commands.ts'
 import { findProgram } from '../../../stack/host/privilege.ts'
-import { titled } from '../../../stack/host/testing/requirements.ts'
-import { cpioOf, type ImageFiles } from '../image/cpio.ts'
+import { titleWithSkipReason } from '../../../stack/host/testing/requirements.ts'
+import { type ImageFiles, writeCpio } from '../image/cpio.ts'
 import { addModules, findKernel } from '../image/kernel-files.ts'
 
 const root = mkdtempSync(join(tmpdir(), 'putnext-image-'))
@@ -66,11 +66,14 @@ it.each([
 })
 
 const reason = findProgram(['cpio']) === null ? 'no cpio' : ''
-it.skipIf(reason !== '')(titled('GNU cpio unpacks the archive', reason), () => {
+it.skipIf(reason !== '')(titleWithSkipReason('GNU cpio unpacks the archive', reason), () => {
   const texts = ['', 'a', 'ab', 'abc', 'abcd']
   const files: ImageFiles = new Map(texts.map(text => [`/out/deep/ä${text}`, { text }]))
   files.set('/out/link', { link: 'deep' })
-  execFileSync('cpio', ['-i', '--quiet'], { cwd: root, input: Buffer.concat([...cpioOf(files, () => {})]) })
+  execFileSync('cpio', ['-i', '--quiet'], {
+    cwd: root,
+    input: Buffer.concat([...writeCpio(files, () => {})]),
+  })
   expect(texts.map(text => readFileSync(join(root, `out/deep/ä${text}`), 'utf8'))).toEqual(texts)
   expect(readlinkSync(join(root, 'out/link'))).toBe('deep')
 })

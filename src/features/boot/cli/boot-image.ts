@@ -10,7 +10,7 @@ import { decimalBytesText } from '../../../stack/base/text/size.ts'
 import { replaceFiles } from '../../../stack/host/file/replace-file.ts'
 import { writeError } from '../../../stack/host/file/write-error.ts'
 import type { CommandRun } from '../../../tools/cli/command.ts'
-import { cpioOf, type ImageFiles } from '../image/cpio.ts'
+import { type ImageFiles, writeCpio } from '../image/cpio.ts'
 import { addModules, findKernel } from '../image/kernel-files.ts'
 import { addPrograms } from '../image/program-files.ts'
 import { INITRD_FILE, IPXE_FILES, KERNEL_FILE } from '../service/contract.ts'
@@ -34,7 +34,7 @@ export const bootImage: CommandRun = async ({ args, out, host, signal }) => {
   const names = [KERNEL_FILE, INITRD_FILE, ...loaders]
   try {
     mkdirSync(directory, { recursive: true })
-    const archive = cpioOf(files, (done, all) => {
+    const archive = writeCpio(files, (done, all) => {
       if (done % 100 === 0) out.progress(`packing: ${done} of ${all} files`, done === 0)
     })
     const initrd = await pipeline(archive, createGzip({ level: 1, chunkSize: 1 << 20 }), buffer, { signal })

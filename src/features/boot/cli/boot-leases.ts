@@ -9,29 +9,29 @@ const ROLES = { server: 'DHCP server', proxy: 'beside another DHCP server', off:
 
 export const bootLeases: CommandRun = async invocation => {
   const listing = await nodeClient(invocation).json<BootListing>('GET', '/boot/leases')
-  invocation.out.report(listing, () => listingText(listing, invocation.out.columns))
+  invocation.out.report(listing, () => formatListing(listing, invocation.out.columns))
 }
 
-function listingText({ dhcp, links, nowMs, leases }: BootListing, width: number): string {
+function formatListing({ dhcp, links, nowMs, leases }: BootListing, width: number): string {
   const rows = leases.map(row => [
     row.mac,
     row.name ?? `not listed${row.hostName === '' ? '' : ` (${row.hostName})`}`,
     row.address ?? '-',
-    leaseText(row, nowMs),
-    row.stepMs === null ? '-' : `${row.step}, ${spanText(nowMs - row.stepMs)} ago`,
+    formatLease(row, nowMs),
+    row.stepMs === null ? '-' : `${row.step}, ${formatDuration(nowMs - row.stepMs)} ago`,
   ])
   const table = tableText([['mac', 'machine', 'address', 'lease', 'last step'], ...rows], width)
   return `${ROLES[dhcp]}, on ${links.join(', ')}\n${rows.length === 0 ? 'no machine has asked yet' : table}`
 }
 
-function leaseText({ state, untilMs }: BootLeaseRow, nowMs: number): string {
+function formatLease({ state, untilMs }: BootLeaseRow, nowMs: number): string {
   if (untilMs === null) return '-'
   return state === 'ended'
-    ? `ended ${spanText(nowMs - untilMs)} ago`
-    : `${state}, ${spanText(untilMs - nowMs)} left`
+    ? `ended ${formatDuration(nowMs - untilMs)} ago`
+    : `${state}, ${formatDuration(untilMs - nowMs)} left`
 }
 
-function spanText(ms: number): string {
+function formatDuration(ms: number): string {
   const seconds = Math.round(ms / 1_000)
   if (seconds < 120) return `${seconds} s`
   return seconds < 7_200 ? `${Math.round(seconds / 60)} min` : `${Math.round(seconds / 3_600)} h`

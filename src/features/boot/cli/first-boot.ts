@@ -1,22 +1,22 @@
 /** The first run of `putnext node boot`: reads the options of a machine that is no node yet. */
 
-import { readKeyWord } from '../../../distributed/trust/signatures/key-word.ts'
+import { readKeyWord } from '../../../distributed/trust/signatures/encoded-key.ts'
 import type { Features } from '../../../node/features.ts'
 import { isHostMac, parseMac } from '../../../stack/base/address/mac.ts'
 import { stableMac } from '../../../stack/host/stable-mac.ts'
 import type { Invocation } from '../../../tools/cli/command.ts'
 import { UsageError } from '../../../tools/cli/exit-codes.ts'
 import { rootFingerprint } from '../../shared/cli/remote/root-fingerprint.ts'
-import { joinCodeOf } from '../../trust/cli/ca/join-code.ts'
-import { bootServiceUrl } from '../boot-answer.ts'
+import { readJoinCode } from '../../trust/cli/ca/join-code.ts'
+import { bootServiceUrl } from '../boot-reply.ts'
 import type { Enrolment } from '../enrol.ts'
-import { bootLink, cardMac, firstBoot } from '../first-boot.ts'
+import { bootLink, firstBoot, nicMac } from '../first-boot.ts'
 
 const TIMEOUT_MS = 120_000
 
 export function enrolMachine(features: Features, invocation: Invocation, directory: string): Promise<void> {
   const { args, out, signal } = invocation
-  return firstBoot(features, enrolmentOf(invocation, directory), {
+  return firstBoot(features, parseEnrolment(invocation, directory), {
     device: args.string('device'),
     timeoutMs: args.number('timeout') ?? TIMEOUT_MS,
     signal,
@@ -24,16 +24,16 @@ export function enrolMachine(features: Features, invocation: Invocation, directo
   })
 }
 
-function enrolmentOf({ args, host }: Invocation, directory: string): Enrolment {
+function parseEnrolment({ args, host }: Invocation, directory: string): Enrolment {
   const [device, boot, root] = [args.string('device'), args.string('boot'), args.string('root')]
-  const code = joinCodeOf(args, host)
+  const code = readJoinCode(args, host)
   if (code !== undefined && root === undefined)
     throw new UsageError(
       '--code needs --root: without it, any server could pose as the CA',
       '"putnext ca code NAME" prints both',
     )
   if (boot !== undefined) bootServiceUrl(boot)
-  const mac = args.string('mac')?.toLowerCase() ?? cardMac(device) ?? stableMac('', device ?? '', directory)
+  const mac = args.string('mac')?.toLowerCase() ?? nicMac(device) ?? stableMac('', device ?? '', directory)
   const parsed = parseMac(mac)
   if (parsed === null || !isHostMac(parsed))
     throw new UsageError(`${mac} is not the hardware address of one host`, 'write --mac as 02:00:5e:10:00:01')

@@ -29,7 +29,10 @@ function contentOf(entry: ImageEntry): [mode: number, data?: Buffer] {
 }
 
 /** Yields the archive, one entry at a time. Directories need not be listed. */
-export function* cpioOf(files: ImageFiles, onEntry: (done: number, all: number) => void): Generator<Buffer> {
+export function* writeCpio(
+  files: ImageFiles,
+  onEntry: (done: number, all: number) => void,
+): Generator<Buffer> {
   const all = new Map(files)
   for (const path of files.keys())
     for (let parent = posix.dirname(path); parent !== '/'; parent = posix.dirname(parent))

@@ -25,7 +25,7 @@ export interface LinuxKernel {
 
 const PREFIX = 'vmlinuz-'
 const ARCHITECTURE = process.arch === 'x64' ? 'amd64' : process.arch
-const GET_KERNEL =
+const KERNEL_HINT =
   `"apt-get install linux-image-${ARCHITECTURE}" installs one. To leave this machine's boot alone, get the package ` +
   'that it depends on with "apt-get download", unpack it with "dpkg-deb -x FILE.deb ROOT", and give --kernel ROOT'
 
@@ -51,14 +51,14 @@ export function findKernel(path: string): LinuxKernel {
     .at(-1)
   if (name === undefined) {
     const message = isFile ? `${path} is not named ${PREFIX}RELEASE` : `there is no kernel in ${boot}`
-    throw new StackError('ERR_NOT_FOUND', message, { hint: GET_KERNEL })
+    throw new StackError('ERR_NOT_FOUND', message, { hint: KERNEL_HINT })
   }
   const release = name.slice(PREFIX.length)
   const paths = ['lib', 'usr/lib'].map(lib => join(boot, '..', lib, 'modules', release))
   const modules = paths.find(existsSync)
   if (modules === undefined)
     throw new StackError('ERR_NOT_FOUND', `the modules of ${name} are not in ${paths[0]}`, {
-      hint: GET_KERNEL,
+      hint: KERNEL_HINT,
     })
   const built = /-(amd64|arm64)$/.exec(release)?.[1] ?? ARCHITECTURE
   if (built !== ARCHITECTURE)
@@ -81,7 +81,7 @@ const readIndex = (folder: string): ModuleIndex => [
 ]
 
 /** A package that is only unpacked has no index yet. It is made elsewhere, so that the kernel's folder may be read-only. */
-function indexOf({ modules, release }: LinuxKernel): ModuleIndex {
+function loadModuleIndex({ modules, release }: LinuxKernel): ModuleIndex {
   if (existsSync(join(modules, 'modules.dep'))) return readIndex(modules)
   const depmod = findProgram(['depmod'], `${process.env['PATH']}:/usr/sbin:/sbin`)
   if (depmod === null)
@@ -103,7 +103,7 @@ function indexOf({ modules, release }: LinuxKernel): ModuleIndex {
  * @returns their number
  */
 export function addModules(files: ImageFiles, kernel: LinuxKernel, more: readonly string[]): number {
-  const [dependencies, aliases] = indexOf(kernel)
+  const [dependencies, aliases] = loadModuleIndex(kernel)
   const lines = dependencies.split('\n').flatMap(line => {
     const paths = line.match(/[^\s:]+/g)
     return paths === null ? [] : [{ line, paths, path: paths[0], name: moduleName(paths[0]) }]
@@ -117,16 +117,16 @@ export function addModules(files: ImageFiles, kernel: LinuxKernel, more: readonl
   const needed = new Set(
     lines.filter(({ name, path }) => wanted.has(name) || FOLDERS.test(path)).flatMap(({ paths }) => paths),
   )
-  const chosen = lines.filter(({ path }) => needed.has(path))
-  const names = new Set(chosen.map(({ name }) => name))
+  const selected = lines.filter(({ path }) => needed.has(path))
+  const names = new Set(selected.map(({ name }) => name))
   const folder = `/lib/modules/${kernel.release}`
-  for (const { path } of chosen) files.set(join(folder, path), { from: join(kernel.modules, path) })
+  for (const { path } of selected) files.set(join(folder, path), { from: join(kernel.modules, path) })
   const text = (all: readonly string[]) => ({ text: all.map(line => `${line}\n`).join('') })
-  files.set(`${folder}/modules.dep`, text(chosen.map(({ line }) => line)))
+  files.set(`${folder}/modules.dep`, text(selected.map(({ line }) => line)))
   files.set(
     `${folder}/modules.alias`,
     text(aliases.split('\n').filter(line => names.has(line.split(' ')[2]!))),
   )
   files.set('/etc/modules', text(more))
-  return chosen.length
+  return selected.length
 }

@@ -11,7 +11,7 @@ import { INIT_SCRIPT } from './init-script.ts'
 
 const HOME = '/opt/putnext'
 /** Files that a running program reads; types and source maps stay behind. */
-const RUNS = /\.([cm]?js|json)$/
+const RUNTIME_FILES = /\.([cm]?js|json)$/
 
 function addProgram(files: ImageFiles, path: string, from: string): void {
   files.set(path, { from })
@@ -28,7 +28,7 @@ function addFolder(files: ImageFiles, path: string, from: string): void {
     const [inside, outside] = [join(path, entry.name), join(from, entry.name)]
     if (entry.name === 'node_modules') continue
     if (entry.isDirectory()) addFolder(files, inside, outside)
-    else if (RUNS.test(entry.name)) files.set(inside, { from: outside })
+    else if (RUNTIME_FILES.test(entry.name)) files.set(inside, { from: outside })
   }
 }
 

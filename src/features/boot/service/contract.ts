@@ -1,6 +1,6 @@
 /**
  * The interface between the service `boot` and a bare machine. The machine learns the service's URL, as
- * `http://10.0.0.1:6980`, from the kernel's command line, from DHCP or from DNS, and fetches its {@link BootAnswer} there.
+ * `http://10.0.0.1:6980`, from the kernel's command line, from DHCP or from DNS, and fetches its {@link BootReply} there.
  */
 import type { Labels } from '../../centre/service/protocol/messages.ts'
 
@@ -25,14 +25,14 @@ export const INITRD_FILE = 'initrd'
 export const IPXE_FILES = { bios: 'undionly.kpxe', x64: 'ipxe.efi', arm64: 'ipxe-arm64.efi' } as const
 
 /**
- * `GET URL/boot/node.json?mac=02:00:5e:10:00:01` answers with a {@link BootAnswer}. A machine that still has its
+ * `GET URL/boot/node.json?mac=02:00:5e:10:00:01` answers with a {@link BootReply}. A machine that still has its
  * certificate adds `&joined=1`, and gets no code. Other statuses than 200 come with one sentence of plain text: 403 for a
  * machine that is not admitted, 503 if another attempt may succeed.
  */
-export const ANSWER_PATH = '/boot/node.json'
+export const BOOT_REPLY_PATH = '/boot/node.json'
 
 /** A reader ignores keys that it does not know. */
-export interface BootAnswer {
+export interface BootReply {
   readonly version: 1
   /** The same at each boot of the machine. */
   readonly name: string

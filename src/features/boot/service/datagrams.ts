@@ -1,7 +1,7 @@
 /** A UDP port whose datagrams are plain bytes, with the link on which they come and go. IPv4 only. */
 
 import { formatV4Word, MAPPED_WORD } from '../../../stack/base/address/address.ts'
-import { dropAnswersAfterHangup, UdpEndpoint } from '../../../stack/socket/endpoint.ts'
+import { dropRepliesAfterHangup, UdpEndpoint } from '../../../stack/socket/endpoint.ts'
 import { esballoc, freemsg } from '../../../stack/streams/mblk/alloc.ts'
 import { msgdsize } from '../../../stack/streams/mblk/message.ts'
 import { readMessage } from '../../../stack/streams/mblk/pullup.ts'
@@ -46,7 +46,7 @@ export class DatagramPort {
             connect: { address: formatV4Word(location.remote), port: location.port },
           }
     this.endpoint = UdpEndpoint.open(runtime, { family: 4, service: 'boot', ...ends }, 'boot')
-    dropAnswersAfterHangup(this.endpoint)
+    dropRepliesAfterHangup(this.endpoint)
     this.endpoint.onMessage = mp => {
       const { words } = runtime.arena
       const at = unitdataAt(mp)
@@ -78,7 +78,7 @@ export class DatagramPort {
     words[at + LOCAL + 3] = local
     words[at + REMOTE_PORT] = port
     words[at + INTERFACE] = link
-    mp.cont = esballoc(arena, bytes, keep)
+    mp.cont = esballoc(arena, bytes, noRelease)
     if (mp.cont === null || !this.endpoint.send(mp)) freemsg(mp)
   }
 
@@ -87,4 +87,4 @@ export class DatagramPort {
   }
 }
 
-function keep(): void {}
+function noRelease(): void {}

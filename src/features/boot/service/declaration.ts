@@ -10,13 +10,13 @@ import { DHCP_SERVER_PORT } from '../../../stack/base/dhcp.ts'
 import { admitsPlainText } from '../../../stack/transport/trust.ts'
 import { BOOT_PORT } from './contract.ts'
 import type { BootService } from './service.ts'
-import { type BootConfig, bootProblem, PXE_PORT, subnetsOf, TFTP_PORT, wordPrefixOf } from './settings.ts'
+import { type BootConfig, bootProblem, PXE_PORT, parseWordPrefix, subnetsOf, TFTP_PORT } from './settings.ts'
 
 const MACHINES_MAX = 10_000
 const LIST_MAX = 64
 const NAME_SERVERS_MAX = 8
 
-const textThat = (isValid: (text: string) => boolean, message: string) =>
+const checkedString = (isValid: (text: string) => boolean, message: string) =>
   v.pipe(v.string(message), v.check(isValid, message))
 const matching = (pattern: RegExp, message: string) => v.pipe(v.string(message), v.regex(pattern, message))
 
@@ -28,9 +28,9 @@ const listOf = <Item>(item: v.GenericSchema<Item>, text: string, max = LIST_MAX)
     v.transform(given => [given].flat() as Item[]),
   )
 
-const address = textThat(isIPv4, 'must be an IPv4 address')
-const network = textThat(
-  text => text.includes('/') && wordPrefixOf(text) !== null,
+const address = checkedString(isIPv4, 'must be an IPv4 address')
+const network = checkedString(
+  text => text.includes('/') && parseWordPrefix(text) !== null,
   'must be an IPv4 prefix, as 10.0.0.0/24',
 )
 const kernelArguments = (text: string) =>
@@ -43,7 +43,7 @@ const subnet = v.strictObject({
   subnet: v.pipe(network, v.description('The subnet of a link or of a relay, as 10.0.0.0/24')),
   pool: v.pipe(
     v.optional(
-      textThat(
+      checkedString(
         text => /^[^-]+-[^-]+$/.test(text) && text.split('-').every(end => isIPv4(end.trim())),
         'must be FIRST-LAST, as 10.0.0.100-10.0.0.200',
       ),
@@ -70,7 +70,7 @@ const traits = {
 
 const machine = v.strictObject({
   mac: v.pipe(
-    textThat(
+    checkedString(
       text => isHostMac(parseMac(text) ?? { high: 0, low: 0 }),
       'must be the hardware address of a card, as "02:00:5e:10:00:01"',
     ),

@@ -90,13 +90,13 @@ export function readClientMessage(bytes: Uint8Array): ClientMessage | null {
     requested: word(OPTION.requested),
     server: word(OPTION.server),
     hostName: /^[\w.-]{1,63}$/.test(hostName) ? hostName : '',
-    loader: loaderOf(options),
+    loader: detectLoader(options),
     options,
     bytes,
   }
 }
 
-function loaderOf(options: DhcpOptions): BootLoader | null {
+function detectLoader(options: DhcpOptions): BootLoader | null {
   if (!decodeTextOption(options.get(OPTION.vendorClass)).startsWith('PXEClient')) return null
   // An iPXE without HTTP, as in some ROMs, counts as plain firmware, and so loads a complete one.
   const own = options.get(OPTION.ipxe) ?? new Uint8Array()
@@ -109,12 +109,12 @@ function loaderOf(options: DhcpOptions): BootLoader | null {
 }
 
 export function emitServerMessage(
-  { bytes: asked, options, relay }: ClientMessage,
+  { bytes: request, options, relay }: ClientMessage,
   reply: ServerMessage,
 ): Uint8Array {
   const bytes = new Uint8Array(PACKET_BYTES_MAX + OPTION_BYTES_MAX)
   bytes.set([BOOT_REPLY, ETHERNET, MAC_BYTES])
-  const copy = (at: number, size: number): void => bytes.set(asked.subarray(at, at + size), at)
+  const copy = (at: number, size: number): void => bytes.set(request.subarray(at, at + size), at)
   copy(FIELD.xid, 4)
   copy(FIELD.flags, 2)
   copy(FIELD.relay, 4)
@@ -129,19 +129,19 @@ export function emitServerMessage(
   }
   putI32(bytes, FIELD.magic, COOKIE)
   let end: number = FIELD.options
-  const put = ([code, value]: ReplyOption, room: number): void => {
-    if (value.length === 0 || value.length > OPTION_BYTES_MAX || end + 2 + value.length >= room) return
+  const put = ([code, value]: ReplyOption, capacity: number): void => {
+    if (value.length === 0 || value.length > OPTION_BYTES_MAX || end + 2 + value.length >= capacity) return
     bytes.set([code, value.length, ...value], end)
     end += 2 + value.length
   }
   const echo = (code: number): ReplyOption => [code, options.get(code) ?? new Uint8Array()]
   const size = options.get(OPTION.messageSize)
   const accepted = Math.max(MESSAGE_BYTES_MIN, size?.length === 2 ? u16(size, 0) : 0)
-  const room = Math.min(accepted, PACKET_BYTES_MAX) - IPV4_HEADER_SIZE - UDP_HEADER_SIZE
+  const capacity = Math.min(accepted, PACKET_BYTES_MAX) - IPV4_HEADER_SIZE - UDP_HEADER_SIZE
   const first = [[OPTION.type, Uint8Array.of(reply.type)] as const, wordsOption(OPTION.server, reply.server)]
   // RFC 6842 and RFC 4578 §2.3: the client's identifiers come back.
   for (const option of [...first, ...reply.options, echo(OPTION.clientId), echo(OPTION.machineId)])
-    put(option, room)
+    put(option, capacity)
   // RFC 3046 §2.2: the relay's option comes back last, and the relay removes it.
   put(echo(OPTION.relayAgent), bytes.length)
   bytes[end++] = OPTION.end

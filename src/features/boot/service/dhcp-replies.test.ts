@@ -6,7 +6,7 @@ import { emitServerMessage, readClientMessage } from './dhcp-message.ts'
 import { replyTo } from './dhcp-replies.ts'
 import { LeaseTables } from './lease-file.ts'
 import { BootMachines } from './machines.ts'
-import { wordPrefixOf } from './settings.ts'
+import { parseWordPrefix } from './settings.ts'
 
 const [DISCOVER, OFFER, REQUEST, DECLINE, ACK, NAK, RELEASE, INFORM] = [1, 2, 3, 4, 5, 6, 7, 8]
 const mac = (number: number): string => `02:00:00:00:00:0${number}`
@@ -32,7 +32,7 @@ function serverWith(options: object = { dhcp: [LAN, FAR], machines: MACHINES }, 
     port: 6980,
     warn: (event: string) => void warnings.push(event),
   }
-  const arrival = { own: [wordPrefixOf('10.0.0.1/24')!], isBroadcast: true, isForProxy: false, nowMs: 0 }
+  const arrival = { own: [parseWordPrefix('10.0.0.1/24')!], isBroadcast: true, isForProxy: false, nowMs: 0 }
   const ask = (raw: RawDhcp, more: object = {}) => {
     const message = readClientMessage(dhcpRequest(raw))!
     const reply = replyTo(setup, message, { ...arrival, ...more })
@@ -60,7 +60,7 @@ describe('boot: a DHCP server', () => {
 
   function withTwoSubnets(machines: object, saved?: string) {
     const server = serverWith({ dhcp: [LAN, { ...FAR, pool: '10.9.0.1-10.9.0.2' }], machines }, saved)
-    server.arrival.own.push(wordPrefixOf('10.9.0.1/24')!)
+    server.arrival.own.push(parseWordPrefix('10.9.0.1/24')!)
     return server
   }
 

@@ -25,10 +25,10 @@ import {
 import { bootUrl, scriptUrl } from './ipxe-script.ts'
 import type { SubnetLeases } from './leases.ts'
 import type { BootMachines } from './machines.ts'
-import { isHostIn, isIn, type WordPrefix, wordOf } from './settings.ts'
+import { isHostIn, isInNetwork, parseAddressWord, type WordPrefix } from './settings.ts'
 
 /** PXE's discovery control: load the file of this reply, without a menu or a search for boot servers. */
-const LOAD_AT_ONCE: ReplyOption = [OPTION.vendor, Uint8Array.of(6, 1, 8, OPTION.end)]
+const SKIP_DISCOVERY: ReplyOption = [OPTION.vendor, Uint8Array.of(6, 1, 8, OPTION.end)]
 /** Saves iPXE its wait for the offer of a proxy. */
 const NO_PROXY: ReplyOption = [OPTION.ipxe, Uint8Array.of(176, 1, 1)]
 
@@ -56,7 +56,7 @@ export type DhcpOutcome = ServerMessage | 'ignored' | 'not-admitted' | 'no-addre
 
 export function replyTo(setup: DhcpSetup, message: ClientMessage, arrival: DhcpArrival): DhcpOutcome {
   const { loader, mac } = message
-  if (loader !== null) setup.machines.note(mac, loader === 'ipxe' ? loader : 'firmware', arrival.nowMs)
+  if (loader !== null) setup.machines.recordStep(mac, loader === 'ipxe' ? loader : 'firmware', arrival.nowMs)
   return setup.subnets.length === 0
     ? proxyReply(setup, message, arrival)
     : serverReply(setup, message, arrival)
@@ -75,7 +75,7 @@ const wantsUrl = ({ options }: ClientMessage): boolean =>
   options.get(OPTION.wanted)?.includes(DHCP_BOOT_URL) === true
 
 function proxyReply(setup: DhcpSetup, message: ClientMessage, { own, isForProxy }: DhcpArrival): DhcpOutcome {
-  const server = (own.find(one => isIn(one, message.client)) ?? own[0]!).address
+  const server = (own.find(one => isInNetwork(one, message.client)) ?? own[0]!).address
   const url = textOption(DHCP_BOOT_URL, bootUrl(server, setup.port))
   if (message.loader === null)
     return message.type === DHCP_INFORM && wantsUrl(message)
@@ -85,7 +85,7 @@ function proxyReply(setup: DhcpSetup, message: ClientMessage, { own, isForProxy 
   const file = bootFileOf(setup, message, server)
   if (file === null) return 'not-admitted'
   // Some UEFI firmware ignores an offer with the discovery control. Without it, all of them ask at port 4011.
-  const control = message.loader === 'bios' || message.loader === 'ipxe' ? [LOAD_AT_ONCE] : []
+  const control = message.loader === 'bios' || message.loader === 'ipxe' ? [SKIP_DISCOVERY] : []
   const options = [textOption(OPTION.vendorClass, 'PXEClient'), ...control, url]
   return { type: isForProxy ? DHCP_ACK : DHCP_OFFER, server, file, options }
 }
@@ -101,14 +101,14 @@ function subnetsFor(
 ): SubnetLeases[] {
   const addresses = own.map(one => one.address)
   const witnesses = relay !== 0 ? [relay] : client !== 0 && !isBroadcast ? [client] : addresses
-  const all = subnets.filter(({ prefix }) => witnesses.some(address => isIn(prefix, address)))
+  const all = subnets.filter(({ prefix }) => witnesses.some(address => isInNetwork(prefix, address)))
   for (const subnet of all) for (const address of [relay, ...addresses]) subnet.reserve(address)
-  const home = all.find(one => one.hasFixedAddress(mac, nowMs))
-  return home ? [home] : all.sort((a, b) => Number(b.knows(mac)) - Number(a.knows(mac)))
+  const fixedSubnet = all.find(one => one.hasFixedAddress(mac, nowMs))
+  return fixedSubnet ? [fixedSubnet] : all.sort((a, b) => Number(b.hasClient(mac)) - Number(a.hasClient(mac)))
 }
 
-const serverIn = ({ prefix }: SubnetLeases, { own }: DhcpArrival): number =>
-  (own.find(one => isIn(prefix, one.address)) ?? own[0]!).address
+const serverAddressIn = ({ prefix }: SubnetLeases, { own }: DhcpArrival): number =>
+  (own.find(one => isInNetwork(prefix, one.address)) ?? own[0]!).address
 
 /** RFC 2131 §4.3.1: the address comes from any subnet of the client's link. */
 function offerReply(setup: DhcpSetup, message: ClientMessage, arrival: DhcpArrival): DhcpOutcome {
@@ -117,24 +117,24 @@ function offerReply(setup: DhcpSetup, message: ClientMessage, arrival: DhcpArriv
   const held = subnets
     .find(one => one.fixed.has(mac) && !one.hasFixedAddress(mac, arrival.nowMs))
     ?.fixed.get(mac)
-  const see = 'see "putnext boot leases"'
+  const hint = 'see "putnext boot leases"'
   if (held !== undefined)
     setup.warn(
       'boot.address-held',
-      `the fixed address of ${mac}, ${formatV4Word(held)}, is not free yet: ${see}`,
+      `the fixed address of ${mac}, ${formatV4Word(held)}, is not free yet: ${hint}`,
     )
   for (const subnet of subnets) {
     const yours = subnet.offer(mac, requested, arrival.nowMs)
     if (yours !== 0)
       return settingsReply(setup, message, subnet, {
         type: DHCP_OFFER,
-        server: serverIn(subnet, arrival),
+        server: serverAddressIn(subnet, arrival),
         yours,
       })
   }
   const full = subnets.flatMap(({ config }) => (config.pool === undefined ? [] : config.subnet))
   if (full.length > 0)
-    setup.warn('boot.no-address', `no address is free for ${mac} in ${full.join(', ')}: ${see}`)
+    setup.warn('boot.no-address', `no address is free for ${mac} in ${full.join(', ')}: ${hint}`)
   return subnets.length === 0 ? 'ignored' : 'no-address'
 }
 
@@ -143,9 +143,9 @@ function serverReply(setup: DhcpSetup, message: ClientMessage, arrival: DhcpArri
   if (type === DHCP_DISCOVER) return offerReply(setup, message, arrival)
   const { nowMs } = arrival
   const candidates = subnetsFor(setup, message, arrival)
-  const subnet = candidates.find(one => isIn(one.prefix, requested || client)) ?? candidates[0]
+  const subnet = candidates.find(one => isInNetwork(one.prefix, requested || client)) ?? candidates[0]
   if (subnet === undefined) return 'ignored'
-  const server = message.server || serverIn(subnet, arrival)
+  const server = message.server || serverAddressIn(subnet, arrival)
   if (!arrival.own.some(one => one.address === server)) {
     for (const one of candidates) one.withdraw(mac)
     return 'ignored'
@@ -155,7 +155,7 @@ function serverReply(setup: DhcpSetup, message: ClientMessage, arrival: DhcpArri
   switch (type) {
     case DHCP_REQUEST: {
       const address = requested || client
-      const verdict = judgeRequest(subnet, message, address, nowMs)
+      const verdict = checkRequest(subnet, message, address, nowMs)
       if (verdict !== 'granted')
         return verdict === 'refused' ? { type: DHCP_NAK, server, options: [] } : verdict
       subnet.bind(mac, address, message.hostName, nowMs)
@@ -178,7 +178,7 @@ function serverReply(setup: DhcpSetup, message: ClientMessage, arrival: DhcpArri
 }
 
 /** RFC 2131 §4.3.2. */
-function judgeRequest(
+function checkRequest(
   subnet: SubnetLeases,
   { mac, server, client }: ClientMessage,
   address: number,
@@ -186,7 +186,7 @@ function judgeRequest(
 ) {
   if (!isHostIn(subnet.prefix, address)) return 'refused'
   // An unknown client may have its lease from another server. One that renews an address of our pool has it from us.
-  const isOurs = server !== 0 || subnet.knows(mac) || (client !== 0 && subnet.isInRange(address))
+  const isOurs = server !== 0 || subnet.hasClient(mac) || (client !== 0 && subnet.isInRange(address))
   if (!isOurs) return 'ignored'
   return subnet.mayLease(mac, address, nowMs) ? 'granted' : 'refused'
 }
@@ -208,9 +208,9 @@ function settingsReply(
   const options = [
     ...(reply.yours === 0 ? [] : times),
     wordsOption(OPTION.mask, prefix.mask),
-    ...(config.router === undefined ? [] : [wordsOption(OPTION.router, wordOf(config.router))]),
+    ...(config.router === undefined ? [] : [wordsOption(OPTION.router, parseAddressWord(config.router))]),
     ...(wantsUrl(message) ? [textOption(DHCP_BOOT_URL, bootUrl(reply.server, setup.port))] : []),
-    wordsOption(OPTION.dns, ...config.dns.map(one => wordOf(one))),
+    wordsOption(OPTION.dns, ...config.dns.map(one => parseAddressWord(one))),
     textOption(OPTION.hostName, setup.machines.listed.get(message.mac)?.name ?? ''),
     textOption(OPTION.domain, config.domain ?? ''),
     ...(file !== null && message.loader === 'ipxe' ? [NO_PROXY] : []),

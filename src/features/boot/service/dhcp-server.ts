@@ -1,10 +1,10 @@
 /** The ports of DHCP: receives messages, saves leases, and sends each reply to its place (RFC 2131 §4.1). */
 import { LIMITED_BROADCAST } from '../../../stack/base/address/address.ts'
 import {
-  ASKED,
   declareCounters,
   PROTOCOL,
   plainCounters,
+  REQUESTED,
   TALLY,
 } from '../../../stack/base/counter-classes.ts'
 import {
@@ -34,9 +34,9 @@ const COUNTERS = declareCounters({
   declined: TALLY,
   ignored: PROTOCOL,
   malformed: PROTOCOL,
-  'not-admitted': ASKED,
-  'no-address': ASKED,
-  'not-saved': ASKED,
+  'not-admitted': REQUESTED,
+  'no-address': REQUESTED,
+  'not-saved': REQUESTED,
 })
 
 /**
@@ -74,7 +74,7 @@ export class DhcpServer {
     const stepMs = Math.round(nowMs - this.runtime.clock.now() / 1_000 - this.offsetMs)
     if (Math.abs(stepMs) < STEP_MS) return nowMs
     this.offsetMs += stepMs
-    for (const subnet of this.setup.subnets) subnet.followStep(stepMs, nowMs)
+    for (const subnet of this.setup.subnets) subnet.onClockStep(stepMs, nowMs)
     this.afterSaving(() => {})
     return nowMs
   }

@@ -3,22 +3,22 @@
 import { readRequestPath } from '../../../node/services/files/served-directory.ts'
 import { textReply, type WebReply, type WebRequest } from '../../../node/services/http1/server.ts'
 import { isHostMac, parseMac } from '../../../stack/base/address/mac.ts'
-import { ASKED, declareCounters, plainCounters, TALLY } from '../../../stack/base/counter-classes.ts'
+import { declareCounters, plainCounters, REQUESTED, TALLY } from '../../../stack/base/counter-classes.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import type { AuthorityService } from '../../trust/service/authority/service.ts'
 import type { FileOpener } from './boot-files.ts'
-import { ANSWER_PATH, type BootAnswer } from './contract.ts'
+import { BOOT_REPLY_PATH, type BootReply } from './contract.ts'
 import { bootUrl, FILES_PATH, firstScript, machineScript, refusalScript, SCRIPT_PATH } from './ipxe-script.ts'
 import type { BootMachine, BootMachines } from './machines.ts'
 import type { ServedLinks } from './served-links.ts'
-import { type BootConfig, wordOf } from './settings.ts'
+import { type BootConfig, parseAddressWord } from './settings.ts'
 
 const COUNTERS = declareCounters({
   files: TALLY,
   scripts: TALLY,
   answers: TALLY,
   codes: TALLY,
-  'not-admitted': ASKED,
+  'not-admitted': REQUESTED,
 })
 
 /** Lifetime of a code, in ms. A machine uses it at once. */
@@ -31,7 +31,7 @@ export interface PagesSetup {
   readonly open: FileOpener
   readonly authority: AuthorityService | null
   /** The parts of an answer that are the same for all machines. @param local - the address that the machine called */
-  shared(local: string): Pick<BootAnswer, 'centre' | 'trusted'>
+  shared(local: string): Pick<BootReply, 'centre' | 'trusted'>
   wallMs(): number
 }
 
@@ -55,9 +55,9 @@ export class BootPages {
   async answer(request: WebRequest): Promise<WebReply> {
     const { links } = this.setup
     const [remote, local] = [unmapped(request.address), unmapped(request.localAddress)]
-    if (!links.has(wordOf(local)))
+    if (!links.has(parseAddressWord(local)))
       return this.refuse(`the boot service answers only at the IPv4 addresses of ${links.names.join(', ')}`)
-    if (!links.admits(wordOf(remote)))
+    if (!links.admits(parseAddressWord(remote)))
       return this.refuse(`${remote} is in no network of this service: add it to services.boot.networks`)
     if (request.method !== 'GET' && request.method !== 'HEAD')
       return { status: 405, headers: { allow: 'GET, HEAD' } }
@@ -65,20 +65,20 @@ export class BootPages {
     if (target.kind === 'refused') return textReply(400, target.reason)
     const path = `/${target.names.join('/')}`
     if (path.startsWith(FILES_PATH)) return this.file(path.slice(FILES_PATH.length))
-    if (path !== SCRIPT_PATH && path !== ANSWER_PATH)
+    if (path !== SCRIPT_PATH && path !== BOOT_REPLY_PATH)
       return textReply(
         404,
-        `this service has ${SCRIPT_PATH}?mac=MAC, ${ANSWER_PATH}?mac=MAC and ${FILES_PATH}NAME`,
+        `this service has ${SCRIPT_PATH}?mac=MAC, ${BOOT_REPLY_PATH}?mac=MAC and ${FILES_PATH}NAME`,
       )
     const query = new URLSearchParams(request.target.split('?')[1])
-    const url = bootUrl(wordOf(local), this.setup.config.port)
+    const url = bootUrl(parseAddressWord(local), this.setup.config.port)
     if (path === SCRIPT_PATH && !query.has('mac')) return page('text/plain', firstScript(url))
     const mac = (query.get('mac') ?? '').toLowerCase().replaceAll('-', ':')
     const parsed = parseMac(mac)
     if (parsed === null || !isHostMac(parsed))
       return textReply(400, 'add the hardware address, as ?mac=02:00:5e:10:00:01')
     const { machines, config, wallMs } = this.setup
-    machines.note(mac, path === SCRIPT_PATH ? 'script' : 'answer', wallMs())
+    machines.recordStep(mac, path === SCRIPT_PATH ? 'script' : 'answer', wallMs())
     const machine = machines.find(mac)
     if (machine === null) {
       const reason = `${mac} is not listed under services.boot.machines`
@@ -93,7 +93,7 @@ export class BootPages {
       return this.refuse(
         `${mac} must ask from the address that services.boot.machines gives it, not from ${remote}`,
       )
-    return this.nodeAnswer(machine, remote, local, request.method === 'GET' && query.get('joined') !== '1')
+    return this.nodeReply(machine, remote, local, request.method === 'GET' && query.get('joined') !== '1')
   }
 
   private refuse(reason: string): WebReply {
@@ -108,7 +108,7 @@ export class BootPages {
     return { status: 200, headers: { 'content-type': 'application/octet-stream' }, file }
   }
 
-  private async nodeAnswer(
+  private async nodeReply(
     machine: BootMachine,
     remote: string,
     local: string,
@@ -117,7 +117,7 @@ export class BootPages {
     const { authority, shared } = this.setup
     const { name, labels, groups, mac } = machine
     try {
-      const made = wantsCode
+      const issued = wantsCode
         ? await authority?.makeCode(
             { name, groups, names: [] },
             `the boot service, for ${mac} at ${remote}`,
@@ -125,18 +125,18 @@ export class BootPages {
             true,
           )
         : undefined
-      const answer: BootAnswer = {
+      const reply: BootReply = {
         version: 1,
         name,
         labels,
         ...shared(local),
         authority: authority?.addressNear(local) ?? null,
         root: authority?.root.fingerprint ?? null,
-        ...(made === undefined ? {} : { code: made.code }),
+        ...(issued === undefined ? {} : { code: issued.code }),
       }
       this.counters.answers++
-      if (made !== undefined) this.counters.codes++
-      return page('application/json', `${JSON.stringify(answer)}\n`)
+      if (issued !== undefined) this.counters.codes++
+      return page('application/json', `${JSON.stringify(reply)}\n`)
     } catch (error) {
       if (!(error instanceof StackError)) throw error
       return textReply(

@@ -4,7 +4,7 @@ import { StateFile } from '../../../distributed/serving/state-file.ts'
 import { formatV4Word } from '../../../stack/base/address/address.ts'
 import type { Disk } from '../../../stack/machine/disk.ts'
 import { type AddressLease, SubnetLeases } from './leases.ts'
-import { type BootConfig, subnetsOf, wordOf } from './settings.ts'
+import { type BootConfig, parseAddressWord, subnetsOf } from './settings.ts'
 
 type SavedLease = Omit<AddressLease, 'address'> & {
   readonly address: string
@@ -17,12 +17,14 @@ export class LeaseTables {
   private readonly names: ReadonlyMap<string, string>
 
   constructor(config: BootConfig, saved: readonly SavedLease[] = []) {
-    const fixed = new Map(Object.values(config.machines).map(({ mac, address }) => [mac, wordOf(address)]))
+    const fixed = new Map(
+      Object.values(config.machines).map(({ mac, address }) => [mac, parseAddressWord(address)]),
+    )
     this.names = new Map(Object.entries(config.machines).map(([name, { mac }]) => [mac, name]))
     const leases = saved.flatMap(({ machine = '', ...lease }) => {
       // The fixed address of a machine passes to its new card.
       const isOldCard = !this.names.has(lease.mac) && config.machines[machine]?.address === lease.address
-      return isOldCard ? [] : { ...lease, address: wordOf(lease.address) }
+      return isOldCard ? [] : { ...lease, address: parseAddressWord(lease.address) }
     })
     this.subnets = subnetsOf(config).map(subnet => new SubnetLeases(subnet, fixed, leases))
   }

@@ -1,5 +1,12 @@
 /** The addresses of one subnet, and their leases (RFC 2131 §4.3). A core without I/O; times are in ms since 1970. */
-import { isHostIn, rangeOf, type SubnetConfig, type WordPrefix, wordOf, wordPrefixOf } from './settings.ts'
+import {
+  isHostIn,
+  parseAddressWord,
+  parsePoolRange,
+  parseWordPrefix,
+  type SubnetConfig,
+  type WordPrefix,
+} from './settings.ts'
 
 /** Time for which an offered address is reserved, in ms. */
 const OFFER_MS = 60_000
@@ -30,19 +37,19 @@ export class SubnetLeases {
   readonly fixed: ReadonlyMap<string, number>
   /** Addresses that the pool skips. */
   private readonly reserved: Set<number>
-  private readonly pool: ReturnType<typeof rangeOf>
+  private readonly pool: ReturnType<typeof parsePoolRange>
 
   /** @param fixed - addresses by MAC @param saved - of all subnets, as `fixed` */
   constructor(config: SubnetConfig, fixed: ReadonlyMap<string, number>, saved: readonly AddressLease[]) {
     this.config = config
-    this.prefix = wordPrefixOf(config.subnet)!
-    this.pool = rangeOf(config.pool)
+    this.prefix = parseWordPrefix(config.subnet)!
+    this.pool = parsePoolRange(config.pool)
     this.fixed = new Map([...fixed].filter(([, address]) => isHostIn(this.prefix, address)))
     this.reserved = new Set([
       ...this.fixed.values(),
-      ...[config.router, ...config.dns].map(one => wordOf(one)),
+      ...[config.router, ...config.dns].map(one => parseAddressWord(one)),
     ])
-    for (const lease of saved) if (isHostIn(this.prefix, lease.address)) this.enter(lease)
+    for (const lease of saved) if (isHostIn(this.prefix, lease.address)) this.insert(lease)
   }
 
   /** Keeps an address of the server or of a relay out of the pool. */
@@ -54,7 +61,7 @@ export class SubnetLeases {
     return (address - this.pool.first) >>> 0 < this.pool.count
   }
 
-  knows(mac: string): boolean {
+  hasClient(mac: string): boolean {
     return this.byMac.has(mac) || this.fixed.has(mac)
   }
 
@@ -86,7 +93,7 @@ export class SubnetLeases {
       this.longestFree(mac, nowMs)
     if (address === 0 || (own?.address === address && own.untilMs >= nowMs + OFFER_MS)) return address
     const state = own?.address === address ? own.state : 'offered'
-    this.enter({ address, mac, state, untilMs: nowMs + OFFER_MS, hostName: own?.hostName ?? '' })
+    this.insert({ address, mac, state, untilMs: nowMs + OFFER_MS, hostName: own?.hostName ?? '' })
     return address
   }
 
@@ -105,7 +112,7 @@ export class SubnetLeases {
 
   /** The caller has checked {@link mayLease}. */
   bind(mac: string, address: number, hostName: string, nowMs: number): void {
-    this.enter({ address, mac, state: 'bound', untilMs: nowMs + this.config.lease, hostName })
+    this.insert({ address, mac, state: 'bound', untilMs: nowMs + this.config.lease, hostName })
     this.changes++
   }
 
@@ -116,11 +123,13 @@ export class SubnetLeases {
   }
 
   /** Ends a lease at its holder's request. @returns false if the client does not have this address */
-  end(mac: string, address: number, why: 'released' | 'declined', nowMs: number): boolean {
+  end(mac: string, address: number, reason: 'released' | 'declined', nowMs: number): boolean {
     const own = this.byMac.get(mac)
     if (own?.address !== address) return false
-    this.enter(
-      why === 'released' ? { ...own, untilMs: nowMs } : { ...own, state: why, untilMs: nowMs + DECLINED_MS },
+    this.insert(
+      reason === 'released'
+        ? { ...own, untilMs: nowMs }
+        : { ...own, state: reason, untilMs: nowMs + DECLINED_MS },
     )
     this.changes++
     return true
@@ -130,15 +139,15 @@ export class SubnetLeases {
    * Follows a step of the clock, so that each lease keeps the time that it had left. A lease that was loaded under the
    * wrong clock keeps no more than it can have been given.
    */
-  followStep(stepMs: number, nowMs: number): void {
+  onClockStep(stepMs: number, nowMs: number): void {
     for (const lease of [...this.byAddress.values()]) {
       const longestMs = { offered: OFFER_MS, bound: this.config.lease, declined: DECLINED_MS }[lease.state]
-      this.enter({ ...lease, untilMs: Math.min(lease.untilMs + stepMs, nowMs + longestMs) })
+      this.insert({ ...lease, untilMs: Math.min(lease.untilMs + stepMs, nowMs + longestMs) })
     }
     this.changes++
   }
 
-  private enter(lease: AddressLease): void {
+  private insert(lease: AddressLease): void {
     const isHeld = lease.state !== 'declined'
     this.remove(this.byAddress.get(lease.address))
     if (isHeld) this.remove(this.byMac.get(lease.mac))

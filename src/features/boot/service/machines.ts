@@ -32,7 +32,7 @@ export class BootMachines {
     return { ...anyone, mac, name: `${anyone.prefix}-${mac.replaceAll(':', '')}` }
   }
 
-  note(mac: string, step: BootStep, atMs: number): void {
+  recordStep(mac: string, step: BootStep, atMs: number): void {
     this.seen.setNewest(mac, { step, atMs })
   }
 }

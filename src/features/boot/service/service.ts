@@ -5,7 +5,7 @@
 
 import type { ClusterServiceContext } from '../../../distributed/serving/cluster-service.ts'
 import type { StateFile } from '../../../distributed/serving/state-file.ts'
-import { readKeyWord } from '../../../distributed/trust/signatures/key-word.ts'
+import { readKeyWord } from '../../../distributed/trust/signatures/encoded-key.ts'
 import { WebServer } from '../../../node/services/http1/server.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { trustOf } from '../../../stack/transport/trust.ts'
@@ -176,13 +176,13 @@ export class BootService {
         state: lease.untilMs > nowMs ? lease.state : 'ended',
       }),
     )
-    const others = new Set([...machines.listed.keys(), ...machines.seen.keys()])
-    for (const { mac } of leased) others.delete(mac)
+    const otherMacs = new Set([...machines.listed.keys(), ...machines.seen.keys()])
+    for (const { mac } of leased) otherMacs.delete(mac)
     return {
       dhcp: config.dhcp === false ? 'off' : config.dhcp === 'proxy' ? 'proxy' : 'server',
       links: this.links.names,
       nowMs,
-      leases: [...leased, ...[...others].map(rowOf)],
+      leases: [...leased, ...[...otherMacs].map(rowOf)],
     }
   }
 

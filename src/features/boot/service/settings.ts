@@ -54,28 +54,29 @@ export interface WordPrefix {
 }
 
 /** @returns 0 unless the text is an IPv4 address */
-export function wordOf(text = ''): number {
+export function parseAddressWord(text = ''): number {
   const address = parseAddress(text)
   return address?.family === 4 ? address.words[3] : 0
 }
 
-export function wordPrefixOf(text: string): WordPrefix | null {
+export function parseWordPrefix(text: string): WordPrefix | null {
   const prefix = parsePrefix(text)
   return prefix?.address.family === 4
     ? { address: prefix.address.words[3], mask: maskWord(prefix.length) }
     : null
 }
 
-export const isIn = ({ address, mask }: WordPrefix, word: number): boolean => ((address ^ word) & mask) === 0
+export const isInNetwork = ({ address, mask }: WordPrefix, word: number): boolean =>
+  ((address ^ word) & mask) === 0
 
 /** Returns true if a host of the network may have the address. */
 export const isHostIn = (prefix: WordPrefix, word: number): boolean =>
-  isIn(prefix, word) && (word & ~prefix.mask) !== 0 && (word | prefix.mask) !== -1
+  isInNetwork(prefix, word) && (word & ~prefix.mask) !== 0 && (word | prefix.mask) !== -1
 
 /** The first address of `FIRST-LAST`, and the number of addresses. */
-export function rangeOf(pool: string | undefined): { readonly first: number; readonly count: number } {
+export function parsePoolRange(pool: string | undefined): { readonly first: number; readonly count: number } {
   if (pool === undefined) return { first: 0, count: 0 }
-  const [first = 0, last = 0] = pool.split('-').map(end => wordOf(end.trim()))
+  const [first = 0, last = 0] = pool.split('-').map(end => parseAddressWord(end.trim()))
   return { first, count: (last >>> 0) - (first >>> 0) + 1 }
 }
 
@@ -84,26 +85,28 @@ export const subnetsOf = ({ dhcp }: BootConfig): readonly SubnetConfig[] =>
 
 function subnetsProblem(subnets: readonly SubnetConfig[]): string | null {
   for (const [at, { subnet, pool, router }] of subnets.entries()) {
-    const prefix = wordPrefixOf(subnet)!
-    const { first, count } = rangeOf(pool)
+    const prefix = parseWordPrefix(subnet)!
+    const { first, count } = parsePoolRange(pool)
     if (
       pool !== undefined &&
       (count < 1 || !isHostIn(prefix, first) || !isHostIn(prefix, (first + count - 1) | 0))
     )
       return `the pool ${pool} must go from a lower to a higher address of hosts in ${subnet}`
-    if (router !== undefined && !isHostIn(prefix, wordOf(router)))
+    if (router !== undefined && !isHostIn(prefix, parseAddressWord(router)))
       return `the router ${router} must be in ${subnet}`
-    const other = subnets.find((one, i) => i !== at && isIn(prefix, wordPrefixOf(one.subnet)!.address))
+    const other = subnets.find(
+      (one, i) => i !== at && isInNetwork(prefix, parseWordPrefix(one.subnet)!.address),
+    )
     if (other !== undefined) return `${subnet} overlaps ${other.subnet}: list each subnet once`
   }
-  const total = subnets.reduce((sum, { pool }) => sum + rangeOf(pool).count, 0)
+  const total = subnets.reduce((sum, { pool }) => sum + parsePoolRange(pool).count, 0)
   return total > POOL_ADDRESSES_MAX
     ? `the pools may have ${POOL_ADDRESSES_MAX} addresses, not ${total}`
     : null
 }
 
 function machinesProblem(config: BootConfig, node: string): string | null {
-  const subnets = subnetsOf(config).map(({ subnet }) => wordPrefixOf(subnet)!)
+  const subnets = subnetsOf(config).map(({ subnet }) => parseWordPrefix(subnet)!)
   const owners = new Map<string, string>()
   for (const [name, { mac, address }] of Object.entries(config.machines)) {
     if (name === node) return `${name} is this node: give the machine another name`
@@ -111,7 +114,11 @@ function machinesProblem(config: BootConfig, node: string): string | null {
       if (owners.has(value)) return `${owners.get(value)} and ${name} both have ${value}`
       owners.set(value, name)
     }
-    if (address !== undefined && subnets.length > 0 && !subnets.some(one => isHostIn(one, wordOf(address))))
+    if (
+      address !== undefined &&
+      subnets.length > 0 &&
+      !subnets.some(one => isHostIn(one, parseAddressWord(address)))
+    )
       return `the address ${address} of ${name} must be in a subnet under "dhcp"`
   }
   return null

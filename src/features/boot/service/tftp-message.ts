@@ -57,7 +57,7 @@ export const emitData = (block: number, data: Uint8Array): Buffer => emit(DATA, 
 
 export const emitError = (code: number, text: string): Buffer => emit(ERROR, code, Buffer.from(`${text}\0`))
 
-export interface TftpTerms {
+export interface TftpOptions {
   readonly blockBytes: number
   readonly windowBlocks: number
   readonly timeoutSeconds: number
@@ -65,15 +65,15 @@ export interface TftpTerms {
   readonly confirmation: Buffer | null
 }
 
-/** Lowers options to the server's bounds, and ignores invalid ones. @param room - largest block that fits the link */
-export function agreeOn({ options }: TftpRead, fileBytes: number, room: number): TftpTerms {
+/** Lowers options to the server's bounds, and ignores invalid ones. @param payloadMax - largest block that fits the link */
+export function negotiateOptions({ options }: TftpRead, fileBytes: number, payloadMax: number): TftpOptions {
   const agreed = new Map<string, number>()
   const accept = (name: string, min: number, max: number): number | undefined => {
     const wanted = options.get(name) ?? -1
     if (wanted >= min) agreed.set(name, Math.min(wanted, max))
     return agreed.get(name)
   }
-  const blockBytes = accept('blksize', BLOCK_BYTES_MIN, Math.min(room, WINDOW_BYTES_MAX)) ?? BLOCK_BYTES
+  const blockBytes = accept('blksize', BLOCK_BYTES_MIN, Math.min(payloadMax, WINDOW_BYTES_MAX)) ?? BLOCK_BYTES
   const windowBlocks =
     accept('windowsize', 1, Math.min(WINDOW_BLOCKS_MAX, Math.floor(WINDOW_BYTES_MAX / blockBytes))) ?? 1
   // RFC 2349: a timeout is accepted as it is, or not at all.

@@ -2,10 +2,10 @@
 
 import type { WebFile } from '../../../node/services/http1/server.ts'
 import {
-  ASKED,
   declareCounters,
   PROTOCOL,
   plainCounters,
+  REQUESTED,
   TALLY,
 } from '../../../stack/base/counter-classes.ts'
 import { StackError } from '../../../stack/base/errors.ts'
@@ -16,8 +16,8 @@ import { type BootPath, DatagramPort } from './datagrams.ts'
 import type { ServedLinks } from './served-links.ts'
 import { TFTP_PORT } from './settings.ts'
 import {
-  agreeOn,
   emitError,
+  negotiateOptions,
   readTftp,
   TFTP_ERRORS,
   TFTP_HEADER_BYTES,
@@ -30,8 +30,8 @@ const COUNTERS = declareCounters({
   sent: TALLY,
   'given-up': PROTOCOL,
   repeats: TALLY,
-  refused: ASKED,
-  busy: ASKED,
+  refused: REQUESTED,
+  busy: REQUESTED,
   ignored: PROTOCOL,
   malformed: PROTOCOL,
 })
@@ -76,14 +76,16 @@ export class TftpServer {
         this.port.send(emitError(TFTP_ERRORS.illegal, 'not a read request'), back)
       return
     }
-    const others = [...this.transfers].filter(([{ remote }, { isOver }]) => remote === from.remote && !isOver)
+    const clientTransfers = [...this.transfers].filter(
+      ([{ remote }, { isFinished: isOver }]) => remote === from.remote && !isOver,
+    )
     // The client repeated its request; its transfer repeats the answer.
-    if (others.some(([{ port, asked }]) => port === from.port && asked.equals(bytes)))
+    if (clientTransfers.some(([{ port, asked }]) => port === from.port && asked.equals(bytes)))
       return void counters.ignored++
-    if (this.transfers.size >= TRANSFERS_MAX || others.length >= TRANSFERS_PER_ADDRESS_MAX)
+    if (this.transfers.size >= TRANSFERS_MAX || clientTransfers.length >= TRANSFERS_PER_ADDRESS_MAX)
       return void counters.busy++
-    const room = link.mtu - IPV4_HEADER_SIZE - UDP_HEADER_SIZE - TFTP_HEADER_BYTES
-    this.serve(message, back, room).then(
+    const payloadMax = link.mtu - IPV4_HEADER_SIZE - UDP_HEADER_SIZE - TFTP_HEADER_BYTES
+    this.serve(message, back, payloadMax).then(
       outcome => counters[outcome]++,
       () => counters['given-up']++,
     )
@@ -92,7 +94,7 @@ export class TftpServer {
   private async serve(
     request: TftpRead,
     to: RequestPath,
-    room: number,
+    payloadMax: number,
   ): Promise<'sent' | 'given-up' | 'refused'> {
     const transfer = new TftpTransfer(this.runtime, to, this.counters)
     this.transfers.set(to, transfer)
@@ -105,8 +107,10 @@ export class TftpServer {
       if (opened === null) return refuse(TFTP_ERRORS.notFound, 'no such file')
       if (request.isText && opened.bytes > TEXT_BYTES_MAX)
         return refuse(TFTP_ERRORS.other, 'too large for text: use the mode binary (octet)')
-      const file = request.isText ? await asText(opened) : opened
-      return (await transfer.run(file, agreeOn(request, file.bytes, room))) ? 'sent' : 'given-up'
+      const file = request.isText ? await asNetascii(opened) : opened
+      return (await transfer.run(file, negotiateOptions(request, file.bytes, payloadMax)))
+        ? 'sent'
+        : 'given-up'
     } catch (error) {
       transfer.send(emitError(TFTP_ERRORS.other, 'the file cannot be read'))
       throw error
@@ -123,7 +127,7 @@ export class TftpServer {
   }
 }
 
-async function asText(file: WebFile): Promise<WebFile> {
+async function asNetascii(file: WebFile): Promise<WebFile> {
   const plain = Buffer.alloc(file.bytes)
   if ((await file.read(plain, 0)) < plain.length)
     throw new StackError('ERR_DAMAGED', 'the file has become shorter')

@@ -6,7 +6,7 @@ import { after, seconds } from '../../../stack/base/time.ts'
 import { Timer } from '../../../stack/base/timers.ts'
 import type { Runtime } from '../../../stack/streams/runtime.ts'
 import { type BootPath, DatagramPort } from './datagrams.ts'
-import { emitData, readTftp, type TftpTerms, WINDOW_BYTES_MAX } from './tftp-message.ts'
+import { emitData, readTftp, type TftpOptions, WINDOW_BYTES_MAX } from './tftp-message.ts'
 
 /** Times that a window is sent before the client counts as gone. */
 const TRIES_MAX = 6
@@ -18,16 +18,16 @@ export class TftpTransfer {
   private readonly path: BootPath
   private readonly port: DatagramPort
   private readonly counters: { repeats: number }
-  private readonly timer = new Timer(() => this.awaited?.settle(null))
+  private readonly timer = new Timer(() => this.inFlight?.settle(null))
   /** The blocks in flight, and the receiver of the number of the last one that the client acknowledges. */
-  private awaited: {
+  private inFlight: {
     readonly first: number
     readonly count: number
     settle(block: number | null): void
   } | null = null
   private lastBlock = -1
   /** True from the last acknowledgment on: the client's next request may come in the same turn. */
-  isOver = false
+  isFinished = false
 
   /** @throws StackError if no port can be opened */
   constructor(runtime: Runtime, path: BootPath, counters: { repeats: number }) {
@@ -41,25 +41,25 @@ export class TftpTransfer {
   /** @returns false if the client gave up or is gone @throws if the file cannot be read */
   async run(
     file: WebFile,
-    { blockBytes, windowBlocks, timeoutSeconds, confirmation }: TftpTerms,
+    { blockBytes, windowBlocks, timeoutSeconds, confirmation }: TftpOptions,
   ): Promise<boolean> {
     if (confirmation !== null && (await this.deliver(0, [confirmation], timeoutSeconds)) === null)
       return false
     // The last block is shorter than the others, so it may be empty.
     const blocks = Math.floor(file.bytes / blockBytes) + 1
     this.lastBlock = blocks
-    let [chunk, pieceAt] = [Buffer.alloc(0), 0]
+    let [chunk, chunkAt] = [Buffer.alloc(0), 0]
     for (let done: number | null = 0; done !== blocks;) {
       const first: number = done + 1
       const count = Math.min(windowBlocks, blocks - done)
       const at = done * blockBytes
-      if (Math.min(at + count * blockBytes, file.bytes) > pieceAt + chunk.length) {
+      if (Math.min(at + count * blockBytes, file.bytes) > chunkAt + chunk.length) {
         chunk = Buffer.allocUnsafe(Math.min(CHUNK_BYTES, file.bytes - at))
-        pieceAt = at
+        chunkAt = at
         if ((await file.read(chunk, at)) < chunk.length)
           throw new StackError('ERR_DAMAGED', 'the file has become shorter')
       }
-      const rest = chunk.subarray(at - pieceAt)
+      const rest = chunk.subarray(at - chunkAt)
       const window = Array.from({ length: count }, (_, i) =>
         emitData(first + i, rest.subarray(i * blockBytes, (i + 1) * blockBytes)),
       )
@@ -76,10 +76,10 @@ export class TftpTransfer {
     timeoutSeconds: number,
   ): Promise<number | null> {
     const { timers, clock } = this.runtime
-    for (let tries = 0; tries < TRIES_MAX && !this.isOver; tries++) {
+    for (let tries = 0; tries < TRIES_MAX && !this.isFinished; tries++) {
       if (tries > 0) this.counters.repeats++
       const block = await new Promise<number | null>(settle => {
-        this.awaited = { first, count: window.length, settle }
+        this.inFlight = { first, count: window.length, settle }
         timers.arm(this.timer, after(clock.now(), seconds(timeoutSeconds)))
         for (const message of window) this.send(message)
       })
@@ -91,12 +91,12 @@ export class TftpTransfer {
   private receive(bytes: Buffer): void {
     const message = readTftp(bytes)
     if (message.kind === 'error') return this.close()
-    if (message.kind !== 'ack' || this.awaited === null) return
-    const { first, count, settle } = this.awaited
+    if (message.kind !== 'ack' || this.inFlight === null) return
+    const { first, count, settle } = this.inFlight
     // RFC 1123 §4.2.3.1: a repeated acknowledgment causes no data, or each block would be sent twice from then on.
     const ahead = (message.block - first) & 0xffff
     if (ahead >= count) return
-    this.isOver ||= first + ahead === this.lastBlock
+    this.isFinished ||= first + ahead === this.lastBlock
     settle(first + ahead)
   }
 
@@ -105,9 +105,9 @@ export class TftpTransfer {
   }
 
   close(): void {
-    this.isOver = true
+    this.isFinished = true
     this.runtime.timers.cancel(this.timer)
     this.port.close()
-    this.awaited?.settle(null)
+    this.inFlight?.settle(null)
   }
 }

@@ -6,7 +6,7 @@ import { checkNodeConfig } from '../../../node/config/config.ts'
 import type { ProductNode } from '../../shared/product-types.ts'
 
 /** Links below one router. A node has at most 64. */
-const FAN = 60
+const FAN_OUT = 60
 export const CENTRE_ADDRESS = '10.0.0.2'
 export const NODE_LINK = { delay: '5ms', rate: '100mbit' }
 export const CENTRE_LINK = { delay: '100us', rate: '1gbit' }
@@ -20,14 +20,14 @@ const link = (name: string, wire: string, address: string, impair?: object) => (
 })
 
 /** The numbers below number `parent`, of `count` in all. */
-const below = (parent: number, count: number): number[] =>
-  Array.from({ length: Math.min(FAN, count - parent * FAN) }, (_, i) => parent * FAN + i)
+const childrenOf = (parent: number, count: number): number[] =>
+  Array.from({ length: Math.min(FAN_OUT, count - parent * FAN_OUT) }, (_, i) => parent * FAN_OUT + i)
 
-const above = (number: number): number => Math.floor(number / FAN)
-const subnetOf = (edge: number): string => `10.${1 + above(edge)}.${edge % FAN}`
+const parentOf = (number: number): number => Math.floor(number / FAN_OUT)
+const subnetOf = (edge: number): string => `10.${1 + parentOf(edge)}.${edge % FAN_OUT}`
 /** @param end - 1 for the upper end of the link */
 const nodeAddress = (node: number, end: number): string =>
-  `${subnetOf(above(node))}.${4 * (node % FAN) + end}`
+  `${subnetOf(parentOf(node))}.${4 * (node % FAN_OUT) + end}`
 const edgeAddress = (edge: number, end: number): string => `${subnetOf(edge)}.${252 + end}`
 const regionAddress = (region: number, end: number): string => `10.0.${1 + region}.${end}`
 
@@ -47,15 +47,15 @@ function start(world: World, name: string, size: string, more: object): Promise<
 }
 
 /** Starting a simulated node takes no turn of the event loop, without which a signal would not be noticed. */
-export async function heedSignal(signal: AbortSignal): Promise<void> {
+export async function checkAborted(signal: AbortSignal): Promise<void> {
   await setImmediate()
   signal.throwIfAborted()
 }
 
 /** Starts the centre with its store, and the routers for so many nodes. @returns the router next to the centre */
 export async function startBackbone(world: World, nodes: number, signal: AbortSignal): Promise<ProductNode> {
-  const edges = Math.ceil(nodes / FAN)
-  const regions = below(0, Math.ceil(edges / FAN))
+  const edges = Math.ceil(nodes / FAN_OUT)
+  const regions = childrenOf(0, Math.ceil(edges / FAN_OUT))
   const router = (name: string, size: string, links: object[], routes: object[]) =>
     start(world, name, size, { forwarding: true, links, routes })
   const core = await router(
@@ -64,7 +64,7 @@ export async function startBackbone(world: World, nodes: number, signal: AbortSi
     regions.map(r => ({ to: `10.${1 + r}.0.0/16`, via: regionAddress(r, 2) })),
   )
   for (const r of regions) {
-    const own = below(r, edges)
+    const own = childrenOf(r, edges)
     await router(
       ...([`r${r}`, '16MiB'] as const),
       [link('up', `r${r}`, regionAddress(r, 2)), ...own.map(e => link(`e${e}`, `e${e}`, edgeAddress(e, 1)))],
@@ -74,8 +74,8 @@ export async function startBackbone(world: World, nodes: number, signal: AbortSi
       ],
     )
     for (const e of own) {
-      await heedSignal(signal)
-      const down = below(e, nodes).map(n => link(nodeName(n), nodeName(n), nodeAddress(n, 1)))
+      await checkAborted(signal)
+      const down = childrenOf(e, nodes).map(n => link(nodeName(n), nodeName(n), nodeAddress(n, 1)))
       const routes = [{ to: 'default', via: edgeAddress(e, 1) }]
       await router(`e${e}`, '2MiB', [link('up', `e${e}`, edgeAddress(e, 2)), ...down], routes)
     }
@@ -92,5 +92,5 @@ export const startManagedNode = (world: World, node: number): Promise<ProductNod
   start(world, nodeName(node), '1MiB', {
     links: [link('eth0', nodeName(node), nodeAddress(node, 2), NODE_LINK)],
     routes: [{ to: 'default', via: nodeAddress(node, 1) }],
-    centre: { address: CENTRE_ADDRESS, labels: { site: `s${above(node)}` } },
+    centre: { address: CENTRE_ADDRESS, labels: { site: `s${parentOf(node)}` } },
   })

@@ -13,16 +13,16 @@ import { CENTRE_PORT } from '../service/protocol/settings.ts'
 import {
   CENTRE_ADDRESS,
   CENTRE_LINK,
-  heedSignal,
+  checkAborted,
   NODE_LINK,
   startBackbone,
   startManagedNode,
 } from './centre-world.ts'
 
 /** Longest time until the last node has a change, in ms. */
-export const REACH_LIMIT_MS = 2_000
+export const PROPAGATION_MS_MAX = 2_000
 /** Simulated time after which the run is given up, and the steps in which it passes, in ms. */
-const GIVE_UP_MS = 120_000
+const TIMEOUT_MS = 120_000
 const STEP_MS = 100
 /** Simulated time without a change, in which each node reports at least once, in ms. */
 const IDLE_MS = 10_000
@@ -60,12 +60,12 @@ const usedUs = (): number => {
 }
 
 /** Makes a machine pay for its steps. Call it before its node starts. */
-function meterProcessor(world: World, name: string): { isOn: boolean; totalUs: number } {
+function meterCpu(world: World, name: string): { isOn: boolean; totalUs: number } {
   const machine = world.machine(name)
   const meter = { isOn: false, totalUs: 0 }
-  const [soon, setAlarm] = [machine.soon.bind(machine), machine.setAlarm.bind(machine)]
+  const [schedule, setAlarm] = [machine.soon.bind(machine), machine.setAlarm.bind(machine)]
   let busyUntilMs = 0
-  const pay = (us: number): void => {
+  const charge = (us: number): void => {
     meter.totalUs += us
     const untilMs = (busyUntilMs = Math.max(busyUntilMs, world.nowMs) + us / 1_000)
     machine.isPaused = true
@@ -74,12 +74,12 @@ function meterProcessor(world: World, name: string): { isOn: boolean; totalUs: n
     })
   }
   const step = <T>(callback: (of: T) => void, of: T): void =>
-    soon(() => {
+    schedule(() => {
       if (!meter.isOn) return callback(of)
-      const [beganUs, beganMs] = [usedUs(), performance.now()]
+      const [startUs, startMs] = [usedUs(), performance.now()]
       callback(of)
       // After the step's promises. The process's time includes other threads; the clock's includes other processes.
-      process.nextTick(() => pay(Math.min(usedUs() - beganUs, (performance.now() - beganMs) * 1_000)))
+      process.nextTick(() => charge(Math.min(usedUs() - startUs, (performance.now() - startMs) * 1_000)))
     }, undefined)
   machine.soon = machine.nextTurn = step
   // Alarms of many machines run in one step of the world, so give each of this one's its own.
@@ -99,19 +99,19 @@ export async function measureCentre(
       if (name === 'centre.applied') appliedMs.set(node, world.nowMs)
     },
   })
-  const meter = meterProcessor(world, 'centre')
+  const meter = meterCpu(world, 'centre')
   const core = await startBackbone(world, nodes, signal)
   for (let node = 0; node < nodes; node++) {
-    await heedSignal(signal)
+    await checkAborted(signal)
     if (node % 100 === 0) onProgress(`starting node ${node + 1} of ${nodes}`)
     await startManagedNode(world, node)
   }
-  const endpoint = { address: CENTRE_ADDRESS, port: CENTRE_PORT, timeoutMs: GIVE_UP_MS }
+  const endpoint = { address: CENTRE_ADDRESS, port: CENTRE_PORT, timeoutMs: TIMEOUT_MS }
   const client = await world.until(RpcClient.connect(core, { ...endpoint, transport: 'tcp' }))
   const command = <T>(user: string, name: string, request?: unknown): Promise<T> =>
     world.until(sendCommand<T>(client, name, request, user))
   async function until(isDone: () => boolean | Promise<boolean>, stepMs: number): Promise<void> {
-    for (const endMs = world.nowMs + GIVE_UP_MS; !(await isDone()); await world.run(stepMs)) {
+    for (const endMs = world.nowMs + TIMEOUT_MS; !(await isDone()); await world.run(stepMs)) {
       signal.throwIfAborted()
       if (world.nowMs > endMs) throw new StackError('ERR_TIMED_OUT', 'not all nodes have their assignment')
     }
@@ -127,15 +127,15 @@ export async function measureCentre(
     const change = { target: 'all', values: [['hosts.gateway', [address]]] }
     const { proposal } = await command<{ proposal: string }>('alice', 'config.set', change)
     appliedMs.clear()
-    const [beganMs, beganUs] = [world.nowMs, meter.totalUs]
+    const [startMs, startUs] = [world.nowMs, meter.totalUs]
     await command('bob', 'config.approve', { id: proposal })
     await until(() => appliedMs.size === nodes, STEP_MS)
     await world.run(1_000)
-    const processorMs = (meter.totalUs - beganUs) / 1_000
+    const processorMs = (meter.totalUs - startUs) / 1_000
     const changed = world.nodes.filter(node => `${node.config.hosts['gateway']}` === address)
     if (changed.length !== nodes)
       throw new StackError('ERR_HOST', `only ${changed.length} of ${nodes} nodes have the new value`)
-    const times = [...appliedMs.values()].map(ms => ms - beganMs)
+    const times = [...appliedMs.values()].map(ms => ms - startMs)
     rounds.push({ firstMs: times[0]!, medianMs: times[nodes >> 1]!, lastMs: times.at(-1)!, processorMs })
     await until(isHealthy, 10 * STEP_MS)
   }
@@ -147,13 +147,13 @@ export async function measureCentre(
     await world.run(STEP_MS)
   }
   const idleLoad = (meter.totalUs - idleUs) / 1_000 / IDLE_MS
-  const askedMs = world.nowMs
+  const requestedMs = world.nowMs
   await isHealthy()
-  const statusMs = world.nowMs - askedMs
+  const statusMs = world.nowMs - requestedMs
   meter.isOn = false
   client.close()
   onProgress('stopping the nodes')
   await world.end()
-  const isWithinLimit = rounds.every(({ lastMs }) => lastMs <= REACH_LIMIT_MS)
+  const isWithinLimit = rounds.every(({ lastMs }) => lastMs <= PROPAGATION_MS_MAX)
   return { nodes, links: { node: NODE_LINK, centre: CENTRE_LINK }, rounds, idleLoad, statusMs, isWithinLimit }
 }

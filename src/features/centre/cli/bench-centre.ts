@@ -3,7 +3,7 @@
 import { tableText } from '../../../stack/base/text/table.ts'
 import type { CommandRun } from '../../../tools/cli/command.ts'
 import { EXIT_CHECK_FAILED, EXIT_DONE } from '../../../tools/cli/exit-codes.ts'
-import { type ChangeRound, measureCentre, REACH_LIMIT_MS } from '../bench/centre.ts'
+import { type ChangeRound, measureCentre, PROPAGATION_MS_MAX } from '../bench/centre.ts'
 
 const ms = (value: number): string => `${Math.round(value)} ms`
 
@@ -29,7 +29,7 @@ export const benchCentre: CommandRun = async ({ host, args, out, signal }) => {
         [['change', 'the first', 'half', 'the last', "the centre's CPU"], ...report.rounds.map(rowOf)],
         out.columns,
       ),
-      `limit of ${REACH_LIMIT_MS} ms: ${report.isWithinLimit ? 'met' : 'missed'}`,
+      `limit of ${PROPAGATION_MS_MAX} ms: ${report.isWithinLimit ? 'met' : 'missed'}`,
       `without changes the centre needs ${(report.idleLoad * 100).toFixed(1)}% of a CPU core; "centre status" takes ${ms(report.statusMs)}`,
     ].join('\n'),
   )

@@ -20,13 +20,13 @@ import { nodeCaller } from './node-caller.ts'
 const TAKEOVER_MS = 15_000
 const PAUSE_MS = 200
 /** Longest wait for a centre's answer, and for the status of a node that might be a centre, in ms. */
-const ANSWER_MS = 30_000
+const REPLY_MS = 30_000
 const STATUS_MS = 5_000
 
 const CENTRE = {
   name: 'centre',
   hint: 'a node is a centre if its file has services: {centre: true}; on 127.0.0.1 it needs kernel: true',
-  timeoutMs: () => ANSWER_MS,
+  timeoutMs: () => REPLY_MS,
 }
 
 /**
@@ -75,18 +75,18 @@ export async function openCentre(invocation: Invocation): Promise<CentreCall> {
       for (let route = routes.shift(); route !== undefined; route = routes.shift()) {
         if (tried.has(route.key)) continue
         tried.add(route.key)
-        const { caller, calls } = watched(route.caller)
+        const { caller, calls } = trackFailures(route.caller)
         try {
-          const answer = await sendCommand<Answer>(caller, name, request, user, sign)
+          const reply = await sendCommand<Answer>(caller, name, request, user, sign)
           last = [route]
-          return answer
+          return reply
         } catch (error) {
           signal.throwIfAborted()
           if (error instanceof CentreOnStandby)
             routes.unshift(...[(error.active && route.to(error.active)) ?? []].flat())
           else if (calls.failed === null) throw error
-          else if (!calls.failed.isIdempotent) throw mayHaveRun(error)
-          else if (!isUnavailable(error) && !isGone(error)) throw error
+          else if (!calls.failed.isIdempotent) throw asMayHaveRun(error)
+          else if (!isUnavailable(error) && !isCentreDown(error)) throw error
           failures.push(error)
         }
       }
@@ -110,7 +110,7 @@ export const centreControl = async (invocation: Invocation): Promise<string | nu
   (await findRoutes(invocation))[0]?.control ?? null
 
 /** Notes the call that got no reply, since a refusal of the centre may have the same code as a broken connection. */
-function watched(inner: RpcCaller) {
+function trackFailures(inner: RpcCaller) {
   const calls: { failed: { readonly isIdempotent: boolean } | null } = { failed: null }
   const caller: RpcCaller = {
     call: (procedure, value) =>
@@ -122,10 +122,10 @@ function watched(inner: RpcCaller) {
   return { caller, calls }
 }
 
-const isGone = (error: unknown): boolean =>
+const isCentreDown = (error: unknown): boolean =>
   error instanceof StackError && (error.code === 'ERR_NOT_FOUND' || error.code === 'ERR_HANGUP')
 
-const mayHaveRun = (error: unknown): unknown =>
+const asMayHaveRun = (error: unknown): unknown =>
   error instanceof StackError && error.code !== 'ERR_ACCESS'
     ? new StackError(error.code, `${error.message}; the change may have been made`, {
         cause: error,
@@ -138,25 +138,25 @@ async function findRoutes(invocation: Invocation): Promise<Route[]> {
   const { env } = invocation.host
   const given = invocation.args.string('centre') ?? (env['PUTNEXT_CENTRE'] || undefined)
   const addresses = given === undefined ? null : storeAddresses(given, CENTRE_PORT, env)
-  if (addresses !== null) return addresses.map(storeAddress => byAddress(invocation, storeAddress))
+  if (addresses !== null) return addresses.map(storeAddress => routeByAddress(invocation, storeAddress))
   if (given === undefined) return localCentres(invocation)
-  const route = await byNode(invocation, given)
+  const route = await routeByNode(invocation, given)
   if (route !== null) return [route]
   throw new StackError('ERR_NOT_FOUND', `the node ${given} has no centre`, { hint: CENTRE.hint })
 }
 
-function byAddress(invocation: Invocation, { address, port }: Omit<ActiveCentre, 'node'>): Route {
+function routeByAddress(invocation: Invocation, { address, port }: Omit<ActiveCentre, 'node'>): Route {
   return {
     key: `${address} ${port}`,
     caller: throughKernel({ ...CENTRE, address, port }, invocation.signal, invocation.host.env),
-    to: activeCentre => (activeCentre.address === '' ? null : byAddress(invocation, activeCentre)),
+    to: activeCentre => (activeCentre.address === '' ? null : routeByAddress(invocation, activeCentre)),
   }
 }
 
 const labOf = (node: string): string => node.slice(0, node.indexOf('/') + 1)
 
 /** @returns null if the node has no centre */
-async function byNode(invocation: Invocation, node: string): Promise<Route | null> {
+async function routeByNode(invocation: Invocation, node: string): Promise<Route | null> {
   const { env } = invocation.host
   const socket = resolveNode(node, env)
   const { centre }: Partial<ProductServices> = await new ControlClient(socket, STATUS_MS, env)
@@ -165,21 +165,21 @@ async function byNode(invocation: Invocation, node: string): Promise<Route | nul
   if (!centre) return null
   const known = knownNodes(env)
   const lab = labOf(known.find(name => name.endsWith(node) && resolveNode(name, env) === socket) ?? '')
-  const through = (path: string, target: { port: number; address?: string }): Route => ({
+  const routeVia = (path: string, target: { port: number; address?: string }): Route => ({
     key: `${path} ${target.address}`,
     control: path,
     caller: nodeCaller(invocation, new ControlClient(path, undefined, env), { ...CENTRE, node, ...target }),
     // Under `trust`, a centre admits its own node, but not its standby.
     to: ({ node: name, address, port }) => {
-      if (known.includes(lab + name)) return through(resolveNode(lab + name, env), { port })
+      if (known.includes(lab + name)) return routeVia(resolveNode(lab + name, env), { port })
       return address === ''
         ? null
         : centre.kernel
-          ? byAddress(invocation, { address, port })
-          : through(socket, { address, port })
+          ? routeByAddress(invocation, { address, port })
+          : routeVia(socket, { address, port })
     },
   })
-  return through(socket, { port: centre.port })
+  return routeVia(socket, { port: centre.port })
 }
 
 async function localCentres(invocation: Invocation): Promise<Route[]> {
@@ -187,7 +187,7 @@ async function localCentres(invocation: Invocation): Promise<Route[]> {
   const failures = new Map<string, Error>()
   const routes = await Promise.all(
     nodes.map(node =>
-      byNode(invocation, node).catch(error => {
+      routeByNode(invocation, node).catch(error => {
         failures.set(node, error)
         return null
       }),

@@ -1,7 +1,7 @@
 /** Declarations of the `putnext centre` commands; see {@link CommandSpec}. */
 
 import type { CommandSpec } from '../../../tools/cli/command.ts'
-import { NODE_TROUBLES } from '../service/protocol/overview.ts'
+import { NODE_PROBLEMS } from '../service/protocol/overview.ts'
 import { CENTRE_OPTIONS } from './centre-options.ts'
 
 const status: CommandSpec = {
@@ -75,7 +75,7 @@ const nodes: CommandSpec = {
     only: {
       type: 'string',
       value: 'TROUBLE',
-      choices: NODE_TROUBLES,
+      choices: NODE_PROBLEMS,
       summary: 'list only nodes that have this problem',
     },
   },

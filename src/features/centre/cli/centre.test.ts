@@ -13,9 +13,9 @@ import { FEATURES } from '../../../entry/features.ts'
 import { kernelHost } from '../../../stack/kernel/host.ts'
 import { openCentreLink } from '../service/client/link.ts'
 import type { Report } from '../service/protocol/messages.ts'
-import { NODE_TROUBLES } from '../service/protocol/overview.ts'
-import { groupTroubles } from '../service/server/troubles.ts'
-import { statusText } from './centre.ts'
+import { NODE_PROBLEMS } from '../service/protocol/overview.ts'
+import { groupProblems } from '../service/server/node-problems.ts'
+import { formatStatus } from './centre.ts'
 
 function machine() {
   const folder = mkdtempSync(join(tmpdir(), 'putnext-centre-'))
@@ -111,7 +111,7 @@ describe('putnext centre', () => {
 
   it('writes NODE in a reason only if several nodes share it', () => {
     const reasonsOf = (...names: string[]): string[] =>
-      groupTroubles(
+      groupProblems(
         names.map(name => ({
           ...{ ...REPORT, name, reportedMs: 0, isPresent: true },
           troubles: [{ trouble: 'refused', reason: `there is no file /srv/${name}/rules.nft` }],
@@ -124,13 +124,13 @@ describe('putnext centre', () => {
   it('keeps the status of 10,000 nodes with troubles of their own on one screen', () => {
     const nodes = Array.from({ length: 10_000 }, (_, n) => ({
       ...{ ...REPORT, name: `n${n}`, reportedMs: 0, isPresent: true },
-      troubles: NODE_TROUBLES.map(trouble => ({
+      troubles: NODE_PROBLEMS.map(trouble => ({
         trouble,
         reason: ['refused', 'failing', 'pending'].includes(trouble) ? `${REPORT.health.problems} ${n}` : '',
       })),
     }))
     const counts = { activeForMs: 0, standbys: 0, nodes: 10_000, present: 10_000, healthy: 0 }
-    const text = statusText({ centre: 'c1', ...counts, troubles: groupTroubles(nodes), problems: [] })
+    const text = formatStatus({ centre: 'c1', ...counts, troubles: groupProblems(nodes), problems: [] })
     expect(text.split('\n').length).toBeLessThan(30)
     expect(text).toContain('9998  n2, n3, n4, n5, ...: 9998 other reasons')
     expect(text).not.toContain('\u001b')

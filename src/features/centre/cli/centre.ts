@@ -6,7 +6,7 @@ import { printable } from '../../../stack/base/text/printable.ts'
 import { tableText } from '../../../stack/base/text/table.ts'
 import type { CommandRun } from '../../../tools/cli/command.ts'
 import { EXIT_CHECK_FAILED, EXIT_DONE } from '../../../tools/cli/exit-codes.ts'
-import type { CentreOverview, NodeOverview, NodesPage, NodeTrouble } from '../service/protocol/overview.ts'
+import type { CentreOverview, NodeOverview, NodeProblem, NodesPage } from '../service/protocol/overview.ts'
 import { openCentre } from './call-centre.ts'
 
 const POLL_MS = 250
@@ -14,7 +14,7 @@ const POLL_MS = 250
 const PROBLEMS_MAX = 8
 const REASON_MAX = 120
 
-const TROUBLES: Readonly<Record<NodeTrouble, readonly [title: string, advice: string]>> = {
+const FAULT_TEXTS: Readonly<Record<NodeProblem, readonly [title: string, advice: string]>> = {
   twin: ['name used twice', 'give each node its own name'],
   absent: ['absent', 'if gone for good: putnext centre forget NODE'],
   refused: ['refused a change', 'correct it, or: putnext config undo'],
@@ -27,33 +27,33 @@ const TROUBLES: Readonly<Record<NodeTrouble, readonly [title: string, advice: st
   unheard: ['not heard from since this centre took over', ''],
 }
 
-const short = (text: string): string =>
+const truncate = (text: string): string =>
   printable(text.length > REASON_MAX ? `${text.slice(0, REASON_MAX)}...` : text)
 
-function ageText(ms: number): string {
+function formatAge(ms: number): string {
   const seconds = Math.max(0, Math.round(ms / 1_000))
   if (seconds < 120) return `${seconds} s`
   if (seconds < 7_200) return `${Math.round(seconds / 60)} min`
   return seconds < 172_800 ? `${Math.round(seconds / 3_600)} h` : `${Math.round(seconds / 86_400)} days`
 }
 
-const isFine = ({ troubles, problems }: CentreOverview): boolean => troubles.length + problems.length === 0
+const isHealthy = ({ troubles, problems }: CentreOverview): boolean => troubles.length + problems.length === 0
 
-export function statusText(status: CentreOverview): string {
+export function formatStatus(status: CentreOverview): string {
   const { centre, activeForMs, standbys, nodes, present, healthy, troubles, problems } = status
   const lines = [
-    `centre ${centre}: active for ${ageText(activeForMs)}, ${standbys === 0 ? 'no standby' : counted(standbys, 'standby')}`,
+    `centre ${centre}: active for ${formatAge(activeForMs)}, ${standbys === 0 ? 'no standby' : counted(standbys, 'standby')}`,
     `${counted(nodes, 'node')}: ${present} present, ${healthy} healthy`,
   ]
   for (const [index, { trouble, reason, count, nodes: names }] of troubles.entries()) {
-    const [title, advice] = TROUBLES[trouble] ?? [trouble, '']
+    const [title, advice] = FAULT_TEXTS[trouble] ?? [trouble, '']
     if (troubles[index - 1]?.trouble !== trouble) lines.push(`${title}${advice === '' ? '' : ` (${advice})`}`)
     const list = names.join(', ') + (count > names.length ? ', ...' : '')
-    lines.push(`  ${String(count).padStart(5)}  ${list}${reason === '' ? '' : `: ${short(reason)}`}`)
+    lines.push(`  ${String(count).padStart(5)}  ${list}${reason === '' ? '' : `: ${truncate(reason)}`}`)
   }
   lines.push(...problems.slice(0, PROBLEMS_MAX).map(printable))
   if (problems.length > PROBLEMS_MAX) lines.push(`and ${problems.length - PROBLEMS_MAX} more: see --json`)
-  if (isFine(status)) lines.push('all nodes are healthy')
+  if (isHealthy(status)) lines.push('all nodes are healthy')
   return lines.join('\n')
 }
 
@@ -61,7 +61,7 @@ export const centreStatus: CommandRun = async invocation => {
   const { args, out, signal } = invocation
   const call = await openCentre(invocation)
   const expected = args.number('nodes') ?? 0
-  const ask = async (): Promise<CentreOverview> => {
+  const fetchStatus = async (): Promise<CentreOverview> => {
     const found = await call<CentreOverview>('centre.status')
     if (found.nodes >= expected) return found
     return {
@@ -70,20 +70,20 @@ export const centreStatus: CommandRun = async invocation => {
     }
   }
   const end = performance.now() + (args.number('wait') ?? 0)
-  let status = await out.waitFor('waiting for the centre', ask())
-  while (!isFine(status) && performance.now() < end) {
+  let status = await out.waitFor('waiting for the centre', fetchStatus())
+  while (!isHealthy(status) && performance.now() < end) {
     out.progress(`${status.healthy} of ${Math.max(expected, status.nodes)} nodes are healthy`)
     await delay(POLL_MS, undefined, { signal })
-    status = await ask()
+    status = await fetchStatus()
   }
   out.progressDone()
-  out.report(status, () => statusText(status))
-  return isFine(status) ? EXIT_DONE : EXIT_CHECK_FAILED
+  out.report(status, () => formatStatus(status))
+  return isHealthy(status) ? EXIT_DONE : EXIT_CHECK_FAILED
 }
 
-function rowOf({ name, address, version, labels, reportedMs, troubles }: NodeOverview): string[] {
+function nodeRow({ name, address, version, labels, reportedMs, troubles }: NodeOverview): string[] {
   const states = troubles.map(({ trouble, reason }) => {
-    if (trouble === 'absent') return `absent, last known report ${ageText(Date.now() - reportedMs)} ago`
+    if (trouble === 'absent') return `absent, last known report ${formatAge(Date.now() - reportedMs)} ago`
     return reason === '' ? trouble : `${trouble}: ${reason}`
   })
   const pairs = Object.entries(labels).map(([key, value]) => `${key}=${value}`)
@@ -109,7 +109,7 @@ export const centreNodes: CommandRun = async invocation => {
     nodes.length === 0
       ? 'no nodes'
       : tableText(
-          [['node', 'address', 'putnext', 'labels', 'state'], ...nodes.map(rowOf)],
+          [['node', 'address', 'putnext', 'labels', 'state'], ...nodes.map(nodeRow)],
           invocation.out.columns,
         ),
   )

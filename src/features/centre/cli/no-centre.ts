@@ -6,7 +6,7 @@ import { StackError } from '../../../stack/base/errors.ts'
 import type { Invocation } from '../../../tools/cli/command.ts'
 import { namesText } from '../service/upgrade/upgrade.ts'
 
-const ELSEWHERE = 'name one with --centre ADDRESS, or in PUTNEXT_CENTRE'
+const CENTRE_HINT = 'name one with --centre ADDRESS, or in PUTNEXT_CENTRE'
 
 /** @param failures - the nodes that did not give their status, by name */
 export function noCentreError(
@@ -20,24 +20,24 @@ export function noCentreError(
       .filter(({ services }) => services['centre'])
       .map(({ name }) => `${lab}/${name}`),
   )
-  const silent =
+  const unresponsive =
     centres.length > 0 ? centres : [...failures.keys()].filter(name => !name.includes('/')).sort()
-  const [first] = silent
+  const [first] = unresponsive
   if (first === undefined)
-    return new StackError('ERR_NOT_FOUND', 'no centre runs on this machine', { hint: ELSEWHERE })
+    return new StackError('ERR_NOT_FOUND', 'no centre runs on this machine', { hint: CENTRE_HINT })
   const cause = failures.get(first)
   const code = cause instanceof StackError ? cause.code : 'ERR_NOT_FOUND'
-  const names = `${namesText(silent)} ${silent.length === 1 ? 'does' : 'do'} not answer`
+  const names = `${namesText(unresponsive)} ${unresponsive.length === 1 ? 'does' : 'do'} not answer`
   const text =
     centres.length > 0
-      ? `the centre${silent.length === 1 ? '' : 's'} ${names}`
+      ? `the centre${unresponsive.length === 1 ? '' : 's'} ${names}`
       : `no centre answers on this machine: ${names}, and may be one`
   const start = centres.length > 0 ? `"putnext lab fault start ${first}"` : '"putnext node run"'
   const hint =
     code === 'ERR_NOT_FOUND'
-      ? `${first} does not run: start it with ${start}; for another centre, ${ELSEWHERE}`
+      ? `${first} does not run: start it with ${start}; for another centre, ${CENTRE_HINT}`
       : code === 'ERR_TIMED_OUT'
         ? `${first} is slow or paused: try again, or see "putnext node status ${first}"`
-        : `${cause?.message}; for another centre, ${ELSEWHERE}`
+        : `${cause?.message}; for another centre, ${CENTRE_HINT}`
   return new StackError(code, text, { cause, hint })
 }

@@ -13,7 +13,7 @@ import { StackError } from '../../../stack/base/errors.ts'
 import { userOfClient } from '../../../stack/host/local-user.ts'
 import { relay } from '../../../stack/socket/relay.ts'
 import type { Invocation } from '../../../tools/cli/command.ts'
-import { dialNode, findHost, rpcQuery } from '../../../tools/cli/remote/dial.ts'
+import { dialNode, resolveHost, rpcQuery } from '../../../tools/cli/remote/dial.ts'
 import { CALL_MS, type NodeService, throughNode } from '../../shared/cli/remote/node-calls.ts'
 import { throughKernel } from '../../shared/cli/remote/store-address.ts'
 
@@ -22,7 +22,7 @@ const LOOPBACK = '127.0.0.1'
 export function nodeCaller(invocation: Invocation, control: ControlClient, service: NodeService): RpcCaller {
   const asNode = throughNode(control, service, invocation.signal)
   if (existingTicketPaths(invocation.host.env) === null) return asNode
-  let caller = asPerson(invocation, control, service)
+  let caller = userCaller(invocation, control, service)
   return {
     call: (procedure, value) =>
       caller.call(procedure, value).catch(error => {
@@ -38,21 +38,21 @@ export function nodeCaller(invocation: Invocation, control: ControlClient, servi
   }
 }
 
-function asPerson({ signal, host }: Invocation, control: ControlClient, service: NodeService): RpcCaller {
+function userCaller({ signal, host }: Invocation, control: ControlClient, service: NodeService): RpcCaller {
   return {
     async call(procedure, value) {
-      const found = await findHost(control, service.address ?? LOOPBACK)
-      const { socket: far } = await dialNode(
+      const found = await resolveHost(control, service.address ?? LOOPBACK)
+      const { socket: remote } = await dialNode(
         control,
         found,
         { toPort: service.port, timeoutMs: CALL_MS, ...(await rpcQuery(control)) },
         signal,
       )
-      far.on('error', () => {})
+      remote.on('error', () => {})
       const server = createServer(near => {
         if (userOfClient(near) !== 'own') return void near.destroy()
         server.close()
-        void relay(near, far)
+        void relay(near, remote)
       })
       try {
         await once(server.listen(0, LOOPBACK), 'listening')
@@ -60,7 +60,7 @@ function asPerson({ signal, host }: Invocation, control: ControlClient, service:
         return await throughKernel(endpoint, signal, host.env).call(procedure, value)
       } finally {
         server.close()
-        far.destroy()
+        remote.destroy()
       }
     },
   }

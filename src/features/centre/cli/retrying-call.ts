@@ -3,7 +3,7 @@ import { StackError } from '../../../stack/base/errors.ts'
 import type { CentreCall } from './call-centre.ts'
 
 /** Longest time without an answer, in ms. */
-const SILENCE_MS = 120_000
+const RETRY_TIMEOUT_MS = 120_000
 
 /** @returns a call for questions. It gives null in place of a failure, until no centre has answered for too long. */
 export function retryingCall(
@@ -17,7 +17,7 @@ export function retryingCall(
       return answer
     } catch (error) {
       const mayPass = error instanceof StackError && error.code !== 'ERR_ACCESS'
-      if (mayPass && performance.now() - answeredMs <= SILENCE_MS) return null
+      if (mayPass && performance.now() - answeredMs <= RETRY_TIMEOUT_MS) return null
       throw error
     }
   }

@@ -4,16 +4,16 @@ import { resolve } from 'node:path'
 import * as v from 'valibot'
 import { labelsSchema } from '../../../distributed/serving/label-options.ts'
 import { CENTRE_KEYS_RULE, RAFT_RULE } from '../../../distributed/store/protocol/port.ts'
-import { readKeyWord } from '../../../distributed/trust/signatures/key-word.ts'
-import type { LabHooks, LabReading } from '../../../lab/lab-feature.ts'
+import { readKeyWord } from '../../../distributed/trust/signatures/encoded-key.ts'
+import type { LabHooks, LabParseContext } from '../../../lab/lab-feature.ts'
 import { cidrAddress } from '../../../lab/topology/addressing.ts'
-import type { Complain } from '../../../lab/topology/complaints.ts'
+import type { ReportDiagnostic } from '../../../lab/topology/diagnostics.ts'
 import type { LabInput } from '../../../lab/topology/schema.ts'
 import { joinHostPort } from '../../../stack/base/address/hosts.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { suggestion } from '../../../stack/base/text/did-you-mean.ts'
 import type { ProductLabNode } from '../../shared/product-types.ts'
-import { runHere, type StateMachineEntries } from '../../state-machine/service/options.ts'
+import { localMachines, type StateMachineEntries } from '../../state-machine/service/options.ts'
 import { centreAddresses, centreList, centreSchema, followerEntries } from '../options.ts'
 
 const centreSettings = v.strictObject({
@@ -79,15 +79,15 @@ export const centreInLab: LabHooks<LabWithCentre> = {
 /** Gives each managed node the key `centre` of its node file. */
 function withCentreKeys(
   nodes: readonly ProductLabNode[],
-  { input, directory: base, complain, folderOf }: LabReading<LabWithCentre>,
+  { input, directory: base, complain, folderOf }: LabParseContext<LabWithCentre>,
 ): readonly ProductLabNode[] {
   const given = input.centre ?? []
   const written: Partial<CentreSettings> =
     typeof given === 'string' || Array.isArray(given) ? { nodes: given } : given
   const { nodes: named = [], directory, trusted, ...times } = written
   const centres = [named].flat()
-  const address = centres.map(name => addressOf(name, nodes, complain))
-  const keys = trusted && { trusted: trusted.map(key => keyOf(key, base, complain)) }
+  const address = centres.map(name => resolveCentre(name, nodes, complain))
+  const keys = trusted && { trusted: trusted.map(key => loadKey(key, base, complain)) }
   const withKeys = (node: ProductLabNode): ProductLabNode => {
     const { centre } = node.services
     if (keys === undefined || !centre) return node
@@ -99,7 +99,7 @@ function withCentreKeys(
   return withStoreRules(nodes, complain)
     .map(withKeys)
     .map(given => {
-      const node = withBootDefaults(given, { centre: address, ...keys }, key => keyOf(key, base, complain))
+      const node = withBootDefaults(given, { centre: address, ...keys }, key => loadKey(key, base, complain))
       const { centre: isWanted, labels } = input.nodes[node.name] ?? {}
       const isManaged =
         centres.length > 0 && node.kind === 'stack' && (isWanted ?? !centres.includes(node.name))
@@ -121,19 +121,19 @@ function withCentreKeys(
 /** Under `trust`, the stores of a lab with centres admit them to their keys, and only each other as members. */
 function withStoreRules(
   nodes: readonly ProductLabNode[],
-  complain: LabReading['complain'],
+  report: LabParseContext['complain'],
 ): readonly ProductLabNode[] {
   if (!nodes.some(({ services }) => services['centre'])) return nodes
-  const having = (...names: string[]): string[] =>
+  const nodesWith = (...names: string[]): string[] =>
     nodes.flatMap(({ name, services }) => (names.some(one => services[one]) ? `node:${name}` : []))
   // The authority changes passwords.
   const rules = {
-    [CENTRE_KEYS_RULE]: ['group:root', ...having('centre', 'authority')],
-    [RAFT_RULE]: having('store'),
+    [CENTRE_KEYS_RULE]: ['group:root', ...nodesWith('centre', 'authority')],
+    [RAFT_RULE]: nodesWith('store'),
   }
   for (const node of nodes)
     if (node.trust && node.services['store'] && node.trust.allow?.[RAFT_RULE] === undefined)
-      checkFellows(node, nodes, complain)
+      checkRaftPeers(node, nodes, report)
   return nodes.map(node =>
     node.trust && node.services['store']
       ? { ...node, trust: { ...node.trust, allow: { ...rules, ...node.trust.allow } } }
@@ -142,20 +142,20 @@ function withStoreRules(
 }
 
 const machinesOf = ({ services }: ProductLabNode): string[] =>
-  runHere((services['stateMachines'] || {}) as StateMachineEntries).map(([name]) => name)
+  localMachines((services['stateMachines'] || {}) as StateMachineEntries).map(([name]) => name)
 
 /** A state machine shares the rule `raft` with the store. Widening it would give away the centre's keys unasked. */
-function checkFellows(
+function checkRaftPeers(
   node: ProductLabNode,
   nodes: readonly ProductLabNode[],
-  complain: LabReading['complain'],
+  report: LabParseContext['complain'],
 ): void {
   for (const machine of machinesOf(node)) {
-    const barred = nodes.filter(other => !other.services['store'] && machinesOf(other).includes(machine))
-    if (barred.length === 0) continue
-    complain(
+    const denied = nodes.filter(other => !other.services['store'] && machinesOf(other).includes(machine))
+    if (denied.length === 0) continue
+    report(
       ['nodes', node.name],
-      `${node.name} has a store, so it admits only nodes with a store as members, and ${machine} also runs on ${barred.map(({ name }) => name).join(', ')}: ` +
+      `${node.name} has a store, so it admits only nodes with a store as members, and ${machine} also runs on ${denied.map(({ name }) => name).join(', ')}: ` +
         `run ${machine} on nodes without a store, or list all members in trust.allow.${RAFT_RULE} of ${node.name}, which lets them control the store too`,
     )
   }
@@ -175,26 +175,26 @@ function withBootDefaults(
 }
 
 /** Text that cannot be a node's name is the address of a centre outside the lab. */
-function addressOf(name: string, nodes: readonly ProductLabNode[], complain: Complain): string {
+function resolveCentre(name: string, nodes: readonly ProductLabNode[], report: ReportDiagnostic): string {
   const node = nodes.find(each => each.name === name)
   if (node === undefined) {
     const names = nodes.map(each => each.name)
-    if (!/[.:]/.test(name)) complain(['centre'], `there is no node ${name}${suggestion(name, names)}`)
+    if (!/[.:]/.test(name)) report(['centre'], `there is no node ${name}${suggestion(name, names)}`)
     return name
   }
   const { centre } = node.services
-  if (!centre) complain(['centre'], `${name} has no centre: add centre: true to its services`)
+  if (!centre) report(['centre'], `${name} has no centre: add centre: true to its services`)
   const address = cidrAddress(node.addresses[0] ?? name)
   const port = typeof centre === 'object' ? centre['port'] : undefined
   return port === undefined ? address : joinHostPort(address, `${port}`)
 }
 
-function keyOf(key: string, base: string, complain: Complain): string {
+function loadKey(key: string, base: string, report: ReportDiagnostic): string {
   try {
     return readKeyWord(key, base)
   } catch (error) {
     if (!(error instanceof StackError)) throw error
-    complain(['centre', 'trusted'], error.message)
+    report(['centre', 'trusted'], error.message)
     return key
   }
 }

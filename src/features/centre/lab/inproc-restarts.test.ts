@@ -10,7 +10,7 @@ import { until } from '../../../../test/support/until.ts'
 import { FEATURES } from '../../../entry/features.ts'
 import { InprocLab, parseLab } from '../../../entry/lab.ts'
 import { checkNodeConfig } from '../../../entry/node.ts'
-import { ThisProcess } from '../../../lab/inproc/node-place.ts'
+import { LocalRunner } from '../../../lab/inproc/node-runner.ts'
 import { StartQueue } from '../../../lab/inproc/start-queue.ts'
 import { RemoteAuthority } from '../../trust/service/authority/client/remote-authority.ts'
 
@@ -33,13 +33,13 @@ it('a node that restarts waits for its turn, and does not register its certifica
     vi.restoreAllMocks()
     rmSync(directory, { recursive: true })
   })
-  const location = new ThisProcess(FEATURES)
+  const location = new LocalRunner(FEATURES)
   await using lab = await InprocLab.open(FEATURES, parseLab('f', labIn(directory)), { place: location })
   await until(() => register.mock.settledResults.some(({ type }) => type === 'fulfilled'))
   const first = lab.node('n1')
   vi.clearAllMocks()
 
-  await location['kept'].get('n1')!.crash('a test')
+  await location['supervisors'].get('n1')!.crash('a test')
   await until(() => lab.node('n1') !== first)
   await lab.node('n1').serving()
   expect(wait).toHaveBeenCalledOnce()
@@ -48,12 +48,12 @@ it('a node that restarts waits for its turn, and does not register its certifica
 
 it('the keeper of a paused node does not start it again until it continues', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'pn-place-'))
-  const location = new ThisProcess(FEATURES)
+  const location = new LocalRunner(FEATURES)
   onTestFinished(() => location.kill('a').finally(() => rmSync(directory, { recursive: true })))
   let incarnations = 0
   const centre = { address: '127.0.0.1', directory }
   await location.start(checkNodeConfig({ version: 1, name: 'a', centre }), () => incarnations++)
-  await location['kept'].get('a')!.crash('a test')
+  await location['supervisors'].get('a')!.crash('a test')
   location.setPaused('a', true)
   // The keeper waits 250 ms after a crash.
   await delay(600)

@@ -4,7 +4,7 @@
  */
 
 import { join } from 'node:path'
-import { readIfExists, replaceWhole } from '../../../distributed/base/whole-file.ts'
+import { readIfExists, replaceFile } from '../../../distributed/base/whole-file.ts'
 import { mountPackage } from '../../../distributed/trust/signatures/memory-import.ts'
 import type { SigningKey } from '../../../distributed/trust/signatures/minisign.ts'
 import { mounted } from '../../../node/modules/module-path.ts'
@@ -232,11 +232,11 @@ export class DiskImages implements Images {
    * Lets this life run without an image, and report the current one as failed. The disk keeps the images. A newer failure
    * is reported in its place: otherwise the centre would send that assignment again and again.
    */
-  setAside(reason: string): void {
+  bypassImage(reason: string): void {
     const [newest] = this.images
     if (newest === undefined) return
-    const aside: StoredImage = { ...newest, number: 0, state: 'failed', reason, code: 'other' }
-    this.images = [newest.state === 'failed' ? newest : aside]
+    const bypassed: StoredImage = { ...newest, number: 0, state: 'failed', reason, code: 'other' }
+    this.images = [newest.state === 'failed' ? newest : bypassed]
   }
 
   /** Waits for the changes in progress, and refuses further ones. */
@@ -261,7 +261,7 @@ export class DiskImages implements Images {
   private async write(folder: string, path: string, content: Uint8Array): Promise<void> {
     try {
       await this.disk.makeFolder(folder)
-      await replaceWhole(this.disk, path, content)
+      await replaceFile(this.disk, path, content)
     } catch (error) {
       await this.discard(path)
       throw error

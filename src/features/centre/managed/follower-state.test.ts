@@ -27,7 +27,7 @@ function onTrial(pending = ['filter']): FollowerState {
   const state = started()
   state.startServices()
   state.endStart(null)
-  state.reached()
+  state.markReachable()
   state.beginTrial(b, before, wanted, { live: ['hosts'], restart: pending })
   return state
 }
@@ -40,16 +40,16 @@ describe('a failure from an earlier life, while the centre stays away', () => {
     ['no code', { reason: 'the node crashed' }, false],
   ])('is tried again only if it was a cut-off: %s', (_, failure, isTriedAgain) => {
     const state = started({ id: 'b', ...failure })
-    state.missed('away', at(14))
+    state.markUnreachable('away', at(14))
     expect([state.seen, state.refused]).toEqual(['b', failure.reason])
-    state.missed('away', at(15))
+    state.markUnreachable('away', at(15))
     expect([state.seen, state.refused]).toEqual(isTriedAgain ? ['a', null] : ['b', failure.reason])
   })
 
   it('stays refused if going back has helped', () => {
     const state = started({ id: 'b', reason: words, code: 'cut-off' })
-    state.reached()
-    state.missed('away', at(100))
+    state.markReachable()
+    state.markUnreachable('away', at(100))
     expect(state).toMatchObject({ seen: 'b', refused: words, unreachable: 'away' })
   })
 })
@@ -57,7 +57,7 @@ describe('a failure from an earlier life, while the centre stays away', () => {
 describe('a poll', () => {
   it('proves a trial only while the services run', () => {
     const state = started()
-    state.reached()
+    state.markReachable()
     expect(state.poll(true)).toEqual({ isProof: false, isUrgent: true })
     state.startServices()
     expect(state.poll(true)).toEqual({ isProof: false, isUrgent: false })
@@ -70,7 +70,7 @@ describe('a poll', () => {
   it('is urgent after a failed one', () => {
     const state = onTrial()
     expect(state.poll(false).isUrgent).toBe(false)
-    state.missed('away', at(1))
+    state.markUnreachable('away', at(1))
     expect(state.poll(false).isUrgent).toBe(true)
   })
 })
@@ -122,7 +122,7 @@ describe('a trial', () => {
     expect([state.isOverdue, state.rollBack()]).toEqual([false, null])
     state.refuse(id, reason, null)
     state.noteRollback(at(30))
-    state.missed('away', at(45))
+    state.markUnreachable('away', at(45))
     expect([state.seen, state.refused]).toEqual(['a', null])
   })
 

@@ -37,13 +37,17 @@ interface Undo {
 }
 
 /** The facts at the moment when the node begins to check an assignment. */
-interface Outset {
+interface CheckSnapshot {
   readonly phase: Phase
   readonly assignment: Assignment | null
 }
 
 /** @returns the cause for which the node must restart for `next`; null if it can apply it live */
-export function restartCause(outset: Outset, next: Assignment, pending: readonly string[]): string | null {
+export function restartCause(
+  outset: CheckSnapshot,
+  next: Assignment,
+  pending: readonly string[],
+): string | null {
   const { phase, assignment } = outset
   if (phase === 'starting' || phase === 'failed') return 'services that did not start'
   if (phase === 'catching-up') return pending.length > 0 ? pending.join(', ') : null
@@ -105,11 +109,11 @@ export class FollowerState {
     return { isProof, isUrgent: isProof || this.unreachable !== null || this.phase === 'catching-up' }
   }
 
-  reached(): void {
+  markReachable(): void {
     this.unreachable = this.rolledBackAt = null
   }
 
-  missed(reason: string, now: Instant): void {
+  markUnreachable(reason: string, now: Instant): void {
     const { rolledBackAt, settings } = this
     this.unreachable = reason
     if (rolledBackAt === null || now < after(rolledBackAt, milliseconds(settings.takeBackMs / 2))) return
@@ -178,18 +182,18 @@ export class FollowerState {
   }
 
   /**
-   * @param unwritten - the reason why the node's member of a store took part in no write, if it had to
+   * @param writeFailure - the reason why the node's member of a store took part in no write, if it had to
    * @returns the assignment whose trial is overdue, and the reason for refusing it
    */
-  takeOverdue(unwritten: string | null = null): { id: string; reason: string } {
+  takeOverdue(writeFailure: string | null = null): { id: string; reason: string } {
     const { isOverdue, applied, settings } = this
     this.isOverdue = false
     assert(isOverdue && applied.assignment !== null, 'only the trial of an assignment is overdue')
     const within = `within ${settings.takeBackMs / 1_000} s of the change`
     const reason =
-      unwritten === null
+      writeFailure === null
         ? `the node did not reach the centre ${within}, and took it back`
-        : `the node's store took part in no write ${within} (${unwritten}), so the node took it back`
+        : `the node's store took part in no write ${within} (${writeFailure}), so the node took it back`
     return { id: applied.assignment.id, reason }
   }
 

@@ -4,7 +4,7 @@
  */
 
 import { UsedStores } from '../../../distributed/store/client/used-stores.ts'
-import { configured } from '../../../node/config/services.ts'
+import { configuredServices } from '../../../node/config/services.ts'
 import { takeOver } from '../../../node/links/take-over.ts'
 import { ownAddress } from '../../../node/network/live-addresses.ts'
 import type { StartContext } from '../../../node/steps.ts'
@@ -21,14 +21,14 @@ import type { Assignment, CentreLink, NodeFile, Report } from '../service/protoc
 import { applyLive } from './apply-live.ts'
 import { centreSockets } from './centre-sockets.ts'
 import { checkAssignment } from './check-assignment.ts'
+import { CriticalServices } from './critical-services.ts'
 import { FollowerState, restartCause } from './follower-state.ts'
 import type { FollowerStatus } from './follower-status.ts'
-import { healthOf, recentCrashes, shortened } from './health.ts'
+import { collectHealth, recentCrashes, truncateMessage } from './health.ts'
 import type { FailureCode, Keeping } from './image.ts'
 import { changedKeys, withKeys } from './live-keys.ts'
 import { managedConfig } from './managed-config.ts'
 import type { ManagedNode, NodeFollower } from './node-parts.ts'
-import { VitalServices } from './vital-services.ts'
 
 /** Pause after a failed call, in ms. It doubles with each failure in a row, and a random half of it is left out. */
 const PAUSE_MS_MIN = 100
@@ -40,20 +40,21 @@ const FIRST_REPORT_MS = 500
 /** Longest time that an assignment waits for services that are starting, in ms. Then the node restarts for it. */
 const STARTING_MS = 5_000
 
-const reasonOf = (error: unknown): string => shortened(error instanceof Error ? error.message : String(error))
+const reasonOf = (error: unknown): string =>
+  truncateMessage(error instanceof Error ? error.message : String(error))
 
 export class CentreFollower implements NodeFollower {
   readonly serving: Promise<void>
   private readonly node: ManagedNode
   private readonly parts: StartContext
-  private keeper: Keeping
+  private supervisor: Keeping
   private readonly settings: CentreConfig
   private readonly host: SocketHost
   private readonly stores = new UsedStores()
   private link: CentreLink
   private onServing: () => void = () => {}
   private readonly state: FollowerState
-  private readonly vital: VitalServices
+  private readonly critical: CriticalServices
   private failures = 0
   private isEnded = false
   /** Ends the current poll, download or pause. */
@@ -66,25 +67,25 @@ export class CentreFollower implements NodeFollower {
     )
     void this.serve()
   })
-  private readonly trial = new Timer(() => this.overdue())
+  private readonly trial = new Timer(() => this.onTrialTimeout())
 
-  private constructor(node: ManagedNode, parts: StartContext, keeper: Keeping, host: SocketHost) {
+  private constructor(node: ManagedNode, parts: StartContext, supervisor: Keeping, host: SocketHost) {
     this.node = node
     this.parts = parts
-    this.keeper = keeper
+    this.supervisor = supervisor
     this.settings = node.config.centre!
     this.host = host
     this.link = openCentreLink(node.features, host, this.settings.address, this.stores)
-    this.state = new FollowerState(this.settings, keeper.images, node.runtime.clock.now())
-    this.vital = new VitalServices({
+    this.state = new FollowerState(this.settings, supervisor.images, node.runtime.clock.now())
+    this.critical = new CriticalServices({
       time: node.runtime,
       services: parts.services,
       toleratedMs: this.settings.takeBackMs / 2,
-      isUpgrading: () => keeper.images.current?.onTrial === true,
+      isUpgrading: () => supervisor.images.current?.onTrial === true,
       missesCentreOf: id =>
-        !keeper.images.isOnTrial && this.state.unreachable !== null && (this.stores.current ?? id) === id,
+        !supervisor.images.isOnTrial && this.state.unreachable !== null && (this.stores.current ?? id) === id,
       onWritten: () => this.waiting.abort(),
-      onBroken: reason => void this.rollBackByRestart(shortened(reason)),
+      onBroken: reason => void this.rollBackByRestart(truncateMessage(reason)),
     })
     this.serving = new Promise(resolve => {
       this.onServing = resolve
@@ -95,9 +96,9 @@ export class CentreFollower implements NodeFollower {
   static async open(
     node: ManagedNode,
     parts: StartContext,
-    keeper: Keeping | undefined,
+    supervisor: Keeping | undefined,
   ): Promise<CentreFollower> {
-    if (keeper === undefined)
+    if (supervisor === undefined)
       throw new StackError('ERR_BAD_CONFIG', 'a node with the key "centre" needs a keeper', {
         hint: 'start it with "putnext node run FILE", in a lab or in a World',
       })
@@ -105,10 +106,12 @@ export class CentreFollower implements NodeFollower {
     const follower = new CentreFollower(
       node,
       parts,
-      keeper,
-      await centreSockets(node, parts.machine, keeper.own),
+      supervisor,
+      await centreSockets(node, parts.machine, supervisor.own),
     )
-    if (configured(node.features, node.config.services).some(({ info }) => info.precedesCentre === true)) {
+    if (
+      configuredServices(node.features, node.config.services).some(({ info }) => info.precedesCentre === true)
+    ) {
       follower.state.startServices()
       await parts.startServices()
       follower.state.endStart(null)
@@ -127,17 +130,17 @@ export class CentreFollower implements NodeFollower {
         'centre.waiting',
         `the services wait up to ${waitMs / 1_000} s (centre.catchUpMs) for the centre, which may have newer values`,
       )
-    if (this.keeper.images.isOnTrial) {
+    if (this.supervisor.images.isOnTrial) {
       this.arm(this.trial, waitMs + takeBackMs)
-      this.vital.requireWrite()
+      this.critical.requireWrite()
     }
-    this.vital.watchUpgrade()
+    this.critical.watchUpgrade()
     void this.run()
   }
 
   stop(): void {
     this.isEnded = true
-    this.vital.end()
+    this.critical.end()
     for (const timer of [this.catchUp, this.trial]) this.node.runtime.timers.cancel(timer)
     this.waiting.abort()
     this.link.close()
@@ -151,7 +154,7 @@ export class CentreFollower implements NodeFollower {
       address: this.settings.address,
       unreachable: this.state.unreachable,
       applied,
-      isOnTrial: this.keeper.images.isOnTrial,
+      isOnTrial: this.supervisor.images.isOnTrial,
       packages: Object.fromEntries(releases.map(({ name, version }) => [name, version])),
       pending,
       refused,
@@ -163,12 +166,12 @@ export class CentreFollower implements NodeFollower {
 
   async changeOwn({ links, routes, hosts, from }: NodeFile, reopen: readonly string[]): Promise<void> {
     const { node, parts } = this
-    const own = { ...this.keeper.own, links, routes, hosts, ...(from !== undefined && { from }) }
+    const own = { ...this.supervisor.own, links, routes, hosts, ...(from !== undefined && { from }) }
     const wanted = await managedConfig(
       this.node.features,
       own,
       this.state.applied.assignment,
-      this.keeper.images,
+      this.supervisor.images,
     )
     const keys = ['links', 'routes', 'hosts']
     const named = await parts.modules.change(
@@ -179,17 +182,17 @@ export class CentreFollower implements NodeFollower {
     if (node.whole !== null) await node.whole.applySettings(withKeys(node.config, wanted, keys), ['modules'])
     takeOver(node, { ...wanted, links: named }, reopen)
     this.state.changeOwn(wanted, keys)
-    this.keeper = { ...this.keeper, own }
-    this.keeper.changeOwn?.(own)
+    this.supervisor = { ...this.supervisor, own }
+    this.supervisor.changeOwn?.(own)
     this.waiting.abort()
   }
 
   private report(): Report {
     const { node, parts, state } = this
     const { assignment, pending } = this.state.applied
-    const unwritten = assignment?.onTrial === true ? this.vital.unwritten : null
+    const writeFailure = assignment?.onTrial === true ? this.critical.writeFailure : null
     const problems = state.problems.concat(
-      unwritten === null ? [] : `the store has taken part in no write: ${unwritten}`,
+      writeFailure === null ? [] : `the store has taken part in no write: ${writeFailure}`,
     )
     return {
       name: node.name,
@@ -197,15 +200,15 @@ export class CentreFollower implements NodeFollower {
       version: parts.version,
       address: ownAddress(node),
       labels: this.settings.labels,
-      own: this.keeper.own,
+      own: this.supervisor.own,
       seen: state.seen,
       pending,
       refused: state.refused,
       applied: assignment?.id ?? null,
       packages: Object.fromEntries((assignment?.packages ?? []).map(({ name, digest }) => [name, digest])),
       serving: this.state.phase === 'serving',
-      health: healthOf(node, parts, problems, this.keeper),
-      crashes: recentCrashes(this.keeper.crashes ?? [], node.runtime.wallMs()),
+      health: collectHealth(node, parts, problems, this.supervisor),
+      crashes: recentCrashes(this.supervisor.crashes ?? [], node.runtime.wallMs()),
     }
   }
 
@@ -219,7 +222,7 @@ export class CentreFollower implements NodeFollower {
       } catch (error) {
         if (signal.aborted) continue
         if (this.failures === 0) this.log('warn', 'centre.away', reasonOf(error))
-        this.state.missed(reasonOf(error), this.node.runtime.clock.now())
+        this.state.markUnreachable(reasonOf(error), this.node.runtime.clock.now())
         const ms = backoff(PAUSE_MS_MIN, PAUSE_MS_MAX, this.failures++)
         await pause(this.node.runtime, ms / 2 + this.node.runtime.identity.below(ms / 2), signal)
       }
@@ -231,17 +234,17 @@ export class CentreFollower implements NodeFollower {
     if (this.state.phase === 'starting') await pause(this.node.runtime, PAUSE_MS_MIN, signal)
     signal.throwIfAborted()
     const { isProof, isUrgent } = this.state.poll(
-      this.keeper.images.isOnTrial && this.vital.unwritten === null,
+      this.supervisor.images.isOnTrial && this.critical.writeFailure === null,
     )
     const next = await this.link.follow({ ...this.report(), ...(isUrgent && { isUrgent }) }, signal)
     signal.throwIfAborted()
     if (this.state.unreachable !== null) this.log('info', 'centre.reached', this.settings.address.join(', '))
-    this.state.reached()
+    this.state.markReachable()
     this.node.runtime.timers.cancel(this.catchUp)
     try {
       if (isProof) await this.confirm()
       const wanted = next ?? this.state.postponed
-      if (wanted !== null) await this.take(wanted)
+      if (wanted !== null) await this.applyAssignment(wanted)
     } finally {
       void this.serve()
     }
@@ -250,7 +253,7 @@ export class CentreFollower implements NodeFollower {
   /** Starts the services, unless that has happened. */
   private async serve(): Promise<void> {
     if (this.state.phase !== 'catching-up' || this.isEnded) return
-    const { images } = this.keeper
+    const { images } = this.supervisor
     this.state.startServices()
     try {
       await this.parts.startServices()
@@ -268,7 +271,7 @@ export class CentreFollower implements NodeFollower {
   }
 
   /** @throws StackError if a download fails; the centre then sends the assignment again */
-  private async take(next: Assignment): Promise<void> {
+  private async applyAssignment(next: Assignment): Promise<void> {
     if (next.id !== this.state.applied.assignment?.id) {
       this.node.runtime.watcher?.mark({
         kind: 'service',
@@ -277,9 +280,12 @@ export class CentreFollower implements NodeFollower {
       })
       if (this.state.phase === 'starting') await pause(this.node.runtime, STARTING_MS, this.waiting.signal)
       for (const release of next.packages) {
-        if (this.isEnded || this.keeper.images.has(release)) continue
+        if (this.isEnded || this.supervisor.images.has(release)) continue
         const archive = await this.download(next, release)
-        if (archive === null || !(await this.attempt(next, () => this.keeper.images.add(release, archive))))
+        if (
+          archive === null ||
+          !(await this.attempt(next, () => this.supervisor.images.add(release, archive)))
+        )
           return
       }
       if (!(await this.attempt(next, () => this.change(next)))) return
@@ -293,9 +299,9 @@ export class CentreFollower implements NodeFollower {
       if (!this.isEnded) await action()
     } catch (error) {
       // A bad value or a full disk must not keep the node in an upgrade that is being taken back.
-      if (this.keeper.images.takesBack(next)) await this.rollBackByRestart(reasonOf(error))
+      if (this.supervisor.images.takesBack(next)) await this.rollBackByRestart(reasonOf(error))
       else if (error instanceof StackError && error.code === 'ERR_DISK_FULL')
-        this.refuse(next.id, shortened(`${error.message}; the node tries again by itself`), next)
+        this.refuse(next.id, truncateMessage(`${error.message}; the node tries again by itself`), next)
       else this.refuse(next.id, reasonOf(error))
       return false
     }
@@ -312,15 +318,17 @@ export class CentreFollower implements NodeFollower {
     next: Assignment,
     release: Assignment['packages'][number],
   ): Promise<Uint8Array | null> {
-    const ending = new AbortController()
-    const { signal } = ending
+    const controller = new AbortController()
+    const { signal } = controller
     // On the same connection, a report would time out behind a piece of the package, and end the download.
-    const beside = openCentreLink(this.node.features, this.host, this.settings.address, this.stores)
+    const reportLink = openCentreLink(this.node.features, this.host, this.settings.address, this.stores)
     const report = async (): Promise<null> => {
       for (let ms = FIRST_REPORT_MS; ; ms = DOWNLOAD_REPORT_MS) {
         await pause(this.node.runtime, ms, signal)
         if (signal.aborted) return null
-        const current = await beside.follow({ ...this.report(), isUrgent: true }, signal).catch(() => next)
+        const current = await reportLink
+          .follow({ ...this.report(), isUrgent: true }, signal)
+          .catch(() => next)
         if (current?.id !== next.id) return null
       }
     }
@@ -331,14 +339,14 @@ export class CentreFollower implements NodeFollower {
       this.refuse(next.id, error.message)
       return null
     } finally {
-      ending.abort()
-      beside.close()
+      controller.abort()
+      reportLink.close()
     }
   }
 
   /** @throws StackError; the node is as before then */
   private async change(next: Assignment): Promise<void> {
-    const { node, parts, keeper, state } = this
+    const { node, parts, supervisor: keeper, state } = this
     const { phase } = state
     const { assignment } = this.state.applied
     if (next.isBlank === true && Object.keys(assignment?.values ?? {}).length > 0)
@@ -365,10 +373,11 @@ export class CentreFollower implements NodeFollower {
     state.beginTrial(next, running, wanted, keys)
     this.arm(this.trial, this.settings.takeBackMs)
     // A member that was unhealthy before must still accept changes: one of them may be its repair.
-    const needsWrite = live.length > 0 && (this.vital.isHealthyMember || this.vital.unwritten !== null)
+    const needsWrite =
+      live.length > 0 && (this.critical.isHealthyMember || this.critical.writeFailure !== null)
     try {
       await this.apply(live)
-      if (needsWrite) this.vital.requireWrite()
+      if (needsWrite) this.critical.requireWrite()
     } catch (error) {
       await this.rollBack(reasonOf(error))
       throw error
@@ -398,20 +407,20 @@ export class CentreFollower implements NodeFollower {
 
   private async confirm(): Promise<void> {
     this.node.runtime.timers.cancel(this.trial)
-    await this.keeper.images.confirm(this.state.confirm())
-    this.vital.watchUpgrade()
+    await this.supervisor.images.confirm(this.state.confirm())
+    this.critical.watchUpgrade()
   }
 
-  private overdue(): void {
+  private onTrialTimeout(): void {
     const hang = this.state.expire()
     if (hang === null) this.waiting.abort()
     else void this.rollBackByRestart(hang)
   }
 
   private async rollBackCutOff(): Promise<void> {
-    const { unwritten } = this.vital
+    const { writeFailure: unwritten } = this.critical
     const { id, reason } = this.state.takeOverdue(unwritten)
-    if (!this.keeper.images.isOnTrial) return
+    if (!this.supervisor.images.isOnTrial) return
     await this.rollBack(reason, unwritten === null ? 'cut-off' : 'other')
     this.refuse(id, reason)
     // A member does not try again by itself: the others might do so at the same moment.
@@ -420,17 +429,17 @@ export class CentreFollower implements NodeFollower {
 
   /** Ends a trial: live if that is possible, and otherwise by a restart. */
   private async rollBack(reason: string, code?: FailureCode): Promise<void> {
-    const { keeper } = this
+    const { supervisor: keeper } = this
     const undo = this.isEnded ? null : this.state.rollBack()
     if (undo === null) return this.rollBackByRestart(reason, code)
-    this.vital.cancelWrite()
+    this.critical.cancelWrite()
     this.arm(this.trial, this.settings.takeBackMs)
     try {
       await this.apply(undo.keys)
       if (this.isEnded) return
       this.node.runtime.timers.cancel(this.trial)
       await keeper.images.goBack(reason, code)
-      this.vital.watchUpgrade()
+      this.critical.watchUpgrade()
     } catch {
       return this.rollBackByRestart(reason, code)
     }
@@ -439,13 +448,13 @@ export class CentreFollower implements NodeFollower {
   }
 
   private async restartWith(next: Assignment, cause: string): Promise<void> {
-    await this.keeper.images.begin(next)
+    await this.supervisor.images.begin(next)
     this.restart(`the node restarts for ${cause}`)
   }
 
   private async rollBackByRestart(reason: string, code?: FailureCode): Promise<void> {
     if (this.isEnded) return
-    const { keeper, node } = this
+    const { supervisor: keeper, node } = this
     this.log('warn', 'centre.refused', reason)
     this.stop()
     await keeper.images
@@ -457,7 +466,7 @@ export class CentreFollower implements NodeFollower {
   private restart(reason: string): void {
     if (this.isEnded) return
     this.stop()
-    this.keeper.restart(reason)
+    this.supervisor.restart(reason)
   }
 
   private log(level: 'info' | 'warn' | 'error', name: string, text: string): void {

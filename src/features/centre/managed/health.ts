@@ -6,7 +6,7 @@
  */
 
 import { isOnLink } from '../../../node/base/failed-module.ts'
-import { failureText } from '../../../node/base/failure-words.ts'
+import { formatFailure } from '../../../node/base/failure-words.ts'
 import { linkState } from '../../../node/links/link-status.ts'
 import { failedModulesOf } from '../../../node/plumbing/failed-modules.ts'
 import type { ConfiguredParts } from '../../../node/running/apply-settings.ts'
@@ -20,7 +20,7 @@ const PROBLEMS_MAX = 16
 /** Longest sentence in a report, in characters. */
 const MESSAGE_MAX = 1_000
 
-export const shortened = (text: string): string =>
+export const truncateMessage = (text: string): string =>
   text.length <= MESSAGE_MAX ? text : `${text.slice(0, MESSAGE_MAX - 1)}…`
 
 /** Time for which a crash is reported, in ms. */
@@ -28,15 +28,17 @@ const CRASH_MS = 3_600_000
 
 export function recentCrashes(crashes: readonly Crash[], wallMs: number): RecentCrashes | undefined {
   const recent = crashes.filter(({ atMs }) => wallMs - atMs < CRASH_MS)
-  return recent.length === 0 ? undefined : { count: recent.length, reason: shortened(recent.at(-1)!.reason) }
+  return recent.length === 0
+    ? undefined
+    : { count: recent.length, reason: truncateMessage(recent.at(-1)!.reason) }
 }
 
 /** @param known - problems that the caller knows of */
-export function healthOf(
+export function collectHealth(
   node: ManagedNode,
   { services }: ConfiguredParts,
   known: readonly string[],
-  keeper: Keeping,
+  supervisor: Keeping,
 ): Health {
   const { runtime } = node
   const { problems, ...ofServices } = services.health()
@@ -45,7 +47,7 @@ export function healthOf(
     if (state !== 'up') problems.push(`the link ${name} is down: ${state}`)
   }
   // Each thread has the failures of links. Those of connections count as errors, below.
-  problems.push(...failedModulesOf(runtime).filter(isOnLink).map(failureText))
+  problems.push(...failedModulesOf(runtime).filter(isOnLink).map(formatFailure))
   const certificate = ownCertificateProblem(runtime)
   if (certificate !== null) problems.push(certificate.message)
   const { sum: ofServers, programs } = callTallies.get(runtime)!
@@ -53,11 +55,11 @@ export function healthOf(
   const faults = runtime.counters['module-faults']
   const errors = ofServices.errors + ofServers.errors + faults
   return {
-    problems: [...known, ...problems].slice(0, PROBLEMS_MAX).map(shortened),
+    problems: [...known, ...problems].slice(0, PROBLEMS_MAX).map(truncateMessage),
     calls: Math.max(errors, ofServices.calls + ofServers.calls + faults),
     errors,
     services: busiest([...ofServices.services, ...programs]),
-    memoryBytes: keeper.memoryBytes?.(),
+    memoryBytes: supervisor.memoryBytes?.(),
   }
 }
 

@@ -7,7 +7,7 @@
 import { resolve } from 'node:path'
 import { readPublicKey } from '../../../distributed/trust/signatures/signed-files.ts'
 import type { EventLog } from '../../../node/base/event-log.ts'
-import { ownFileOf, withOwnFile } from '../../../node/config/meaning.ts'
+import { ownFileOf, withOwnFile } from '../../../node/config/semantic-checks.ts'
 import type { Features } from '../../../node/features.ts'
 import { alarmOrAbort, backoff } from '../../../stack/base/delay.ts'
 import { StackError } from '../../../stack/base/errors.ts'
@@ -63,7 +63,7 @@ export interface NodeSupervisorOptions {
 }
 
 /** The failure of a life whose trial took too long. */
-class CutOff extends StackError {}
+class TrialTimeout extends StackError {}
 
 interface RunEnd {
   hasStarted: boolean
@@ -82,7 +82,7 @@ export function openImages(config: ProductConfig, directory: string, disk: Disk)
 }
 
 /** The arguments of `Node.start` for a life. @throws StackError if the image and the own file do not fit together */
-export async function incarnationOf(
+export async function incarnationArguments(
   features: Features,
   ownConfig: ProductConfig,
   images: DiskImages,
@@ -173,7 +173,7 @@ export class NodeSupervisor {
     const images = await openImages(config, directory, disk)
     for (const problem of images.problems) events.add('warn', 'keeper.image-refused', problem)
     const rollBack = async (reason: string): Promise<void> => {
-      await images.goBack(reason, this.failure instanceof CutOff ? 'cut-off' : 'other')
+      await images.goBack(reason, this.failure instanceof TrialTimeout ? 'cut-off' : 'other')
       const target = images.current === null ? "the node's own file" : `image ${images.current.id}`
       events.add('warn', 'keeper.went-back', `to ${target}: ${reason}`)
       this.failedStarts = 0
@@ -184,7 +184,7 @@ export class NodeSupervisor {
       if (images.isOnTrial || images.current?.onTrial === true) await rollBack(failure.message)
       else if (this.failedStarts < FAILED_STARTS_MAX) await this.pause()
       else {
-        images.setAside(failure.message)
+        images.bypassImage(failure.message)
         events.add('warn', 'keeper.image-set-aside', 'the image does not start: using the own file alone')
       }
       this.failure = null
@@ -204,7 +204,7 @@ export class NodeSupervisor {
     const ask = (): void => {
       if (stop.signal.aborted) return
       cancel()
-      cancel = this.later(STOP_MS, () => kill.abort())
+      cancel = this.schedule(STOP_MS, () => kill.abort())
       stop.abort()
     }
     const onTrial = (id: string | null): void => {
@@ -212,9 +212,9 @@ export class NodeSupervisor {
       trial = id
       cancel()
       if (id === null) return
-      cancel = this.later(trialMs, () => {
+      cancel = this.schedule(trialMs, () => {
         const text = `the node did not reach the centre within ${trialMs / 1_000} s`
-        end.failure = new CutOff('ERR_TIMED_OUT', text)
+        end.failure = new TrialTimeout('ERR_TIMED_OUT', text)
         ask()
       })
     }
@@ -248,11 +248,11 @@ export class NodeSupervisor {
 
   private pause(): Promise<void> {
     const ms = backoff(PAUSE_MS_MIN, PAUSE_MS_MAX, this.failures++)
-    return alarmOrAbort(ring => this.later(this.signal.aborted ? 0 : ms, ring), this.signal)
+    return alarmOrAbort(ring => this.schedule(this.signal.aborted ? 0 : ms, ring), this.signal)
   }
 
   /** @returns a function that cancels the call */
-  private later(ms: number, action: () => void): () => void {
+  private schedule(ms: number, action: () => void): () => void {
     const { machine } = this.options
     const at = after(machine.clock.now(), milliseconds(ms))
     // A distant alarm rings early.

@@ -1,9 +1,14 @@
 /** Sorts the differences between two configurations into those that a running node applies and those that need a restart. */
 import { isDeepStrictEqual } from 'node:util'
-import { contradictions } from '../../../node/config/meaning.ts'
-import { configured, declaredServices, optionsOf, placedServices } from '../../../node/config/services.ts'
+import { semanticErrors } from '../../../node/config/semantic-checks.ts'
+import {
+  configuredServices,
+  declaredServices,
+  optionsOf,
+  serviceInstances,
+} from '../../../node/config/services.ts'
 import type { Features } from '../../../node/features.ts'
-import { isGiven } from '../../../node/links/given-addresses.ts'
+import { isDynamic } from '../../../node/links/dynamic-addresses.ts'
 import { staysOpen } from '../../../node/links/link-modules.ts'
 import { kernelAddressOf } from '../../../node/services/options.ts'
 import type { ProductConfig } from '../../shared/product-types.ts'
@@ -20,19 +25,19 @@ type Values = Readonly<Record<string, unknown>>
 const MAPS = ['services', 'trust', 'limits', 'tcp', 'arena']
 const ALWAYS_LIVE = ['hosts', 'dns', 'routes', 'forwarding', 'limits', 'tcp', 'autopush', 'power']
 
-const differing = (before: Values, after: Values): string[] =>
+const differingKeys = (before: Values, after: Values): string[] =>
   Object.keys({ ...before, ...after }).filter(key => !isDeepStrictEqual(before[key], after[key]))
 
 export function changedKeys(features: Features, before: ProductConfig, after: ProductConfig): ChangedKeys {
-  const keys = differing(before, after).flatMap(key => {
+  const keys = differingKeys(before, after).flatMap(key => {
     const [from, to] = [before, after].map(config => (config as Values)[key] as Values | undefined)
     if (!MAPS.includes(key) || from === undefined || to === undefined) return key
-    return differing(from, to).map(inner => `${key}.${inner}`)
+    return differingKeys(from, to).map(inner => `${key}.${inner}`)
   })
   const live = keys.filter(key => isLive(features, key, before, after))
   const isSplit = live.length > 0 && live.length < keys.length
   // The live keys may make sense only together with the others, as a route does with its link.
-  if (isSplit && contradictions(features, withKeys(before, after, live)).length > 0) live.length = 0
+  if (isSplit && semanticErrors(features, withKeys(before, after, live)).length > 0) live.length = 0
   const restart = keys.filter(key => !live.includes(key)).map(key => (key === 'signing' ? 'modules' : key))
   return { live, restart: [...new Set(restart)] }
 }
@@ -40,8 +45,8 @@ export function changedKeys(features: Features, before: ProductConfig, after: Pr
 /** The services that run before and after the live part of a change, and restart for it. */
 export function restartedServices(features: Features, before: ProductConfig, after: ProductConfig): string[] {
   const applied = withKeys(before, after, changedKeys(features, before, after).live)
-  const changed = new Set(differing(before.services, applied.services))
-  const retained = configured(features, before.services).filter(
+  const changed = new Set(differingKeys(before.services, applied.services))
+  const retained = configuredServices(features, before.services).filter(
     ({ name }) => optionsOf(applied.services, name) !== null,
   )
   // A service may use one that comes later in the list.
@@ -56,7 +61,7 @@ export function restartedServices(features: Features, before: ProductConfig, aft
     if (!changed.has(name) || info.change !== undefined) return []
     if (info.split === undefined) return name
     const [from, to] = [info.split(options), info.split(optionsOf(applied.services, name))]
-    return differing(from, to).filter(hosted => hosted in from && hosted in to)
+    return differingKeys(from, to).filter(hosted => hosted in from && hosted in to)
   })
 }
 
@@ -84,7 +89,7 @@ function isLive(features: Features, key: string, before: ProductConfig, after: P
 
 /** A link that is opened has no address from DHCP or routers yet, and only a start waits for one before it adds routes. */
 const routesAwaitAddresses = (before: ProductConfig, { links, routes }: ProductConfig): boolean =>
-  routes.length > 0 && links.some(link => isGiven(link) && !before.links.some(old => staysOpen(old, link)))
+  routes.length > 0 && links.some(link => isDynamic(link) && !before.links.some(old => staysOpen(old, link)))
 
 function isLiveService(features: Features, name: string, ...configs: ProductConfig[]): boolean {
   return configs.every(({ services }) => {
@@ -92,7 +97,7 @@ function isLiveService(features: Features, name: string, ...configs: ProductConf
     const isFixed = declaredServices(features).some(
       ([other, { fixes = [] }]) => fixes.includes(name) && optionsOf(other) !== null,
     )
-    const isOnKernel = placedServices(features, services).some(
+    const isOnKernel = serviceInstances(features, services).some(
       one => one.name === name && kernelAddressOf(one.entry) !== null,
     )
     return !isFixed && !isOnKernel

@@ -1,7 +1,7 @@
 /** Makes the configuration of a managed node from its own file and an assignment. */
 
 import type { NodeConfig } from '../../../node/config/config.ts'
-import { validNodeConfig } from '../../../node/config/meaning.ts'
+import { validNodeConfig } from '../../../node/config/semantic-checks.ts'
 import type { Features } from '../../../node/features.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { nodeFileOf, withPackages } from '../service/config/node-file.ts'

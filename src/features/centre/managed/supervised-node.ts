@@ -8,7 +8,12 @@ import type { CloseReport, Node } from '../../../node/node.ts'
 import { anyAborted } from '../../../stack/base/abort.ts'
 import type { DiskImages } from './disk-images.ts'
 import type { ManagedOptions } from './image.ts'
-import { incarnationOf, NodeSupervisor, type NodeSupervisorOptions, type RunControl } from './keeper.ts'
+import {
+  incarnationArguments,
+  NodeSupervisor,
+  type NodeSupervisorOptions,
+  type RunControl,
+} from './keeper.ts'
 
 export class SupervisedNode implements Supervisor {
   /** Null between two lives. */
@@ -26,7 +31,7 @@ export class SupervisedNode implements Supervisor {
 
   constructor(context: SupervisorContext) {
     this.context = context
-    const live: NodeSupervisorOptions['live'] = (images, control) => this.live(images, control)
+    const live: NodeSupervisorOptions['live'] = (images, control) => this.runIncarnation(images, control)
     this.done = new NodeSupervisor({ ...context, live }, this.ending.signal).run()
     this.first = new Promise((resolve, reject) => {
       this.onFirst = resolve
@@ -34,10 +39,10 @@ export class SupervisedNode implements Supervisor {
     })
   }
 
-  private async live(images: DiskImages, control: RunControl): Promise<void> {
+  private async runIncarnation(images: DiskImages, control: RunControl): Promise<void> {
     const { context } = this
     const begin = async (): Promise<Node> => {
-      const { config, keeper } = await incarnationOf(context.features, context.config, images, control)
+      const { config, keeper } = await incarnationArguments(context.features, context.config, images, control)
       const options: ManagedOptions = { keeper, events: context.events, signal: control.stop }
       return context.start(config, options)
     }
@@ -53,10 +58,10 @@ export class SupervisedNode implements Supervisor {
       await pending?.()
     }
     await new Promise<void>((resolve, reject) => {
-      let isOver = false
+      let hasEnded = false
       const endAbruptly = async (reason: Error): Promise<void> => {
-        if (isOver) return
-        isOver = true
+        if (hasEnded) return
+        hasEnded = true
         this.node = null
         // An orderly end may wait for ever. Free the wires for the next life, and leave it behind.
         if (closing !== null) for (const name of [...node.links.keys()]) node.removeLink(name)
@@ -70,11 +75,11 @@ export class SupervisedNode implements Supervisor {
         this.onFirst(node)
         await anyAborted(control.stop)
         await release()
-        if (isOver) return
+        if (hasEnded) return
         this.node = null
         closing = node.close().then(report)
         await closing
-        isOver = true
+        hasEnded = true
         resolve()
       }
       this.node = node

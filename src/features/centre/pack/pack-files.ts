@@ -7,9 +7,9 @@ import { decodeText } from '../../../stack/base/text/decode.ts'
 import { PACKAGE_FILES_MAX, UNPACKED_BYTES_MAX } from '../service/package/archive.ts'
 import { npmFiles, type PackageManifest } from './npm-files.ts'
 
-const RUNS = /(?<!\.d|\.test)\.(?:[cm]?[jt]s|json)$|^(?:licen[sc]e|copying|notice)\b/i
-const NEVER = /^\.|^(?:node_modules|package-lock\.json)$/
-const SHIM = /\.node$/
+const RUNTIME_FILES = /(?<!\.d|\.test)\.(?:[cm]?[jt]s|json)$|^(?:licen[sc]e|copying|notice)\b/i
+const EXCLUDED_FILES = /^\.|^(?:node_modules|package-lock\.json)$/
+const NATIVE_ADDON = /\.node$/
 
 /** @throws StackError `ERR_BAD_CONFIG` */
 export function readManifest(folder: string): PackageManifest {
@@ -31,7 +31,7 @@ function installedFolder(name: string, from: string): string | null {
 }
 
 /** The files that npm packs of a folder with sources. */
-function publishedIn(folder: string): Promise<Set<string>> {
+function publishedFiles(folder: string): Promise<Set<string>> {
   const hasWorkspaces = (one: string) =>
     existsSync(join(one, 'package.json')) && 'workspaces' in readManifest(one)
   let root = dirname(folder)
@@ -62,7 +62,7 @@ export class PackedFiles {
 
   /** Adds a service or module with its dependencies. @param entry - its file, which needs no listing */
   async addProject(folder: string, entry: string): Promise<void> {
-    const published = await publishedIn(folder)
+    const published = await publishedFiles(folder)
     const hasList = 'files' in readManifest(folder)
     this.addFolder(
       folder,
@@ -75,7 +75,7 @@ export class PackedFiles {
   /** Adds a built Putnext. */
   async addPutnext(folder: string): Promise<void> {
     this.addFolder(join(folder, 'dist'), 'dist', () => true)
-    this.addFolder(join(folder, 'prebuilds'), 'prebuilds', () => true, SHIM)
+    this.addFolder(join(folder, 'prebuilds'), 'prebuilds', () => true, NATIVE_ADDON)
     for (const path of ['LICENSE', 'build/putnext.node'])
       if (existsSync(join(folder, path))) this.add(path, readFileSync(join(folder, path)))
     await this.addDependencies(folder)
@@ -102,10 +102,15 @@ export class PackedFiles {
   }
 
   /** @param to - the folder's path in the package. Symbolic links to folders are not followed. */
-  private addFolder(folder: string, to: string, isWanted: (path: string) => boolean, kinds = RUNS): void {
+  private addFolder(
+    folder: string,
+    to: string,
+    isWanted: (path: string) => boolean,
+    kinds = RUNTIME_FILES,
+  ): void {
     for (const entry of existsSync(folder) ? readdirSync(folder, { withFileTypes: true }) : []) {
       const [from, path] = [join(folder, entry.name), posix.join(to, entry.name)]
-      if (NEVER.test(entry.name)) continue
+      if (EXCLUDED_FILES.test(entry.name)) continue
       if (entry.isDirectory()) this.addFolder(from, path, isWanted, kinds)
       else if (
         kinds.test(entry.name) &&
@@ -142,7 +147,7 @@ export class PackedFiles {
         const location = posix.join(visible === undefined ? '.' : path, 'node_modules', name)
         this.placed.set(location, found)
         // A linked dependency is a folder with sources: npm has not yet left anything out.
-        const published = found.split(sep).includes('node_modules') ? null : await publishedIn(found)
+        const published = found.split(sep).includes('node_modules') ? null : await publishedFiles(found)
         this.addFolder(found, location, file => published?.has(posix.relative(location, file)) ?? true)
         waiting.push({ folder: found, path: location, manifest: readManifest(found) })
       }

@@ -5,8 +5,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { StackError } from '../../../stack/base/errors.ts'
-import { writeTree } from '../keeper/unpack-putnext.ts'
 import type { PackageContents } from '../service/package/archive.ts'
+import { writeTree } from '../supervisor/unpack-putnext.ts'
 
 /** Longest time for the trial start of a packed Putnext, in ms. */
 const TRY_MS = 120_000

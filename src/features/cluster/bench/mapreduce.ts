@@ -110,7 +110,7 @@ function nodesArm(name: string, title: string, setup: BenchSetup, check: (lines:
   const output = join(setup.folder, name)
   const job = async (signal?: AbortSignal): Promise<number> => {
     rmSync(output, { recursive: true, force: true })
-    const what = [
+    const jobArgs = [
       '--map',
       `${PACKAGE_ROOT}docs/examples/mapreduce/words.mjs`,
       '--reduce',
@@ -121,7 +121,7 @@ function nodesArm(name: string, title: string, setup: BenchSetup, check: (lines:
       '2',
     ]
     const reported = await cli(
-      ['mapreduce', 'wordcount/n1', ...what, '-i', setup.text, '-o', output, '--json'],
+      ['mapreduce', 'wordcount/n1', ...jobArgs, '-i', setup.text, '-o', output, '--json'],
       signal,
     )
     return (JSON.parse(reported) as { result: { seconds: number } }).result.seconds
@@ -153,7 +153,7 @@ function nodesArm(name: string, title: string, setup: BenchSetup, check: (lines:
   }
 }
 
-function armsOf(site: BenchSite): readonly Arm[] {
+function createArms(site: BenchSite): readonly Arm[] {
   const folder = join(site.memory, 'words')
   mkdirSync(folder)
   const text = join(folder, 'text')
@@ -194,7 +194,7 @@ const SCENARIOS: readonly BenchScenario[] = [
       { figure: RATE, arm: 'nodes', against: 'sort', limit: { atLeast: 3 } },
       { figure: RATE, arm: 'nodes', against: 'mawk', limit: { atLeast: 1.1 } },
     ],
-    arms: armsOf,
+    arms: createArms,
   },
 ]
 

@@ -1,9 +1,9 @@
 // @module-tag long
 import { describe, expect, it } from 'vitest'
 import { machineGroupWording } from '../../../distributed/state-machine/wording.ts'
-import { maybeDone } from '../../../distributed/store/client/unanswered.ts'
+import { asMayHaveRun } from '../../../distributed/store/client/unanswered.ts'
 import { StoreRefusal } from '../../../distributed/store/protocol/refusal.ts'
-import { groupAmong } from './chosen-group.ts'
+import { selectGroup } from './chosen-group.ts'
 
 const store = { directory: 'data', port: 7379 }
 const tickets = { module: './tickets.ts', port: 7386 }
@@ -20,13 +20,13 @@ describe('the group of a cluster command', () => {
     ['the store on another port', { stateMachines: { seats } }, { port: 9 }, null, 9],
     ['the store of a node without services', {}, {}, null, 7379],
   ])('is %s', (_, services, flags, machine, port) => {
-    expect(groupAmong('n1', services, { ...NONE, ...flags })).toEqual({ machine, port })
+    expect(selectGroup('n1', services, { ...NONE, ...flags })).toEqual({ machine, port })
   })
 
   it('is not guessed among several machines, nor replaced by another', () => {
     const services = { stateMachines: { tickets, seats } }
-    expect(() => groupAmong('n1', services, NONE)).toThrow('n1 runs several state machines: tickets, seats')
-    expect(() => groupAmong('n1', { store }, { ...NONE, machine: 'seats' })).toThrow(
+    expect(() => selectGroup('n1', services, NONE)).toThrow('n1 runs several state machines: tickets, seats')
+    expect(() => selectGroup('n1', { store }, { ...NONE, machine: 'seats' })).toThrow(
       'n1 does not run the state machine seats',
     )
   })
@@ -39,7 +39,7 @@ describe('the group of a cluster command', () => {
       ...worded,
       hint: '"putnext cluster members --machine seats" lists the members',
     })
-    expect(maybeDone(refusal)).toMatchObject({ ...worded, mayHaveRun: true })
+    expect(asMayHaveRun(refusal)).toMatchObject({ ...worded, mayHaveRun: true })
     expect(wording.command('add', 'n1', 'n2')).toBe('"putnext cluster add --machine seats n1 n2"')
   })
 })

@@ -12,7 +12,7 @@ import { nodeClient } from '../../../tools/cli/remote/node-target.ts'
 import type { CalledGroup, StoreTarget } from '../../shared/cli/remote/node-store-caller.ts'
 import { storeAddresses } from '../../shared/cli/remote/store-address.ts'
 import type { ProductStatus } from '../../shared/product-types.ts'
-import { runHere } from '../../state-machine/service/options.ts'
+import { localMachines } from '../../state-machine/service/options.ts'
 
 interface ChosenGroup {
   /** Null for the store. */
@@ -30,12 +30,12 @@ interface GroupChoice {
  * Without `--machine`, a node's store comes first.
  * @throws StackError `ERR_NOT_FOUND`, UsageError
  */
-export function groupAmong(
+export function selectGroup(
   node: string,
   { store, stateMachines }: Partial<Pick<ProductStatus['services'], 'store' | 'stateMachines'>>,
   { machine, port }: GroupChoice,
 ): ChosenGroup {
-  const running = runHere(stateMachines ?? {})
+  const running = localMachines(stateMachines ?? {})
   const names = running.map(([name]) => name).join(', ')
   const matching = running.filter(([name, entry]) =>
     machine === undefined ? (port === undefined ? store == null : port === entry.port) : name === machine,
@@ -55,8 +55,8 @@ async function chooseGroup(invocation: Invocation, node: string): Promise<Chosen
   const choice = { machine: args.string('machine'), port: args.number('port') }
   if (storeAddresses(node, STORE_PORT, host.env) === null) {
     const { services }: ProductStatus = await nodeClient(invocation, node).status()
-    const chosen = groupAmong(node, services, choice)
-    const [other] = runHere(services.stateMachines ?? {})[0] ?? []
+    const chosen = selectGroup(node, services, choice)
+    const [other] = localMachines(services.stateMachines ?? {})[0] ?? []
     if (chosen.machine === null && choice.port === undefined && other !== undefined)
       invocation.out.note(`this is about the store of ${node}; for its state machine, add --machine ${other}`)
     return chosen

@@ -4,13 +4,13 @@ import { StackError } from '../../../stack/base/errors.ts'
 import type { CommandRun } from '../../../tools/cli/command.ts'
 import { UsageError } from '../../../tools/cli/exit-codes.ts'
 import { nodeClient } from '../../../tools/cli/remote/node-target.ts'
-import { isBrokenOff } from '../../shared/cli/remote/node-calls.ts'
+import { isDisconnected } from '../../shared/cli/remote/node-calls.ts'
 import type { MachineCallAnswer, MachineCallRequest } from '../../state-machine/control-call.ts'
 
 export const clusterCall: CommandRun = async invocation => {
   const { args, out, signal } = invocation
   const [machine, call, given] = [args.required('MACHINE'), args.required('CALL'), args.optional('ARGUMENT')]
-  const argument = given === undefined ? undefined : argumentOf(given)
+  const argument = given === undefined ? undefined : parseArgument(given)
   const request: MachineCallRequest = { machine, call, argument }
   try {
     const client = nodeClient(invocation)
@@ -24,7 +24,7 @@ export const clusterCall: CommandRun = async invocation => {
       return out.report(answer, answer.text)
     }
   } catch (error) {
-    if (!signal.aborted && !isBrokenOff(error)) throw error
+    if (!signal.aborted && !isDisconnected(error)) throw error
   }
   throw new StackError('ERR_CONN_ABORTED', `${call} got no answer, and may have run`, {
     mayHaveRun: true,
@@ -33,7 +33,7 @@ export const clusterCall: CommandRun = async invocation => {
 }
 
 /** Only a plain word counts as a string without quotes, so that mistyped JSON is not sent as text. */
-function argumentOf(text: string): unknown {
+function parseArgument(text: string): unknown {
   try {
     return JSON.parse(text)
   } catch {

@@ -9,12 +9,12 @@ const machine: OptionSpec = {
 }
 const options = { machine, port: portOption('port on which the members listen', "7379, or the machine's") }
 
-const WAITS =
+const WAIT_NOTE =
   'While it waits, the command says every 5 seconds what it waits for. It fails after 30 seconds without progress.'
 const MEMBER =
   'ID of the member, as shown by "cluster members"; or its name or address, if no other member has it'
 
-const found: CommandSpec = {
+const foundCommand: CommandSpec = {
   name: 'cluster found',
   groupSummary:
     'Manage stores and state machines replicated with Raft, and clusters of nodes that share work.',
@@ -26,7 +26,7 @@ const found: CommandSpec = {
     'receives the log and becomes a voting member.\n\n' +
     'The store needs a majority of its members to work. Three members tolerate one failure, and five ' +
     'members tolerate two.\n\n' +
-    `${WAITS}\n\n` +
+    `${WAIT_NOTE}\n\n` +
     'Each node must be running with this in its configuration file. PREFIX covers the members and the clients; a lab ' +
     'or a node with trust needs no "from":\n\n' +
     '    services: {store: {directory: DIRECTORY, replicated: true, from: [PREFIX]}}',
@@ -55,7 +55,7 @@ const add: CommandSpec = {
     'The new member first receives a full copy of the store, and then becomes a voting member. If a ' +
     'member has lost its disk, add its node again with an empty disk. The node then replaces the old ' +
     'member of the same name.\n\n' +
-    `${WAITS} A node that answers gets 5 more minutes each time it comes closer to the leader. If the ` +
+    `${WAIT_NOTE} A node that answers gets 5 more minutes each time it comes closer to the leader. If the ` +
     'command fails after the node was added, the node stays a member without a vote, and gets one when it has caught up.',
   arguments: [
     NODE,
@@ -73,7 +73,7 @@ const add: CommandSpec = {
 const remove: CommandSpec = {
   name: 'cluster remove',
   summary: 'remove a member from a replicated store',
-  description: `You can remove a member even if its node is down or permanently lost.\n\n${WAITS}`,
+  description: `You can remove a member even if its node is down or permanently lost.\n\n${WAIT_NOTE}`,
   arguments: [NODE, { name: 'MEMBER', summary: MEMBER }],
   options,
   examples: [{ command: 'cluster remove n1 n3', text: 'Remove n3 from the store of which n1 is a member' }],
@@ -83,7 +83,7 @@ const remove: CommandSpec = {
 const transfer: CommandSpec = {
   name: 'cluster transfer',
   summary: 'transfer Raft leadership to another member',
-  description: `MEMBER becomes the leader. It must have a vote.\n\n${WAITS}`,
+  description: `MEMBER becomes the leader. It must have a vote.\n\n${WAIT_NOTE}`,
   arguments: [NODE, { name: 'MEMBER', summary: MEMBER }],
   options,
   examples: [
@@ -103,7 +103,7 @@ const witness: CommandSpec = {
     '- the name or address of a witness node, such as n3, 10.0.0.3 or 10.0.0.3:7382\n' +
     '- the path of a directory on storage that all members can reach\n' +
     '- "none", to remove the witness\n\n' +
-    `${WAITS}\n\n` +
+    `${WAIT_NOTE}\n\n` +
     'A witness node needs this in its configuration file, where PREFIX covers the members:\n\n' +
     '    services: {witness: {directory: DIRECTORY, from: [PREFIX]}}',
   arguments: [
@@ -157,4 +157,12 @@ const call: CommandSpec = {
   load: async () => (await import('./cluster-call.ts')).clusterCall,
 }
 
-export const CLUSTER_COMMANDS: readonly CommandSpec[] = [found, members, add, remove, transfer, witness, call]
+export const CLUSTER_COMMANDS: readonly CommandSpec[] = [
+  foundCommand,
+  members,
+  add,
+  remove,
+  transfer,
+  witness,
+  call,
+]

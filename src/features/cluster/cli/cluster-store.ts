@@ -1,7 +1,7 @@
 /** `putnext cluster`: manages which nodes share a store or a state machine. */
 import { isIP } from 'node:net'
 import { Group } from '../../../distributed/store/client/group.ts'
-import { memberIdText } from '../../../distributed/store/protocol/member-names.ts'
+import { formatMemberId } from '../../../distributed/store/protocol/member-names.ts'
 import { StoreRefusal } from '../../../distributed/store/protocol/refusal.ts'
 import {
   type MemberInfo,
@@ -19,7 +19,13 @@ import { NodeStoreCaller } from '../../shared/cli/remote/node-store-caller.ts'
 import type { ProductStatus } from '../../shared/product-types.ts'
 import { ETCD_CLUSTER } from '../../store/service/etcd-client/store-server.ts'
 import { type GroupInvocation, onGroup } from './chosen-group.ts'
-import { checkHasAddress, checkIsNew, checkWaits, hasItAlone, ofTolerance } from './cluster-founders.ts'
+import {
+  checkAwaitsJoin,
+  checkHasAddress,
+  checkIsNew,
+  standaloneError,
+  toleranceAdvice,
+} from './cluster-bootstrap.ts'
 
 /** Matches `n3` or `LAB/n3`. Text with only digits and dots is a malformed address, not a name. */
 const NODE_NAME = /^(?![\d.]+$)[\w.-]+(?:\/[\w.-]+)?$/
@@ -56,7 +62,7 @@ function witnessEndpoint(
 }
 
 /** Rethrows the members' refusal of a quorum device, adding the device's location, which their message omits. */
-export function refusedAt(endpoint: string, error: unknown): never {
+export function rethrowRefusal(endpoint: string, error: unknown): never {
   if (!(error instanceof StoreRefusal) || !error.reason.startsWith('witness-')) throw error
   const { code, message, hint } = error
   throw new StackError(code, `${endpoint}: ${message}`, {
@@ -93,23 +99,25 @@ function groupAt(invocation: GroupInvocation, node: string, via: string): Group 
 const OTHER_HINT =
   'a node there waits for others if its file has services: {store: {directory: DIRECTORY, replicated: true}}'
 
-export const clusterFound = onGroup(found, args => args.list('NODE')[0]!)
+export const clusterFound = onGroup(bootstrap, args => args.list('NODE')[0]!)
 
-async function found(invocation: GroupInvocation): Promise<void> {
+async function bootstrap(invocation: GroupInvocation): Promise<void> {
   const [first, ...others] = invocation.args.list('NODE') as [string, ...string[]]
   const { wording } = invocation
   const reports: MembersReply[] = []
   // Founding a store cannot be undone, so run all checks first.
-  const reported = await Promise.all([first, ...others].map(node => groupAt(invocation, node, first).here()))
+  const reported = await Promise.all(
+    [first, ...others].map(node => groupAt(invocation, node, first).localMembers()),
+  )
   for (const [index, node] of [first, ...others].entries()) {
     const report = reported[index]!
-    checkWaits(node, report, first, wording)
+    checkAwaitsJoin(node, report, first, wording)
     checkIsNew(node, report, reports, wording)
     if (others.length > 0) checkHasAddress(node, report)
     reports.push(report)
   }
   const group = groupOf(invocation, first)
-  await group.found()
+  await group.bootstrap()
   for (const [index, report] of reports.slice(1).entries())
     await group.add(report).catch(error => {
       const left = others.slice(index).map(node => wording.command('add', first, node))
@@ -123,18 +131,18 @@ async function found(invocation: GroupInvocation): Promise<void> {
 
 export const clusterAdd = onGroup(async invocation => {
   const node = invocation.args.required('NEW')
-  const report = await groupAt(invocation, node, invocation.args.required('NODE')).here()
-  if (report.stage === MemberStage.ALONE) throw hasItAlone(node)
+  const report = await groupAt(invocation, node, invocation.args.required('NODE')).localMembers()
+  if (report.stage === MemberStage.ALONE) throw standaloneError(node)
   checkHasAddress(node, report)
-  await changed(invocation, group => group.add(report))
+  await changeAndReport(invocation, group => group.add(report))
 })
 
 export const clusterRemove = onGroup(invocation =>
-  changed(invocation, group => group.remove(memberOf(invocation))),
+  changeAndReport(invocation, group => group.remove(memberOf(invocation))),
 )
 
 export const clusterTransfer = onGroup(invocation =>
-  changed(invocation, group => group.lead(memberOf(invocation))),
+  changeAndReport(invocation, group => group.lead(memberOf(invocation))),
 )
 
 /** Returns the MEMBER argument. If NODE was given as LAB/NODE, MEMBER may have the same prefix, which is removed. */
@@ -148,7 +156,9 @@ function memberOf({ args }: Invocation): string {
 export const clusterWitness = onGroup(async invocation => {
   const statusOf = (node: string) => nodeClient(invocation, node).status()
   const endpoint = await deviceEndpoint(invocation.args.required('PLACE'), statusOf)
-  await changed(invocation, group => group.setWitness(endpoint).catch(error => refusedAt(endpoint, error)))
+  await changeAndReport(invocation, group =>
+    group.setWitness(endpoint).catch(error => rethrowRefusal(endpoint, error)),
+  )
 })
 
 export const clusterMembers = onGroup(async invocation => {
@@ -158,7 +168,7 @@ export const clusterMembers = onGroup(async invocation => {
   const examine = async (one: MemberInfo): Promise<MemberInfo> => {
     // Only a leader hears all members, so ask each of them.
     if (isLeader) return one
-    return one.id === reported.self || (await caller.answers(one))
+    return one.id === reported.self || (await caller.isReachable(one))
       ? { ...one, silent: false }
       : { ...one, silent: true, leads: false }
   }
@@ -173,7 +183,10 @@ export const clusterMembers = onGroup(async invocation => {
   report(invocation, { ...reported, members }, new Set(members.filter((_, at) => hangs[at])))
 })
 
-async function changed(invocation: GroupInvocation, action: (group: Group) => Promise<void>): Promise<void> {
+async function changeAndReport(
+  invocation: GroupInvocation,
+  action: (group: Group) => Promise<void>,
+): Promise<void> {
   const group = groupOf(invocation)
   await action(group)
   report(invocation, await group.members())
@@ -188,24 +201,24 @@ function report(
   const { self, name, stage, term, cluster, members, witness, witnessSilent } = reported
   const shown = members.map(member => ({
     ...member,
-    id: memberIdText(member.id),
+    id: formatMemberId(member.id),
     ...(hung.has(member) && { diskHangs: true }),
   }))
   const device = witness === '' ? [] : [`quorum device ${witness}${witnessSilent ? ' does not answer' : ''}`]
   const state =
     name === ETCD_CLUSTER ? 'keeps the store: "etcdctl member list" shows its members' : STAGES[stage]
-  const isLed = shown.some(({ leads }) => leads)
+  const hasLeader = shown.some(({ leads }) => leads)
   const result = { cluster: `${cluster}`, name, state, term, members: shown, witness, witnessSilent }
   out.report({ ...(machine !== null && { machine }), ...result }, () =>
     shown.length === 0
       ? `${name} ${state}`
-      : [...shown.map(member => lineOf(member, isLed)), ...device].join('\n'),
+      : [...shown.map(member => formatMember(member, hasLeader)), ...device].join('\n'),
   )
   if (shown.length === 0) return
   for (const { name } of hung)
     out.warn(`the disk of ${name} hangs: repair it, or replace the member. It returns when its disk does`)
-  if (isLed) {
-    const text = hung.size > 0 ? null : ofTolerance(reported, wording)
+  if (hasLeader) {
+    const text = hung.size > 0 ? null : toleranceAdvice(reported, wording)
     if (text !== null) out.note(text)
     return
   }
@@ -216,12 +229,12 @@ function report(
 
 type ShownMember = Omit<MemberInfo, 'id'> & { readonly id: string; readonly diskHangs?: boolean }
 
-function lineOf(
+function formatMember(
   { id, name, address, port, votes, leads, behind, silent, diskHangs }: ShownMember,
-  isLed: boolean,
+  hasLeader: boolean,
 ): string {
-  const answering = !votes ? 'is catching up, and has no vote yet' : isLed ? 'follows' : 'has a vote'
-  const role = leads ? 'leads' : silent ? `does not answer${votes ? '' : ', and has no vote'}` : answering
+  const roleText = !votes ? 'is catching up, and has no vote yet' : hasLeader ? 'follows' : 'has a vote'
+  const role = leads ? 'leads' : silent ? `does not answer${votes ? '' : ', and has no vote'}` : roleText
   const label = diskHangs ? `${leads ? 'leads, but ' : ''}its disk hangs` : role
   const lag = behind > 0 ? `, ${behind} entries behind` : ''
   return `${name.padEnd(12)} ${`${address}:${port}`.padEnd(22)} ${id.padEnd(16)} ${label}${lag}`

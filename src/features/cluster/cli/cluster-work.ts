@@ -19,7 +19,7 @@ import { UsageError } from '../../../tools/cli/exit-codes.ts'
 import { nodeClient } from '../../../tools/cli/remote/node-target.ts'
 import { followedStore, storeCallerOf } from '../../shared/cli/remote/node-store.ts'
 import { NodeStoreCaller } from '../../shared/cli/remote/node-store-caller.ts'
-import { findSoon } from '../../shared/cli/remote/starting-node.ts'
+import { retryDuringStartup } from '../../shared/cli/remote/starting-node.ts'
 import type { ProductStatus } from '../../shared/product-types.ts'
 
 /** Maximum pieces of work listed per member. */
@@ -73,11 +73,13 @@ export async function findCluster(invocation: Invocation, clientOf = plainStore)
   const { signal } = invocation
   // An explicit port refers to the node's own store.
   if (store.length === 0 || invocation.args.number('port') !== undefined)
-    return findSoon({ uptimeSeconds, signal }, () => read(clientOf(storeCallerOf(invocation)), given))
+    return retryDuringStartup({ uptimeSeconds, signal }, () =>
+      read(clientOf(storeCallerOf(invocation)), given),
+    )
   const waitOptions = { uptimeSeconds, signal, leastMs: given === cluster ? JOIN_MS : 0 }
   const caller = new NodeStoreCaller(node, { addresses: store, port, hint: STORE_HINT }, signal)
   const found = clientOf(caller)
-  return findSoon(waitOptions, () => read(found, given))
+  return retryDuringStartup(waitOptions, () => read(found, given))
 }
 
 /** Finds a cluster's store, even if the cluster does not exist yet. A member node reports its own cluster and store. */
@@ -86,15 +88,15 @@ export async function findClusterStore(invocation: Invocation): Promise<Omit<Fou
   const node = nodeClient(invocation)
   const { services }: ProductStatus = await node.status()
   const { cluster: name, store = [], port } = services.member ?? {}
-  const isElsewhere = args.string('cluster') !== undefined || args.number('port') !== undefined
-  if (name === undefined || port === undefined || store.length === 0 || isElsewhere)
+  const isExplicit = args.string('cluster') !== undefined || args.number('port') !== undefined
+  if (name === undefined || port === undefined || store.length === 0 || isExplicit)
     return findCluster(invocation)
   const caller = new NodeStoreCaller(node, { addresses: store, port, hint: STORE_HINT }, signal)
   return { name, store: plainStore(caller) }
 }
 
 async function read(store: StoreClient, given: string | null): Promise<FoundCluster> {
-  const name = given ?? (await onlyOne(store))
+  const name = given ?? (await soleClusterName(store))
   const cluster = new Cluster(clusterKeys(name), new XdrBytes())
   const { prefix } = cluster.keys
   const { revision, range } = await store.look({ key: prefix, end: endOfPrefix(prefix) })
@@ -108,7 +110,7 @@ async function read(store: StoreClient, given: string | null): Promise<FoundClus
  * Returns the name of the store's only cluster.
  * @throws StackError `ERR_NOT_FOUND` if there is none, UsageError if there are several
  */
-async function onlyOne(store: StoreClient): Promise<string> {
+async function soleClusterName(store: StoreClient): Promise<string> {
   const { values } = await store.list(CLUSTERS, { keysOnly: true })
   const names = new Set(values.map(({ key }) => key.split('/')[1]!))
   const [name] = names
@@ -128,22 +130,28 @@ function formatClusterReport(
   width: number,
 ): string {
   const lines = [`${name}: view ${view}, ${master === null ? 'no master' : `master ${master}`}`]
-  if (members.length > 0) lines.push(tableText(members.map(rowOf), width, { hasHead: false }))
+  if (members.length > 0) lines.push(tableText(members.map(memberRow), width, { hasHead: false }))
   for (const { name: member, troubles = [] } of members)
     for (const problem of troubles) lines.push(`${member} is unhealthy: ${problem}`)
   for (const [group, member] of Object.entries(delegates))
     lines.push(`${member} assigns the work of ${group}`)
-  if (waiting.length > 0) lines.push(`no member does ${listOf(waiting)}`)
+  if (waiting.length > 0) lines.push(`no member does ${formatWorkList(waiting)}`)
   return lines.join('\n')
 }
 
-function rowOf({ name, address, is, latencyMs, drops, work }: MemberReport): string[] {
+function memberRow({ name, address, is, latencyMs, drops, work }: MemberReport): string[] {
   const marks = drops === 0 ? is : [...is, `dropped out ${drops === 1 ? 'once' : `${drops} times`}`]
   const latency = latencyMs === null ? '' : `${latencyMs.toFixed(1)} ms`
-  return [name, address, latency, marks.join(', ') || 'healthy', work.length === 0 ? 'no work' : listOf(work)]
+  return [
+    name,
+    address,
+    latency,
+    marks.join(', ') || 'healthy',
+    work.length === 0 ? 'no work' : formatWorkList(work),
+  ]
 }
 
-function listOf(names: readonly string[]): string {
+function formatWorkList(names: readonly string[]): string {
   const more = names.length - WORK_SHOWN
   return [...names.slice(0, WORK_SHOWN), ...(more > 0 ? [`and ${more} more`] : [])].join(' ')
 }

@@ -1,6 +1,6 @@
 /** The commands of this feature. Data only: it imports no command's code. */
 
-import { CHECK, DECIDE, measuring, ROUNDS } from '../../../tools/cli/bench/bench-options.ts'
+import { benchLoader, CHECK, DECIDE, ROUNDS } from '../../../tools/cli/bench/bench-options.ts'
 import type { CommandSpec } from '../../../tools/cli/command.ts'
 import { CLUSTER_COMMANDS } from './cluster-commands.ts'
 import { CLUSTER_WORK_COMMANDS } from './cluster-work-commands.ts'
@@ -19,7 +19,7 @@ const benchMapreduce: CommandSpec = {
     'For the method, see docs/benchmarks.md.',
   options: { rounds: ROUNDS, decide: DECIDE, check: CHECK },
   examples: [{ command: 'bench mapreduce', text: 'Run the benchmark (needs root, takes about two minutes)' }],
-  load: measuring(() => import('../bench/mapreduce.ts')),
+  load: benchLoader(() => import('../bench/mapreduce.ts')),
 }
 
 export const COMMANDS: readonly CommandSpec[] = [

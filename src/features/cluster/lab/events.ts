@@ -9,9 +9,11 @@ export const CLUSTER_EVENTS: LabActions<PartActions['cluster']> = {
     targets: ['nodes', 2],
     isProgram: true,
     checkNodes(nodes) {
-      const stranger = nodes.find(({ services }) => !services['member'])
-      if (stranger !== undefined)
-        throw new RangeError(`wordcount: ${stranger.name} is in no cluster; write "services: [member]" there`)
+      const nonMember = nodes.find(({ services }) => !services['member'])
+      if (nonMember !== undefined)
+        throw new RangeError(
+          `wordcount: ${nonMember.name} is in no cluster; write "services: [member]" there`,
+        )
     },
   },
 }

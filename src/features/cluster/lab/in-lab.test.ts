@@ -6,7 +6,7 @@ import { expect, it } from 'vitest'
 import { until } from '../../../../test/support/until.ts'
 import { connectStore } from '../../../distributed/store/client/remote.ts'
 import { InprocLab, parseLab } from '../../../entry/lab.ts'
-import { missing, titled } from '../../../stack/host/testing/requirements.ts'
+import { missing, titleWithSkipReason } from '../../../stack/host/testing/requirements.ts'
 
 const shimReason = missing('shim')
 
@@ -41,7 +41,10 @@ it('stores of one directory have a folder each in it; in virtual time each has a
 })
 
 it.skipIf(shimReason !== '')(
-  titled('a store ends behind its users, wherever the file has it, so they leave nothing there', shimReason),
+  titleWithSkipReason(
+    'a store ends behind its users, wherever the file has it, so they leave nothing there',
+    shimReason,
+  ),
   async () => {
     const directory = mkdtempSync(join(tmpdir(), 'putnext-lab-'))
     const keeper = `keeper: {services: {store: {directory: ${directory}}}}`

@@ -13,27 +13,27 @@ const GROUP = 'work'
 /** Changes within this time, in ms, are reported together. */
 const REPORTED_AFTER_MS = 50
 const POLL_MS = 200
-const WORK_PIECES = 6
+const WORK_ITEMS = 6
 
 export class LabMembers extends Player {
   readonly plays: Plays = {
-    work: ({ targets, options }) => this.begin(targets, Number(options['pieces'] ?? WORK_PIECES)),
+    work: ({ targets, options }) => this.begin(targets, Number(options['pieces'] ?? WORK_ITEMS)),
   }
   /** The pieces of work that each node holds. */
   private readonly work = new Map<string, Set<string>>()
   private readonly reported = new Set<string>()
   private last = ''
-  private isOver = false
+  private hasEnded = false
 
-  private begin(names: readonly string[], pieces: number): void {
-    const all = Array.from({ length: pieces }, (_, at) => `${at + 1}`)
+  private begin(names: readonly string[], itemCount: number): void {
+    const all = Array.from({ length: itemCount }, (_, at) => `${at + 1}`)
     for (const name of names) void this.run(name, all)
   }
 
   /** Runs a node's program, which dies and restarts with the node. */
-  private async run(name: string, pieces: readonly string[]): Promise<void> {
+  private async run(name: string, items: readonly string[]): Promise<void> {
     let before: NodeHost | null = null
-    for (; !this.isOver; await this.world.delay(POLL_MS)) {
+    for (; !this.hasEnded; await this.world.delay(POLL_MS)) {
       const node = this.lab.names.includes(name) ? this.lab.node(name) : null
       if (node === null || node === before) continue
       before = node
@@ -42,38 +42,38 @@ export class LabMembers extends Player {
       const member = memberOf(node)
       if (member === null) this.say(`${name} is not a member of a cluster: its services name none`)
       // A request goes unanswered only if its node has died.
-      void member?.work(GROUP, piece => this.do(name, piece)).catch(() => {})
-      void member?.add(GROUP, pieces).catch(() => {})
+      void member?.work(GROUP, item => this.runItem(name, item)).catch(() => {})
+      void member?.add(GROUP, items).catch(() => {})
     }
   }
 
   /** Prints membership events. All members report the same membership views, so each view is printed once. */
   private onEvent(event: string, text: string): void {
-    if (!['member.view', 'member.out'].includes(event) || this.reported.has(text) || this.isOver) return
+    if (!['member.view', 'member.out'].includes(event) || this.reported.has(text) || this.hasEnded) return
     if (event === 'member.view') this.reported.add(text)
     this.say(text)
   }
 
-  private async do(name: string, { name: piece, signal }: Piece): Promise<void> {
-    const pieces = this.work.get(name)!
-    pieces.add(piece)
+  private async runItem(name: string, { name: item, signal }: Piece): Promise<void> {
+    const items = this.work.get(name)!
+    items.add(item)
     this.reportSoon()
     await anyAborted(signal)
-    pieces.delete(piece)
+    items.delete(item)
     this.reportSoon()
   }
 
   private reportSoon(): void {
     this.world.at(this.world.nowMs + REPORTED_AFTER_MS, () => {
       const alive = [...this.work].filter(([name]) => this.lab.names.includes(name))
-      const texts = alive.map(([name, pieces]) => `${name}: ${[...pieces].sort().join(' ') || 'nothing'}`)
+      const texts = alive.map(([name, items]) => `${name}: ${[...items].sort().join(' ') || 'nothing'}`)
       const text = `work of ${texts.sort().join(', ')}`
-      if (text !== this.last && !this.isOver) this.say(text)
+      if (text !== this.last && !this.hasEnded) this.say(text)
       this.last = text
     })
   }
 
   override end(): undefined {
-    this.isOver = true
+    this.hasEnded = true
   }
 }

@@ -10,7 +10,7 @@ import type { ProductNode } from '../../shared/product-types.ts'
 import { memberOf } from '../node-member.ts'
 import { submitJob, watchJob } from '../service/mapreduce/job/submit.ts'
 import { JobPhase, type JobSpec, type JobState, StepKind } from '../service/mapreduce/mapreduce-types.ts'
-import { MemoryWorkplace, SharedFolder } from '../service/mapreduce/memory-workplace.ts'
+import { MemoryTaskBackend, SharedFolder } from '../service/mapreduce/memory-task-backend.ts'
 import { MapReduceService } from '../service/mapreduce/service.ts'
 import { stepsOf } from '../service/mapreduce/task/task.ts'
 
@@ -61,11 +61,11 @@ export class LabWordCount extends Player {
     const { name, runtime } = node
     const member = memberOf(node)!
     const { signal } = this.ended
-    const over = anyAborted(signal)
-    const workplace = new MemoryWorkplace(this.folder, STEPS, runtime, runtime.random, TASK_MS)
+    const aborted = anyAborted(signal)
+    const workplace = new MemoryTaskBackend(this.folder, STEPS, runtime, runtime.random, TASK_MS)
     const { store, cluster } = clusterOf(node)
     const service = await MapReduceService.start({ host: node, member, store, cluster, name, workplace })
-    await over
+    await aborted
     if (!this.lab.names.includes(name) || this.lab.node(name) !== node) return
     await service.close()
   }

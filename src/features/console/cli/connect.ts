@@ -1,13 +1,13 @@
 /** Connects to the console that a command line names. */
 import type { Duplex } from 'node:stream'
-import { isFarNode } from '../../../node/base/far-node.ts'
 import { knownNodes } from '../../../node/base/find-node.ts'
+import { isRemoteNode } from '../../../node/base/remote-node.ts'
 import type { ControlClient } from '../../../node/control/client.ts'
 import { existingTicketPaths } from '../../../node/control/signing/ticket-paths.ts'
 import { kernelAddressOf } from '../../../node/services/options.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import type { Invocation } from '../../../tools/cli/command.ts'
-import { calledName, dialKernel, dialNode, findHost } from '../../../tools/cli/remote/dial.ts'
+import { dialKernel, dialNode, resolveHost, serverNameOption } from '../../../tools/cli/remote/dial.ts'
 import { nodeClient } from '../../../tools/cli/remote/node-target.ts'
 import { storeAddresses } from '../../shared/cli/remote/store-address.ts'
 import type { ProductStatus } from '../../shared/product-types.ts'
@@ -34,7 +34,7 @@ const hasTrust = async (node: ControlClient): Promise<boolean> =>
 const isLocalNode = (name: string, { host }: Invocation): boolean =>
   /\/|\.sock$/.test(name) || knownNodes(host.env).some(node => node === name || node.endsWith(`/${name}`))
 
-async function routeOf(invocation: Invocation): Promise<ConsoleRoute> {
+async function resolveRoute(invocation: Invocation): Promise<ConsoleRoute> {
   const { args, host } = invocation
   const [name, via] = [args.required('NODE'), args.string('node')]
   const port = args.number('port') ?? CONSOLE_PORT
@@ -49,8 +49,8 @@ async function routeOf(invocation: Invocation): Promise<ConsoleRoute> {
 /** A node reports its own address, so the server there must prove its name. */
 async function managedRoute(invocation: Invocation, chosen: ControlClient | null): Promise<ConsoleRoute> {
   const node = invocation.args.required('NODE')
-  const { askCentreAbout } = await import('./ask-centre.ts')
-  const { answer, control } = await askCentreAbout<ConsoleAddress>(invocation, node, 'centre.console')
+  const { queryCentre } = await import('./query-centre.ts')
+  const { answer, control } = await queryCentre<ConsoleAddress>(invocation, node, 'centre.console')
   const through = chosen ?? (control === null || answer.isKernels ? null : nodeClient(invocation, control))
   return { address: answer.address, port: invocation.args.number('port') ?? answer.port, node, through }
 }
@@ -66,7 +66,7 @@ async function localRoute(invocation: Invocation): Promise<ConsoleRoute> {
       hint: shellAdvice(name, { managed: centre !== undefined, trusted: isTrusted }, '127.0.0.1'),
     })
   const kernel = kernelAddressOf(services.console)
-  if (kernel !== null && isFarNode(node.path))
+  if (kernel !== null && isRemoteNode(node.path))
     throw new StackError(
       'ERR_NOT_SUPPORTED',
       `the console of ${name} listens on the kernel of another machine`,
@@ -85,24 +85,24 @@ async function localRoute(invocation: Invocation): Promise<ConsoleRoute> {
  * @throws StackError
  */
 export async function connectConsole(invocation: Invocation): Promise<Duplex> {
-  const route = await routeOf(invocation)
+  const route = await resolveRoute(invocation)
   const { address, port, through } = route
   const ticket = route.isPlain === true ? null : existingTicketPaths(invocation.host.env)
-  const found = await findHost(through, address)
+  const found = await resolveHost(through, address)
   const late = new AbortController()
   const timer = setTimeout(() => late.abort(), CONNECT_MS)
   const signal = AbortSignal.any([invocation.signal, late.signal])
   let socket: Duplex | null = null
   try {
     const trust = through !== null && ticket === null && (await hasTrust(through)) ? { trust: 1 } : {}
-    const made = await (through === null
+    const connection = await (through === null
       ? dialKernel(found, port, signal)
       : dialNode(through, found, { toPort: port, ...trust }, signal))
-    socket = made.socket
+    socket = connection.socket
     socket.on('error', () => {})
     if (ticket === null) return socket
-    const server = { ...route, address: made.remote.address, ...calledName(address) }
-    return await (await import('./seal.ts')).sealWithTicket(socket, ticket, server, signal)
+    const server = { ...route, address: connection.remote.address, ...serverNameOption(address) }
+    return await (await import('./ticket-tls.ts')).secureWithTicket(socket, ticket, server, signal)
   } catch (cause) {
     socket?.destroy()
     invocation.signal.throwIfAborted()

@@ -29,7 +29,7 @@ import { COMMANDS, GROUPS } from '../../../entry/commands.ts'
 import { checkNodeConfig } from '../../../entry/node.ts'
 import { statFields } from '../../../stack/host/process/processes.ts'
 import { tryShim } from '../../../stack/host/shim.ts'
-import { titled } from '../../../stack/host/testing/requirements.ts'
+import { titleWithSkipReason } from '../../../stack/host/testing/requirements.ts'
 
 const directory = mkdtempSync(join(tmpdir(), 'putnext-console-'))
 const at = (...names: string[]): string => join(directory, ...names)
@@ -88,7 +88,7 @@ it('a console refuses wrong options', () => {
 })
 
 describe.skipIf(tryShim()?.terminalRaw === undefined)(
-  titled('with the native shim', tryShim()?.terminalRaw === undefined ? 'no native addon' : ''),
+  titleWithSkipReason('with the native shim', tryShim()?.terminalRaw === undefined ? 'no native addon' : ''),
   () => {
     const CRASHED = '20200101T000000.000Z-000000-shell.cast'
     const stops: (() => Promise<Said>)[] = []
@@ -206,7 +206,7 @@ describe.skipIf(tryShim()?.terminalRaw === undefined)(
     })
 
     it.skipIf(!has('asciinema'))(
-      titled('asciinema plays a transcript', !has('asciinema') ? 'no asciinema' : ''),
+      titleWithSkipReason('asciinema plays a transcript', !has('asciinema') ? 'no asciinema' : ''),
       async () => {
         const folder = at('audit', 'consoles')
         const known = readdirSync(folder).map(name => name.replace('.open', ''))
@@ -257,7 +257,7 @@ describe.skipIf(tryShim()?.terminalRaw === undefined)(
     })
 
     it.skipIf(!has('socat'))(
-      titled(
+      titleWithSkipReason(
         'shares a serial line that appears later, with its output from before',
         has('socat') ? '' : 'no socat',
       ),

@@ -10,7 +10,7 @@ import { UsageError } from '../../../tools/cli/exit-codes.ts'
 import { type NodePlumbing, reportPlumbing } from '../../../tools/cli/plumb/plumb.ts'
 import { CONSOLE_NAME, type ConsoleClientMessage, type ListedConsole } from '../service/protocol.ts'
 import { connectConsole } from './connect.ts'
-import { converse } from './conversation.ts'
+import { runExchange } from './exchange.ts'
 import { joinTerminal, runPiped } from './terminal.ts'
 
 /** Characters in one line of JSON from the server. */
@@ -65,7 +65,7 @@ async function read<T>(
   }
   const socket = await connectConsole(invocation)
   return (
-    (await converse(socket, request, { onOutput, onNotice: text => out.warn(text) }, signal)) ?? undefined
+    (await runExchange(socket, request, { onOutput, onNotice: text => out.warn(text) }, signal)) ?? undefined
   )
 }
 

@@ -12,7 +12,7 @@ import { UsageError } from '../../../tools/cli/exit-codes.ts'
 import type { ProductConfig, ProductLabNode } from '../../shared/product-types.ts'
 import { POWER_REQUESTS, type PowerRequest } from '../service/power/options.ts'
 import { type PoweredNode, type PowerResult, switchPower } from '../service/power/run.ts'
-import { askCentreAbout } from './ask-centre.ts'
+import { queryCentre } from './query-centre.ts'
 
 interface LocalPower extends PoweredNode {
   readonly power: unknown
@@ -45,15 +45,17 @@ async function switchNode(
   const { args, signal } = invocation
   const features = await invocation.host.features()
   const local =
-    args.string('centre') === undefined ? (ofFile(features, target) ?? ofLab(target, invocation)) : null
+    args.string('centre') === undefined
+      ? (powerFromFile(features, target) ?? powerFromLab(target, invocation))
+      : null
   if (local !== null && local.asksCentre !== true)
     return await switchPower(local.power, action, local, { directory: local.directory, signal })
   const command = action === 'state' ? 'centre.power-state' : 'centre.power'
-  return (await askCentreAbout<PowerResult>(invocation, local?.name ?? target, command, { action })).answer
+  return (await queryCentre<PowerResult>(invocation, local?.name ?? target, command, { action })).answer
 }
 
 /** Only a path counts as a file, so that a stray file with a node's name cannot supply the commands. */
-function ofFile(features: Features, path: string): LocalPower | null {
+function powerFromFile(features: Features, path: string): LocalPower | null {
   const isPath = path.includes('/') && statSync(path, { throwIfNoEntry: false })?.isFile() === true
   if (!isPath && !/\.(?:ya?ml|json)$/.test(path)) return null
   const { name, power, centre }: ProductConfig = readNodeConfig(features, path)
@@ -61,7 +63,7 @@ function ofFile(features: Features, path: string): LocalPower | null {
 }
 
 /** A lab's record outlasts its nodes, so this also finds one that is off. */
-function ofLab(target: string, { host }: Invocation): LocalPower | null {
+function powerFromLab(target: string, { host }: Invocation): LocalPower | null {
   const state = stateDirectory(host.env)
   const found = knownLabs(state).flatMap(lab =>
     (new LabDirectory(lab, state).readTopology()?.nodes ?? [])
@@ -76,6 +78,6 @@ function ofLab(target: string, { host }: Invocation): LocalPower | null {
   const { name, power, centre }: ProductLabNode = found[0].node
   const given = typeof centre === 'object' && 'labels' in centre ? centre.labels : undefined
   const labels = Object.fromEntries(Object.entries(given ?? {}).map(([key, value]) => [key, String(value)]))
-  const asksCentre = power === undefined && centre !== undefined
-  return { name, labels, asksCentre, power: power?.commands, directory: power?.directory }
+  const usesCentre = power === undefined && centre !== undefined
+  return { name, labels, asksCentre: usesCentre, power: power?.commands, directory: power?.directory }
 }

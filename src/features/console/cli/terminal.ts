@@ -9,12 +9,12 @@ import { EXIT_DONE, UsageError } from '../../../tools/cli/exit-codes.ts'
 import {
   type ConsoleClientMessage,
   type ConsoleJoin,
+  encodeFrames,
   FRAME_DATA,
-  framesOf,
   messageFrame,
 } from '../service/protocol.ts'
 import { connectConsole } from './connect.ts'
-import { converse } from './conversation.ts'
+import { runExchange } from './exchange.ts'
 
 const QUIET_MS = 1_000
 /** Typed bytes that may wait for the connection. Further keys are dropped, so that the escape key is always read. */
@@ -38,7 +38,7 @@ export async function runPiped(invocation: Invocation): Promise<number | undefin
       isStderr ? new Promise(resolve => host.stderr.write(bytes, resolve)) : out.bytes(bytes),
     onNotice: (text: string) => out.note(text),
   }
-  return (await converse(socket, request, handlers, signal).finally(() => stopInput())) ?? undefined
+  return (await runExchange(socket, request, handlers, signal).finally(() => stopInput())) ?? undefined
 }
 
 const commandOf = (words: readonly string[]): string[] | undefined =>
@@ -47,7 +47,7 @@ const commandOf = (words: readonly string[]): string[] | undefined =>
 /** Sends input at the pace of the connection. @returns a function that stops it */
 function feed(input: Readable, socket: Duplex, onEnd: () => void): () => void {
   const send = (bytes: Buffer): void => {
-    if (!socket.write(framesOf(FRAME_DATA, bytes))) input.pause()
+    if (!socket.write(encodeFrames(FRAME_DATA, bytes))) input.pause()
   }
   const resume = (): void => void input.resume()
   const fail = (cause: Error): void =>
@@ -85,13 +85,13 @@ export async function joinTerminal(invocation: Invocation, name: string): Promis
   const socket = await connectConsole(invocation)
   const left = new AbortController()
   const undo: (() => void)[] = []
-  let quiet: NodeJS.Timeout | null = null
+  let quietTimer: NodeJS.Timeout | null = null
 
   const onKeys = (bytes: Buffer): void => {
     // A viewer's Ctrl-C cannot reach the session, so it leaves too.
     const at = bytes.findIndex(byte => byte === escapeKey || (watch && byte === 0x03))
     const typed = bytes.subarray(0, at < 0 ? bytes.length : at)
-    if (!watch && socket.writableLength < TYPED_BYTES_MAX) socket.write(framesOf(FRAME_DATA, typed))
+    if (!watch && socket.writableLength < TYPED_BYTES_MAX) socket.write(encodeFrames(FRAME_DATA, typed))
     if (at >= 0) left.abort()
   }
   const onResize = (): void => {
@@ -99,42 +99,42 @@ export async function joinTerminal(invocation: Invocation, name: string): Promis
     if (size !== undefined) socket.write(messageFrame({ type: 'resize', size }))
   }
   const onInputEnd = (): void =>
-    void socket.write(framesOf(FRAME_DATA, new Uint8Array()), () => {
+    void socket.write(encodeFrames(FRAME_DATA, new Uint8Array()), () => {
       if (command === undefined && !socket.destroyed)
-        quiet = setTimeout(() => left.abort(), args.number('wait') ?? QUIET_MS)
+        quietTimer = setTimeout(() => left.abort(), args.number('wait') ?? QUIET_MS)
     })
   const handlers = {
     onReady(): void {
       screen.on('resize', onResize)
       undo.push(() => screen.off('resize', onResize))
       if (keyboard.isTTY !== true) return void (watch || undo.push(feed(keyboard, socket, onInputEnd)))
-      if (escapeKey !== null) out.note(out.styleTalk('dim', `[Ctrl-${key.toUpperCase()} leaves]`))
-      undo.push(takeKeyboard(keyboard, onKeys))
+      if (escapeKey !== null) out.note(out.styleStderr('dim', `[Ctrl-${key.toUpperCase()} leaves]`))
+      undo.push(enterRawMode(keyboard, onKeys))
     },
     onOutput(bytes: Buffer): Promise<void> {
-      quiet?.refresh()
+      quietTimer?.refresh()
       return out.bytes(bytes)
     },
     onNotice(text: string): void {
-      const shown = out.styleTalk('dim', `[${text}]`)
+      const shown = out.styleStderr('dim', `[${text}]`)
       out.note(keyboard.isTTY ? `\r\n${shown}\r` : shown)
     },
   }
   const request: ConsoleJoin = { type: 'join', console: name, watch, size: sizeOf(screen), term, command }
   let exitCode: number | null = null
   try {
-    exitCode = await converse(socket, request, handlers, AbortSignal.any([signal, left.signal]))
+    exitCode = await runExchange(socket, request, handlers, AbortSignal.any([signal, left.signal]))
   } finally {
-    if (quiet !== null) clearTimeout(quiet)
+    if (quietTimer !== null) clearTimeout(quietTimer)
     if (exitCode === null && undo.length > 0 && screen.isTTY) screen.write(`${RESET_MODES}\r\n`)
     for (const one of undo) one()
   }
-  if (left.signal.aborted && keyboard.isTTY) out.note(out.styleTalk('dim', '[left; the session goes on]'))
+  if (left.signal.aborted && keyboard.isTTY) out.note(out.styleStderr('dim', '[left; the session goes on]'))
   return exitCode ?? (left.signal.aborted ? EXIT_DONE : undefined)
 }
 
 /** Puts the local terminal into raw mode, so that all keys reach the remote one. @returns a function that undoes it */
-function takeKeyboard(keyboard: ReadStream, onKeys: (bytes: Buffer) => void): () => void {
+function enterRawMode(keyboard: ReadStream, onKeys: (bytes: Buffer) => void): () => void {
   const { fd } = keyboard as { fd?: number }
   keyboard.setRawMode(true)
   // Node's raw mode still turns each line feed into two characters, which garbles full-screen programs.

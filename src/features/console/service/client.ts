@@ -3,15 +3,15 @@ import { EventEmitter } from 'node:events'
 import { StackError } from '../../../stack/base/errors.ts'
 import { peerOf } from '../../../stack/socket/net/socket.ts'
 import type { StreamSocket } from '../../../stack/socket/stream-listener.ts'
-import { type AuditAsker, networkAsker } from '../../../stack/transport/audit.ts'
+import { type AuditAsker, networkRequester } from '../../../stack/transport/audit.ts'
 import type { PeerIdentity } from '../../../stack/transport/trust.ts'
 import {
   type ConsoleClientMessage,
   ConsoleFrames,
   type ConsoleServerMessage,
+  encodeFrames,
   FRAME_DATA,
   FRAME_MESSAGE,
-  framesOf,
   HEARTBEAT_MS,
   messageFrame,
   parseClientMessage,
@@ -49,7 +49,7 @@ export class ConsoleClient extends EventEmitter<ClientEvents> {
     this.onRequest = onRequest
     this.address = (socket.remoteAddress ?? '').replace(/^::ffff:(?=\d+\.)/, '')
     this.peer = peerOf(socket)
-    this.asker = networkAsker(this.peer, this.address)
+    this.asker = networkRequester(this.peer, this.address)
     this.timer = setTimeout(() => socket.resetAndDestroy(), TIMEOUT_MS)
     socket.setNoDelay(true)
     socket.on('data', (bytes: Buffer) => this.receive(bytes))
@@ -113,7 +113,7 @@ export class ConsoleClient extends EventEmitter<ClientEvents> {
   }
 
   write(bytes: Uint8Array, kind = FRAME_DATA): void {
-    if (!this.isDone && this.socket.writable) this.socket.write(framesOf(kind, bytes))
+    if (!this.isDone && this.socket.writable) this.socket.write(encodeFrames(kind, bytes))
   }
 
   writeLine(value: unknown): void {

@@ -68,12 +68,12 @@ export class PipedCommand implements ConsoleSession {
   }
 
   private record(bytes: Buffer): void {
-    const room = RECORDED_BYTES - this.outputBytes
+    const remaining = RECORDED_BYTES - this.outputBytes
     this.outputBytes += bytes.length
     // A player is a terminal, which needs the carriage returns that a pipe does not add.
-    const lines = (): string => bytes.toString('latin1', 0, room).replaceAll('\n', '\r\n')
-    if (room > 0) this.transcript.output(Buffer.from(lines(), 'latin1'))
-    if (room >= 0 && bytes.length > room) this.transcript.mark('further output is not recorded')
+    const lines = (): string => bytes.toString('latin1', 0, remaining).replaceAll('\n', '\r\n')
+    if (remaining > 0) this.transcript.output(Buffer.from(lines(), 'latin1'))
+    if (remaining >= 0 && bytes.length > remaining) this.transcript.mark('further output is not recorded')
   }
 
   private async run(file: string, recorder: ConsoleRecorder): Promise<void> {

@@ -80,7 +80,7 @@ export const parseClientMessage = (payload: Buffer): ConsoleClientMessage => par
 export const parseServerMessage = (payload: Buffer): ConsoleServerMessage => parse(serverMessage, payload)
 
 /** Encodes bytes as one frame, or as several if they are too many. */
-export function framesOf(kind: number, bytes: Uint8Array): Buffer {
+export function encodeFrames(kind: number, bytes: Uint8Array): Buffer {
   const parts: Uint8Array[] = []
   for (let at = 0; at === 0 || at < bytes.length; at += PAYLOAD_BYTES_MAX) {
     const part = bytes.subarray(at, at + PAYLOAD_BYTES_MAX)
@@ -92,7 +92,7 @@ export function framesOf(kind: number, bytes: Uint8Array): Buffer {
 /** @throws StackError `ERR_MSG_TOO_LONG` */
 export function messageFrame(message: ConsoleClientMessage | ConsoleServerMessage): Buffer {
   const payload = Buffer.from(JSON.stringify(message))
-  if (payload.length <= PAYLOAD_BYTES_MAX) return framesOf(FRAME_MESSAGE, payload)
+  if (payload.length <= PAYLOAD_BYTES_MAX) return encodeFrames(FRAME_MESSAGE, payload)
   throw new StackError('ERR_MSG_TOO_LONG', 'the command is longer than 64 KiB', {
     hint: 'pipe it into the shell',
   })

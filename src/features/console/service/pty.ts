@@ -34,7 +34,7 @@ const LAST_READS_MAX = 64
  * Node cannot call ioctl(TIOCSCTTY) between fork and exec. But the first terminal that a session's leader opens becomes
  * its controlling terminal. The command reaches this script only as arguments.
  */
-const TAKE_TERMINAL = 'exec 0<>"$1" 1>&0 2>&0; shift; exec "$@"'
+const SET_CTTY_SCRIPT = 'exec 0<>"$1" 1>&0 2>&0; shift; exec "$@"'
 const DEVICE_ADVICE: Advice = {
   EACCES: { meaning: 'no permission', hint: "add the node's user to the device's group, often dialout" },
   ENOENT: { meaning: 'there is no such device' },
@@ -43,7 +43,7 @@ const DEVICE_ADVICE: Advice = {
 }
 
 /** @throws StackError `ERR_SHIM_MISSING` */
-export function terminalShim(): Shim {
+export function terminalAddon(): Shim {
   const shim = loadShim()
   if (shim.terminalRaw !== undefined) return shim
   throw new StackError('ERR_SHIM_MISSING', 'the native addon is too old for terminals', { hint: shimHint() })
@@ -58,32 +58,32 @@ function openTerminal(path: string): number {
 }
 
 export class Terminal {
-  private readonly shim: Shim
+  private readonly addon: Shim
   private readonly events: TerminalEvents
   private readonly fd: number
   /** Only for reading: Node's writes to a terminal would block the event loop. */
   private readonly reader: ReadStream
   /** Descriptors that the reader does not close. */
-  private readonly others: number[] = []
+  private readonly extraFds: number[] = []
   private readonly input: Uint8Array[] = []
   private retry: NodeJS.Timeout | null = null
   private child: ChildProcess | null = null
   private isClosed = false
 
   private constructor(shim: Shim, fd: number, events: TerminalEvents) {
-    this.shim = shim
+    this.addon = shim
     this.events = events
     this.fd = fd
     this.reader = new ReadStream(fd)
     // libuv opens a device again, and then owns only the new descriptor.
-    if ((this.reader as { _handle?: { fd: number } })._handle?.fd !== fd) this.others.push(fd)
+    if ((this.reader as { _handle?: { fd: number } })._handle?.fd !== fd) this.extraFds.push(fd)
     this.reader.on('data', (bytes: Buffer) => this.isClosed || events.onOutput(bytes))
     for (const event of ['end', 'error']) this.reader.on(event, () => this.end(null))
   }
 
   /** Starts a program as the leader of a new session. @throws StackError */
-  static ofProgram(program: TerminalProgram, size: TerminalSize, events: TerminalEvents): Terminal {
-    const shim = terminalShim()
+  static forProgram(program: TerminalProgram, size: TerminalSize, events: TerminalEvents): Terminal {
+    const shim = terminalAddon()
     const terminal = new Terminal(shim, openTerminal('/dev/ptmx'), events)
     try {
       terminal.start(program, size)
@@ -95,8 +95,8 @@ export class Terminal {
   }
 
   /** Opens and locks a serial device. @param speed - in bits per second @throws StackError */
-  static ofDevice(path: string, speed: number, events: TerminalEvents): Terminal {
-    const shim = terminalShim()
+  static forDevice(path: string, speed: number, events: TerminalEvents): Terminal {
+    const shim = terminalAddon()
     const fd = openTerminal(path)
     // The lock needs a descriptor that libuv does not replace, and comes before any change to the device.
     let lock: number | null = null
@@ -105,7 +105,7 @@ export class Terminal {
       orThrow(shim.fileLock(lock), `open ${path}`, DEVICE_ADVICE)
       orThrow(shim.terminalRaw(fd, speed), `set the speed of ${path}`, DEVICE_ADVICE)
       const terminal = new Terminal(shim, fd, events)
-      terminal.others.push(lock)
+      terminal.extraFds.push(lock)
       return terminal
     } catch (error) {
       for (const one of lock === null ? [fd] : [fd, lock]) closeSync(one)
@@ -114,15 +114,15 @@ export class Terminal {
   }
 
   private start({ command, directory, env }: TerminalProgram, size: TerminalSize): void {
-    const path = this.shim.terminalUnlock(this.fd)
+    const path = this.addon.terminalUnlock(this.fd)
     if (typeof path === 'number') throw hostError('make a pseudo-terminal', -path)
     // While the other end stays open here, no hangup can overtake the program's last output.
-    this.others.push(openTerminal(path))
-    this.shim.terminalUtf8(this.fd)
+    this.extraFds.push(openTerminal(path))
+    this.addon.terminalUtf8(this.fd)
     this.resize(size)
     withholdDescriptors()
     const options = { cwd: directory, env, detached: true, stdio: 'ignore' } as const
-    this.child = spawn('/bin/sh', ['-c', TAKE_TERMINAL, 'console', path, ...command], options)
+    this.child = spawn('/bin/sh', ['-c', SET_CTTY_SCRIPT, 'console', path, ...command], options)
     this.child.on('error', error => {
       if (!this.isClosed) this.events.onOutput(Buffer.from(`${error.message}\r\n`))
       this.end(127)
@@ -173,7 +173,7 @@ export class Terminal {
   }
 
   resize({ columns, rows }: TerminalSize): void {
-    if (!this.isClosed) this.shim.terminalResize(this.fd, columns, rows)
+    if (!this.isClosed) this.addon.terminalResize(this.fd, columns, rows)
   }
 
   /** Stops or resumes reading the output. */
@@ -192,7 +192,7 @@ export class Terminal {
     this.isClosed = true
     if (this.retry !== null) clearTimeout(this.retry)
     this.reader.destroy()
-    for (const fd of this.others.splice(0)) closeSync(fd)
+    for (const fd of this.extraFds.splice(0)) closeSync(fd)
   }
 
   /** Closes the terminal, and ends all processes of its session. */

@@ -21,7 +21,7 @@ export class ConsoleRecorder {
   private readonly context: ServiceContext
   /** Sealed transcripts, the oldest first. */
   private readonly current: { readonly file: string; readonly bytes: number }[] = []
-  private keptBytes = 0
+  private retainedBytes = 0
 
   constructor(context: ServiceContext) {
     const { audit } = context.node.config
@@ -35,7 +35,7 @@ export class ConsoleRecorder {
     if (this.folder === null) return
     await mkdir(this.folder, { recursive: true, mode: 0o700 })
     for (const name of (await readdir(this.folder)).sort())
-      if (name.endsWith('.cast')) await this.keep(name, (await stat(join(this.folder, name))).size)
+      if (name.endsWith('.cast')) await this.retain(name, (await stat(join(this.folder, name))).size)
       else if (name.endsWith(`.cast${UNSEALED}`)) await this.sealIncomplete(name.slice(0, -UNSEALED.length))
   }
 
@@ -73,10 +73,10 @@ export class ConsoleRecorder {
   }
 
   /** Puts a closed transcript's hash into the audit log. */
-  async seal(file: string, bytes: number, sha256: string, facts: AuditDetail): Promise<void> {
-    await this.record('transcript', { ...facts, file, bytes, sha256 })
+  async seal(file: string, bytes: number, sha256: string, detail: AuditDetail): Promise<void> {
+    await this.record('transcript', { ...detail, file, bytes, sha256 })
     await rename(join(this.folder!, file + UNSEALED), join(this.folder!, file))
-    await this.keep(file, bytes)
+    await this.retain(file, bytes)
   }
 
   /** Seals the part of a transcript that has reached the disk. */
@@ -87,12 +87,12 @@ export class ConsoleRecorder {
     await this.seal(file, reader.bytesRead, hash.digest('hex'), { incomplete: true })
   }
 
-  private async keep(file: string, bytes: number): Promise<void> {
+  private async retain(file: string, bytes: number): Promise<void> {
     this.current.push({ file, bytes })
-    this.keptBytes += bytes
-    while (this.keptBytes > RETAINED_BYTES_MAX || this.current.length > RETAINED_FILES) {
+    this.retainedBytes += bytes
+    while (this.retainedBytes > RETAINED_BYTES_MAX || this.current.length > RETAINED_FILES) {
       const oldest = this.current.shift()!
-      this.keptBytes -= oldest.bytes
+      this.retainedBytes -= oldest.bytes
       this.note('deleted', { file: oldest.file })
       await rm(join(this.folder!, oldest.file), { force: true })
     }

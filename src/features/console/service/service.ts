@@ -2,7 +2,7 @@
 
 import { endsOfSocket } from '../../../node/services/admission.ts'
 import type { RunningService, ServiceContext } from '../../../node/services/declaration.ts'
-import { ASKED, declareCounters, plainCounters, TALLY } from '../../../stack/base/counter-classes.ts'
+import { declareCounters, plainCounters, REQUESTED, TALLY } from '../../../stack/base/counter-classes.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { CallerGate } from '../../../stack/socket/caller-gate.ts'
 import type { StreamListener, StreamSocket } from '../../../stack/socket/stream-listener.ts'
@@ -10,14 +10,14 @@ import { type PeerIdentity, trustOf } from '../../../stack/transport/trust.ts'
 import { ConsoleClient } from './client.ts'
 import type { ConsoleConfig } from './options.ts'
 import type { ConsoleClientMessage } from './protocol.ts'
-import { terminalShim } from './pty.ts'
+import { terminalAddon } from './pty.ts'
 import { ConsoleRecorder } from './recorder.ts'
 import { ConsoleSessions } from './sessions.ts'
 
 const COUNTERS = declareCounters({
   accepted: TALLY,
-  refused: ASKED,
-  failed: ASKED,
+  refused: REQUESTED,
+  failed: REQUESTED,
 })
 
 /** Admitted connections at a time, and separately those that are being sent a refusal. */
@@ -56,7 +56,7 @@ export class ConsoleService implements RunningService {
 
   /** @throws StackError */
   static async start(config: ConsoleConfig, context: ServiceContext): Promise<ConsoleService> {
-    if (config.shell !== false || Object.keys(config.terminals).length > 0) terminalShim()
+    if (config.shell !== false || Object.keys(config.terminals).length > 0) terminalAddon()
     const recorder = new ConsoleRecorder(context)
     await recorder.start()
     const listener = await context.network.listenStreams({ port: config.port })

@@ -13,7 +13,7 @@ const BYTES_PER_SECOND = 4 * 1024 * 1024
 /** Seconds for which a program waits if all of its viewers are behind. */
 const WAIT_SECONDS = 2
 /** Seconds after which a program without viewers is ended. */
-const ALONE_SECONDS = 24 * 3_600
+const DETACHED_SECONDS = 24 * 3_600
 
 /** A shared terminal, or a command with pipes. */
 export interface ConsoleSession {
@@ -47,7 +47,7 @@ interface Viewer {
 export class SharedSession implements ConsoleSession {
   readonly owner: PeerIdentity | null
   readonly ended: Promise<void>
-  isOver = false
+  hasEnded = false
   private readonly plan: SharedSessionPlan
   private readonly recorder: ConsoleRecorder
   private readonly terminal: Terminal
@@ -59,7 +59,7 @@ export class SharedSession implements ConsoleSession {
   private size: TerminalSize | null = null
   private bytesThisSecond = 0
   private waitedSeconds = 0
-  private aloneSeconds = 0
+  private detachedSeconds = 0
 
   /** @throws StackError if the terminal cannot be opened */
   constructor(plan: SharedSessionPlan, recorder: ConsoleRecorder) {
@@ -84,8 +84,8 @@ export class SharedSession implements ConsoleSession {
   }
 
   describe(): ListedConsole {
-    const people = [...this.viewers].map(([client, viewer]) => titleOf(client, viewer))
-    return { name: this.plan.name, kind: this.plan.kind, since: this.since, people }
+    const users = [...this.viewers].map(([client, viewer]) => titleOf(client, viewer))
+    return { name: this.plan.name, kind: this.plan.kind, since: this.since, people: users }
   }
 
   join(client: ConsoleClient, { watch, size }: ConsoleJoin): void {
@@ -117,7 +117,7 @@ export class SharedSession implements ConsoleSession {
     this.viewers.delete(client)
     const inputBytes = viewer.watches ? 0 : client.inputBytes
     this.recorder.note('leave', { console: this.plan.name, inputBytes }, client)
-    if (this.isOver) return
+    if (this.hasEnded) return
     const text = `${titleOf(client, viewer)} left`
     this.transcript.mark(text)
     for (const other of this.viewers.keys()) other.notice(text)
@@ -172,8 +172,8 @@ export class SharedSession implements ConsoleSession {
     this.bytesThisSecond = 0
     this.waitedSeconds++
     this.pace()
-    this.aloneSeconds = this.viewers.size > 0 || this.plan.kind === 'device' ? 0 : this.aloneSeconds + 1
-    if (this.aloneSeconds > ALONE_SECONDS)
+    this.detachedSeconds = this.viewers.size > 0 || this.plan.kind === 'device' ? 0 : this.detachedSeconds + 1
+    if (this.detachedSeconds > DETACHED_SECONDS)
       this.stop(new StackError('ERR_TIMED_OUT', 'it had no viewer for a day'))
   }
 
@@ -182,8 +182,8 @@ export class SharedSession implements ConsoleSession {
   }
 
   private end(outcome: number | StackError): void {
-    if (this.isOver) return
-    this.isOver = true
+    if (this.hasEnded) return
+    this.hasEnded = true
     for (const [client, viewer] of this.viewers) {
       this.catchUp(client, viewer)
       if (typeof outcome === 'number') client.end(outcome)

@@ -30,7 +30,7 @@ export class ConsoleSessions {
   private readonly context: ServiceContext
   private readonly recorder: ConsoleRecorder
   /** The last reported error of each device that is not open. */
-  private readonly troubles = new Map<string, string>()
+  private readonly deviceErrors = new Map<string, string>()
 
   constructor(config: ConsoleConfig, context: ServiceContext, recorder: ConsoleRecorder) {
     this.config = config
@@ -57,12 +57,12 @@ export class ConsoleSessions {
         if (device !== undefined && this.find(name) === null) this.openDevice(name)
       } catch (error) {
         const { message, hint } = error as StackError
-        if (this.troubles.get(name) !== message)
+        if (this.deviceErrors.get(name) !== message)
           this.context.warn(
             'console.no-device',
             `${name}: ${message}${hint === undefined ? '' : `; ${hint}`}`,
           )
-        this.troubles.set(name, message)
+        this.deviceErrors.set(name, message)
       }
   }
 
@@ -70,10 +70,10 @@ export class ConsoleSessions {
     const { device, speed = DEFAULT_SPEED } = this.terminals.get(name)!
     const path = this.context.path(device!)
     const session = new SharedSession(
-      { name, kind: 'device', owner: null, open: events => Terminal.ofDevice(path, speed, events) },
+      { name, kind: 'device', owner: null, open: events => Terminal.forDevice(path, speed, events) },
       this.recorder,
     )
-    this.troubles.delete(name)
+    this.deviceErrors.delete(name)
     return this.share(name, session)
   }
 
@@ -84,7 +84,7 @@ export class ConsoleSessions {
     if (isShell(name)) this.shell()
     else if (!this.terminals.has(name)) throw this.notFound(`${this.context.name} has no console "${name}"`)
     const detail = { console: name, ...(watch && { watch }), ...programOf(command) }
-    await this.recorded('join', detail, client, () => {
+    await this.audited('join', detail, client, () => {
       const session = this.find(name) ?? this.start(name, client, request)
       session.join(client, request)
     })
@@ -94,14 +94,14 @@ export class ConsoleSessions {
   async run(client: ConsoleClient, given: readonly string[] | undefined): Promise<void> {
     const shell = this.shell()
     const [name, command] = [newName(), given ?? shell]
-    await this.recorded('run', { console: name, ...programOf(command) }, client, () => {
-      this.checkRoom()
+    await this.audited('run', { console: name, ...programOf(command) }, client, () => {
+      this.checkCapacity()
       this.add(new PipedCommand(name, this.program(name, command, 'dumb'), client, this.recorder))
     })
   }
 
   /** Acts only once the audit log has the action. */
-  private async recorded(
+  private async audited(
     action: string,
     detail: AuditDetail,
     client: ConsoleClient,
@@ -121,7 +121,7 @@ export class ConsoleSessions {
     const terminal = this.terminals.get(name)
     if (terminal?.device !== undefined) return this.openDevice(name)
     if (request.watch) throw this.notFound(`${name} has no session to watch`)
-    if (terminal === undefined) this.checkRoom()
+    if (terminal === undefined) this.checkCapacity()
     const command = terminal?.command ?? request.command ?? this.shell()
     const kind = terminal !== undefined ? 'program' : request.command === undefined ? 'shell' : 'command'
     const program = this.program(name, command, request.term ?? 'xterm')
@@ -133,7 +133,7 @@ export class ConsoleSessions {
       name,
       'command',
     ])
-    const open = (events: TerminalEvents) => Terminal.ofProgram(program, size, events)
+    const open = (events: TerminalEvents) => Terminal.forProgram(program, size, events)
     const session = new SharedSession(
       { name, kind, command: shown ?? command, owner: client.peer, open },
       this.recorder,
@@ -143,7 +143,7 @@ export class ConsoleSessions {
 
   private find(name: string): SharedSession | null {
     const session = this.shared.get(name)
-    return session === undefined || session.isOver ? null : session
+    return session === undefined || session.hasEnded ? null : session
   }
 
   private share(name: string, session: SharedSession): SharedSession {
@@ -174,7 +174,7 @@ export class ConsoleSessions {
     })
   }
 
-  private checkRoom(): void {
+  private checkCapacity(): void {
     if ([...this.all].filter(session => isShell(session.describe().name)).length < SESSIONS_MAX) return
     throw new StackError(
       'ERR_BUSY',

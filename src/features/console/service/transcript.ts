@@ -6,7 +6,7 @@
 import { createHash, type Hash } from 'node:crypto'
 import type { FileHandle } from 'node:fs/promises'
 import { StackError } from '../../../stack/base/errors.ts'
-import { forShell } from '../../../stack/base/text/shell.ts'
+import { quoteIfNeeded } from '../../../stack/base/text/shell.ts'
 import type { TerminalSize } from './pty.ts'
 import type { ConsoleRecorder } from './recorder.ts'
 
@@ -96,7 +96,7 @@ export class Transcript {
         await this.write(cutAt < 0 ? events : events.slice(0, -1))
         if (cutAt >= 0 || this.current!.bytes >= FILE_BYTES) await this.seal()
       } catch (error) {
-        await this.giveUp(error as NodeJS.ErrnoException)
+        await this.onWriteFailed(error as NodeJS.ErrnoException)
       }
       this.owner.onWritten()
     }
@@ -114,7 +114,14 @@ export class Transcript {
       const created = await this.recorder.create(title, startMs)
       this.current = { ...created, hash: createHash('sha256'), startMs, bytes: 0 }
       const timestamp = Math.floor(startMs / 1_000)
-      lines.push({ version: 2, width, height, timestamp, title, command: command?.map(forShell).join(' ') })
+      lines.push({
+        version: 2,
+        width,
+        height,
+        timestamp,
+        title,
+        command: command?.map(quoteIfNeeded).join(' '),
+      })
     }
     const { current } = this
     for (const [atMs, kind, text] of events) {
@@ -137,7 +144,7 @@ export class Transcript {
     await this.recorder.seal(file, bytes, hash.digest('hex'), { console: this.owner.name })
   }
 
-  private async giveUp(cause: NodeJS.ErrnoException): Promise<void> {
+  private async onWriteFailed(cause: NodeJS.ErrnoException): Promise<void> {
     const { current, recorder } = this
     const message = `the transcript of ${this.owner.name} cannot be written: ${cause.message}`
     recorder.warn('console.not-recorded', message)

@@ -1,9 +1,9 @@
 /** Elections in a simulated lab, step by step. */
 
 import {
+  formatStep,
   type StepDocument,
   stepDocument,
-  stepText,
 } from '../../../distributed/lecture/election/step-reports.ts'
 import { Player, type Plays } from '../../../lab/player/player.ts'
 import type { NodeHost } from '../../../node/node-host.ts'
@@ -29,7 +29,7 @@ export class LabElections extends Player {
     election?.watch(step => {
       const seconds = Math.round(this.world.nowMs * 1_000) / 1e6
       this.steps.push({ seconds, ...stepDocument(step, election.members) })
-      this.stage.say(`${seconds.toFixed(3)} s: ${stepText(step, election.members)}`)
+      this.stage.say(`${seconds.toFixed(3)} s: ${formatStep(step, election.members)}`)
     })
   }
 

@@ -86,9 +86,9 @@ export class LabFallacies extends Player {
           `it was not done after ${LIMIT_MS / 60_000} minutes; give it less to do, as in times=10`,
         )
       })
-      const ending = await Promise.race([action(ownScene), late, ...dead])
-      this.announce(`${who} ${ending.text}`)
-      return ending
+      const outcome = await Promise.race([action(ownScene), late, ...dead])
+      this.announce(`${who} ${outcome.text}`)
+      return outcome
     } catch (error) {
       const isUnanswered = error instanceof RpcError && error.outcome !== 'answered'
       this.announce(

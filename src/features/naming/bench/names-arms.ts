@@ -15,7 +15,7 @@ import { DaemonProcess, MeasuringProcess, NodeProcess } from '../../../tools/ben
 import type { BenchSite } from '../../../tools/bench/harness/site.ts'
 import { median } from '../../../tools/bench/harness/statistics.ts'
 import { runDnsperf } from './dnsperf.ts'
-import type { NamesEndOptions, NamesQuestion, NotifyTimes } from './names-end.ts'
+import type { NamesEndOptions, NamesRequest, NotifyTimes } from './names-end.ts'
 
 export const QUERIES = 'queries/s'
 export const REPORTED = 'ms to the last watcher'
@@ -36,13 +36,13 @@ const RETRY_MS = 100
 
 const services = Array.from({ length: SERVICES }, (_, i) => `service-${i}`)
 
-interface Ends {
+interface BenchEndpoints {
   readonly client: PeerSite
   readonly server: PeerSite
 }
 
 /** @param label - lower-case letters */
-function endsOf(site: BenchSite, label: string): Ends {
+function createEndpoints(site: BenchSite, label: string): BenchEndpoints {
   const client = atEnd(site.namespace(`${label}client`), 'near')
   const server = atEnd(site.namespace(`${label}server`), 'far')
   site.control(client.namespace, control =>
@@ -76,15 +76,27 @@ function nodeOf(site: BenchSite, { namespace }: PeerSite, label: string): NodePr
 }
 
 function dnsmasq(site: PeerSite): ArmProcess {
-  const alone = ['--keep-in-foreground', '--conf-file=/dev/null', '--pid-file=', '--user=root']
+  const standaloneArgs = ['--keep-in-foreground', '--conf-file=/dev/null', '--pid-file=', '--user=root']
   const records = services.map(name => `--host-record=${name}.${DOMAIN},${SERVER}`)
-  const words = [...alone, '--no-resolv', '--no-hosts', `--local=/${DOMAIN}/`, '--log-facility=/dev/null']
+  const words = [
+    ...standaloneArgs,
+    '--no-resolv',
+    '--no-hosts',
+    `--local=/${DOMAIN}/`,
+    '--log-facility=/dev/null',
+  ]
   return new DaemonProcess(site, 'dnsmasq', [...words, ...records])
 }
 
 export const hasDnsmasq = (): boolean => findProgram(['dnsmasq']) !== null
 
-function queriesArm(site: BenchSite, name: string, title: string, { client }: Ends, server: ArmProcess): Arm {
+function queriesArm(
+  site: BenchSite,
+  name: string,
+  title: string,
+  { client }: BenchEndpoints,
+  server: ArmProcess,
+): Arm {
   const file = join(site.directory, 'queries')
   writeFileSync(file, services.map(service => `${service}.${DOMAIN} A\n`).join(''))
   const rate = (seconds: number, signal?: AbortSignal, isTrial = true): Promise<number> =>
@@ -112,24 +124,24 @@ function queriesArm(site: BenchSite, name: string, title: string, { client }: En
 }
 
 export function nodeQueriesArm(site: BenchSite): Arm {
-  const ends = endsOf(site, 'node')
+  const ends = createEndpoints(site, 'node')
   addressAt(site, ends.client, CLIENT)
   return queriesArm(site, 'node', 'Putnext node', ends, nodeOf(site, ends.server, 'queries-node'))
 }
 
 export function dnsmasqArm(site: BenchSite): Arm {
-  const ends = endsOf(site, 'dnsmasq')
+  const ends = createEndpoints(site, 'dnsmasq')
   addressAt(site, ends.client, CLIENT)
   addressAt(site, ends.server, SERVER)
   return queriesArm(site, 'dnsmasq', 'dnsmasq', ends, dnsmasq(ends.server))
 }
 
 export function watchersArm(site: BenchSite, name: string, watchers: number): Arm {
-  const { client, server } = endsOf(site, `watch${name}`)
+  const { client, server } = createEndpoints(site, `watch${name}`)
   const { namespace } = client
   const stack = { namespace, device: DEVICE, isEthernet: true, address: CLIENT }
   const options: NamesEndOptions = { stack, address: SERVER, watchers }
-  const watching = new MeasuringProcess<NamesQuestion>(client, 'bench/names-end.js', options)
+  const watching = new MeasuringProcess<NamesRequest>(client, 'bench/names-end.js', options)
   const changesFor = (seconds: number, changes = 1): Promise<NotifyTimes> =>
     watching.ask({ seconds, changes }, seconds * 1_000 + WARM_MS)
   return {

@@ -6,7 +6,7 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { connectStore } from '../../../distributed/store/client/remote.ts'
 import { openStack, type StackOptions } from '../../../tools/bench/end/stack.ts'
-import { answerQuestions } from '../../../tools/bench/harness/questions.ts'
+import { serveRequests } from '../../../tools/bench/harness/serve-requests.ts'
 import { Names } from '../service/names.ts'
 import type { Registration } from '../service/registration.ts'
 
@@ -18,7 +18,7 @@ export interface NamesEndOptions {
 }
 
 /** Requests consecutive changes for `seconds`. */
-export interface NamesQuestion {
+export interface NamesRequest {
   readonly seconds: number
   /** Minimum number of changes. */
   readonly changes: number
@@ -35,7 +35,7 @@ const { address, stack, watchers } = JSON.parse(process.argv[2]!) as NamesEndOpt
 const { runtime } = await openStack(stack)
 const open = async (): Promise<Names> => new Names(await connectStore({ runtime }, { address }), runtime)
 let entry: Promise<Registration> | null = null
-let wanted = ''
+let expected = ''
 let missing = 0
 let done = (): void => {}
 
@@ -43,19 +43,19 @@ async function begin(): Promise<Registration> {
   const all = await Promise.all(Array.from({ length: watchers }, open))
   for (const names of all)
     names.watch(SERVICE, ([instance]) => {
-      if (instance?.text['change'] === wanted && --missing === 0) done()
+      if (instance?.text['change'] === expected && --missing === 0) done()
     })
   return (await open()).register(SERVICE, { name: 'one', addresses: [stack.address!], port: 80 })
 }
 
-async function change(made: Registration, number: number): Promise<number> {
-  wanted = String(number)
+async function change(registration: Registration, number: number): Promise<number> {
+  expected = String(number)
   missing = watchers
   const reported = new Promise<void>(resolve => {
     done = resolve
   })
   const start = performance.now()
-  const changed = made.update({ text: { change: wanted } })
+  const changed = registration.update({ text: { change: expected } })
   await reported
   const ms = performance.now() - start
   await changed
@@ -63,7 +63,7 @@ async function change(made: Registration, number: number): Promise<number> {
 }
 
 let changes = 0
-answerQuestions(async ({ seconds, changes: min }: NamesQuestion): Promise<NotifyTimes> => {
+serveRequests(async ({ seconds, changes: min }: NamesRequest): Promise<NotifyTimes> => {
   entry ??= begin()
   const made = await entry
   const end = performance.now() + seconds * 1_000

@@ -1,6 +1,6 @@
 /** `putnext bench names`: DNS answers compared with dnsmasq, and how soon a change reaches all watchers. Needs root. */
 
-import { asRival } from '../../../tools/bench/harness/harness.ts'
+import { asBaseline } from '../../../tools/bench/harness/harness.ts'
 import {
   type BenchScenario,
   chooseScenarios,
@@ -26,7 +26,7 @@ const SCENARIOS: readonly BenchScenario[] = [
     keep: true,
     title: 'DNS over UDP, 100 queries under way, for the addresses of 50 services',
     demands: [{ figure: QUERIES, arm: 'node', against: 'dnsmasq', limit: { atLeast: 0.9 } }],
-    arms: site => [nodeQueriesArm(site), ...(hasDnsmasq() ? [asRival(dnsmasqArm(site))] : [])],
+    arms: site => [nodeQueriesArm(site), ...(hasDnsmasq() ? [asBaseline(dnsmasqArm(site))] : [])],
   },
   {
     name: 'watchers',

@@ -1,9 +1,9 @@
 /** Declarations of the commands for named services; see {@link CommandSpec}. */
 import { TIMER_MS_MAX } from '../../../stack/base/time.ts'
 import {
+  benchLoader,
   CHECK,
   DECIDE,
-  measuring,
   ROUNDS,
   scenarios,
   seconds,
@@ -130,7 +130,7 @@ const benchNames: CommandSpec = {
   arguments: [scenarios(() => import('../bench/names.ts'))],
   options: { rounds: ROUNDS, seconds: seconds('2'), decide: DECIDE, check: CHECK },
   examples: [{ command: 'bench names', text: 'Run both scenarios (needs root, takes about two minutes)' }],
-  load: measuring(() => import('../bench/names.ts')),
+  load: benchLoader(() => import('../bench/names.ts')),
 }
 
 export const NAME_COMMANDS: readonly CommandSpec[] = [list, find, watch, register, benchNames]

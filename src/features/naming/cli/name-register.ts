@@ -8,13 +8,13 @@ import { spawnPiped, whenClosed } from '../../../stack/host/process/pipes.ts'
 import { sendSignal } from '../../../stack/host/process/processes.ts'
 import type { CommandRun } from '../../../tools/cli/command.ts'
 import { UsageError } from '../../../tools/cli/exit-codes.ts'
-import { pairOf } from '../../../tools/cli/parse.ts'
+import { splitKeyValue } from '../../../tools/cli/parse.ts'
 import { nodeClient } from '../../../tools/cli/remote/node-target.ts'
 import { healthText } from '../../shared/cli/health-text.ts'
-import { whenGone } from '../../shared/cli/remote/node-gone.ts'
+import { nodeExitSignal } from '../../shared/cli/remote/node-exit.ts'
 import { namesStore, openNames } from './name-store.ts'
 
-const EVERY_MS = 5_000
+const INTERVAL_MS = 5_000
 /** Timeout of a health check, in ms. */
 const CHECK_MS = 5_000
 
@@ -23,7 +23,7 @@ export const nameRegister: CommandRun = async invocation => {
   const [node, service, addresses] = [args.required('NODE'), args.required('SERVICE'), args.list('ADDRESS')]
   const port = args.number('at')
   if (port === undefined) throw new UsageError('the port of the service is missing', 'add --at PORT')
-  const text = Object.fromEntries(args.strings('text').map(pair => pairOf(pair)))
+  const text = Object.fromEntries(args.strings('text').map(pair => splitKeyValue(pair)))
   const protocol = args.flag('udp') ? 'udp' : 'tcp'
   await out.beginDaemon()
   const client = nodeClient(invocation)
@@ -31,15 +31,15 @@ export const nameRegister: CommandRun = async invocation => {
   const check =
     command !== undefined
       ? () => succeeds(command, signal)
-      : () => (protocol === 'udp' ? Promise.resolve(true) : answers(client, addresses[0]!, port))
+      : () => (protocol === 'udp' ? Promise.resolve(true) : isReachable(client, addresses[0]!, port))
   // Query the status to fail fast if there is no store. A registration would wait for the store.
   await (await namesStore(invocation)).api.status()
   let health: 'well' | 'ill' = (await check()) ? 'well' : 'ill'
   const names = await openNames(invocation, { onEvent: (_, __, event) => out.note(event) })
-  const over = new AbortController()
-  const gone = whenGone(client, over.signal)
+  const finished = new AbortController()
+  const disconnected = nodeExitSignal(client, finished.signal)
   try {
-    const made = await names.register(service, {
+    const registration = await names.register(service, {
       name: args.string('name') ?? node.replace(/^.*\//, ''),
       addresses,
       port,
@@ -49,19 +49,19 @@ export const nameRegister: CommandRun = async invocation => {
       weight: args.number('weight') ?? 1,
       priority: args.number('priority') ?? 0,
     })
-    const { name } = made.instance
+    const { name } = registration.instance
     out.record({ service, name, health }, `${service}/${name} is registered, and ${healthText(health)}`)
     if (addressesOfHost((await client.status()).hosts ?? {}, service).length > 0)
       out.note(`${service} is also a host, which hides the service in DNS: give the service another name`)
-    const end = AbortSignal.any([signal, made.signal, gone])
+    const end = AbortSignal.any([signal, registration.signal, disconnected])
     while (!end.aborted) {
-      await pause(args.number('every') ?? EVERY_MS, end)
+      await pause(args.number('every') ?? INTERVAL_MS, end)
       if (end.aborted) break
       const now = (await check()) ? 'well' : 'ill'
       // A check that fails while the node restarts says nothing about the service's health.
       if (now === health || end.aborted || !(await client.isRunning())) continue
       health = now
-      const late = await made.update({ health }).catch((error: StackError) => {
+      const late = await registration.update({ health }).catch((error: StackError) => {
         if (!error.mayHaveRun) throw error
         return error
       })
@@ -69,10 +69,10 @@ export const nameRegister: CommandRun = async invocation => {
       out.record({ service, name, health }, `${service}/${name} is ${healthText(health)}`)
     }
     if (signal.aborted) return
-    gone.throwIfAborted()
-    made.signal.throwIfAborted()
+    disconnected.throwIfAborted()
+    registration.signal.throwIfAborted()
   } finally {
-    over.abort()
+    finished.abort()
     await names.close()
   }
 }
@@ -95,7 +95,7 @@ async function succeeds(command: string, interrupt: AbortSignal): Promise<boolea
 }
 
 /** Whether the node can connect to that address and port. */
-async function answers(client: ControlClient, to: string, toPort: number): Promise<boolean> {
+async function isReachable(client: ControlClient, to: string, toPort: number): Promise<boolean> {
   try {
     const { socket } = await client.openStream({ to, toPort, timeoutMs: CHECK_MS })
     socket.destroy()

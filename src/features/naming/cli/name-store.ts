@@ -5,7 +5,7 @@ import { isUnavailable } from '../../../distributed/store/client/unavailable.ts'
 import { STORE_PORT } from '../../../distributed/store/protocol/port.ts'
 import { StoreV1Client } from '../../../distributed/store/protocol/store-types.ts'
 import { HostMachine } from '../../../stack/machine/host.ts'
-import { timersOf } from '../../../stack/machine/timers.ts'
+import { createTimers } from '../../../stack/machine/timers.ts'
 import type { Invocation } from '../../../tools/cli/command.ts'
 import { nodeClient } from '../../../tools/cli/remote/node-target.ts'
 import { NodeStoreCaller } from '../../shared/cli/remote/node-store-caller.ts'
@@ -29,13 +29,13 @@ export async function namesCaller(
   const client = nodeClient(invocation)
   const given = invocation.args.number('port')
   const { names }: ProductServices = (await client.status()).services
-  const elsewhere = names === null || names === undefined || given !== undefined ? null : names
+  const remoteStore = names === null || names === undefined || given !== undefined ? null : names
   const endpoint =
-    elsewhere === null
+    remoteStore === null
       ? { node, port: given ?? STORE_PORT, hint: WITHOUT_NAMES }
       : {
-          addresses: elsewhere.store,
-          port: elsewhere.port,
+          addresses: remoteStore.store,
+          port: remoteStore.port,
           hint: `the file of ${node} says that names are there: cluster.store, or services.names.store`,
         }
   return new NodeStoreCaller(client, endpoint, signal)
@@ -45,5 +45,5 @@ export async function openNames(invocation: Invocation, options: NamesOptions = 
   const machine = new HostMachine()
   // A separate signal, because the registration must still be withdrawn after Ctrl-C.
   const store = await namesStore(invocation, new AbortController().signal)
-  return new Names(store, { clock: machine.clock, timers: timersOf(machine) }, options)
+  return new Names(store, { clock: machine.clock, timers: createTimers(machine) }, options)
 }

@@ -37,7 +37,7 @@ export interface Instance {
 export type InstanceFields = Omit<Instance, 'number'>
 
 const HEALTHS: readonly InstanceHealth[] = ['well', 'ill', 'leaving']
-const WORD_MAX = 65_535
+const UINT16_MAX = 65_535
 const TEXT_NAME = /^[\x20-\x3c\x3e-\x7e]{1,63}$/
 
 function refuse(label: string, hint?: string): never {
@@ -64,7 +64,7 @@ export function checkServiceName(text: unknown): asserts text is string {
 }
 
 /** @throws StackError `ERR_BAD_ARGUMENT` */
-export function checkDescribed(given: InstanceFields): void {
+export function checkInstanceFields(given: InstanceFields): void {
   const { service, name, addresses, port, protocol, weight, priority, health, text } = given
   checkServiceName(service)
   if (name === '') refuse(`an instance of ${service} needs a name`, 'as in { name: "w1" }')
@@ -78,16 +78,16 @@ export function checkDescribed(given: InstanceFields): void {
         `${JSON.stringify(address)} is not an address that others can use`,
         'give IPv4 or IPv6, without a zone',
       )
-  if (!isWord(port) || port === 0) refuse(`a port is a whole number from 1 to ${WORD_MAX}, not ${port}`)
+  if (!isUint16(port) || port === 0) refuse(`a port is a whole number from 1 to ${UINT16_MAX}, not ${port}`)
   if (protocol !== 'tcp' && protocol !== 'udp') refuse(`a protocol is "tcp" or "udp", not ${protocol}`)
   for (const [label, number] of Object.entries({ weight, priority }))
-    if (!isWord(number)) refuse(`a ${label} is a whole number from 0 to ${WORD_MAX}, not ${number}`)
+    if (!isUint16(number)) refuse(`a ${label} is a whole number from 0 to ${UINT16_MAX}, not ${number}`)
   if (!HEALTHS.includes(health)) refuse(`health is one of ${HEALTHS.join(', ')}, not ${health}`)
   checkText(text)
 }
 
-const isWord = (value: unknown): boolean =>
-  Number.isInteger(value) && Number(value) >= 0 && Number(value) <= WORD_MAX
+const isUint16 = (value: unknown): boolean =>
+  Number.isInteger(value) && Number(value) >= 0 && Number(value) <= UINT16_MAX
 
 /** Maximum size of one text entry, in bytes. DNS carries each as a single `name=value` string. */
 const TEXT_STRING_BYTES = Math.min(255, TEXT_BYTES)
@@ -103,7 +103,7 @@ function checkText(text: InstanceFields['text']): void {
   }
 }
 
-export function storedInstance(xdr: XdrBytes, given: InstanceFields): Uint8Array {
+export function encodeInstance(xdr: XdrBytes, given: InstanceFields): Uint8Array {
   const { addresses, port, protocol, weight, priority, health, text } = given
   const texts = Object.entries(text).map(([name, value]) => ({ name, value }))
   const entry = {

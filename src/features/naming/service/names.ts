@@ -1,12 +1,12 @@
 /** Services by name: a registered instance can be found by all other programs as long as it lives. */
 
 import { within } from '../../../distributed/base/serial-task.ts'
-import { checkOptions, need } from '../../../distributed/store/client/arguments.ts'
+import { checkOptions, requireArgument } from '../../../distributed/store/client/arguments.ts'
 import type { StoreClient } from '../../../distributed/store/client/client.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { callGuarded } from '../../../stack/base/rethrow.ts'
 import { NameCache, type NamesTime } from './cache.ts'
-import { checkDescribed, checkLabel, type Instance, type InstanceFields } from './instance.ts'
+import { checkInstanceFields, checkLabel, type Instance, type InstanceFields } from './instance.ts'
 import { TTL_MS, TTL_MS_MAX, TTL_MS_MIN } from './limits.ts'
 import { type Registration, RenewedRegistration } from './registration.ts'
 
@@ -80,10 +80,10 @@ export class Names {
 
   /** @param time - a node's `runtime` */
   constructor(store: StoreClient, time: NamesTime, options: NamesOptions = {}) {
-    need(time?.timers !== undefined, 'names need a clock', 'new Names(store, node.runtime)')
+    requireArgument(time?.timers !== undefined, 'names need a clock', 'new Names(store, node.runtime)')
     checkOptions('new Names()', options, OPTIONS)
     const { ttlMs = TTL_MS } = options
-    need(
+    requireArgument(
       Number.isInteger(ttlMs) && ttlMs >= TTL_MS_MIN && ttlMs <= TTL_MS_MAX,
       `ttlMs is a whole number from ${TTL_MS_MIN} to ${TTL_MS_MAX}`,
       `leave it out for ${TTL_MS}`,
@@ -98,8 +98,9 @@ export class Names {
         : this.event('warn', 'names.lapsed', 'the store of names does not answer: what is known may be old')
     this.cache.onInstances = keys => {
       for (const key of keys ?? [...this.own.keys()])
-        for (const made of this.own.get(key) ?? []) this.compare(made)
-      for (const made of this.closed) if (!this.mayShow(made)) this.closed.delete(made)
+        for (const registration of this.own.get(key) ?? []) this.compare(registration)
+      for (const registration of this.closed)
+        if (!this.mayShow(registration)) this.closed.delete(registration)
     }
     void this.cache.run()
   }
@@ -111,7 +112,7 @@ export class Names {
 
   /** All services that have an instance, as they are known now. */
   get services(): ReadonlyMap<string, readonly Instance[]> {
-    return this.cache.book.services
+    return this.cache.registry.services
   }
 
   /**
@@ -119,7 +120,7 @@ export class Names {
    * @throws StackError `ERR_BAD_ARGUMENT`, or if the store does not answer
    */
   async register(service: string, options: InstanceOptions): Promise<Registration & AsyncDisposable> {
-    need(
+    requireArgument(
       typeof options === 'object' && options !== null,
       'an instance needs a port',
       'register("web", { port: 80 })',
@@ -128,30 +129,30 @@ export class Names {
     const defaults = { protocol: 'tcp', weight: 1, priority: 0, health: 'well', text: {} } as const
     const { name = this.options.name ?? '', addresses = this.options.addresses?.() ?? [] } = options
     const described: InstanceFields = { ...defaults, ...options, service, name, addresses }
-    checkDescribed(described)
+    checkInstanceFields(described)
     const { store, time, closings } = this
     const onEvent = this.event.bind(this)
-    const onAgain = this.compare.bind(this)
-    let isMade = false
+    const onReregistered = this.compare.bind(this)
+    let isSettled = false
     const onLease = (): void => {
-      if (!isMade) this.unconfirmed.add(making)
+      if (!isSettled) this.unconfirmed.add(making)
     }
     const latestAddresses = options.addresses === undefined ? this.options.addresses : undefined
     const ttlMs = this.options.ttlMs ?? TTL_MS
-    const context = { store, time, ttlMs, latestAddresses, onEvent, onLease, onAgain }
+    const context = { store, time, ttlMs, latestAddresses, onEvent, onLease, onAgain: onReregistered }
     const making = RenewedRegistration.make(context, described)
-    const made = await making.finally(() => {
-      isMade = true
+    const registration = await making.finally(() => {
+      isSettled = true
       this.unconfirmed.delete(making)
     })
     if (this.closings > closings) {
-      await made.close()
-      return made
+      await registration.close()
+      return registration
     }
-    this.own.set(made.key, [...(this.own.get(made.key) ?? []), made])
-    made.signal.addEventListener('abort', () => this.forget(made))
-    this.compare(made)
-    return made
+    this.own.set(registration.key, [...(this.own.get(registration.key) ?? []), registration])
+    registration.signal.addEventListener('abort', () => this.forget(registration))
+    this.compare(registration)
+    return registration
   }
 
   /**
@@ -173,10 +174,10 @@ export class Names {
           hint: 'try again later; "putnext kv status" says whether the store is healthy',
         },
       )
-    const found = this.cache.book.of(service)
+    const found = this.cache.registry.instancesOf(service)
     if (this.closed.size === 0) return found
-    const gone = new Set(Array.from(this.closed, ({ instance }) => instance.number))
-    return found.filter(({ number }) => !gone.has(number))
+    const closedNumbers = new Set(Array.from(this.closed, ({ instance }) => instance.number))
+    return found.filter(({ number }) => !closedNumbers.has(number))
   }
 
   /**
@@ -186,21 +187,25 @@ export class Names {
    */
   watch(service: string, onChange: (instances: readonly Instance[]) => void): () => void {
     checkLabel(service, 'a service')
-    need(typeof onChange === 'function', 'watch() needs a function', 'watch("web", instances => { ... })')
-    let isOver = false
+    requireArgument(
+      typeof onChange === 'function',
+      'watch() needs a function',
+      'watch("web", instances => { ... })',
+    )
+    let isStopped = false
     let last: readonly Instance[] | null = null
     const notify = (): void => {
-      const instances = this.cache.book.of(service)
-      if (isOver || instances === last) return
+      const instances = this.cache.registry.instancesOf(service)
+      if (isStopped || instances === last) return
       last = instances
       onChange(instances)
     }
     const stop = this.cache.listen(changed => {
       if (changed.has(service)) notify()
     })
-    void this.cache.known.then(() => callGuarded(notify))
+    void this.cache.loaded.then(() => callGuarded(notify))
     return () => {
-      isOver = true
+      isStopped = true
       stop()
     }
   }
@@ -211,21 +216,21 @@ export class Names {
   }
 
   private mayShow({ instance: { service, name, number } }: RenewedRegistration): boolean {
-    const { book } = this.cache
+    const { registry: book } = this.cache
     return book.revision < number || book.get(service, name)?.number === number
   }
 
-  private forget(made: RenewedRegistration): void {
-    if (this.mayShow(made)) this.closed.add(made)
-    const others = (this.own.get(made.key) ?? []).filter(each => each !== made)
-    if (others.length === 0) this.own.delete(made.key)
-    else this.own.set(made.key, others)
+  private forget(registration: RenewedRegistration): void {
+    if (this.mayShow(registration)) this.closed.add(registration)
+    const others = (this.own.get(registration.key) ?? []).filter(each => each !== registration)
+    if (others.length === 0) this.own.delete(registration.key)
+    else this.own.set(registration.key, others)
   }
 
-  private compare(made: RenewedRegistration): void {
-    const { book } = this.cache
-    const { service, name } = made.instance
-    made.compare(book.get(service, name), book.revision)
+  private compare(registration: RenewedRegistration): void {
+    const { registry: book } = this.cache
+    const { service, name } = registration.instance
+    registration.compare(book.get(service, name), book.revision)
   }
 
   private event(level: 'info' | 'warn', name: string, text: string): void {
@@ -237,8 +242,8 @@ export class Names {
     this.closings++
     this.cache.end()
     // If the store is unreachable, the registrations expire by themselves.
-    const confirmed = [...this.own.values()].flat().map(made => made.close())
-    const unconfirmed = [...this.unconfirmed].map(making => making.then(made => made.close()))
+    const confirmed = [...this.own.values()].flat().map(registration => registration.close())
+    const unconfirmed = [...this.unconfirmed].map(making => making.then(registration => registration.close()))
     await within(this.time, CLOSE_MS, Promise.allSettled([...confirmed, ...unconfirmed]))
   }
 

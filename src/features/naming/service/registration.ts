@@ -3,17 +3,17 @@
  * the lease is lost.
  */
 
-import { doIf, madeAt, put, remove, unchanged } from '../../../distributed/cluster/steps.ts'
+import { createdAt, doIf, put, remove, unchanged } from '../../../distributed/cluster/steps.ts'
 import { XdrBytes } from '../../../distributed/rpc/xdr/bytes.ts'
 import type { StoreClient } from '../../../distributed/store/client/client.ts'
 import { type LeaseTime, RenewedLease } from '../../../distributed/store/lease/lease.ts'
 import { StoreRefusal } from '../../../distributed/store/protocol/refusal.ts'
 import { anyAborted } from '../../../stack/base/abort.ts'
-import { delay, untilAnswered } from '../../../stack/base/delay.ts'
+import { delay, retryUntilSuccess } from '../../../stack/base/delay.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { after, milliseconds } from '../../../stack/base/time.ts'
-import { keyOfInstance } from './book.ts'
-import { checkDescribed, type Instance, type InstanceFields, storedInstance } from './instance.ts'
+import { checkInstanceFields, encodeInstance, type Instance, type InstanceFields } from './instance.ts'
+import { keyOfInstance } from './registry.ts'
 
 /** The fields of an instance that can change while it is registered. */
 export type InstanceUpdate = Partial<Pick<Instance, 'health' | 'weight' | 'text'>>
@@ -58,8 +58,8 @@ export class RenewedRegistration implements Registration {
   private readonly xdr = new XdrBytes()
   /** The instance's key in the store. */
   readonly key: string
-  private readonly over = new AbortController()
-  private described: InstanceFields
+  private readonly controller = new AbortController()
+  private fields: InstanceFields
   private lease: RenewedLease | null = null
   private number = 0n
   /** Kept so that a second `close` gives the same answer. */
@@ -73,18 +73,18 @@ export class RenewedRegistration implements Registration {
 
   private constructor(context: RegistrationContext, described: InstanceFields) {
     this.context = context
-    this.described = described
+    this.fields = described
     this.key = keyOfInstance(described.service, described.name)
   }
 
   /** Claims a name, even from an earlier incarnation whose lease has not expired yet. */
   static async make(context: RegistrationContext, described: InstanceFields): Promise<RenewedRegistration> {
-    const made = new RenewedRegistration(context, described)
+    const registration = new RenewedRegistration(context, described)
     for (let attempt = 1; ; attempt++)
       try {
-        await made.enter()
-        void made.stay()
-        return made
+        await registration.register()
+        void registration.maintain()
+        return registration
       } catch (error) {
         // The store is so busy that the lease expired before anything was written under it.
         const isLate = error instanceof StoreRefusal && error.reason === 'lease-missing'
@@ -93,11 +93,11 @@ export class RenewedRegistration implements Registration {
   }
 
   get instance(): Instance {
-    return { ...this.described, number: this.number }
+    return { ...this.fields, number: this.number }
   }
 
   get signal(): AbortSignal {
-    return this.over.signal
+    return this.controller.signal
   }
 
   /** Treats the registration as lost if, at `revision`, the store has something else under this name. */
@@ -105,23 +105,23 @@ export class RenewedRegistration implements Registration {
     if (revision >= this.number && found?.number !== this.number) this.lease?.lose()
   }
 
-  private inTurn<T>(action: () => Promise<T>): Promise<T> {
+  private serialize<T>(action: () => Promise<T>): Promise<T> {
     const done = this.writing.then(action)
     this.writing = done.catch(() => {})
     return done
   }
 
   /** @throws StackError `ERR_CONFLICT` if another program took the name after this one registered it */
-  private enter(): Promise<void> {
-    return this.inTurn(async () => {
+  private register(): Promise<void> {
+    return this.serialize(async () => {
       this.signal.throwIfAborted()
       const { store, time, ttlMs } = this.context
-      const askedAt = time.clock.now()
+      const requestedAt = time.clock.now()
       const grant = await store.grant({ ttlMs, savepoint: false })
-      const lease = new RenewedLease(store, time, grant, askedAt)
+      const lease = new RenewedLease(store, time, grant, requestedAt)
       this.context.onLease()
       try {
-        this.number = this.revision = await this.take(grant.lease)
+        this.number = this.revision = await this.claimName(grant.lease)
         this.signal.throwIfAborted()
         this.lease = lease
         lease.afterRenewal = () => this.followAddresses()
@@ -132,18 +132,18 @@ export class RenewedRegistration implements Registration {
     })
   }
 
-  private async take(lease: bigint): Promise<bigint> {
+  private async claimName(lease: bigint): Promise<bigint> {
     const { store } = this.context
     const isFirst = this.number === 0n
     for (let attempt = 1; attempt <= ATTEMPTS_MAX; attempt++) {
-      const value = storedInstance(this.xdr, this.described)
+      const value = encodeInstance(this.xdr, this.fields)
       const { revision, result } = await doIf(store, [unchanged(this.key, 0n)], [put(this.key, value, lease)])
       if (result.succeeded) return revision
       const other = (await store.get(this.key))?.createRevision ?? 0n
       if (!isFirst && other > this.number) break
-      if (other > 0n) await doIf(store, [madeAt(this.key, other)], [remove(this.key)])
+      if (other > 0n) await doIf(store, [createdAt(this.key, other)], [remove(this.key)])
     }
-    const { service, name } = this.described
+    const { service, name } = this.fields
     throw new StackError('ERR_CONFLICT', `another program has registered ${service}/${name}`, {
       hint: 'give each instance a name of its own',
     })
@@ -152,19 +152,19 @@ export class RenewedRegistration implements Registration {
   /** Keeps the former addresses while there are no usable ones, since an instance needs some. */
   private followAddresses(): void {
     const addresses = this.context.latestAddresses?.()
-    if (addresses === undefined || `${addresses}` === `${this.described.addresses}`) return
-    const described = { ...this.described, addresses }
+    if (addresses === undefined || `${addresses}` === `${this.fields.addresses}`) return
+    const described = { ...this.fields, addresses }
     try {
-      checkDescribed(described)
+      checkInstanceFields(described)
     } catch {
       return
     }
-    this.described = described
+    this.fields = described
     void this.catchUp()
   }
 
   /** Registers again whenever the lease was lost. */
-  private async stay(): Promise<void> {
+  private async maintain(): Promise<void> {
     while (!this.signal.aborted) {
       await anyAborted(this.lease!.signal, this.signal)
       await this.reregister()
@@ -172,10 +172,10 @@ export class RenewedRegistration implements Registration {
   }
 
   private async reregister(): Promise<void> {
-    const { service, name } = this.described
+    const { service, name } = this.fields
     while (!this.signal.aborted)
       try {
-        await this.enter()
+        await this.register()
         this.context.onAgain(this)
         this.context.onEvent('warn', 'names.lost', `${service}/${name} was lost, and is registered again`)
         return
@@ -183,20 +183,20 @@ export class RenewedRegistration implements Registration {
         if (this.signal.aborted) return
         if (error instanceof StackError && error.code === 'ERR_CONFLICT') {
           this.context.onEvent('warn', 'names.replaced', error.message)
-          this.over.abort(error)
+          this.controller.abort(error)
         } else await delay(this.context.time, RETRY_MS)
       }
   }
 
   async update(changes: InstanceUpdate): Promise<void> {
     this.signal.throwIfAborted()
-    const described = { ...this.described, ...changes }
-    checkDescribed(described)
-    this.described = described
+    const described = { ...this.fields, ...changes }
+    checkInstanceFields(described)
+    this.fields = described
     const { time, ttlMs } = this.context
     const endAt = after(time.clock.now(), milliseconds(ttlMs))
     try {
-      while (!(await this.inTurn(() => this.rewrite()))) {
+      while (!(await this.serialize(() => this.rewrite()))) {
         if (time.clock.now() >= endAt) throw new StackError('ERR_TIMED_OUT', 'its lease has ended')
         await delay(time, POLL_MS)
       }
@@ -220,8 +220,8 @@ export class RenewedRegistration implements Registration {
     this.signal.throwIfAborted()
     const { lease, key, number } = this
     if (lease === null || lease.signal.aborted) return false
-    const written = put(key, storedInstance(this.xdr, this.described), lease.grant.lease)
-    const { result, revision } = await doIf(this.context.store, [madeAt(key, number)], [written])
+    const written = put(key, encodeInstance(this.xdr, this.fields), lease.grant.lease)
+    const { result, revision } = await doIf(this.context.store, [createdAt(key, number)], [written])
     if (result.succeeded) this.revision = revision
     else lease.lose()
     return result.succeeded
@@ -232,18 +232,20 @@ export class RenewedRegistration implements Registration {
     if (this.isBehind) return
     this.isBehind = true
     const { signal } = this
-    const rewrite = (): Promise<boolean> => this.inTurn(() => this.rewrite())
-    for (let written: InstanceFields | null = null; written !== this.described && !signal.aborted;) {
-      written = this.described
-      await untilAnswered(this.context.time, RETRY_MS, rewrite, () => !signal.aborted).catch(() => {})
+    const rewrite = (): Promise<boolean> => this.serialize(() => this.rewrite())
+    for (let written: InstanceFields | null = null; written !== this.fields && !signal.aborted;) {
+      written = this.fields
+      await retryUntilSuccess(this.context.time, RETRY_MS, rewrite, () => !signal.aborted).catch(() => {})
     }
     this.isBehind = false
   }
 
   async close(): Promise<void> {
     if (this.signal.aborted) return this.closing
-    const { service, name } = this.described
-    this.over.abort(new StackError('ERR_STREAM_CLOSED', `the registration of ${service}/${name} was closed`))
+    const { service, name } = this.fields
+    this.controller.abort(
+      new StackError('ERR_STREAM_CLOSED', `the registration of ${service}/${name} was closed`),
+    )
     this.closing = this.lease?.release()
     await this.closing
   }

@@ -1,6 +1,6 @@
 /** Service naming for programs on a node. Names become available once their store is reachable. */
 
-import { onLinksThatWork } from '../../../distributed/serving/served-address.ts'
+import { preferLinksUp } from '../../../distributed/serving/served-address.ts'
 import type { StoreClient } from '../../../distributed/store/client/client.ts'
 import type { ServiceContext } from '../../../node/services/declaration.ts'
 import { delay } from '../../../stack/base/delay.ts'
@@ -29,11 +29,11 @@ export class NodeNames {
     const { host, name, network, announcedAddresses } = context
     const { runtime } = host
     this.store = store
-    this.label = labelOf(name)
+    this.label = toDnsLabel(name)
     this.names = new Names(this.store, runtime, {
       name: this.label,
       ttlMs,
-      addresses: () => onLinksThatWork(network, announcedAddresses()),
+      addresses: () => preferLinksUp(network, announcedAddresses()),
       onEvent: (level, event, text) => runtime.event(level, event, text),
     })
     this.announced = Promise.all(
@@ -61,7 +61,7 @@ export class NodeNames {
 }
 
 /** Converts a node name to a DNS label: `Build_7` becomes `build-7`. */
-export const labelOf = (name: string): string =>
+export const toDnsLabel = (name: string): string =>
   name
     .toLowerCase()
     .replace(/[^a-z0-9]+/g, '-')

@@ -16,8 +16,13 @@ import {
 import { join } from 'node:path'
 import { StackError } from '../../../stack/base/errors.ts'
 import { findProgram } from '../../../stack/host/privilege.ts'
-import { type Arm, type ArmProcess, asRival, type LoadTimes } from '../../../tools/bench/harness/harness.ts'
-import { ensurePair, RIGHT_KERNEL, receiveAtEnd, tuneKernel } from '../../../tools/bench/harness/network.ts'
+import {
+  type Arm,
+  type ArmProcess,
+  asBaseline,
+  type LoadTimes,
+} from '../../../tools/bench/harness/harness.ts'
+import { ensurePair, RIGHT_KERNEL, steerPackets, tuneKernel } from '../../../tools/bench/harness/network.ts'
 import { atEnd, FAR, NEAR, outputIn, type PeerSite, TUN } from '../../../tools/bench/harness/peers.ts'
 import { LoggingProcess, MeasuringProcess, NodeProcess } from '../../../tools/bench/harness/processes.ts'
 import {
@@ -44,7 +49,7 @@ const CHUNK_BYTES = 1024 * 1024
 /** Unit of the times in /proc. */
 const TICK_MS = 10
 
-interface Served {
+interface ServerSetup {
   readonly client: PeerSite
   readonly parts: readonly ArmProcess[]
   readonly server: { readonly pid: number }
@@ -91,7 +96,7 @@ class Reserve {
   }
 }
 
-function copyArm(site: BenchSite, bytes: number, name: string, title: string, served: Served): Arm {
+function copyArm(site: BenchSite, bytes: number, name: string, title: string, served: ServerSetup): Arm {
   const { client, parts, server, url, copied } = served
   const source = join(site.memory, 'source')
   const back = join(site.memory, 'back')
@@ -100,9 +105,9 @@ function copyArm(site: BenchSite, bytes: number, name: string, title: string, se
   ) as [Reserve, Reserve]
   const copy = (from: string, to: string, signal: AbortSignal | undefined): Promise<string> =>
     outputIn(client, 'nfs-cp', [from, to], TIMEOUT_MS, signal)
-  /** @param doing - the operation's name in the figures */
+  /** @param operation - the operation's name in the figures */
   const timed = async (
-    doing: string,
+    operation: string,
     from: string,
     to: string,
     memory: Reserve,
@@ -116,9 +121,9 @@ function copyArm(site: BenchSite, bytes: number, name: string, title: string, se
     const ms = performance.now() - startedAt
     const perGb = 1e9 / bytes
     return {
-      [`MB/s ${doing}`]: bytes / 1_000 / ms,
-      [`ms of the client, a GB ${doing}`]: (processorMs('self').children - before[0]) * perGb,
-      [`ms of the server, a GB ${doing}`]: (processorMs(server.pid).own - before[1]) * perGb,
+      [`MB/s ${operation}`]: bytes / 1_000 / ms,
+      [`ms of the client, a GB ${operation}`]: (processorMs('self').children - before[0]) * perGb,
+      [`ms of the server, a GB ${operation}`]: (processorMs(server.pid).own - before[1]) * perGb,
     }
   }
   return {
@@ -155,10 +160,10 @@ function copyArm(site: BenchSite, bytes: number, name: string, title: string, se
   }
 }
 
-function ours(site: BenchSite, directory: string): Served {
+function startPutnext(site: BenchSite, directory: string): ServerSetup {
   const peerSite = atEnd(site.namespace('files'), 'near')
   tuneKernel(peerSite)
-  receiveAtEnd(peerSite)
+  steerPackets(peerSite)
   const link = {
     name: TUN,
     driver: 'tun' as const,
@@ -187,8 +192,8 @@ function ours(site: BenchSite, directory: string): Served {
   }
 }
 
-function ganesha(site: BenchSite, directory: string): Served {
-  const { left, right } = ensurePair(site, 'ganesha', receiveAtEnd)
+function startGanesha(site: BenchSite, directory: string): ServerSetup {
+  const { left, right } = ensurePair(site, 'ganesha', steerPackets)
   const path = (name: string): string => join(site.directory, name)
   const config = `NFS_CORE_PARAM { Protocols = 3; MNT_Port = 20048; Enable_NLM = false; Enable_RQUOTA = false; Enable_UDP = false; }
 EXPORT { Export_Id = 1; Path = ${directory}; Pseudo = /data; Protocols = 3; Transports = TCP; Access_Type = RW; Squash = none; SecType = sys; FSAL { Name = VFS; } }
@@ -239,9 +244,21 @@ const scenario = (bytes: number): BenchScenario => ({
     mkdirSync(directory)
     writeSource(join(site.memory, 'source'), bytes)
     return [
-      copyArm(site, bytes, 'stack', "the file server of a node, on the node's stack", ours(site, directory)),
-      asRival(
-        copyArm(site, bytes, 'ganesha', "nfs-ganesha, on the kernel's sockets", ganesha(site, directory)),
+      copyArm(
+        site,
+        bytes,
+        'stack',
+        "the file server of a node, on the node's stack",
+        startPutnext(site, directory),
+      ),
+      asBaseline(
+        copyArm(
+          site,
+          bytes,
+          'ganesha',
+          "nfs-ganesha, on the kernel's sockets",
+          startGanesha(site, directory),
+        ),
       ),
     ]
   },

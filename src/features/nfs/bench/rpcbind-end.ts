@@ -2,7 +2,7 @@
 
 import { RpcbindServer } from '../../../distributed/rpc/index.ts'
 import { kernelHost } from '../../../stack/kernel/host.ts'
-import { answerQuestions } from '../../../tools/bench/harness/questions.ts'
+import { serveRequests } from '../../../tools/bench/harness/serve-requests.ts'
 
 await RpcbindServer.start(kernelHost())
-answerQuestions(async () => null)
+serveRequests(async () => null)

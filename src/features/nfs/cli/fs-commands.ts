@@ -1,6 +1,6 @@
 /** Declarations of the commands for files on NFS servers; see {@link CommandSpec}. */
 
-import { CHECK, DECIDE, measuring, ROUNDS } from '../../../tools/cli/bench/bench-options.ts'
+import { benchLoader, CHECK, DECIDE, ROUNDS } from '../../../tools/cli/bench/bench-options.ts'
 import {
   type ArgumentSpec,
   type CommandSpec,
@@ -228,7 +228,7 @@ const benchNfs: CommandSpec = {
     check: CHECK,
   },
   examples: [{ command: 'bench nfs', text: 'Run the benchmark (needs root, takes one or two minutes)' }],
-  load: measuring(() => import('../bench/nfs.ts')),
+  load: benchLoader(() => import('../bench/nfs.ts')),
 }
 
 export const FS_COMMANDS: readonly CommandSpec[] = [

@@ -13,7 +13,7 @@ import { FileServers } from './fs-server.ts'
 /**
  * Delay in ms before a copy shows progress, and the interval between updates. Without a terminal, updates are rarer.
  */
-const EVERY_MS = 1_000
+const PROGRESS_MS = 1_000
 
 export const fsCopy: CommandRun = invocation => {
   const { args, out, signal } = invocation
@@ -28,7 +28,7 @@ export const fsCopy: CommandRun = invocation => {
     const options = { recursive: args.flag('recursive'), preserve: args.flag('preserve'), signal }
     const done = await copyAllFiles(sources, await locationOf(to), {
       ...options,
-      onProgress: progressOn(out),
+      onProgress: progressReporter(out),
     })
     out.progressDone()
     for (const path of done.skipped)
@@ -51,12 +51,12 @@ export const fsCopy: CommandRun = invocation => {
   })
 }
 
-function progressOn(out: Output): (progress: CopyProgress) => void {
+function progressReporter(out: Output): (progress: CopyProgress) => void {
   const startedAt = performance.now()
   let shownAt = startedAt
   return ({ files, bytes, path }) => {
     const now = performance.now()
-    if (now - shownAt < EVERY_MS) return
+    if (now - shownAt < PROGRESS_MS) return
     shownAt = now
     const speed = sizeText((bytes * 1_000) / (now - startedAt))
     out.progress(`${counted(files, 'file')}, ${sizeText(bytes)}, ${speed}/s: ${path}`)

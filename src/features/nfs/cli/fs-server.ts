@@ -8,7 +8,7 @@ import { kernelHost } from '../../../stack/kernel/host.ts'
 import type { SocketHost } from '../../../stack/socket/host.ts'
 import type { Invocation } from '../../../tools/cli/command.ts'
 import { UsageError } from '../../../tools/cli/exit-codes.ts'
-import { calledName, chooseAddress } from '../../../tools/cli/remote/dial.ts'
+import { chooseAddress, serverNameOption } from '../../../tools/cli/remote/dial.ts'
 import { nodeClient } from '../../../tools/cli/remote/node-target.ts'
 import { useTicket } from '../../trust/ticket/use-ticket.ts'
 import { Files, type FilesPlace, readPlace, type WaitReason } from '../client/index.ts'
@@ -51,7 +51,7 @@ export class FileServers {
 
   /** @param url - `nfs://HOST/EXPORT/PATH` */
   async files(url: string): Promise<{ readonly files: Files; readonly path: string }> {
-    const endpoint = endpointOf(url)
+    const endpoint = parseEndpoint(url)
     const key = `${endpoint.host} ${endpoint.port}`
     let files = this.open.get(key)
     if (files === undefined) {
@@ -66,10 +66,10 @@ export class FileServers {
     const node = args.string('node')
     const client = node === undefined ? null : nodeClient(this.invocation, node)
     const host = await chooseAddress(client, name, port ?? NFS_PORT)
-    const patienceMs = args.number('wait') ?? WAIT_MS
+    const timeoutMs = args.number('wait') ?? WAIT_MS
     const given = { uid: args.number('uid'), gid: args.number('gid'), mountPort: args.number('mount-port') }
     const known = Object.fromEntries(Object.entries(given).filter(([, value]) => value !== undefined))
-    const atMost = `${patienceMs / 1_000} s at most (--wait)`
+    const atMost = `${timeoutMs / 1_000} s at most (--wait)`
     const waitingFor = {
       away: `waiting for the file server at ${name} to answer: ${atMost}`,
       busy: `waiting, because the file is locked or the server is busy with it: ${atMost}`,
@@ -79,21 +79,28 @@ export class FileServers {
     const work = Files.connect(
       this.host,
       { host, port, path: '/' },
-      { ...known, ...calledName(name), patienceMs, onWaiting, signal, hasAcls: !args.flag('no-acls') },
+      {
+        ...known,
+        ...serverNameOption(name),
+        patienceMs: timeoutMs,
+        onWaiting,
+        signal,
+        hasAcls: !args.flag('no-acls'),
+      },
     )
     const connected = out.waitFor(`connecting to the file server at ${name}`, work)
-    return node === undefined ? connected.catch(pointAtNode) : connected
+    return node === undefined ? connected.catch(rethrowWithNodeHint) : connected
   }
 }
 
 /** Rethrows the error with a `--node` hint, because lab addresses are unreachable from outside the lab. */
-function pointAtNode(error: unknown): never {
+function rethrowWithNodeHint(error: unknown): never {
   if (!(error instanceof StackError) || error.hint === undefined) throw error
   const hint = `${error.hint}. In a lab, add --node LAB/NODE`
   throw new StackError(error.code, error.message, { cause: error.cause, hint, mayHaveRun: false })
 }
 
-function endpointOf(url: string): FilesPlace {
+function parseEndpoint(url: string): FilesPlace {
   try {
     return readPlace(url)
   } catch (error) {

@@ -28,7 +28,7 @@ import { RpcStatusError } from '../../../distributed/rpc/server/status-error.ts'
 import { PROC_UNAVAIL } from '../../../distributed/rpc/status.ts'
 import { COMMANDS, GROUPS } from '../../../entry/commands.ts'
 import { type KernelHost, kernelHost } from '../../../stack/kernel/index.ts'
-import { Mounting } from '../service/procedures/mounting.ts'
+import { MountService } from '../service/procedures/mounting.ts'
 import { type Exports, Mountstat3 } from '../service/protocol/mount3-types.ts'
 import { NfsServer } from '../service/server.ts'
 
@@ -206,7 +206,7 @@ describe('fs', () => {
       },
     ],
   ])('works with a server that lists %s for its exports', async (_, list) => {
-    const spy = vi.spyOn(Mounting.prototype, 'export').mockImplementation(list)
+    const spy = vi.spyOn(MountService.prototype, 'export').mockImplementation(list)
     onTestFinished(() => spy.mockRestore())
     expect(await fs(['put', `${url}/data/x`], { stdin: 'text' })).toMatchObject({ code: 0 })
     expect(await fs(['cat', `${url}/data/x`])).toMatchObject({ code: 0, stdout: 'text' })
@@ -214,14 +214,14 @@ describe('fs', () => {
     expect(spy).toHaveBeenCalled()
   })
 
-  it.each<[Awaited<ReturnType<Mounting['mnt']>>, RegExp]>([
+  it.each<[Awaited<ReturnType<MountService['mnt']>>, RegExp]>([
     [{ fhsStatus: Mountstat3.MNT3ERR_ACCES }, /not for you: the server [^/]*\n$/],
     [
       { fhsStatus: Mountstat3.MNT3_OK, mountinfo: { fhandle: new Uint8Array(8), authFlavors: [6] } },
       /not for you: the server wants other credentials than AUTH_SYS\n$/,
     ],
   ])('mount-info says why an export is refused, without repeating its path: %#', async (answer, text) => {
-    const spy = vi.spyOn(Mounting.prototype, 'mnt').mockImplementation(() => answer as never)
+    const spy = vi.spyOn(MountService.prototype, 'mnt').mockImplementation(() => answer as never)
     onTestFinished(() => spy.mockRestore())
     expect((await fs(['mount-info', url])).stdout).toMatch(text)
   })

@@ -29,7 +29,7 @@ export const fsList: CommandRun = invocation =>
       found.type === 'directory' ? await files.list(path) : [{ name: path.replace(/^.*\//s, ''), ...found }]
     const text = (): string =>
       args.flag('long') ? longText(entries, invocation.out.columns) : entries.map(shortLine).join('\n')
-    out.report({ url, entries: entries.map(documentOf) }, text)
+    out.report({ url, entries: entries.map(entryDocument) }, text)
   })
 
 const shortLine = ({ name, type }: FileEntry): string => inLine(name) + (type === 'directory' ? '/' : '')
@@ -56,7 +56,7 @@ function modeText({ type, mode }: FileStat): string {
   return TYPE_LETTERS[type] + bits.join('')
 }
 
-function documentOf({ name, type, size, mode, uid, gid, links, id, modifiedMs }: FileEntry): unknown {
+function entryDocument({ name, type, size, mode, uid, gid, links, id, modifiedMs }: FileEntry): unknown {
   const permissions = mode.toString(8).padStart(4, '0')
   return {
     name,
@@ -105,21 +105,21 @@ export const fsMakeDirectory: CommandRun = invocation =>
   FileServers.use(invocation, async servers => {
     const { args, out } = invocation
     const urls = args.list('URL')
-    const made: string[] = []
+    const created: string[] = []
     try {
       for (const url of urls) {
         const { files, path } = await servers.files(url)
         const own = path.replace(/(.)\/+$/s, '$1')
-        if (args.flag('parents')) await makeWithParents(files, own, made)
-        else made.push(await files.mkdir(own).then(() => own))
+        if (args.flag('parents')) await makeWithParents(files, own, created)
+        else created.push(await files.mkdir(own).then(() => own))
       }
     } catch (error) {
-      throw made.length > 0 ? withChange(error, true) : error
+      throw created.length > 0 ? withChange(error, true) : error
     }
-    out.report({ urls, made }, made.map(path => `made ${path}`).join('\n'))
+    out.report({ urls, made: created }, created.map(path => `made ${path}`).join('\n'))
   })
 
-async function makeWithParents(files: Files, path: string, made: string[]): Promise<void> {
+async function makeWithParents(files: Files, path: string, created: string[]): Promise<void> {
   const isDirectory = (): Promise<boolean> =>
     files.stat(path).then(
       ({ type }) => type === 'directory',
@@ -130,10 +130,10 @@ async function makeWithParents(files: Files, path: string, made: string[]): Prom
     )
   if (await isDirectory()) return
   const above = path.replace(/\/+[^/]*$/s, '')
-  if (above !== '') await makeWithParents(files, above, made)
+  if (above !== '') await makeWithParents(files, above, created)
   try {
     await files.mkdir(path)
-    made.push(path)
+    created.push(path)
   } catch (error) {
     // Another client may have made it meanwhile, or an attempt whose answer was lost.
     if (!endsWith(error, 'NFS3ERR_EXIST') || !(await isDirectory())) throw error

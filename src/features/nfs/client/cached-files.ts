@@ -10,9 +10,9 @@ import type { SocketHost } from '../../../stack/socket/host.ts'
 import type { Fattr3 } from '../service/protocol/nfs3-types.ts'
 import { ChangeSender } from './change-sender.ts'
 import { isStatus, isUnavailable, withChange } from './failure.ts'
+import { type FileLease, FileLeases } from './file-leases.ts'
 import { fileVersion } from './file-stat.ts'
 import { Files } from './files.ts'
-import { type Held, HeldFiles } from './held-files.ts'
 import { type QueuedChange, QueuedChanges, sumOf } from './queued-changes.ts'
 import type { FilesOptions } from './server-link.ts'
 import type { FileLocation } from './walk.ts'
@@ -23,7 +23,7 @@ const CACHED_FILES = 4_096
 const SEEN_FILES = 65_536
 const TIMEOUT_MS = 5_000
 /** Interval at which a leased file is revalidated anyway, in ms. Leases do not cover changes that bypass the server. */
-const CHECKED_MS = 30_000
+const REVALIDATE_MS = 30_000
 
 /**
  * A change made while disconnected could not be applied: another client changed the file too, or the server refused.
@@ -54,11 +54,11 @@ export interface CachedFilesOptions extends FilesOptions {
   readonly onConflict: (conflict: Conflict) => void
 }
 
-interface Cached {
+interface CacheEntry {
   readonly bytes: Uint8Array
   readonly version: string
   /** Leases that keep this entry valid; null if the server must be asked each time. */
-  readonly held: readonly Held[] | null
+  readonly held: readonly FileLease[] | null
   /** When the entry was last validated with the server. */
   readonly checkedAt: Instant
 }
@@ -83,12 +83,12 @@ interface Cached {
 export class CachedFiles {
   /** Uncached access, for all other operations. The cache treats changes made this way like another client's. */
   readonly files: Files
-  private readonly leases: HeldFiles
+  private readonly leases: FileLeases
   private readonly options: CachedFilesOptions
   /** Cached files, least recently used first. */
-  private readonly cached = new Map<string, Cached>()
+  private readonly cached = new Map<string, CacheEntry>()
   /** The version of each file that this client last read or wrote. */
-  private readonly seen = new BoundedMap<string, string>(SEEN_FILES)
+  private readonly versions = new BoundedMap<string, string>(SEEN_FILES)
   private readonly changes: QueuedChanges
   private bytes = 0
   private readonly sender: ChangeSender
@@ -96,7 +96,7 @@ export class CachedFiles {
   private queuing = 0
   private isClosed = false
 
-  private constructor(files: Files, leases: HeldFiles, changes: QueuedChanges, options: CachedFilesOptions) {
+  private constructor(files: Files, leases: FileLeases, changes: QueuedChanges, options: CachedFilesOptions) {
     this.files = files
     this.leases = leases
     this.options = options
@@ -117,7 +117,7 @@ export class CachedFiles {
     let changes: QueuedChanges | null = null
     try {
       changes = await QueuedChanges.open(options.directory, place, options.changesBytes ?? CACHE_BYTES)
-      const leases = new HeldFiles(await files.caller(), host.runtime)
+      const leases = new FileLeases(await files.caller(), host.runtime)
       await leases.begin()
       return new CachedFiles(files, leases, changes, options)
     } catch (error) {
@@ -140,8 +140,8 @@ export class CachedFiles {
     const queued = this.changes.get(path)
     if (queued !== undefined) return queued.bytes
     const cached = this.cached.get(path)
-    if (cached !== undefined && this.isRight(cached)) {
-      this.keep(path, cached)
+    if (cached !== undefined && this.isFresh(cached)) {
+      this.cache(path, cached)
       return cached.bytes
     }
     try {
@@ -155,24 +155,24 @@ export class CachedFiles {
     }
   }
 
-  private isRight({ held, checkedAt }: Cached): boolean {
-    const isOld = this.files.runtime.clock.now() >= after(checkedAt, milliseconds(CHECKED_MS))
-    return held !== null && !isOld && this.leases.isGood(held)
+  private isFresh({ held, checkedAt }: CacheEntry): boolean {
+    const isOld = this.files.runtime.clock.now() >= after(checkedAt, milliseconds(REVALIDATE_MS))
+    return held !== null && !isOld && this.leases.isValid(held)
   }
 
-  private async fetch(path: string, cached: Cached | undefined): Promise<Cached> {
+  private async fetch(path: string, cached: CacheEntry | undefined): Promise<CacheEntry> {
     const checkedAt = this.files.runtime.clock.now()
-    const seen = this.seen.get(path)
+    const seen = this.versions.get(path)
     const before = await this.files.find(path)
     const held = before.trail === null ? null : await this.leases.hold(before.trail)
     // Look it up again: it may have changed before the leases began.
     const location = held === null ? before : await this.files.find(path)
-    const isSame = held !== null && sameWay(before, location)
+    const isSame = held !== null && isSameRoute(before, location)
     const version = fileVersion(location.attributes)
     const bytes = cached?.version === version ? cached.bytes : await this.files.read(path)
-    const now: Cached = { bytes, version, held: isSame ? held : null, checkedAt }
+    const now: CacheEntry = { bytes, version, held: isSame ? held : null, checkedAt }
     // Do not overwrite a newer version that this client wrote meanwhile.
-    if (this.seen.get(path) === seen) this.keep(path, now)
+    if (this.versions.get(path) === seen) this.cache(path, now)
     return now
   }
 
@@ -183,9 +183,9 @@ export class CachedFiles {
    */
   async write(path: string, data: string | Uint8Array): Promise<boolean> {
     const bytes = typeof data === 'string' ? Buffer.from(data) : data
-    const isTried = this.queuing === 0 && !this.sender.holdsUp(path)
+    const isDirect = this.queuing === 0 && !this.sender.mustQueue(path)
     let mayHaveRun = false
-    if (isTried)
+    if (isDirect)
       try {
         await this.put(path, bytes)
         return true
@@ -195,7 +195,7 @@ export class CachedFiles {
       }
     this.queuing++
     try {
-      await this.changes.keep(path, bytes, this.seen.get(path) ?? null, isTried)
+      await this.changes.enqueue(path, bytes, this.versions.get(path) ?? null, isDirect)
     } catch (error) {
       throw withChange(error, mayHaveRun)
     } finally {
@@ -208,11 +208,11 @@ export class CachedFiles {
   /** @returns the server's new version; null if another client has already changed the file again */
   private async put(path: string, bytes: Uint8Array): Promise<string | null> {
     const checkedAt = this.files.runtime.clock.now()
-    const before = this.seen.get(path)
+    const before = this.versions.get(path)
     const version = await this.files.writeVersion(path, bytes)
-    if (version !== null) this.keep(path, { bytes, version, held: null, checkedAt })
+    if (version !== null) this.cache(path, { bytes, version, held: null, checkedAt })
     // Drop the cache entry, unless this client saw another version during the write: that one may be current.
-    else if (this.seen.get(path) === before) this.forget(path)
+    else if (this.versions.get(path) === before) this.forget(path)
     return version
   }
 
@@ -233,17 +233,17 @@ export class CachedFiles {
     const checkedAt = this.files.runtime.clock.now()
     const existing = await this.attributesAt(path)
     const version = existing && fileVersion(existing)
-    let isOurs = version === base
-    if (!isOurs && version !== null) {
+    let isUnchanged = version === base
+    if (!isUnchanged && version !== null) {
       // An earlier attempt may have succeeded without an answer.
       const found = await this.files.read(path)
       if (Buffer.compare(found, bytes) === 0) {
-        this.keep(path, { bytes, version, held: null, checkedAt })
+        this.cache(path, { bytes, version, held: null, checkedAt })
         return version
       }
-      isOurs = sent.length > 0 && sent.includes(sumOf(found))
+      isUnchanged = sent.length > 0 && sent.includes(sumOf(found))
     }
-    if (isOurs) {
+    if (isUnchanged) {
       // Send the newest version. Mark it as sent first: the server may store it even if no reply arrives.
       const latest = this.changes.get(path) ?? change
       latest.isSent = true
@@ -278,9 +278,9 @@ export class CachedFiles {
     }
   }
 
-  private keep(path: string, cached: Cached): void {
+  private cache(path: string, cached: CacheEntry): void {
     this.forget(path)
-    this.seen.set(path, cached.version)
+    this.versions.set(path, cached.version)
     this.cached.set(path, cached)
     this.bytes += cached.bytes.length
     const { cacheBytes = CACHE_BYTES } = this.options
@@ -291,7 +291,7 @@ export class CachedFiles {
   }
 
   private forget(path: string): void {
-    this.seen.delete(path)
+    this.versions.delete(path)
     this.drop(path)
   }
 
@@ -310,7 +310,7 @@ export class CachedFiles {
   }
 }
 
-function sameWay(a: FileLocation, b: FileLocation): boolean {
+function isSameRoute(a: FileLocation, b: FileLocation): boolean {
   if (b.trail === null || a.trail?.length !== b.trail.length) return false
   return b.trail.every(({ data }, at) => Buffer.compare(data, a.trail![at]!.data) === 0)
 }

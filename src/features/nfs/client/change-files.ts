@@ -7,7 +7,7 @@
 import { createHash } from 'node:crypto'
 import { mkdir, readdir, readFile, rename, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
-import { replaceWhole } from '../../../distributed/base/whole-file.ts'
+import { replaceFile } from '../../../distributed/base/whole-file.ts'
 import { crc32c } from '../../../stack/base/crc32c.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { nullIf } from '../../../stack/host/file/calls.ts'
@@ -36,7 +36,7 @@ export class ChangeFiles {
   /** Paths for which this program has a change file. */
   private readonly owned = new Set<string>()
   /** Paths for which the folder has a further change, from another program that has ended. */
-  private readonly passedOver = new Set<string>()
+  private readonly deferred = new Set<string>()
 
   private constructor(folder: string, server: string, mark: OwnerMark) {
     this.folder = folder
@@ -46,8 +46,8 @@ export class ChangeFiles {
 
   /** Opens the folder, creating it if necessary. @throws StackError if the folder cannot be used */
   static async open(folder: string, server: string): Promise<ChangeFiles> {
-    await explained(folder, mkdir(folder, { recursive: true, mode: 0o700 }))
-    return new ChangeFiles(folder, server, await explained(folder, OwnerMark.set(folder)))
+    await withFileError(folder, mkdir(folder, { recursive: true, mode: 0o700 }))
+    return new ChangeFiles(folder, server, await withFileError(folder, OwnerMark.set(folder)))
   }
 
   /**
@@ -56,16 +56,18 @@ export class ChangeFiles {
    * @param only - the path whose changes are wanted; all by default
    * @throws StackError `ERR_DAMAGED`, `ERR_NOT_SUPPORTED`
    */
-  async left(only?: string): Promise<StoredChange[]> {
+  async adoptOrphans(only?: string): Promise<StoredChange[]> {
     const changes: StoredChange[] = []
     for (const file of await this.orphans()) {
-      const content = await explained(file, readFile(file).catch(nullIf('ENOENT')))
+      const content = await withFileError(file, readFile(file).catch(nullIf('ENOENT')))
       const change = content && read(file, content)
       if (change?.server !== this.server || (only ?? change.path) !== change.path) continue
       const { path } = change
-      if (this.owned.has(path)) this.passedOver.add(path)
+      if (this.owned.has(path)) this.deferred.add(path)
       // If two programs start at the same time, only one rename succeeds.
-      else if ((await explained(file, rename(file, this.pathOf(path)).catch(nullIf('ENOENT')))) !== null) {
+      else if (
+        (await withFileError(file, rename(file, this.pathOf(path)).catch(nullIf('ENOENT')))) !== null
+      ) {
         this.owned.add(path)
         changes.push(change)
       }
@@ -75,18 +77,18 @@ export class ChangeFiles {
 
   /** Takes over a further change to a path, once the former one is removed. */
   async next(path: string): Promise<StoredChange | undefined> {
-    return this.passedOver.delete(path) ? (await this.left(path))[0] : undefined
+    return this.deferred.delete(path) ? (await this.adoptOrphans(path))[0] : undefined
   }
 
   /** @returns the change files of programs that have ended, the oldest first */
   private async orphans(): Promise<string[]> {
     const found: { readonly file: string; readonly mtimeMs: number }[] = []
-    for (const name of (await explained(this.folder, readdir(this.folder))).sort()) {
+    for (const name of (await withFileError(this.folder, readdir(this.folder))).sort()) {
       const [, owner = '', draft] = NAME.exec(name) ?? []
-      if (owner === '' || (await this.mark.runs(owner))) continue
+      if (owner === '' || (await this.mark.isAlive(owner))) continue
       const file = join(this.folder, name)
       if (draft !== undefined) await rm(file, { force: true })
-      const stats = await explained(file, stat(file).catch(nullIf('ENOENT')))
+      const stats = await withFileError(file, stat(file).catch(nullIf('ENOENT')))
       if (stats !== null) found.push({ file, mtimeMs: stats.mtimeMs })
     }
     return found.sort((a, b) => a.mtimeMs - b.mtimeMs).map(({ file }) => file)
@@ -95,15 +97,15 @@ export class ChangeFiles {
   /** Stores a change durably, replacing any earlier change to the same path. */
   async put(change: Omit<StoredChange, 'server'>): Promise<void> {
     const { path, base, sent, bytes } = change
-    const about = Buffer.from(`${JSON.stringify({ server: this.server, path, base, sent })}\n`)
-    const title = `${TITLE} ${VERSION} ${sumOf(about)} ${sumOf(bytes)}\n`
-    const content = Buffer.concat([Buffer.from(title), about, bytes])
-    await explained(this.folder, replaceWhole(new HostDisk(null), this.pathOf(path), content))
+    const metadata = Buffer.from(`${JSON.stringify({ server: this.server, path, base, sent })}\n`)
+    const title = `${TITLE} ${VERSION} ${checksum(metadata)} ${checksum(bytes)}\n`
+    const content = Buffer.concat([Buffer.from(title), metadata, bytes])
+    await withFileError(this.folder, replaceFile(new HostDisk(null), this.pathOf(path), content))
     this.owned.add(path)
   }
 
   async remove(path: string): Promise<void> {
-    await explained(this.folder, rm(this.pathOf(path), { force: true }))
+    await withFileError(this.folder, rm(this.pathOf(path), { force: true }))
     this.owned.delete(path)
   }
 
@@ -121,7 +123,7 @@ export class ChangeFiles {
 function read(file: string, all: Uint8Array): StoredChange {
   const first = all.indexOf(LINE_END)
   const second = all.indexOf(LINE_END, first + 1)
-  const [title, version, aboutSum, sum] = Buffer.from(all.subarray(0, Math.max(0, first)))
+  const [title, version, metadataSum, sum] = Buffer.from(all.subarray(0, Math.max(0, first)))
     .toString()
     .split(' ')
   if (title === TITLE && Number(version) > VERSION)
@@ -132,23 +134,23 @@ function read(file: string, all: Uint8Array): StoredChange {
         hint: 'use the version of putnext that wrote it, or a later one',
       },
     )
-  const about = all.subarray(first + 1, second + 1)
+  const metadata = all.subarray(first + 1, second + 1)
   const bytes = all.subarray(second + 1)
-  if (title !== TITLE || sumOf(about) !== aboutSum || sumOf(bytes) !== sum)
+  if (title !== TITLE || checksum(metadata) !== metadataSum || checksum(bytes) !== sum)
     throw new StackError('ERR_DAMAGED', `${file} is damaged: it has a change that a server did not get`, {
       hint: 'move it out of its folder; its text may still be read there',
     })
-  return { ...(JSON.parse(Buffer.from(about).toString()) as Omit<StoredChange, 'bytes'>), bytes }
+  return { ...(JSON.parse(Buffer.from(metadata).toString()) as Omit<StoredChange, 'bytes'>), bytes }
 }
 
-const sumOf = (bytes: Uint8Array): string => (crc32c(bytes) >>> 0).toString(16)
+const checksum = (bytes: Uint8Array): string => (crc32c(bytes) >>> 0).toString(16)
 
-const explained = <T>(path: string, work: Promise<T>): Promise<T> =>
+const withFileError = <T>(path: string, work: Promise<T>): Promise<T> =>
   work.catch(error => {
-    throw failure(path, error)
+    throw toFileError(path, error)
   })
 
-function failure(path: string, error: unknown): StackError {
+function toFileError(path: string, error: unknown): StackError {
   const { code, message } = error as NodeJS.ErrnoException
   return new StackError(
     code === 'ENOSPC' || code === 'EDQUOT' || code === 'ERR_DISK_FULL' ? 'ERR_DISK_FULL' : 'ERR_ACCESS',

@@ -24,7 +24,7 @@ export class ChangeSender {
   /** Callers of {@link synced}. */
   private readonly waiters: { resolve(): void; reject(error: unknown): void }[] = []
   /** Ends the pause between two rounds. */
-  private resting = new AbortController()
+  private pause = new AbortController()
   private isRunning = false
   private isClosed = false
 
@@ -35,14 +35,14 @@ export class ChangeSender {
   }
 
   /** True if a write must queue behind earlier changes. A refused change delays only writes to the same file. */
-  holdsUp(path: string): boolean {
+  mustQueue(path: string): boolean {
     const { changes, refused } = this
     return changes.get(path) !== undefined || changes.paths.some(each => !refused.has(changes.get(each)!))
   }
 
   /** Starts a round at once, or after the current one. */
   wake(): void {
-    this.resting.abort()
+    this.pause.abort()
     if (!this.isRunning) void this.run()
   }
 
@@ -56,21 +56,21 @@ export class ChangeSender {
 
   close(): void {
     this.isClosed = true
-    this.resting.abort()
+    this.pause.abort()
     for (const { resolve } of this.waiters.splice(0)) resolve()
   }
 
   private async run(): Promise<void> {
     this.isRunning = true
     for (let refusals = 0; !this.isClosed && this.changes.paths.length > 0;) {
-      this.resting = new AbortController()
-      const { signal } = this.resting
+      this.pause = new AbortController()
+      const { signal } = this.pause
       // Only these callers get a refusal: a later one may have removed its cause meanwhile.
-      const asking = this.waiters.length
+      const waiterCount = this.waiters.length
       const end = await this.round()
       if (end === 'away') await pause(this.runtime, RETRY_MS)
       else if (end !== 'sent') {
-        for (const { reject } of this.waiters.splice(0, asking)) reject(end.refusal)
+        for (const { reject } of this.waiters.splice(0, waiterCount)) reject(end.refusal)
         if (!signal.aborted) await pause(this.runtime, backoff(RETRY_MS, RETRY_MAX_MS, refusals++), signal)
       }
     }
@@ -85,7 +85,7 @@ export class ChangeSender {
     for (const path of changes.paths) {
       const change = changes.get(path)!
       try {
-        await changes.done(path, change, await target.send(path, change))
+        await changes.markSent(path, change, await target.send(path, change))
       } catch (error) {
         if (this.isClosed || isUnavailable(error) || error instanceof UnknownChange) return 'away'
         first ??= { refusal: error }

@@ -1,8 +1,8 @@
 /** Copies between this host and servers, by the rules of cp(1). */
 import { StackError } from '../../../stack/base/errors.ts'
-import { isVague, toWireName } from '../service/protocol/names.ts'
+import { isLossyName, toWireName } from '../service/protocol/names.ts'
 import { type Copied, Copy, type CopyProgress } from './copy.ts'
-import { noFile } from './failure.ts'
+import { notRegularFileError } from './failure.ts'
 import type { Files } from './files.ts'
 import { LocalTree } from './local-tree.ts'
 import { RemoteTree } from './remote-tree.ts'
@@ -29,13 +29,13 @@ interface CopyDestination {
 }
 
 /** One end of a copy: a tree, and how its paths are looked up. */
-interface End extends SourceTree<unknown>, TargetTree<unknown> {
+interface CopyTree extends SourceTree<unknown>, TargetTree<unknown> {
   /** Looks up a path, following symbolic links. */
   find(path: string): Promise<Item<unknown> | null>
 }
 
-interface EndAt {
-  readonly tree: End
+interface CopyEndpoint {
+  readonly tree: CopyTree
   readonly path: string
 }
 
@@ -76,8 +76,8 @@ export async function prepareCopy(from: CopyPlace, to: CopyPlace): Promise<Prepa
 
 async function copyItem(
   item: Item<unknown>,
-  source: EndAt,
-  target: EndAt,
+  source: CopyEndpoint,
+  target: CopyEndpoint,
   options: CopyOptions,
 ): Promise<Copied> {
   if (item.type === 'directory' && options.recursive !== true)
@@ -92,28 +92,28 @@ async function copyItem(
         hint: 'to copy what it says, write that to the target: putnext fs put URL <PATH',
       },
     )
-  const { parent, name } = await destinationOf(target, item, lastName(source.path))
+  const { parent, name } = await destinationOf(target, item, baseName(source.path))
   const copy = new Copy(source.tree, target.tree, options.onProgress, options.signal, options.preserve)
   return copy.run(item, parent, name)
 }
 
-export function endOf(location: CopyPlace, other: CopyPlace): EndAt {
+export function endOf(location: CopyPlace, other: CopyPlace): CopyEndpoint {
   if (typeof location === 'string') {
     if (typeof other === 'string')
       throw new StackError('ERR_BAD_ARGUMENT', 'both places are on this host', {
         hint: 'use cp, or name a server: nfs://HOST/EXPORT/PATH',
       })
-    return { tree: new LocalTree(other.files.runtime) as End, path: location }
+    return { tree: new LocalTree(other.files.runtime) as CopyTree, path: location }
   }
   return {
-    tree: new RemoteTree(location.files, location.files.runtime) as unknown as End,
+    tree: new RemoteTree(location.files, location.files.runtime) as unknown as CopyTree,
     path: location.path,
   }
 }
 
 /** @returns where the copy goes */
 async function destinationOf(
-  { tree, path }: EndAt,
+  { tree, path }: CopyEndpoint,
   item: Item<unknown>,
   ownName: string,
 ): Promise<CopyDestination> {
@@ -124,19 +124,19 @@ async function destinationOf(
     throw new StackError('ERR_BAD_ARGUMENT', `${path} is there already, and is not a directory`)
   if (path.endsWith('/') && item.type !== 'directory')
     throw new StackError('ERR_NOT_FOUND', `${path}: there is no such directory`)
-  if (existing !== null && existing.type !== 'file') throw noFile(path, existing.type)
+  if (existing !== null && existing.type !== 'file') throw notRegularFileError(path, existing.type)
   const above = path.replace(/\/+$/, '').replace(/[^/]+$/s, '')
   const parent = await tree.find(above === '' ? '.' : above)
   if (parent === null) throw new StackError('ERR_NOT_FOUND', `${above}: there is no such directory`)
   if (parent.type !== 'directory') throw new StackError('ERR_BAD_ARGUMENT', `${above} is not a directory`)
-  const name = toWireName(lastName(path))
-  return { parent, name: existing !== null && isVague(name) ? existing.name : name }
+  const name = toWireName(baseName(path))
+  return { parent, name: existing !== null && isLossyName(name) ? existing.name : name }
 }
 
 /** Returns the copy's name. A followed link keeps its own name, not its target's. */
 function nameFrom(ownName: string, item: Item<unknown>): string {
   const name = toWireName(ownName)
-  return name === '' || isVague(name) ? item.name : name
+  return name === '' || isLossyName(name) ? item.name : name
 }
 
-export const lastName = (path: string): string => path.replace(/\/+$/, '').replace(/^.*\//s, '')
+export const baseName = (path: string): string => path.replace(/\/+$/, '').replace(/^.*\//s, '')

@@ -1,7 +1,7 @@
 /** Copies several sources into a directory. Files of different names go concurrently, as those of a directory do. */
 import { StackError } from '../../../stack/base/errors.ts'
-import { afterCopying, type Copied, type CopyProgress, isOfOneFile } from './copy.ts'
-import { type CopyOptions, type CopyPlace, copyFiles, endOf, lastName, prepareCopy } from './copy-files.ts'
+import { type Copied, type CopyProgress, isPerFileError, withCopyOutcome } from './copy.ts'
+import { baseName, type CopyOptions, type CopyPlace, copyFiles, endOf, prepareCopy } from './copy-files.ts'
 import { RunningCopies } from './running-copies.ts'
 
 const nothingCopied = (): Copied => ({ files: 0, directories: 0, bytes: 0, skipped: [], failed: [] })
@@ -18,10 +18,10 @@ export async function copyAllFiles(
     throw new StackError('ERR_BAD_ARGUMENT', `${target.path} is not a directory`, {
       hint: 'several files are copied into a directory that exists: make it first',
     })
-  return new SeveralCopies(to, options).run(sources)
+  return new MultiCopy(to, options).run(sources)
 }
 
-class SeveralCopies {
+class MultiCopy {
   private readonly to: CopyPlace
   private readonly options: CopyOptions
   private readonly running = new RunningCopies()
@@ -31,7 +31,7 @@ class SeveralCopies {
   /** The source of each file that was copied, by its name. */
   private readonly copied = new Map<string, string>()
   /** In lower case, since a file system may ignore case. */
-  private readonly begunNames = new Set<string>()
+  private readonly startedNames = new Set<string>()
 
   constructor(to: CopyPlace, options: CopyOptions) {
     this.to = to
@@ -41,7 +41,7 @@ class SeveralCopies {
   async run(sources: readonly CopyPlace[]): Promise<Copied> {
     const { running, results } = this
     for (const [index, from] of sources.entries()) {
-      await running.room()
+      await running.waitForSlot()
       if (running.failure !== null) break
       await this.begin(from, index).catch(error => running.start(this.fail(from, index, error)))
     }
@@ -52,20 +52,20 @@ class SeveralCopies {
       for (const path of done.skipped) all.skipped.push(path)
       for (const failure of done.failed) all.failed.push(failure)
     })
-    if (running.failure !== null) throw afterCopying(running.failure, all)
+    if (running.failure !== null) throw withCopyOutcome(running.failure, all)
     return all
   }
 
   /** @returns once the next source may begin */
   private async begin(from: CopyPlace, index: number): Promise<void> {
-    const { running, copied, begunNames } = this
+    const { running, copied, startedNames: begunNames } = this
     const source = pathOf(from)
-    const name = lastName(source)
+    const name = baseName(source)
     if (begunNames.has(name.toLowerCase())) await running.idle()
     begunNames.add(name.toLowerCase())
     const earlier = copied.get(name)
     if (earlier !== undefined && (earlier !== source || typeof from !== 'string'))
-      throw sameName(source, earlier)
+      throw nameClashError(source, earlier)
     const { isDirectory, run } = await prepareCopy(from, this.to)
     // A directory copies several files at a time itself.
     if (isDirectory) await running.idle()
@@ -87,7 +87,7 @@ class SeveralCopies {
 
   /** @throws only errors that must end the whole copy */
   private async fail(from: CopyPlace, index: number, error: unknown): Promise<void> {
-    if (!isOfOneFile(error)) throw error
+    if (!isPerFileError(error)) throw error
     this.results[index] = { ...nothingCopied(), failed: [{ path: pathOf(from), error }] }
   }
 
@@ -106,7 +106,7 @@ class SeveralCopies {
 
 const pathOf = (location: CopyPlace): string => (typeof location === 'string' ? location : location.path)
 
-const sameName = (source: string, earlier: string): StackError =>
+const nameClashError = (source: string, earlier: string): StackError =>
   new StackError('ERR_ALREADY', `${source} would overwrite the copy of ${earlier}`, {
     hint: 'copy it to another name',
   })

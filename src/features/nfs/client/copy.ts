@@ -31,16 +31,16 @@ export interface Copied {
 }
 
 /** Error codes that concern one file only: the other files can still be copied. */
-const OF_ONE_FILE = new Set<ErrorCode>([
+const PER_FILE_ERRORS = new Set<ErrorCode>([
   ...(['ERR_ACCESS', 'ERR_ALREADY', 'ERR_BAD_ARGUMENT', 'ERR_BUSY'] as const),
   ...(['ERR_CONFLICT', 'ERR_NOT_FOUND', 'ERR_NOT_SUPPORTED'] as const),
 ])
 
-export const isOfOneFile = (error: unknown): error is StackError =>
-  error instanceof UnknownChange || (error instanceof StackError && OF_ONE_FILE.has(error.code))
+export const isPerFileError = (error: unknown): error is StackError =>
+  error instanceof UnknownChange || (error instanceof StackError && PER_FILE_ERRORS.has(error.code))
 
 /** Gives the error that ends a copy the outcome of the whole copy. */
-export const afterCopying = (error: unknown, { files, directories, failed }: Copied): unknown =>
+export const withCopyOutcome = (error: unknown, { files, directories, failed }: Copied): unknown =>
   files + directories > 0 || failed.some(each => each.error.mayHaveRun) ? withChange(error, true) : error
 
 export class Copy<S, T> {
@@ -54,7 +54,7 @@ export class Copy<S, T> {
   private readonly directories: { readonly original: Item<S>; readonly copy: Item<T> }[] = []
   private readonly running = new RunningCopies()
   /** Where the copy goes. */
-  private into = ''
+  private destination = ''
   /** The copy of the directory that the user named; null while a single file is copied. */
   private top: Item<T> | null = null
 
@@ -78,59 +78,59 @@ export class Copy<S, T> {
    * @throws the error that prevented or ended the copy; completed files are kept
    */
   async run(item: Item<S>, parent: Item<T>, name: string | null): Promise<Copied> {
-    this.into = parent.id
+    this.destination = parent.id
     checkDisjoint(item, parent)
     try {
-      if (name === null) await this.inside(item, parent)
-      else await this.one(item, parent, name)
+      if (name === null) await this.copyContents(item, parent)
+      else await this.copyItem(item, parent, name)
     } catch (error) {
       this.running.failure ??= error
     }
     await this.running.idle()
-    if (this.running.failure !== null) throw afterCopying(this.running.failure, this.done)
+    if (this.running.failure !== null) throw withCopyOutcome(this.running.failure, this.done)
     // Inner directories first: an outer one's mode may block access to them.
     for (const { original, copy } of this.directories.reverse())
-      await this.orNot(original, () => this.preserve(original, copy, null))
+      await this.tolerateFailure(original, () => this.preserve(original, copy, null))
     const { failed, files, directories } = this.done
     if (failed.length > 0 && files + directories === 0) throw failed[0]!.error
     return this.done
   }
 
-  private async one(item: Item<S>, parent: Item<T>, name: string): Promise<void> {
+  private async copyItem(item: Item<S>, parent: Item<T>, name: string): Promise<void> {
     this.check()
     const { type, path } = item
     if (type === 'directory') {
-      await this.orNot(item, async () => {
+      await this.tolerateFailure(item, async () => {
         const directory = await this.target.directory(parent, name, item.mode & PERMISSIONS)
         this.done.directories++
         if (this.preserves) this.directories.push({ original: item, copy: directory })
-        await this.inside(item, directory)
+        await this.copyContents(item, directory)
       })
     } else if (type === 'file' || type === 'link') {
-      await this.running.room()
+      await this.running.waitForSlot()
       this.check()
       this.running.start(
-        this.orNot(item, () =>
+        this.tolerateFailure(item, () =>
           type === 'file' ? this.file(item, parent, name) : this.link(item, parent, name),
         ),
       )
     } else this.done.skipped.push(path)
   }
 
-  private async inside(item: Item<S>, directory: Item<T>): Promise<void> {
+  private async copyContents(item: Item<S>, directory: Item<T>): Promise<void> {
     checkDisjoint(item, directory)
-    if (item.id === this.into) throw intoItself(item)
+    if (item.id === this.destination) throw selfCopyError(item)
     this.top ??= directory
     for (const each of await this.source.list(item))
-      if (!isDraft(each.name)) await this.one(each, directory, each.name)
+      if (!isDraft(each.name)) await this.copyItem(each, directory, each.name)
   }
 
   /** @throws only errors that must end the whole copy */
-  private async orNot({ path }: Item<S>, action: () => Promise<void>): Promise<void> {
+  private async tolerateFailure({ path }: Item<S>, action: () => Promise<void>): Promise<void> {
     try {
       await action()
     } catch (error) {
-      if (!isOfOneFile(error) || error instanceof IntoItself) throw error
+      if (!isPerFileError(error) || error instanceof SelfCopyError) throw error
       this.done.failed.push({ path, error })
     }
   }
@@ -139,8 +139,8 @@ export class Copy<S, T> {
     const own = { bytes: 0 }
     try {
       const slot = await this.target.slot(parent, name, this.top)
-      const like = { mode: item.mode & PERMISSIONS, setsMode: this.preserves, hasHoles: item.hasHoles }
-      await this.target.file(slot, like, this.counted(item, own))
+      const attributes = { mode: item.mode & PERMISSIONS, setsMode: this.preserves, hasHoles: item.hasHoles }
+      await this.target.file(slot, attributes, this.counted(item, own))
       await this.preserve(item, slot.parent, slot.name)
     } catch (error) {
       this.done.bytes -= own.bytes
@@ -193,13 +193,13 @@ export class Copy<S, T> {
 
 /** @throws StackError if a directory would be copied into itself */
 function checkDisjoint(item: Item<unknown>, target: Item<unknown>): void {
-  if (item.type === 'directory' && item.id === target.id) throw intoItself(item)
+  if (item.type === 'directory' && item.id === target.id) throw selfCopyError(item)
 }
 
-class IntoItself extends StackError {}
+class SelfCopyError extends StackError {}
 
-function intoItself({ path }: Item<unknown>): StackError {
-  return new IntoItself('ERR_BAD_ARGUMENT', `${path} cannot be copied into itself`, {
+function selfCopyError({ path }: Item<unknown>): StackError {
+  return new SelfCopyError('ERR_BAD_ARGUMENT', `${path} cannot be copied into itself`, {
     hint: 'name a target outside of it',
   })
 }

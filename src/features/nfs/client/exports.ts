@@ -15,14 +15,14 @@ const AUTH_SYS = 1
 /** Maximum path depth searched for an export that the server does not list. */
 const UNLISTED_DEPTH_MAX = 16
 
-const NOT_YOU = {
+const HOST_DENIED = {
   text: 'the server does not let this host use it',
   hint: 'it lists the allowed clients of each export (putnext fs mount-info): ask its administrator to add your address',
 }
 
-const NOT_THIS_PORT = {
+const PORT_DENIED = {
   text: 'the server refuses this unprivileged port, or this host',
-  hint: `most servers take calls only from ports below 1024: run this as root, or add "insecure: true" to the export (on Linux, "insecure"), with which any user of a client can act as any other. Also, ${NOT_YOU.hint}`,
+  hint: `most servers take calls only from ports below 1024: run this as root, or add "insecure: true" to the export (on Linux, "insecure"), with which any user of a client can act as any other. Also, ${HOST_DENIED.hint}`,
 }
 
 /** A directory that an NFS server exports. */
@@ -45,7 +45,7 @@ export class Exports {
   }
 
   async list(): Promise<readonly ExportInfo[]> {
-    const reply = await this.link.askMount(mount => mount.export())
+    const reply = await this.link.callMount(mount => mount.export())
     this.listed = reply.map(({ exDir, exGroups }) => ({
       path: fromWireName(exDir),
       hosts: exGroups.map(({ grName }) => fromWireName(grName)),
@@ -62,8 +62,8 @@ export class Exports {
 
   private async volumeOf(names: readonly string[], path: string): Promise<Volume> {
     const known = (): string[] => [...(this.listed ?? []).map(one => one.path), ...this.unlisted]
-    if (bestOf(known(), names) === null) await this.list().catch(unlessUnavailable)
-    const best = bestOf(known(), names)
+    if (longestMatch(known(), names) === null) await this.list().catch(unlessUnavailable)
+    const best = longestMatch(known(), names)
     let failure: unknown = null
     if (best !== null)
       try {
@@ -110,16 +110,16 @@ export class Exports {
   }
 
   private async mount(name: string): Promise<Volume> {
-    const answer = await this.link.askMount(async mount => {
-      const answer = await mount.mnt(toWireName(name))
+    const reply = await this.link.callMount(async mount => {
+      const reply = await mount.mnt(toWireName(name))
       // Unmount at once: the server's mount list is only informational, and the handle stays valid.
-      if (answer.fhsStatus === Mountstat3.MNT3_OK) await mount.umnt(toWireName(name)).catch(() => {})
-      return answer
+      if (reply.fhsStatus === Mountstat3.MNT3_OK) await mount.umnt(toWireName(name)).catch(() => {})
+      return reply
     })
-    if (answer.fhsStatus === Mountstat3.MNT3ERR_ACCES)
-      throw new FilesError(answer.fhsStatus, name, this.link.isSecure ? NOT_YOU : NOT_THIS_PORT)
-    if (answer.fhsStatus !== Mountstat3.MNT3_OK) throw new FilesError(answer.fhsStatus, name)
-    const { fhandle, authFlavors } = answer.mountinfo
+    if (reply.fhsStatus === Mountstat3.MNT3ERR_ACCES)
+      throw new FilesError(reply.fhsStatus, name, this.link.isSecure ? HOST_DENIED : PORT_DENIED)
+    if (reply.fhsStatus !== Mountstat3.MNT3_OK) throw new FilesError(reply.fhsStatus, name)
+    const { fhandle, authFlavors } = reply.mountinfo
     if (authFlavors.length > 0 && !authFlavors.some(flavor => flavor === AUTH_SYS || flavor === AUTH_NONE))
       throw new UnsupportedCredentials(name)
     return Volume.open(name, { data: fhandle }, await this.link.caller(), this.link.options.hasAcls)
@@ -127,7 +127,7 @@ export class Exports {
 }
 
 /** Returns the longest export that contains the path. */
-function bestOf(exports: readonly string[], names: readonly string[]): string | null {
+function longestMatch(exports: readonly string[], names: readonly string[]): string | null {
   let best: string | null = null
   let max = -1
   for (const path of exports) {

@@ -8,13 +8,13 @@ import type { FileType } from './file-stat.ts'
 
 type StatusName = keyof typeof Nfsstat3 | keyof typeof Mountstat3
 
-const USER =
+const USER_HINT =
   'the server decides by user and group, and many map root to the user nobody: name others with uid and gid (--uid, --gid). On a server of your own, "squash: none" lets root in'
-const FREE = 'remove files there, then do it again'
+const SPACE_HINT = 'remove files there, then do it again'
 
 /** Error code, message and hint for each `nfsstat3` value. `mountstat3` values have the same meanings. */
 const MEANINGS: Readonly<Record<number, readonly [code: ErrorCode, text: string, hint?: string]>> = {
-  [Nfsstat3.NFS3ERR_PERM]: ['ERR_ACCESS', 'only its owner may do that', USER],
+  [Nfsstat3.NFS3ERR_PERM]: ['ERR_ACCESS', 'only its owner may do that', USER_HINT],
   [Nfsstat3.NFS3ERR_NOENT]: [
     'ERR_NOT_FOUND',
     'there is no such file',
@@ -25,7 +25,7 @@ const MEANINGS: Readonly<Record<number, readonly [code: ErrorCode, text: string,
     "the server's disk failed",
     "look at the server's log before you try again",
   ],
-  [Nfsstat3.NFS3ERR_ACCES]: ['ERR_ACCESS', 'the server does not permit that', USER],
+  [Nfsstat3.NFS3ERR_ACCES]: ['ERR_ACCESS', 'the server does not permit that', USER_HINT],
   [Nfsstat3.NFS3ERR_EXIST]: ['ERR_ALREADY', 'it is there already', 'remove it first, or take another name'],
   [Nfsstat3.NFS3ERR_XDEV]: [
     'ERR_NOT_SUPPORTED',
@@ -48,7 +48,7 @@ const MEANINGS: Readonly<Record<number, readonly [code: ErrorCode, text: string,
     'the server takes no file of that size',
     'split it, or copy it to another export',
   ],
-  [Nfsstat3.NFS3ERR_NOSPC]: ['ERR_DISK_FULL', "the server's disk is full", FREE],
+  [Nfsstat3.NFS3ERR_NOSPC]: ['ERR_DISK_FULL', "the server's disk is full", SPACE_HINT],
   [Nfsstat3.NFS3ERR_ROFS]: [
     'ERR_ACCESS',
     'the server allows no changes to it',
@@ -60,7 +60,7 @@ const MEANINGS: Readonly<Record<number, readonly [code: ErrorCode, text: string,
     'take a shorter one: most servers allow 255 bytes',
   ],
   [Nfsstat3.NFS3ERR_NOTEMPTY]: ['ERR_BUSY', 'the directory is not empty', 'remove first what is in it'],
-  [Nfsstat3.NFS3ERR_DQUOT]: ['ERR_DISK_FULL', 'the quota is used up', FREE],
+  [Nfsstat3.NFS3ERR_DQUOT]: ['ERR_DISK_FULL', 'the quota is used up', SPACE_HINT],
   [Nfsstat3.NFS3ERR_STALE]: [
     'ERR_NOT_FOUND',
     'it was removed or replaced meanwhile (stale handle)',
@@ -100,8 +100,8 @@ export class FilesError extends StackError {
 
   /** @param other - a more specific message and hint than the status's default */
   constructor(status: number, path: string, other?: { readonly text: string; readonly hint: string }) {
-    const [code, usual, advice] = MEANINGS[status] ?? ['ERR_HOST', 'the server failed']
-    const { text, hint } = other ?? { text: usual, hint: advice }
+    const [code, defaults, advice] = MEANINGS[status] ?? ['ERR_HOST', 'the server failed']
+    const { text, hint } = other ?? { text: defaults, hint: advice }
     const name = nameOf(status)
     const reason = name === null ? `${text} (status ${status})` : text
     super(code, `${path}: ${reason}`, hint === undefined ? {} : { hint })
@@ -163,7 +163,7 @@ export function withChange<E>(error: E, mayHaveRun: boolean): E {
 }
 
 /** The error for a target that is not a regular file and must not be replaced, such as a device that programs need. */
-export function noFile(path: string, type: FileType): StackError {
+export function notRegularFileError(path: string, type: FileType): StackError {
   return new StackError('ERR_ALREADY', `${path} is a ${type}, which a file cannot replace`, {
     hint: 'name another target; to write into it, use the output of putnext fs cat',
   })

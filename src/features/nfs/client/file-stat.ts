@@ -33,7 +33,18 @@ const TYPES: Readonly<Record<Ftype3, FileType>> = {
   [Ftype3.NF3FIFO]: 'pipe',
 }
 
-export function statOf({ type, size, mode, uid, gid, nlink, fileid, atime, mtime, ctime }: Fattr3): FileStat {
+export function toFileStat({
+  type,
+  size,
+  mode,
+  uid,
+  gid,
+  nlink,
+  fileid,
+  atime,
+  mtime,
+  ctime,
+}: Fattr3): FileStat {
   return {
     type: TYPES[type],
     size,

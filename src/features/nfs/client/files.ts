@@ -10,14 +10,14 @@ import { fromWireName, toWireName } from '../service/protocol/names.ts'
 import { type Fattr3, Ftype3, Nfsstat3 } from '../service/protocol/nfs3-types.ts'
 import { type ExportInfo, Exports } from './exports.ts'
 import { FilesError, isStatus, withChange } from './failure.ts'
-import { type FileStat, fileVersion, isUnwritten, statOf } from './file-stat.ts'
+import { type FileStat, fileVersion, isUnwritten, toFileStat } from './file-stat.ts'
 import { type FilesPlace, readPlace } from './nfs-url.ts'
 import { readViews } from './reading.ts'
 import { removeDirectory } from './removing.ts'
 import { type FileSource, replaceFile } from './replacing.ts'
 import { type FilesOptions, ServerLink } from './server-link.ts'
 import type { Volume } from './volume.ts'
-import { type FileLocation, type FileSlot, seatOf, walk } from './walk.ts'
+import { type FileLocation, type FileSlot, findSlot, walk } from './walk.ts'
 import { writeInPlace } from './writing.ts'
 
 /** Most bytes that {@link Files.read} returns in one piece. */
@@ -133,20 +133,20 @@ export class Files {
 
   /** Returns the attributes of a file or directory. It follows symbolic links. */
   async stat(path: string): Promise<FileStat> {
-    return statOf((await this.find(path)).attributes)
+    return toFileStat((await this.find(path)).attributes)
   }
 
   /** Like {@link stat}, but does not follow a final symbolic link. */
   async linkStat(path: string): Promise<FileStat> {
-    return statOf((await this.find(path, false)).attributes)
+    return toFileStat((await this.find(path, false)).attributes)
   }
 
   /** The entries of a directory, by name; at most a million. */
   async list(path: string): Promise<FileEntry[]> {
     const { volume, handle } = await this.find(path)
-    const listed = await volume.list(handle, this.full(path))
+    const listed = await volume.list(handle, this.absolutePath(path))
     return listed
-      .map(({ name, attributes }) => ({ name: fromWireName(name), ...statOf(attributes) }))
+      .map(({ name, attributes }) => ({ name: fromWireName(name), ...toFileStat(attributes) }))
       .sort((a, b) => (a.name < b.name ? -1 : 1))
   }
 
@@ -202,9 +202,9 @@ export class Files {
     mode: number,
     isReported: boolean,
   ): Promise<Fattr3 | null> {
-    const seat = await this.seat(path, true)
+    const slot = await this.findSlot(path, true)
     if (path.endsWith('/')) throw new FilesError(Nfsstat3.NFS3ERR_ISDIR, path)
-    return replaceFile(seat, source, mode, this.runtime, { isTold: isReported })
+    return replaceFile(slot, source, mode, this.runtime, { isTold: isReported })
   }
 
   /** Overwrites or extends part of an existing file. @returns once the bytes are on stable storage */
@@ -227,7 +227,7 @@ export class Files {
 
   /** Creates a directory. Its parent must exist, and it must not. */
   async mkdir(path: string, mode = 0o755): Promise<void> {
-    const { volume, dir, name, attributes } = await this.seat(path, false)
+    const { volume, dir, name, attributes } = await this.findSlot(path, false)
     if (attributes !== null) throw new FilesError(Nfsstat3.NFS3ERR_EXIST, path)
     await volume.mkdir(dir, name, mode, path)
   }
@@ -237,7 +237,7 @@ export class Files {
    * @param target - the path that the link points to
    */
   async symlink(target: string, path: string): Promise<void> {
-    const { volume, dir, name } = await this.seat(path, false)
+    const { volume, dir, name } = await this.findSlot(path, false)
     await volume.symlink(dir, name, toWireName(target), path)
   }
 
@@ -249,14 +249,14 @@ export class Files {
 
   /** An existing file with the new name is replaced. */
   async rename(from: string, to: string): Promise<void> {
-    const [source, target] = [await this.seat(from, false), await this.seat(to, false)]
+    const [source, target] = [await this.findSlot(from, false), await this.findSlot(to, false)]
     if (source.volume !== target.volume) throw new FilesError(Nfsstat3.NFS3ERR_XDEV, `${from} to ${to}`)
     await source.volume.rename(source.dir, source.name, target.dir, target.name, from, source.handle)
   }
 
   /** Removes a file, a symbolic link, or a directory that is empty. */
   async remove(path: string): Promise<void> {
-    const { volume, dir, name, attributes, handle } = await this.seat(path, false)
+    const { volume, dir, name, attributes, handle } = await this.findSlot(path, false)
     if (attributes === null) throw new FilesError(Nfsstat3.NFS3ERR_NOENT, path)
     if (attributes.type === Ftype3.NF3DIR) await volume.rmdir(dir, name, path, handle)
     else await volume.remove(dir, name, path, handle)
@@ -277,7 +277,7 @@ export class Files {
 
   /** Returns the size and the free space of the file system that holds `path`. */
   async space(path: string): Promise<Space> {
-    const { volume } = await this.exported.find(this.full(path))
+    const { volume } = await this.exported.find(this.absolutePath(path))
     const { tbytes, fbytes, abytes } = await volume.space(path)
     return { total: tbytes, free: fbytes, available: abytes }
   }
@@ -319,7 +319,7 @@ export class Files {
    * @internal
    */
   find(path: string, follows = true): Promise<FileLocation> {
-    return this.within(path, async (volume, names) => {
+    return this.withVolume(path, async (volume, names) => {
       const location = await walk(volume, names, path, follows || path.endsWith('/'))
       if (path.endsWith('/') && location.attributes.type !== Ftype3.NF3DIR)
         throw new FilesError(Nfsstat3.NFS3ERR_NOTDIR, path)
@@ -328,14 +328,17 @@ export class Files {
   }
 
   /** Finds the directory and name of a file, which need not exist yet. @internal */
-  seat(path: string, follows: boolean): Promise<FileSlot> {
-    return this.within(path, (volume, names) => seatOf(volume, names, path, follows))
+  findSlot(path: string, follows: boolean): Promise<FileSlot> {
+    return this.withVolume(path, (volume, names) => findSlot(volume, names, path, follows))
   }
 
   /** Runs `action` in a path's export, and retries if the export was recreated and so has a new handle. */
-  private async within<R>(path: string, action: (volume: Volume, names: string[]) => Promise<R>): Promise<R> {
+  private async withVolume<R>(
+    path: string,
+    action: (volume: Volume, names: string[]) => Promise<R>,
+  ): Promise<R> {
     for (let isRetry = false; ; isRetry = true) {
-      const { volume, names } = await this.exported.find(this.full(path))
+      const { volume, names } = await this.exported.find(this.absolutePath(path))
       try {
         return await action(volume, names)
       } catch (error) {
@@ -345,7 +348,7 @@ export class Files {
     }
   }
 
-  private full(path: string): string {
+  private absolutePath(path: string): string {
     return path.startsWith('/') ? path : `${this.base}/${path}`
   }
 }

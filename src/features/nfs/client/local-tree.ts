@@ -21,19 +21,19 @@ import { utimesSeconds } from '../../../stack/host/file/times.ts'
 import type { Runtime } from '../../../stack/streams/runtime.ts'
 import { type Acl, isExtended, readAcl, writeAcl } from '../service/acl/entries.ts'
 import { nfsTimeOf } from '../service/attributes.ts'
-import { betweenHoles, dataAfter } from '../service/file/holes.ts'
-import { alike, fromWireName, isVague, toWireName } from '../service/protocol/names.ts'
+import { dataAfter, dataExtents } from '../service/file/holes.ts'
+import { fromWireName, isLossyName, lossyMatches, toWireName } from '../service/protocol/names.ts'
 import type { Nfstime3 } from '../service/protocol/nfs3-types.ts'
 import { consistentBytes } from './consistent-bytes.ts'
-import { noFile } from './failure.ts'
+import { notRegularFileError } from './failure.ts'
 import type { FileType } from './file-stat.ts'
 import { inheritOwner } from './ownership.ts'
 import { draftName } from './replacing.ts'
 import {
+  type CopyAttributes,
   type CopySlot,
   danglingLink,
   type FileChunk,
-  type FileLike,
   type Item,
   type SourceTree,
   type TargetTree,
@@ -57,7 +57,7 @@ export class LocalTree implements SourceTree<string>, TargetTree<string> {
   async find(path: string): Promise<Item<string> | null> {
     let location = toWireName(path)
     let found = await statsAt(location)
-    if (found === null && isVague(nameOf(location))) {
+    if (found === null && isLossyName(nameOf(location))) {
       location = await this.resolveLossyName(location)
       found = await statsAt(location)
     }
@@ -65,13 +65,13 @@ export class LocalTree implements SourceTree<string>, TargetTree<string> {
   }
 
   async slot(parent: Item<string>, name: string, top: Item<string> | null): Promise<CopySlot<string>> {
-    const location = below(parent.location, name)
+    const location = childPath(parent.location, name)
     const found = await statsAt(location, lstat)
     if (found?.isSymbolicLink() !== true) return { parent, name, old: found && itemOf(location, name, found) }
     const target = await statsAt(location)
     if (target === null) throw danglingLink(fromWireName(location))
     const real = await realLocation(location)
-    if (top !== null && !real.startsWith(below(await realLocation(top.location), '')))
+    if (top !== null && !real.startsWith(childPath(await realLocation(top.location), '')))
       throw new StackError(
         'ERR_ALREADY',
         `${fromWireName(location)} is a symbolic link that leads out of ${top.path}`,
@@ -80,7 +80,7 @@ export class LocalTree implements SourceTree<string>, TargetTree<string> {
         },
       )
     const above = real.replace(/[^/]+$/, '')
-    const directory = itemOf(above, '', await explained(above, stat(raw(above), BIG)))
+    const directory = itemOf(above, '', await withFileError(above, stat(raw(above), BIG)))
     return { parent: directory, name: nameOf(real), old: itemOf(real, nameOf(real), target) }
   }
 
@@ -88,7 +88,7 @@ export class LocalTree implements SourceTree<string>, TargetTree<string> {
   private async resolveLossyName(location: string): Promise<string> {
     const above = location.replace(/[^/]*\/*$/, '')
     const names = await readdir(raw(above || '.'), { encoding: 'latin1' }).catch(() => [])
-    const found = alike(
+    const found = lossyMatches(
       nameOf(location),
       names.map(name => ({ name })),
     )
@@ -97,11 +97,11 @@ export class LocalTree implements SourceTree<string>, TargetTree<string> {
 
   async list(directory: Item<string>): Promise<readonly Item<string>[]> {
     const { location } = directory
-    const names = await explained(location, readdir(raw(location), { encoding: 'buffer' }))
+    const names = await withFileError(location, readdir(raw(location), { encoding: 'buffer' }))
     const items: Item<string>[] = []
     for (const bytes of names) {
       const name = bytes.toString('latin1')
-      const path = below(location, name)
+      const path = childPath(location, name)
       const found = await statsAt(path, lstat)
       // A file that has vanished fails when it is read, and keeps no other file back.
       const vanished = { ...directory, type: 'file', name, location: path, path: fromWireName(path) } as const
@@ -111,23 +111,23 @@ export class LocalTree implements SourceTree<string>, TargetTree<string> {
   }
 
   async readlink({ location }: Item<string>): Promise<string> {
-    return (await explained(location, readlink(raw(location), { encoding: 'buffer' }))).toString('latin1')
+    return (await withFileError(location, readlink(raw(location), { encoding: 'buffer' }))).toString('latin1')
   }
 
   async *bytes({ location, name, path }: Item<string>, keeps: boolean): AsyncGenerator<FileChunk> {
-    await using file = await explained(location, open(raw(location), 'r'))
+    await using file = await withFileError(location, open(raw(location), 'r'))
     const stat = async (): Promise<Item<string>> =>
-      itemOf(location, name, await explained(location, file.stat(BIG)))
+      itemOf(location, name, await withFileError(location, file.stat(BIG)))
     const opened = await stat()
     yield* consistentBytes(path, opened, () => chunksOf(file, opened, keeps), stat)
   }
 
   async directory(parent: Item<string>, name: string, mode: number): Promise<Item<string>> {
-    const location = below(parent.location, name)
+    const location = childPath(parent.location, name)
     await mkdir(raw(location), mode | 0o700).catch(error => {
-      if (error.code !== 'EEXIST') throw failure(location, error)
+      if (error.code !== 'EEXIST') throw toFileError(location, error)
     })
-    const found = itemOf(location, name, await explained(location, lstat(raw(location), BIG)))
+    const found = itemOf(location, name, await withFileError(location, lstat(raw(location), BIG)))
     // Refuse a symbolic link here: it would redirect the server's files to an arbitrary place.
     if (found.type !== 'directory')
       throw new StackError('ERR_ALREADY', `${found.path} is there already, and is not a directory`, {
@@ -138,10 +138,10 @@ export class LocalTree implements SourceTree<string>, TargetTree<string> {
 
   async file(
     { parent, name, old }: CopySlot<string>,
-    { mode, setsMode, hasHoles }: FileLike,
+    { mode, setsMode, hasHoles }: CopyAttributes,
     source: AsyncIterable<FileChunk>,
   ): Promise<void> {
-    const location = below(parent.location, name)
+    const location = childPath(parent.location, name)
     await this.replace(parent, location, async draft => {
       // No other user may open the draft before it has its owner and mode.
       const file = await open(raw(draft), 'wx', old === null ? mode : 0o600)
@@ -162,7 +162,7 @@ export class LocalTree implements SourceTree<string>, TargetTree<string> {
             size += bytes
             continue
           }
-          const parts = hasHoles ? betweenHoles(bytes, BLOCK_BYTES) : [{ begin: 0, end: bytes.length }]
+          const parts = hasHoles ? dataExtents(bytes, BLOCK_BYTES) : [{ begin: 0, end: bytes.length }]
           for (const { begin, end } of parts)
             for (let at = begin; at < end;)
               at += (await file.write(bytes, at, end - at, size + at)).bytesWritten
@@ -182,7 +182,7 @@ export class LocalTree implements SourceTree<string>, TargetTree<string> {
   }
 
   link(parent: Item<string>, name: string, target: string): Promise<void> {
-    return this.replace(parent, below(parent.location, name), draft => symlink(raw(target), raw(draft)))
+    return this.replace(parent, childPath(parent.location, name), draft => symlink(raw(target), raw(draft)))
   }
 
   async preserve(
@@ -190,11 +190,11 @@ export class LocalTree implements SourceTree<string>, TargetTree<string> {
     name: string | null,
     { type, mode, times }: Pick<Item<unknown>, 'type' | 'mode' | 'times'>,
   ): Promise<void> {
-    const location = name === null ? parent.location : below(parent.location, name)
+    const location = name === null ? parent.location : childPath(parent.location, name)
     // A directory keeps the set-group-ID bit that it has inherited.
     const inherited = name === null ? parent.mode & 0o2000 : 0
-    if (type !== 'link') await explained(location, chmod(raw(location), mode | inherited))
-    await explained(location, lutimes(raw(location), secondsOf(times.atime), secondsOf(times.mtime)))
+    if (type !== 'link') await withFileError(location, chmod(raw(location), mode | inherited))
+    await withFileError(location, lutimes(raw(location), secondsOf(times.atime), secondsOf(times.mtime)))
   }
 
   private async replace(
@@ -204,14 +204,14 @@ export class LocalTree implements SourceTree<string>, TargetTree<string> {
   ): Promise<void> {
     const existing = await lstat(raw(location), BIG).then(typeOf, () => 'file')
     if (existing === 'device' || existing === 'pipe' || existing === 'socket')
-      throw noFile(fromWireName(location), existing)
-    const draft = below(parent.location, draftName(this.runtime))
+      throw notRegularFileError(fromWireName(location), existing)
+    const draft = childPath(parent.location, draftName(this.runtime))
     try {
       await make(draft)
       await rename(raw(draft), raw(location))
     } catch (error) {
       await unlink(raw(draft)).catch(() => {})
-      throw failure(location, error)
+      throw toFileError(location, error)
     }
   }
 }
@@ -226,7 +226,7 @@ async function* chunksOf(
   for (let offset = 0; ;) {
     const start = hasHoles ? await dataAfter(file, offset) : offset
     if (start > offset) yield start - offset
-    const { bytesRead } = await explained(location, file.read(chunk, 0, chunk.length, start))
+    const { bytesRead } = await withFileError(location, file.read(chunk, 0, chunk.length, start))
     if (bytesRead === 0) return
     offset = start + bytesRead
     yield chunk.subarray(0, bytesRead)
@@ -248,17 +248,17 @@ function unlessForbidden(error: NodeJS.ErrnoException): false {
 }
 
 const realLocation = async (location: string): Promise<string> =>
-  (await explained(location, realpath(raw(location), { encoding: 'buffer' }))).toString('latin1')
+  (await withFileError(location, realpath(raw(location), { encoding: 'buffer' }))).toString('latin1')
 
 const secondsOf = ({ seconds, nseconds }: Nfstime3): number => utimesSeconds(seconds, nseconds)
 
 const statsAt = (location: string, statFile = stat): Promise<BigIntStats | null> =>
-  explained(location, statFile(raw(location), BIG)).catch(error => {
+  withFileError(location, statFile(raw(location), BIG)).catch(error => {
     if (error.code === 'ERR_NOT_FOUND') return null
     throw error
   })
 const raw = (location: string): Buffer => Buffer.from(location, 'latin1')
-const below = (location: string, name: string): string =>
+const childPath = (location: string, name: string): string =>
   location.endsWith('/') ? location + name : `${location}/${name}`
 const nameOf = (location: string): string => location.replace(/\/+$/, '').replace(/^.*\//s, '')
 
@@ -287,9 +287,9 @@ function typeOf(stats: BigIntStats): FileType {
   return stats.isFIFO() ? 'pipe' : 'device'
 }
 
-const explained = <T>(location: string, work: Promise<T>): Promise<T> =>
+const withFileError = <T>(location: string, work: Promise<T>): Promise<T> =>
   work.catch(error => {
-    throw failure(location, error)
+    throw toFileError(location, error)
   })
 
 const CODES: Readonly<Record<string, readonly [code: StackError['code'], text: string, hint?: string]>> = {
@@ -310,7 +310,7 @@ const CODES: Readonly<Record<string, readonly [code: StackError['code'], text: s
 }
 
 /** Translates an error of this host's file system; other errors pass unchanged. */
-function failure(location: string, error: unknown): unknown {
+function toFileError(location: string, error: unknown): unknown {
   const { code = '', message } = error as NodeJS.ErrnoException
   if (error instanceof StackError || !/^E[A-Z0-9]+$/.test(code)) return error
   const [known, text, hint] = CODES[code] ?? ['ERR_HOST', message]

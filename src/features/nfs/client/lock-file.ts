@@ -17,7 +17,7 @@ import { storedCallersXdr, storedLockXdr } from '../service/locks-types.ts'
  */
 const GRANT_MS = 30_000
 /** Longest wait for the release of a lock that was not granted, in ms. The release goes on afterwards. */
-const LEAVE_MS = 2_000
+const RELEASE_MS = 2_000
 
 /** Options of {@link lockFile}. */
 export interface FileLockOptions extends LeaseOptions {
@@ -56,7 +56,7 @@ export async function lockFile(
   options: FileLockOptions,
 ): Promise<Lease> {
   const { address: from = '', machine = '', onStranger, ...rest } = options
-  const address = from === '' ? '' : addressIn(from)
+  const address = from === '' ? '' : canonicalAddress(from)
   if (address === '' && machine === '')
     throw new StackError('ERR_BAD_ARGUMENT', 'a lock needs the address or the machine of its holder')
   const location = path
@@ -64,7 +64,7 @@ export async function lockFile(
     .filter(name => name !== '')
     .join('/')
   const lease = await new Leases(store, time).acquire(`files/${location}`, rest)
-  const granted = async (): Promise<void> => {
+  const waitForGrant = async (): Promise<void> => {
     const xdr = new XdrBytes()
     const key = LOCKS + location
     const value = xdr.encode(storedLockXdr, { format: 1, lock: { address, machine, isGranted: false } })
@@ -86,16 +86,16 @@ export async function lockFile(
     if (callers !== null) onStranger?.(xdr.decode(storedCallersXdr, callers.value).callers)
   }
   try {
-    await unlessAborted(granted(), options.signal, lease.signal)
+    await unlessAborted(waitForGrant(), options.signal, lease.signal)
     return lease
   } catch (error) {
-    await within(time, LEAVE_MS, lease.abandon())
+    await within(time, RELEASE_MS, lease.abandon())
     throw error
   }
 }
 
 /** @returns the address in the server's canonical form; any other spelling would lock out the holder too */
-function addressIn(text: string): string {
+function canonicalAddress(text: string): string {
   const address = parseAddress(text)
   if (address !== null) return formatAddress(address).replace(/^::ffff:/, '')
   throw new StackError('ERR_BAD_ARGUMENT', `${JSON.stringify(text)} is not an address`, {

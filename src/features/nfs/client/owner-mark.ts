@@ -41,16 +41,16 @@ export class OwnerMark {
   }
 
   /** @returns whether the process that set mark `id` is still running; if not, the mark is removed */
-  async runs(id: string): Promise<boolean> {
+  async isAlive(id: string): Promise<boolean> {
     if (id === this.id) return true
     const path = pathOf(this.folder, id)
-    const isAnswered = await new Promise<boolean>(resolve => {
+    const isListening = await new Promise<boolean>(resolve => {
       const socket = connect(path, () => resolve(true))
       socket.on('error', error => resolve(!isRefused(error)))
       socket.on('connect', () => socket.destroy())
     })
-    if (!isAnswered) await rm(path, { force: true })
-    return isAnswered
+    if (!isListening) await rm(path, { force: true })
+    return isListening
   }
 
   async remove(): Promise<void> {

@@ -25,12 +25,12 @@ export interface FileAccess {
 export async function inheritOwner(
   old: Ownership,
   oldAcl: Acl,
-  made: Pick<Ownership, 'uid' | 'gid'>,
+  created: Pick<Ownership, 'uid' | 'gid'>,
   chown: (uid: number | null, gid: number) => Promise<boolean>,
 ): Promise<FileAccess> {
-  const hasBoth = made.uid !== old.uid && (await chown(old.uid, old.gid))
-  const hasUser = hasBoth || made.uid === old.uid
-  const hasGroup = hasBoth || made.gid === old.gid || (await chown(null, old.gid))
+  const hasBoth = created.uid !== old.uid && (await chown(old.uid, old.gid))
+  const hasUser = hasBoth || created.uid === old.uid
+  const hasGroup = hasBoth || created.gid === old.gid || (await chown(null, old.gid))
   const same = isExtended(oldAcl) ? withMode(oldAcl, old.mode) : aclOfMode(old.mode)
   const acl = hasGroup ? same : forOtherGroup(same)
   const special = old.mode & 0o7000 & ~(hasUser ? 0 : SET_UID) & ~(hasGroup ? 0 : SET_GID)

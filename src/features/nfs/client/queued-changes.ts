@@ -34,7 +34,7 @@ export class QueuedChanges {
     const files = await ChangeFiles.open(folder, server)
     const queued = new QueuedChanges(files, maxBytes)
     try {
-      for (const change of await files.left()) queued.adopt(change)
+      for (const change of await files.adoptOrphans()) queued.adopt(change)
     } catch (error) {
       await files.close()
       throw error
@@ -59,8 +59,8 @@ export class QueuedChanges {
    * @param isSent - whether the server may have it already
    * @throws StackError `ERR_NO_BUFFERS`, `ERR_DISK_FULL`, `ERR_ACCESS`; earlier changes are kept then
    */
-  keep(path: string, bytes: Uint8Array, base: string | null, isSent: boolean): Promise<void> {
-    return this.inTurn(() => this.add(path, bytes, base, isSent))
+  enqueue(path: string, bytes: Uint8Array, base: string | null, isSent: boolean): Promise<void> {
+    return this.serialize(() => this.add(path, bytes, base, isSent))
   }
 
   private async add(path: string, bytes: Uint8Array, base: string | null, isSent: boolean): Promise<void> {
@@ -90,7 +90,7 @@ export class QueuedChanges {
     else this.changes.set(path, change)
   }
 
-  private inTurn(update: () => Promise<void>): Promise<void> {
+  private serialize(update: () => Promise<void>): Promise<void> {
     const updated = this.storing.then(update)
     this.storing = updated.catch(() => {})
     return updated
@@ -100,9 +100,9 @@ export class QueuedChanges {
    * Records that the server has a change, and drops it unless a newer one exists.
    * @param version - the server's version, which becomes the base of any newer change
    */
-  done(path: string, change: QueuedChange, version: string | null): Promise<void> {
+  markSent(path: string, change: QueuedChange, version: string | null): Promise<void> {
     // If the folder cannot be updated, nothing is lost: the next program compares its files with the server's.
-    return this.inTurn(() => this.settle(path, change, version)).catch(() => {})
+    return this.serialize(() => this.settle(path, change, version)).catch(() => {})
   }
 
   private async settle(path: string, change: QueuedChange, version: string | null): Promise<void> {

@@ -5,7 +5,7 @@ import { FilesError } from './failure.ts'
 import type { Volume } from './volume.ts'
 
 /** Maximum READs in flight per reader. */
-const AHEAD = 4
+const READ_AHEAD = 4
 
 interface Chunk {
   readonly data: XdrOpaque
@@ -13,7 +13,7 @@ interface Chunk {
   readonly fileAttributes: PostOpAttr
 }
 
-const CUT = { text: 'it was truncated while it was read', hint: 'read it again' }
+const TRUNCATED = { text: 'it was truncated while it was read', hint: 'read it again' }
 
 /**
  * @param size - the file's known size; nothing beyond it is read ahead
@@ -30,9 +30,9 @@ export async function* readViews(
   end = Number.POSITIVE_INFINITY,
 ): AsyncGenerator<XdrOpaque> {
   const ahead: { readonly at: number; readonly count: number; readonly chunk: Promise<Chunk> }[] = []
-  const ask = (at: number, count: number): Promise<Chunk> => {
+  const requestChunk = (at: number, count: number): Promise<Chunk> => {
     const chunk = volume
-      .ask(path, () => volume.nfs.read({ file, offset: at, count }))
+      .call(path, () => volume.nfs.read({ file, offset: at, count }))
       .then(({ resok }) => resok)
     // A consumer that stops early never awaits this piece.
     chunk.catch(() => {})
@@ -41,9 +41,9 @@ export async function* readViews(
   let next = start
   try {
     while (next < end || ahead.length > 0) {
-      while (next < end && (ahead.length === 0 || (ahead.length < AHEAD && next < size))) {
+      while (next < end && (ahead.length === 0 || (ahead.length < READ_AHEAD && next < size))) {
         const count = Math.min(volume.readBytes, end - next)
-        ahead.push({ at: next, count, chunk: ask(next, count) })
+        ahead.push({ at: next, count, chunk: requestChunk(next, count) })
         next += count
       }
       const { at, count, chunk } = ahead[0]!
@@ -57,11 +57,15 @@ export async function* readViews(
         const isAsBefore = eof && now.attributesFollow && now.attributes.size === size
         const hasShrunk = now.attributesFollow && now.attributes.size < Math.min(size, end)
         if (hasShrunk || (at + length < Math.min(size, end) && !isAsBefore))
-          throw new FilesError(Nfsstat3.NFS3ERR_NOT_SYNC, path, CUT)
+          throw new FilesError(Nfsstat3.NFS3ERR_NOT_SYNC, path, TRUNCATED)
         return
       }
       if (length < count)
-        ahead.unshift({ at: at + length, count: count - length, chunk: ask(at + length, count - length) })
+        ahead.unshift({
+          at: at + length,
+          count: count - length,
+          chunk: requestChunk(at + length, count - length),
+        })
     }
   } finally {
     for (const { chunk } of ahead)

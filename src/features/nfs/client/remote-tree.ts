@@ -5,15 +5,15 @@ import { fromWireName } from '../service/protocol/names.ts'
 import { Ftype3 } from '../service/protocol/nfs3-types.ts'
 import { consistentBytes, type SourceState } from './consistent-bytes.ts'
 import { endsWith, isStatus } from './failure.ts'
-import { statOf } from './file-stat.ts'
+import { toFileStat } from './file-stat.ts'
 import type { Files } from './files.ts'
 import { readViews } from './reading.ts'
 import { replaceByDraft, replaceFile } from './replacing.ts'
 import {
+  type CopyAttributes,
   type CopySlot,
   danglingLink,
   type FileChunk,
-  type FileLike,
   type Item,
   type SourceTree,
   type TargetTree,
@@ -48,14 +48,14 @@ export class RemoteTree implements SourceTree<RemoteLocation>, TargetTree<Remote
   /** A link is followed anywhere within its export. */
   async slot(parent: Item<RemoteLocation>, name: string): Promise<CopySlot<RemoteLocation>> {
     const { volume, handle } = parent.location
-    const path = below(parent.path, name)
+    const path = childPath(parent.path, name)
     const found = await volume.lookup(handle, name, path).catch(error => {
       if (isStatus(error, 'NFS3ERR_NOENT')) return null
       throw error
     })
     if (found?.attributes.type !== Ftype3.NF3LNK)
       return { parent, name, old: found && itemOf(volume, name, path, found) }
-    const real = await this.files.seat(path, true)
+    const real = await this.files.findSlot(path, true)
     const { dir, attributes } = real
     if (real.handle === undefined || attributes === null) throw danglingLink(path)
     const above = { handle: dir, attributes: await volume.attributes(dir, path) }
@@ -66,7 +66,7 @@ export class RemoteTree implements SourceTree<RemoteLocation>, TargetTree<Remote
   async list({ location, path }: Item<RemoteLocation>): Promise<readonly Item<RemoteLocation>[]> {
     const { volume, handle } = location
     const listed = await volume.list(handle, path)
-    return listed.map(one => itemOf(volume, one.name, below(path, one.name), one))
+    return listed.map(one => itemOf(volume, one.name, childPath(path, one.name), one))
   }
 
   readlink({ location, path }: Item<RemoteLocation>): Promise<string> {
@@ -101,33 +101,33 @@ export class RemoteTree implements SourceTree<RemoteLocation>, TargetTree<Remote
     mode: number,
   ): Promise<Item<RemoteLocation>> {
     const { volume, handle } = location
-    const own = below(path, name)
-    const made = await volume.mkdir(handle, name, mode | 0o700, own).catch(error => {
+    const own = childPath(path, name)
+    const created = await volume.mkdir(handle, name, mode | 0o700, own).catch(error => {
       if (endsWith(error, 'NFS3ERR_EXIST')) return volume.lookup(handle, name, own)
       throw error
     })
-    if (made.attributes.type !== Ftype3.NF3DIR)
+    if (created.attributes.type !== Ftype3.NF3DIR)
       throw new StackError('ERR_ALREADY', `${own} is there already, and is not a directory`, {
         hint: 'move it away, or name another target',
       })
-    return itemOf(volume, name, own, made)
+    return itemOf(volume, name, own, created)
   }
 
   async file(
     { parent, name, old }: CopySlot<RemoteLocation>,
-    { mode, setsMode, hasHoles }: FileLike,
+    { mode, setsMode, hasHoles }: CopyAttributes,
     source: AsyncIterable<FileChunk>,
   ): Promise<void> {
     const { volume, handle: dir } = parent.location
     const attributes = old && { ...old.location.attributes, ...(setsMode && { mode }) }
-    const path = old?.path ?? below(parent.path, name)
+    const path = old?.path ?? childPath(parent.path, name)
     const slot = { volume, dir, name, path, attributes, ...(old && { handle: old.location.handle }) }
     await replaceFile(slot, source, mode, this.runtime, { hasHoles })
   }
 
   async link({ location, path }: Item<RemoteLocation>, name: string, target: string): Promise<void> {
     const { volume, handle } = location
-    const own = below(path, name)
+    const own = childPath(path, name)
     await replaceByDraft({ volume, dir: handle, name, path: own }, this.runtime, async draft => {
       await volume.symlink(handle, draft, target, own)
       return volume.lookup(handle, draft, own)
@@ -140,7 +140,7 @@ export class RemoteTree implements SourceTree<RemoteLocation>, TargetTree<Remote
     { type, mode, times }: Pick<Item<unknown>, 'type' | 'mode' | 'times'>,
   ): Promise<void> {
     const { volume } = location
-    const own = name === null ? path : below(path, name)
+    const own = name === null ? path : childPath(path, name)
     const { handle, attributes } = name === null ? location : await volume.lookup(location.handle, name, own)
     // A directory keeps the set-group-ID bit that it has inherited.
     const inherited = type === 'directory' ? attributes.mode & 0o2000 : 0
@@ -150,7 +150,7 @@ export class RemoteTree implements SourceTree<RemoteLocation>, TargetTree<Remote
 
 function itemOf(volume: Volume, name: string, path: string, found: FoundFile): Item<RemoteLocation> {
   const { handle, attributes } = found
-  const { type, size, mode, uid, gid } = statOf(attributes)
+  const { type, size, mode, uid, gid } = toFileStat(attributes)
   const id = `${volume.name} ${attributes.fsid} ${attributes.fileid}`
   const hasHoles = attributes.used < size
   return {
@@ -168,5 +168,5 @@ function itemOf(volume: Volume, name: string, path: string, found: FoundFile): I
   }
 }
 
-const below = (path: string, name: string): string =>
+const childPath = (path: string, name: string): string =>
   `${(path || '.').replace(/\/$/, '')}/${fromWireName(name)}`

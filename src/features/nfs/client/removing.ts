@@ -4,10 +4,10 @@ import { StackError } from '../../../stack/base/errors.ts'
 import { fromWireName } from '../service/protocol/names.ts'
 import { Ftype3, type NfsFh3 } from '../service/protocol/nfs3-types.ts'
 import { endsWith, withChange } from './failure.ts'
-import type { Listed, Volume } from './volume.ts'
+import type { ListedFile, Volume } from './volume.ts'
 
 /** Number of files removed concurrently. */
-const AT_ONCE = 16
+const CONCURRENCY = 16
 
 /** @returns how many files and directories this call is known to have removed @throws FilesError, UnknownChange */
 export async function removeDirectory(
@@ -22,7 +22,7 @@ export async function removeDirectory(
     await removal.empty(directory, path)
     await volume.rmdir(parent, name, path, directory)
   } catch (error) {
-    throw removal.hasBegun ? withChange(error, true) : error
+    throw removal.hasStarted ? withChange(error, true) : error
   }
   return removal.count + 1
 }
@@ -30,7 +30,7 @@ export async function removeDirectory(
 class Removal {
   count = 0
   /** Whether anything may have been removed. */
-  hasBegun = false
+  hasStarted = false
   private readonly volume: Volume
 
   constructor(volume: Volume) {
@@ -41,8 +41,8 @@ class Removal {
     const listed = await this.volume.list(directory, path)
     for (const one of listed) if (isDirectory(one)) await this.remove(directory, one, path)
     const files = listed.filter(one => !isDirectory(one))
-    for (let at = 0; at < files.length; at += AT_ONCE) {
-      const removals = files.slice(at, at + AT_ONCE).map(one => this.remove(directory, one, path))
+    for (let at = 0; at < files.length; at += CONCURRENCY) {
+      const removals = files.slice(at, at + CONCURRENCY).map(one => this.remove(directory, one, path))
       // No call may still be on its way when a failure is reported.
       await Promise.allSettled(removals)
       await Promise.all(removals)
@@ -50,7 +50,7 @@ class Removal {
   }
 
   /** Tolerates that the file is gone already. If another one has its name, the directory cannot be removed. */
-  private async remove(directory: NfsFh3, one: Listed, above: string): Promise<void> {
+  private async remove(directory: NfsFh3, one: ListedFile, above: string): Promise<void> {
     const { name, handle } = one
     const path = `${above}/${fromWireName(name)}`
     try {
@@ -59,12 +59,12 @@ class Removal {
         await this.volume.rmdir(directory, name, path, handle)
       } else await this.volume.remove(directory, name, path, handle)
       this.count++
-      this.hasBegun = true
+      this.hasStarted = true
     } catch (error) {
-      this.hasBegun ||= error instanceof StackError && error.mayHaveRun
+      this.hasStarted ||= error instanceof StackError && error.mayHaveRun
       if (!endsWith(error, 'NFS3ERR_NOENT')) throw error
     }
   }
 }
 
-const isDirectory = ({ attributes }: Listed): boolean => attributes.type === Ftype3.NF3DIR
+const isDirectory = ({ attributes }: ListedFile): boolean => attributes.type === Ftype3.NF3DIR

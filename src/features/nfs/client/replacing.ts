@@ -3,10 +3,10 @@ import { delay } from '../../../stack/base/delay.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import type { Runtime } from '../../../stack/streams/runtime.ts'
 import { isExtended } from '../service/acl/entries.ts'
-import { betweenHoles } from '../service/file/holes.ts'
+import { dataExtents } from '../service/file/holes.ts'
 import { type Fattr3, Ftype3, type NfsFh3, Nfsstat3 } from '../service/protocol/nfs3-types.ts'
-import { endsWith, FilesError, noFile, UnknownChange, withChange } from './failure.ts'
-import { statOf } from './file-stat.ts'
+import { endsWith, FilesError, notRegularFileError, UnknownChange, withChange } from './failure.ts'
+import { toFileStat } from './file-stat.ts'
 import { inheritOwner } from './ownership.ts'
 import { type FileChunk, HOLE_BYTES_MIN } from './tree.ts'
 import type { FoundFile, Volume } from './volume.ts'
@@ -47,7 +47,7 @@ export async function replaceFile(
 ): Promise<Fattr3 | null> {
   const { volume, dir, path, attributes: old } = slot
   if (old?.type === Ftype3.NF3DIR) throw new FilesError(Nfsstat3.NFS3ERR_ISDIR, path)
-  if (old !== null && old.type !== Ftype3.NF3REG) throw noFile(path, statOf(old).type)
+  if (old !== null && old.type !== Ftype3.NF3REG) throw notRegularFileError(path, toFileStat(old).type)
   const reportedAcl = old === null ? null : await aclAt(slot)
   // Without rights for the group and others, no ACL gives anybody access.
   if (reportedAcl === 'hidden' && (old!.mode & 0o077) !== 0) throw hiddenAcl(path)
@@ -56,13 +56,17 @@ export async function replaceFile(
   const create = (draft: string): Promise<FoundFile> =>
     volume.create(dir, draft, old === null ? mode : 0o600, path, true)
   let written: Fattr3 | null = null
-  await replaceByDraft(slot, runtime, create, async ({ handle, attributes: made }) => {
+  await replaceByDraft(slot, runtime, create, async ({ handle, attributes: created }) => {
     const chown = (uid: number | null, gid: number): Promise<boolean> =>
       volume.setOwner(handle, uid, gid, path).then(() => true, unlessForbidden)
-    const inherited = old === null ? null : await inheritOwner(old, acl ?? [], made, chown)
+    const inherited = old === null ? null : await inheritOwner(old, acl ?? [], created, chown)
     await fill(volume, handle, path, source, hasHoles)
     // A plain list is set only to replace one that the draft got from its directory: some servers cannot set any.
-    if (inherited !== null && acl !== null && (isExtended(acl) || isListed(await volume.acl(handle, path))))
+    if (
+      inherited !== null &&
+      acl !== null &&
+      (isExtended(acl) || hasExtendedAcl(await volume.acl(handle, path)))
+    )
       await volume.setAcl(handle, inherited.acl, path)
     if (inherited !== null) await volume.setMode(handle, inherited.mode, path)
     if (isReported) written = await volume.attributes(handle, path)
@@ -72,7 +76,7 @@ export async function replaceFile(
 
 type ReportedAcl = Awaited<ReturnType<Volume['acl']>>
 
-const isListed = (acl: ReportedAcl): boolean => acl !== null && acl !== 'hidden' && isExtended(acl)
+const hasExtendedAcl = (acl: ReportedAcl): boolean => acl !== null && acl !== 'hidden' && isExtended(acl)
 
 const hiddenAcl = (path: string): StackError =>
   new StackError(
@@ -115,7 +119,7 @@ async function fill(
       offset += bytes
       continue
     }
-    const parts = hasHoles ? betweenHoles(bytes, HOLE_BYTES_MIN) : [{ begin: 0, end: bytes.length }]
+    const parts = hasHoles ? dataExtents(bytes, HOLE_BYTES_MIN) : [{ begin: 0, end: bytes.length }]
     for (const { begin, end } of parts) await writer.write(offset + begin, bytes.subarray(begin, end))
     offset += bytes.length
   }
@@ -134,30 +138,31 @@ export async function replaceByDraft(
   complete?: (made: FoundFile) => Promise<void>,
 ): Promise<void> {
   const draft = draftName(runtime)
-  let isMade = false
+  let isCreated = false
   let mayBeRenamed = false
   try {
-    const made = await create(draft).catch(error => {
+    const created = await create(draft).catch(error => {
       if (!(error instanceof UnknownChange)) throw error
       if (!endsWith(error, 'NFS3ERR_EXIST')) throw error.cause
       return volume.lookup(dir, draft, path)
     })
-    isMade = true
-    await complete?.(made)
-    await volume.rename(dir, draft, dir, name, path, made.handle).catch(async error => {
+    isCreated = true
+    await complete?.(created)
+    await volume.rename(dir, draft, dir, name, path, created.handle).catch(async error => {
       mayBeRenamed = error instanceof StackError && error.mayHaveRun
       // The draft's absence is no proof: it may have been deleted.
-      if (!(error instanceof UnknownChange && (await volume.isAt(dir, name, made.handle, path)))) throw error
+      if (!(error instanceof UnknownChange && (await volume.isAt(dir, name, created.handle, path))))
+        throw error
     })
   } catch (thrown) {
-    if (thrown instanceof FilesError && !isMade && !thrown.mayHaveRun) throw thrown
-    const fate = await cleanUp(volume, dir, draft, isMade ? 0 : CLEANUP_TRIES, runtime)
-    const mayHaveRun = mayBeRenamed && fate !== 'removed'
+    if (thrown instanceof FilesError && !isCreated && !thrown.mayHaveRun) throw thrown
+    const outcome = await cleanUp(volume, dir, draft, isCreated ? 0 : CLEANUP_TRIES, runtime)
+    const mayHaveRun = mayBeRenamed && outcome !== 'removed'
     const error = withChange(
       thrown instanceof UnknownChange && !mayHaveRun ? thrown.cause : thrown,
       mayHaveRun,
     )
-    if (fate !== 'left') throw error
+    if (outcome !== 'left') throw error
     if (volume.drafts.length < DRAFTS_MAX) volume.drafts.push({ dir, name: draft })
     if (!(error instanceof StackError) || error instanceof FilesError) throw error
     throw new StackError(error.code, error.message, {
@@ -191,11 +196,10 @@ async function cleanUp(
   more: number,
   runtime: Runtime,
 ): Promise<'removed' | 'absent' | 'left'> {
-  const answer = await volume.nfs
+  const reply = await volume.nfs
     .remove({ object: { dir, name } }, { timeoutMs: CLEANUP_MS })
     .catch(() => null)
-  if (answer?.status !== Nfsstat3.NFS3ERR_NOENT)
-    return answer?.status === Nfsstat3.NFS3_OK ? 'removed' : 'left'
+  if (reply?.status !== Nfsstat3.NFS3ERR_NOENT) return reply?.status === Nfsstat3.NFS3_OK ? 'removed' : 'left'
   if (more === 0) return 'absent'
   await delay(runtime, CLEANUP_PAUSE_MS)
   return cleanUp(volume, dir, name, more - 1, runtime)

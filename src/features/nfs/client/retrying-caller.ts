@@ -15,7 +15,7 @@ import type { Runtime } from '../../../stack/streams/runtime.ts'
 import { Nfsstat3 } from '../service/protocol/nfs3-types.ts'
 
 /** Time without a reply after which the wait is reported, in ms. */
-const SILENCE_MS = 2_000
+const REPORT_WAIT_MS = 2_000
 /** Delay before retrying after NFS3ERR_JUKEBOX, or after a lost call, in ms. */
 const PAUSE_MS = 100
 const PAUSE_MAX_MS = 5_000
@@ -62,9 +62,9 @@ export class RetryingCaller implements RpcCaller {
       this.arm()
     }
     try {
-      const answer = await this.caller.call(procedure, argument, options ?? this.callOptions)
+      const reply = await this.caller.call(procedure, argument, options ?? this.callOptions)
       this.noteReply()
-      return answer
+      return reply
     } finally {
       this.outstanding--
       if (this.outstanding === 0) this.runtime.timers.cancel(this.timer)
@@ -84,13 +84,13 @@ export class RetryingCaller implements RpcCaller {
 
   private arm(): void {
     const { clock, timers } = this.runtime
-    if (!this.timer.armed) timers.arm(this.timer, after(clock.now(), milliseconds(SILENCE_MS / 2)))
+    if (!this.timer.armed) timers.arm(this.timer, after(clock.now(), milliseconds(REPORT_WAIT_MS / 2)))
   }
 
   private check(): void {
     if (this.outstanding === 0) return
-    const silentUs = this.runtime.clock.now() - this.repliedAt
-    if (silentUs >= SILENCE_MS * 1_000) this.report('away', true)
+    const sinceReplyUs = this.runtime.clock.now() - this.repliedAt
+    if (sinceReplyUs >= REPORT_WAIT_MS * 1_000) this.report('away', true)
     this.arm()
   }
 
@@ -104,18 +104,18 @@ export class RetryingCaller implements RpcCaller {
   async answered<R extends { readonly status: number }>(action: () => Promise<R>): Promise<R> {
     const { clock } = this.runtime
     const { signal } = this.options
-    const begun = clock.now()
-    const end = begun + this.options.patienceMs * 1_000
+    const startedAt = clock.now()
+    const end = startedAt + this.options.patienceMs * 1_000
     try {
       for (let failures = 0; ; failures++) {
         try {
-          const answer = await action()
-          const isPutOff = answer.status === Nfsstat3.NFS3ERR_JUKEBOX
-          if (!isPutOff || clock.now() >= end) return answer
-          if (clock.now() - begun >= SILENCE_MS * 1_000) this.report('busy', true)
+          const reply = await action()
+          const isPutOff = reply.status === Nfsstat3.NFS3ERR_JUKEBOX
+          if (!isPutOff || clock.now() >= end) return reply
+          if (clock.now() - startedAt >= REPORT_WAIT_MS * 1_000) this.report('busy', true)
         } catch (error) {
           const isLate = clock.now() >= end || signal?.aborted === true
-          if (!isLost(error) || isLate) throw this.explained(error)
+          if (!isLost(error) || isLate) throw this.explainError(error)
         }
         const leftMs = Math.max(1, (end - clock.now()) / 1_000)
         await pause(this.runtime, Math.min(backoff(PAUSE_MS, PAUSE_MAX_MS, failures), leftMs), signal)
@@ -128,7 +128,7 @@ export class RetryingCaller implements RpcCaller {
   }
 
   /** Rewords the error of an unanswered call for users who do not know RPC. */
-  private explained(error: unknown): unknown {
+  private explainError(error: unknown): unknown {
     const isUnavailable =
       error instanceof RpcError && error.outcome !== 'answered' && error.code !== 'ERR_CONN_ABORTED'
     if (!isUnavailable) return error

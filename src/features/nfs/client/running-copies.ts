@@ -3,7 +3,7 @@ import { StackError } from '../../../stack/base/errors.ts'
 import { withChange } from './failure.ts'
 
 /** Number of files copied concurrently. Small files are limited by latency, not bandwidth. */
-const AT_ONCE = 8
+const CONCURRENCY = 8
 
 export class RunningCopies {
   /** The first error that ends the whole copy; null without one. */
@@ -11,8 +11,8 @@ export class RunningCopies {
   private readonly running = new Set<Promise<void>>()
 
   /** @returns once another file may start */
-  async room(): Promise<void> {
-    while (this.running.size >= AT_ONCE) await Promise.race(this.running)
+  async waitForSlot(): Promise<void> {
+    while (this.running.size >= CONCURRENCY) await Promise.race(this.running)
   }
 
   start(work: Promise<void>): void {

@@ -8,9 +8,9 @@ import type { ChannelSource } from '../../../distributed/rpc/index.ts'
 import { RpcError } from '../../../distributed/rpc/outcome.ts'
 import { rpcbindLookup } from '../../../distributed/rpc/rpcbind/client.ts'
 import { isRefusedByGate } from '../../../distributed/rpc/server/gate.ts'
-import { callName } from '../../../stack/base/call-name.ts'
 import { delay } from '../../../stack/base/delay.ts'
 import { StackError } from '../../../stack/base/errors.ts'
+import { raceAddresses } from '../../../stack/base/happy-eyeballs.ts'
 import { requireTime } from '../../../stack/base/require-time.ts'
 import { forOtherSystems, type SocketHost } from '../../../stack/socket/host.ts'
 import { MountV3Client } from '../service/protocol/mount3-types.ts'
@@ -24,7 +24,7 @@ const VERSION = 3
 const NFS_PORT = 2_049
 const RPCBIND_PORT = 111
 /** Timeout for a server's first reply, in ms. Allows for a failover, which takes ten seconds. */
-const FIRST_MS = 20_000
+const FIRST_REPLY_MS = 20_000
 const RPCBIND_MS = 3_000
 const RECORD_BYTES_MAX = 4 * 1024 * 1024
 /** Range of privileged source ports. Lower ports are for well-known services. */
@@ -103,7 +103,7 @@ export class ServerLink {
       return link
     }
     const wait = (ms: number): Promise<void> => delay(host.runtime, ms)
-    return callName(addresses, { attempt, discard, wait }, new AbortController().signal)
+    return raceAddresses(addresses, { attempt, discard, wait }, new AbortController().signal)
   }
 
   /** The server's name, for messages. */
@@ -128,22 +128,22 @@ export class ServerLink {
   }
 
   /** Asks the MOUNT program. */
-  async askMount<R>(ask: (mount: MountV3Client) => Promise<R>): Promise<R> {
+  async callMount<R>(call: (mount: MountV3Client) => Promise<R>): Promise<R> {
     const { mountPort } = this.options
-    if (mountPort !== undefined || this.port === null) return this.askMountAt(mountPort ?? null, ask)
+    if (mountPort !== undefined || this.port === null) return this.callMountAt(mountPort ?? null, call)
     try {
-      return await this.askMountAt(this.port, ask)
+      return await this.callMountAt(this.port, call)
     } catch (error) {
       // Most servers run MOUNT on a separate port.
       if (!(error instanceof RpcError) || error.status !== 'PROG_UNAVAIL') throw error
-      return this.askMountAt(null, ask)
+      return this.callMountAt(null, call)
     }
   }
 
-  private async askMountAt<R>(port: number | null, ask: (mount: MountV3Client) => Promise<R>): Promise<R> {
+  private async callMountAt<R>(port: number | null, call: (mount: MountV3Client) => Promise<R>): Promise<R> {
     const client = await this.connect(MOUNT, port)
     try {
-      return await ask(new MountV3Client(client))
+      return await call(new MountV3Client(client))
     } finally {
       this.clients.delete(client)
       client.close()
@@ -174,7 +174,7 @@ export class ServerLink {
       program,
       version: VERSION,
       credentials: sysAuth({ stamp: 0, machineName: 'putnext', uid, gid, gids }),
-      timeoutMs: FIRST_MS,
+      timeoutMs: FIRST_REPLY_MS,
       maxMessageBytes: RECORD_BYTES_MAX,
       atMostOnce: true,
     })
@@ -182,7 +182,7 @@ export class ServerLink {
 
   private unreachable(error: unknown, program: number): unknown {
     if (!(error instanceof StackError)) return error
-    const what = program === MOUNT ? 'the MOUNT program' : 'the file server'
+    const subject = program === MOUNT ? 'the MOUNT program' : 'the file server'
     const call = error instanceof RpcError ? error : null
     const denied = call?.outcome === 'answered' ? call.detail : undefined
     const hint =
@@ -190,12 +190,12 @@ export class ServerLink {
         ? error.hint
         : 'check the address, and that an NFS server runs there; its port can be named'
     // The connection was established, but no valid reply arrived.
-    const isSilent = call?.outcome === 'unknown'
-    const reason = isSilent
+    const isUnanswered = call?.outcome === 'unknown'
+    const reason = isUnanswered
       ? 'something takes connections there, but answers no calls'
       : (call?.detail ?? error.message)
     const outcome = denied === undefined ? `cannot be reached: ${reason}` : `denied the call: ${denied}`
-    return new StackError(error.code, `${what} at ${this.name} ${outcome}`, {
+    return new StackError(error.code, `${subject} at ${this.name} ${outcome}`, {
       cause: error,
       mayHaveRun: false,
       ...(hint === undefined ? {} : { hint }),

@@ -34,7 +34,7 @@ export interface Item<P> {
   readonly path: string
 }
 
-export interface FileLike extends Pick<Item<unknown>, 'mode' | 'hasHoles'> {
+export interface CopyAttributes extends Pick<Item<unknown>, 'mode' | 'hasHoles'> {
   /** Whether `mode` applies to an existing file too, instead of only to a new one. */
   readonly setsMode: boolean
 }
@@ -75,7 +75,7 @@ export interface TargetTree<P> {
    */
   slot(parent: Item<P>, name: string, top: Item<P> | null): Promise<CopySlot<P>>
   /** Writes a whole file atomically. An existing file keeps its mode, and its owner where that is permitted. */
-  file(slot: CopySlot<P>, like: FileLike, source: AsyncIterable<FileChunk>): Promise<void>
+  file(slot: CopySlot<P>, like: CopyAttributes, source: AsyncIterable<FileChunk>): Promise<void>
   link(parent: Item<P>, name: string, target: string): Promise<void>
   /** Gives a copy the times and permissions of its original. @param name - null for `parent` itself */
   preserve(

@@ -40,7 +40,7 @@ export interface FoundFile {
   readonly attributes: Fattr3
 }
 
-export interface Listed extends FoundFile {
+export interface ListedFile extends FoundFile {
   readonly name: string
 }
 
@@ -53,8 +53,8 @@ const UNCHANGED: Sattr3 = {
   mtime: { setIt: TimeHow.DONT_CHANGE },
 }
 
-type Answer = { readonly status: number }
-type Done<R> = Extract<R, { readonly status: typeof Nfsstat3.NFS3_OK }>
+type StatusReply = { readonly status: number }
+type OkReply<R> = Extract<R, { readonly status: typeof Nfsstat3.NFS3_OK }>
 
 export class Volume {
   /** The mounted path, such as `/data`. */
@@ -79,23 +79,23 @@ export class Volume {
 
   /** @param root - root handle from the MOUNT protocol */
   static async open(name: string, root: NfsFh3, caller: RetryingCaller, hasAcls = true): Promise<Volume> {
-    const answer = await caller.answered(() => nfsOf(caller).fsinfo({ fsroot: root }))
-    if (answer.status !== Nfsstat3.NFS3_OK) throw new FilesError(answer.status, name)
-    const volume = new Volume(name, root, caller, answer.resok)
+    const reply = await caller.answered(() => nfsOf(caller).fsinfo({ fsroot: root }))
+    if (reply.status !== Nfsstat3.NFS3_OK) throw new FilesError(reply.status, name)
+    const volume = new Volume(name, root, caller, reply.resok)
     volume.hasAcls = hasAcls
     return volume
   }
 
   /** Number of connections lost so far. The RPC client resends an idempotent call, such as WRITE, by itself then. */
-  get losses(): number {
+  get connectionLosses(): number {
     return this.caller.caller.counters['connections-lost']
   }
 
   /** Makes a call that can be repeated without harm. @param path - for messages @throws FilesError */
-  async ask<R extends Answer>(path: string, action: () => Promise<R>): Promise<Done<R>> {
-    const answer = await this.caller.answered(action)
-    if (answer.status !== Nfsstat3.NFS3_OK) throw new FilesError(answer.status, path)
-    return answer as Done<R>
+  async call<R extends StatusReply>(path: string, action: () => Promise<R>): Promise<OkReply<R>> {
+    const reply = await this.caller.answered(action)
+    if (reply.status !== Nfsstat3.NFS3_OK) throw new FilesError(reply.status, path)
+    return reply as OkReply<R>
   }
 
   /**
@@ -104,11 +104,11 @@ export class Volume {
    * @param check - runs before each repeat, and throws if a repeat could do harm
    * @throws FilesError, UnknownChange; `mayHaveRun` is false only if nothing was changed
    */
-  private async change<R extends Answer>(
+  private async change<R extends StatusReply>(
     path: string,
     action: () => Promise<R>,
     check?: () => Promise<void>,
-  ): Promise<Done<R>> {
+  ): Promise<OkReply<R>> {
     let isLost = false
     const attempt = async (): Promise<R> => {
       if (isLost) await check?.()
@@ -118,7 +118,7 @@ export class Volume {
       })
     }
     try {
-      return await this.ask(path, attempt)
+      return await this.call(path, attempt)
     } catch (error) {
       if (isLost && error instanceof FilesError) throw new UnknownChange(error)
       // A server may fail after the change, while it writes it to stable storage.
@@ -127,7 +127,7 @@ export class Volume {
   }
 
   /** Removes or moves a name. A repeat must not hit another file that has got the name meanwhile. */
-  private async takeName<R extends Answer>(
+  private async removeOrMove<R extends StatusReply>(
     { dir, name }: Diropargs3,
     path: string,
     known: NfsFh3 | undefined,
@@ -154,19 +154,22 @@ export class Volume {
   }
 
   async attributes(object: NfsFh3, path: string): Promise<Fattr3> {
-    return (await this.ask(path, () => this.nfs.getattr({ object }))).resok.objAttributes
+    return (await this.call(path, () => this.nfs.getattr({ object }))).resok.objAttributes
   }
 
   async lookup(dir: NfsFh3, name: string, path: string): Promise<FoundFile> {
-    const { resok } = await this.ask(path, () => this.nfs.lookup({ what: { dir, name } }))
-    return { handle: resok.object, attributes: await this.known(resok.object, resok.objAttributes, path) }
+    const { resok } = await this.call(path, () => this.nfs.lookup({ what: { dir, name } }))
+    return {
+      handle: resok.object,
+      attributes: await this.resolveAttributes(resok.object, resok.objAttributes, path),
+    }
   }
 
-  private async known(handle: NfsFh3, postOp: PostOpAttr, path: string): Promise<Fattr3> {
+  private async resolveAttributes(handle: NfsFh3, postOp: PostOpAttr, path: string): Promise<Fattr3> {
     return postOp.attributesFollow ? postOp.attributes : this.attributes(handle, path)
   }
 
-  private async made(
+  private async resolveCreated(
     dir: NfsFh3,
     name: string,
     path: string,
@@ -181,7 +184,7 @@ export class Volume {
   }
 
   async readlink(symlink: NfsFh3, path: string): Promise<string> {
-    return (await this.ask(path, () => this.nfs.readlink({ symlink }))).resok.data
+    return (await this.call(path, () => this.nfs.readlink({ symlink }))).resok.data
   }
 
   /** Creates an empty file, or opens an existing one. @param isNew - fail if the file exists */
@@ -189,13 +192,13 @@ export class Volume {
     const objAttributes = withMode(mode)
     const how = { mode: isNew ? Createmode3.GUARDED : Createmode3.UNCHECKED, objAttributes }
     const { resok } = await this.change(path, () => this.nfs.create({ where: { dir, name }, how }))
-    return this.made(dir, name, path, resok.obj, resok.objAttributes)
+    return this.resolveCreated(dir, name, path, resok.obj, resok.objAttributes)
   }
 
   async mkdir(dir: NfsFh3, name: string, mode: number, path: string): Promise<FoundFile> {
     const attributes = withMode(mode)
     const { resok } = await this.change(path, () => this.nfs.mkdir({ where: { dir, name }, attributes }))
-    return this.made(dir, name, path, resok.obj, resok.objAttributes)
+    return this.resolveCreated(dir, name, path, resok.obj, resok.objAttributes)
   }
 
   async symlink(dir: NfsFh3, name: string, target: string, path: string): Promise<void> {
@@ -206,12 +209,12 @@ export class Volume {
   /** @param file - the name's handle, if it is known; the same for `rmdir` and `rename` */
   async remove(dir: NfsFh3, name: string, path: string, file?: NfsFh3): Promise<void> {
     const object = { dir, name }
-    await this.takeName(object, path, file, () => this.nfs.remove({ object }))
+    await this.removeOrMove(object, path, file, () => this.nfs.remove({ object }))
   }
 
   async rmdir(dir: NfsFh3, name: string, path: string, file?: NfsFh3): Promise<void> {
     const object = { dir, name }
-    await this.takeName(object, path, file, () => this.nfs.rmdir({ object }))
+    await this.removeOrMove(object, path, file, () => this.nfs.rmdir({ object }))
   }
 
   async rename(
@@ -223,7 +226,7 @@ export class Volume {
     file?: NfsFh3,
   ): Promise<void> {
     const args = { from: { dir: from, name }, to: { dir: to, name: newName } }
-    await this.takeName(args.from, path, file, () => this.nfs.rename(args))
+    await this.removeOrMove(args.from, path, file, () => this.nfs.rename(args))
   }
 
   private async set(object: NfsFh3, newAttributes: Sattr3, path: string): Promise<void> {
@@ -243,12 +246,12 @@ export class Volume {
   /** @returns null if its file system has no ACLs; `hidden` if the server does not tell */
   async acl({ data }: NfsFh3, path: string): Promise<Acl | 'hidden' | null> {
     try {
-      const answer = await this.caller.answered(() =>
+      const reply = await this.caller.answered(() =>
         new AclV3Client(this.caller).get(data, HAS_ACCESS | HAS_ACCESS_COUNT),
       )
-      if ('found' in answer) return fromWire(answer.found.lists.access)
-      if (answer.status === Nfsstat3.NFS3ERR_NOTSUPP) return null
-      throw new FilesError(answer.status, path)
+      if ('found' in reply) return fromWire(reply.found.lists.access)
+      if (reply.status === Nfsstat3.NFS3ERR_NOTSUPP) return null
+      throw new FilesError(reply.status, path)
     } catch (error) {
       if (error instanceof RpcError && /^PRO[GC]_/.test(error.status ?? ''))
         return this.hasAcls ? 'hidden' : null
@@ -259,7 +262,7 @@ export class Volume {
   async setAcl({ data }: NfsFh3, acl: Acl, path: string): Promise<void> {
     const access = toWire(acl)
     const lists = { mask: HAS_ACCESS, accessCount: access.length, access, defaultCount: 0, defaults: [] }
-    await this.ask(path, () => new AclV3Client(this.caller).set(data, lists))
+    await this.call(path, () => new AclV3Client(this.caller).set(data, lists))
   }
 
   setSize(object: NfsFh3, size: number, path: string): Promise<void> {
@@ -283,11 +286,11 @@ export class Volume {
   }
 
   async space(path: string): Promise<FSSTAT3resok> {
-    return (await this.ask(path, () => this.nfs.fsstat({ fsroot: this.root }))).resok
+    return (await this.call(path, () => this.nfs.fsstat({ fsroot: this.root }))).resok
   }
 
   /** The entries of a directory, without `.` and `..`. */
-  async list(dir: NfsFh3, path: string): Promise<Listed[]> {
+  async list(dir: NfsFh3, path: string): Promise<ListedFile[]> {
     for (let times = 1; ; times++) {
       try {
         return await this.listOnce(dir, path)
@@ -298,8 +301,8 @@ export class Volume {
     }
   }
 
-  private async listOnce(dir: NfsFh3, path: string): Promise<Listed[]> {
-    const listed: Listed[] = []
+  private async listOnce(dir: NfsFh3, path: string): Promise<ListedFile[]> {
+    const listed: ListedFile[] = []
     let cookie = 0n
     let cookieverf: Uint8Array = NO_VERIFIER
     let isPlus = true
@@ -334,7 +337,7 @@ export class Volume {
     name: string,
     path: string,
     found: FoundFile | null,
-  ): Promise<Listed | null> {
+  ): Promise<ListedFile | null> {
     if (found !== null) return { name, ...found }
     try {
       return { name, ...(await this.lookup(dir, name, path)) }
@@ -352,7 +355,7 @@ export class Volume {
     path: string,
   ): Promise<Page | null> {
     const counts = { dircount: LIST_BYTES / 4, maxcount: LIST_BYTES }
-    const answer = await this.ask(path, () =>
+    const answer = await this.call(path, () =>
       this.nfs.readdirplus({ dir, cookie, cookieverf, ...counts }),
     ).catch(error => {
       if (isStatus(error, 'NFS3ERR_NOTSUPP')) return null
@@ -370,7 +373,7 @@ export class Volume {
 
   private async page(dir: NfsFh3, cookie: bigint, cookieverf: Uint8Array, path: string): Promise<Page> {
     const args = { dir, cookie, cookieverf, count: LIST_BYTES / 4 }
-    const { resok } = await this.ask(path, () => this.nfs.readdir(args))
+    const { resok } = await this.call(path, () => this.nfs.readdir(args))
     const entries = resok.reply.entries.map(({ name, cookie }) => ({ name, cookie, found: null }))
     return { entries, eof: resok.reply.eof, cookieverf: resok.cookieverf }
   }

@@ -1,10 +1,10 @@
 /** Resolves a path to a file: one LOOKUP per name, following symbolic links that stay within the export. */
 import { StackError } from '../../../stack/base/errors.ts'
-import { alike, isVague } from '../service/protocol/names.ts'
+import { isLossyName, lossyMatches } from '../service/protocol/names.ts'
 import { type Fattr3, Ftype3, type NfsFh3, Nfsstat3 } from '../service/protocol/nfs3-types.ts'
 import { FilesError, isStatus } from './failure.ts'
 import { pathNames } from './nfs-url.ts'
-import type { FoundFile, Listed, Volume } from './volume.ts'
+import type { FoundFile, ListedFile, Volume } from './volume.ts'
 
 /** Maximum symbolic links followed in one path, as on Linux. */
 const LINKS_MAX = 40
@@ -60,7 +60,7 @@ export async function walk(
   let links = 0
   for (let name = left.shift(); name !== undefined; name = left.shift()) {
     if (name === '..') {
-      if (trail.length === 1) throw outside(path, 'it')
+      if (trail.length === 1) throw outsideExportError(path, 'it')
       trail.pop()
       continue
     }
@@ -68,7 +68,7 @@ export async function walk(
     const found = await lookUp(volume, dir, name, path)
     if (found.attributes.type === Ftype3.NF3LNK && (follows || left.length > 0)) {
       const target = await volume.readlink(found.handle, path)
-      if (target.startsWith('/')) throw outside(path, `the symbolic link to ${target}`)
+      if (target.startsWith('/')) throw outsideExportError(path, `the symbolic link to ${target}`)
       if (++links > LINKS_MAX) throw tooManyLinks(path)
       left.unshift(...pathNames(target))
     } else trail.push({ volume, dir, path, trail: null, ...found })
@@ -77,12 +77,12 @@ export async function walk(
 }
 
 /** Looks up a name. One that is not valid UTF-8 can be given in the lossy form that `list` reports. */
-async function lookUp(volume: Volume, dir: NfsFh3, name: string, path: string): Promise<Listed> {
+async function lookUp(volume: Volume, dir: NfsFh3, name: string, path: string): Promise<ListedFile> {
   try {
     return { name, ...(await volume.lookup(dir, name, path)) }
   } catch (error) {
-    if (!isVague(name) || !isStatus(error, 'NFS3ERR_NOENT')) throw error
-    const [found, other] = alike(name, await volume.list(dir, path))
+    if (!isLossyName(name) || !isStatus(error, 'NFS3ERR_NOENT')) throw error
+    const [found, other] = lossyMatches(name, await volume.list(dir, path))
     if (found === undefined) throw error
     if (other === undefined) return found
     throw new StackError('ERR_CONFLICT', `${path}: several names there look like this, and none is UTF-8`, {
@@ -92,7 +92,7 @@ async function lookUp(volume: Volume, dir: NfsFh3, name: string, path: string): 
 }
 
 /** @throws FilesError if the parent directory does not exist; StackError for the root of an export */
-export async function seatOf(
+export async function findSlot(
   volume: Volume,
   names: readonly string[],
   path: string,
@@ -119,9 +119,9 @@ export async function seatOf(
   const target = follows ? await linkAt(volume, dir, name, path) : null
   if (target === null) return { volume, dir, name, path, attributes: null }
   // As with open(2), a dangling link creates the file at its target.
-  if (target.startsWith('/')) throw outside(path, `the symbolic link to ${target}`)
+  if (target.startsWith('/')) throw outsideExportError(path, `the symbolic link to ${target}`)
   if (links >= LINKS_MAX) throw tooManyLinks(path)
-  return seatOf(volume, [...above, ...pathNames(target)], path, follows, links + 1)
+  return findSlot(volume, [...above, ...pathNames(target)], path, follows, links + 1)
 }
 
 /** @returns a symbolic link's target; null if `name` is not a symbolic link */
@@ -141,7 +141,7 @@ function tooManyLinks(path: string): StackError {
   })
 }
 
-function outside(path: string, label: string): StackError {
+function outsideExportError(path: string, label: string): StackError {
   return new StackError('ERR_NOT_SUPPORTED', `${path}: ${label} leads out of the export`, {
     hint: 'name the file by a path within the export',
   })

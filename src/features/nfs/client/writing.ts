@@ -31,14 +31,14 @@ export async function writeInPlace(
   offset: number,
   bytes: Uint8Array,
 ): Promise<void> {
-  const { losses } = volume
+  const { connectionLosses: losses } = volume
   const writer = new FileWriter(volume, file, path)
   try {
     await writer.write(offset, bytes)
     await writer.commit()
   } catch (error) {
     await writer.idle()
-    throw withChange(error, writer.mayHaveWritten || volume.losses > losses)
+    throw withChange(error, writer.mayHaveWritten || volume.connectionLosses > losses)
   }
 }
 
@@ -67,13 +67,13 @@ export class FileWriter {
   async write(offset: number, bytes: Uint8Array): Promise<void> {
     const { writeBytes } = this.volume
     for (let at = 0; at < bytes.length; at += writeBytes) {
-      await this.room()
+      await this.waitForSlot()
       this.send({ offset: offset + at, bytes: bytes.subarray(at, at + writeBytes), verifier: '' })
     }
     if (this.bytes >= UNCOMMITTED_BYTES) await this.commit()
   }
 
-  private async room(): Promise<void> {
+  private async waitForSlot(): Promise<void> {
     while (this.sending.size >= WRITES) await Promise.race(this.sending)
     if (this.failure !== null) throw this.failure
   }
@@ -93,7 +93,7 @@ export class FileWriter {
     for (let at = 0; at < bytes.length;) {
       const rest = bytes.subarray(at)
       const args = { file, offset: offset + at, count: rest.length, stable: StableHow.UNSTABLE }
-      const { resok } = await volume.ask(path, () => volume.nfs.write({ ...args, data: XdrOpaque.of(rest) }))
+      const { resok } = await volume.call(path, () => volume.nfs.write({ ...args, data: XdrOpaque.of(rest) }))
       this.mayHaveWritten = true
       const count = Math.min(resok.count, rest.length)
       if (count === 0)
@@ -123,11 +123,11 @@ export class FileWriter {
       this.written = []
       this.bytes = 0
       if (written.length === 0) return
-      const { resok } = await volume.ask(path, () => volume.nfs.commit({ file, offset: 0, count: 0 }))
+      const { resok } = await volume.call(path, () => volume.nfs.commit({ file, offset: 0, count: 0 }))
       const verifier = verifierKey(resok.verf)
       for (const chunk of written) {
         if (chunk.verifier === verifier) continue
-        await this.room()
+        await this.waitForSlot()
         this.send(chunk)
       }
     }

@@ -6,14 +6,14 @@ import { setAcl } from '../../../../test/support/nfs/acl.ts'
 import { FileSite } from '../../../../test/support/nfs/file-site.ts'
 import { RpcError } from '../../../distributed/rpc/index.ts'
 import type { RpcContext } from '../../../distributed/rpc/stub-types.ts'
-import { missing, titled } from '../../../stack/host/testing/requirements.ts'
+import { missing, titleWithSkipReason } from '../../../stack/host/testing/requirements.ts'
 import { setTrust, type Trust } from '../../../stack/transport/trust.ts'
 import { Files, type FilesOptions } from '../client/index.ts'
 import { LocalTree } from '../client/local-tree.ts'
 import { AclV3Client, HAS_ACCESS } from './acl/acl-types.ts'
 import { type Acl, aclOfMode, readAcl, toWire } from './acl/entries.ts'
 import { ExportAdmission } from './admission.ts'
-import type { Exported } from './exported.ts'
+import type { NfsExport } from './nfs-export.ts'
 import { LockStatus, NlmV4Client } from './nlm/nlm-types.ts'
 import { Nfsstat3 } from './protocol/nfs3-types.ts'
 
@@ -79,10 +79,10 @@ describe('who may call', () => {
   ])('under trust, a %s at port %i, listed: %s, is %s', async (kind, port, hasHosts, standing) => {
     await start()
     const { runtime } = site.node
-    const exported = { admits: () => true, hasHosts, isInsecure: false } as unknown as Exported
+    const exported = { admits: () => true, hasHosts, isInsecure: false } as unknown as NfsExport
     const context = { peer: `10.0.0.1:${port}`, principal: { identity: kind && { kind } } } as RpcContext
     setTrust(runtime, {} as Trust)
-    const found = new ExportAdmission(runtime).standing(exported, context)
+    const found = new ExportAdmission(runtime).trustLevel(exported, context)
     setTrust(runtime, null)
     expect(found).toBe(standing)
   })
@@ -90,7 +90,7 @@ describe('who may call', () => {
 
 const reason = missing('shim') || (process.geteuid?.() === 0 ? '' : 'not root')
 
-describe.skipIf(reason !== '')(titled('a replaced file', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('a replaced file', reason), () => {
   const path = (name: string): string => join(site.directory, name)
   const aclOf = (name: string): Promise<Acl> => {
     const fd = openSync(path(name), 'r')

@@ -7,7 +7,7 @@ import { BoundedMap } from '../../../stack/base/bounded-map.ts'
 import { forwardedClients, SAME_NODE } from '../../../stack/socket/forwarded.ts'
 import type { Runtime } from '../../../stack/streams/runtime.ts'
 import { trustOf } from '../../../stack/transport/trust.ts'
-import type { Exported } from './exported.ts'
+import type { NfsExport } from './nfs-export.ts'
 
 /** `nobody`: the caller may use the export, but not as the user that it names. */
 export type ClientTrust = 'believed' | 'nobody' | 'wrong host' | 'wrong port'
@@ -17,9 +17,10 @@ const FIRST_UNPRIVILEGED_PORT = 1_024
 /** Maximum number of cached peers, and of remembered refusals. */
 const PEERS_MAX = 4_096
 /** Shortest time between two lines of the log, in microseconds. */
-const QUIET_US = 1_000_000
+const LOG_INTERVAL_US = 1_000_000
 
-const addressIn = (text: string): IpAddress | null => parseAddress(text.replace(/^::ffff:(?=\d+\.)|%.*/g, ''))
+const parsePeerAddress = (text: string): IpAddress | null =>
+  parseAddress(text.replace(/^::ffff:(?=\d+\.)|%.*/g, ''))
 
 interface Peer {
   readonly text: string
@@ -33,13 +34,13 @@ export class ExportAdmission {
   private readonly runtime: Runtime
   private readonly peers = new BoundedMap<string, Peer>(PEERS_MAX)
   private readonly reported = new BoundedMap<string, true>(PEERS_MAX)
-  private quietUntil = Number.NEGATIVE_INFINITY
+  private nextLogAt = Number.NEGATIVE_INFINITY
 
   constructor(runtime: Runtime) {
     this.runtime = runtime
   }
 
-  standing(exported: Exported, context: RpcContext): ClientTrust {
+  trustLevel(exported: NfsExport, context: RpcContext): ClientTrust {
     const { identity } = context.principal
     const { address, isPrivileged } = this.weakestOf(exported, context)
     if (address === null || !exported.admits(address)) return 'wrong host'
@@ -50,14 +51,14 @@ export class ExportAdmission {
     return identity === undefined ? 'wrong port' : 'nobody'
   }
 
-  admits(exported: Exported, context: RpcContext): boolean {
-    const standing = this.standing(exported, context)
-    if (standing !== 'believed') this.explain(exported, this.weakestOf(exported, context), standing)
-    return standing === 'believed' || standing === 'nobody'
+  admits(exported: NfsExport, context: RpcContext): boolean {
+    const trust = this.trustLevel(exported, context)
+    if (trust !== 'believed') this.explain(exported, this.weakestOf(exported, context), trust)
+    return trust === 'believed' || trust === 'nobody'
   }
 
   /** Of a caller and the clients that it names: one that the export does not list, or else one with a high port. */
-  private weakestOf(exported: Exported, { peer, connection }: RpcContext): Peer {
+  private weakestOf(exported: NfsExport, { peer, connection }: RpcContext): Peer {
     let weakest = this.peerOf(peer)
     const clients = connection && forwardedClients.get(connection)
     if (clients === undefined) return weakest
@@ -65,7 +66,9 @@ export class ExportAdmission {
       if (weakest.address === null || !exported.admits(weakest.address)) break
       const isPrivileged = weakest.isPrivileged && port < FIRST_UNPRIVILEGED_PORT
       weakest =
-        text === SAME_NODE ? { ...weakest, isPrivileged } : { text, address: addressIn(text), isPrivileged }
+        text === SAME_NODE
+          ? { ...weakest, isPrivileged }
+          : { text, address: parsePeerAddress(text), isPrivileged }
     }
     return weakest
   }
@@ -75,35 +78,33 @@ export class ExportAdmission {
     if (peer !== undefined) return peer
     const port = Number(text.slice(text.lastIndexOf(':') + 1))
     const host = peerAddress(text)
-    peer = { text: host, address: addressIn(host), isPrivileged: port < FIRST_UNPRIVILEGED_PORT }
+    peer = { text: host, address: parsePeerAddress(host), isPrivileged: port < FIRST_UNPRIVILEGED_PORT }
     this.peers.set(text, peer)
     this.onPeer(text)
     return peer
   }
 
-  private explain({ name, isInsecure }: Exported, peer: Peer, standing: ClientTrust): void {
+  private explain({ name, isInsecure }: NfsExport, peer: Peer, trust: ClientTrust): void {
     const now = this.runtime.clock.now()
-    if (now < this.quietUntil) return
+    if (now < this.nextLogAt) return
     const address = peer.text
     const line =
-      standing === 'wrong host' || isInsecure || peer.isPrivileged
-        ? `"hosts: [${address}]"`
-        : '"insecure: true"'
+      trust === 'wrong host' || isInsecure || peer.isPrivileged ? `"hosts: [${address}]"` : '"insecure: true"'
     const key = `${name} ${address} ${line}`
     if (this.reported.has(key)) return
     this.reported.set(key, true)
-    this.quietUntil = now + QUIET_US
+    this.nextLogAt = now + LOG_INTERVAL_US
     const remedy = `add ${line} to services.nfs.exports.${name}`
-    if (standing === 'nobody')
+    if (trust === 'nobody')
       this.runtime.event(
         'info',
         'nfs.as-nobody',
         `${address} acts as the user nobody. To believe its user IDs, ${remedy}`,
       )
     else {
-      const why = standing === 'wrong host' ? 'is not listed' : 'calls from an unprivileged port'
-      const risk = standing === 'wrong port' ? '. Any user there can then act as any other' : ''
-      this.runtime.event('warn', 'nfs.refused', `${address} ${why}. To admit it, ${remedy}${risk}`)
+      const reason = trust === 'wrong host' ? 'is not listed' : 'calls from an unprivileged port'
+      const risk = trust === 'wrong port' ? '. Any user there can then act as any other' : ''
+      this.runtime.event('warn', 'nfs.refused', `${address} ${reason}. To admit it, ${remedy}${risk}`)
     }
   }
 }

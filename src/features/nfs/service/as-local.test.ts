@@ -11,7 +11,7 @@ import { setAcl } from '../../../../test/support/nfs/acl.ts'
 import { FileSite } from '../../../../test/support/nfs/file-site.ts'
 import { type PathCall, PathCalls } from '../../../../test/support/nfs/path-calls.ts'
 import { Prng } from '../../../stack/base/prng.ts'
-import { titled } from '../../../stack/host/testing/requirements.ts'
+import { titleWithSkipReason } from '../../../stack/host/testing/requirements.ts'
 
 const SEED = Number(process.env['NFS_SEED'] ?? 1)
 const CALLS = 500
@@ -96,7 +96,7 @@ function draw(prng: Prng): PathCall {
 }
 
 it.runIf(process.getuid?.() === 0)(
-  titled(
+  titleWithSkipReason(
     `nfs/as-local: ${CALLS} calls of seed ${SEED} (NFS_SEED)`,
     process.getuid?.() === 0 ? '' : 'not root',
   ),

@@ -22,7 +22,7 @@ export function callerIdentity({ sys }: RpcPrincipal, squash: Squash): Identity 
 /** @param mode - `R_OK`, `W_OK`, `X_OK` */
 export function mayAccess(user: Identity, fd: number, mode: number): boolean {
   try {
-    fileCalls.access(user, fd, mode).now()
+    fileCalls.access(user, fd, mode).runSync()
     return true
   } catch (error) {
     if (hasCode(error, 'EACCES', 'EPERM', 'EROFS', 'ETXTBSY')) return false

@@ -2,7 +2,7 @@
 import type { BigIntStats } from 'node:fs'
 import { readFile, realpath, stat } from 'node:fs/promises'
 import { StackError } from '../../../stack/base/errors.ts'
-import { type Exported, type ExportOptions, openTree } from './exported.ts'
+import { type ExportOptions, type NfsExport, openTree } from './nfs-export.ts'
 
 /** Time after which a directory that does not answer is a problem, in ms of the host's time, like the disk's. */
 const HUNG_MS = 20_000
@@ -30,7 +30,7 @@ export class ExportHealth {
   }
 
   /** Returns a sentence if a path now leads to another directory than the one that a server has open. */
-  replaced(served: readonly Exported[]): string | null {
+  replaced(served: readonly NfsExport[]): string | null {
     const stale = served.find(({ name, tree }) => {
       const { identity } = this.directories.get(name)!
       return identity !== null && identity !== identityOf(tree.root.stats)
@@ -44,7 +44,7 @@ class ExportDirectory {
   identity: string | null = null
   private readonly name: string
   private readonly options: ExportOptions
-  private found: string | null = null
+  private lastProblem: string | null = null
   /** Mount point of the file system in which the directory was last found. */
   private mountPoint = '/'
   private pending: { readonly sinceMs: number; readonly done: Promise<void> } | null = null
@@ -56,7 +56,7 @@ class ExportDirectory {
 
   get problem(): string | null {
     const isHung = this.pending !== null && performance.now() - this.pending.sinceMs > HUNG_MS
-    return isHung ? `export ${this.name}: ${this.options.directory} does not answer` : this.found
+    return isHung ? `export ${this.name}: ${this.options.directory} does not answer` : this.lastProblem
   }
 
   examine(): Promise<void> {
@@ -69,12 +69,12 @@ class ExportDirectory {
       const identity = identityOf(await stat(this.options.directory, { bigint: true }))
       if (identity !== this.identity) await this.admit()
       this.identity = identity
-      this.found = null
+      this.lastProblem = null
     } catch (error) {
       const { code, message } = error as NodeJS.ErrnoException
       const reason = code === 'ENOENT' ? `there is no directory ${this.options.directory}` : message
       this.identity = null
-      this.found = error instanceof StackError ? message : `export ${this.name}: ${reason}`
+      this.lastProblem = error instanceof StackError ? message : `export ${this.name}: ${reason}`
     }
     this.pending = null
   }

@@ -20,9 +20,9 @@ export const LOCKS_FILE = `${KEY_FILE}.locks`
 const KEY_BYTES = 16
 const GROUP_AND_OTHERS = 0o077
 
-export async function keyIn(directory: string): Promise<Uint8Array> {
+export async function loadExportKey(directory: string): Promise<Uint8Array> {
   const path = join(directory, KEY_FILE)
-  return (await read(path)) ?? (await make(path)) ?? (await derived(directory))
+  return (await read(path)) ?? (await make(path)) ?? (await deriveKey(directory))
 }
 
 /** Whether only this process's user can have read or written the key. Any other user who knows it can forge handles. */
@@ -61,7 +61,7 @@ async function make(path: string): Promise<Uint8Array | null> {
 }
 
 /** Derives a key for a read-only medium from the directory itself: the same at each start, but easier to guess. */
-async function derived(directory: string): Promise<Uint8Array> {
+async function deriveKey(directory: string): Promise<Uint8Array> {
   const { ino, birthtimeNs } = await stat(directory, { bigint: true })
   return createHash('sha256').update(`${ino} ${birthtimeNs}`).digest().subarray(0, KEY_BYTES)
 }

@@ -5,7 +5,7 @@
  */
 
 import { readFile } from 'node:fs/promises'
-import { replaceWhole } from '../../../distributed/base/whole-file.ts'
+import { replaceFile } from '../../../distributed/base/whole-file.ts'
 import { StreamChannel } from '../../../distributed/rpc/channel/stream-channel.ts'
 import type { RpcServer } from '../../../distributed/rpc/server/server.ts'
 import { XdrBytes } from '../../../distributed/rpc/xdr/bytes.ts'
@@ -100,7 +100,10 @@ export class FormerClients {
       const limits = { maxRecordBytes: RECORD_BYTES_MAX }
       const settings = { firstReceiveBytes: RECORD_BYTES_MAX, noDelay: true }
       // This side stays the server, so under `trust` it must not ask for TLS.
-      const channel = StreamChannel.over(TcpConnection.connect(runtime, { ...endpoint, settings }), limits)
+      const channel = StreamChannel.fromConnection(
+        TcpConnection.connect(runtime, { ...endpoint, settings }),
+        limits,
+      )
       const timer = new Timer(() => channel.abort())
       timers.arm(timer, after(clock.now(), milliseconds(TIMEOUT_MS)))
       channel.onClosed = () => {
@@ -123,7 +126,7 @@ export class FormerClients {
       this.isStale = false
       const bytes = this.xdr.encode(storedClientsXdr, { format: 1, clients: [...this.seen.keys()] })
       // In an unwritable directory, the file is simply not kept.
-      await replaceWhole(new HostDisk(null), this.file, bytes).catch(() => {})
+      await replaceFile(new HostDisk(null), this.file, bytes).catch(() => {})
     }
     this.writing = null
   }

@@ -17,7 +17,7 @@ import type { KernelHandle } from '../../../stack/host/file/calls.ts'
 import { KEY_BYTES } from './file/key.ts'
 
 const FORMAT = 2
-const FORMER_FORMAT = 1
+const LEGACY_FORMAT = 1
 const KEY_AT = 8
 const HEAD_BYTES = KEY_AT + KEY_BYTES
 const HASH_BYTES = 8
@@ -53,8 +53,8 @@ export function exportIdOf(name: string): number {
 }
 
 /** Returns the export ID that a handle claims; null if the handle is not in one of our formats. */
-export function exportIdIn(handle: Uint8Array): number | null {
-  if (handle[0] !== FORMAT && handle[0] !== FORMER_FORMAT) return null
+export function parseExportId(handle: Uint8Array): number | null {
+  if (handle[0] !== FORMAT && handle[0] !== LEGACY_FORMAT) return null
   return handle.length === sizeOf(handle[1] ?? 0) ? bufferOf(handle).readInt32BE(4) : null
 }
 
@@ -62,7 +62,7 @@ export function exportIdIn(handle: Uint8Array): number | null {
 export class HandleMaker {
   private readonly exportId: number
   private readonly hash: SipHash
-  private readonly formerHash: SipHash
+  private readonly legacyHash: SipHash
 
   /**
    * @param secret - 16 bytes
@@ -72,7 +72,7 @@ export class HandleMaker {
   constructor(exportId: number, secret: Uint8Array, rootKey: string) {
     this.exportId = exportId
     this.hash = new SipHash(wordsOf(createHash('sha256').update(secret).update(rootKey).digest(), 16))
-    this.formerHash = new SipHash(wordsOf(bufferOf(secret), 16))
+    this.legacyHash = new SipHash(wordsOf(bufferOf(secret), 16))
   }
 
   make({ key, isFrozen, kernel, hints }: Omit<HandleParts, 'isFormer'>): Uint8Array {
@@ -92,11 +92,11 @@ export class HandleMaker {
 
   /** @returns null if the handle was not issued by a server of this directory */
   read(handle: Uint8Array): HandleParts | null {
-    if (exportIdIn(handle) !== this.exportId) return null
+    if (parseExportId(handle) !== this.exportId) return null
     const bytes = bufferOf(handle)
     const [format, length = 0, type = 0, frozen] = handle
-    const isFormer = format === FORMER_FORMAT
-    const hash = isFormer ? this.formerHash : this.hash
+    const isFormer = format === LEGACY_FORMAT
+    const hash = isFormer ? this.legacyHash : this.hash
     const end = bytes.length - HASH_BYTES
     const low = hash.hash(wordsOf(bytes, end), end / 4)
     if (((low ^ bytes.readInt32BE(end)) | (hash.high ^ bytes.readInt32BE(end + 4))) !== 0) return null

@@ -1,21 +1,21 @@
 /** What a file server needs to do its job: its directories, and the link of the address that its clients use. */
 
 import { SerialTask } from '../../../distributed/base/serial-task.ts'
-import { problemOfAny, ServedAddress } from '../../../distributed/serving/served-address.ts'
+import { firstAddressProblem, ServedAddress } from '../../../distributed/serving/served-address.ts'
 import type { AddressLinks } from '../../../node/base/address-link.ts'
 import type { TimeSource } from '../../../stack/base/delay.ts'
 import { ExportHealth } from './export-health.ts'
 import type { NfsServerOptions } from './server.ts'
 
 /** Pause between two examinations of the directories, in ms. */
-const EXAMINE_MS = 250
+const CHECK_MS = 250
 
 export class ServerHealth {
   readonly directories: ExportHealth
   readonly virtualAddress: ServedAddress | null
   private readonly links: AddressLinks
   private readonly addresses: ServedAddress[] = []
-  private readonly examining: SerialTask
+  private readonly checker: SerialTask
 
   constructor(time: TimeSource, links: AddressLinks, { exports, address, virtualAddress }: NfsServerOptions) {
     this.links = links
@@ -24,21 +24,21 @@ export class ServerHealth {
     if (this.virtualAddress !== null) this.addresses.push(this.virtualAddress)
     if (address !== undefined && !['0.0.0.0', '::'].includes(address) && !address.includes('%'))
       this.addresses.push(new ServedAddress(links, address))
-    this.examining = new SerialTask(time, async () => {
+    this.checker = new SerialTask(time, async () => {
       await this.directories.examine()
-      this.examining.in(EXAMINE_MS)
+      this.checker.in(CHECK_MS)
     })
-    this.examining.now()
+    this.checker.trigger()
   }
 
   /** Returns a sentence while this node could not serve. */
   problem(): string | null {
-    const lostLink = problemOfAny(this.addresses)
-    return this.obstacle() ?? lostLink ?? this.missingSubnet()
+    const lostLink = firstAddressProblem(this.addresses)
+    return this.fatalProblem() ?? lostLink ?? this.missingSubnet()
   }
 
   /** Returns a sentence while this node could not even serve clients at its other addresses. */
-  obstacle(): string | null {
+  fatalProblem(): string | null {
     const virtual = this.virtualAddress?.address
     if (virtual !== undefined && this.links.linkOf?.(virtual)?.isOwn)
       return `the virtual address ${virtual} is a fixed address of this node: choose one that no node has`
@@ -53,6 +53,6 @@ export class ServerHealth {
   }
 
   end(): void {
-    this.examining.end()
+    this.checker.end()
   }
 }

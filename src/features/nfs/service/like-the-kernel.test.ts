@@ -11,7 +11,7 @@ import { ok, PathCalls } from '../../../../test/support/nfs/path-calls.ts'
 import { until } from '../../../../test/support/until.ts'
 import { SipHash } from '../../../stack/base/siphash.ts'
 import { kernelHandleOf } from '../../../stack/host/file/calls.ts'
-import { titled } from '../../../stack/host/testing/requirements.ts'
+import { titleWithSkipReason } from '../../../stack/host/testing/requirements.ts'
 import { exportIdOf, HandleMaker, nameHint } from './handle.ts'
 import { type NfsFh3, TimeHow } from './protocol/nfs3-types.ts'
 
@@ -56,7 +56,7 @@ function formerHandle(path: string): NfsFh3 {
 }
 
 describe.runIf(process.getuid?.() === 0)(
-  titled('nfs/server: like the kernel', process.getuid?.() === 0 ? '' : 'not root'),
+  titleWithSkipReason('nfs/server: like the kernel', process.getuid?.() === 0 ? '' : 'not root'),
   () => {
     afterEach(() => site.end())
 

@@ -6,18 +6,18 @@ import { closeSync } from 'node:fs'
 import { opendir } from 'node:fs/promises'
 import { nullIf } from '../../../stack/host/file/calls.ts'
 import { procPath, withFile } from './file/host-files.ts'
-import { formerKeyOf } from './file/key.ts'
+import { legacyKeyOf } from './file/key.ts'
 import type { OpenFile } from './file/open-file.ts'
 import { HINTS_MAX, nameHint } from './handle.ts'
 
 interface SearchedTree {
   readonly root: OpenFile
   lookUp(directory: OpenFile, name: string): Promise<OpenFile>
-  openKnown(key: string): Promise<OpenFile | null>
+  openCached(key: string): Promise<OpenFile | null>
 }
 
 /** Maximum files whose names a tree remembers. The most recently used are kept. */
-export const KNOWN_MAX = 262_144
+export const CACHED_MAX = 262_144
 /** Maximum names read in one search. */
 const NAMES_MAX = 1_000_000
 /**
@@ -39,9 +39,9 @@ export class Search {
   private readonly tree: SearchedTree
   private readonly isHidden: (name: string) => boolean
   /** Maps format 1 keys to the current keys of the files that were found for them. */
-  private readonly formerKeys = new Map<string, string>()
+  private readonly legacyKeys = new Map<string, string>()
   private running: Promise<unknown> = Promise.resolve()
-  private inVainAt = Number.NEGATIVE_INFINITY
+  private lastMissAt = Number.NEGATIVE_INFINITY
 
   constructor(tree: SearchedTree, isHidden: (name: string) => boolean) {
     this.tree = tree
@@ -50,11 +50,10 @@ export class Search {
 
   async find(key: string, hints: readonly number[] | null): Promise<OpenFile | null> {
     const matches = (file: OpenFile): boolean => file.key === key
-    const near = hints && (await this.below(this.tree.root, 0, { matches, hints, namesLeft: NAMES_MAX }))
+    const near =
+      hints && (await this.searchBelow(this.tree.root, 0, { matches, hints, namesLeft: NAMES_MAX }))
     if (near !== null) return near
-    const found = this.running.then(() =>
-      this.everywhere(key, { matches, hints: null, namesLeft: NAMES_MAX }),
-    )
+    const found = this.running.then(() => this.searchAll(key, { matches, hints: null, namesLeft: NAMES_MAX }))
     this.running = found.catch(() => {})
     return found
   }
@@ -63,34 +62,34 @@ export class Search {
    * Finds a file by a format 1 key. Such a key also matches copies in Btrfs snapshots, so it is accepted only where the
    * hints lead.
    */
-  async findFormer(formerKey: string, hints: readonly number[]): Promise<OpenFile | null> {
-    const { tree, formerKeys } = this
-    if (hints.length === 0) return tree.openKnown(tree.root.key)
+  async findLegacy(formerKey: string, hints: readonly number[]): Promise<OpenFile | null> {
+    const { tree, legacyKeys: formerKeys } = this
+    if (hints.length === 0) return tree.openCached(tree.root.key)
     const id = `${formerKey}${hints}`
     const key = formerKeys.get(id)
-    if (key !== undefined) return (await tree.openKnown(key)) ?? this.find(key, hints)
-    const matches = ({ stats }: OpenFile): boolean => formerKeyOf(stats) === formerKey
-    const found = await this.below(tree.root, 0, { matches, hints, namesLeft: NAMES_MAX })
-    if (found !== null && formerKeys.size < KNOWN_MAX) formerKeys.set(id, found.key)
+    if (key !== undefined) return (await tree.openCached(key)) ?? this.find(key, hints)
+    const matches = ({ stats }: OpenFile): boolean => legacyKeyOf(stats) === formerKey
+    const found = await this.searchBelow(tree.root, 0, { matches, hints, namesLeft: NAMES_MAX })
+    if (found !== null && formerKeys.size < CACHED_MAX) formerKeys.set(id, found.key)
     return found
   }
 
-  private async everywhere(key: string, query: Query): Promise<OpenFile | null> {
+  private async searchAll(key: string, query: Query): Promise<OpenFile | null> {
     // The previous search may have found this file.
-    const seen = await this.tree.openKnown(key)
-    if (seen !== null || performance.now() - this.inVainAt < PAUSE_MS) return seen
-    const found = await this.below(this.tree.root, 0, query)
-    if (found === null && query.namesLeft > NAMES_MAX - KNOWN_MAX) this.inVainAt = performance.now()
+    const seen = await this.tree.openCached(key)
+    if (seen !== null || performance.now() - this.lastMissAt < PAUSE_MS) return seen
+    const found = await this.searchBelow(this.tree.root, 0, query)
+    if (found === null && query.namesLeft > NAMES_MAX - CACHED_MAX) this.lastMissAt = performance.now()
     return found
   }
 
-  private async below(directory: OpenFile, depth: number, query: Query): Promise<OpenFile | null> {
+  private async searchBelow(directory: OpenFile, depth: number, query: Query): Promise<OpenFile | null> {
     const { hints } = query
     const entries = await opendir(procPath(directory.fd), { encoding: 'latin1' }).catch(unreadable)
     const inner: string[] = []
     for await (const { name } of entries ?? []) {
       if (--query.namesLeft < 0) return null
-      if (!this.isOnTheWay(name, depth, hints)) continue
+      if (!this.matchesHint(name, depth, hints)) continue
       const file = await this.tree.lookUp(directory, name).catch(unreadable)
       if (file === null) continue
       if (query.matches(file)) return file
@@ -102,13 +101,13 @@ export class Search {
       const next = await this.tree.lookUp(directory, name).catch(unreadable)
       if (next === null) continue
       // The name may be a symbolic link by now, which `opendir` refuses.
-      const found = await withFile(next.fd, () => this.below(next, depth + 1, query))
+      const found = await withFile(next.fd, () => this.searchBelow(next, depth + 1, query))
       if (found !== null) return found
     }
     return null
   }
 
-  private isOnTheWay(name: string, depth: number, hints: readonly number[] | null): boolean {
+  private matchesHint(name: string, depth: number, hints: readonly number[] | null): boolean {
     if (hints === null) return depth > 0 || !this.isHidden(name)
     return depth >= HINTS_MAX || nameHint(name) === hints[depth]
   }

@@ -16,7 +16,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { type FileClient, FileSite, NOTHING_SET } from '../../../../test/support/nfs/file-site.ts'
 import { until } from '../../../../test/support/until.ts'
 import { XdrOpaque } from '../../../distributed/rpc/xdr/index.ts'
-import { titled } from '../../../stack/host/testing/requirements.ts'
+import { titleWithSkipReason } from '../../../stack/host/testing/requirements.ts'
 import { Createmode3, type NfsFh3, Nfsstat3 as S, StableHow } from './protocol/nfs3-types.ts'
 
 const MIB = 1024 * 1024
@@ -305,7 +305,7 @@ describe('nfs/server: who may do what', () => {
   afterEach(() => site.end())
 
   it.runIf(isRoot)(
-    titled('looks at the mode bits of who calls, and root is nobody', isRoot ? '' : 'not root'),
+    titleWithSkipReason('looks at the mode bits of who calls, and root is nobody', isRoot ? '' : 'not root'),
     async () => {
       await begin({ squash: 'root' })
       chmodSync(site.directory, 0o755)
@@ -336,7 +336,7 @@ describe('nfs/server: who may do what', () => {
   )
 
   it.runIf(isRoot)(
-    titled('everybody is nobody where all are squashed', isRoot ? '' : 'not root'),
+    titleWithSkipReason('everybody is nobody where all are squashed', isRoot ? '' : 'not root'),
     async () => {
       await begin({ squash: 'all' })
       chmodSync(site.directory, 0o777)

@@ -11,16 +11,16 @@ import { aclV3Service } from './acl/acl-types.ts'
 import { aclProcedures } from './acl/service.ts'
 import { CacheLeases } from './cache/service.ts'
 import { CLIENTS_FILE, KEY_FILE, LOCKS_FILE } from './export-key.ts'
-import { Exported, type ExportOptions } from './exported.ts'
 import { FormerClients } from './former-clients.ts'
+import { type ExportOptions, NfsExport } from './nfs-export.ts'
 import { LockManager } from './nlm/lock-manager.ts'
 import { LockingHosts } from './nlm/locking-hosts.ts'
 import { NFS_PORT } from './port.ts'
 import { changingProcedures } from './procedures/changing.ts'
+import { creatingProcedures } from './procedures/creating.ts'
 import { Listings } from './procedures/listing.ts'
-import { makingProcedures } from './procedures/making.ts'
-import { Mounting } from './procedures/mounting.ts'
-import { lookingProcedures, RECORD_BYTES_MAX } from './procedures/queries.ts'
+import { MountService } from './procedures/mounting.ts'
+import { queryProcedures, RECORD_BYTES_MAX } from './procedures/queries.ts'
 import { NfsTransfer } from './procedures/transfer.ts'
 import { mountV3Service } from './protocol/mount3-types.ts'
 import { type NfsV3Service, nfsV3Service } from './protocol/nfs3-types.ts'
@@ -30,7 +30,7 @@ import { Snapshots } from './snapshots.ts'
 /** Interval at which unused read-ahead pieces are freed, in seconds. */
 const SWEEP_SECONDS = 10
 /** Maximum concurrent calls per connection. Further calls stay unread, which closes the TCP window. */
-const CALLS_OF_CONNECTION = 16
+const CALLS_PER_CONNECTION = 16
 /**
  * Maximum concurrent calls of all connections. Set so high that no connection waits for another, since a call that
  * waits too long is refused.
@@ -56,7 +56,7 @@ const admitAll = (): Guard => ({ changing: new Set(), admit: () => {}, admitChan
 
 export class NfsServer {
   readonly rpc: RpcServer
-  readonly exports: readonly Exported[]
+  readonly exports: readonly NfsExport[]
   listening: readonly RpcListening[] = []
   /** Snapshots by export name, for the exports that have them. */
   readonly snapshots = new Map<string, Snapshots>()
@@ -72,7 +72,7 @@ export class NfsServer {
 
   private constructor(
     host: SocketHost,
-    exports: readonly Exported[],
+    exports: readonly NfsExport[],
     guard: Guard,
     hosts: LockingHosts,
     { leaseMs, isShared, from }: NfsServerOptions,
@@ -97,7 +97,7 @@ export class NfsServer {
     this.rpc = new RpcServer(host, {
       gate,
       service: { concurrency: CALLS },
-      maxCallsPerConnection: CALLS_OF_CONNECTION,
+      maxCallsPerConnection: CALLS_PER_CONNECTION,
       atMostOnce: { streams: true },
       records: { maxRecordBytes: RECORD_BYTES_MAX },
     })
@@ -107,8 +107,8 @@ export class NfsServer {
     site.admission.onPeer = peer => this.clients.remember(peer)
     this.transfer = new NfsTransfer(site)
     this.leases = new CacheLeases(site, leaseMs, isShared)
-    const procedures = this.leases.around(proceduresOf(site, this.transfer))
-    this.rpc.add(nfsV3Service(procedures)).add(mountV3Service(new Mounting(site)))
+    const procedures = this.leases.wrap(createProcedures(site, this.transfer))
+    this.rpc.add(nfsV3Service(procedures)).add(mountV3Service(new MountService(site)))
     this.rpc.add(this.leases.service)
     this.rpc.add(aclV3Service(aclProcedures(site, this.leases)))
     this.locks = new LockManager(host, site, hosts)
@@ -118,10 +118,10 @@ export class NfsServer {
 
   /** @throws StackError if a directory cannot be used; `ERR_ADDR_IN_USE` */
   static async start(host: SocketHost, options: NfsServerOptions, guard = admitAll()): Promise<NfsServer> {
-    const exports: Exported[] = []
+    const exports: NfsExport[] = []
     try {
       for (const [name, each] of Object.entries(options.exports))
-        exports.push(await Exported.open(name, each))
+        exports.push(await NfsExport.open(name, each))
       const hosts = await LockingHosts.read(join(exports[0]!.directory, LOCKS_FILE), host.runtime.wallMs())
       const server = new NfsServer(forOtherSystems(host), exports, guard, hosts, options)
       try {
@@ -192,7 +192,7 @@ export class NfsServer {
 }
 
 /** Warns about the limitations that missing privileges cause. */
-function reportLimits(runtime: Runtime, exports: readonly Exported[]): void {
+function reportLimits(runtime: Runtime, exports: readonly NfsExport[]): void {
   if (exports.some(({ actsAsCallers }) => !actsAsCallers))
     runtime.event(
       'warn',
@@ -212,11 +212,11 @@ function reportLimits(runtime: Runtime, exports: readonly Exported[]): void {
 }
 
 /** Assembles the NFS service from its groups of procedures. */
-function proceduresOf(site: NfsSite, transfer: NfsTransfer): NfsV3Service {
+function createProcedures(site: NfsSite, transfer: NfsTransfer): NfsV3Service {
   const listings = new Listings(site)
   return {
-    ...lookingProcedures(site),
-    ...makingProcedures(site),
+    ...queryProcedures(site),
+    ...creatingProcedures(site),
     ...changingProcedures(site),
     readdir: (argument, context) => listings.list(argument, context),
     readdirplus: (argument, context) => listings.list(argument, context),

@@ -88,7 +88,7 @@ describe('nfs/shared-server', () => {
 
   it('who loses its turn says so, and another one serves', async () => {
     const first = await serving()
-    const { client, ask } = await connectToStore(keeper, { address: '127.0.0.1' })
+    const { client, callLeader: ask } = await connectToStore(keeper, { address: '127.0.0.1' })
     const { values: inLine } = await client.list('lease/nfs%2Ffiles/')
     const holder = inLine.reduce((a, b) => (a.createRevision < b.createRevision ? a : b))
     await ask(api => api.revoke(holder.lease))

@@ -26,7 +26,7 @@ const WAITING_MS = 1_000
 export interface SharedServerOptions extends NfsServerOptions {
   readonly name: string
   /** Called before this node starts serving, and as soon as it may no longer serve. */
-  readonly onTurn: (isMine: boolean) => void
+  readonly onActive: (isMine: boolean) => void
   /** Called when this node starts serving. The function it returns is called when serving stops. */
   readonly onServing: (server: NfsServer) => Promise<() => Promise<void>>
   /** Called with the reason when this node stops serving while it is still running. */
@@ -41,7 +41,7 @@ export interface SharedServerOptions extends NfsServerOptions {
 export class SharedNfsServer {
   private readonly host: SocketHost
   private readonly store: StoreClient
-  private readonly needs: ServerHealth
+  private readonly serverHealth: ServerHealth
   private readonly options: SharedServerOptions
   private readonly standby: Standby
   private server: NfsServer | null = null
@@ -51,7 +51,7 @@ export class SharedNfsServer {
   constructor(host: SocketHost, store: StoreClient, needs: ServerHealth, options: SharedServerOptions) {
     this.host = host
     this.store = store
-    this.needs = needs
+    this.serverHealth = needs
     this.options = options
     const leases = new Leases(store, host.runtime)
     const waiters = async (): Promise<number> =>
@@ -60,7 +60,7 @@ export class SharedNfsServer {
       problem: () => needs.problem(),
       acquire: signal => this.acquire(leases, signal),
       lastResort: {
-        isUseful: () => needs.obstacle() === null,
+        isUseful: () => needs.fatalProblem() === null,
         async acquire(signal) {
           // Even a brief entry in the queue would make an unhealthy holder give way.
           const isFree = (await Promise.race([waiters(), anyAborted(signal)])) === 0
@@ -100,32 +100,32 @@ export class SharedNfsServer {
   }
 
   private afterCheck(): string | null {
-    const { needs, options } = this
+    const { serverHealth: needs, options } = this
     if (this.isUnannounced || needs.virtualAddress?.isMisplaced)
-      for (const isMine of [false, true]) options.onTurn(isMine)
+      for (const isMine of [false, true]) options.onActive(isMine)
     this.isUnannounced = false
     return needs.directories.replaced(this.server!.exports)
   }
 
   private async serve(lease: Lease, signal: AbortSignal): Promise<void> {
-    const { host, store, needs, options, standby } = this
+    const { host, store, serverHealth: needs, options, standby } = this
     const locks = new FileLocks(store, host.runtime, Object.keys(options.exports))
     // In a graceful shutdown, this server notifies its clients first. Otherwise it leaves them to the next server.
     const isLost = (): boolean => lease.signal.aborted || (signal.aborted && !standby.isClosing)
     try {
       await Promise.race([locks.ready().then(() => needs.directories.examine()), anyAborted(signal)])
-      if (signal.aborted || needs.obstacle() !== null) return
+      if (signal.aborted || needs.fatalProblem() !== null) return
       lease.check()
       this.isUnannounced = needs.problem() !== null
-      options.onTurn(true)
+      options.onActive(true)
       // Give up serving at once, before the stack handles packets that arrived during a stall. Another node may be
       // serving by now, and must not see its address as taken.
       for (const each of [signal, lease.signal])
-        each.addEventListener('abort', () => isLost() && options.onTurn(false))
+        each.addEventListener('abort', () => isLost() && options.onActive(false))
       const server = await NfsServer.start(
         host,
         { ...options, isShared: true },
-        guardOf(lease, locks, isLost),
+        createGuard(lease, locks, isLost),
       )
       locks.callers = () => server.callers
       this.server = server
@@ -142,13 +142,13 @@ export class SharedNfsServer {
         await server.close()
       }
     } finally {
-      options.onTurn(false)
+      options.onActive(false)
       locks.close()
     }
   }
 }
 
-function guardOf(lease: Lease, locks: FileLocks, isLost: () => boolean): Guard {
+function createGuard(lease: Lease, locks: FileLocks, isLost: () => boolean): Guard {
   return {
     changing: locks.changing,
     admit: () => {

@@ -3,7 +3,7 @@
  */
 
 import { type BigIntStats, closeSync, constants } from 'node:fs'
-import { NOBODY } from '../../../distributed/rpc/principal.ts'
+import { ANONYMOUS_PRINCIPAL } from '../../../distributed/rpc/principal.ts'
 import type { RpcContext } from '../../../distributed/rpc/stub-types.ts'
 import { delay } from '../../../stack/base/delay.ts'
 import { fileCalls, hasCode, type Identity, OWN_IDENTITY } from '../../../stack/host/file/calls.ts'
@@ -11,11 +11,11 @@ import type { Runtime } from '../../../stack/streams/runtime.ts'
 import { ExportAdmission } from './admission.ts'
 import * as attributes from './attributes.ts'
 import { mayAccess } from './caller.ts'
-import type { Exported } from './exported.ts'
 import { type FailedStatus, NfsFailure, nfsStatusOf } from './failure.ts'
-import { READING, reopen, statsOf } from './file/host-files.ts'
+import { READ_FLAGS, reopen, statsOf } from './file/host-files.ts'
 import type { OpenFile } from './file/open-file.ts'
-import { exportIdIn } from './handle.ts'
+import { parseExportId } from './handle.ts'
+import type { NfsExport } from './nfs-export.ts'
 import { type NfsFh3, Nfsstat3, type PostOpAttr, type WccData } from './protocol/nfs3-types.ts'
 import { FileChange, type FileUse } from './wcc.ts'
 
@@ -23,21 +23,21 @@ import { FileChange, type FileUse } from './wcc.ts'
 export type ExportPath = OpenFile['path']
 
 /** A change in progress. */
-export interface Changing {
-  readonly exported: Exported
+export interface PendingChange {
+  readonly exported: NfsExport
   readonly path: ExportPath
   readonly context: RpcContext
 }
 
 /** Whether this server may answer now, and whether a client may change a file: see `shared-server` and `file-locks`. */
 export interface Guard {
-  readonly changing: Set<Changing>
+  readonly changing: Set<PendingChange>
   /** Whether {@link admitChange} needs the paths of files now. */
   needsPaths?(): boolean
   /** @throws NfsFailure */
-  admit(exported: Exported): void
+  admit(exported: NfsExport): void
   /** @throws NfsFailure @param isComplete - everything below the path is moved or removed too */
-  admitChange(exported: Exported, path: ExportPath, isComplete: boolean, context: RpcContext): void
+  admitChange(exported: NfsExport, path: ExportPath, isComplete: boolean, context: RpcContext): void
 }
 
 const NAME_BYTES_MAX = 255
@@ -45,13 +45,13 @@ const POLL_MS = 1
 
 /** The file that a call refers to, and the caller. The file stays open until {@link release}. */
 export class CallTarget {
-  readonly exported: Exported
+  readonly exported: NfsExport
   readonly file: OpenFile
   readonly fd: number
   /** Identifies the file within the server; the same for all its handles. */
   readonly id: string
   readonly use: FileUse
-  readonly isFrozen: boolean
+  readonly isInSnapshot: boolean
   readonly caller: Identity
   readonly context: RpcContext
   path: ExportPath
@@ -59,7 +59,7 @@ export class CallTarget {
   private change: FileChange | null = null
 
   /** @param file - consumed */
-  constructor(site: NfsSite, exported: Exported, file: OpenFile, context: RpcContext, wasFrozen: boolean) {
+  constructor(site: NfsSite, exported: NfsExport, file: OpenFile, context: RpcContext, wasFrozen: boolean) {
     this.site = site
     this.exported = exported
     this.file = file
@@ -68,14 +68,14 @@ export class CallTarget {
     this.id = `${exported.id} ${file.key}`
     this.use = site.uses.get(this.id) ?? { calls: 0, changing: 0, changes: 0 }
     if (this.use.calls++ === 0) site.uses.set(this.id, this.use)
-    this.isFrozen = exported.isFrozen(file.path, wasFrozen)
+    this.isInSnapshot = exported.isFrozen(file.path, wasFrozen)
     this.context = context
-    const isBelieved = site.admission.standing(exported, context) === 'believed'
-    this.caller = exported.caller(isBelieved ? context.principal : NOBODY)
+    const isBelieved = site.admission.trustLevel(exported, context) === 'believed'
+    this.caller = exported.caller(isBelieved ? context.principal : ANONYMOUS_PRINCIPAL)
   }
 
   get handle(): NfsFh3 {
-    return { data: this.exported.handleOf(this.file, this.isFrozen) }
+    return { data: this.exported.handleOf(this.file, this.isInSnapshot) }
   }
 
   stats(): BigIntStats {
@@ -95,7 +95,7 @@ export class CallTarget {
 
   /** @param file - consumed: a file of this directory */
   child(file: OpenFile): CallTarget {
-    return new CallTarget(this.site, this.exported, file, this.context, this.isFrozen)
+    return new CallTarget(this.site, this.exported, file, this.context, this.isInSnapshot)
   }
 
   /**
@@ -109,20 +109,20 @@ export class CallTarget {
     if (!stats.isFile())
       throw new NfsFailure(stats.isDirectory() ? Nfsstat3.NFS3ERR_ISDIR : Nfsstat3.NFS3ERR_INVAL)
     try {
-      return fileCalls.open(caller, fd, '', flags).now()
+      return fileCalls.open(caller, fd, '', flags).runSync()
     } catch (error) {
       // RFC 1813 §4.4: override EACCES for the owner, who may have opened the file before its mode was set, and for
       // reading an executable, which a client must read to run.
       const isOwner = caller === OWN_IDENTITY || BigInt(caller[0]!) === stats.uid
-      const isAllowed = isOwner || (flags === READING && mayAccess(caller, fd, constants.X_OK))
+      const isAllowed = isOwner || (flags === READ_FLAGS && mayAccess(caller, fd, constants.X_OK))
       if (!hasCode(error, 'EACCES') || !isAllowed) throw error
       return reopen(fd, flags)
     }
   }
 
-  /** Finds the path of a file for {@link needChangeable}, if the kernel did not know it and locks depend on it. */
+  /** Finds the path of a file for {@link requireChangeable}, if the kernel did not know it and locks depend on it. */
   async locate(): Promise<void> {
-    if (this.path !== null || this.isFrozen || this.site.guard.needsPaths?.() !== true) return
+    if (this.path !== null || this.isInSnapshot || this.site.guard.needsPaths?.() !== true) return
     const named = await this.exported.tree.openByName(this.file.key, null)
     if (named === null) return
     closeSync(named.fd)
@@ -135,10 +135,10 @@ export class CallTarget {
    * @param isComplete - everything below it is moved or removed too
    * @throws NfsFailure
    */
-  needChangeable(name?: string, isComplete = false): void {
+  requireChangeable(name?: string, isComplete = false): void {
     const { exported, site } = this
     const path = name === undefined || this.path === null ? this.path : [...this.path, name]
-    if (exported.isReadOnly || exported.isFrozen(path, this.isFrozen))
+    if (exported.isReadOnly || exported.isFrozen(path, this.isInSnapshot))
       throw new NfsFailure(Nfsstat3.NFS3ERR_ROFS)
     site.guard.admit(exported)
     site.guard.admitChange(exported, path, isComplete, this.context)
@@ -149,11 +149,11 @@ export class CallTarget {
    * @param onDots - the status for `.` and `..`, which every directory has
    * @throws NfsFailure
    */
-  needName(name: string, onDots: FailedStatus, isRemoved: boolean): void {
+  requireValidName(name: string, onDots: FailedStatus, isRemoved: boolean): void {
     this.checkName(name)
     if (name === '.' || name === '..') throw new NfsFailure(onDots)
     if (this.exported.isReserved(this.file, name)) throw new NfsFailure(Nfsstat3.NFS3ERR_ACCES)
-    this.needChangeable(name, isRemoved)
+    this.requireChangeable(name, isRemoved)
   }
 
   private checkName(name: string): void {
@@ -183,7 +183,7 @@ export class CallTarget {
   }
 
   /** Runs `action`, then releases this target. */
-  async during<T>(action: (target: CallTarget) => Promise<T> | T): Promise<T> {
+  async runAndRelease<T>(action: (target: CallTarget) => Promise<T> | T): Promise<T> {
     try {
       return await action(this)
     } finally {
@@ -204,16 +204,16 @@ export type Result<Done, Failed> =
 
 export class NfsSite {
   readonly runtime: Runtime
-  readonly exports: ReadonlyMap<number, Exported>
+  readonly exports: ReadonlyMap<number, NfsExport>
   readonly guard: Guard
   readonly admission: ExportAdmission
   /** Called with {@link CallTarget.id} before a file changes. */
   onChange: (id: string) => void = () => {}
   /** Shared state of each file that calls have open, by {@link CallTarget.id}. */
   readonly uses = new Map<string, FileUse>()
-  private answering = 0
+  private activeCalls = 0
 
-  constructor(runtime: Runtime, exports: readonly Exported[], guard: Guard) {
+  constructor(runtime: Runtime, exports: readonly NfsExport[], guard: Guard) {
     this.runtime = runtime
     this.exports = new Map(exports.map(each => [each.id, each]))
     this.guard = guard
@@ -225,18 +225,18 @@ export class NfsSite {
    * @param handle - without one, any export will do
    */
   serves(context: RpcContext, handle?: Uint8Array): boolean {
-    const id = handle && exportIdIn(handle)
+    const id = handle && parseExportId(handle)
     for (const exported of this.exports.values())
       if (id === undefined || id === exported.id) {
-        const standing = this.admission.standing(exported, context)
-        if (standing === 'believed' || standing === 'nobody') return true
+        const trust = this.admission.trustLevel(exported, context)
+        if (trust === 'believed' || trust === 'nobody') return true
       }
     return false
   }
 
   /** @throws NfsFailure */
   async target({ data }: NfsFh3, context: RpcContext): Promise<CallTarget> {
-    const id = exportIdIn(data)
+    const id = parseExportId(data)
     if (id === null) throw new NfsFailure(Nfsstat3.NFS3ERR_BADHANDLE)
     const exported = this.exports.get(id)
     // The handle is for an export that no longer exists.
@@ -263,7 +263,7 @@ export class NfsSite {
     refuse: (status: FailedStatus, target: CallTarget | null) => R,
   ): Promise<R> {
     let target: CallTarget | null = null
-    this.answering++
+    this.activeCalls++
     try {
       target = await this.target(handle, context)
       return await action(target)
@@ -272,7 +272,7 @@ export class NfsSite {
       if (status === null) throw error
       return refuse(status, target)
     } finally {
-      this.answering--
+      this.activeCalls--
       target?.release()
     }
   }
@@ -295,6 +295,6 @@ export class NfsSite {
   /** Waits for abandoned calls to finish: they hold blocks and open files. */
   async idle(): Promise<void> {
     do await delay(this.runtime, POLL_MS)
-    while (this.answering > 0)
+    while (this.activeCalls > 0)
   }
 }

@@ -8,30 +8,30 @@ import { after, milliseconds } from '../../../stack/base/time.ts'
 import { Timer } from '../../../stack/base/timers.ts'
 import type { Runtime } from '../../../stack/streams/runtime.ts'
 import { KEY_FILE } from './export-key.ts'
-import { DRAFT, type Exported, SNAPSHOTS, type SnapshotOptions } from './exported.ts'
 import { copyTree } from './file/copy-tree.ts'
 import { syncPath } from './file/host-files.ts'
+import { DRAFT, type NfsExport, SNAPSHOTS, type SnapshotOptions } from './nfs-export.ts'
 
 /** Matches a snapshot name such as 2030-01-31T12-00-00Z. */
 const NAME = /^(\d{4}-\d\d-\d\dT\d\d)-(\d\d)-(\d\d)Z$/
 
 export class Snapshots {
   private readonly runtime: Runtime
-  private readonly exported: Pick<Exported, 'name' | 'directory'>
+  private readonly exported: Pick<NfsExport, 'name' | 'directory'>
   private readonly path: string
   private readonly options: SnapshotOptions
   private readonly admit: () => void
-  private readonly timer = new Timer(() => this.due())
-  private readonly ending = new AbortController()
+  private readonly timer = new Timer(() => this.onDue())
+  private readonly controller = new AbortController()
   /** Random tag for this server's draft names, since another server may be making a snapshot too. */
-  private readonly mark = randomBytes(6).toString('hex')
+  private readonly draftTag = randomBytes(6).toString('hex')
   private working: Promise<string | null> | null = null
   private isSlow = false
 
   /** @param admit - throws if another server has taken over */
   constructor(
     runtime: Runtime,
-    exported: Pick<Exported, 'name' | 'directory'>,
+    exported: Pick<NfsExport, 'name' | 'directory'>,
     options: SnapshotOptions,
     admit: () => void,
   ) {
@@ -56,13 +56,13 @@ export class Snapshots {
   }
 
   /** Takes a scheduled snapshot. Skips it if the previous one is still running, so that the disk rests in between. */
-  private due(): void {
+  private onDue(): void {
     this.arm(this.options.every)
     if (this.working === null) void this.take()
     else if (!this.isSlow) {
       this.isSlow = true
-      const why = 'one takes longer than the time between two'
-      this.warn('nfs.slow-snapshot', `snapshots of ${this.exported.name} are left out: ${why}`)
+      const reason = 'one takes longer than the time between two'
+      this.warn('nfs.slow-snapshot', `snapshots of ${this.exported.name} are left out: ${reason}`)
     }
   }
 
@@ -90,18 +90,18 @@ export class Snapshots {
   /** A snapshot in progress is abandoned, and removed by the next server. */
   async close(): Promise<void> {
     this.runtime.timers.cancel(this.timer)
-    this.ending.abort()
+    this.controller.abort()
     await this.working
   }
 
   private arm(ms: number): void {
     const { clock, timers } = this.runtime
-    if (!this.ending.signal.aborted) timers.arm(this.timer, after(clock.now(), milliseconds(ms)))
+    if (!this.controller.signal.aborted) timers.arm(this.timer, after(clock.now(), milliseconds(ms)))
   }
 
   /** Call directly before each change: another server may have taken over. */
   private readonly check = (): void => {
-    this.ending.signal.throwIfAborted()
+    this.controller.signal.throwIfAborted()
     this.admit()
   }
 
@@ -132,7 +132,7 @@ export class Snapshots {
     if (names.includes(name)) return name
     const last = names.findLast(each => each < name)
     const earlier = last === undefined ? null : { path: join(path, last), beganMs: timeOf(last) }
-    const draft = join(path, `${DRAFT}${this.mark}-${name}`)
+    const draft = join(path, `${DRAFT}${this.draftTag}-${name}`)
     const without = (each: string): boolean => each === SNAPSHOTS || each.startsWith(KEY_FILE)
     try {
       await copyTree(exported.directory, draft, { earlier, without, check })
@@ -168,10 +168,10 @@ export class Snapshots {
    */
   private async remove(name: string): Promise<void> {
     const { path } = this
-    const away = join(path, `${DRAFT}${randomBytes(6).toString('hex')}`)
+    const trashPath = join(path, `${DRAFT}${randomBytes(6).toString('hex')}`)
     this.check()
-    await rename(join(path, name), away)
-    await rm(away, { recursive: true, force: true })
+    await rename(join(path, name), trashPath)
+    await rm(trashPath, { recursive: true, force: true })
   }
 }
 

@@ -7,8 +7,8 @@ import type { RunningService } from '../../../node/services/declaration.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import type { Callers } from '../../../stack/socket/caller-gate.ts'
 import { rpcbind } from '../../rpc/service/declaration.ts'
-import type { ExportOptions } from './exported.ts'
 import { ServerHealth } from './health.ts'
+import type { ExportOptions } from './nfs-export.ts'
 import { NfsServer } from './server.ts'
 import { SharedNfsServer } from './shared-server.ts'
 
@@ -38,15 +38,15 @@ export async function startNfs(config: NfsConfig, context: ClusterServiceContext
   )
   const options = { ...config, exports }
   const { store, storePort: port } = config
-  if (store === undefined) return serveAlone(options, context)
-  return takeTurns(options, context, await context.store({ store, port }, 'nfs.no-store'))
+  if (store === undefined) return serveStandalone(options, context)
+  return serveWithFailover(options, context, await context.store({ store, port }, 'nfs.no-store'))
 }
 
 /** With `kernel: true`, the addresses are the host's, whose links the node does not know. */
 const healthOf = (options: NfsConfig, { host, network }: ClusterServiceContext): ServerHealth =>
   new ServerHealth(host.runtime, options.kernel === true ? {} : network, options)
 
-function running(needs: ServerHealth, health: () => string | null, stop: Close): RunningService {
+function runningService(needs: ServerHealth, health: () => string | null, stop: Close): RunningService {
   const close = (): Promise<void> => {
     needs.end()
     return stop()
@@ -54,7 +54,7 @@ function running(needs: ServerHealth, health: () => string | null, stop: Close):
   return { health, close, abandon: close }
 }
 
-async function serveAlone(options: NfsConfig, context: ClusterServiceContext): Promise<RunningService> {
+async function serveStandalone(options: NfsConfig, context: ClusterServiceContext): Promise<RunningService> {
   const server = await NfsServer.start(context.host, options)
   const forget = await register(options, context, server).catch(async error => {
     await server.close()
@@ -65,10 +65,14 @@ async function serveAlone(options: NfsConfig, context: ClusterServiceContext): P
     const replaced = needs.directories.replaced(server.exports)
     return needs.problem() ?? (replaced && `${replaced}: restart the node to serve the new directory`)
   }
-  return running(needs, health, () => forget().finally(() => server.close()))
+  return runningService(needs, health, () => forget().finally(() => server.close()))
 }
 
-function takeTurns(options: NfsConfig, context: ClusterServiceContext, store: StoreClient): RunningService {
+function serveWithFailover(
+  options: NfsConfig,
+  context: ClusterServiceContext,
+  store: StoreClient,
+): RunningService {
   const { host, network } = context
   const { runtime } = host
   const { virtualAddress } = options
@@ -77,7 +81,7 @@ function takeTurns(options: NfsConfig, context: ClusterServiceContext, store: St
   const needs = healthOf(options, context)
   const server = new SharedNfsServer(host, store, needs, {
     ...options,
-    onTurn: isMine => {
+    onActive: isMine => {
       if (virtualAddress === undefined) return
       if (isMine) network.holdAddress?.(virtualAddress)
       else network.releaseAddress?.(virtualAddress)
@@ -101,7 +105,7 @@ function takeTurns(options: NfsConfig, context: ClusterServiceContext, store: St
         : runtime.event('warn', 'nfs.unhealthy', `this node cannot serve ${options.name}: ${problem}`),
     onTrouble: ({ message }) => runtime.event('warn', 'nfs.not-serving', `${options.name}: ${message}`),
   })
-  return running(
+  return runningService(
     needs,
     () => server.health(),
     () => server.close(),

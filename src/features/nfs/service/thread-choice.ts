@@ -9,13 +9,13 @@ import type { FileCall } from '../../../stack/host/file/calls.ts'
  * Maximum time that one call may block the node, in ms. Transferring 1 MiB takes a fraction of this, or half if the
  * memory must be allocated first.
  */
-const SPOT_MS_MAX = 4
+const BLOCKING_MS_MAX = 4
 
 /** The choice for calls of one kind to one file system. */
 export class ThreadChoice {
   /** Durations of the last two calls, in ms. A single slow call says little about the next. */
   private lastMs = 0
-  private beforeMs = 0
+  private previousMs = 0
   private readonly clockMs: () => number
 
   constructor(clockMs = (): number => performance.now()) {
@@ -24,21 +24,21 @@ export class ThreadChoice {
 
   make(call: FileCall): Promise<number> {
     return this.call(
-      () => call.now(),
+      () => call.runSync(),
       () => call.later(),
     )
   }
 
   /**
    * @param now - makes the call synchronously
-   * @param aside - makes the same call on another thread
+   * @param offThread - makes the same call on another thread
    */
-  async call<T>(now: () => T, aside: () => Promise<T>): Promise<T> {
+  async call<T>(now: () => T, offThread: () => Promise<T>): Promise<T> {
     const start = this.clockMs()
     try {
-      return Math.min(this.lastMs, this.beforeMs) < SPOT_MS_MAX ? now() : await aside()
+      return Math.min(this.lastMs, this.previousMs) < BLOCKING_MS_MAX ? now() : await offThread()
     } finally {
-      this.beforeMs = this.lastMs
+      this.previousMs = this.lastMs
       this.lastMs = this.clockMs() - start
     }
   }

@@ -14,22 +14,22 @@ import {
   OWN_IDENTITY,
 } from '../../../stack/host/file/calls.ts'
 import { NfsFailure } from './failure.ts'
-import { PATH_FLAGS, procPath, READING, statsOf } from './file/host-files.ts'
+import { PATH_FLAGS, procPath, READ_FLAGS, statsOf } from './file/host-files.ts'
 import { Mount } from './file/key.ts'
 import type { OpenFile } from './file/open-file.ts'
 import { fitsInHandle, type HandleParts } from './handle.ts'
 import { Nfsstat3 } from './protocol/nfs3-types.ts'
-import { KNOWN_MAX, Search } from './search.ts'
+import { CACHED_MAX, Search } from './search.ts'
 import { ThreadChoice } from './thread-choice.ts'
 
 /** Depth at which a chain of remembered names is treated as a cycle. */
 const DEPTH_MAX = 4_096
 /** Number of names that always fit in one kernel path, however long each is. */
-const NAMES_AT_ONCE = 15
+const NAMES_PER_PATH = 15
 const DELETED = ' (deleted)'
 
 /** Where a file was seen last. */
-interface Sighting {
+interface CachedLocation {
   readonly directory: string
   readonly name: string
   readonly mount: Mount
@@ -42,7 +42,7 @@ export class Tree {
   /** The root, open for open_by_handle_at(2); -1 if that is not used. */
   private mountFd = -1
   /** Remembered files by key, least recently seen first. */
-  private readonly known = new BoundedMap<string, Sighting>(KNOWN_MAX)
+  private readonly locations = new BoundedMap<string, CachedLocation>(CACHED_MAX)
   private readonly lookups = new ThreadChoice()
   private readonly search: Search
 
@@ -72,7 +72,7 @@ export class Tree {
 
   /** @returns the handle that clients already have for a file; `make` is called if there is none */
   handleOf({ key }: OpenFile, make: () => Uint8Array): Uint8Array {
-    const seen = this.known.get(key)
+    const seen = this.locations.get(key)
     if (seen === undefined) return make()
     seen.handle ??= make()
     return seen.handle
@@ -82,7 +82,7 @@ export class Tree {
   async open(parts: HandleParts): Promise<OpenFile> {
     const { key, kernel, hints, isFormer } = parts
     let file: OpenFile | null
-    if (isFormer) file = await this.search.findFormer(key, hints ?? [])
+    if (isFormer) file = await this.search.findLegacy(key, hints ?? [])
     else if (kernel !== null && this.usesKernelHandles) file = await this.openByKernel(key, kernel)
     else file = await this.openByName(key, hints)
     if (file !== null && file.stats.nlink > 0n) return file
@@ -92,7 +92,7 @@ export class Tree {
 
   /** Opens a file by the name under which it was seen last, or searches for it. */
   async openByName(key: string, hints: readonly number[] | null): Promise<OpenFile | null> {
-    return (await this.openKnown(key)) ?? this.search.find(key, hints)
+    return (await this.openCached(key)) ?? this.search.find(key, hints)
   }
 
   /** Opens a name of a directory. `..` of the root is the root. @throws as open(2) */
@@ -119,8 +119,8 @@ export class Tree {
       }
       if (id === null) throw new NfsFailure(Nfsstat3.NFS3ERR_STALE)
       if (name !== '.' && name !== '..') {
-        const handle = this.known.get(id.key)?.handle ?? null
-        this.known.setNewest(id.key, { directory: directory.key, name, mount, handle })
+        const handle = this.locations.get(id.key)?.handle ?? null
+        this.locations.setNewest(id.key, { directory: directory.key, name, mount, handle })
       }
       return { fd, stats, mount, path, ...id }
     } catch (error) {
@@ -135,16 +135,16 @@ export class Tree {
   }
 
   /** @returns null if the file has not been seen, or is not there any more */
-  async openKnown(key: string): Promise<OpenFile | null> {
+  async openCached(key: string): Promise<OpenFile | null> {
     const names = this.namesOf(key)
     if (names === null) return null
-    let fd = fileCalls.open(OWN_IDENTITY, this.root.fd, '', O_PATH).now()
-    for (let at = 0; at < names.length; at += NAMES_AT_ONCE) {
+    let fd = fileCalls.open(OWN_IDENTITY, this.root.fd, '', O_PATH).runSync()
+    for (let at = 0; at < names.length; at += NAMES_PER_PATH) {
       const from = fd
       const open = fileCalls.open(
         OWN_IDENTITY,
         from,
-        names.slice(at, at + NAMES_AT_ONCE).join('/'),
+        names.slice(at, at + NAMES_PER_PATH).join('/'),
         PATH_FLAGS,
       )
       const next = await this.lookups
@@ -155,8 +155,8 @@ export class Tree {
       fd = next
     }
     // The path may contain a symbolic link by now. That is harmless if it leads to the same file, inside the export.
-    return accepted(fd, stats => {
-      const mount = this.known.get(key)?.mount ?? this.root.mount
+    return acceptOrClose(fd, stats => {
+      const mount = this.locations.get(key)?.mount ?? this.root.mount
       const id = mount.identify(fd, stats)
       return id?.key === key && this.pathOf(fd) !== 'outside'
         ? { fd, stats, mount, path: names, ...id }
@@ -169,7 +169,7 @@ export class Tree {
       .make(fileCalls.openHandle(this.mountFd, kernel))
       .catch(nullIf('ESTALE', 'ENOENT'))
     if (fd === null) return null
-    return accepted(fd, stats => {
+    return acceptOrClose(fd, stats => {
       const path = this.pathOf(fd)
       // The kernel knows where each directory is. For a file it may know no name, or any one of its hard links.
       const isDirectory = stats.isDirectory()
@@ -196,9 +196,9 @@ export class Tree {
   private namesOf(key: string): string[] | null {
     const names: string[] = []
     for (let at = key; at !== this.root.key;) {
-      const seen = this.known.get(at)
+      const seen = this.locations.get(at)
       if (seen === undefined || names.push(seen.name) > DEPTH_MAX) return null
-      this.known.setNewest(at, seen)
+      this.locations.setNewest(at, seen)
       at = seen.directory
     }
     return names.reverse()
@@ -206,7 +206,7 @@ export class Tree {
 }
 
 /** Closes the descriptor unless `accept` returns a file for it. */
-function accepted(fd: number, accept: (stats: BigIntStats) => OpenFile | null): OpenFile | null {
+function acceptOrClose(fd: number, accept: (stats: BigIntStats) => OpenFile | null): OpenFile | null {
   let file: OpenFile | null = null
   try {
     file = accept(statsOf(fd))
@@ -221,8 +221,8 @@ function openForHandles({ fd, kernel }: OpenFile): number {
   if (kernel === null || !fitsInHandle(kernel)) return -1
   let mountFd = -1
   try {
-    mountFd = fileCalls.open(OWN_IDENTITY, fd, '', READING).now()
-    closeSync(fileCalls.openHandle(mountFd, kernel).now())
+    mountFd = fileCalls.open(OWN_IDENTITY, fd, '', READ_FLAGS).runSync()
+    closeSync(fileCalls.openHandle(mountFd, kernel).runSync())
     return mountFd
   } catch {
     if (mountFd >= 0) closeSync(mountFd)

@@ -16,21 +16,21 @@ export class FileChange {
   private readonly use: FileUse
   private readonly before: BigIntStats
   private readonly mark: number
-  private readonly isAlone: boolean
-  private isOver = false
+  private readonly isExclusive: boolean
+  private hasEnded = false
 
   constructor(use: FileUse, before: BigIntStats) {
     this.use = use
     this.before = before
-    this.isAlone = use.changing++ === 0
+    this.isExclusive = use.changing++ === 0
     this.mark = ++use.changes
   }
 
   /** @returns null if another call changed the file meanwhile */
   end(): BigIntStats | null {
-    const { use, isAlone, isOver } = this
+    const { use, isExclusive: isAlone, hasEnded: isOver } = this
     if (!isOver) use.changing--
-    this.isOver = true
+    this.hasEnded = true
     return isAlone && !isOver && use.changes === this.mark ? this.before : null
   }
 }

@@ -2,14 +2,19 @@
 
 import { existsSync } from 'node:fs'
 import type { EndCopies } from '../../../tools/bench/end/end-types.ts'
-import { type Arm, type LoadTimes, limitMsOf, timesOf } from '../../../tools/bench/harness/harness.ts'
-import type { FlightResult, TurnsResult } from '../../../tools/bench/harness/loads.ts'
+import {
+  type Arm,
+  type LoadTimes,
+  loadTimeoutMs,
+  withoutSignal,
+} from '../../../tools/bench/harness/harness.ts'
+import type { LatencyResult, ThroughputResult } from '../../../tools/bench/harness/loads.ts'
 import { ensurePair, pairStack, RIGHT_KERNEL, RIGHT_STACK } from '../../../tools/bench/harness/network.ts'
 import { atEnd, peerPath, runPeer } from '../../../tools/bench/harness/peers.ts'
 import { MeasuringProcess, PeerProcess } from '../../../tools/bench/harness/processes.ts'
 import type { BenchSite } from '../../../tools/bench/harness/site.ts'
 import { HOUR, pairArm } from '../../../tools/bench/tcp/tcp-arms.ts'
-import type { RpcEndOptions, RpcLoad, RpcQuestion } from './rpc-end.ts'
+import type { RpcBenchRequest, RpcEndOptions, RpcLoad } from './rpc-end.ts'
 import { PORT_RPC } from './rpc-program.ts'
 
 export const P50 = 'p50 µs'
@@ -34,17 +39,17 @@ export function callsArm(
 ): Arm {
   const pair = ensurePair(site, `rpc${name}`)
   const isStack = name === 'stack'
-  const isOurs = isStack || name === 'kernel'
-  const kind = isOurs ? 'rpc' : name
+  const isPutnext = isStack || name === 'kernel'
+  const kind = isPutnext ? 'rpc' : name
   const address = isStack ? RIGHT_STACK : RIGHT_KERNEL
   const endAt = (side: 'left' | 'right') => {
     const own = isStack ? { stack: pairStack(pair[side], side) } : {}
     const options: RpcEndOptions = { kind, address, isServer: side === 'right', ...own }
-    return new MeasuringProcess<RpcQuestion>(pair[side], 'bench/rpc-end.js', options)
+    return new MeasuringProcess<RpcBenchRequest>(pair[side], 'bench/rpc-end.js', options)
   }
   const [server, client] = [endAt('right'), endAt('left')]
-  const ask = <T>(inFlight: number, times: LoadTimes): Promise<T> =>
-    client.ask<T>({ ask: load, inFlight, ...timesOf(times) }, limitMsOf(times))
+  const request = <T>(inFlight: number, times: LoadTimes): Promise<T> =>
+    client.ask<T>({ ask: load, inFlight, ...withoutSignal(times) }, loadTimeoutMs(times))
   /** Sums the copies of client and server. */
   const copies = async (): Promise<EndCopies> => {
     const [a, b] = await Promise.all([client, server].map(end => end.ask<EndCopies>({ ask: 'copies' })))
@@ -53,28 +58,28 @@ export function callsArm(
   const blobs = async (times: LoadTimes): Promise<Figures> => {
     const before = await copies()
     // Double the warm-up: each call runs the code only a few times, so the JIT needs several thousand calls.
-    const one = await ask<FlightResult>(1, { ...times, warmupSeconds: 2 * times.warmupSeconds })
-    const several = await ask<FlightResult>(BLOBS_IN_FLIGHT, times)
+    const one = await request<ThroughputResult>(1, { ...times, warmupSeconds: 2 * times.warmupSeconds })
+    const several = await request<ThroughputResult>(BLOBS_IN_FLIGHT, times)
     const after = await copies()
     return {
       [ONE]: one.gbitPerSecond,
       [SEVERAL]: several.gbitPerSecond,
-      ...(isOurs
+      ...(isPutnext
         ? { [COPIED_STACK]: after.stack - before.stack, [COPIED_EDGE]: after.edge - before.edge }
         : {}),
     }
   }
   const run = async (times: LoadTimes): Promise<Figures> => {
     if (load === 'blobs') return blobs(times)
-    if (load === 'flight') return { [RATE]: (await ask<FlightResult>(IN_FLIGHT, times)).perSecond }
-    const { p50Us, p99Us } = await ask<TurnsResult>(1, times)
+    if (load === 'flight') return { [RATE]: (await request<ThroughputResult>(IN_FLIGHT, times)).perSecond }
+    const { p50Us, p99Us } = await request<LatencyResult>(1, times)
     return { [P50]: p50Us, [P99]: p99Us }
   }
-  return { name, title, parts: [server, client], run: load === 'blobs' ? run : warmedAgain(run) }
+  return { name, title, parts: [server, client], run: load === 'blobs' ? run : withRewarm(run) }
 }
 
 /** The first rest brings a bare ACK, for which V8 has to compile TCP again. */
-export const warmedAgain =
+export const withRewarm =
   (run: Arm['run']): Arm['run'] =>
   (times, round) =>
     run(round === 1 && !times.isTrial ? { ...times, warmupSeconds: 2.5 } : times, round)
@@ -84,12 +89,12 @@ export const hasLibtirpc = (): boolean => existsSync(peerPath('rpc-load'))
 
 /**
  * A C client and server on libtirpc.
- * @param isTogether - run both on one processor, so that no call waits for a second processor to wake up
+ * @param isColocated - run both on one processor, so that no call waits for a second processor to wake up
  */
-export function libtirpcArm(site: BenchSite, load: RpcLoad, isTogether = false): Arm {
-  const name = isTogether ? 'together' : 'libtirpc'
+export function libtirpcArm(site: BenchSite, load: RpcLoad, isColocated = false): Arm {
+  const name = isColocated ? 'together' : 'libtirpc'
   const { left, right } = ensurePair(site, `rpc${name}`)
-  const peerSite = atEnd(right, isTogether ? 'near' : 'far')
+  const peerSite = atEnd(right, isColocated ? 'near' : 'far')
   const call = (mode: string, connections: number, times: LoadTimes) =>
     runPeer(left, 'rpc-load', [mode, RIGHT_KERNEL, String(PORT_RPC), `--connections=${connections}`], times)
   const run = async (times: LoadTimes): Promise<Figures> => {
@@ -103,7 +108,7 @@ export function libtirpcArm(site: BenchSite, load: RpcLoad, isTogether = false):
   }
   return {
     name,
-    title: isTogether ? 'libtirpc in C, both ends on one processor' : 'libtirpc in C',
+    title: isColocated ? 'libtirpc in C, both ends on one processor' : 'libtirpc in C',
     parts: [new PeerProcess(peerSite, 'rpc-load', ['serve', RIGHT_KERNEL, String(PORT_RPC), HOUR])],
     run,
   }

@@ -3,12 +3,12 @@ import { kernelHost } from '../../../stack/kernel/host.ts'
 import { openStack, type StackOptions } from '../../../tools/bench/end/stack.ts'
 import {
   type Calls,
-  flight,
   type LoadSeconds,
-  localTurns,
+  measureLocalCall,
+  measureThroughput,
   turns,
 } from '../../../tools/bench/harness/loads.ts'
-import { answerQuestions } from '../../../tools/bench/harness/questions.ts'
+import { serveRequests } from '../../../tools/bench/harness/serve-requests.ts'
 import { callGrpc, serveGrpc } from '../../../tools/bench/http/grpc.ts'
 import { callFrames, serveFrames } from './rpc-frames.ts'
 import { callRpc, PORT_RPC, serveRpc } from './rpc-program.ts'
@@ -26,7 +26,7 @@ export interface RpcEndOptions {
   readonly isServer: boolean
 }
 
-export type RpcQuestion =
+export type RpcBenchRequest =
   /** Bytes that were copied in user space, by place. */
   { readonly ask: 'copies' } | ({ readonly ask: RpcLoad; readonly inFlight: number } & LoadSeconds)
 
@@ -48,13 +48,15 @@ if (isServer && kind === 'frames') await serveFrames(address, PORT_RPC)
 /** Serves all rounds, so that none of them times a new connection. */
 let client: Calls | undefined
 
-answerQuestions(async (question: RpcQuestion): Promise<unknown> => {
+serveRequests(async (question: RpcBenchRequest): Promise<unknown> => {
   if (question.ask === 'copies') {
     const copies = host?.runtime.arena.copies
     return { stack: copies?.stack.bytes ?? 0, edge: copies?.edge.bytes ?? 0 }
   }
-  if (kind === 'local') return localTurns(question)
+  if (kind === 'local') return measureLocalCall(question)
   client ??= await open(question.ask === 'blobs')
   const { call } = client
-  return question.ask === 'turns' ? turns(call, question) : flight(call, question.inFlight, question)
+  return question.ask === 'turns'
+    ? turns(call, question)
+    : measureThroughput(call, question.inFlight, question)
 })

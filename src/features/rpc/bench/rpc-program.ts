@@ -20,10 +20,10 @@ const viewXdr: XdrCodec<XdrOpaque> = {
   decode: xdr => xdr.opaqueView('blob'),
 }
 
-const of = { program: PROGRAM, version: VERSION, isIdempotent: true } as const
+const common = { program: PROGRAM, version: VERSION, isIdempotent: true } as const
 
 const NULL_CALL: RpcProcedure<void, void> = {
-  ...of,
+  ...common,
   name: 'BENCH_NULL',
   procedure: 0,
   argument: xdrVoid,
@@ -32,7 +32,7 @@ const NULL_CALL: RpcProcedure<void, void> = {
 
 /** A procedure that returns the requested number of bytes. */
 export const BLOB_CALL: RpcProcedure<number, XdrOpaque> = {
-  ...of,
+  ...common,
   name: 'BENCH_BLOB',
   procedure: 1,
   argument: xdrUint,

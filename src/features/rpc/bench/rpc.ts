@@ -3,7 +3,7 @@
  * call. Needs root and a TUN device.
  */
 
-import { type Arm, asRival } from '../../../tools/bench/harness/harness.ts'
+import { type Arm, asBaseline } from '../../../tools/bench/harness/harness.ts'
 import { buildPeers } from '../../../tools/bench/harness/peers.ts'
 import {
   type BenchScenario,
@@ -51,8 +51,8 @@ function scenarios(hasGrpcPackage: boolean): readonly BenchScenario[] {
   const arms = (site: BenchSite, load: RpcLoad, more: readonly Arm[]): readonly Arm[] => [
     callsArm(site, load, 'stack', 'Putnext RPC on its own stack'),
     callsArm(site, load, 'kernel', "Putnext RPC on the kernel's sockets"),
-    ...(hasLibtirpc() ? [asRival(libtirpcArm(site, load))] : []),
-    ...(hasGrpcPackage ? [asRival(callsArm(site, load, 'grpc', '@grpc/grpc-js'))] : []),
+    ...(hasLibtirpc() ? [asBaseline(libtirpcArm(site, load))] : []),
+    ...(hasGrpcPackage ? [asBaseline(callsArm(site, load, 'grpc', '@grpc/grpc-js'))] : []),
     ...more,
   ]
   const frames = (site: BenchSite, load: RpcLoad) =>
@@ -69,7 +69,7 @@ function scenarios(hasGrpcPackage: boolean): readonly BenchScenario[] {
       ],
       arms: site =>
         arms(site, 'turns', [
-          ...(hasLibtirpc() ? [asRival(libtirpcArm(site, 'turns', true))] : []),
+          ...(hasLibtirpc() ? [asBaseline(libtirpcArm(site, 'turns', true))] : []),
           frames(site, 'turns'),
           callsArm(site, 'turns', 'local', 'a local function'),
         ]),

@@ -1,9 +1,9 @@
 /** The commands of this feature. Data only: it imports no command's code. */
 
 import {
+  benchLoader,
   CHECK,
   DECIDE,
-  measuring,
   ROUNDS,
   scenarios,
   seconds,
@@ -41,7 +41,7 @@ const benchRpc: CommandSpec = {
     { command: 'bench rpc', text: 'Run all scenarios (needs root, takes about four minutes)' },
     { command: 'bench rpc flight --rounds 7', text: 'Run only the scenario "flight", for seven rounds' },
   ],
-  load: measuring(() => import('../bench/rpc.ts')),
+  load: benchLoader(() => import('../bench/rpc.ts')),
 }
 
 export const COMMANDS: readonly CommandSpec[] = [...RPC_COMMANDS, ...RPCGEN_COMMANDS, benchRpc]

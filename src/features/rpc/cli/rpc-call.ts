@@ -28,8 +28,8 @@ import {
   callOnce,
   failureDocument,
   parseNumber,
+  parseProgram,
   parseVersion,
-  programOf,
 } from './rpc-target.ts'
 import { fromBase64, toBase64 } from './rpc-xdr.ts'
 import { readInterfaceText } from './rpcgen.ts'
@@ -113,7 +113,7 @@ function rawTarget({ args }: Invocation): Target {
   const procedure = parseNumber(args.required('PROC'))
   if (procedure === null) throw new UsageError('PROC is a number', 'or give --interface F.x, which has names')
   return {
-    program: programOf(program),
+    program: parseProgram(program),
     version: parseVersion(version),
     procedure,
     name: `procedure ${procedure} of program ${program} version ${version}`,

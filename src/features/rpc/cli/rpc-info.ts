@@ -27,7 +27,7 @@ interface Entry {
   readonly service: string | null
 }
 
-const OLD = new Set(['PROG_MISMATCH', 'PROC_UNAVAIL'])
+const UNSUPPORTED_STATUSES = new Set(['PROG_MISMATCH', 'PROC_UNAVAIL'])
 
 export const rpcInfo: CommandRun = async invocation => {
   const { args, out } = invocation
@@ -37,12 +37,12 @@ export const rpcInfo: CommandRun = async invocation => {
   for (const version of versions) {
     const line = await dump(make, base, version)
     if (line.kind === 'failed') {
-      if (OLD.has(line.status ?? '') && version > 2) continue
+      if (UNSUPPORTED_STATUSES.has(line.status ?? '') && version > 2) continue
       out.error(failureDocument(line))
       out.failed(failureDocument(line))
       return EXIT_FAILED
     }
-    const entries = version === 2 ? portEntries(line.result) : entriesOf(version, line.result)
+    const entries = version === 2 ? portEntries(line.result) : parseEntries(version, line.result)
     const text = () => tableText(args.flag('short') ? shortRows(entries) : rows(entries), out.columns)
     out.report({ address: base.address, version, entries }, text)
     return EXIT_DONE
@@ -55,7 +55,7 @@ function dump(make: CallMaker, base: CallBase, version: number): Promise<RpcCall
   return callOnce(make, { ...base, program: RPCBIND_PROGRAM, version, procedure, args: '' })
 }
 
-function entriesOf(version: number, result: string): Entry[] {
+function parseEntries(version: number, result: string): Entry[] {
   const { dump } = version === 4 ? rpcbindV4Procedures : rpcbindV3Procedures
   const list = fromBase64<readonly Rpcblist[]>(dump.result, result)
   return list.map(({ map: { prog, vers, netid, address, owner } }) => {

@@ -6,7 +6,7 @@ import type { RpcCallLine } from '../../../node/control/rpc-messages.ts'
 import type { CommandRun } from '../../../tools/cli/command.ts'
 import { EXIT_DONE, EXIT_FAILED } from '../../../tools/cli/exit-codes.ts'
 import type { CallMaker } from '../rpc-calls.ts'
-import { type CallBase, callBase, callMaker, callOnce, parseVersion, programOf } from './rpc-target.ts'
+import { type CallBase, callBase, callMaker, callOnce, parseProgram, parseVersion } from './rpc-target.ts'
 
 const COUNT = 4
 const INTERVAL_MS = 1_000
@@ -16,11 +16,11 @@ const NO_VERSION = 0xffff_ffff
 export const rpcPing: CommandRun = async invocation => {
   const { args, out, signal } = invocation
   const make = callMaker(invocation)
-  const program = programOf(args.required('PROG'))
-  const asked = args.optional('VERS')
-  const given = asked === undefined ? null : parseVersion(asked)
+  const program = parseProgram(args.required('PROG'))
+  const versionArg = args.optional('VERS')
+  const given = versionArg === undefined ? null : parseVersion(versionArg)
   const base = await callBase(invocation)
-  const version = given ?? (await newest(make, base, program))
+  const version = given ?? (await highestVersion(make, base, program))
   const results: RpcCallLine[] = []
   const statistics = new PingStatistics(base.address)
   const title = `RPC PING ${base.address}: program ${programText(program)} version ${version}`
@@ -57,7 +57,7 @@ function summaryText({ address, sent, received, lossPercent, rtt }: PingSummary)
 }
 
 /** The highest program version that the server reports. */
-async function newest(make: CallMaker, base: CallBase, program: number): Promise<number> {
+async function highestVersion(make: CallMaker, base: CallBase, program: number): Promise<number> {
   const line = await callOnce(make, { ...base, program, version: NO_VERSION, procedure: 0, args: '' })
   if (line.kind === 'failed' && line.versions !== null) return line.versions[1]
   return line.kind === 'answer' ? NO_VERSION : 0

@@ -10,7 +10,7 @@ import { kernelHost } from '../../../stack/kernel/host.ts'
 import type { Invocation } from '../../../tools/cli/command.ts'
 import { UsageError } from '../../../tools/cli/exit-codes.ts'
 import type { Output } from '../../../tools/cli/output.ts'
-import { calledName, chooseAddress } from '../../../tools/cli/remote/dial.ts'
+import { chooseAddress, serverNameOption } from '../../../tools/cli/remote/dial.ts'
 import { nodeClient } from '../../../tools/cli/remote/node-target.ts'
 import { loadRpcDescriber } from '../../audit/rpc-describer.ts'
 import { useTicket } from '../../trust/ticket/use-ticket.ts'
@@ -18,7 +18,7 @@ import { type CallMaker, type RpcCallsRequest, rpcCalls } from '../rpc-calls.ts'
 
 const WAIT_MS = 10_000
 
-type Failed = Extract<RpcCallLine, { kind: 'failed' }>
+type FailedCall = Extract<RpcCallLine, { kind: 'failed' }>
 
 /** @throws UsageError unless the command line names one stack */
 export function callMaker(invocation: Invocation): CallMaker {
@@ -36,11 +36,11 @@ function stackMaker({ args, host, signal }: Invocation): CallMaker {
   if (name !== undefined) {
     const client = new ControlClient(resolveNode(name, host.env), undefined, host.env)
     client.describingRpc(loadRpcDescriber)
-    return helpful(`--node ${name}`, async (request, report) => {
+    return withCliHints(`--node ${name}`, async (request, report) => {
       for await (const line of client.rpc(request, signal)) report(line)
     })
   }
-  return helpful('--kernel', async (request, report) => {
+  return withCliHints('--kernel', async (request, report) => {
     await using kernel = kernelHost({})
     await useTicket(kernel.runtime, host.env)
     await rpcCalls(kernel, request, signal, report)
@@ -51,15 +51,15 @@ function stackMaker({ args, host, signal }: Invocation): CallMaker {
 export function reportingWaits(make: CallMaker, out: Output): CallMaker {
   return async (request, report) => {
     const text = waitText(request)
-    let answered = out.waiting(text)
+    let stopWaiting = out.waiting(text)
     try {
       await make(request, line => {
-        answered()
+        stopWaiting()
         report(line)
-        answered = out.waiting(text, request.intervalMs)
+        stopWaiting = out.waiting(text, request.intervalMs)
       })
     } finally {
-      answered()
+      stopWaiting()
     }
   }
 }
@@ -73,19 +73,19 @@ function waitText({ address, port, transport, program, timeoutMs }: RpcCallsRequ
 }
 
 /** Adapts hints for the CLI: rewords those meant for API users, and adds the stack option to suggested commands. */
-function helpful(stack: string, make: CallMaker): CallMaker {
-  const adapted = (hint: string | undefined): string | undefined =>
+function withCliHints(stack: string, make: CallMaker): CallMaker {
+  const adaptHint = (hint: string | undefined): string | undefined =>
     hint?.includes('atMostOnce')
       ? 'it may have run: ask the server for the state before calling again, or wait for longer: --wait'
       : hint?.replace(/"(putnext rpc info [^"]+)"/, `"$1 ${stack}"`)
   return async (request, report) => {
     try {
       await make(request, line =>
-        report(line.kind === 'failed' ? { ...line, hint: adapted(line.hint) } : line),
+        report(line.kind === 'failed' ? { ...line, hint: adaptHint(line.hint) } : line),
       )
     } catch (error) {
       if (!(error instanceof StackError)) throw error
-      const hint = adapted(error.hint)
+      const hint = adaptHint(error.hint)
       throw new StackError(
         error.code,
         error.message,
@@ -111,7 +111,7 @@ export async function callBase(invocation: Invocation): Promise<CallBase> {
   const transport = args.string('transport') === 'udp' ? 'udp' : 'tcp'
   return {
     address: await chooseAddress(client, host, transport === 'udp' ? null : (port ?? RPCBIND_PORT)),
-    ...calledName(host),
+    ...serverNameOption(host),
     transport,
     timeoutMs: args.number('wait') ?? WAIT_MS,
     ...(port === undefined ? {} : { port }),
@@ -130,7 +130,7 @@ export async function callOnce(
 }
 
 /** A failed call, as shown to users and in the JSON document. */
-export function failureDocument({ code, message, hint }: Failed): {
+export function failureDocument({ code, message, hint }: FailedCall): {
   code: string
   message: string
   hint?: string
@@ -146,7 +146,7 @@ export function parseNumber(text: string): number | null {
 }
 
 /** @throws UsageError */
-export function programOf(text: string): number {
+export function parseProgram(text: string): number {
   const number = parseNumber(text) ?? programNumber(text)
   if (number !== null) return number
   throw new UsageError(`"${text}" is not a program`, 'a number, or a well-known name as nfs or rpcbind')

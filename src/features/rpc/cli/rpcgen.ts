@@ -32,7 +32,7 @@ export const rpcgen: CommandRun = async ({ args, out, host }) => {
   for (const problem of problems) {
     if (problem.severity === 'warning') out.note(formatProblem(problem))
   }
-  const reported = { file, problems: problems.map(plain), errors: errorCount }
+  const reported = { file, problems: problems.map(problemDocument), errors: errorCount }
   if (found === null) {
     out.report({ ...reported, files: [] })
     host.stderr.write(`${errorText(problems, errorCount)}\n`)
@@ -85,7 +85,7 @@ function definition(text: string): [string, string] {
   return [match[1]!, match[2] ?? '1']
 }
 
-function plain(problem: Problem): object {
+function problemDocument(problem: Problem): object {
   const { severity, message, hint, span } = problem
   const { file, line, column } = locate(span)
   return { severity, file, line, column, message, hint }

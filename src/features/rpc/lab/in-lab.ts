@@ -1,6 +1,6 @@
 /** The key `transport` of lab files. */
 
-import type { LabHooks, LabReading } from '../../../lab/lab-feature.ts'
+import type { LabHooks, LabParseContext } from '../../../lab/lab-feature.ts'
 import type { LabInput } from '../../../lab/topology/schema.ts'
 import { rulesIn } from '../../../lab/topology/topology.ts'
 import type { ProductLabNode } from '../../shared/product-types.ts'
@@ -16,7 +16,7 @@ const isFilteringRouter = ({ kind, forward, filter, modules }: ProductLabNode): 
 
 function placeTransport(
   nodes: readonly ProductLabNode[],
-  { input, complain, filtersForwardedTcp }: LabReading<LabWithTransport>,
+  { input, complain, filtersForwardedTcp }: LabParseContext<LabWithTransport>,
 ): ProductLabNode[] {
   const placed = nodes.map(node => {
     const own = input.nodes[node.name]?.transport

@@ -7,9 +7,9 @@ import {
 import { type MachineRule, RULES } from '../../../distributed/state-machine/check/mistake.ts'
 import type { StateMachineCheckOptions } from '../../../distributed/state-machine/check/options.ts'
 import type { StateMachine } from '../../../distributed/state-machine/definition.ts'
-import { parseSeeds, type SeedList, shardOf } from '../../../lab/sim/seeds.ts'
+import { parseSeeds, type SeedList, selectShard } from '../../../lab/sim/seeds.ts'
 import { counted } from '../../../stack/base/text/counted.ts'
-import { forShell } from '../../../stack/base/text/shell.ts'
+import { quoteIfNeeded } from '../../../stack/base/text/shell.ts'
 import { withLocation } from '../../../stack/base/user-code.ts'
 import type { Invocation } from '../../../tools/cli/command.ts'
 import { UsageError } from '../../../tools/cli/exit-codes.ts'
@@ -20,7 +20,7 @@ function seedsOf({ args, host }: Invocation): SeedList {
   const [option, second] = ['seed', 'seeds'].filter(name => args.string(name) !== undefined)
   if (second !== undefined) throw new UsageError('give --seed or --seeds, not both')
   if (option === undefined) return seedsToCheck(host.env)
-  return shardOf(parseSeeds(args.string(option)!, `--${option} `), host.env)
+  return selectShard(parseSeeds(args.string(option)!, `--${option} `), host.env)
 }
 
 export async function checkMachine(
@@ -49,23 +49,23 @@ function resultsOf(machine: StateMachine, outcome: CheckOutcome, file: string): 
     name => name !== 'migrate' || machine.upgrade !== undefined,
   )
   return rules.map((name): CaseResult => {
-    const kept = { module: machine.name, rule: RULES[name], ok: true, problem: '', hint: '' }
+    const passed = { module: machine.name, rule: RULES[name], ok: true, problem: '', hint: '' }
     if (failure === null) {
       if (name === 'calls' && skipped.length > 0)
-        return { ...kept, skipped: `"calls" leaves out ${skipped.join(', ')}` }
+        return { ...passed, skipped: `"calls" leaves out ${skipped.join(', ')}` }
       return name === 'order'
-        ? { ...kept, note: `${answered} calls, ${faults} faults, ${counted(seeds, 'seed')}` }
-        : kept
+        ? { ...passed, note: `${answered} calls, ${faults} faults, ${counted(seeds, 'seed')}` }
+        : passed
     }
     const { mistake, seed } = failure
-    if (mistake.rule !== name) return { ...kept, skipped: 'the check ends at the first mistake' }
+    if (mistake.rule !== name) return { ...passed, skipped: 'the check ends at the first mistake' }
     const { message: text, place } = mistake
     const more =
       seed !== null
-        ? `seed ${seed} failed; to repeat it: putnext module check ${forShell(file)} --seed ${seed}`
+        ? `seed ${seed} failed; to repeat it: putnext module check ${quoteIfNeeded(file)} --seed ${seed}`
         : 'the command takes these functions from the file: export const calls = { … }'
     return {
-      ...kept,
+      ...passed,
       ok: false,
       problem: withLocation(text, place),
       hint: `${mistake.hint}\n${more}`,

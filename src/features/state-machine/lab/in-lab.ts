@@ -2,8 +2,8 @@
 
 import { isAbsolute, resolve } from 'node:path'
 import * as v from 'valibot'
-import type { LabHooks, LabReading } from '../../../lab/lab-feature.ts'
-import type { LabKeyPath } from '../../../lab/topology/complaints.ts'
+import type { LabHooks, LabParseContext } from '../../../lab/lab-feature.ts'
+import type { LabKeyPath } from '../../../lab/topology/diagnostics.ts'
 import type { LabInput } from '../../../lab/topology/schema.ts'
 import type { LabNode } from '../../../lab/topology/topology.ts'
 import { declaredServices } from '../../../node/config/services.ts'
@@ -14,10 +14,10 @@ import { suggestion } from '../../../stack/base/text/did-you-mean.ts'
 import { isServiceName, nameTakenText } from '../service/declaration.ts'
 import {
   groupKeys,
+  localMachines,
   machinesByName,
   memberList,
   moduleOption,
-  runHere,
   type StateMachineEntries,
 } from '../service/options.ts'
 
@@ -48,7 +48,7 @@ const entriesOf = ({ services }: Pick<LabNode, 'services'>): StateMachineEntries
 
 const runnersOf = ({ members, spares = [] }: LabMachine): string[] => [...members, ...spares]
 
-function checkName(name: string, nodes: readonly LabNode[], { features, complain }: LabReading): void {
+function checkName(name: string, nodes: readonly LabNode[], { features, complain }: LabParseContext): void {
   const path = ['stateMachines', name]
   const builtIn = Object.fromEntries(declaredServices(features))
   if (nodes.some(node => node.name === name))
@@ -60,7 +60,12 @@ function checkName(name: string, nodes: readonly LabNode[], { features, complain
       complain(path, `${node.name} has ${name} among its services too: leave out one of the two`)
 }
 
-function checkRunners(name: string, given: LabMachine, nodes: readonly LabNode[], file: LabReading): void {
+function checkRunners(
+  name: string,
+  given: LabMachine,
+  nodes: readonly LabNode[],
+  file: LabParseContext,
+): void {
   const names = nodes.map(node => node.name)
   for (const key of ['members', 'spares'] as const)
     for (const [i, text] of (given[key] ?? []).entries()) {
@@ -72,7 +77,7 @@ function checkRunners(name: string, given: LabMachine, nodes: readonly LabNode[]
       else if (key === 'spares' && given.members.includes(text))
         file.complain(path, `${text} is a member already`)
       else {
-        const [other] = runHere(entriesOf(node)).find(([, { port }]) => port === given.port) ?? []
+        const [other] = localMachines(entriesOf(node)).find(([, { port }]) => port === given.port) ?? []
         if (other === undefined) continue
         file.complain(path, `${text} runs ${other} on port ${given.port} already: give ${name} another port`)
         return
@@ -84,7 +89,7 @@ function withMachine(
   nodes: readonly LabNode[],
   name: string,
   given: LabMachine,
-  file: LabReading,
+  file: LabParseContext,
 ): readonly LabNode[] {
   const { module, members, spares: _, directory, ...settings } = given
   const path = ['stateMachines', name]
@@ -134,7 +139,7 @@ export const stateMachinesInLab: LabHooks<LabWithStateMachines> = {
     ),
   inHome({ services = {} }, home) {
     const entries = entriesOf({ services } as Pick<LabNode, 'services'>)
-    const moved = runHere(entries)
+    const moved = localMachines(entries)
       .filter(([, { directory }]) => !isAbsolute(directory!))
       .map(([name, entry]) => [name, { ...entry, directory: home.folder(entry.directory!) }])
     if (moved.length === 0) return undefined
@@ -142,7 +147,7 @@ export const stateMachinesInLab: LabHooks<LabWithStateMachines> = {
   },
   untilServing(node, control) {
     const isListed = (address: string): boolean => node.addresses.some(own => own.startsWith(`${address}/`))
-    const names = runHere(entriesOf(node)).flatMap(([name, { members }]) =>
+    const names = localMachines(entriesOf(node)).flatMap(([name, { members }]) =>
       members?.some(isListed) ? name : [],
     )
     if (names.length === 0) return undefined
@@ -152,6 +157,6 @@ export const stateMachinesInLab: LabHooks<LabWithStateMachines> = {
   endingTurn(node) {
     const entries = entriesOf(node)
     if (Object.keys(entries).length === 0 || !(node.services['own'] || node.services['app'])) return 2
-    return runHere(entries).length > 0 ? 1 : 0
+    return localMachines(entries).length > 0 ? 1 : 0
   },
 }

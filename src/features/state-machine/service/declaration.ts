@@ -11,9 +11,9 @@ import {
 } from '../../../node/services/declaration.ts'
 import { addressHidesMember, addressNeedsKernel } from '../../../node/services/options.ts'
 import {
+  localMachines,
   machineEntry,
   machinesByName,
-  runHere,
   type StateMachineEntries,
   type StateMachineEntry,
 } from './options.ts'
@@ -63,9 +63,9 @@ export const stateMachines = declareService({
   options,
   required: ['a module', 'NAME: {module: PATH, directory: PATH}'],
   inLab: { '*.module': 'module', '*.directory': 'own-folder', '*.members': 'node', '*.from': 'callers' },
-  split: all => Object.fromEntries(runHere(all).map(([name, entry]) => [name, { [name]: entry }])),
+  split: all => Object.fromEntries(localMachines(all).map(([name, entry]) => [name, { [name]: entry }])),
   entryOf: one => Object.values(one)[0]!,
-  ports: all => runHere(all).flatMap(([, entry]) => onTcp(entry)),
+  ports: all => localMachines(all).flatMap(([, entry]) => onTcp(entry)),
   rpcPort: STATE_MACHINE_PORT,
   usesUdpToo: true,
   locksFiles: true,

@@ -69,5 +69,5 @@ export type StateMachineEntry = v.InferOutput<typeof machineEntry>
 export type StateMachineEntries = Readonly<Record<string, StateMachineEntry>>
 
 /** The machines that a node runs. It only calls the others. Takes the unchecked entries of a lab file too. */
-export const runHere = (all: StateMachineEntries): [name: string, entry: StateMachineEntry][] =>
+export const localMachines = (all: StateMachineEntries): [name: string, entry: StateMachineEntry][] =>
   Object.entries(all).filter(([, entry]) => entry?.module !== undefined)

@@ -3,8 +3,8 @@
 import { closeSync, existsSync, fstatSync, openSync, readdirSync, readSync, rmSync, statSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
 import type { StoreClient } from '../../../distributed/store/client/client.ts'
-import { peopleOf } from '../../../distributed/store/client/people.ts'
-import { INCOMPLETE, isOfJournal, refuseIncomplete } from '../../../distributed/store/journal/files.ts'
+import { readAuthRecords } from '../../../distributed/store/client/users.ts'
+import { INCOMPLETE, isJournalFile, refuseIncomplete } from '../../../distributed/store/journal/files.ts'
 import { survivorRisk } from '../../../distributed/store/journal/survivor.ts'
 import { keyOf } from '../../../distributed/store/protocol/bytes.ts'
 import { keyAsText } from '../../../distributed/store/protocol/key-text.ts'
@@ -17,11 +17,11 @@ import { openStore } from '../../../distributed/store/server/open.ts'
 import { readSurvivor } from '../../../distributed/store/server/restored.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { counted } from '../../../stack/base/text/counted.ts'
-import { giveToSudoUser } from '../../../stack/host/file/private-file.ts'
+import { chownToSudoUser } from '../../../stack/host/file/private-file.ts'
 import { HostDisk } from '../../../stack/machine/disk.ts'
 import { BoltFault } from '../service/etcd/bolt-reader.ts'
 import { SnapshotReader } from '../service/etcd/snapshot-reader.ts'
-import { committedKeys, type SavedKey, ttlIn } from './keys.ts'
+import { committedKeys, leaseTtl, type SavedKey } from './keys.ts'
 import { type LeasedKey, readLeasedKeys, withTtls, writeLeasedKeys } from './leased-keys.ts'
 import { readOrigin, writeOrigin } from './origin.ts'
 
@@ -46,8 +46,8 @@ export interface BackupSource {
   ttlOf(lease: bigint): number | Promise<number>
 }
 
-const FOR_MACHINE = 'for a state machine, add --machine NAME'
-const HINT = `name a folder of "putnext kv save", or a file of "etcdctl snapshot save"; ${FOR_MACHINE}`
+const MACHINE_HINT = 'for a state machine, add --machine NAME'
+const HINT = `name a folder of "putnext kv save", or a file of "etcdctl snapshot save"; ${MACHINE_HINT}`
 const DISK = new HostDisk(null)
 
 /**
@@ -60,14 +60,14 @@ export async function makeBackup<T extends Pick<Backup, 'stores' | 'leased'>>(
   folder: string,
   fill: (copy: StoreClient) => Promise<T>,
 ): Promise<T> {
-  const whole = resolve(folder)
-  const draft = `${whole}.partial`
+  const finalPath = resolve(folder)
+  const draft = `${finalPath}.partial`
   const left = existsSync(draft) ? await DISK.list(draft) : []
-  if (existsSync(whole) || (left.length > 0 && !left.includes(INCOMPLETE)))
-    throw new StackError('ERR_ALREADY', `${existsSync(whole) ? folder : draft} already exists`, {
+  if (existsSync(finalPath) || (left.length > 0 && !left.includes(INCOMPLETE)))
+    throw new StackError('ERR_ALREADY', `${existsSync(finalPath) ? folder : draft} already exists`, {
       hint: 'name a new folder for each copy',
     })
-  let firstNew = whole
+  let firstNew = finalPath
   while (!existsSync(dirname(firstNew))) firstNew = dirname(firstNew)
   // Only its owner can read this folder, which will hold password hashes.
   await DISK.makeFolder(draft)
@@ -84,15 +84,15 @@ export async function makeBackup<T extends Pick<Backup, 'stores' | 'leased'>>(
     writeLeasedKeys(draft, result.leased)
     await DISK.remove(join(draft, INCOMPLETE))
     await DISK.syncFolder(draft)
-    await DISK.rename(draft, whole)
-    await DISK.syncFolder(dirname(whole))
-    giveToSudoUser(firstNew)
+    await DISK.rename(draft, finalPath)
+    await DISK.syncFolder(dirname(finalPath))
+    chownToSudoUser(firstNew)
     return result
   } catch (error) {
     // The marker goes last, in case this process is killed meanwhile.
     if (existsSync(draft)) empty()
     rmSync(draft, { recursive: true, force: true })
-    if (firstNew !== whole) giveToSudoUser(firstNew)
+    if (firstNew !== finalPath) chownToSudoUser(firstNew)
     throw error
   } finally {
     await lock.release()
@@ -100,7 +100,10 @@ export async function makeBackup<T extends Pick<Backup, 'stores' | 'leased'>>(
 }
 
 /** Reads the directory of one member, without changing it. @param warn - gets the risk */
-export async function openSurvivor(directory: string, warn: (text: string) => void): Promise<BackupSource> {
+export async function openMemberDirectory(
+  directory: string,
+  warn: (text: string) => void,
+): Promise<BackupSource> {
   const {
     stores,
     look: readRange,
@@ -112,7 +115,7 @@ export async function openSurvivor(directory: string, warn: (text: string) => vo
     ttlOf,
   } = await readSurvivor(DISK, directory).catch(cause => {
     const isOther = cause instanceof StackError && cause.code === 'ERR_CONFLICT'
-    throw isOther ? new StackError(cause.code, cause.message, { cause, hint: FOR_MACHINE }) : cause
+    throw isOther ? new StackError(cause.code, cause.message, { cause, hint: MACHINE_HINT }) : cause
   })
   warn(survivorRisk({ term, index }))
   if (inDoubt > 0)
@@ -134,7 +137,7 @@ export async function openBackup(path: string): Promise<Backup> {
   if (found.isFile()) return openSnapshot(path)
   if (found.isDirectory()) refuseIncomplete(path, await DISK.list(path))
   // Opening any other folder would create a new store there, which would look like an empty backup.
-  if (!found.isDirectory() || !readdirSync(path).some(isOfJournal))
+  if (!found.isDirectory() || !readdirSync(path).some(isJournalFile))
     throw new StackError('ERR_NOT_FOUND', `${path} is not a copy of a store`, { hint: HINT })
   const stores = readOrigin(path)
   const saved = readLeasedKeys(path)
@@ -142,12 +145,12 @@ export async function openBackup(path: string): Promise<Backup> {
   const { revision, leases } = await copy.api.status()
   // The directory of a stopped store has its leases in the journal.
   const own =
-    leases === 0n ? [] : await withTtls(committedKeys(copy, copy.api), lease => ttlIn(copy.api, lease))
-  const people = await peopleOf(copy.api)
+    leases === 0n ? [] : await withTtls(committedKeys(copy, copy.api), lease => leaseTtl(copy.api, lease))
+  const auth = await readAuthRecords(copy.api)
   return {
     stores,
     revision,
-    people,
+    people: auth,
     hasEtcdUsers: false,
     leased: [...saved, ...own],
     keys: () => committedKeys(copy, copy.api),

@@ -2,8 +2,7 @@
 
 import { setTimeout as delay } from 'node:timers/promises'
 import { StoreClient } from '../../../distributed/store/client/client.ts'
-import { changePeople, peopleOf } from '../../../distributed/store/client/people.ts'
-import { CENTRE_MARK } from '../../../distributed/store/people/centre-keys.ts'
+import { changePeople, readAuthRecords } from '../../../distributed/store/client/users.ts'
 import { keyOf } from '../../../distributed/store/protocol/bytes.ts'
 import { StoreRefusal } from '../../../distributed/store/protocol/refusal.ts'
 import {
@@ -17,12 +16,13 @@ import {
   type StoreV1Client,
 } from '../../../distributed/store/protocol/store-types.ts'
 import { weightOf } from '../../../distributed/store/protocol/weight.ts'
+import { CENTRE_MARK } from '../../../distributed/store/users/centre-keys.ts'
 import { type ErrorCode, StackError } from '../../../stack/base/errors.ts'
 import { counted } from '../../../stack/base/text/counted.ts'
 import { ACTIVE_KEY, CANDIDATES, LOADING_KEY, STORE_IS_LOADING } from '../../centre/service/server/keys.ts'
 import type { Backup, BackupSource } from './backup.ts'
 import { restoreLeasedKeys, suspendGrants } from './former-holders.ts'
-import { allKeys, committedKeys, refuseIfUnsettled, type SavedKey, ttlIn } from './keys.ts'
+import { allKeys, committedKeys, leaseTtl, refuseIfUnsettled, type SavedKey } from './keys.ts'
 import { type LeasedKey, withTtls } from './leased-keys.ts'
 import {
   cannotSucceed,
@@ -33,7 +33,7 @@ import {
 } from './succession.ts'
 
 /** Show progress once a copy takes longer than this many ms. */
-const SHOWN_MS = 1_000
+const PROGRESS_DELAY_MS = 1_000
 /** Limits per transaction, small enough for an etcd backend too. A larger value gets its own transaction. */
 const TXN_KEYS = 100
 const TXN_BYTES = 1024 * 1024
@@ -66,8 +66,8 @@ export async function sourceOf(api: StoreV1Client, out: CopyLog): Promise<Backup
   return {
     stores: [id, ...predecessors],
     keys,
-    people: () => visiblePeople(store, out),
-    ttlOf: lease => ttlIn(api, lease),
+    people: () => visibleAuth(store, out),
+    ttlOf: lease => leaseTtl(api, lease),
   }
 }
 
@@ -81,8 +81,8 @@ export async function copyStore(
   const others: SavedKey[] = []
   const keys = await copyKeys(source.keys, copy, out, signal, key => others.push(key))
   const leased = await withTtls(others, source.ttlOf)
-  const people = await source.people()
-  if (hasSome(people)) await copyPeople(people, copy, out)
+  const auth = await source.people()
+  if (hasAuthRecords(auth)) await copyAuth(auth, copy, out)
   return { keys, leased }
 }
 
@@ -103,7 +103,7 @@ export async function loadBackup(
   if (hasHolders) await waitForHolders(api, backup, options.leaseTtlMs ?? refuseUnknownTtl(backup), out)
   const written = hasHolders ? backup : { ...backup, leased: [] }
   const { hadCentre, ...loaded } = await writeBackup(written, api, replaces, out, signal).catch(cause => {
-    const error = halfLoaded(cause)
+    const error = partialLoadError(cause)
     if (!signal.aborted) throw error
     // An interrupted command prints no error.
     out.warn(`${error.message}: ${error.hint}`)
@@ -112,7 +112,7 @@ export async function loadBackup(
   await succeed()
   if (hadCentre)
     await out
-      .waitFor('waiting for the centre to read the store', centreIsActive(store))
+      .waitFor('waiting for the centre to read the store', waitForActiveCentre(store))
       .catch(error => out.warn(`the backup is loaded, but the centre's state is unknown: ${error.message}`))
   return loaded
 }
@@ -148,7 +148,7 @@ async function waitForHolders(
 const codeOf = (error: Error): ErrorCode => (error instanceof StackError ? error.code : 'ERR_HOST')
 
 /** Leaves out the hint of the cause, which is about one call and may say that nothing was done. */
-const halfLoaded = (cause: Error): StackError =>
+const partialLoadError = (cause: Error): StackError =>
   new StackError(codeOf(cause), `the store is half loaded: ${cause.message}`, {
     cause,
     mayHaveRun: true,
@@ -163,7 +163,7 @@ async function writeBackup(
   signal: AbortSignal,
 ): Promise<{ keys: number; revision: bigint; hadCentre: boolean }> {
   const store = new StoreClient(api)
-  const start = await jump(store, backup, out)
+  const start = await bumpRevision(store, backup, out)
   // A centre keeps its keys in memory. Without its lease it drops them, and reads them again once this key is gone.
   await store.put(LOADING_KEY, '{"format":1}')
   const hadCentre = await endCentres(api)
@@ -179,8 +179,8 @@ async function writeBackup(
   if (refusal !== '' && new StoreRefusal(refusal).reason !== 'compacted') throw new StoreRefusal(refusal)
   if (backup.hasEtcdUsers)
     out.warn('the users and roles of etcd were left out: add them again, and run "etcdctl auth enable"')
-  if (hasSome(backup.people)) {
-    if (replaces || !hasSome(await visiblePeople(store, out))) await copyPeople(backup.people, store, out)
+  if (hasAuthRecords(backup.people)) {
+    if (replaces || !hasAuthRecords(await visibleAuth(store, out))) await copyAuth(backup.people, store, out)
     else out.warn("the store has users or groups already, so the copy's were left out: --replace loads them")
   }
   return { keys, revision, hadCentre }
@@ -206,18 +206,18 @@ async function endCentres(api: StoreV1Client): Promise<boolean> {
   return true
 }
 
-async function centreIsActive(store: StoreClient): Promise<void> {
+async function waitForActiveCentre(store: StoreClient): Promise<void> {
   for (let ms = 0; ms < CENTRE_MS && (await store.get(ACTIVE_KEY)) === null; ms += POLL_MS)
     await delay(POLL_MS)
 }
 
-const hasSome = (people: PeopleRecords | null): people is PeopleRecords =>
-  people !== null && people.users.length + people.roles.length > 0
+const hasAuthRecords = (auth: PeopleRecords | null): auth is PeopleRecords =>
+  auth !== null && auth.users.length + auth.roles.length > 0
 
 /** @returns null if the store keeps no users, or does not show them to this caller */
-async function visiblePeople(store: StoreClient, out: CopyLog): Promise<PeopleRecords | null> {
+async function visibleAuth(store: StoreClient, out: CopyLog): Promise<PeopleRecords | null> {
   try {
-    return await peopleOf(store.api)
+    return await readAuthRecords(store.api)
   } catch (error) {
     if (!(error instanceof StoreRefusal)) throw error
     if (error.reason === 'not-administrator') out.warn(`users and groups are left out: ${error.message}`)
@@ -226,7 +226,7 @@ async function visiblePeople(store: StoreClient, out: CopyLog): Promise<PeopleRe
   }
 }
 
-async function copyPeople(records: PeopleRecords, to: StoreClient, out: CopyLog): Promise<void> {
+async function copyAuth(records: PeopleRecords, to: StoreClient, out: CopyLog): Promise<void> {
   await changePeople(to.api, { kind: AuthChangeKind.REPLACE_RECORDS, records })
   out.note(`with ${counted(records.users.length, 'user')} and ${counted(records.roles.length, 'group')}`)
 }
@@ -243,7 +243,7 @@ async function refuseIfUsed(store: StoreClient): Promise<void> {
 }
 
 /** Advances the store past every revision that a client may have seen. @returns the revision before the first key */
-async function jump(store: StoreClient, backup: Backup, out: CopyLog): Promise<bigint> {
+async function bumpRevision(store: StoreClient, backup: Backup, out: CopyLog): Promise<bigint> {
   const own = await revisionOf(store)
   const revision = unseenRevision(own, backup.revision)
   const reason = await unsupportedReason(Promise.resolve(store.api.jump!(revision)))
@@ -340,7 +340,7 @@ async function copyKeys(
     count += waiting.length
     bytes = 0
     await change(to, waiting.splice(0))
-    if (performance.now() - start > SHOWN_MS) out.progress(counted(count, 'key'))
+    if (performance.now() - start > PROGRESS_DELAY_MS) out.progress(counted(count, 'key'))
   }
   for await (const { key, value, lease } of from) {
     if (key === LOADING_KEY) throw STORE_IS_LOADING

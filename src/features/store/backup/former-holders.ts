@@ -17,7 +17,7 @@ import {
   type StoreV1Client,
 } from '../../../distributed/store/protocol/store-types.ts'
 import { weightOf } from '../../../distributed/store/protocol/weight.ts'
-import { PREFIX as NAMES } from '../../naming/service/book.ts'
+import { PREFIX as NAMES } from '../../naming/service/registry.ts'
 import type { LeasedKey } from './leased-keys.ts'
 
 /** Limits per transaction, small enough for an etcd backend too. */

@@ -51,7 +51,7 @@ export async function* committedKeys(store: Reader, api: SavepointApi): AsyncGen
 }
 
 /** @returns the TTL of a lease in ms; 0 if it has ended */
-export async function ttlIn(api: Pick<StoreApi, 'lease'>, lease: bigint): Promise<number> {
+export async function leaseTtl(api: Pick<StoreApi, 'lease'>, lease: bigint): Promise<number> {
   const { refusal, ttlMs } = await api.lease!({ lease, renews: false })
   // A store that is kept in etcd does not say.
   if (refusal === 'etcd-members') return UNKNOWN_TTL_MS

@@ -31,7 +31,7 @@ export async function withTtls(
   return leased
 }
 
-const lineOf = ({ key, value, lease, ttlMs }: LeasedKey): string =>
+const formatLine = ({ key, value, lease, ttlMs }: LeasedKey): string =>
   `${JSON.stringify([key, Buffer.from(value).toString('base64'), `${lease}`, ttlMs])}\n`
 
 export function writeLeasedKeys(folder: string, keys: readonly LeasedKey[]): void {
@@ -41,7 +41,7 @@ export function writeLeasedKeys(folder: string, keys: readonly LeasedKey[]): voi
   for (let at = 0; at < keys.length; at += BATCH) {
     const text = keys
       .slice(at, at + BATCH)
-      .map(lineOf)
+      .map(formatLine)
       .join('')
     appendFileSync(path, text, { flush: at + BATCH >= keys.length })
   }
@@ -51,7 +51,7 @@ export function writeLeasedKeys(folder: string, keys: readonly LeasedKey[]): voi
 export function readLeasedKeys(folder: string): LeasedKey[] {
   const path = join(folder, FILE)
   if (!existsSync(path)) return []
-  const [head, ...lines] = linesOf(readFileSync(path))
+  const [head, ...lines] = splitLines(readFileSync(path))
   try {
     if (head !== HEAD) throw new Error('unknown format')
     return lines.map(line => {
@@ -68,7 +68,7 @@ export function readLeasedKeys(folder: string): LeasedKey[] {
 }
 
 /** The whole file may be too long for one string. */
-function* linesOf(bytes: Buffer): Generator<string> {
+function* splitLines(bytes: Buffer): Generator<string> {
   for (let at = 0; at < bytes.length;) {
     const found = bytes.indexOf(10, at)
     const end = found === -1 ? bytes.length : found

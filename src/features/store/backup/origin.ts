@@ -30,7 +30,7 @@ export function writeOrigin(folder: string, stores: readonly bigint[]): void {
 export function readOrigin(folder: string): readonly bigint[] {
   const path = join(folder, FILE)
   if (!existsSync(path)) return []
-  const { format, stores } = parsed(readFileSync(path, 'utf8'))
+  const { format, stores } = parseOrigin(readFileSync(path, 'utf8'))
   if (typeof format === 'number' && format > FORMAT)
     throw new StackError(
       'ERR_NOT_SUPPORTED',
@@ -46,7 +46,7 @@ export function readOrigin(folder: string): readonly bigint[] {
   })
 }
 
-function parsed(text: string): { readonly format?: unknown; readonly stores?: unknown } {
+function parseOrigin(text: string): { readonly format?: unknown; readonly stores?: unknown } {
   try {
     return JSON.parse(text) ?? {}
   } catch {

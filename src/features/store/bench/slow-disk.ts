@@ -4,17 +4,17 @@ import type { Disk, DiskFile } from '../../../stack/machine/disk.ts'
 
 /** @param ms - extra delay per sync, including the sync of a durable write */
 export function slowDisk(disk: Disk, ms: number): Disk {
-  const later = async (done: Promise<void>): Promise<void> => {
+  const delayed = async (done: Promise<void>): Promise<void> => {
     await done
     await pause(ms)
   }
   const slow = (file: DiskFile): DiskFile => ({
     read: (into, position) => file.read(into, position),
     write: (data, position) => file.write(data, position),
-    writeDurably: (data, position) => later(file.writeDurably(data, position)),
+    writeDurably: (data, position) => delayed(file.writeDurably(data, position)),
     size: () => file.size(),
     resize: bytes => file.resize(bytes),
-    sync: () => later(file.sync()),
+    sync: () => delayed(file.sync()),
     close: () => file.close(),
   })
   return {
@@ -24,7 +24,7 @@ export function slowDisk(disk: Disk, ms: number): Disk {
     remove: path => disk.remove(path),
     makeFolder: path => disk.makeFolder(path),
     list: folder => disk.list(folder),
-    syncFolder: path => later(disk.syncFolder(path)),
+    syncFolder: path => delayed(disk.syncFolder(path)),
     lock: path => disk.lock(path),
   }
 }

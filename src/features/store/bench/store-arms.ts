@@ -6,15 +6,15 @@ import {
   type Arm,
   type ArmProcess,
   type LoadTimes,
-  limitMsOf,
-  timesOf,
-  warmed,
+  loadTimeoutMs,
+  withoutSignal,
+  withWarmup,
 } from '../../../tools/bench/harness/harness.ts'
-import type { FlightResult, TurnsResult } from '../../../tools/bench/harness/loads.ts'
+import type { LatencyResult, ThroughputResult } from '../../../tools/bench/harness/loads.ts'
 import { ensurePair, LEFT_STACK, pairStack, RIGHT_STACK } from '../../../tools/bench/harness/network.ts'
 import { peerPath, runPeer } from '../../../tools/bench/harness/peers.ts'
 import type { BenchSite } from '../../../tools/bench/harness/site.ts'
-import { warmedAgain } from '../../rpc/bench/rpc-arms.ts'
+import { withRewarm } from '../../rpc/bench/rpc-arms.ts'
 import type { OpenCost } from './store-end.ts'
 import type { HoldResult } from './store-leases.ts'
 import { StoreProcess } from './store-process.ts'
@@ -38,7 +38,7 @@ const IN_FLIGHT = 32
  * Warm-up in seconds for two-node transactions. V8 optimizes them only after several thousand, and until then just a
  * few hundred run per second.
  */
-const TOGETHER_WARMUP_SECONDS = 15
+const DISTRIBUTED_WARMUP_SECONDS = 15
 /** Timeout in ms for creating or loading a store with millions of keys. */
 const LONG_MS = 300_000
 
@@ -48,8 +48,8 @@ type Figures = Readonly<Record<string, number>>
 export function commitsArm(site: BenchSite): Arm {
   const store = new StoreProcess(null, { folder: join(site.directory, 'commits') })
   const rate = async (clients: number, times: LoadTimes): Promise<number> => {
-    const question = { ask: 'commits', clients, ...timesOf(times) } as const
-    return (await store.ask<FlightResult>(question, limitMsOf(times))).perSecond
+    const request = { ask: 'commits', clients, ...withoutSignal(times) } as const
+    return (await store.ask<ThroughputResult>(request, loadTimeoutMs(times))).perSecond
   }
   const run = async (times: LoadTimes): Promise<Figures> => ({
     [ONE]: await rate(1, times),
@@ -76,35 +76,35 @@ export function sqliteArm(site: BenchSite): Arm {
 function nodes(site: BenchSite, label: string): { parts: readonly ArmProcess[]; caller: StoreProcess } {
   const { left, right } = ensurePair(site, label)
   const folder = (side: string): string => join(site.directory, `${label}-${side}`)
-  const called = new StoreProcess(right, { folder: folder('right'), stack: pairStack(right, 'right') })
+  const callee = new StoreProcess(right, { folder: folder('right'), stack: pairStack(right, 'right') })
   const caller = new StoreProcess(left, { folder: folder('left'), stack: pairStack(left, 'left') })
-  return { parts: [called, caller], caller }
+  return { parts: [callee, caller], caller }
 }
 
 export function renewalsArm(site: BenchSite): Arm {
   const { parts, caller } = nodes(site, 'renewals')
   const run = async (times: LoadTimes): Promise<Figures> => {
-    const question = {
+    const request = {
       ask: 'renewals',
       address: RIGHT_STACK,
       inFlight: IN_FLIGHT,
-      ...timesOf(times),
+      ...withoutSignal(times),
     } as const
-    return { [RENEWALS]: (await caller.ask<FlightResult>(question, limitMsOf(times))).perSecond }
+    return { [RENEWALS]: (await caller.ask<ThroughputResult>(request, loadTimeoutMs(times))).perSecond }
   }
-  return { name: 'store', title: 'lease renewals', parts, run: warmedAgain(run) }
+  return { name: 'store', title: 'lease renewals', parts, run: withRewarm(run) }
 }
 
 /** @param name - `floor` skips the protocol and measures only its unavoidable round trips and disk syncs */
-export function togetherArm(site: BenchSite, name: 'store' | 'floor', title: string): Arm {
+export function distributedTxnArm(site: BenchSite, name: 'store' | 'floor', title: string): Arm {
   const { parts, caller } = nodes(site, name)
   const run = async (times: LoadTimes): Promise<Figures> => {
-    const ask = name === 'store' ? 'together' : name
-    const question = { ask, address: RIGHT_STACK, own: LEFT_STACK, ...timesOf(times) } as const
-    const { p50Us, p99Us } = await caller.ask<TurnsResult>(question, limitMsOf(times))
+    const kind = name === 'store' ? 'together' : name
+    const request = { ask: kind, address: RIGHT_STACK, own: LEFT_STACK, ...withoutSignal(times) } as const
+    const { p50Us, p99Us } = await caller.ask<LatencyResult>(request, loadTimeoutMs(times))
     return { [P50]: p50Us, [P99]: p99Us }
   }
-  return warmed({ name, title, parts, run }, TOGETHER_WARMUP_SECONDS)
+  return withWarmup({ name, title, parts, run }, DISTRIBUTED_WARMUP_SECONDS)
 }
 
 export function holdArm(site: BenchSite, leases: number): Arm {
@@ -122,8 +122,14 @@ export function holdArm(site: BenchSite, leases: number): Arm {
   return { name: 'store', title: 'Putnext store', parts: [store], run }
 }
 
-/** A store with `keys` keys, reopened each round. @param later - number of changes since its last snapshot */
-export function sizeArm(site: BenchSite, name: string, title: string, keys: number, later: number): Arm {
+/** A store with `keys` keys, reopened each round. @param laterChanges - number of changes since its last snapshot */
+export function sizeArm(
+  site: BenchSite,
+  name: string,
+  title: string,
+  keys: number,
+  laterChanges: number,
+): Arm {
   const folder = join(site.directory, `size-${name}`)
   let isFilled = false
   const filled: ArmProcess = {
@@ -132,7 +138,7 @@ export function sizeArm(site: BenchSite, name: string, title: string, keys: numb
       const filler = new StoreProcess(null, { folder })
       try {
         await filler.start()
-        await filler.ask({ ask: 'fill', keys, later }, LONG_MS)
+        await filler.ask({ ask: 'fill', keys, later: laterChanges }, LONG_MS)
       } finally {
         await filler.stop()
       }
@@ -143,9 +149,15 @@ export function sizeArm(site: BenchSite, name: string, title: string, keys: numb
   const store = new StoreProcess(null, { folder })
   const run = async (times: LoadTimes): Promise<Figures> => {
     const { ms, bytes } = await store.ask<OpenCost>({ ask: 'open' }, LONG_MS)
-    const ask = async (question: 'puts' | 'gets'): Promise<number> =>
-      (await store.ask<TurnsResult>({ ask: question, keys, ...timesOf(times) }, limitMsOf(times))).p50Us
-    return { [START]: ms, [MEMORY]: bytes / 1e6, [PUT_P50]: await ask('puts'), [GET_P50]: await ask('gets') }
+    const measure = async (kind: 'puts' | 'gets'): Promise<number> =>
+      (await store.ask<LatencyResult>({ ask: kind, keys, ...withoutSignal(times) }, loadTimeoutMs(times)))
+        .p50Us
+    return {
+      [START]: ms,
+      [MEMORY]: bytes / 1e6,
+      [PUT_P50]: await measure('puts'),
+      [GET_P50]: await measure('gets'),
+    }
   }
   return { name, title, parts: [filled, store], run }
 }

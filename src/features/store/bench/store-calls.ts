@@ -41,7 +41,7 @@ export interface StoreAddresses {
 }
 
 /** A transaction that changes one key in each of two stores. @param here - client of the participant store */
-export async function commitTurn(rpc: RpcClient, here: RpcClient, stores: StoreAddresses): Promise<OneCall> {
+export async function commitCall(rpc: RpcClient, here: RpcClient, stores: StoreAddresses): Promise<OneCall> {
   const store = new StoreV1Client(rpc)
   const endpointOf = async (of: StoreV1Client, address: string): Promise<StorePlace> => {
     const { cluster, name } = await of.status()
@@ -58,7 +58,7 @@ export async function commitTurn(rpc: RpcClient, here: RpcClient, stores: StoreA
 }
 
 /** The minimum cost of a two-store transaction: two round trips and two synced writes, in sequence. */
-export async function floorTurn(rpc: RpcClient, folder: string): Promise<OneCall> {
+export async function floorCall(rpc: RpcClient, folder: string): Promise<OneCall> {
   const { disk } = new HostMachine().beginLife()
   const file = await disk.open(`${folder}/floor-${randomUUID()}`, 'make')
   await file.write(new Uint8Array(FILE_BYTES), 0)

@@ -18,15 +18,20 @@ import { CallerGate } from '../../../stack/socket/caller-gate.ts'
 import type { SocketHost } from '../../../stack/socket/host.ts'
 import { openStack, type StackOptions } from '../../../tools/bench/end/stack.ts'
 import { HeapWatch } from '../../../tools/bench/harness/heap.ts'
-import { flight, type LoadSeconds, type OneCall, turns } from '../../../tools/bench/harness/loads.ts'
-import { answerQuestions } from '../../../tools/bench/harness/questions.ts'
+import {
+  type LoadSeconds,
+  measureThroughput,
+  type OneCall,
+  turns,
+} from '../../../tools/bench/harness/loads.ts'
+import { serveRequests } from '../../../tools/bench/harness/serve-requests.ts'
 import { ETCD_DEFAULTS } from '../service/etcd/declaration.ts'
 import { ETCD_PORT } from '../service/etcd/settings.ts'
 import { startEtcd } from '../service/etcd/start.ts'
 import {
+  bootstrapMembers,
   etcdPutsAnywhere,
   fillMembers,
-  foundMembers,
   grpcFill,
   grpcGet,
   grpcLeader,
@@ -34,15 +39,15 @@ import {
   grpcSettled,
   hasAll,
   keyValues,
-  leadByFirst,
   localEndpoints,
   longestPause,
   machinePuts,
+  makeFirstLeader,
   memberLeader,
   memberPuts,
 } from './members/members-load.ts'
 import { slowDisk } from './slow-disk.ts'
-import { commitTurn, floorTurn, renewal, type StoreAddresses } from './store-calls.ts'
+import { commitCall, floorCall, renewal, type StoreAddresses } from './store-calls.ts'
 import { holdLeases } from './store-leases.ts'
 import { fill, getter, type LocalStore, openLocal, putter } from './store-local.ts'
 
@@ -62,7 +67,7 @@ export interface StoreEndOptions {
   readonly hasNoStore?: boolean
 }
 
-export type StoreQuestion =
+export type StoreBenchRequest =
   /** Runs transactions from clients in this process, or reads over a given number of keys. */
   | ({ readonly ask: 'commits'; readonly clients: number } & LoadSeconds)
   | ({ readonly ask: 'puts' | 'gets'; readonly keys: number } & LoadSeconds)
@@ -161,7 +166,7 @@ const connect = (address: string): Promise<RpcClient> =>
 /** Serves all rounds, like the connection of the null calls that renewals are compared with. */
 let renewer: RpcClient | undefined
 
-async function connected<T>(address: string, action: (rpc: RpcClient) => Promise<T>): Promise<T> {
+async function withConnection<T>(address: string, action: (rpc: RpcClient) => Promise<T>): Promise<T> {
   const rpc = await connect(address)
   try {
     return await action(rpc)
@@ -191,68 +196,68 @@ async function grpcEndpoints(
   members: MemberEndpoints,
 ): Promise<[host: SocketHost, members: MemberAddress[]]> {
   if ('ports' in members) return [kernelHost(), localEndpoints(members.ports)]
-  await foundMembers(host!, members.addresses)
+  await bootstrapMembers(host!, members.addresses)
   return [host!, members.addresses.map(address => ({ address, port: ETCD_PORT }))]
 }
 
-async function answer(question: StoreQuestion): Promise<unknown> {
-  switch (question.ask) {
+async function handleRequest(request: StoreBenchRequest): Promise<unknown> {
+  switch (request.ask) {
     case 'commits':
       program ??= await openStore(folder)
-      return flight(putter(program), question.clients, question)
+      return measureThroughput(putter(program), request.clients, request)
     case 'puts':
-      return turns(putter((await local()).client, question.keys), question)
+      return turns(putter((await local()).client, request.keys), request)
     case 'gets':
-      return turns(getter((await local()).client, question.keys), question)
+      return turns(getter((await local()).client, request.keys), request)
     case 'renewals':
-      renewer ??= await connect(question.address)
-      return flight(await renewal(renewer), question.inFlight, question)
+      renewer ??= await connect(request.address)
+      return measureThroughput(await renewal(renewer), request.inFlight, request)
     case 'together':
-      return connected(question.own, here =>
-        connected(question.address, async rpc => turns(await commitTurn(rpc, here, question), question)),
+      return withConnection(request.own, here =>
+        withConnection(request.address, async rpc => turns(await commitCall(rpc, here, request), request)),
       )
     case 'floor':
-      return connected(question.address, async rpc => turns(await floorTurn(rpc, folder), question))
+      return withConnection(request.address, async rpc => turns(await floorCall(rpc, folder), request))
     case 'hold':
-      return holdLeases(await local(), question.leases)
+      return holdLeases(await local(), request.leases)
     case 'fill':
-      return fill(folder, question.keys, question.later)
+      return fill(folder, request.keys, request.later)
     case 'open':
       return open()
     case 'members':
-      puts ??= await memberPuts(host!, question.addresses)
-      return flight(puts, question.clients, question)
+      puts ??= await memberPuts(host!, request.addresses)
+      return measureThroughput(puts, request.clients, request)
     case 'machine':
-      puts ??= await machinePuts(host!, question.addresses)
-      return flight(puts, question.clients, question)
+      puts ??= await machinePuts(host!, request.addresses)
+      return measureThroughput(puts, request.clients, request)
     case 'lead':
-      return leadByFirst(host!, question.addresses)
+      return makeFirstLeader(host!, request.addresses)
     case 'settled':
-      return grpcSettled(...(await grpcEndpoints(question)))
+      return grpcSettled(...(await grpcEndpoints(request)))
     case 'leader':
-      if ('addresses' in question) {
-        puts ??= await memberPuts(host!, question.addresses)
-        return memberLeader(host!, question.addresses)
+      if ('addresses' in request) {
+        puts ??= await memberPuts(host!, request.addresses)
+        return memberLeader(host!, request.addresses)
       }
-      return question.ports.indexOf((await grpcLeader(kernelHost(), localEndpoints(question.ports))).port)
+      return request.ports.indexOf((await grpcLeader(kernelHost(), localEndpoints(request.ports))).port)
     case 'pause':
-      if ('addresses' in question) puts ??= await memberPuts(host!, question.addresses)
-      else puts ??= etcdPutsAnywhere(question.ports)
-      return longestPause(puts, question.pid)
+      if ('addresses' in request) puts ??= await memberPuts(host!, request.addresses)
+      else puts ??= etcdPutsAnywhere(request.ports)
+      return longestPause(puts, request.pid)
     case 'etcd':
     case 'grpc': {
-      const { clients } = question
-      return flight(await grpcPuts(...(await grpcEndpoints(question)), clients), clients, question)
+      const { clients } = request
+      return measureThroughput(await grpcPuts(...(await grpcEndpoints(request)), clients), clients, request)
     }
     case 'fill-members':
-      return fillMembers(host!, addressesOf(question), question)
+      return fillMembers(host!, addressesOf(request), request)
     case 'has-all':
-      return hasAll(host!, addressesOf(question), question.member)
+      return hasAll(host!, addressesOf(request), request.member)
     case 'grpc-fill':
-      return grpcFill(...(await grpcEndpoints(question)), question.keys)
+      return grpcFill(...(await grpcEndpoints(request)), request.keys)
     case 'grpc-get':
-      return grpcGet(...(await grpcEndpoints(question)), question.key)
+      return grpcGet(...(await grpcEndpoints(request)), request.key)
   }
 }
 
-answerQuestions(answer)
+serveRequests(handleRequest)

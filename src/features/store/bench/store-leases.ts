@@ -18,10 +18,10 @@ export interface HoldResult {
 
 const TTL_MS = 60_000
 /** Renewal interval of each lease, in ms. Renewals run in batches. */
-const RENEWED_MS = 30_000
-const PORTION_MS = 50
+const RENEW_MS = 30_000
+const RENEW_BATCH_MS = 50
 /** Number of leases granted per batch. */
-const GRANTED = 1_000
+const GRANT_BATCH = 1_000
 /** A lease that outlives its deadline by more than this many ms counts as missed. */
 const GRACE_MS = 1_000
 
@@ -41,26 +41,26 @@ export async function holdLeases({ store }: LocalStore, count: number): Promise<
     },
   })
   let next = 0
-  const renewPortion = (): void => {
-    for (let i = Math.ceil((count * PORTION_MS) / RENEWED_MS); i > 0 && grants.length > 0; i--) {
+  const renewBatch = (): void => {
+    for (let i = Math.ceil((count * RENEW_BATCH_MS) / RENEW_MS); i > 0 && grants.length > 0; i--) {
       next = next < grants.length ? next : 0
       renewedAt[next] = performance.now()
       store.renew(grants[next++]!)
     }
   }
-  const renewing = setInterval(renewPortion, PORTION_MS)
+  const renewing = setInterval(renewBatch, RENEW_BATCH_MS)
   while (grants.length < count) {
     const first = grants.length
-    const wanted = Math.min(GRANTED, count - first)
-    const askedAt = performance.now()
+    const wanted = Math.min(GRANT_BATCH, count - first)
+    const requestedAt = performance.now()
     const made = await Promise.all(
       Array.from({ length: wanted }, () => store.grant({ ttlMs: TTL_MS, savepoint: false })),
     )
-    renewedAt.fill(askedAt, first, first + wanted)
+    renewedAt.fill(requestedAt, first, first + wanted)
     grants.push(...made)
     await store.txn(putUnder(made.map(({ lease }, i) => ({ key: `held/${first + i}`, lease }))))
   }
-  await delay(RENEWED_MS)
+  await delay(RENEW_MS)
   clearInterval(renewing)
   const held = store.leaseCount
   const bytes = (memory() - before) / count

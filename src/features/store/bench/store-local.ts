@@ -5,7 +5,7 @@ import { OperationKind, type Txn } from '../../../distributed/store/protocol/sto
 import { StoreService } from '../../../distributed/store/server/service.ts'
 import { Store } from '../../../distributed/store/server/store.ts'
 import { HostMachine } from '../../../stack/machine/host.ts'
-import { timersOf } from '../../../stack/machine/timers.ts'
+import { createTimers } from '../../../stack/machine/timers.ts'
 import type { OneCall } from '../../../tools/bench/harness/loads.ts'
 
 const filledWith = (bytes: number): Uint8Array => new Uint8Array(bytes).fill(0x78)
@@ -13,7 +13,7 @@ const VALUE = filledWith(100)
 /** Number of keys, the same as for SQLite in `sqlite-load.c`. */
 const KEYS = 1_000
 /** Changes per transaction when filling a store. */
-const FILLED_AT_ONCE = 1_000
+const FILL_BATCH = 1_000
 
 export interface LocalStore {
   readonly store: Store
@@ -23,7 +23,7 @@ export interface LocalStore {
 export async function openLocal(folder: string): Promise<LocalStore> {
   const machine = new HostMachine()
   const { disk, identity: random } = machine.beginLife()
-  const time = { clock: machine.clock, timers: timersOf(machine) }
+  const time = { clock: machine.clock, timers: createTimers(machine) }
   const store = await Store.open({ disk, folder, name: 'bench', found: true, random, ...time })
   return { store, client: new StoreClient(new StoreService(() => store, 'bench', time)) }
 }
@@ -84,8 +84,8 @@ export async function fill(folder: string, keys: number, later: number): Promise
 }
 
 async function put({ store }: LocalStore, changes: number, keys: number): Promise<void> {
-  for (let done = 0; done < changes; done += FILLED_AT_ONCE) {
-    const count = Math.min(FILLED_AT_ONCE, changes - done)
+  for (let done = 0; done < changes; done += FILL_BATCH) {
+    const count = Math.min(FILL_BATCH, changes - done)
     await store.txn(putOf(...Array.from({ length: count }, (_, i) => keyOf((done + i) % keys))))
   }
 }

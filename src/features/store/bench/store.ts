@@ -5,7 +5,7 @@
 import { statfsSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { StackError } from '../../../stack/base/errors.ts'
-import { asRival, warmed } from '../../../tools/bench/harness/harness.ts'
+import { asBaseline, withWarmup } from '../../../tools/bench/harness/harness.ts'
 import { buildPeers } from '../../../tools/bench/harness/peers.ts'
 import {
   type BenchScenario,
@@ -16,7 +16,7 @@ import {
 } from '../../../tools/bench/harness/scenario-run.ts'
 import { requirePrivileges } from '../../../tools/bench/harness/site.ts'
 import { callsArm, RATE } from '../../rpc/bench/rpc-arms.ts'
-import { AGAIN, etcdKeysArm, RESIDENT, storeKeysArm } from './members/keys-arms.ts'
+import { etcdKeysArm, RECOVERY, RESIDENT, storeKeysArm } from './members/keys-arms.ts'
 import {
   etcdArm,
   etcdFailoverArm,
@@ -39,9 +39,10 @@ import {
   segmentMembersArm,
   tunMembersArm,
 } from './members/members-lan.ts'
-import { returnArm, SHARE } from './members/return-arm.ts'
+import { rejoinArm, SHARE } from './members/rejoin-arm.ts'
 import {
   commitsArm,
+  distributedTxnArm,
   EARLY,
   GET_P50,
   HELD,
@@ -58,7 +59,6 @@ import {
   START,
   sizeArm,
   sqliteArm,
-  togetherArm,
 } from './store-arms.ts'
 
 const TIMES = { rounds: 5, seconds: 2, warmupSeconds: 1 }
@@ -66,7 +66,7 @@ const LEASES = 1_000_000
 const KEYS = 100_000
 const QUICK_ELECTION_MS = 250
 /** Factor by which the larger store has more keys. */
-const TIMES_MORE = 10
+const SIZE_FACTOR = 10
 /** Magic number of tmpfs, the in-memory file system. */
 const TMPFS = 0x0102_1994
 
@@ -90,7 +90,7 @@ const SCENARIOS: readonly BenchScenario[] = [
       { figure: ONE, arm: 'store', against: 'sqlite', limit: { atLeast: 0.6 } },
       { figure: MANY, arm: 'store', against: 'sqlite', limit: { atLeast: 5 } },
     ],
-    arms: site => [commitsArm(site), ...(hasSqlite() ? [asRival(sqliteArm(site))] : [])],
+    arms: site => [commitsArm(site), ...(hasSqlite() ? [asBaseline(sqliteArm(site))] : [])],
   },
   {
     name: 'renewals',
@@ -99,7 +99,10 @@ const SCENARIOS: readonly BenchScenario[] = [
     demands: [
       { figure: RENEWALS, arm: 'store', against: 'stack', theirFigure: RATE, limit: { atLeast: 0.35 } },
     ],
-    arms: site => [warmed(renewalsArm(site)), warmed(callsArm(site, 'flight', 'stack', 'null calls'))],
+    arms: site => [
+      withWarmup(renewalsArm(site)),
+      withWarmup(callsArm(site, 'flight', 'stack', 'null calls')),
+    ],
   },
   {
     name: 'together',
@@ -107,8 +110,8 @@ const SCENARIOS: readonly BenchScenario[] = [
     title: 'a transaction over two nodes, from a program on one of them',
     demands: [{ figure: P50, arm: 'store', against: 'floor', limit: { atMost: 2.3 } }],
     arms: site => [
-      togetherArm(site, 'store', 'two-phase commit'),
-      togetherArm(site, 'floor', 'two round trips and two synced writes'),
+      distributedTxnArm(site, 'store', 'two-phase commit'),
+      distributedTxnArm(site, 'floor', 'two round trips and two synced writes'),
     ],
   },
   {
@@ -135,7 +138,7 @@ const SCENARIOS: readonly BenchScenario[] = [
       membersArm(site),
       slowMembersArm(site),
       grpcArm(site),
-      ...(hasEtcd() ? [asRival(etcdArm(site))] : []),
+      ...(hasEtcd() ? [asBaseline(etcdArm(site))] : []),
     ],
   },
   {
@@ -185,7 +188,7 @@ const SCENARIOS: readonly BenchScenario[] = [
     arms: site => [
       failoverArm(site, 'store', 'Putnext stores'),
       quickFailoverArm(site, 'quick', `with electionMs: ${QUICK_ELECTION_MS}`, QUICK_ELECTION_MS),
-      ...(hasEtcd() ? [asRival(etcdFailoverArm(site))] : []),
+      ...(hasEtcd() ? [asBaseline(etcdFailoverArm(site))] : []),
     ],
   },
   {
@@ -194,21 +197,21 @@ const SCENARIOS: readonly BenchScenario[] = [
     title:
       'one of three members comes back to a store of 1 GB, of which it missed more than the others keep for it',
     demands: [{ figure: SHARE, arm: 'store', limit: { atLeast: 0.6 } }],
-    arms: site => [returnArm(site)],
+    arms: site => [rejoinArm(site)],
   },
   {
     name: 'keys',
     asked: true,
     title: '1,000,000 keys with 256 bytes each, in a store that is started again',
-    demands: [AGAIN, RESIDENT].map(figure => ({
+    demands: [RECOVERY, RESIDENT].map(figure => ({
       figure,
       arm: 'store',
       against: 'etcd',
-      limit: { atMost: figure === AGAIN ? 1.1 : 1 },
+      limit: { atMost: figure === RECOVERY ? 1.1 : 1 },
     })),
     arms: site => [
-      storeKeysArm(site, TIMES_MORE * KEYS),
-      ...(hasEtcd() ? [asRival(etcdKeysArm(site, TIMES_MORE * KEYS))] : []),
+      storeKeysArm(site, SIZE_FACTOR * KEYS),
+      ...(hasEtcd() ? [asBaseline(etcdKeysArm(site, SIZE_FACTOR * KEYS))] : []),
     ],
   },
   {
@@ -218,12 +221,12 @@ const SCENARIOS: readonly BenchScenario[] = [
       figure,
       arm: 'large',
       against: 'small',
-      limit: { atMost: TIMES_MORE },
+      limit: { atMost: SIZE_FACTOR },
     })),
     arms: site => [
       sizeArm(site, 'small', '100,000 keys', KEYS, 0),
       sizeArm(site, 'changed', '100,000 keys, as many changes since', KEYS, KEYS),
-      sizeArm(site, 'large', '1,000,000 keys', TIMES_MORE * KEYS, 0),
+      sizeArm(site, 'large', '1,000,000 keys', SIZE_FACTOR * KEYS, 0),
     ],
   },
   {

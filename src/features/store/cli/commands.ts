@@ -1,9 +1,9 @@
 /** The commands of this feature. Data only: it imports no command's code. */
 
 import {
+  benchLoader,
   CHECK,
   DECIDE,
-  measuring,
   ROUNDS,
   scenarios,
   seconds,
@@ -48,7 +48,7 @@ const benchStore: CommandSpec = {
     { command: 'bench store', text: 'Run the four default scenarios (needs root)' },
     { command: 'bench store commits --rounds 7', text: 'Run only the scenario "commits", for seven rounds' },
   ],
-  load: measuring(() => import('../bench/store.ts')),
+  load: benchLoader(() => import('../bench/store.ts')),
 }
 
 export const COMMANDS: readonly CommandSpec[] = [

@@ -17,7 +17,7 @@ export interface CommitReport {
   readonly unknown: readonly string[]
 }
 
-interface Begun {
+interface StartedCommit {
   readonly number: number
   readonly protocol: CommitProtocol
   readonly names: readonly string[]
@@ -36,12 +36,12 @@ export class LabCommits extends Player {
     commit: ({ targets, options: { by = COMMIT_PROTOCOLS[0] } }) => this.begin(targets, by as CommitProtocol),
   }
   private outcomes: CommitReport[] = []
-  private readonly begun: Begun[] = []
+  private readonly commits: StartedCommit[] = []
 
   /** Starts a transaction from the first node that changes a key in the stores of all the named nodes. */
   private begin(names: readonly string[], protocol: CommitProtocol): void {
-    const commit = { number: this.begun.length + 1, protocol, names }
-    this.begun.push(commit)
+    const commit = { number: this.commits.length + 1, protocol, names }
+    this.commits.push(commit)
     const label = `commit ${commit.number} by ${protocol}`
     const report = (result: string): void => {
       this.say(`${label}: ${result}`)
@@ -56,7 +56,7 @@ export class LabCommits extends Player {
     )
   }
 
-  private async run({ number, protocol, names }: Begun): Promise<void> {
+  private async run({ number, protocol, names }: StartedCommit): Promise<void> {
     const node = this.lab.node(names[0]!)
     const shares: Share[] = []
     for (const name of names) {
@@ -75,9 +75,9 @@ export class LabCommits extends Player {
   }
 
   /** Finds the outcome of each commit, by checking each node's own store. */
-  override async ask(): Promise<void> {
+  override async collect(): Promise<void> {
     const reports: CommitReport[] = []
-    for (const { names, ...commit } of this.begun) {
+    for (const { names, ...commit } of this.commits) {
       const found = await Promise.all(names.map(name => this.hasKey(name, keyOf(commit.number))))
       const named = (wanted: boolean | null): string[] => names.filter((_, at) => found[at] === wanted)
       reports.push({ ...commit, done: named(true), undone: named(false), unknown: named(null) })

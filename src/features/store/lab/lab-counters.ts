@@ -42,7 +42,7 @@ class OneStore implements CounterStrategy {
     const [address, ...others] = this.addresses as [string, ...string[]]
     const endpoint = { address, others, timeoutMs: OneStore.TIMEOUT_MS }
     this.store ??= await connectStore(this.node, endpoint)
-    return countIn(this.store)
+    return increment(this.store)
   }
 
   async close(): Promise<void> {
@@ -63,7 +63,7 @@ class CopiedStores implements CounterStrategy {
 
   async next(): Promise<number> {
     for (const [at, address] of this.addresses.entries()) {
-      const number = await this.at(address, countIn)
+      const number = await this.at(address, increment)
       if (number === null) continue
       const copy = async (store: StoreClient): Promise<unknown> => store.put(KEY, `${number}`)
       for (const other of this.addresses.slice(at + 1)) await this.at(other, copy)
@@ -89,7 +89,7 @@ class CopiedStores implements CounterStrategy {
   async close(): Promise<void> {}
 }
 
-function countIn(store: StoreClient): Promise<number> {
+function increment(store: StoreClient): Promise<number> {
   return store.transact(async txn => {
     const before = await txn.get(KEY)
     const number = 1 + (before === null ? 0 : Number(new TextDecoder().decode(before)))

@@ -18,7 +18,7 @@ export interface CountReport {
   readonly twice: readonly number[]
 }
 
-interface Begun {
+interface StartedCounter {
   readonly from: string
   readonly stores: readonly string[]
   readonly counter: Counter
@@ -32,17 +32,17 @@ export interface CountReports {
 
 export class LabGroups extends Player {
   override readonly order = 50
-  override readonly endingTurn = 3
+  override readonly endOrder = 3
   readonly plays: Plays = {
-    found: ({ targets, options }) => this.found(targets, options['device']),
+    found: ({ targets, options }) => this.bootstrap(targets, options['device']),
     count: ({ targets, options: { every = '1s', majority } }) =>
       this.count(targets[0]!, targets.slice(1), readTimeMs(every)!, majority !== 'no'),
   }
   private isOver = false
-  private readonly begun: Begun[] = []
+  private readonly counters: StartedCounter[] = []
 
   /** @param device - the node whose witness serves as the store's quorum device */
-  private found(names: readonly string[], device?: string): void {
+  private bootstrap(names: readonly string[], device?: string): void {
     const endpoints = names.map(name => ({ address: this.addressOf(name), port: STORE_PORT }))
     const [first, ...others] = endpoints as [(typeof endpoints)[0], ...typeof endpoints]
     const node = this.lab.node(names[0]!)
@@ -65,7 +65,7 @@ export class LabGroups extends Player {
     const { world, lab, say: log } = this
     const addresses = stores.map(name => this.addressOf(name))
     const counter = new Counter({ world, lab, from, addresses, isShared, everyMs, log })
-    this.begun.push({ from, stores, counter, run: counter.run() })
+    this.counters.push({ from, stores, counter, run: counter.run() })
   }
 
   /** A number that came twice is shown at once. */
@@ -75,8 +75,8 @@ export class LabGroups extends Player {
   }
 
   override async end(): Promise<void> {
-    await Promise.all(this.begun.map(({ counter }) => counter.end()))
-    await Promise.all(this.begun.map(({ run }) => run))
+    await Promise.all(this.counters.map(({ counter }) => counter.end()))
+    await Promise.all(this.counters.map(({ run }) => run))
     this.isOver = true
   }
 
@@ -94,9 +94,9 @@ export class LabGroups extends Player {
 
   /** One report for each group of programs that count in the same stores. */
   private reports(): CountReport[] {
-    const keyOf = ({ stores }: Begun): string => [...stores].sort().join(' ')
-    return [...new Set(this.begun.map(keyOf))].map(key => {
-      const those = this.begun.filter(one => keyOf(one) === key)
+    const keyOf = ({ stores }: StartedCounter): string => [...stores].sort().join(' ')
+    return [...new Set(this.counters.map(keyOf))].map(key => {
+      const those = this.counters.filter(one => keyOf(one) === key)
       const numbers = those.flatMap(({ counter }) => counter.numbers)
       const seen = new Set<number>()
       const twice = new Set(numbers.filter(number => seen.size === seen.add(number).size))

@@ -19,7 +19,7 @@ import type { SocketHost } from '../../../stack/socket/host.ts'
 const NAME = 'printer'
 /** Number of changes per turn, and the interval between them. */
 const CHANGES = 10
-const EVERY_MS = 200
+const INTERVAL_MS = 200
 /** Name of the lease whose holder is the master. */
 const RESERVATION = 'reservation'
 /** How long the next master must wait after a master dies, in ms. */
@@ -65,7 +65,7 @@ export class LeaseHolder implements SimProgram {
             this.context.isMaster ? RESERVATION : NAME,
           )
         }
-        await delay(node.runtime, EVERY_MS)
+        await delay(node.runtime, INTERVAL_MS)
       }
   }
 
@@ -83,7 +83,7 @@ export class LeaseHolder implements SimProgram {
       try {
         for (let i = 0; i < CHANGES && !this.isOver; i++) {
           await lease.store.put(NAME, `${from} ${i}`)
-          await delay(node.runtime, EVERY_MS)
+          await delay(node.runtime, INTERVAL_MS)
         }
       } finally {
         node.runtime.markRole({ kind: 'service', text: 'stops printing', role: [NAME, null] })
@@ -112,7 +112,7 @@ export class LeaseHolder implements SimProgram {
           role: [RESERVATION, null],
         }),
       )
-      while (!this.isOver && !signal.aborted) await delay(node.runtime, EVERY_MS)
+      while (!this.isOver && !signal.aborted) await delay(node.runtime, INTERVAL_MS)
       if (!this.isOver) log(`${from} is no longer the master`)
     }
     await new Leases(store, node.runtime).hold(RESERVATION, serve, { ttlMs: RESERVATION_MS })

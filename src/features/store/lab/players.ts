@@ -17,7 +17,7 @@ class LabStores extends Player {
         isMaster: options['as'] === 'master',
         log,
       }
-      this.stage.traffic.accompany(new LeaseHolder(context))
+      this.stage.traffic.addCompanion(new LeaseHolder(context))
     },
     rot: async ({ targets }) => rotLog(await this.stage.filesOfKilled(targets[0]!), this.stage.random),
   }

@@ -1,26 +1,26 @@
 /** Bit rot on a disk, in data that is not read until a node restarts. */
 
 import { posix } from 'node:path'
-import { isOfJournal, MARK } from '../../../distributed/store/journal/files.ts'
+import { isJournalFile, MARK } from '../../../distributed/store/journal/files.ts'
 import { readHeader } from '../../../distributed/store/journal/header.ts'
-import { markIn } from '../../../distributed/store/journal/mark.ts'
-import { takeIntact } from '../../../distributed/store/journal/reset.ts'
+import { parseMark } from '../../../distributed/store/journal/mark.ts'
+import { salvageRecords } from '../../../distributed/store/journal/reset.ts'
 import { scanRecords } from '../../../distributed/store/journal/scan.ts'
 import type { Members } from '../../../distributed/store/raft/raft-types.ts'
-import { MembersFound } from '../../../distributed/store/replication/restart-empty.ts'
+import { MembersFinder } from '../../../distributed/store/replication/restart-empty.ts'
 import { membersIn } from '../../../distributed/store/server/restored.ts'
 import type { StoredFile, StoredFiles } from '../../../lab/player/player.ts'
 import type { Random } from '../../../stack/base/prng.ts'
 
-interface Journaled {
+interface JournalFile {
   readonly name: string
   readonly inode: StoredFile
   readonly bytes: Uint8Array
 }
 
-const journalOn = (platter: StoredFiles): Journaled[] => filesOn(platter, isOfJournal)
+const journalOn = (image: StoredFiles): JournalFile[] => filesOn(image, isJournalFile)
 
-const filesOn = ({ files }: StoredFiles, isWanted: (name: string) => boolean): Journaled[] =>
+const filesOn = ({ files }: StoredFiles, isWanted: (name: string) => boolean): JournalFile[] =>
   files
     .map(({ path, inode }) => ({ name: posix.basename(path), inode }))
     .filter(({ name }) => isWanted(name))
@@ -35,12 +35,12 @@ const filesOn = ({ files }: StoredFiles, isWanted: (name: string) => boolean): J
  * Flips one bit of a log, in a part that a later flush or the mark file (the log's end when last idle) proves durable.
  * Does nothing if no log has such a part.
  */
-export function rotLog(platter: StoredFiles, random: Random): void {
-  const [mark] = filesOn(platter, name => name === MARK)
-  const marked = mark === undefined ? 0 : (markIn(mark.bytes)?.sequence ?? 0)
-  const extents = journalOn(platter)
+export function rotLog(image: StoredFiles, random: Random): void {
+  const [mark] = filesOn(image, name => name === MARK)
+  const marked = mark === undefined ? 0 : (parseMark(mark.bytes)?.sequence ?? 0)
+  const extents = journalOn(image)
     .filter(({ name }) => name.startsWith('log'))
-    .map((log, at, { length }) => provenOf(log, at === length - 1 ? marked : null))
+    .map((log, at, { length }) => durableRange(log, at === length - 1 ? marked : null))
     .filter(({ start, end }) => start < end)
   if (extents.length === 0) return
   const { inode, start, end } = extents[random.below(extents.length)]!
@@ -48,8 +48,8 @@ export function rotLog(platter: StoredFiles, random: Random): void {
 }
 
 /** @param marked - for the last segment, the next sequence number according to the mark file; otherwise null */
-function provenOf(
-  { inode, bytes }: Journaled,
+function durableRange(
+  { inode, bytes }: JournalFile,
   marked: number | null,
 ): { inode: StoredFile; start: number; end: number } {
   const found = readHeader(bytes)
@@ -64,12 +64,12 @@ function provenOf(
 }
 
 /** Reads a store's members from one member's disk; null if the disk lists none. */
-export function membersOn(platter: StoredFiles): Members | null {
-  const found = new MembersFound(membersIn)
-  for (const { name, bytes } of journalOn(platter)) {
+export function membersOn(image: StoredFiles): Members | null {
+  const found = new MembersFinder(membersIn)
+  for (const { name, bytes } of journalOn(image)) {
     const header = readHeader(bytes)?.header
     if (header !== undefined)
-      takeIntact(bytes, header.salt, name.startsWith('log') ? 0 : header.index, found.take)
+      salvageRecords(bytes, header.salt, name.startsWith('log') ? 0 : header.index, found.take)
   }
   return found.latest
 }

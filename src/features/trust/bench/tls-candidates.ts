@@ -25,7 +25,7 @@ export interface TlsCandidate {
   /** Sends on one connection until the process ends. @param onEnd - called if the connection ends before */
   flood(address: string, onEnd: () => void): void
   /** Connects, and closes in order once both ends have finished the handshake. */
-  shakeHands(address: string): Promise<void>
+  handshake(address: string): Promise<void>
 }
 
 export function stackCandidate(runtime: Runtime, trust: Trust): TlsCandidate {
@@ -38,7 +38,7 @@ export function stackCandidate(runtime: Runtime, trust: Trust): TlsCandidate {
   return {
     async serve() {
       let bytes = 0
-      const take = (tcp: TcpConnection): void => {
+      const accept = (tcp: TcpConnection): void => {
         trust.seal(tcp.stream, { role: 'server' })
         tcp.onReadable = () => {
           for (let mp = tcp.getmsg(); mp !== null; mp = tcp.getmsg()) {
@@ -50,7 +50,7 @@ export function stackCandidate(runtime: Runtime, trust: Trust): TlsCandidate {
       }
       const listener = TcpListener.open(runtime, { port: PORT, settings })
       listener.onConnection = () => {
-        for (let tcp = listener.accept(); tcp !== null; tcp = listener.accept()) take(tcp)
+        for (let tcp = listener.accept(); tcp !== null; tcp = listener.accept()) accept(tcp)
       }
       return () => bytes
     },
@@ -63,7 +63,7 @@ export function stackCandidate(runtime: Runtime, trust: Trust): TlsCandidate {
       }
       tcp.onWritable()
     },
-    shakeHands: address =>
+    handshake: address =>
       new Promise((resolve, reject) => {
         const tcp = connect(address)
         tcp.shutdown()
@@ -98,13 +98,13 @@ export function nodeCandidate({ key, chain, roots }: TlsIdentity): TlsCandidate 
     },
     flood(address, onEnd) {
       const socket = connect(address).on('error', onEnd).on('close', onEnd)
-      const more = (): void => {
+      const writeMore = (): void => {
         for (let left = CHUNKS_PER_TURN; left > 0; left--) if (!socket.write(CHUNK)) return
-        setImmediate(more)
+        setImmediate(writeMore)
       }
-      socket.on('drain', more).once('secureConnect', more)
+      socket.on('drain', writeMore).once('secureConnect', writeMore)
     },
-    async shakeHands(address) {
+    async handshake(address) {
       const socket = connect(address).resume()
       await once(socket, 'secureConnect')
       await once(socket.end(), 'close')

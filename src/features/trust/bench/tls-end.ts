@@ -4,8 +4,8 @@ import { HeldCredentials } from '../../../distributed/trust/certificates/held-cr
 import { enableTrust, TlsTrust } from '../../../distributed/trust/tls/enable.ts'
 import { Meter, type Window } from '../../../tools/bench/end/meter.ts'
 import { openStack, type StackOptions } from '../../../tools/bench/end/stack.ts'
-import { flight, type LoadSeconds, turns, warmUp } from '../../../tools/bench/harness/loads.ts'
-import { answerQuestions } from '../../../tools/bench/harness/questions.ts'
+import { type LoadSeconds, measureThroughput, turns, warmUp } from '../../../tools/bench/harness/loads.ts'
+import { serveRequests } from '../../../tools/bench/harness/serve-requests.ts'
 import { callRpc, serveRpc } from '../../rpc/bench/rpc-program.ts'
 import { nodeCandidate, stackCandidate, type TlsIdentity } from './tls-candidates.ts'
 
@@ -20,7 +20,7 @@ export interface TlsEndOptions {
   readonly server: string | null
 }
 
-export type TlsQuestion =
+export type TlsBenchRequest =
   | { readonly ask: 'flood' }
   /** Whether the connection of the flood has ended. */
   | { readonly ask: 'ended' }
@@ -45,7 +45,7 @@ if (server === null && host !== null) await serveRpc(host)
 const meter = new Meter(null)
 let hasEnded = false
 
-answerQuestions(async (question: TlsQuestion): Promise<unknown> => {
+serveRequests(async (question: TlsBenchRequest): Promise<unknown> => {
   if (question.ask === 'flood')
     return candidate.flood(server!, () => {
       hasEnded = true
@@ -54,10 +54,10 @@ answerQuestions(async (question: TlsQuestion): Promise<unknown> => {
   if (question.ask === 'watch') return meter.window(question, received)
   // A result of 0 bytes makes the load read the clock after each call.
   if (question.ask === 'handshakes')
-    return flight(() => candidate.shakeHands(server!).then(() => 0), question.inFlight, question)
+    return measureThroughput(() => candidate.handshake(server!).then(() => 0), question.inFlight, question)
   const { call, end } = await callRpc(host!, server!, false)
   await warmUp(call)
   return (
-    question.ask === 'turns' ? turns(call, question) : flight(call, question.inFlight, question)
+    question.ask === 'turns' ? turns(call, question) : measureThroughput(call, question.inFlight, question)
   ).finally(end)
 })

@@ -12,9 +12,9 @@ import {
 } from '../../../distributed/trust/certificates/issue.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { HostRandom } from '../../../stack/base/host-random.ts'
-import type { Used } from '../../../tools/bench/end/meter.ts'
-import { type Arm, limitMsOf, timesOf } from '../../../tools/bench/harness/harness.ts'
-import type { FlightResult, TurnsResult } from '../../../tools/bench/harness/loads.ts'
+import type { ResourceUsage } from '../../../tools/bench/end/meter.ts'
+import { type Arm, loadTimeoutMs, withoutSignal } from '../../../tools/bench/harness/harness.ts'
+import type { LatencyResult, ThroughputResult } from '../../../tools/bench/harness/loads.ts'
 import { ensurePair, pairStack, RIGHT_KERNEL, RIGHT_STACK } from '../../../tools/bench/harness/network.ts'
 import { MeasuringProcess } from '../../../tools/bench/harness/processes.ts'
 import {
@@ -25,10 +25,10 @@ import {
   type SuiteReport,
 } from '../../../tools/bench/harness/scenario-run.ts'
 import type { BenchSite } from '../../../tools/bench/harness/site.ts'
-import { during, gbitOf } from '../../../tools/bench/tcp/tcp-arms.ts'
+import { during, toGbitPerSecond } from '../../../tools/bench/tcp/tcp-arms.ts'
 import { IN_FLIGHT, P50, P99, RATE } from '../../rpc/bench/rpc-arms.ts'
 import type { TlsIdentity } from './tls-candidates.ts'
-import type { TlsEndOptions, TlsQuestion } from './tls-end.ts'
+import type { TlsBenchRequest, TlsEndOptions } from './tls-end.ts'
 
 const BULK = 'Gbit/s'
 const HANDSHAKES = 'handshakes/s'
@@ -41,7 +41,7 @@ const TITLES = {
   plain: 'RPC without TLS',
 } as const
 
-type TlsProcess = MeasuringProcess<TlsQuestion>
+type TlsProcess = MeasuringProcess<TlsBenchRequest>
 type TlsLoad = 'bulk' | 'handshakes' | 'turns' | 'flight'
 
 /** @throws StackError `ERR_BAD_ARGUMENT` for an unknown scenario; see {@link runScenarios} */
@@ -121,18 +121,18 @@ function loadOf(load: TlsLoad, client: TlsProcess, server: TlsProcess): Arm['run
     if (load === 'bulk') {
       await client.ask({ ask: 'flood' })
       const [window, limitMs] = during(times)
-      const used = await server.ask<Used>({ ask: 'watch', ...window }, limitMs)
+      const used = await server.ask<ResourceUsage>({ ask: 'watch', ...window }, limitMs)
       if (await client.ask<boolean>({ ask: 'ended' }))
         throw new StackError('ERR_HOST', 'a connection ended during the measurement')
       return {
-        [BULK]: gbitOf(used.bytes, used.seconds),
+        [BULK]: toGbitPerSecond(used.bytes, used.seconds),
         'processor ms/GB, receiver': (used.cpuUs * 1e6) / used.bytes,
       }
     }
     const inFlight = load === 'handshakes' ? HANDSHAKES_IN_FLIGHT : IN_FLIGHT
-    const result = await client.ask<FlightResult & TurnsResult>(
-      { ask: load, inFlight, ...timesOf(times) },
-      limitMsOf(times),
+    const result = await client.ask<ThroughputResult & LatencyResult>(
+      { ask: load, inFlight, ...withoutSignal(times) },
+      loadTimeoutMs(times),
     )
     if (load === 'turns') return { [P50]: result.p50Us, [P99]: result.p99Us }
     return { [load === 'handshakes' ? HANDSHAKES : RATE]: result.perSecond }

@@ -1,9 +1,9 @@
 /** The commands of this feature. Data only: it imports no command's code. */
 
 import {
+  benchLoader,
   CHECK,
   DECIDE,
-  measuring,
   ROUNDS,
   scenarios,
   seconds,
@@ -12,8 +12,8 @@ import type { CommandSpec } from '../../../tools/cli/command.ts'
 import { AUTHORITY_COMMANDS } from './ca/authority-commands.ts'
 import { CA_COMMANDS } from './ca/ca-commands.ts'
 import { SIGNING_COMMANDS } from './module/signing-commands.ts'
-import { PEOPLE_COMMANDS } from './people/people-commands.ts'
 import { TLS_COMMANDS } from './tls/tls-commands.ts'
+import { USER_COMMANDS } from './users/user-commands.ts'
 
 const benchTls: CommandSpec = {
   name: 'bench tls',
@@ -33,12 +33,12 @@ const benchTls: CommandSpec = {
     { command: 'bench tls', text: 'Run all scenarios (needs root, takes about three minutes)' },
     { command: 'bench tls bulk --rounds 7', text: 'Run only the scenario "bulk", for seven rounds' },
   ],
-  load: measuring(() => import('../bench/tls.ts')),
+  load: benchLoader(() => import('../bench/tls.ts')),
 }
 
 export const COMMANDS: readonly CommandSpec[] = [
   ...SIGNING_COMMANDS,
-  ...PEOPLE_COMMANDS,
+  ...USER_COMMANDS,
   ...CA_COMMANDS,
   ...AUTHORITY_COMMANDS,
   ...TLS_COMMANDS,

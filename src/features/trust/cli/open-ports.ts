@@ -8,21 +8,21 @@ import type { CommandHost } from '../../../tools/cli/command-host.ts'
 import type { CertificateValidity, NodeAccess, PortAccess } from '../access.ts'
 
 /** Longest wait for one node, in ms. */
-const ANSWER_MS = 5_000
+const TIMEOUT_MS = 5_000
 
 type DoctorNode = { readonly node: string } & (NodeAccess | { readonly error: string })
 type Warning = readonly [text: string, remedy: string]
 
 export async function openPorts({ host, out }: Invocation): Promise<{ fields: object; lines: string[] }> {
-  const nodes = await askNodes(host.env)
+  const nodes = await queryNodes(host.env)
   return { fields: { nodes }, lines: nodeLines(nodes, text => out.style('yellow', text), out.columns) }
 }
 
 /** Asks all running nodes. Leaves out the sockets of nodes that were killed. */
-export async function askNodes(env: CommandHost['env']): Promise<DoctorNode[]> {
-  const ask = async (node: string): Promise<DoctorNode[]> => {
+export async function queryNodes(env: CommandHost['env']): Promise<DoctorNode[]> {
+  const query = async (node: string): Promise<DoctorNode[]> => {
     try {
-      const client = new ControlClient(resolveNode(node, env), ANSWER_MS)
+      const client = new ControlClient(resolveNode(node, env), TIMEOUT_MS)
       const access = await client.json<NodeAccess>('GET', '/access')
       return [{ node, ...access }]
     } catch (error) {
@@ -31,7 +31,7 @@ export async function askNodes(env: CommandHost['env']): Promise<DoctorNode[]> {
     }
   }
   try {
-    return (await Promise.all(knownNodes(env).map(ask))).flat()
+    return (await Promise.all(knownNodes(env).map(query))).flat()
   } catch {
     // The check of the state directory reports that it cannot be read.
     return []
@@ -46,7 +46,7 @@ export function nodeLines(
 ): string[] {
   const tables = new Map<string, string[]>()
   for (const one of nodes) {
-    const table = 'error' in one ? `did not report its ports: ${one.error}` : tableOf(one, width)
+    const table = 'error' in one ? `did not report its ports: ${one.error}` : formatPortTable(one, width)
     tables.getOrInsert(table, []).push(one.node)
   }
   const warnings = nodes.flatMap(one => ('error' in one ? [] : warningsOf(one.node, one)))
@@ -56,29 +56,29 @@ export function nodeLines(
   ]
 }
 
-function warningsOf(node: string, asked: NodeAccess): Warning[] {
-  const warnings = asked.certificates.filter(each => each.isNearEnd).map(each => endText(node, each))
+function warningsOf(node: string, access: NodeAccess): Warning[] {
+  const warnings = access.certificates.filter(each => each.isNearEnd).map(each => expiryWarning(node, each))
   // The lines above cover expiry.
-  const problem = asked.certificateProblem
+  const problem = access.certificateProblem
   if (problem && !problem.fault.endsWith('expired'))
     warnings.push([`${node}: ${problem.message}`, problem.hint])
-  const around = callersAroundStore(asked.ports)
+  const around = callersBypassingStore(access.ports)
   if (around.length > 0)
     warnings.push([
       `${node}: trust.allow.store leaves out ${around.join(', ')}, whose jobs can still use the store with this node's identity`,
       'in trust.allow.jobs, list only callers that may use the store',
     ])
-  const beside = callersAroundCentre(asked.ports)
-  if (beside.length > 0)
+  const wildcards = centreWildcards(access.ports)
+  if (wildcards.length > 0)
     warnings.push([
-      `${node}: ${beside.join(', ')} can change the centre's records, through a job on this node or through trust.allow.centre-keys`,
+      `${node}: ${wildcards.join(', ')} can change the centre's records, through a job on this node or through trust.allow.centre-keys`,
       'run no jobs on a centre, and list only the centres and group:root in trust.allow.centre-keys',
     ])
   return warnings
 }
 
 /** The callers that may run jobs on a node, although its store's rule does not list them. */
-function callersAroundStore(ports: readonly PortAccess[]): string[] {
+function callersBypassingStore(ports: readonly PortAccess[]): string[] {
   const [store, jobs = []] = ['store', 'jobs'].map(name => ports.find(one => one.service === name)?.callers)
   if (store === undefined || store.includes('anyone')) return []
   const admitsMembers = store.includes('node:*') && store.includes('person:*')
@@ -91,7 +91,7 @@ function callersAroundStore(ports: readonly PortAccess[]): string[] {
 }
 
 /** The wildcards in the rules that give the rights of this node's centre in its store. */
-function callersAroundCentre(ports: readonly PortAccess[]): string[] {
+function centreWildcards(ports: readonly PortAccess[]): string[] {
   const sealed = ports.filter(({ state }) => state === 'sealed')
   if (!sealed.some(({ service }) => service === 'centre')) return []
   const callers = sealed.flatMap(one =>
@@ -100,11 +100,11 @@ function callersAroundCentre(ports: readonly PortAccess[]): string[] {
   return [...new Set(callers)].filter(caller => caller === 'anyone' || caller.endsWith(':*'))
 }
 
-function tableOf({ trust, ports, plain }: NodeAccess, width: number): string {
+function formatPortTable({ trust, ports, plain }: NodeAccess, width: number): string {
   const leavesOutNodes = ports.some(
     ({ state, callers }) => state === 'sealed' && !callers.includes('node:*') && !callers.includes('anyone'),
   )
-  const rows = ports.map(one => [`  ${one.service}`, endpointOf(one), callersText(one)])
+  const rows = ports.map(one => [`  ${one.service}`, formatEndpoint(one), callersText(one)])
   return [
     `mTLS ("trust") is ${trust ? 'on' : 'off'}${ports.length === 0 ? ', and no service has a port' : ''}`,
     ...(rows.length === 0 ? [] : [tableText(rows, width, { hasHead: false })]),
@@ -113,7 +113,7 @@ function tableOf({ trust, ports, plain }: NodeAccess, width: number): string {
   ].join('\n')
 }
 
-const endpointOf = ({ protocol, transport, port, kernel, address }: PortAccess): string =>
+const formatEndpoint = ({ protocol, transport, port, kernel, address }: PortAccess): string =>
   `${port}/${transport ?? protocol}${kernel !== null ? ` on the kernel's ${kernel}` : address ? ` on the node's ${address}` : ''}`
 
 function callersText({ service, state, callers, from }: PortAccess): string {
@@ -139,7 +139,7 @@ const REMEDIES = {
   root: 'create a new root certificate, and add it to trust.root of all nodes',
 } as const
 
-function endText(node: string, { role, name, leftMs }: CertificateValidity): Warning {
+function expiryWarning(node: string, { role, name, leftMs }: CertificateValidity): Warning {
   const minutes = Math.ceil(Math.abs(leftMs) / 60_000)
   const time =
     minutes < 120

@@ -4,12 +4,12 @@ import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { NodeKeys } from '../../../lab/lab-feature.ts'
 import { cidrAddress } from '../../../lab/topology/addressing.ts'
-import type { Complain } from '../../../lab/topology/complaints.ts'
+import type { ReportDiagnostic } from '../../../lab/topology/diagnostics.ts'
 import { joinHostPort } from '../../../stack/base/address/hosts.ts'
 import type { ProductLabNode } from '../../shared/product-types.ts'
 
 /** Stands for the directory of the lab's own authority, which is known only when the lab starts. */
-const OF_LAB = '(the lab)'
+const LAB_CA_PLACEHOLDER = '(the lab)'
 const JOINED_FILE = 'trust.json'
 
 type Services = ProductLabNode['services']
@@ -20,7 +20,7 @@ const optionsOf = ({ authority }: Services): Readonly<Record<string, unknown>> =
 /** Makes a `services.authority` without a directory serve the lab's authority, and the other nodes renew there. */
 export function installAuthority(
   nodes: readonly ProductLabNode[],
-  complain: Complain,
+  report: ReportDiagnostic,
 ): readonly ProductLabNode[] {
   const [server, ...more] = nodes.filter(
     ({ services }) => services['authority'] && !('directory' in optionsOf(services)),
@@ -28,15 +28,18 @@ export function installAuthority(
   if (server === undefined) return nodes
   const path = ({ name }: ProductLabNode): string[] => ['nodes', name, 'services', 'authority']
   if (server.trust === undefined)
-    complain(path(server), 'its node needs a certificate: write "trust: true" into the lab file')
-  for (const other of more) complain(path(other), `${server.name} serves the lab's CA already`)
+    report(path(server), 'its node needs a certificate: write "trust: true" into the lab file')
+  for (const other of more) report(path(other), `${server.name} serves the lab's CA already`)
   const address = cidrAddress(server.addresses[0] ?? server.name)
   const { port } = optionsOf(server.services)
   const authority = port === undefined ? address : joinHostPort(address, `${port}`)
   return nodes.map(node => {
     const { services, trust } = node
     if (node === server || more.includes(node))
-      return { ...node, services: { ...services, authority: { ...optionsOf(services), directory: OF_LAB } } }
+      return {
+        ...node,
+        services: { ...services, authority: { ...optionsOf(services), directory: LAB_CA_PLACEHOLDER } },
+      }
     return trust === undefined ? node : { ...node, trust: { ...trust, authority } }
   })
 }
@@ -44,12 +47,12 @@ export function installAuthority(
 /** @param files - returns the options that lead to the lab's authority; called only if these services need them */
 export function withLabAuthority({ services }: ProductLabNode, files: () => object): NodeKeys | undefined {
   const options = optionsOf(services)
-  if (options['directory'] !== OF_LAB) return undefined
+  if (options['directory'] !== LAB_CA_PLACEHOLDER) return undefined
   return { services: { ...services, authority: { ...options, ...files() } } } as NodeKeys
 }
 
 /** The directory in which `node join` leaves the files of a lab's node, and the file with its `trust`. */
-export function joinedPlace(controlSocket: string): { readonly directory: string; readonly file: string } {
+export function joinedPaths(controlSocket: string): { readonly directory: string; readonly file: string } {
   const directory = `${controlSocket}.joined`
   return { directory, file: join(directory, JOINED_FILE) }
 }
@@ -59,7 +62,7 @@ export function joinedTrust(
   { allowAfterJoin = {} }: ProductLabNode,
   controlSocket: string | undefined,
 ): NodeKeys {
-  const file = controlSocket && joinedPlace(controlSocket).file
+  const file = controlSocket && joinedPaths(controlSocket).file
   if (!file || !existsSync(file)) return {}
   return { trust: { ...JSON.parse(readFileSync(file, 'utf8')), allow: allowAfterJoin } }
 }

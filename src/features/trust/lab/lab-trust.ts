@@ -1,7 +1,7 @@
 /** The key `trust` of lab files. It loads no certificate code: see `lab-authority.ts`. */
 
 import * as v from 'valibot'
-import type { LabReading } from '../../../lab/lab-feature.ts'
+import type { LabParseContext } from '../../../lab/lab-feature.ts'
 import type { LabInput } from '../../../lab/topology/schema.ts'
 import type { LabNode } from '../../../lab/topology/topology.ts'
 import type { Features } from '../../../node/features.ts'
@@ -79,7 +79,7 @@ const strayRules = (
 
 export function installTrust(
   nodes: readonly LabNode[],
-  { features, input, complain }: LabReading<LabWithTrust>,
+  { features, input, complain }: LabParseContext<LabWithTrust>,
 ): LabNode[] {
   for (const [rule, message] of strayRules(features, input.trust, nodes))
     complain(['trust', 'allow', rule], message)

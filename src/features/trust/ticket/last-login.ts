@@ -8,7 +8,7 @@ import type { SocketHost } from '../../../stack/socket/host.ts'
 import { authorityUrl } from '../service/authority/client/remote-authority.ts'
 
 /** Longest wait for the authority in commands that also work without it, in ms. */
-const ASK_MS = 5_000
+const TIMEOUT_MS = 5_000
 
 const LAST_LOGIN = v.object({ version: v.literal(1), authority: v.string(), user: v.string() })
 
@@ -27,11 +27,11 @@ export async function onSockets<T>(action: (sockets: SocketHost) => Promise<T>):
 }
 
 /** @returns the reason if that fails */
-export async function askAuthority(
+export async function callAuthority(
   paths: TicketPaths,
   signal: AbortSignal,
   action: (sockets: SocketHost, url: URL, signal: AbortSignal) => Promise<unknown>,
-  waitMs = ASK_MS,
+  waitMs = TIMEOUT_MS,
 ): Promise<string | null> {
   const last = lastLogin(paths)
   if (last === null) return 'the address of the CA is not known'

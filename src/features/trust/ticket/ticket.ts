@@ -18,7 +18,7 @@ import { StackError } from '../../../stack/base/errors.ts'
 import { replaceFile } from '../../../stack/host/file/replace-file.ts'
 import type { Runtime } from '../../../stack/streams/runtime.ts'
 import type { PeerIdentity } from '../../../stack/transport/trust.ts'
-import { knownCall } from '../../audit/calls.ts'
+import { findAuditedCall } from '../../audit/calls.ts'
 
 export interface CheckedTicket {
   readonly identity: PeerIdentity
@@ -26,7 +26,7 @@ export interface CheckedTicket {
   readonly credentials: HeldCredentials
 }
 
-const AGAIN = 'log in again: "putnext login"'
+const LOGIN_HINT = 'log in again: "putnext login"'
 const FOREIGN: readonly CertificateFault[] = [
   ...(['unknown-root', 'unknown-issuer', 'other-root'] as const),
   ...(['self-signed', 'missing-intermediate'] as const),
@@ -34,7 +34,7 @@ const FOREIGN: readonly CertificateFault[] = [
 
 /** @throws StackError `ERR_ACCESS`, with a message for each fault */
 export function readTicket(paths: TicketPaths): CheckedTicket {
-  const refusal = (fault: string, hint = AGAIN): StackError =>
+  const refusal = (fault: string, hint = LOGIN_HINT): StackError =>
     new StackError('ERR_ACCESS', `the ticket in ${paths.ticket} ${fault}`, { hint })
   const unusable = (error: unknown): unknown =>
     error instanceof StackError && error.code !== 'ERR_ACCESS'
@@ -143,11 +143,11 @@ export class CachedRevocations {
 
   /** Asks the authority of the last login. @returns the reason if that fails */
   async fetch(signal: AbortSignal, waitMs?: number): Promise<string | null> {
-    const [{ askAuthority }, { loginServer }] = await Promise.all([
+    const [{ callAuthority }, { loginServer }] = await Promise.all([
       import('./last-login.ts'),
       import('../service/authority/client/login.ts'),
     ])
-    const failure = await askAuthority(
+    const failure = await callAuthority(
       this.paths,
       signal,
       async (sockets, url, deadline) =>
@@ -215,10 +215,10 @@ export function applyTicket(runtime: Runtime, paths: TicketPaths): Promise<void>
   if (last?.version === version) return last.ready
   const { credentials } = readTicket(paths)
   enableTrust(runtime, credentials)
-  signCalls(runtime, credentials, knownCall)
+  signCalls(runtime, credentials, findAuditedCall)
   last?.ending.abort()
-  const ending = new AbortController()
-  const ready = CachedRevocations.load(paths, credentials).follow(ending.signal)
-  applied.set(runtime, { version, ready, ending })
+  const controller = new AbortController()
+  const ready = CachedRevocations.load(paths, credentials).follow(controller.signal)
+  applied.set(runtime, { version, ready, ending: controller })
   return ready
 }

@@ -14,7 +14,7 @@ const LINK = ['link', 1] as const
 const NODE = ['node', 1] as const
 const PAIR = ['node', 2] as const
 
-export const OWN_ACTIONS: LabActions<PartActions['core']> = {
+export const CORE_ACTIONS: LabActions<PartActions['core']> = {
   cut: { targets: LINK, options: { from: ANY }, undo: 'join' },
   join: { targets: LINK },
   // Also takes the options of the `impair` module.
@@ -86,7 +86,7 @@ export const OWN_ACTIONS: LabActions<PartActions['core']> = {
 
 /** All actions, with those of the features. */
 export const labActions = perFeatures((features): ReadonlyMap<LabAction, ActionRules> => {
-  const rows = Object.entries(OWN_ACTIONS)
+  const rows = Object.entries(CORE_ACTIONS)
   for (const { name, events = {} } of labHooks(features)) {
     let at = rows.length
     for (const [action, rules] of Object.entries(events)) {

@@ -1,5 +1,5 @@
 /** How a running lab differs from its file, and the events that bring it back. */
-import { shownImpair } from '../../../stack/module/impair/impair-keys.ts'
+import { impairForDisplay } from '../../../stack/module/impair/impair-keys.ts'
 import { withUnits } from '../../../stack/module/impair/impair-values.ts'
 import type { LabAction, LabEvent, LabLink, Topology } from '../../topology/topology.ts'
 import { startingWaves } from '../dependencies.ts'
@@ -39,7 +39,7 @@ export interface FileDifference {
 
 /** Returns each value as `delay 10ms`. */
 const valueTexts = (impair: LabLink['impair']): string[] =>
-  Object.entries(withUnits(shownImpair(impair ?? {}))).map(pair => pair.join(' '))
+  Object.entries(withUnits(impairForDisplay(impair ?? {}))).map(pair => pair.join(' '))
 
 export const impairmentText = (link: LinkImpairment): string =>
   impairSteps(link)
@@ -64,8 +64,8 @@ export function trafficImpairEvents(
   out: LabLink['impair'],
 ): UntimedEvent[] {
   const target = trafficName(traffic)
-  const isAlike = valueTexts(into).sort().join() === valueTexts(out).sort().join()
-  return [impairEvent(target, into), ...(isAlike ? [] : [impairEvent(target, out, traffic.node)])]
+  const isSymmetric = valueTexts(into).sort().join() === valueTexts(out).sort().join()
+  return [impairEvent(target, into), ...(isSymmetric ? [] : [impairEvent(target, out, traffic.node)])]
 }
 
 /** The events that lead from sound traffic to this fault. */
@@ -80,41 +80,42 @@ export function trafficEvents(fault: TrafficFault): UntimedEvent[] {
 const fingerprint = (link: LabLink): string =>
   link.ends.map(({ node }) => Object.entries(withUnits(impairOf(link, node) ?? {})).sort()).join(';')
 
-export const isImpairedAlike = (a: LabLink, b: LabLink): boolean => fingerprint(a) === fingerprint(b)
+export const hasSameImpairment = (a: LabLink, b: LabLink): boolean => fingerprint(a) === fingerprint(b)
 
 function trafficDifferences(fault: TrafficFault): FileDifference[] {
   const target = trafficName(fault)
   const [fromNode, fromPeer] = [`from ${fault.node}`, fault.peer ? `from ${fault.peer}` : `to ${fault.node}`]
   const found: FileDifference[] = []
   if (fault.out.isCut || fault.in.isCut) {
-    const way = fault.out.isCut && fault.in.isCut ? '' : ` ${fault.out.isCut ? fromNode : fromPeer}`
-    found.push({ kind: 'cut', target, text: `${target} is cut${way}` })
+    const direction = fault.out.isCut && fault.in.isCut ? '' : ` ${fault.out.isCut ? fromNode : fromPeer}`
+    found.push({ kind: 'cut', target, text: `${target} is cut${direction}` })
   }
   const [out, into] = [fault.out, fault.in].map(({ impair }) => valueTexts(impair).join(', '))
-  const ways = [into && `${fromPeer}: ${into}`, out && `${fromNode}: ${out}`].filter(Boolean).join('; ')
-  if (ways !== '') found.push({ kind: 'impair', target, text: `${target} has ${out === into ? out : ways}` })
+  const directions = [into && `${fromPeer}: ${into}`, out && `${fromNode}: ${out}`].filter(Boolean).join('; ')
+  if (directions !== '')
+    found.push({ kind: 'impair', target, text: `${target} has ${out === into ? out : directions}` })
   return found
 }
 
 /** In the order in which they can be undone: a paused node accepts no change, and a starting node needs its links. */
 export function differencesOf(topology: Topology, state: FaultState): FileDifference[] {
   const names = startingWaves(topology.nodes).flatMap(wave => wave.map(({ name }) => name))
-  const ofNodes = (kind: keyof typeof NODE_FAULTS): FileDifference[] =>
+  const nodeDifferences = (kind: keyof typeof NODE_FAULTS): FileDifference[] =>
     names
       .filter(name => state.nodes[kind]?.includes(name))
       .map(target => ({ kind, target, text: `${target} ${NODE_FAULTS[kind][0]}` }))
-  const found = (['pause', 'clock', 'disk'] as const).flatMap(ofNodes)
+  const found = (['pause', 'clock', 'disk'] as const).flatMap(nodeDifferences)
   for (const { link, from } of state.cuts)
     found.push({ kind: 'cut', target: link, text: `${link} is cut${from ? ` from ${from}` : ''}` })
   for (const [i, link] of topology.links.entries()) {
-    if (isImpairedAlike(link, state.links[i]!)) continue
+    if (hasSameImpairment(link, state.links[i]!)) continue
     const [is, was] = [state.links[i]!, link].map(one => impairmentText(one) || 'no impairment')
     found.push({ kind: 'impair', target: link.name, text: `${link.name} has ${is} (file: ${was})` })
   }
   found.push(...(state.traffic ?? []).flatMap(trafficDifferences))
   if (state.partition !== null)
     found.push({ kind: 'partition', target: '', text: `partition ${state.partition.join(' | ')}` })
-  return [...found, ...ofNodes('ended'), ...ofNodes('failed')]
+  return [...found, ...nodeDifferences('ended'), ...nodeDifferences('failed')]
 }
 
 export function undoDifference({ kind, target }: FileDifference, { links }: Topology): UntimedEvent[] {
@@ -129,8 +130,8 @@ export function undoDifference({ kind, target }: FileDifference, { links }: Topo
 export function removedValues(before: FaultState, after: FaultState): string[] {
   const texts = before.links.flatMap((link, i) =>
     link.ends.flatMap(({ node }) => {
-      const kept = impairOf(after.links[i]!, node) ?? {}
-      return valueTexts(impairOf(link, node)).filter(text => !(text.split(' ')[0]! in kept))
+      const remaining = impairOf(after.links[i]!, node) ?? {}
+      return valueTexts(impairOf(link, node)).filter(text => !(text.split(' ')[0]! in remaining))
     }),
   )
   return [...new Set(texts)]

@@ -1,12 +1,12 @@
 /** Finds `impair` events that drop values of their link. They work, but read as if they only added some. */
-import { overlayImpair, shownImpair } from '../../../stack/module/impair/impair-keys.ts'
-import type { Complaint } from '../../topology/complaints.ts'
+import { impairForDisplay, overlayImpair } from '../../../stack/module/impair/impair-keys.ts'
+import type { LabDiagnostic } from '../../topology/diagnostics.ts'
 import type { LabInput } from '../../topology/schema.ts'
 import { findLink, type Topology } from '../../topology/topology.ts'
 import { impairOf } from '../impairments.ts'
 
 /** @param topology - as expanded from `input`, without complaints */
-export function droppedByEvents(input: LabInput, topology: Topology): Complaint[] {
+export function droppedByEvents(input: LabInput, topology: Topology): LabDiagnostic[] {
   const paths = (input.events ?? []).flatMap((event, i) =>
     Object.keys(event).map(when => ['events', i, when]),
   )
@@ -17,7 +17,7 @@ export function droppedByEvents(input: LabInput, topology: Topology): Complaint[
     const dropped = link.ends
       .filter(({ node }) => node === (options['from'] ?? node))
       .flatMap(({ node }) =>
-        Object.keys(shownImpair(overlayImpair<Record<string, unknown>>(impairOf(link, node), options))),
+        Object.keys(impairForDisplay(overlayImpair<Record<string, unknown>>(impairOf(link, node), options))),
       )
       .filter(key => !(key in options))
     if (dropped.length === 0) return []

@@ -6,14 +6,14 @@ import type { SizeTable } from '../../../node/flows/orders.ts'
 import { didYouMean, suggestion } from '../../../stack/base/text/did-you-mean.ts'
 import { parseBytes } from '../../../stack/base/text/size.ts'
 import { parseTimeMs } from '../../../stack/base/text/units.ts'
-import { shownImpair } from '../../../stack/module/impair/impair-keys.ts'
+import { impairForDisplay } from '../../../stack/module/impair/impair-keys.ts'
 import { MissingImpairSetting, parseImpairOptions } from '../../../stack/module/impair/impair-options.ts'
 import { checkImpairValues } from '../../../stack/module/impair/impair-values.ts'
 import {
+  describeLinkChoices,
   findLink,
   type LabAction,
   type LabEvent,
-  linkChoice,
   linksOf,
   nodeIndex,
   nodeOf,
@@ -40,20 +40,20 @@ export function readTimeMs(text: string): number | null {
 /**
  * Parses one event.
  * @param when - such as `at 5s`
- * @param what - such as `impair n1--n2 delay=20ms`
+ * @param text - such as `impair n1--n2 delay=20ms`
  * @param tables - those of the lab file's folder; without them, an event cannot name a table of sizes
  * @throws RangeError that says what is wrong; StackError if a table of sizes cannot be read
  */
 export function readEvent(
   features: Features,
   when: string,
-  what: string,
+  text: string,
   topology: Topology,
   tables?: SizeTables,
 ): LabEvent {
   const atMs = when.startsWith('at ') ? readTimeMs(when.slice(3).trim()) : null
   if (atMs === null) throw new RangeError(`"${when}" is not a time: write "at 5s"`)
-  const [first = '', ...written] = splitWords(what)
+  const [first = '', ...written] = splitWords(text)
   const action = first as LabAction
   const words = action === 'impair' ? withPresetKey(written) : written
   if (!labActions(features).has(action))
@@ -65,7 +65,7 @@ export function readEvent(
     throw new RangeError(`${action}: an event has no flags: write ${flag.slice(2).split('=')[0]}=VALUE`)
   const named = words.filter(word => !word.includes('='))
   const isOfLink = rulesOf(features, action).targets[0] === 'link' && named.length === 1
-  const targets = isOfLink ? named.map(name => usualName(topology, name)) : named
+  const targets = isOfLink ? named.map(name => canonicalName(topology, name)) : named
   const pairs = words.filter(word => word.includes('=')).map(word => word.split(/=(.*)/s) as [string, string])
   const { for: time, ...options } = Object.fromEntries(pairs)
   const event = {
@@ -75,7 +75,7 @@ export function readEvent(
     options,
     ...(time === undefined ? {} : { forMs: readDuration(features, action, time) }),
     ...(action === 'impair' && options['trace'] ? { restartsTrace: true as const } : {}),
-    ...(action === 'flows' && 'sizes' in options ? { sizes: tableOf(options['sizes']!, tables) } : {}),
+    ...(action === 'flows' && 'sizes' in options ? { sizes: loadSizeTable(options['sizes']!, tables) } : {}),
   }
   if (isWorkload(event))
     checkWorkloadWords(
@@ -87,12 +87,12 @@ export function readEvent(
   return event
 }
 
-function usualName(topology: Topology, word: string): string {
+function canonicalName(topology: Topology, word: string): string {
   const traffic = trafficForLink(topology, word)
   return traffic === null ? (findLink(topology, word)?.name ?? word) : trafficName(traffic)
 }
 
-function tableOf(file: string, tables: SizeTables | undefined): SizeTable {
+function loadSizeTable(file: string, tables: SizeTables | undefined): SizeTable {
   if (tables === undefined)
     throw new RangeError(
       'flows: only a lab file can name a table of sizes: put the event there, or write "size="',
@@ -112,7 +112,9 @@ function readDuration(features: Features, action: LabAction, text: string): numb
 
 /** Options as an event has them. Those of a link in the file may have numbers. */
 export const optionTexts = (options: object): Record<string, string> =>
-  Object.fromEntries(Object.entries(shownImpair({ ...options })).map(([key, value]) => [key, String(value)]))
+  Object.fromEntries(
+    Object.entries(impairForDisplay({ ...options })).map(([key, value]) => [key, String(value)]),
+  )
 
 /** Formats an event in lab file syntax, without its time. */
 export function eventWords({ action, targets, options, forMs }: Omit<LabEvent, 'atMs'>): string {
@@ -121,7 +123,7 @@ export function eventWords({ action, targets, options, forMs }: Omit<LabEvent, '
 }
 
 export const eventText = (event: LabEvent): string =>
-  `at ${event.atMs}ms: ${eventWords({ ...event, options: shownImpair(event.options) })}`
+  `at ${event.atMs}ms: ${eventWords({ ...event, options: impairForDisplay(event.options) })}`
 
 /** Explains a target that names a node, alone or with a wrong port, where a link must stand. */
 function nodeForLink(topology: Topology, action: LabAction, word: string): string | null {
@@ -155,7 +157,7 @@ function checkTargets(features: Features, event: LabEvent, topology: Topology): 
   for (const name of names)
     if (kind === 'link' ? !known.includes(name) : nodeIndex(topology, name) < 0)
       throw new RangeError(
-        (kind === 'link' && (linkChoice(topology, name) || nodeForLink(topology, action, name))) ||
+        (kind === 'link' && (describeLinkChoices(topology, name) || nodeForLink(topology, action, name))) ||
           `${action}: there is no ${kind === 'link' ? 'link' : 'node'} "${name}"${suggestion(name, known)}`,
       )
   const idle = names.find(name => rules.isProgram && nodeOf(topology, name).kind === 'switch')

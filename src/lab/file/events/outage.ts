@@ -7,12 +7,12 @@ import { groupOf } from './partition.ts'
 export const isRoutedAround = (lab: Topology, outage: LabOutage): boolean =>
   isDeepStrictEqual(outage, lab.outage ?? { down: [], partition: null, dead: [] })
 
-const made = new WeakMap<Topology, Topology>()
+const cache = new WeakMap<Topology, Topology>()
 
 /** The lab without cut links and dead switches. A partition splits a segment, and a dead node does not forward. */
-export function surviving(lab: Topology): Topology {
+export function survivingTopology(lab: Topology): Topology {
   if (lab.outage === undefined) return lab
-  if (made.has(lab)) return made.get(lab)!
+  if (cache.has(lab)) return cache.get(lab)!
   const { partition, dead } = lab.outage
   const down = withStackedCuts(lab, lab.outage.down)
   const switches = lab.nodes.flatMap(({ name, kind }) =>
@@ -28,6 +28,6 @@ export function surviving(lab: Topology): Topology {
   }
   const links = lab.links.filter(({ name }) => !down.has(name)).flatMap(split)
   const nodes = lab.nodes.map(node => (dead.includes(node.name) ? { ...node, forward: false } : node))
-  made.set(lab, { ...lab, nodes, links: links.filter(({ ends }) => ends.length > 1) })
-  return made.get(lab)!
+  cache.set(lab, { ...lab, nodes, links: links.filter(({ ends }) => ends.length > 1) })
+  return cache.get(lab)!
 }

@@ -15,7 +15,7 @@ import {
   type UntimedEvent,
   undoDifference,
 } from './differences.ts'
-import { refuseLoneValues } from './lone-values.ts'
+import { refuseIneffectiveValues } from './ineffective-values.ts'
 import { type NodeTraffic, trafficName, trafficOfEvent } from './traffic.ts'
 
 /** @throws StackError `ERR_BAD_CONFIG` if the kept and the new values do not go together */
@@ -24,8 +24,8 @@ export function plainEvents(event: LabEvent, topology: Topology, state: () => Fa
   const timed = (one: UntimedEvent): LabEvent => ({ ...one, atMs })
   if (action === 'impair' && 'keep' in options) {
     const traffic = trafficOfEvent(topology, event)
-    const events = traffic === null ? keeping(event, state()) : keepingTraffic(event, traffic, state())
-    refuseLoneValues(event, events)
+    const events = traffic === null ? expandKeep(event, state()) : expandTrafficKeep(event, traffic, state())
+    refuseIneffectiveValues(event, events)
     return events.map(timed)
   }
   if (action !== 'reset') return [event]
@@ -35,29 +35,32 @@ export function plainEvents(event: LabEvent, topology: Topology, state: () => Fa
 }
 
 /** Lays the values of an event over others. An empty value removes its key. @throws StackError `ERR_BAD_CONFIG` */
-export function keptValues(base: LabLink['impair'], values: LabEvent['options']): LabLink['impair'] {
+export function mergeValues(base: LabLink['impair'], values: LabEvent['options']): LabLink['impair'] {
   const entries = Object.entries(values).filter(([, value]) => value !== '')
   const merged = overlayImpair<Record<string, unknown>>(base, Object.fromEntries(entries))
-  const kept = Object.entries(merged).filter(([key]) => values[key === 'traceData' ? 'trace' : key] !== '')
-  parseImpairOptions(Object.fromEntries(kept))
-  return kept.length === 0 ? null : Object.fromEntries(kept)
+  const retained = Object.entries(merged).filter(
+    ([key]) => values[key === 'traceData' ? 'trace' : key] !== '',
+  )
+  parseImpairOptions(Object.fromEntries(retained))
+  return retained.length === 0 ? null : Object.fromEntries(retained)
 }
 
-function keeping({ targets, options, restartsTrace }: LabEvent, state: FaultState): UntimedEvent[] {
+function expandKeep({ targets, options, restartsTrace }: LabEvent, state: FaultState): UntimedEvent[] {
   const { from, keep: _, ...values } = options
   const link = state.links.find(({ name }) => name === targets[0])!
   const steps = from === undefined ? impairSteps(link) : [[impairOf(link, from), from] as const]
   return steps.map(([impair, sender]) => ({
-    ...impairEvent(link.name, keptValues(impair, values), sender),
+    ...impairEvent(link.name, mergeValues(impair, values), sender),
     ...(restartsTrace && { restartsTrace }),
   }))
 }
 
-function keepingTraffic({ options }: LabEvent, traffic: NodeTraffic, state: FaultState): UntimedEvent[] {
+function expandTrafficKeep({ options }: LabEvent, traffic: NodeTraffic, state: FaultState): UntimedEvent[] {
   const { from, keep: _, ...values } = options
   const target = trafficName(traffic)
   const before = state.traffic?.find(one => trafficName(one) === target)
-  const kept = (way: 'in' | 'out'): LabLink['impair'] => keptValues(before?.[way].impair ?? null, values)
+  const kept = (direction: 'in' | 'out'): LabLink['impair'] =>
+    mergeValues(before?.[direction].impair ?? null, values)
   if (from === undefined) return trafficImpairEvents(traffic, kept('in'), kept('out'))
   return [impairEvent(target, kept(from === traffic.node ? 'out' : 'in'), from)]
 }
@@ -75,7 +78,7 @@ export const traceRestarts = ({ links }: Topology): LabEvent[] =>
     }))
 
 /** The events that undo an event once its `for=` is over. Links return to the settings in the file. */
-export function endingEvents(
+export function undoEvents(
   features: Features,
   { action, targets, options, atMs, forMs }: LabEvent,
   topology: Topology,

@@ -1,6 +1,6 @@
 /** Splits the lines of a table of sizes into cells, and finds the columns by their names. */
 
-import { PACKETS, SIZE_UNIT, spaced, unitsInName } from './size-units.ts'
+import { PACKETS, SIZE_UNIT, splitWords, unitsInName } from './size-units.ts'
 
 const SIZE_NAME = /size|length|\blen\b|größe|taille/i
 const CUMULATIVE = /(?<!c)cdf|\bcum|[ck]umul|percentile|quantile/i
@@ -14,10 +14,11 @@ const BEFORE_UNIT = new RegExp(
 )
 
 export const namesShares = (text: string): boolean =>
-  [CUMULATIVE, SHARE_NAME].some(pattern => pattern.test(spaced(text)))
+  [CUMULATIVE, SHARE_NAME].some(pattern => pattern.test(splitWords(text)))
 
 export const isNotCumulative = (name: string): boolean =>
-  NOT_CUMULATIVE.test(spaced(name)) && !CUMULATIVE.test(spaced(name).replace(/\bno[nt][- ]?cum\w*/i, ''))
+  NOT_CUMULATIVE.test(splitWords(name)) &&
+  !CUMULATIVE.test(splitWords(name).replace(/\bno[nt][- ]?cum\w*/i, ''))
 
 /** Splits outside quotes, and drops the empty cells at the end. */
 function split(text: string, separator: RegExp): string[] {
@@ -31,14 +32,14 @@ function split(text: string, separator: RegExp): string[] {
 }
 
 /** The cells of a line of numbers. A comma separates them only if nothing else does. */
-export function cellsOf(line: string): string[] {
+export function splitCells(line: string): string[] {
   const text = line.replace(BEFORE_UNIT, '').replace(/^[\s,;]+|[\s,;]+$/g, '')
   const bare = text.replace(/"[^"]*"/g, '_')
   const separator = [/;/, /,?\t[\t ]*,?/, /, +/].find(one => one.test(bare))
   const hasBlanks = /\d +[\d._]|[_%] +[\d._]|^[^,]*$/.test(bare)
   const cells = split(text, separator ?? (hasBlanks ? /\s+/ : /,/))
   // Some programs put a whole line in quotes.
-  return cells.length === 1 && text.includes('"') ? cellsOf(text.replaceAll('"', '')) : cells
+  return cells.length === 1 && text.includes('"') ? splitCells(text.replaceAll('"', '')) : cells
 }
 
 export interface Columns {
@@ -48,7 +49,7 @@ export interface Columns {
 }
 
 /** The ways in which a line may name `count` columns. */
-function namings(header: string, count: number): string[][] {
+function headerCandidates(header: string, count: number): string[][] {
   const marked = [/;/, /\t+/, /,/, /\|/].map(separator => split(header, separator))
   const blanks = [/\s{2,}/, /\s+(?![\s([%]|in\b|[^([]*[)\]])(?<!\bin\s+)/].map(one => split(header, one))
   return [
@@ -60,7 +61,7 @@ function namings(header: string, count: number): string[][] {
 
 /** The columns that pass the first test that any passes. */
 function best(names: readonly string[], ...tests: ((name: string) => boolean)[]): number[] {
-  const passed = tests.map(test => names.flatMap((name, i) => (test(spaced(name)) ? i : [])))
+  const passed = tests.map(test => names.flatMap((name, i) => (test(splitWords(name)) ? i : [])))
   return passed.find(columns => columns.length > 0) ?? []
 }
 
@@ -69,8 +70,8 @@ function best(names: readonly string[], ...tests: ((name: string) => boolean)[])
  * @returns null if the line does not name both columns
  * @throws RangeError if several columns fit
  */
-export function columnsOf(header: string, count: number): Columns | null {
-  for (const names of namings(header, count)) {
+export function findColumns(header: string, count: number): Columns | null {
+  for (const names of headerCandidates(header, count)) {
     const hasUnit = (name: string): boolean => unitsInName(name).length > 0
     const sizes = best(
       names,
@@ -88,15 +89,15 @@ export function columnsOf(header: string, count: number): Columns | null {
     const [size, share] = [sizes[0], shares[0]]
     if (size === undefined || share === undefined || size === share) continue
     if (Math.max(size, share) >= count) continue
-    const twins = [sizes, shares].find(columns => columns.length > 1)?.map(i => `"${names[i]}"`)
-    if (twins === undefined) return { size, share, names }
-    if (count > 2) throw new RangeError(`the columns ${twins.join(' and ')} both fit: keep one of them`)
+    const ambiguous = [sizes, shares].find(columns => columns.length > 1)?.map(i => `"${names[i]}"`)
+    if (ambiguous === undefined) return { size, share, names }
+    if (count > 2) throw new RangeError(`the columns ${ambiguous.join(' and ')} both fit: keep one of them`)
   }
   return null
 }
 
 /** The columns beside those of the sizes and the shares that are named for units, or hold one. */
-export function unitColumnsOf(
+export function findUnitColumns(
   { size, share, names }: Columns,
   lines: readonly (readonly string[])[],
 ): number[] {
@@ -104,6 +105,6 @@ export function unitColumnsOf(
   return Array.from({ length: width }, (_, column) => column).filter(column => {
     const cells = lines.map(cells => cells[column] ?? '').filter(Boolean)
     if (column === size || column === share || cells.length === 0) return false
-    return UNIT_NAME.test(spaced(names[column] ?? '')) || cells.some(cell => UNIT_CELL.test(cell))
+    return UNIT_NAME.test(splitWords(names[column] ?? '')) || cells.some(cell => UNIT_CELL.test(cell))
   })
 }

@@ -9,7 +9,7 @@ import { workloadLine } from '../../flows/lines.ts'
 import { simulateLab } from '../../sim/lab.ts'
 import type { Topology } from '../../topology/topology.ts'
 import { readEvent } from './events.ts'
-import { planOf } from './workload-plan.ts'
+import { planWorkload } from './workload-plan.ts'
 
 const directory = mkdtempSync(join(tmpdir(), 'sizes-'))
 afterAll(() => rmSync(directory, { recursive: true }))
@@ -66,7 +66,7 @@ describe('a table of sizes', () => {
     ['UTF-16', Buffer.from(`\uFEFF${plain.replaceAll('\n', '\r\n')}`, 'utf16le')],
   ])('is read with %s', (_, table) => {
     const lab = labWith(table)
-    const { sizes, gapUs } = planOf(lab.events![0]!, lab).schedule
+    const { sizes, gapUs } = planWorkload(lab.events![0]!, lab).schedule
     expect(sizes!.toString()).toBe('1000,0,10000,0.5,1000000,1')
     // The load is one byte in each µs.
     expect(gapUs).toBe(5_500 / 2 + 505_000 / 2)

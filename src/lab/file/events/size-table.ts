@@ -14,11 +14,11 @@ import { readTextFile } from '../../../stack/host/file/text-file.ts'
 import { SOCKET_SAFE } from '../../../stack/host/socket-file.ts'
 import {
   type Columns,
-  cellsOf,
-  columnsOf,
+  findColumns,
+  findUnitColumns,
   isNotCumulative,
   namesShares,
-  unitColumnsOf,
+  splitCells,
 } from './size-columns.ts'
 import { bytesOfUnit, declaredUnits, mentionedUnits, unitsInName } from './size-units.ts'
 import { meanBytes } from './workload-plan.ts'
@@ -52,15 +52,15 @@ interface Row {
 }
 
 /** A comment, or a line of words above the numbers. */
-interface Remark {
+interface TextLine {
   readonly line: number
   readonly text: string
   readonly isComment: boolean
 }
 
-type Header = Columns & Remark
+type Header = Columns & TextLine
 
-class Mistake extends RangeError {
+class LineError extends RangeError {
   readonly line: number
 
   constructor({ line }: { readonly line: number }, message: string) {
@@ -74,34 +74,34 @@ function at<T>(location: { readonly line: number }, read: () => T): T {
   try {
     return read()
   } catch (error) {
-    throw new Mistake(location, (error as Error).message)
+    throw new LineError(location, (error as Error).message)
   }
 }
 
-const numberOf = (text: string): number => Number(text.replace(',', '.'))
-const isWhole = (share: number, ends = [1, 100]): boolean =>
+const parseDecimal = (text: string): number => Number(text.replace(',', '.'))
+const isFullShare = (share: number, ends = [1, 100]): boolean =>
   ends.some(end => Math.abs(share / end - 1) <= ROUNDING)
 
-function linesOf(content: string): { rows: Row[]; remarks: Remark[] } {
+function parseLines(content: string): { rows: Row[]; remarks: TextLine[] } {
   const rows: Row[] = []
-  const remarks: Remark[] = []
+  const remarks: TextLine[] = []
   for (const [i, whole] of content.split(/\r?\n/).entries()) {
     const [line, end] = [i + 1, whole.search(/#|\/\/|$/)]
     const [text, comment] = [whole.slice(0, end).trim(), whole.slice(end).replace(/^[#/\s]+/, '')]
-    if (NO_NUMBER.test(whole)) throw new Mistake({ line }, `not a size and a share: ${FORMAT}`)
+    if (NO_NUMBER.test(whole)) throw new LineError({ line }, `not a size and a share: ${FORMAT}`)
     if (comment !== '' && remarks.length < 2 * POINTS_MAX)
       remarks.push({ line, text: comment.slice(0, LINE_MAX).trim(), isComment: true })
     if (!/[^\s,;"]/.test(text)) continue
-    if (text.length > LINE_MAX) throw new Mistake({ line }, `the line is too long: ${FORMAT}`)
-    const row = { line, text, cells: cellsOf(text) }
+    if (text.length > LINE_MAX) throw new LineError({ line }, `the line is too long: ${FORMAT}`)
+    const row = { line, text, cells: splitCells(text) }
     // A column of labels may come first.
     const isLabelled = (): boolean =>
       row.cells.filter(cell => SIZE.test(cell) || SHARE.test(cell)).length > 1 &&
-      headerOf(remarks.slice(-1), [row]) !== null
+      findHeader(remarks.slice(-1), [row]) !== null
     if (rows.length === 0 && /^[\s,;"]*[\p{L}([%]/u.test(text) && !isLabelled())
       remarks.push({ line, text, isComment: false })
     else if (rows.push(row) > POINTS_MAX)
-      throw new Mistake(row, `a table has at most ${POINTS_MAX} points; leave some out`)
+      throw new LineError(row, `a table has at most ${POINTS_MAX} points; leave some out`)
   }
   return { rows, remarks }
 }
@@ -109,21 +109,21 @@ function linesOf(content: string): { rows: Row[]; remarks: Remark[] } {
 const widthOf = (rows: readonly Row[]): number => Math.max(...rows.map(({ cells }) => cells.length))
 
 /** The last line above the numbers that names their columns. */
-function headerOf(notes: readonly Remark[], rows: readonly Row[]): Header | null {
+function findHeader(notes: readonly TextLine[], rows: readonly Row[]): Header | null {
   const width = widthOf(rows)
-  const endsWhole = (column: number): boolean =>
-    isWhole(Number.parseFloat(rows.at(-1)!.cells[column]?.replace(',', '.') ?? ''))
+  const endsAtFullShare = (column: number): boolean =>
+    isFullShare(Number.parseFloat(rows.at(-1)!.cells[column]?.replace(',', '.') ?? ''))
   for (const note of notes.filter(({ line }) => line < rows[0]!.line).reverse()) {
-    const columns = at(note, () => columnsOf(note.text, width))
+    const columns = at(note, () => findColumns(note.text, width))
     if (columns === null) continue
     const isProse = note.isComment && columns.names.some(name => name.split(' ').length > 4)
     // "CDF, sizes in KB" is a title.
-    const isTitle = width === 2 && columns.share === 0 && !endsWhole(0) && endsWhole(1)
+    const isTitle = width === 2 && columns.share === 0 && !endsAtFullShare(0) && endsAtFullShare(1)
     if (isProse || isTitle) continue
     // MATLAB's comments begin with %.
     const mayBeComment = note.isComment || note.text.startsWith('%')
     if (mayBeComment && width === 2 && columns.share === 0 && Number(rows.at(-1)!.cells[1]) === 1)
-      throw new Mistake(
+      throw new LineError(
         note,
         'this may be a title, or put the shares first: write "size cdf" or "cdf size" without #',
       )
@@ -133,7 +133,7 @@ function headerOf(notes: readonly Remark[], rows: readonly Row[]): Header | null
 }
 
 /** The bytes in one unit of a size that has none of its own. */
-function unitOf(notes: readonly Remark[], header: Header | null, firstLine: number): number {
+function defaultUnit(notes: readonly TextLine[], header: Header | null, firstLine: number): number {
   const messages = notes.flatMap(({ line, text, isComment }) => {
     const isNames = line < firstLine && !isComment
     const units =
@@ -145,13 +145,13 @@ function unitOf(notes: readonly Remark[], header: Header | null, firstLine: numb
   const [first] = messages
   const other = messages.find(({ bytes }) => bytes !== first!.bytes)
   if (other !== undefined)
-    throw new Mistake(
+    throw new LineError(
       other,
       `this says "${other.unit}", but line ${first!.line} says "${first!.unit}": keep one`,
     )
   const binary = notes.find(({ text }) => /\b1,?024 ?(?:b|bytes)\b|= ?1,?024\b/i.test(text))
   if (binary !== undefined && first !== undefined && first.bytes % 1_000 === 0)
-    throw new Mistake(binary, `"${first.unit}" counts in thousands: for 1,024, write KiB or MiB`)
+    throw new LineError(binary, `"${first.unit}" counts in thousands: for 1,024, write KiB or MiB`)
   if (first !== undefined) return first.bytes
   for (const { line, text } of notes) {
     const words = text.split(/\s+/).length
@@ -160,7 +160,7 @@ function unitOf(notes: readonly Remark[], header: Header | null, firstLine: numb
       isShort && text !== header?.text && (words <= 2 || namesShares(text) || /\t| {2}/.test(text))
     const unit = mayBeHeader ? mentionedUnits(text).find(one => !/^(?:bytes?|bit)$/i.test(one)) : undefined
     if (unit !== undefined)
-      throw new Mistake(
+      throw new LineError(
         { line },
         `"${unit}" may be the unit of the sizes: name the columns below this line, as "bytes share" or "kB share"`,
       )
@@ -176,24 +176,24 @@ function unitsOfRows(rows: readonly Row[], header: Header | null, unitBytes: num
   const [column, other] =
     header === null
       ? []
-      : unitColumnsOf(
+      : findUnitColumns(
           header,
           rows.map(({ cells }) => cells),
         )
   if (column === undefined) return rows.map(() => unitBytes)
   if (other !== undefined)
-    throw new Mistake(
+    throw new LineError(
       header!,
       `the columns ${column + 1} and ${other + 1} both give units: keep that of the sizes`,
     )
   return rows.map(row => {
     const unit = row.cells[column] ?? ''
-    if (unit === '') throw new Mistake(row, `column ${column + 1} has no unit here: give one in each line`)
+    if (unit === '') throw new LineError(row, `column ${column + 1} has no unit here: give one in each line`)
     const bytes = at(row, () => bytesOfUnit(unit))
     const own = SIZE.exec(row.cells[header!.size] ?? '')?.[2] || unit
     const isNamed = unitBytes !== 1 || unitsInName(header!.names[header!.size]!).length > 0
     if (own.toLowerCase() !== unit.toLowerCase() || (isNamed && bytes !== unitBytes))
-      throw new Mistake(row, `this says "${unit}", but the size or the header has another unit: keep one`)
+      throw new LineError(row, `this says "${unit}", but the size or the header has another unit: keep one`)
     return bytes
   })
 }
@@ -214,7 +214,7 @@ function checkWidth(rows: readonly Row[]): void {
   const wide = rows.find(({ cells }) => cells.length > 2)
   if (wide === undefined) return
   const isDecimal = /^\d+,\s?\d+,\d+%?$/.test(wide.text) && rows.some(({ cells }) => cells.length === 2)
-  throw new Mistake(
+  throw new LineError(
     wide,
     isDecimal && !/^\d{1,3},\d{3},/.test(wide.text)
       ? 'commas separate both the columns and the decimals: write a decimal point, as "10000,0.15"'
@@ -222,7 +222,7 @@ function checkWidth(rows: readonly Row[]): void {
   )
 }
 
-function sizesOf(rows: readonly Row[], column: number, unitsBytes: readonly number[]): number[] {
+function parseSizes(rows: readonly Row[], column: number, unitsBytes: readonly number[]): number[] {
   const cellOf = ({ cells }: Row): string => cells[column] ?? ''
   // Beside 0.125 or 1500.000, the point in 10.000 is a decimal point too.
   const hasDecimals = rows.map(cellOf).some(cell => /^\d+\.\d+[a-z]*$/i.test(cell) && !GROUPED.test(cell))
@@ -230,75 +230,82 @@ function sizesOf(rows: readonly Row[], column: number, unitsBytes: readonly numb
     const [cell, mark] = [cellOf(row), GROUPED.exec(cellOf(row))?.[1]]
     const [, number, unit] = SIZE.exec(cell) ?? []
     if (mark !== undefined && !(mark === '.' && hasDecimals && number !== undefined))
-      throw new Mistake(
+      throw new LineError(
         row,
         `the ${MARKS[mark] ?? 'gap'} in the size may separate thousands: write ${cell} with digits only, ` +
           'or with another number of decimals',
       )
-    if (number === undefined) throw new Mistake(row, `not a size and a share: ${FORMAT}`)
+    if (number === undefined) throw new LineError(row, `not a size and a share: ${FORMAT}`)
     const own = /^[kmgt]i?$/i.test(unit!) ? parseBytes(`1${unit}`) : null
     const factor = unit === '' ? unitsBytes[i]! : (own ?? at(row, () => bytesOfUnit(unit!)))
-    const bytes = factor === 1 ? numberOf(number) : Number((numberOf(number) * factor).toPrecision(15))
-    if (bytes > FLOW_BYTES_MAX) throw new Mistake(row, `a flow has at most 1 TiB, not ${bytes} bytes`)
+    const bytes =
+      factor === 1 ? parseDecimal(number) : Number((parseDecimal(number) * factor).toPrecision(15))
+    if (bytes > FLOW_BYTES_MAX) throw new LineError(row, `a flow has at most 1 TiB, not ${bytes} bytes`)
     return bytes
   })
 }
 
 /** @returns shares that end at 1 */
-function sharesOf(rows: readonly Row[], column: number): number[] {
+function parseShares(rows: readonly Row[], column: number): number[] {
   const isPercent = rows.some(({ cells }) => cells[column]?.endsWith('%'))
   const shares = rows.map(row => {
     const [, number, sign] = SHARE.exec(row.cells[column] ?? '') ?? []
-    if (number === undefined) throw new Mistake(row, `not a size and a share: ${FORMAT}`)
-    const share = numberOf(number)
+    if (number === undefined) throw new LineError(row, `not a size and a share: ${FORMAT}`)
+    const share = parseDecimal(number)
     if (isPercent && sign === '' && share > 0 && share <= 1)
-      throw new Mistake(row, `${number} may be a fraction or a percentage: write all shares with %, or none`)
+      throw new LineError(
+        row,
+        `${number} may be a fraction or a percentage: write all shares with %, or none`,
+      )
     return share
   })
-  const advice = isWhole(shares.reduce((sum, share) => sum + share))
+  const advice = isFullShare(shares.reduce((sum, share) => sum + share))
     ? `. These add up to the whole: sum them, as with awk '{print $1, sum += $2}'`
     : ''
   const [fall, whole] = [shares.findIndex((share, i) => share < shares[i - 1]!), shares.at(-1)!]
   if (fall > 0)
-    throw new Mistake(
+    throw new LineError(
       rows[fall]!,
       `the shares fall from ${shares[fall - 1]} to ${shares[fall]}, but they are cumulative: ${FORMAT}${advice}`,
     )
-  if (!isWhole(whole, isPercent ? [100] : undefined))
-    throw new Mistake(rows.at(-1)!, `the last share is ${whole}, and must be 1 or 100 %: ${FORMAT}${advice}`)
+  if (!isFullShare(whole, isPercent ? [100] : undefined))
+    throw new LineError(
+      rows.at(-1)!,
+      `the last share is ${whole}, and must be 1 or 100 %: ${FORMAT}${advice}`,
+    )
   return shares.map(share => share / whole)
 }
 
 function parseTable(content: string): SizeTable {
-  const { rows, remarks } = linesOf(content)
+  const { rows, remarks } = parseLines(content)
   // Homa's tables begin with their mean.
   const mean = rows.length > 1 && /^\d[\d.e+]*$/i.test(rows[0]!.text) ? rows.shift()! : null
-  if (rows.length === 0) throw new Mistake({ line: 1 }, `the table is empty: ${FORMAT}`)
-  const header = headerOf(remarks, rows)
+  if (rows.length === 0) throw new LineError({ line: 1 }, `the table is empty: ${FORMAT}`)
+  const header = findHeader(remarks, rows)
   if (header === null) checkWidth(rows)
   else if (isNotCumulative(header.names[header.share]!))
-    throw new Mistake(header, `the column "${header.names[header.share]}" is not cumulative, but ${FORMAT}`)
+    throw new LineError(header, `the column "${header.names[header.share]}" is not cumulative, but ${FORMAT}`)
   const stray = remarks.find(
     ({ line, text, isComment }) =>
       header?.isComment === false &&
       line > header.line &&
       !isComment &&
-      SHARE.test(cellsOf(text)[header.share] ?? ''),
+      SHARE.test(splitCells(text)[header.share] ?? ''),
   )
-  if (stray !== undefined) throw new Mistake(stray, `not a size and a share: ${FORMAT}`)
-  const unitBytes = unitOf(remarks, header, rows[0]!.line)
-  const sizes = sizesOf(rows, header?.size ?? 0, unitsOfRows(rows, header, unitBytes))
+  if (stray !== undefined) throw new LineError(stray, `not a size and a share: ${FORMAT}`)
+  const unitBytes = defaultUnit(remarks, header, rows[0]!.line)
+  const sizes = parseSizes(rows, header?.size ?? 0, unitsOfRows(rows, header, unitBytes))
   const fall = sizes.findIndex((bytes, i) => bytes < sizes[i - 1]!)
   if (fall > 0)
-    throw new Mistake(
+    throw new LineError(
       rows[fall]!,
       `the sizes fall from ${sizes[fall - 1]} to ${sizes[fall]}: sort the lines by size`,
     )
   if (sizes.at(-1)! <= 1 && sizes.some(bytes => !Number.isInteger(bytes)))
-    throw new Mistake(rows.at(-1)!, 'no size is above 1 byte: name the columns, as "cdf bytes" or "MB cdf"')
-  const table = sharesOf(rows, header?.share ?? 1).map((share, i) => [sizes[i]!, share] as const)
+    throw new LineError(rows.at(-1)!, 'no size is above 1 byte: name the columns, as "cdf bytes" or "MB cdf"')
+  const table = parseShares(rows, header?.share ?? 1).map((share, i) => [sizes[i]!, share] as const)
   if (mean !== null && !(Math.abs((Number(mean.text) * unitBytes) / meanBytes(table) - 1) <= MEAN_ERROR))
-    throw new Mistake(
+    throw new LineError(
       mean,
       `a single number must be the table's mean, which is ${Math.round(meanBytes(table))} bytes with sizes ` +
         'interpolated between the lines: check the unit, then give this line a share or leave it out',
@@ -313,7 +320,7 @@ function readSizeTable(file: string, path: string): SizeTable | Error {
   try {
     return parseTable(readTextFile(path))
   } catch (error) {
-    return error instanceof Mistake
+    return error instanceof LineError
       ? new RangeError(`${file}:${error.line}: ${error.message}`)
       : (error as Error)
   }

@@ -25,7 +25,7 @@ const DECLARED = new RegExp(
   'gi',
 )
 /** A unit that is not that of the sizes: "mean 1.6 MB", "Gbit/s", "converted from packets". */
-const ASIDE = new RegExp(
+const INCIDENTAL_UNIT = new RegExp(
   String.raw`(?<!(?:units?|multiples|column|sizes? in)(?: of|:)? [\d.,]{0,9})\d[ -]?${UNIT}|${UNIT}(?:/s| per )|\b${PACKETS}[:= ]{1,3}\d+\W*$|\b(?:from|originally|was|were|not)(?: \w+){0,2} \(?${UNIT}`,
   'gi',
 )
@@ -35,13 +35,13 @@ const SCALED = new RegExp(
 )
 
 /** A unit that is not understood, right behind the name of the sizes: "size (words)", "sizes in K". */
-const FOREIGN =
+const UNKNOWN_UNIT =
   /(?:sizes?|length|größe|taille)(?: ?[([](?:in )?| (?:are )?in )([kmg](?:i?o|i?bs)?|words|blocks|sectors|pages|chunks|1e\d+)(?=[)\],;]|$)/i
 
-const unusualUnit = (text: string): string | undefined => (SCALED.exec(text) ?? FOREIGN.exec(text))?.[1]
+const unusualUnit = (text: string): string | undefined => (SCALED.exec(text) ?? UNKNOWN_UNIT.exec(text))?.[1]
 
 /** Takes `sizeKB`, `size_kb` and `nbytes` apart. */
-export const spaced = (text: string): string =>
+export const splitWords = (text: string): string =>
   text
     .replace(/(size|len|length|\bn|\bnum)(?=(?:in)?(?:[kmg]i?b|bytes|bits|packets|pkts))/gi, '$1 ')
     .replace(/\bin(?=[kmg]i?b)/gi, 'in ')
@@ -54,20 +54,20 @@ const unitsBy = (pattern: RegExp, text: string): string[] =>
 
 /** The units in the name of a column. In "packets of 1460 bytes", the bytes are none. */
 export function unitsInName(name: string): string[] {
-  const unusual = unusualUnit(spaced(name))
-  return unusual === undefined ? unitsBy(IN_NAME, spaced(name).replace(ASIDE, ' ')) : [unusual]
+  const unusual = unusualUnit(splitWords(name))
+  return unusual === undefined ? unitsBy(IN_NAME, splitWords(name).replace(INCIDENTAL_UNIT, ' ')) : [unusual]
 }
 
 /** The units that a sentence gives to the sizes. */
 export function declaredUnits(sentence: string): string[] {
-  const text = spaced(sentence)
+  const text = splitWords(sentence)
   const unusual = unusualUnit(text)
-  return unusual === undefined ? unitsBy(DECLARED, text.replace(ASIDE, ' … ')) : [unusual]
+  return unusual === undefined ? unitsBy(DECLARED, text.replace(INCIDENTAL_UNIT, ' … ')) : [unusual]
 }
 
 /** The units that a sentence names for any purpose but an aside. */
 export const mentionedUnits = (sentence: string): string[] =>
-  unitsBy(new RegExp(UNIT, 'gi'), spaced(sentence).replace(ASIDE, ' '))
+  unitsBy(new RegExp(UNIT, 'gi'), splitWords(sentence).replace(INCIDENTAL_UNIT, ' '))
 
 /** @returns the bytes in one unit. `KB` is 1,000, as in `size=`. @throws RangeError if that is not certain */
 export function bytesOfUnit(unit: string): number {

@@ -6,7 +6,7 @@ import { withoutPreset } from '../../../stack/module/impair/impair-presets.ts'
 import { asHostRoute, isCidr } from '../../topology/addressing.ts'
 import { type LabEvent, type LabLink, linksOf, nodeOf, type Topology } from '../../topology/topology.ts'
 import { announcedAddresses } from '../feature-settings.ts'
-import { keptValues } from './plain-events.ts'
+import { mergeValues } from './plain-events.ts'
 import {
   addressesOfNode,
   type NodeTraffic,
@@ -15,8 +15,8 @@ import {
   trafficName,
 } from './traffic.ts'
 
-const SOUND: TrafficDirection = { isCut: false, impair: null }
-const isSound = ({ isCut, impair }: TrafficDirection): boolean => !isCut && impair === null
+const NO_FAULT: TrafficDirection = { isCut: false, impair: null }
+const isFaultFree = ({ isCut, impair }: TrafficDirection): boolean => !isCut && impair === null
 
 /**
  * @param event - `cut`, `join`, `impair` without `keep`, or `clear`
@@ -29,15 +29,15 @@ export function faultAfter(
   { action, options: { from, ...values } }: LabEvent,
 ): TrafficFault | null {
   const before = faults.find(one => trafficName(one) === trafficName(traffic))
-  const changed = (way: TrafficDirection, isMeant: boolean): TrafficDirection => {
+  const changed = (direction: TrafficDirection, isMeant: boolean): TrafficDirection => {
     // As on a link, each cut replaces the previous one.
-    if (action === 'cut' || action === 'join') return { ...way, isCut: action === 'cut' && isMeant }
-    if (!isMeant) return way
-    return { ...way, impair: action === 'clear' ? null : keptValues(null, values) }
+    if (action === 'cut' || action === 'join') return { ...direction, isCut: action === 'cut' && isMeant }
+    if (!isMeant) return direction
+    return { ...direction, impair: action === 'clear' ? null : mergeValues(null, values) }
   }
-  const out = changed(before?.out ?? SOUND, from === undefined || from === traffic.node)
-  const into = changed(before?.in ?? SOUND, from !== traffic.node)
-  return isSound(out) && isSound(into) ? null : { ...traffic, out, in: into }
+  const out = changed(before?.out ?? NO_FAULT, from === undefined || from === traffic.node)
+  const into = changed(before?.in ?? NO_FAULT, from !== traffic.node)
+  return isFaultFree(out) && isFaultFree(into) ? null : { ...traffic, out, in: into }
 }
 
 /** The options of an instance of `impair`. */
@@ -57,32 +57,32 @@ function ownPrefixes(features: Features, topology: Topology, node: string): stri
   return [...addressesOfNode(topology, node).map(asHostRoute), ...announced]
 }
 
-/** The instances for one of a node's links. @param place - gives each link other random numbers */
+/** The instances for one of a node's links. @param seedLabel - gives each link other random numbers */
 export function trafficImpairs(
   features: Features,
   topology: Topology,
   faults: readonly TrafficFault[],
   node: string,
-  place: string,
+  seedLabel: string,
 ): TrafficImpair[] {
   return faults
     .filter(fault => fault.node === node)
     .flatMap(fault => {
       const own = { addresses: ownPrefixes(features, topology, node), port: fault.port ?? 0 }
       const addresses = fault.peer === undefined ? [] : addressesOfNode(topology, fault.peer).map(asHostRoute)
-      const far = { addresses, port: 0 }
+      const remote = { addresses, port: 0 }
       return (['out', 'in'] as const).flatMap(direction => {
         const { isCut, impair } = fault[direction]
-        if (isSound(fault[direction])) return []
+        if (isFaultFree(fault[direction])) return []
         const name = `${trafficName(fault)} ${direction}`
-        const [source, destination] = direction === 'out' ? [own, far] : [far, own]
+        const [source, destination] = direction === 'out' ? [own, remote] : [remote, own]
         return {
           // The peer is the client, which has a preset's upload.
           ...withoutPreset(impair ?? {}, direction === 'out' ? 'in' : 'out'),
           ...(isCut && { partition: true }),
           direction,
           only: { name, source, destination },
-          seed: seedOf(topology.seed, `${name} ${place}`) >>> 0,
+          seed: seedOf(topology.seed, `${name} ${seedLabel}`) >>> 0,
         }
       })
     })

@@ -1,13 +1,13 @@
 /** Targets of faults that name some of a node's traffic in place of a link: `db:5432`, `app--db:5432` and `app--db`. */
 import { type NodeTraffic, splitTraffic } from '../../../node/watch/traffic-name.ts'
 import { addressBytes, addressText } from '../../../stack/base/address/address-bytes.ts'
-import type { ConnectionChoice } from '../../../stack/base/address/connection-choice.ts'
+import type { ConnectionFilter } from '../../../stack/base/address/connection-filter.ts'
 import { cidrAddress } from '../../topology/addressing.ts'
 import type { ImpairInput } from '../../topology/schema.ts'
 import {
+  describeLinkChoices,
   findLink,
   type LabEvent,
-  linkChoice,
   linksOf,
   nodeIndex,
   nodeOf,
@@ -44,7 +44,7 @@ export function trafficForLink(topology: Topology, word: string): NodeTraffic | 
   if (traffic === null || findLink(topology, word) !== undefined) return null
   const { node, peer, port } = traffic
   if (port !== undefined) return traffic
-  if (peer === undefined || linkChoice(topology, word) !== null) return null
+  if (peer === undefined || describeLinkChoices(topology, word) !== null) return null
   if (!linksOf(asRouted(topology), node).some(({ ends }) => ends.some(end => end.node === peer))) return null
   return nodeIndex(topology, peer) < nodeIndex(topology, node) ? traffic : { node: peer, peer: node }
 }
@@ -84,7 +84,7 @@ export function checkTraffic(topology: Topology, traffic: NodeTraffic, { action,
   )
 }
 
-export const chosenConnections = (topology: Topology, { peer, port }: NodeTraffic): ConnectionChoice => ({
+export const chosenConnections = (topology: Topology, { peer, port }: NodeTraffic): ConnectionFilter => ({
   port,
   peers: peer === undefined ? undefined : addressesOfNode(topology, peer),
 })

@@ -4,8 +4,8 @@ import { withoutOptions } from '../../../stack/base/named-options.ts'
 import type { CongestionControl } from '../../../stack/transport/congestion/control.ts'
 import {
   CONGESTION_CONTROLS,
-  controlOf,
   controlTable,
+  findControl,
   needsEcn,
   optionsProblem,
 } from '../../../stack/transport/congestion/controls.ts'
@@ -22,24 +22,24 @@ export interface ControlEnd {
 const KERNEL_DCTCP: CongestionControl = { name: 'dctcp', exactEcn: true }
 
 /** @returns a message unless some version of the end's control accepts the options */
-function refusedOptions(asked: string, own: readonly CongestionControl[]): string | null {
-  const versions = own.filter(({ name }) => name === withoutOptions(asked))
+function refusedOptions(requested: string, own: readonly CongestionControl[]): string | null {
+  const versions = own.filter(({ name }) => name === withoutOptions(requested))
   const tables = versions.length === 0 ? [CONGESTION_CONTROLS] : versions.map(one => controlTable([one]))
-  const problems = tables.map(table => optionsProblem(asked, table))
+  const problems = tables.map(table => optionsProblem(requested, table))
   return problems.includes(null) ? null : problems[0]!
 }
 
 /** An end that lacks the event's control keeps its own. */
-function controlAt({ node, own }: ControlEnd, asked: string | undefined): CongestionControl | undefined {
+function controlAt({ node, own }: ControlEnd, requested: string | undefined): CongestionControl | undefined {
   if (own === 'unknown') return undefined
   if (own === 'kernel')
-    return [asked, node.congestion].find(Boolean)?.match(/^dctcp(:|$)/) ? KERNEL_DCTCP : undefined
+    return [requested, node.congestion].find(Boolean)?.match(/^dctcp(:|$)/) ? KERNEL_DCTCP : undefined
   const table = controlTable(own)
-  return controlOf(asked ?? '', table) ?? controlOf(String(node.tcp?.congestion), table)
+  return findControl(requested ?? '', table) ?? findControl(String(node.tcp?.congestion), table)
 }
 
-function ecnProblem(sender: ControlEnd, receiver: ControlEnd, asked: string | undefined): string | null {
-  const control = controlAt(sender, asked)
+function ecnProblem(sender: ControlEnd, receiver: ControlEnd, requested: string | undefined): string | null {
+  const control = controlAt(sender, requested)
   if (control === undefined || !needsEcn(control)) return null
   const refusing = [sender, receiver].find(({ node }) => refusesEcn(node.tcp))
   const needs = `the congestion control ${control.name} needs`
@@ -47,29 +47,29 @@ function ecnProblem(sender: ControlEnd, receiver: ControlEnd, asked: string | un
   if (replace?.tcp !== undefined)
     return needsBuiltIn(`ECN for ${control.name} on ${name}`, 'tcp', replace).message
   if (refusing !== undefined) return `${needs} ECN; remove "ecn: 0" from ${refusing.node.name}`
-  if (!control.exactEcn || receiver.own === 'unknown' || controlAt(receiver, asked)?.exactEcn) return null
+  if (!control.exactEcn || receiver.own === 'unknown' || controlAt(receiver, requested)?.exactEcn) return null
   const remedy =
     receiver.own === 'kernel'
       ? 'a kernel host does that only with its own dctcp'
-      : `list a file with that control under "modules", and ${asked === undefined ? `give the event congestion=${control.name}` : 'load it on both ends'}`
+      : `list a file with that control under "modules", and ${requested === undefined ? `give the event congestion=${control.name}` : 'load it on both ends'}`
   return `${needs} a receiver that echoes each ECN mark, and ${receiver.node.name} would not; ${remedy}`
 }
 
 /**
- * @param asked - the event's `congestion=`
+ * @param requested - the event's `congestion=`
  * @returns the reason why flows between these ends would not run as the lab file says; null if there is none
  */
 export function controlProblem(
   sender: ControlEnd,
   receiver: ControlEnd,
-  asked: string | undefined,
+  requested: string | undefined,
 ): string | null {
   const { node, own } = sender
-  if (asked !== undefined && own === 'kernel' && asked.includes(':'))
+  if (requested !== undefined && own === 'kernel' && requested.includes(':'))
     return `${node.name} is a kernel host, whose congestion controls take no options`
-  if (asked === undefined || typeof own === 'string') return ecnProblem(sender, receiver, asked)
+  if (requested === undefined || typeof own === 'string') return ecnProblem(sender, receiver, requested)
   const table = controlTable(own)
-  if (controlOf(asked, table) === undefined)
-    return `${node.name} has no congestion control named "${withoutOptions(asked)}"; known: ${[...table.keys()].join(', ')}; list your own file under "modules"`
-  return refusedOptions(asked, own) ?? ecnProblem(sender, receiver, asked)
+  if (findControl(requested, table) === undefined)
+    return `${node.name} has no congestion control named "${withoutOptions(requested)}"; known: ${[...table.keys()].join(', ')}; list your own file under "modules"`
+  return refusedOptions(requested, own) ?? ecnProblem(sender, receiver, requested)
 }

@@ -3,7 +3,7 @@ import { resolve } from 'node:path'
 import type { Features } from '../../../node/features.ts'
 import { loadModuleFile, trialCode } from '../../../node/modules/module-loader.ts'
 import type { CongestionControl } from '../../../stack/transport/congestion/control.ts'
-import { congestionNamed } from '../../../stack/transport/congestion/controls.ts'
+import { findCongestion } from '../../../stack/transport/congestion/controls.ts'
 import { isProtocol, needsBuiltIn } from '../../../stack/transport/custom.ts'
 import { type LabEvent, type LabNode, nodeOf, type Topology } from '../../topology/topology.ts'
 import { type ControlEnd, controlProblem } from './workload-controls.ts'
@@ -55,7 +55,7 @@ async function unknownName(features: Features, event: LabEvent, topology: Topolo
   if (replacing !== undefined && congestion !== undefined && transport === 'tcp')
     return `${action}: ${needsBuiltIn(`congestion= on ${replacing.name}`, 'tcp', replacing.replace!).message}`
   const isPlain = (node: LabNode): boolean =>
-    congestionNamed(congestion ?? node.tcp?.congestion ?? node.congestion ?? 'cubic') !== undefined
+    findCongestion(congestion ?? node.tcp?.congestion ?? node.congestion ?? 'cubic') !== undefined
   if (udp === 'yes' || (transport === 'tcp' && senders.every(name => isPlain(nodeOf(topology, name)))))
     return null
   const ends = new Map<string, KnownNames>()

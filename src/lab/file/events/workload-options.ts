@@ -8,7 +8,7 @@ import {
 import { didYouMean } from '../../../stack/base/text/did-you-mean.ts'
 import { NAME_RANGE } from '../../../stack/base/text/name-range.ts'
 import { type LabEvent, nodeOf, type Topology } from '../../topology/topology.ts'
-import { planOf } from './workload-plan.ts'
+import { planWorkload } from './workload-plan.ts'
 import { workloadValues } from './workload-values.ts'
 
 /** Matches any value. For options that are checked elsewhere, with their own message. */
@@ -42,7 +42,8 @@ function refuse({ action }: LabEvent, text: string): never {
   throw new RangeError(`${action}: ${text}`)
 }
 
-const given = ({ options }: LabEvent, keys: readonly string[]): string[] => keys.filter(key => key in options)
+const presentKeys = ({ options }: LabEvent, keys: readonly string[]): string[] =>
+  keys.filter(key => key in options)
 
 /**
  * Gives better advice than the checks of all events would, and so comes before them.
@@ -71,13 +72,13 @@ function checkTransport(event: LabEvent): void {
   const { options } = event
   if (options['transport'] === 'udp') refuse(event, 'write "udp=yes" in place of "transport=udp"')
   if (options['udp'] !== 'yes') {
-    const [idle] = given(event, ONLY_FOR_UDP)
+    const [idle] = presentKeys(event, ONLY_FOR_UDP)
     if (idle !== undefined) refuse(event, `"${idle}" is for UDP: add "udp=yes", or leave it out`)
     return
   }
-  const [idle] = given(event, NOT_FOR_UDP)
+  const [idle] = presentKeys(event, NOT_FOR_UDP)
   if (idle !== undefined) refuse(event, `"${idle}" has no effect on UDP; leave one of them out`)
-  const [size] = given(event, SIZES)
+  const [size] = presentKeys(event, SIZES)
   if (size !== undefined)
     refuse(
       event,
@@ -89,7 +90,7 @@ function checkTransport(event: LabEvent): void {
 /** Checks the options that decide when flows start and end. */
 function checkTiming(event: LabEvent): void {
   const { options, forMs } = event
-  const [sizes, starts] = [given(event, SIZES), given(event, STARTS)]
+  const [sizes, starts] = [presentKeys(event, SIZES), presentKeys(event, STARTS)]
   for (const [one, other] of [sizes, starts])
     if (other !== undefined)
       refuse(event, `"${one}" and "${other}" exclude each other; leave one of them out`)
@@ -126,18 +127,18 @@ function checkSchedule(event: LabEvent, schedule: FlowSchedule, warmupUs: number
   const { count, gapUs, isPoisson, forUs, sizes } = schedule
   if (forUs !== null && warmupUs >= forUs)
     refuse(event, 'the warm-up leaves nothing to measure: make "warmup=" shorter than "for="')
-  const room = forUs === null || gapUs === 0 ? Number.POSITIVE_INFINITY : forUs / gapUs
-  if (count === null && room > WORKLOAD_FLOWS_MAX)
+  const capacity = forUs === null || gapUs === 0 ? Number.POSITIVE_INFINITY : forUs / gapUs
+  if (count === null && capacity > WORKLOAD_FLOWS_MAX)
     refuse(
       event,
-      `about ${Math.round(room)} flows would start, and an event has at most ${WORKLOAD_FLOWS_MAX}: shorten "for="`,
+      `about ${Math.round(capacity)} flows would start, and an event has at most ${WORKLOAD_FLOWS_MAX}: shorten "for="`,
     )
-  if (!isPoisson && count !== null && count > Math.ceil(room))
+  if (!isPoisson && count !== null && count > Math.ceil(capacity))
     refuse(
       event,
-      `only ${Math.ceil(room)} of ${count} flows would start in time: lengthen "for=", or shorten "every="`,
+      `only ${Math.ceil(capacity)} of ${count} flows would start in time: lengthen "for=", or shorten "every="`,
     )
-  const flows = Math.min(count ?? Number.POSITIVE_INFINITY, isPoisson ? room : Math.ceil(room))
+  const flows = Math.min(count ?? Number.POSITIVE_INFINITY, isPoisson ? capacity : Math.ceil(capacity))
   if (flows < 1) refuse(event, 'less than one flow would start, on average: lengthen "for="')
   if (sizes !== null && (flows - 1) * gapUs < warmupUs)
     refuse(event, 'no flow would start after the warm-up, so none would be measured: shorten "warmup="')
@@ -153,12 +154,12 @@ export function checkWorkload(event: LabEvent, topology: Topology): void {
       refuse(event, `"${options[key]}" is not a value for "${key}": write ${choices.join(' or ')}`)
   checkTransport(event)
   if (action === 'flows') checkTiming(event)
-  const { senders, receivers, schedule, settings, connections } = planOf(event, topology)
-  const kept = (connections ?? 0) * schedule.pairs.length
-  if (kept > WORKLOAD_CONNECTIONS_MAX)
+  const { senders, receivers, schedule, settings, connections } = planWorkload(event, topology)
+  const openConnections = (connections ?? 0) * schedule.pairs.length
+  if (openConnections > WORKLOAD_CONNECTIONS_MAX)
     refuse(
       event,
-      `${kept} connections would stay open, and an event has at most ${WORKLOAD_CONNECTIONS_MAX}: lower "connections="`,
+      `${openConnections} connections would stay open, and an event has at most ${WORKLOAD_CONNECTIONS_MAX}: lower "connections="`,
     )
   checkSchedule(event, schedule, settings.warmupUs)
   const own = schedule.pairs.find(([from, to]) => senders[from] === receivers[to])

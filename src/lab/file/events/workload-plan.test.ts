@@ -7,16 +7,16 @@ import type { WorkloadPlan } from '../../flows/plan.ts'
 import type { LabFileOptions } from '../lab-file.ts'
 import { readEvent } from './events.ts'
 import { unknownNames } from './workload-names.ts'
-import { meanBytes, planOf, workloadMs } from './workload-plan.ts'
+import { meanBytes, planWorkload, workloadMs } from './workload-plan.ts'
 
 const HEAD =
   'version: 1\nname: x\nethernet: true\nnodes: {a: , b: , n1..4: , pc: {kind: linux}, sw: {kind: switch}}\n'
 const lab = parseLab('lab.yaml', HEAD)
-const plan = (words: string): WorkloadPlan => planOf(readEvent(FEATURES, 'at 0s', words, lab), lab)
+const plan = (words: string): WorkloadPlan => planWorkload(readEvent(FEATURES, 'at 0s', words, lab), lab)
 
 function plansOf(events: readonly string[], options?: LabFileOptions): WorkloadPlan[] {
   const topology = parseLab('lab.yaml', `${HEAD}events: [${events.map(one => `at 0s: ${one}`)}]`, options)
-  return topology.events!.map(event => planOf(event, topology))
+  return topology.events!.map(event => planWorkload(event, topology))
 }
 
 /** Each flow as `sender>receiver@ms`. */
@@ -68,7 +68,7 @@ describe('the plan of a workload', () => {
     const text = 'version: 1\nname: x\nvariables: {n: 2}\nnodes: {s1..$n: , r: }\nlinks: [s1..$n -- r]\n'
     const events = 'events: [at 0s: flows s1..$n r count=$n size=8]'
     const topology = parseLab('lab.yaml', text + events, { variables: { n: String(n) } })
-    const { senders, schedule } = planOf(topology.events![0]!, topology)
+    const { senders, schedule } = planWorkload(topology.events![0]!, topology)
     expect([topology.links.length, senders.length, schedule.count]).toEqual([n, n, n])
   })
 

@@ -3,7 +3,7 @@
 import { FLOW_BYTES_MIN, type FlowSchedule, type SizeTable } from '../../../node/flows/orders.ts'
 import { plannedFlows } from '../../../node/flows/schedule.ts'
 import { seedOf } from '../../../stack/base/prng.ts'
-import { congestionNamed } from '../../../stack/transport/congestion/controls.ts'
+import { findCongestion } from '../../../stack/transport/congestion/controls.ts'
 import type { WorkloadPlan } from '../../flows/plan.ts'
 import type { LabEvent, Topology } from '../../topology/topology.ts'
 import { nodesIn, pairsOf } from './workload-pairs.ts'
@@ -33,23 +33,23 @@ export function meanBytes(sizes: number | SizeTable): number {
  * The name from which an event's random numbers follow. It has no values of options, so that two congestion controls
  * get the same arrivals. It tells what the event draws, so that long flows beside it leave its arrivals as they are.
  */
-function drawName({ atMs, action, targets, options }: LabEvent): string {
+function randomStreamName({ atMs, action, targets, options }: LabEvent): string {
   const draws = ['arrivals' in options || 'load' in options, options['spacing'] === 'poisson']
   return [atMs, action, ...targets, ...draws].join(' ')
 }
 
 /** Numbers a workload that would otherwise draw the same random numbers as one of the `earlier` events. */
-export function withTwinNumber(event: LabEvent, earlier: readonly LabEvent[]): LabEvent {
+export function numberDuplicate(event: LabEvent, earlier: readonly LabEvent[]): LabEvent {
   if (event.action !== 'flows') return event
-  const name = drawName(event)
-  const twin = earlier.filter(
+  const name = randomStreamName(event)
+  const duplicates = earlier.filter(
     other =>
       other.atMs === event.atMs &&
       other.targets[0] === event.targets[0] &&
       other.targets[1] === event.targets[1] &&
-      drawName(other) === name,
+      randomStreamName(other) === name,
   ).length
-  return twin === 0 ? event : { ...event, twin }
+  return duplicates === 0 ? event : { ...event, twin: duplicates }
 }
 
 function gapUsOf({ every = 0, arrivals, load }: WorkloadValues, sizes: FlowSchedule['sizes']): number {
@@ -58,7 +58,7 @@ function gapUsOf({ every = 0, arrivals, load }: WorkloadValues, sizes: FlowSched
 }
 
 /** The flows that `count=` or the arrivals of an event ask for, on average. It is 0 if each pair has one flow. */
-export function askedFlows(event: LabEvent): number {
+export function requestedFlows(event: LabEvent): number {
   if (event.action !== 'flows') return 0
   const values = workloadValues(event)
   const sizes = event.sizes ?? values.size ?? null
@@ -68,7 +68,7 @@ export function askedFlows(event: LabEvent): number {
 }
 
 /** @param event - `flows` or `iperf`, as `readEvent` has checked it */
-export function planOf(event: LabEvent, topology: Topology): WorkloadPlan {
+export function planWorkload(event: LabEvent, topology: Topology): WorkloadPlan {
   const { action, targets, options, forMs = action === 'iperf' ? IPERF_MS : null, twin = 0 } = event
   const values = workloadValues(event)
   const [senders, receivers] = [nodesIn(targets[0]!), nodesIn(targets[1]!)]
@@ -79,7 +79,7 @@ export function planOf(event: LabEvent, topology: Topology): WorkloadPlan {
     senders,
     receivers,
     schedule: {
-      seed: seedOf(topology.seed, `${drawName(event)} ${twin}`),
+      seed: seedOf(topology.seed, `${randomStreamName(event)} ${twin}`),
       pairs,
       count: values.count ?? (gapUs > 0 && sizes !== null && forMs !== null ? null : pairs.length),
       gapUs,
@@ -94,7 +94,7 @@ export function planOf(event: LabEvent, topology: Topology): WorkloadPlan {
       isPoisson: options['spacing'] === 'poisson',
       dscp: values.dscp ?? 0,
       windowBytes: values.window ?? 0,
-      congestion: congestionNamed(options['congestion']) ?? options['congestion'] ?? null,
+      congestion: findCongestion(options['congestion']) ?? options['congestion'] ?? null,
       warmupUs: Math.round(values.warmup ?? 0),
       countsFromHandshake: action === 'iperf',
     },

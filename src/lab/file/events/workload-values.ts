@@ -27,12 +27,12 @@ interface ValueForm {
   readonly example: string
 }
 
-const whole = (text: string): number => (/^(\d+|0x[\da-f]+)$/i.test(text) ? Number(text) : Number.NaN)
+const parseInteger = (text: string): number => (/^(\d+|0x[\da-f]+)$/i.test(text) ? Number(text) : Number.NaN)
 const timeUs = (text: string): number => (text === '0' ? 0 : Math.round(parseTime(text, 1)))
-const dscp = (text: string): number => DSCP.names!.get(text.toLowerCase()) ?? whole(text)
+const dscp = (text: string): number => DSCP.names!.get(text.toLowerCase()) ?? parseInteger(text)
 
 /** Parses `200/s` or `30/min`. @returns the number in one second */
-function perSecond(text: string): number {
+function parsePerSecond(text: string): number {
   const [, amount, unit] = /^(\d+(?:\.\d+)?)\/(\D+)$/.exec(text) ?? []
   return (Number(amount) * 1e6) / parseTime(`1${unit}`, 1)
 }
@@ -60,16 +60,16 @@ const FORMS = {
     `a size from ${FLOW_BYTES_MIN} bytes to 1TiB`,
     '64KiB',
   ),
-  count: form(whole, 1, WORKLOAD_FLOWS_MAX, `a number of flows from 1 to ${WORKLOAD_FLOWS_MAX}`, '8'),
+  count: form(parseInteger, 1, WORKLOAD_FLOWS_MAX, `a number of flows from 1 to ${WORKLOAD_FLOWS_MAX}`, '8'),
   connections: form(
-    whole,
+    parseInteger,
     1,
     PAIR_CONNECTIONS_MAX,
     `a number of connections from 1 to ${PAIR_CONNECTIONS_MAX}`,
     '4',
   ),
   every: form(timeUs, 1, DAY_US, 'a time from 1us to 1d', '200ms'),
-  arrivals: form(perSecond, Number.MIN_VALUE, Number.MAX_VALUE, 'a number of flows per time', '200/s'),
+  arrivals: form(parsePerSecond, Number.MIN_VALUE, Number.MAX_VALUE, 'a number of flows per time', '200/s'),
   load: form(parseRate, 1, Number.MAX_VALUE, 'a rate', '5mbit'),
   timeout: form(timeUs, 1_000, DAY_US, 'a time from 1ms to 1d', '2min'),
   warmup: form(timeUs, 0, Number.MAX_VALUE, 'a time', '5s'),
@@ -83,7 +83,7 @@ const FORMS = {
     '1000',
   ),
   dscp: form(dscp, 0, 63, 'a number from 0 to 63, or a name such as ef, af41 or cs1', 'ef'),
-  port: form(whole, 1, 65_535, 'a port from 1 to 65535', '5001'),
+  port: form(parseInteger, 1, 65_535, 'a port from 1 to 65535', '5001'),
 } satisfies Record<string, ValueForm>
 
 export type WorkloadValues = { readonly [Key in keyof typeof FORMS]?: number }

@@ -1,6 +1,6 @@
 /** Expands and checks a link's keys `driver` and `lower`. A lower link has no addresses, and no route leads over it. */
 import { didYouMean } from '../../../stack/base/text/did-you-mean.ts'
-import type { Complain, LabKeyPath } from '../../topology/complaints.ts'
+import type { LabKeyPath, ReportDiagnostic } from '../../topology/diagnostics.ts'
 import type { LabInput, LinkInput } from '../../topology/schema.ts'
 import type { LabLink, LabMode, LabNode } from '../../topology/topology.ts'
 
@@ -59,7 +59,7 @@ export function withDrivers(
   input: LabInput,
   nodes: readonly LabNode[],
   mode: LabMode,
-  complain: Complain,
+  report: ReportDiagnostic,
 ): Map<LabLink, number> {
   const done = new Map<string, LabLink>()
   const names = [...links.keys()].map(({ name }) => name)
@@ -74,15 +74,15 @@ export function withDrivers(
       continue
     }
     const problem = endProblem(link, nodes, input, mode)
-    if (problem !== null) complain([...path, 'driver'], problem)
-    else if (lacking.length > 0) complain(path, `the end at ${lacking[0]![0]} needs a "driver"`)
+    if (problem !== null) report([...path, 'driver'], problem)
+    else if (lacking.length > 0) report(path, `the end at ${lacking[0]![0]} needs a "driver"`)
     for (const [i, name] of lower.entries()) {
       const problem =
         lower.indexOf(name) < i
           ? `${name} is a lower link of ${link.name} already`
           : lowerProblem(link, name, done, names)
       if (problem === null) done.set(name, asLower(done.get(name)!, link.name))
-      else complain([...path, 'lower', i], problem)
+      else report([...path, 'lower', i], problem)
     }
     const given = lower.length > 0 ? mtu : (mtu ?? input.defaults?.link?.mtu)
     done.set(link.name, {

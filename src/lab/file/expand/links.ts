@@ -11,9 +11,9 @@ import {
   readableV6Subnet,
   subnetAt,
 } from '../../topology/addressing.ts'
-import { attempt, type Complain, type LabKeyPath } from '../../topology/complaints.ts'
-import { linkValues, type WrittenValues } from '../../topology/link-keys.ts'
-import { hostsOfSegment, type Numbers } from '../../topology/numbers.ts'
+import { attempt, type LabKeyPath, type ReportDiagnostic } from '../../topology/diagnostics.ts'
+import { type InputValues, linkValues } from '../../topology/link-keys.ts'
+import { hostsOfSegment, type NumberAllocator } from '../../topology/numbers.ts'
 import type { LabInput, LinkInput } from '../../topology/schema.ts'
 import type { LabLink, LabNode, LinkEnd } from '../../topology/topology.ts'
 import { withDirections } from './directions.ts'
@@ -47,7 +47,7 @@ export function poolsOf(input: LabInput): string[] {
   return [...pools, ...overflows.map(name => OVERFLOW_POOLS[name])]
 }
 
-interface RawLink extends WrittenValues {
+interface RawLink extends InputValues {
   readonly name: string | null
   readonly segment?: string
   readonly lower?: readonly string[] | undefined
@@ -56,10 +56,10 @@ interface RawLink extends WrittenValues {
 
 /** Parses `n1 -- n2` or `n1--n2`. If a name contains dashes, splits where both sides are known nodes. */
 function shortLink(text: string, isNode: (name: string) => boolean): [string, string] | null {
-  const ways: [string, string][] = []
+  const splits: [string, string][] = []
   for (let at = text.indexOf('--'); at >= 0; at = text.indexOf('--', at + 1))
-    ways.push([text.slice(0, at).trim(), text.slice(at + 2).trim()])
-  const possible = ways.filter(ends => ends.every(end => end !== '' && !/\s/.test(end)))
+    splits.push([text.slice(0, at).trim(), text.slice(at + 2).trim()])
+  const possible = splits.filter(ends => ends.every(end => end !== '' && !/\s/.test(end)))
   return possible.find(ends => ends.every(end => isNode(end.split(':')[0]!))) ?? possible[0] ?? null
 }
 
@@ -76,8 +76,8 @@ function rawLink(link: LinkInput, isNode: (name: string) => boolean): RawLink | 
 export function expandLinks(
   input: LabInput,
   nodes: readonly LabNode[],
-  numbers: Numbers,
-  complain: Complain,
+  numbers: NumberAllocator,
+  report: ReportDiagnostic,
 ): Map<LabLink, number> {
   const known = new Map(nodes.map(node => [node.name, new Set<string>()]))
   const names = new Set<string>()
@@ -86,32 +86,32 @@ export function expandLinks(
     const path: LabKeyPath = ['links', i]
     const raw = rawLink(one, name => known.has(name))
     if (raw === null) {
-      complain(path, 'a link is written "n1 -- n2", or as {endpoints: [n1, n2]}')
+      report(path, 'a link is written "n1 -- n2", or as {endpoints: [n1, n2]}')
       continue
     }
     const wanted = raw.name ?? raw.endpoints.map(nodeOfEnd).join('--')
     const name = freeName(wanted, names)
     if (wanted !== name && input.links.some(other => hasName(other, wanted)))
-      complain(path, `another link is called ${wanted}: give each its own name`)
+      report(path, `another link is called ${wanted}: give each its own name`)
     const free = (node: string, isFree: (n: number) => boolean): number =>
-      numbers.give(`interfaces of ${node}`, [name], 0, isFree)
-    const ends = raw.endpoints.map(text => readEndpoint(text, known, free, path, complain))
+      numbers.assign(`interfaces of ${node}`, [name], 0, isFree)
+    const ends = raw.endpoints.map(text => readEndpoint(text, known, free, path, report))
     if (ends.some(end => end === null)) continue
     const found = ends.map(end => end!)
     if (new Set(found.map(end => end.node)).size < found.length) {
-      complain(path, 'a link joins different nodes')
+      report(path, 'a link joins different nodes')
       continue
     }
     const isPair = raw.segment === undefined
     if (!isPair && RESERVED_INTERFACES.includes(name)) {
-      complain([...path, 'segment'], `a segment is a bridge, and none can be called ${raw.name}`)
+      report([...path, 'segment'], `a segment is a bridge, and none can be called ${raw.name}`)
       continue
     }
     const subnets = attempt(
-      () => linkSubnets(input, isPair, numbers.give(isPair ? 'pairs' : 'segments', [name], 0)),
+      () => linkSubnets(input, isPair, numbers.assign(isPair ? 'pairs' : 'segments', [name], 0)),
       [],
       path,
-      complain,
+      report,
     )
     if (subnets.length === 0) continue
     const link: LabLink = {
@@ -122,13 +122,13 @@ export function expandLinks(
           found.map((end, i) => withAddresses(end, subnets, isPair ? i + 1 : hostNumber(numbers, name, end))),
         [],
         path,
-        complain,
+        report,
       ),
       subnets,
       // The lower links have the defaults, which must not impair a packet twice.
       ...linkValues(raw, raw.lower?.length ? {} : input.defaults?.link),
     }
-    links.set(withDirections(link, one, path, complain), i)
+    links.set(withDirections(link, one, path, report), i)
   }
   return links
 }
@@ -139,8 +139,8 @@ const hasName = (link: LinkInput, name: string): boolean =>
 const nodeOfEnd = (text: string): string => text.split(':')[0]!
 
 /** The host number of a segment's member, from 1. */
-const hostNumber = (numbers: Numbers, segment: string, { node }: { readonly node: string }): number =>
-  numbers.give(hostsOfSegment(segment), [node], 1)
+const hostNumber = (numbers: NumberAllocator, segment: string, { node }: { readonly node: string }): number =>
+  numbers.assign(hostsOfSegment(segment), [node], 1)
 
 /** Makes a link name unique: a second link between the same nodes becomes `n1--n2-2`. */
 function freeName(wanted: string, taken: Set<string>): string {
@@ -169,9 +169,9 @@ function readEndpoint(
   known: ReadonlyMap<string, Set<string>>,
   numberOf: (node: string, isFree: (n: number) => boolean) => number,
   path: LabKeyPath,
-  complain: Complain,
+  report: ReportDiagnostic,
 ): { node: string; interface: string } | null {
-  const [node = '', asked] = text.split(/:(.*)/s)
+  const [node = '', requested] = text.split(/:(.*)/s)
   const interfaces = known.get(node)
   if (interfaces === undefined) {
     const names = [...known.keys()]
@@ -179,18 +179,18 @@ function readEndpoint(
       names.length <= NAMED_MAX
         ? ` (nodes: ${names.join(', ')})${suggestion(node, names)}`
         : `; ${didYouMean(node, names)}`
-    complain(path, `${JSON.stringify(node)} is not a node of this lab${help}`)
+    report(path, `${JSON.stringify(node)} is not a node of this lab${help}`)
     return null
   }
-  let name = asked
+  let name = requested
   if (name === undefined) {
     name = `eth${numberOf(node, n => !interfaces.has(`eth${n}`))}`
   } else if (!INTERFACE.test(name)) {
     const rule = 'an interface has 1 to 15 lower-case letters and digits, first a letter, as eth1'
-    complain(path, `${node} cannot have an interface called ${JSON.stringify(name)}: ${rule}`)
+    report(path, `${node} cannot have an interface called ${JSON.stringify(name)}: ${rule}`)
     return null
   } else if (interfaces.has(name) || RESERVED_INTERFACES.includes(name) || /^(?:tun|self$)/.test(name)) {
-    complain(path, `the interface ${name} of ${node} is taken`)
+    report(path, `the interface ${name} of ${node} is taken`)
     return null
   }
   interfaces.add(name)

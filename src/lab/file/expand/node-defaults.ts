@@ -1,24 +1,24 @@
 /** The keys under `defaults.node` go to each node that lacks them, if they suit its kind. */
 
 import type { Features } from '../../../node/features.ts'
-import type { Complaint } from '../../topology/complaints.ts'
+import type { LabDiagnostic } from '../../topology/diagnostics.ts'
 import type { LabInput, NodeInput } from '../../topology/schema.ts'
 import type { NodeKind } from '../../topology/topology.ts'
-import { declaredNodeKeys, passedIn } from '../feature-settings.ts'
+import { declaredNodeKeys, pickPassedKeys } from '../feature-settings.ts'
 import { suitsKind } from '../key-support.ts'
 
 type Keys = Readonly<Record<string, unknown>>
 
 /** Mappings in which a node's entries are added to the default ones. Any other key of a node replaces the default. */
-const ADDED_UP = ['env', 'sysctls', 'tcp']
+const MERGED_KEYS = ['env', 'sysctls', 'tcp']
 
-const isAddedUp = (features: Features, key: string): boolean =>
-  ADDED_UP.includes(key) || declaredNodeKeys(features).some(({ addedUp }) => addedUp?.includes(key))
+const isMergedKey = (features: Features, key: string): boolean =>
+  MERGED_KEYS.includes(key) || declaredNodeKeys(features).some(({ addedUp }) => addedUp?.includes(key))
 
 export interface WithDefaults {
   readonly input: LabInput
   /** Moves a complaint about an inherited key to `defaults`. */
-  asWritten(complaint: Complaint): Complaint
+  asWritten(complaint: LabDiagnostic): LabDiagnostic
 }
 
 /** Picks the keys that the user wrote. Those passed on to a node's own check stay as written, the others are converted. */
@@ -28,7 +28,7 @@ function writtenKeys(
   raw: object | null | undefined,
 ): Keys {
   const written = Object.entries(checked ?? {}).filter(([key]) => Object.hasOwn(raw ?? {}, key))
-  return { ...Object.fromEntries(written), ...passedIn(features, raw) }
+  return { ...Object.fromEntries(written), ...pickPassedKeys(features, raw) }
 }
 
 function inherit(features: Features, name: string, own: Keys, defaults: Keys): NodeInput {
@@ -36,7 +36,7 @@ function inherit(features: Features, name: string, own: Keys, defaults: Keys): N
   const suited = Object.entries(defaults).filter(([key]) => suitsKind(features, key, kind))
   const node: Record<string, unknown> = { ...structuredClone(Object.fromEntries(suited)), ...own, kind }
   for (const [key, value] of suited) {
-    if (isAddedUp(features, key)) node[key] = { ...(value as Keys), ...(own[key] as Keys) }
+    if (isMergedKey(features, key)) node[key] = { ...(value as Keys), ...(own[key] as Keys) }
     // The nodes that all others wait for do not wait themselves.
     if (key === 'depends_on' && own[key] === undefined && Object.hasOwn(value as Keys, name)) delete node[key]
   }
@@ -55,7 +55,7 @@ export function applyDefaults(features: Features, checked: LabInput, raw: LabInp
     asWritten({ path, message }) {
       const [top, name = '', key = '', entry = ''] = path
       const own = (raw.nodes[name] as Record<string, Keys> | null | undefined)?.[key]
-      const isOwn = own !== undefined && !(isAddedUp(features, String(key)) && own[entry] === undefined)
+      const isOwn = own !== undefined && !(isMergedKey(features, String(key)) && own[entry] === undefined)
       const isInherited = top === 'nodes' && Object.hasOwn(defaults, key) && !isOwn
       return { path: isInherited ? ['defaults', 'node', ...path.slice(2)] : path, message }
     },

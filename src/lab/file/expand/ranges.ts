@@ -1,27 +1,27 @@
 /** Ranges of nodes in a lab file: `n1..25` stands for n1 to n25. */
 import { NAME_RANGE, spellOutRange } from '../../../stack/base/text/name-range.ts'
-import type { Complain, Complaint } from '../../topology/complaints.ts'
+import type { LabDiagnostic, ReportDiagnostic } from '../../topology/diagnostics.ts'
 import { isName, type LabInput, type LinkInput, MEMBERS_MAX, NODES_MAX } from '../../topology/schema.ts'
 
 /** A lab file without ranges. */
-export interface SpelledOut {
+export interface ExpandedRanges {
   readonly input: LabInput
   /** Moves a complaint about a node or a link to the line that the user wrote. */
-  asWritten(complaint: Complaint): Complaint
+  asWritten(complaint: LabDiagnostic): LabDiagnostic
 }
 
-function each(text: string, complain: (message: string) => void): string[] {
+function expandRange(text: string, report: (message: string) => void): string[] {
   const all = spellOutRange(text, NODES_MAX)
-  if (all.length === 0) complain(`a range counts upwards, and has at most ${NODES_MAX} nodes, as n1..25`)
+  if (all.length === 0) report(`a range counts upwards, and has at most ${NODES_MAX} nodes, as n1..25`)
   return all
 }
 
-function linksOf(link: LinkInput, complain: (message: string) => void): LinkInput[] {
+function expandLinkRanges(link: LinkInput, report: (message: string) => void): LinkInput[] {
   if (typeof link !== 'string' && 'segment' in link) {
-    const members = link.members.flatMap(member => each(member, complain))
-    if (members.length < 2) complain('a segment needs two members or more')
+    const members = link.members.flatMap(member => expandRange(member, report))
+    if (members.length < 2) report('a segment needs two members or more')
     else if (members.length > MEMBERS_MAX)
-      complain(
+      report(
         `a segment has at most ${MEMBERS_MAX} members, not ${members.length}: split it, and put a router between`,
       )
     else return [{ ...link, members }]
@@ -29,40 +29,42 @@ function linksOf(link: LinkInput, complain: (message: string) => void): LinkInpu
   }
   const ends = typeof link === 'string' ? link.split('--') : link.endpoints
   if (ends.filter(end => NAME_RANGE.test(end)).length > 1) {
-    complain('only one end of a link may be a range')
+    report('only one end of a link may be a range')
     return []
   }
   if (typeof link === 'string')
     // Spaces keep the dashes of "a--n1..5" out of the range's name.
-    return NAME_RANGE.test(link) ? each(link.includes(' -- ') ? link : ends.join(' -- '), complain) : [link]
+    return NAME_RANGE.test(link)
+      ? expandRange(link.includes(' -- ') ? link : ends.join(' -- '), report)
+      : [link]
   const [left, right] = link.endpoints
-  return each(left, complain).flatMap(a =>
-    each(right, complain).map((b): LinkInput => ({ ...link, endpoints: [a, b] })),
+  return expandRange(left, report).flatMap(a =>
+    expandRange(right, report).map((b): LinkInput => ({ ...link, endpoints: [a, b] })),
   )
 }
 
 /** @param written - has passed `chargeNodesAndLinks`, which bounds the result */
-export function spellOutRanges(written: LabInput, complain: Complain): SpelledOut {
+export function expandRanges(written: LabInput, report: ReportDiagnostic): ExpandedRanges {
   const keyOf = new Map<string, string>()
   for (const key of Object.keys(written.nodes)) {
-    const atKey = (message: string): void => complain(['nodes', key], message)
-    for (const name of each(key, atKey)) {
+    const atKey = (message: string): void => report(['nodes', key], message)
+    for (const name of expandRange(key, atKey)) {
       if (!isName(name)) atKey('a name has 1 to 15 lower-case letters, digits and inner dashes')
       if (keyOf.has(name)) atKey(`${name} is also under ${keyOf.get(name)}: give each node one entry`)
       else keyOf.set(name, key)
     }
   }
   const links = written.links.flatMap((link, index) =>
-    linksOf(link, message => complain(['links', index], message)).map(one => ({ one, index })),
+    expandLinkRanges(link, message => report(['links', index], message)).map(one => ({ one, index })),
   )
   const nodes = Object.fromEntries([...keyOf].map(([name, key]) => [name, written.nodes[key] ?? null]))
   return {
     input: { ...written, nodes, links: links.map(({ one }) => one) },
     asWritten({ path, message }) {
       const [top = '', key, ...rest] = path
-      const place =
+      const origin =
         top === 'nodes' ? keyOf.get(String(key)) : top === 'links' ? links[Number(key)]?.index : key
-      return { path: place === undefined ? path : [top, place, ...rest], message }
+      return { path: origin === undefined ? path : [top, origin, ...rest], message }
     },
   }
 }

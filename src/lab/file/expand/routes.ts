@@ -2,8 +2,8 @@
 import { isIP } from 'node:net'
 import type { Features } from '../../../node/features.ts'
 import { parseAddress, parsePrefix, prefixContains } from '../../../stack/base/address/address.ts'
-import { asHostRoute, familyOf, subnetOf, usualHost } from '../../topology/addressing.ts'
-import { attempt, type Complain } from '../../topology/complaints.ts'
+import { asHostRoute, canonicalHost, familyOf, subnetOf } from '../../topology/addressing.ts'
+import { attempt, type ReportDiagnostic } from '../../topology/diagnostics.ts'
 import { COST_MAX } from '../../topology/link-keys.ts'
 import type { LabRouteInput } from '../../topology/routing-schema.ts'
 import type { LabInput } from '../../topology/schema.ts'
@@ -31,42 +31,42 @@ export function expandRoutes(
   input: LabInput,
   lab: Topology,
   positions: ReadonlyMap<LabLink, number>,
-  complain: Complain,
+  report: ReportDiagnostic,
 ): Topology {
   for (const [{ cost, ends }, position] of positions) {
     if (cost === undefined) continue
     if (input.routing === 'none')
-      complain(
+      report(
         ['links', position, 'cost'],
         'with "routing: none" the lab chooses no paths: set the cost in your routing daemon',
       )
     else if (ends.every(end => nodeOf(lab, end.node).kind === 'switch'))
-      complain(
+      report(
         ['links', position, 'cost'],
         'routes do not see a link between switches: set the cost on the link of a router',
       )
   }
   const routes = lab.nodes.flatMap(({ name: node, kind, tcp, protocols, replace }) => {
     if (protocols !== undefined && kind !== 'stack')
-      complain(['nodes', node, 'protocols'], 'protocols is for nodes of kind stack')
+      report(['nodes', node, 'protocols'], 'protocols is for nodes of kind stack')
     if (replace !== undefined && kind !== 'stack')
-      complain(['nodes', node, 'replace'], 'replace is for nodes of kind stack')
+      report(['nodes', node, 'replace'], 'replace is for nodes of kind stack')
     if (tcp !== undefined && kind !== 'stack')
-      complain(['nodes', node, 'tcp'], 'tcp is for nodes of kind stack; a kernel host has sysctls')
+      report(['nodes', node, 'tcp'], 'tcp is for nodes of kind stack; a kernel host has sysctls')
     const { routes: written = [], wireguard } = input.nodes[node] ?? {}
     const resolve = (route: LabRouteInput): PlannedRoute[] =>
       resolveRoute(features, lab, node, route, wireguard !== undefined)
     const own: PlannedRoute[] = []
     for (const [i, route] of written.entries())
       attempt(
-        () => own.push(...resolve(route).map(one => checkedNew(lab, node, own, one))),
+        () => own.push(...resolve(route).map(one => checkNewRoute(lab, node, own, one))),
         0,
         ['nodes', node, 'routes', i],
-        complain,
+        report,
       )
     return own.map(route => ({ node, route }))
   })
-  const routing = readRouting(input, complain)
+  const routing = readRouting(input, report)
   const links = input.routing === 'none' ? lab.links : withTunnelCosts(lab)
   return { ...lab, links, ...(routing && { routing }), ...(routes.length > 0 && { routes }) }
 }
@@ -84,15 +84,15 @@ function withTunnelCosts(lab: Topology): LabLink[] {
   })
 }
 
-function readRouting({ routing }: LabInput, complain: Complain): LabRouting | undefined {
+function readRouting({ routing }: LabInput, report: ReportDiagnostic): LabRouting | undefined {
   if (typeof routing !== 'object')
     return routing && { mode: routing, delayMs: routing === 'none' ? 0 : DELAY_MS }
   const delayMs = readTimeMs(routing.delay) ?? Infinity
-  if (delayMs > DELAY_MS_MAX) complain(['routing', 'delay'], 'must be a time from 0ms to 10min, as 200ms')
+  if (delayMs > DELAY_MS_MAX) report(['routing', 'delay'], 'must be a time from 0ms to 10min, as 200ms')
   return { mode: routing.mode, delayMs }
 }
 
-function checkedNew(
+function checkNewRoute(
   lab: Topology,
   node: string,
   before: readonly PlannedRoute[],
@@ -146,7 +146,7 @@ export function resolveRoute(
     )
   if (isTunnel && via === undefined) return prefixes.map(to => ({ to, device: link, ...rank }))
   const all = nextHops(lab, node).filter(hop => device === undefined || hop.device === device)
-  const wanted = via !== undefined && isIP(via) !== 0 ? usualHost(asHostRoute(via)) : via
+  const wanted = via !== undefined && isIP(via) !== 0 ? canonicalHost(asHostRoute(via)) : via
   const candidates = [...all, ...virtualHop(features, lab, node, all, wanted)]
   // IPv4 goes through an IPv6 next hop only if the file spells out both.
   const viaFamily = to !== 'default' && isIP(via ?? '') === 6 ? 6 : null
@@ -206,6 +206,6 @@ export function nextHops(lab: Topology, start: string): NeighbourAddress[] {
   for (const { ends } of linksOf(asRouted(lab), start))
     for (const { interface: device } of ends.filter(end => end.node === start))
       for (const { node, addresses } of ends.filter(end => end.node !== start))
-        hops.push(...addresses.map(address => ({ node, via: usualHost(address), device })))
+        hops.push(...addresses.map(address => ({ node, via: canonicalHost(address), device })))
   return hops
 }

@@ -1,7 +1,7 @@
 /** Nodes joined by switches share one subnet, however many switches are between them. */
 
 import { hostAt } from '../../topology/addressing.ts'
-import { hostsOfSegment, type Numbers } from '../../topology/numbers.ts'
+import { hostsOfSegment, type NumberAllocator } from '../../topology/numbers.ts'
 import { MEMBERS_MAX } from '../../topology/schema.ts'
 import type { LabLink, LabNode, LinkEnd, Topology } from '../../topology/topology.ts'
 
@@ -40,7 +40,7 @@ const groupOfEnds = (
   return end === undefined ? null : first(end.node)
 }
 
-const inSubnets = (link: LabLink, subnets: readonly string[], numbers: Numbers): LabLink => ({
+const inSubnets = (link: LabLink, subnets: readonly string[], numbers: NumberAllocator): LabLink => ({
   ...link,
   subnets,
   ends: link.ends.map(end => {
@@ -58,7 +58,7 @@ const inSubnets = (link: LabLink, subnets: readonly string[], numbers: Numbers):
 export function joinSwitched(
   links: ReadonlyMap<LabLink, number>,
   nodes: readonly LabNode[],
-  numbers: Numbers,
+  numbers: NumberAllocator,
   subnetsOf: (number: number) => readonly string[],
   refuse: (link: LabLink, message: string) => void,
 ): ReadonlyMap<LabLink, number> {
@@ -70,7 +70,7 @@ export function joinSwitched(
   const groups = new Map<string, { readonly subnets: readonly string[]; readonly hosts: string }>()
   const joined = new Map<LabLink, number>()
   // Number segments too, in file order, so that appending a link changes no existing subnet.
-  const next = (...names: string[]): number => numbers.give('subnets', names, 0)
+  const next = (...names: string[]): number => numbers.assign('subnets', names, 0)
   for (const [link, position] of links) {
     const name = groupOf(link)
     if (name === null) {
@@ -86,7 +86,7 @@ export function joinSwitched(
     const group = groups.get(name)!
     const ends = link.ends.map(end => {
       if (switches.includes(end.node)) return { ...end, addresses: [] }
-      const number = numbers.give(group.hosts, [`${end.node} ${link.name}`], 1)
+      const number = numbers.assign(group.hosts, [`${end.node} ${link.name}`], 1)
       if (number === MEMBERS_MAX + 1)
         refuse(
           link,
@@ -100,11 +100,11 @@ export function joinSwitched(
   return joined
 }
 
-const made = new WeakMap<Topology, Topology>()
+const cache = new WeakMap<Topology, Topology>()
 
 /** The lab as IP sees it: each group of connected switches is replaced by one segment, and lower links are gone. */
 export function asRouted(topology: Topology): Topology {
-  return made.getOrInsertComputed(topology, () => {
+  return cache.getOrInsertComputed(topology, () => {
     const switches = topology.nodes.filter(isSwitch).map(({ name }) => name)
     const links = topology.links.filter(({ upper }) => upper === undefined)
     const routed = links.length === topology.links.length ? topology : { ...topology, links }

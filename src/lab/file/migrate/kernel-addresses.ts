@@ -1,6 +1,6 @@
 /** The addresses that the kernels beside a lab's stacks had up to 0.7.0, and that no node has. */
 import { isIP } from 'node:net'
-import { asHostRoute, familyOf, hostAt, prefixLength, usualHost } from '../../topology/addressing.ts'
+import { asHostRoute, canonicalHost, familyOf, hostAt, prefixLength } from '../../topology/addressing.ts'
 import type { LabInput } from '../../topology/schema.ts'
 import type { Topology } from '../../topology/topology.ts'
 
@@ -21,7 +21,7 @@ const bitsOf = (address: string): number => (familyOf(address) === 4 ? 32 : 128)
 /** The first address of the subnet, or the second if the stack has the first. */
 function defaultBeside(address: string): string[] {
   if (prefixLength(address) > bitsOf(address) - 2) return []
-  return [hostAt(address, usualHost(hostAt(address, 1)) === usualHost(address) ? 2 : 1)]
+  return [hostAt(address, canonicalHost(hostAt(address, 1)) === canonicalHost(address) ? 2 : 1)]
 }
 
 export function kernelAddressesOf(input: LabInput, { mode, nodes }: Topology): FormerKernels {
@@ -30,9 +30,9 @@ export function kernelAddressesOf(input: LabInput, { mode, nodes }: Topology): F
   for (const { name, addresses } of nodes.filter(({ kind }) => kind === 'stack'))
     for (const address of input.nodes[name]?.kernel ?? addresses.flatMap(defaultBeside)) {
       const own = addresses.find(one => familyOf(one) === familyOf(address))
-      if (own !== undefined) found.set(usualHost(address), { node: name, own: usualHost(own) })
+      if (own !== undefined) found.set(canonicalHost(address), { node: name, own: canonicalHost(own) })
     }
-  for (const address of nodes.flatMap(node => node.addresses)) found.delete(usualHost(address))
+  for (const address of nodes.flatMap(node => node.addresses)) found.delete(canonicalHost(address))
   return found
 }
 
@@ -41,7 +41,7 @@ export function kernelAddressesIn(text: string, known: FormerKernels): [string, 
   return [...text.matchAll(ADDRESS)].flatMap(([written]) => {
     const [address = '', length] = written.split('/')
     if (isIP(address) === 0 || Number(length) < bitsOf(address)) return []
-    const kernel = known.get(usualHost(asHostRoute(address)))
+    const kernel = known.get(canonicalHost(asHostRoute(address)))
     return kernel === undefined ? [] : [[address, kernel]]
   })
 }

@@ -3,7 +3,7 @@
  * `NODE.kernel` and an address of its own. What has a clear meaning is rewritten with a notice, and the rest is refused.
  */
 import { isDeepStrictEqual } from 'node:util'
-import { type FilterConfig, rulesOf } from '../../../node/config/filter.ts'
+import { type FilterConfig, readRules } from '../../../node/config/filter.ts'
 import { FORMER_LINK } from '../../../stack/base/address/former-names.ts'
 import { SELF_LINK } from '../../../stack/base/address/hosts.ts'
 import { StackError } from '../../../stack/base/errors.ts'
@@ -13,7 +13,7 @@ import {
   withoutComments,
 } from '../../../stack/inet/filter/rules/former-link.ts'
 import { readCommands } from '../../../stack/inet/filter/rules/read-commands.ts'
-import type { Complaint, LabKeyPath } from '../../topology/complaints.ts'
+import type { LabDiagnostic, LabKeyPath } from '../../topology/diagnostics.ts'
 import type { LabInput } from '../../topology/schema.ts'
 import { linksOf, nodeIndex, type Topology } from '../../topology/topology.ts'
 import { wireLinkName, wiresAt, wiresOf } from '../inproc-wiring.ts'
@@ -23,9 +23,9 @@ import { type FormerKernels, kernelAddressesIn, kernelAddressesOf } from './kern
 export interface Migrated<Input> {
   /** The same object if nothing had to be rewritten. */
   readonly input: Input
-  readonly complaints: readonly Complaint[]
+  readonly complaints: readonly LabDiagnostic[]
   /** What was rewritten or left out, with the edit that makes the notice go away. */
-  readonly remarks: readonly Complaint[]
+  readonly remarks: readonly LabDiagnostic[]
 }
 
 /** Keys whose values name no link and no host. */
@@ -61,8 +61,8 @@ function unlessRefused<T>(read: () => T): T | null {
 }
 
 class Migration {
-  readonly complaints: Complaint[] = []
-  readonly remarks: Complaint[] = []
+  readonly complaints: LabDiagnostic[] = []
+  readonly remarks: LabDiagnostic[] = []
   isChanged = false
   private readonly topology: Topology
   private readonly directory: string
@@ -166,7 +166,7 @@ class Migration {
     if (![filter['rules'], filter['file']].every(one => one === undefined || typeof one === 'string'))
       return filter
     // A mistake in the rules is reported later, with its line.
-    const [rules] = unlessRefused(() => rulesOf(filter as FilterConfig, this.directory)) ?? ['']
+    const [rules] = unlessRefused(() => readRules(filter as FilterConfig, this.directory)) ?? ['']
     this.refuseKernelAddresses(withoutComments(rules), path)
     if (!namesFormerLink(rules) || unlessRefused(() => readCommands(rules, '')) === null) return filter
     const links = this.linksAt(path)
@@ -191,7 +191,7 @@ class Migration {
   }
 }
 
-function kernelKeys({ nodes }: LabInput): Complaint[] {
+function kernelKeys({ nodes }: LabInput): LabDiagnostic[] {
   const message = "is left out, since a node's programs have the node's own addresses: remove it"
   return Object.entries(nodes).flatMap(([name, node]) =>
     node?.kind === 'stack' && node.kernel !== undefined ? { path: ['nodes', name, 'kernel'], message } : [],
@@ -199,7 +199,7 @@ function kernelKeys({ nodes }: LabInput): Complaint[] {
 }
 
 /** A node's `mtu` limited the packets of its stack. Only a link can do that, and it limits its other end too. */
-function smallMtus(input: LabInput, topology: Topology): Complaint[] {
+function smallMtus(input: LabInput, topology: Topology): LabDiagnostic[] {
   return topology.nodes.flatMap(({ name, kind, mtu }) => {
     if (topology.mode !== 'netns' || kind !== 'stack' || input.nodes[name]?.mtu === undefined) return []
     const wider = linksOf(topology, name).filter(link => link.mtu > mtu)
@@ -211,9 +211,9 @@ function smallMtus(input: LabInput, topology: Topology): Complaint[] {
 }
 
 /** `tap` is another name for the key of `autopush` that means the links. */
-function conflictingDrivers(input: LabInput, { mode, ethernet }: Topology): Complaint[] {
+function conflictingDrivers(input: LabInput, { mode, ethernet }: Topology): LabDiagnostic[] {
   const other = ethernet === true ? 'ethernet' : 'tun'
-  const check = (path: LabKeyPath, { tap, [other]: same }: LabInput['autopush'] = {}): Complaint[] =>
+  const check = (path: LabKeyPath, { tap, [other]: same }: LabInput['autopush'] = {}): LabDiagnostic[] =>
     mode === 'netns' && tap && same && !isDeepStrictEqual(tap, same)
       ? [
           {
@@ -234,14 +234,14 @@ export function migrateLab<Input extends LabInput>(
   topology: Topology,
   directory: string,
 ): Migrated<Input> {
-  const [remarks, complaints] = [kernelKeys(input), conflictingDrivers(input, topology)]
+  const [remarks, diagnostics] = [kernelKeys(input), conflictingDrivers(input, topology)]
   // The stacks of an Ethernet lab have never had these names.
-  if (topology.ethernet === true) return { input, complaints, remarks }
+  if (topology.ethernet === true) return { input, complaints: diagnostics, remarks }
   const migration = new Migration(input, topology, directory)
   const migrated = migration.value(input, []) as Input
   return {
     input: migration.isChanged ? migrated : input,
-    complaints: [...complaints, ...migration.complaints, ...smallMtus(input, topology)],
+    complaints: [...diagnostics, ...migration.complaints, ...smallMtus(input, topology)],
     remarks: [...remarks, ...migration.remarks],
   }
 }

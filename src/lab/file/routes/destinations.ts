@@ -1,7 +1,7 @@
 /** The prefixes to which the nodes of a lab have routes. All nodes share them, so they are listed once for a lab. */
 import { asHostRoute, contains, findOverlap, numberPrefix, subnetOf } from '../../topology/addressing.ts'
 import { type LabLink, type LabNode, nodeIndex, type Topology } from '../../topology/topology.ts'
-import { USUAL_POOLS } from '../callers.ts'
+import { STANDARD_POOLS } from '../callers.ts'
 import { ownAddresses } from '../expand/own-addresses.ts'
 import { type RouteDestination, RouteTree } from './route-tree.ts'
 
@@ -18,10 +18,10 @@ export interface LabDestination extends RouteDestination {
 export const prefixesOf = (node: LabNode): string[] =>
   ownAddresses(node).map(node.kind === 'stack' ? subnetOf : asHostRoute)
 
-const listed = new WeakMap<Topology, readonly LabDestination[]>()
+const destinationCache = new WeakMap<Topology, readonly LabDestination[]>()
 
 export function destinationsOf(lab: Topology): readonly LabDestination[] {
-  if (listed.has(lab)) return listed.get(lab)!
+  if (destinationCache.has(lab)) return destinationCache.get(lab)!
   const ofNodes = lab.nodes.flatMap((node, i) =>
     prefixesOf(node).map(prefix => ({ prefix, nodes: [i], link: null })),
   )
@@ -29,8 +29,8 @@ export function destinationsOf(lab: Topology): readonly LabDestination[] {
     const nodes = link.ends.map(({ node }) => nodeIndex(lab, node))
     return link.subnets.map(prefix => ({ prefix, nodes, link }))
   })
-  listed.set(lab, [...ofNodes, ...ofLinks])
-  return listed.get(lab)!
+  destinationCache.set(lab, [...ofNodes, ...ofLinks])
+  return destinationCache.get(lab)!
 }
 
 interface PooledDestinations {
@@ -40,13 +40,13 @@ interface PooledDestinations {
   readonly rest: readonly LabDestination[]
 }
 
-const pooled = new WeakMap<Topology, PooledDestinations>()
+const pooledCache = new WeakMap<Topology, PooledDestinations>()
 
 /** Sorts the destinations of a lab into its pools. */
 export function pooledDestinations(lab: Topology): PooledDestinations {
-  if (pooled.has(lab)) return pooled.get(lab)!
+  if (pooledCache.has(lab)) return pooledCache.get(lab)!
   // If one pool contains another, the larger one gets the destinations of both.
-  const pools = (lab.aggregateWithin ?? USUAL_POOLS).map(numberPrefix).sort((a, b) => a.length - b.length)
+  const pools = (lab.aggregateWithin ?? STANDARD_POOLS).map(numberPrefix).sort((a, b) => a.length - b.length)
   const members = pools.map((): LabDestination[] => [])
   const rest: LabDestination[] = []
   for (const destination of destinationsOf(lab)) {
@@ -56,11 +56,11 @@ export function pooledDestinations(lab: Topology): PooledDestinations {
   }
   // Only a large lab refuses subnets that overlap.
   const areApart = findOverlap(members.flat().map(({ prefix }) => ({ range: numberPrefix(prefix) }))) === null
-  pooled.set(
+  pooledCache.set(
     lab,
     areApart || lab.aggregateWithin
       ? { trees: members.map(list => new RouteTree(list)), rest }
       : { trees: [], rest: destinationsOf(lab) },
   )
-  return pooled.get(lab)!
+  return pooledCache.get(lab)!
 }

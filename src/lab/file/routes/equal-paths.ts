@@ -4,7 +4,7 @@ import { asRouted } from '../expand/switched.ts'
 import { ShortestPaths } from './paths.ts'
 
 /** The nodes that may have a choice of first hops. One stands for all that have nothing but the same segment. */
-function choosers(lab: Topology): string[] {
+function multipathCandidates(lab: Topology): string[] {
   const onSegments = lab.links
     .filter(({ kind }) => kind === 'segment')
     .flatMap(({ ends }) => ends.find(({ node }) => linksOf(lab, node).length === 1)?.node ?? [])
@@ -15,7 +15,7 @@ function choosers(lab: Topology): string[] {
 export function equalPathsNote(topology: Topology): string | null {
   if (topology.multipath !== undefined || topology.routing?.mode === 'none') return null
   const lab = asRouted(topology)
-  for (const from of choosers(lab)) {
+  for (const from of multipathCandidates(lab)) {
     const to = lab.nodes[new ShortestPaths(lab, from, true).firstTie()]
     if (to !== undefined)
       return (

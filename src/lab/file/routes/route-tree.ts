@@ -8,10 +8,10 @@
 import {
   byAddress,
   contains,
+  formatNumberedPrefix,
   type NumberedPrefix,
   numberPrefix,
   prefixStart,
-  prefixText,
 } from '../../topology/addressing.ts'
 
 /** A destination prefix that overlaps no other. */
@@ -55,18 +55,18 @@ export class RouteTree<D extends RouteDestination> {
     return this.destinations.length
   }
 
-  /** @param wayTo - returns the link to a destination, or null if it is local or unreachable and must get no route */
-  routes(wayTo: (destination: D) => string | null): { to: string; link: string }[] {
-    const { ways, runEnds } = this.runsOf(wayTo)
+  /** @param egressOf - returns the link to a destination, or null if it is local or unreachable and must get no route */
+  routes(egressOf: (destination: D) => string | null): { to: string; link: string }[] {
+    const { ways, runEnds } = this.runsOf(egressOf)
     const hasGap = (first: number, end: number): boolean => {
       for (let at = first; at < end; at = runEnds[at]!) if (ways[at] === null) return true
       return false
     }
     const routes: { to: string; link: string }[] = []
     const visit = ({ prefix, first, end, halves }: Branch, covering: string | null): void => {
-      const way = covering === null && hasGap(first, end) ? null : ways[first]!
-      if (way !== null && way !== covering) routes.push({ to: prefix, link: way })
-      if (runEnds[first]! < end) for (const half of halves!) visit(half, way)
+      const egress = covering === null && hasGap(first, end) ? null : ways[first]!
+      if (egress !== null && egress !== covering) routes.push({ to: prefix, link: egress })
+      if (runEnds[first]! < end) for (const half of halves!) visit(half, egress)
     }
     for (const root of this.roots) visit(root, null)
     return routes
@@ -78,36 +78,36 @@ export class RouteTree<D extends RouteDestination> {
    * @param others - prefixes of the node's other routes. A destination inside one keeps a longer prefix, and so wins
    */
   disjointRoutes<W>(
-    wayTo: (destination: D) => W | null,
+    egressOf: (destination: D) => W | null,
     others: readonly NumberedPrefix[],
   ): [to: string, way: W][] {
-    const { ways, runEnds } = this.runsOf(wayTo)
+    const { ways, runEnds } = this.runsOf(egressOf)
     const routes: [string, W][] = []
     const visit = ({ prefix, range, first, end, halves }: Branch): void => {
-      const way = ways[first]!
+      const egress = ways[first]!
       if (halves !== null && (runEnds[first]! < end || others.some(other => contains(range, other))))
         for (const half of halves) visit(half)
-      else if (way !== null) routes.push([prefix, way])
+      else if (egress !== null) routes.push([prefix, egress])
     }
     for (const root of this.roots) visit(root)
     return routes
   }
 
   /** @returns for each destination its way, and the index of the next destination with another way */
-  private runsOf<W>(wayTo: (destination: D) => W | null): { ways: (W | null)[]; runEnds: Int32Array } {
-    const ways = this.destinations.map(wayTo)
-    const runEnds = new Int32Array(ways.length)
-    for (let at = ways.length - 1, end = ways.length; at >= 0; at--) {
+  private runsOf<W>(egressOf: (destination: D) => W | null): { ways: (W | null)[]; runEnds: Int32Array } {
+    const egresses = this.destinations.map(egressOf)
+    const runEnds = new Int32Array(egresses.length)
+    for (let at = egresses.length - 1, end = egresses.length; at >= 0; at--) {
       runEnds[at] = end
-      if (at > 0 && ways[at - 1] !== ways[at]) end = at
+      if (at > 0 && egresses[at - 1] !== egresses[at]) end = at
     }
-    return { ways, runEnds }
+    return { ways: egresses, runEnds }
   }
 }
 
 function branch(ranges: readonly NumberedPrefix[], first: number, end: number): Branch {
   const low = ranges[first]!
-  if (end - first === 1) return { prefix: prefixText(low), range: low, first, end, halves: null }
+  if (end - first === 1) return { prefix: formatNumberedPrefix(low), range: low, first, end, halves: null }
   const { bits } = low
   const different = low.start ^ ranges[end - 1]!.start
   const length = bits - different.toString(2).length
@@ -117,7 +117,7 @@ function branch(ranges: readonly NumberedPrefix[], first: number, end: number): 
   let middle = first
   while (ranges[middle]!.start < border) middle++
   return {
-    prefix: prefixText({ bits, length, start }),
+    prefix: formatNumberedPrefix({ bits, length, start }),
     range: { bits, length, start },
     first,
     end,

@@ -15,7 +15,7 @@ import {
   type PlannedRoute,
   type Topology,
 } from '../../topology/topology.ts'
-import { surviving } from '../events/outage.ts'
+import { survivingTopology } from '../events/outage.ts'
 import { asRouted } from '../expand/switched.ts'
 import { UPLINK_OF_STACK, uplinkStack } from '../stack-uplink.ts'
 import { destinationsOf, type LabDestination, pooledDestinations } from './destinations.ts'
@@ -48,7 +48,7 @@ export function routesOf(lab: Topology, { kind, name }: LabNode): PlannedRoute[]
   const own = new Map(planned.flatMap(equal => (equal.length === 0 ? [] : [[equal[0]!.to, equal] as const])))
   for (const { to } of written) own.delete(to)
   const works = ({ via, device }: PlannedRoute): boolean =>
-    via === undefined || linkAt(surviving(lab), name, device) !== undefined
+    via === undefined || linkAt(survivingTopology(lab), name, device) !== undefined
   const working = (equal: PlannedRoute[]): PlannedRoute[] =>
     lab.outage !== undefined && equal.length > 1 && equal.some(works) ? equal.filter(works) : equal
   return [...[...own.values()].flatMap(working), ...written.filter(works)]
@@ -79,28 +79,32 @@ function shortestRoutes(
   written: readonly PlannedRoute[],
   aggregates: boolean,
 ): PlannedRoute[][] {
-  const whole = asRouted(lab)
-  const working = lab.routing?.mode === 'shortest' ? asRouted(surviving(lab)) : whole
-  const usual = new ShortestPaths(whole, start, lab.multipath)
-  const now = working === whole ? usual : new ShortestPaths(working, start, lab.multipath)
-  const own = linksOf(whole, start)
+  const intact = asRouted(lab)
+  const working = lab.routing?.mode === 'shortest' ? asRouted(survivingTopology(lab)) : intact
+  const intactPaths = new ShortestPaths(intact, start, lab.multipath)
+  const now = working === intact ? intactPaths : new ShortestPaths(working, start, lab.multipath)
+  const own = linksOf(intact, start)
   // A destination with no way left keeps its route, so that its packets do not follow a default route out of the lab.
   const towards = (nodes: readonly number[]): readonly Hop[] | null => {
     const hops = now.hopsTowards(nodes)
-    const kept = hops.length > 0 ? hops : usual.hopsTowards(nodes)
-    return kept.length > 0 ? kept : null
+    const effective = hops.length > 0 ? hops : intactPaths.hopsTowards(nodes)
+    return effective.length > 0 ? effective : null
   }
   const hopsTo = ({ nodes, link }: LabDestination): readonly Hop[] | null =>
     link !== null && own.includes(link) ? null : towards(nodes)
-  const { trees, rest } = aggregates ? pooledDestinations(whole) : { trees: [], rest: destinationsOf(whole) }
-  const others = written.map(({ to }) => numberPrefix(to))
-  const { uplink } = whole
-  const out = uplink === undefined ? null : towards([nodeIndex(whole, uplink)])
+  const { trees, rest } = aggregates
+    ? pooledDestinations(intact)
+    : { trees: [], rest: destinationsOf(intact) }
+  const writtenPrefixes = written.map(({ to }) => numberPrefix(to))
+  const { uplink } = intact
+  const out = uplink === undefined ? null : towards([nodeIndex(intact, uplink)])
   return [
-    ...trees.flatMap(tree => tree.disjointRoutes(hopsTo, others)).map(([to, hops]) => routesOver(hops, to)),
+    ...trees
+      .flatMap(tree => tree.disjointRoutes(hopsTo, writtenPrefixes))
+      .map(([to, hops]) => routesOver(hops, to)),
     ...rest.map(destination => routesOver(hopsTo(destination), destination.prefix)),
     routesOver(out, '0.0.0.0/0'),
-    ...(working === whole ? [] : whole.links.flatMap(link => routesToSplit(link, working, start, now))),
+    ...(working === intact ? [] : intact.links.flatMap(link => routesToSplit(link, working, start, now))),
   ]
 }
 

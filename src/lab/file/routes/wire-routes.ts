@@ -4,12 +4,12 @@ import type { RouteConfig } from '../../../node/config/schema.ts'
 import type { Features } from '../../../node/features.ts'
 import {
   asHostRoute,
+  canonicalHost,
   cidrAddress,
   familyOf,
   isCidr,
   numberPrefix,
   overlaps,
-  usualHost,
 } from '../../topology/addressing.ts'
 import {
   type LabLink,
@@ -98,7 +98,7 @@ export function onWire(
   const link = linkAt(lab, node, device)
   if (link?.kind !== 'segment') return device
   const next = link.ends.find(({ addresses }) =>
-    addresses.some(one => cidrAddress(one) === via || usualHost(one) === via),
+    addresses.some(one => cidrAddress(one) === via || canonicalHost(one) === via),
   )
   return (next && wireTo(link, next.node)) ?? device
 }
@@ -135,8 +135,8 @@ function aggregatedRoutes(
 ): RouteConfig[] {
   const topology = asRouted(lab)
   const { firstHops } = new ShortestPaths(topology, node.name)
-  const ways = new Map<Hop, (prefix: string) => string | null>()
-  const wayOver = (hop: Hop): ((prefix: string) => string | null) => {
+  const egresses = new Map<Hop, (prefix: string) => string | null>()
+  const egressVia = (hop: Hop): ((prefix: string) => string | null) => {
     const wire = wireTo(hop.link, hop.node)
     if (wire !== null && !carriesFrames(lab, hop.link)) return () => wire
     const name = wire ?? hop.from.interface
@@ -146,15 +146,15 @@ function aggregatedRoutes(
   }
   // A node on the same subnet needs no route: the other end of a pair, and all behind the same switches.
   const near = new Set(linksOf(topology, node.name).filter(link => !isSegment(lab, link)))
-  const wayToNode = firstHops.map(hop => {
-    if (hop !== undefined && !ways.has(hop)) ways.set(hop, wayOver(hop))
-    return hop && ways.get(hop)
+  const egressByNode = firstHops.map(hop => {
+    if (hop !== undefined && !egresses.has(hop)) egresses.set(hop, egressVia(hop))
+    return hop && egresses.get(hop)
   })
   const routes = routeTree(features, lab).routes(({ prefix, node: to, link }) =>
-    link !== null && near.has(link) ? null : (wayToNode[to]?.(prefix) ?? null),
+    link !== null && near.has(link) ? null : (egressByNode[to]?.(prefix) ?? null),
   )
-  return routes.map(({ to, link: way }) => {
-    const [link = '', via] = way.split(' ')
+  return routes.map(({ to, link: egress }) => {
+    const [link = '', via] = egress.split(' ')
     return via === undefined ? { to, link } : { to, via, link }
   })
 }

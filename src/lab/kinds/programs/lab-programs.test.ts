@@ -17,7 +17,11 @@ vi.mock('./running-node.ts', () => ({ checkNodeRuns() {} }))
 vi.mock('./on-stack.ts', () => ({
   startOnStack: async (): Promise<StartedProgram> => ({
     ...{ pid: 1, stdin: new PassThrough(), stdout: pipe(), stderr: pipe() },
-    ...{ exited: Promise.resolve({ exitCode: 0, signal: null }), advice: null, wasHit: () => false },
+    ...{
+      exited: Promise.resolve({ exitCode: 0, signal: null }),
+      advice: null,
+      wasKilledByFault: () => false,
+    },
     ...{ kill() {}, listens: async () => false, async settle() {}, async finish() {}, async end() {} },
     verdict: () => unreadVerdict(0, 'udp'),
   }),

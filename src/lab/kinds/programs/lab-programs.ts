@@ -27,7 +27,7 @@ const TITLE_LENGTH = 100
 const quoted = (command: readonly string[]): string => `"${command.join(' ').slice(0, TITLE_LENGTH)}"`
 const titleOf = (node: string, command: readonly string[]): string => `${node}: ${quoted(command)}`
 
-function warnOfCut(title: string, outputs: ProgramOutputs): void {
+function warnOfTruncation(title: string, outputs: ProgramOutputs): void {
   outputs.onOverflow = null
   process.emitWarning(
     `${title} has printed too much, so its oldest output is lost; set "maxBuffer"`,
@@ -94,11 +94,11 @@ export class LabPrograms {
     const title = titleOf(node, command)
     const outputs = new ProgramOutputs(options.maxBuffer)
     // A caller who sets the limit knows of it.
-    if (options.maxBuffer === undefined) outputs.onOverflow = () => warnOfCut(title, outputs)
+    if (options.maxBuffer === undefined) outputs.onOverflow = () => warnOfTruncation(title, outputs)
     // The caller may change its objects before the next run.
-    const [words, kept] = [[...command], { ...options, env: { ...options.env } }]
-    const program = new NodeProgram(node, quoted(command), outputs, kept, {
-      begin: () => this.begin(node, words, outputs, kept),
+    const [words, optionsCopy] = [[...command], { ...options, env: { ...options.env } }]
+    const program = new NodeProgram(node, quoted(command), outputs, optionsCopy, {
+      begin: () => this.begin(node, words, outputs, optionsCopy),
       forget: run => this.forget(run),
       owner: this.owner,
     })
@@ -112,8 +112,8 @@ export class LabPrograms {
     const outputs = new ProgramOutputs(options.maxBuffer)
     const program = await this.begin(node, command, outputs, options)
     let explain: (() => StackError) | undefined
-    const stop = (...why: Parameters<ProgramRun['error']>): void => {
-      explain ??= () => program.error(...why)
+    const stop = (...args: Parameters<ProgramRun['error']>): void => {
+      explain ??= () => program.error(...args)
       void program.end()
     }
     outputs.onOverflow = () => stop('ERR_NO_BUFFERS', 'has printed too much', 'raise "maxBuffer"')
@@ -152,7 +152,7 @@ export class LabPrograms {
   ): Promise<ProgramRun> {
     const { signal } = options
     this.checkOpen(options)
-    const begun = start(this.lab, node, command, options).then(started => {
+    const pending = start(this.lab, node, command, options).then(started => {
       const program = new ProgramRun(started, titleOf(node, command), outputs, options)
       const end = (): void => void program.end()
       this.running.add(program)
@@ -168,8 +168,8 @@ export class LabPrograms {
       if (signal?.aborted) end()
       return program
     })
-    this.starting.add(begun)
-    return begun.finally(() => this.starting.delete(begun))
+    this.starting.add(pending)
+    return pending.finally(() => this.starting.delete(pending))
   }
 
   /** Ends all programs. @throws StackError for the first whose failure nobody has seen */

@@ -6,13 +6,13 @@ import type { LabExecResult, LabProgram } from './lab-program.ts'
 import type { LabSpawnOptions } from './program-options.ts'
 import type { OutputMark, ProgramOutputs } from './program-output.ts'
 import type { OwnedProgram, ProgramOwner } from './program-owner.ts'
-import { ENDING_SIGNALS, endText, type ProgramRun, pause } from './program-run.ts'
+import { ENDING_SIGNALS, formatExit, type ProgramRun, pause } from './program-run.ts'
 
 /** Longest wait for a port or an output if the caller gives no signal, and for `ready`, in ms. */
 const WAIT_MS = 30_000
 const READY_MS = 60_000
 
-export interface ProgramHome {
+export interface ProgramContext {
   readonly owner: ProgramOwner
   begin(): Promise<ProgramRun>
   /** Called for a run that has been closed. */
@@ -32,16 +32,16 @@ export class NodeProgram implements LabProgram, OwnedProgram {
   private readonly title: string
   private readonly outputs: ProgramOutputs
   private readonly options: LabSpawnOptions
-  private readonly home: ProgramHome
+  private readonly context: ProgramContext
   private run!: ProgramRun
   /** The first port for which the caller has waited. It stands in for the option `ready`. */
   private port: number | undefined
   private isReady = false
   /** It is no longer a part of its node. */
-  private hasLeft = false
+  private isDetached = false
   private starting: Promise<void> | null = null
   /** The start of a process, which {@link close} must not overtake. */
-  private beginning: Promise<unknown> = Promise.resolve()
+  private spawning: Promise<unknown> = Promise.resolve()
   /** The first failure of an earlier run that no call has reported. */
   private unreported: unknown
 
@@ -51,13 +51,13 @@ export class NodeProgram implements LabProgram, OwnedProgram {
     title: string,
     outputs: ProgramOutputs,
     options: LabSpawnOptions,
-    home: ProgramHome,
+    context: ProgramContext,
   ) {
     this.node = node
     this.title = title
     this.outputs = outputs
     this.options = options
-    this.home = home
+    this.context = context
   }
 
   get pid(): number {
@@ -74,9 +74,9 @@ export class NodeProgram implements LabProgram, OwnedProgram {
 
   /** @throws StackError if it does not become ready; nothing of it is then left */
   async startFirst(): Promise<void> {
-    this.options.signal?.addEventListener('abort', this.leave)
+    this.options.signal?.addEventListener('abort', this.detach)
     try {
-      await this.runOnce(() => this.home.owner.add(this))
+      await this.runOnce(() => this.context.owner.add(this))
       this.hasStarted = true
     } catch (error) {
       await this.close().catch(() => {})
@@ -84,16 +84,16 @@ export class NodeProgram implements LabProgram, OwnedProgram {
     }
   }
 
-  async ensureRuns(turn: Promise<unknown>): Promise<void> {
+  async ensureRunning(turn: Promise<unknown>): Promise<void> {
     if (this.starting !== null) return await this.starting
     const { run } = this
     // Whether it leaves its node depends on how it has ended.
-    if (run.isGone && !run.started.wasHit()) await run.exited
-    if (this.starting !== null || run !== this.run) return await this.ensureRuns(turn)
-    if (this.hasLeft || !(run.isGone || run.started.wasHit())) return
+    if (run.isGone && !run.started.wasKilledByFault()) await run.exited
+    if (this.starting !== null || run !== this.run) return await this.ensureRunning(turn)
+    if (this.isDetached || !(run.isGone || run.started.wasKilledByFault())) return
     await this.runOnce(async () => {
       await run.close().catch(error => (this.unreported ??= error))
-      this.home.forget(run)
+      this.context.forget(run)
       await turn
     })
   }
@@ -107,15 +107,15 @@ export class NodeProgram implements LabProgram, OwnedProgram {
 
   private async beginAndWait(): Promise<void> {
     const { ready = this.port, readyTimeout: timeoutMs = READY_MS, signal } = this.options
-    if (this.hasLeft && this.hasStarted) return
-    const begun = this.home.begin().then(run => {
+    if (this.isDetached && this.hasStarted) return
+    const spawned = this.context.begin().then(run => {
       this.run = run
       this.isReady = ready === undefined
       void run.exited.then(() => this.noteExit(run))
       return run
     })
-    this.beginning = begun.catch(() => {})
-    const run = await begun
+    this.spawning = spawned.catch(() => {})
+    const run = await spawned
     try {
       this.record()
       if (typeof ready === 'number') await this.untilListens(ready, { signal, timeoutMs })
@@ -125,32 +125,32 @@ export class NodeProgram implements LabProgram, OwnedProgram {
     } catch (error) {
       await run.end()
       // A program that was closed meanwhile does not fail the start of its node.
-      if (!(this.hasLeft && this.hasStarted)) throw error
+      if (!(this.isDetached && this.hasStarted)) throw error
     }
   }
 
   private noteExit(run: ProgramRun): void {
     const isServer = this.options.ready !== undefined || (this.port !== undefined && run.exit!.exitCode !== 0)
     try {
-      if (isServer || run.started.wasHit()) this.record()
-      else this.leave()
+      if (isServer || run.started.wasKilledByFault()) this.record()
+      else this.detach()
     } catch {
       // The lab's folder is going, or is full. A server's end shows without the record.
     }
   }
 
   private record(): void {
-    if (this.hasLeft) return
+    if (this.isDetached) return
     const { exit, process } = this.run
-    const problem = exit !== null ? endText(exit) : this.isReady ? null : 'is not ready yet'
+    const problem = exit !== null ? formatExit(exit) : this.isReady ? null : 'is not ready yet'
     const server = (this.options.ready ?? this.port) === undefined ? null : process
-    this.home.owner.record(this, { title: this.title, problem, server })
+    this.context.owner.record(this, { title: this.title, problem, server })
   }
 
-  private readonly leave = (): void => {
-    this.hasLeft = true
-    this.options.signal?.removeEventListener('abort', this.leave)
-    this.home.owner.record(this, null)
+  private readonly detach = (): void => {
+    this.isDetached = true
+    this.options.signal?.removeEventListener('abort', this.detach)
+    this.context.owner.record(this, null)
   }
 
   wait(options?: { readonly signal?: AbortSignal }): Promise<LabExecResult> {
@@ -200,12 +200,12 @@ export class NodeProgram implements LabProgram, OwnedProgram {
       const { run } = this
       const { exit } = run
       if (await isDone(run)) return
-      const goesOn = since !== undefined && !this.hasLeft && (run.isExitKnown || this.starting !== null)
-      if (exit !== null && !goesOn) {
+      const continues = since !== undefined && !this.isDetached && (run.isExitKnown || this.starting !== null)
+      if (exit !== null && !continues) {
         signal?.throwIfAborted()
         run.isExitKnown = true
         const hint = exit.exitCode === 0 ? 'if it is a server, keep it in the foreground' : undefined
-        throw run.error('ERR_HOST', `${endText(exit)} before it ${done}`, hint)
+        throw run.error('ERR_HOST', `${formatExit(exit)} before it ${done}`, hint)
       }
       if (performance.now() > deadline)
         throw run.error('ERR_TIMED_OUT', `has not ${done} in ${timeoutMs / 1_000} s`)
@@ -215,17 +215,17 @@ export class NodeProgram implements LabProgram, OwnedProgram {
 
   kill(signal: NodeJS.Signals = 'SIGTERM'): void {
     this.run.kill(signal)
-    if (this.options.ready === undefined && ENDING_SIGNALS.includes(signal)) this.leave()
+    if (this.options.ready === undefined && ENDING_SIGNALS.includes(signal)) this.detach()
   }
 
   async close(): Promise<void> {
-    this.leave()
-    await this.beginning
+    this.detach()
+    await this.spawning
     // The first run may have failed to begin.
     const run: ProgramRun | undefined = this.run
     await run?.close().catch(error => (this.unreported ??= error))
-    if (run !== undefined) this.home.forget(run)
-    this.home.owner.remove(this)
+    if (run !== undefined) this.context.forget(run)
+    this.context.owner.remove(this)
     const { unreported } = this
     this.unreported = undefined
     if (unreported !== undefined) throw unreported

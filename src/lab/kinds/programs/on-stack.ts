@@ -9,7 +9,7 @@ import { checkRealTimers, GuestNetwork } from '../../../node/gateway/network/sta
 import { ServedPorts } from '../../../node/gateway/relay/served-ports.ts'
 import type { OutsideNode } from '../../../node/gateway/relay/through-node.ts'
 import { StackError } from '../../../stack/base/errors.ts'
-import { enterWords } from '../../../stack/host/enter.ts'
+import { enterArgv } from '../../../stack/host/enter.ts'
 import type { GuestProgram } from '../../../stack/host/guest/guest.ts'
 import { guestIn } from '../../../stack/host/guest/subnets.ts'
 import { asUser } from '../../../stack/host/user-account.ts'
@@ -27,7 +27,7 @@ export async function startOnStack(
   { cwd, env, user }: LabProgramOptions,
 ): Promise<StartedProgram> {
   const account = user === undefined ? null : asUser(String(user))
-  const [program, ...args] = [...(account === null ? [] : enterWords(account.action)), ...command]
+  const [program, ...args] = [...(account === null ? [] : enterArgv(account.action)), ...command]
   checkRealTimers()
   const opened = await openNetwork(
     { through: control.path },
@@ -69,7 +69,7 @@ export async function startOnStack(
     stdout: guest.stdout!,
     stderr: guest.stderr!,
     exited: guest.exited.then(({ status, signal }) => ({ exitCode: status, signal })),
-    wasHit: enrolled.wasHit,
+    wasKilledByFault: enrolled.wasHit,
     advice: null,
     verdict: () => network.verdict(),
     kill: signal => guest.kill(signal),

@@ -13,7 +13,7 @@ class ProgramOutput {
   written = 0
   private readonly bytesMax: number
   private chunks: Buffer[] = []
-  private kept = 0
+  private bufferedBytes = 0
 
   constructor(bytesMax: number) {
     this.bytesMax = bytesMax
@@ -23,17 +23,17 @@ class ProgramOutput {
   add(chunk: Buffer): boolean {
     this.chunks.push(chunk)
     this.written += chunk.length
-    this.kept += chunk.length
-    if (this.kept > 2 * this.bytesMax) this.since(0)
+    this.bufferedBytes += chunk.length
+    if (this.bufferedBytes > 2 * this.bytesMax) this.since(0)
     return this.written <= this.bytesMax
   }
 
   /** @param offset - an earlier value of {@link written} */
   since(offset: number): Buffer {
-    if (this.chunks.length !== 1 || this.kept > this.bytesMax)
+    if (this.chunks.length !== 1 || this.bufferedBytes > this.bytesMax)
       this.chunks = [Buffer.concat(this.chunks).subarray(-this.bytesMax)]
-    this.kept = this.chunks[0]!.length
-    return this.chunks[0]!.subarray(Math.max(0, this.kept - (this.written - offset)))
+    this.bufferedBytes = this.chunks[0]!.length
+    return this.chunks[0]!.subarray(Math.max(0, this.bufferedBytes - (this.written - offset)))
   }
 
   /** Call it after the exit. A child may hold the pipe open, so this waits only until the pipe is empty. */

@@ -3,12 +3,12 @@ import { randomBytes } from 'node:crypto'
 import { createServer, type Server, type Socket } from 'node:net'
 import { join } from 'node:path'
 import { clearInterval, setInterval } from 'node:timers'
-import { sentError } from '../../../stack/base/sent-error.ts'
+import { serializeError } from '../../../stack/base/serialized-error.ts'
 import { listenOnSocket } from '../../../stack/host/socket-file.ts'
 import type { LabDirectory } from '../../state/lab-directory.ts'
 import { recordOf } from '../../state/marks.ts'
 import {
-  OWNER_SILENCE_MS,
+  OWNER_TIMEOUT_MS,
   type OwnerAnswer,
   recordSpawned,
   type SpawnedState,
@@ -22,7 +22,7 @@ export interface OwnedProgram {
   /** True once its first run has been ready. */
   readonly hasStarted: boolean
   /** Runs it unless it runs, and waits until it is ready. @param turn - must resolve before it runs */
-  ensureRuns(turn: Promise<unknown>): Promise<void>
+  ensureRunning(turn: Promise<unknown>): Promise<void>
   close(): Promise<void>
 }
 
@@ -71,21 +71,21 @@ export class ProgramOwner {
     const onData = (text: string): void => {
       call += text
       if (call.length > CALL_LENGTH_MAX) socket.destroy()
-      else if (call.endsWith('\n')) void this.answer(socket.off('data', onData), call)
+      else if (call.endsWith('\n')) void this.reply(socket.off('data', onData), call)
     }
     // A caller that has gone still gets its programs started.
     socket.on('error', () => {})
     socket.unref().setEncoding('utf8').on('data', onData)
   }
 
-  private async answer(socket: Socket, call: string): Promise<void> {
-    const heartbeat = setInterval(() => socket.write(' '), OWNER_SILENCE_MS / 10)
-    const answer: OwnerAnswer = await this.startOn(call).then(
+  private async reply(socket: Socket, call: string): Promise<void> {
+    const heartbeat = setInterval(() => socket.write(' '), OWNER_TIMEOUT_MS / 10)
+    const reply: OwnerAnswer = await this.startOn(call).then(
       () => ({}),
-      error => ({ error: sentError(error) }),
+      error => ({ error: serializeError(error) }),
     )
     clearInterval(heartbeat)
-    socket.end(JSON.stringify(answer))
+    socket.end(JSON.stringify(reply))
   }
 
   private async startOn(call: string): Promise<void> {
@@ -94,7 +94,7 @@ export class ProgramOwner {
     for (const [program, { after }] of this.programs) {
       if (!nodes.has(program.node)) continue
       const earlier = [...starts].flatMap(([other, start]) => (after.has(other) ? start : []))
-      starts.set(program, program.ensureRuns(Promise.allSettled(earlier)))
+      starts.set(program, program.ensureRunning(Promise.allSettled(earlier)))
     }
     for (const end of await Promise.allSettled(starts.values()))
       if (end.status === 'rejected') throw end.reason

@@ -45,7 +45,7 @@ export class ProgramRun {
     // A program need not read its input.
     started.stdin.on('error', () => {}).end(input ?? '')
     this.exited = started.exited.then(async exit => {
-      this.isExitKnown ||= started.wasHit()
+      this.isExitKnown ||= started.wasKilledByFault()
       started.stdin.destroy()
       await drain()
       this.exit = exit
@@ -100,22 +100,22 @@ export class ProgramRun {
 
   /** The error for a program that has exited with a failure. */
   failure(hint: string): StackError {
-    return this.error('ERR_HOST', endText(this.exit!), hint)
+    return this.error('ERR_HOST', formatExit(this.exit!), hint)
   }
 
   /** As in node:child_process, the error has the program's output. */
-  error(code: ErrorCode, what: string, given?: string): StackError {
+  error(code: ErrorCode, problem: string, given?: string): StackError {
     const [stdout = '', stderr = ''] = this.outputs.since(this.mark).map(String)
     const tail = (stderr.trim() || stdout.trim()).slice(-TAIL_LENGTH)
-    const hint = this.started.wasHit()
+    const hint = this.started.wasKilledByFault()
       ? ['a fault has ended its node', given ?? []].flat().join('; ')
       : (this.started.advice ?? given)
-    const error = new StackError(code, `${this.title} ${what}${tail && `\n${tail}`}`, hint ? { hint } : {})
+    const error = new StackError(code, `${this.title} ${problem}${tail && `\n${tail}`}`, hint ? { hint } : {})
     return Object.assign(error, this.exit, { stdout, stderr })
   }
 }
 
-export const endText = ({ exitCode, signal }: LabExit): string =>
+export const formatExit = ({ exitCode, signal }: LabExit): string =>
   `ended with ${describeEnd(exitCode, signal)}`
 
 export async function pause(signal: AbortSignal | undefined): Promise<void> {

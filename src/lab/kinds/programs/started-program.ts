@@ -17,7 +17,7 @@ export interface StartedProgram {
   /** Never rejects. */
   readonly exited: Promise<LabExit>
   /** True if a fault of the node has ended the program, or is ending it. */
-  wasHit(): boolean
+  wasKilledByFault(): boolean
   /** A likely cause if the program fails. */
   readonly advice: string | null
   /** The verdict of the relay, for a program on a stack. It still works after the end. */

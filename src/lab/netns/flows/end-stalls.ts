@@ -17,8 +17,8 @@ export class EndStalls {
   watch<End extends { readonly done: Promise<void> }>(role: 'source' | 'sink', end: End): End {
     if (this.openEnds++ === 0) {
       const deviations = new Deviations(Date.now)
-      const place = `the ${role}s of kernel hosts`
-      this.current = { watch: new StallWatch({ place, deviations }, Date.now()), deviations }
+      const location = `the ${role}s of kernel hosts`
+      this.current = { watch: new StallWatch({ place: location, deviations }, Date.now()), deviations }
     }
     const release = (): void => {
       if (--this.openEnds > 0) return

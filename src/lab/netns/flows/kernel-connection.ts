@@ -1,6 +1,12 @@
 /** A TCP connection of a kernel host, as the sources and sinks of flows use it. */
 
-import { EDGES, FAILED, PEER_ENDED, READABLE, WRITABLE } from '../../../node/gateway/relay/host-sockets.ts'
+import {
+  EDGE_TRIGGERED,
+  FAILED,
+  PEER_CLOSED,
+  READABLE,
+  WRITABLE,
+} from '../../../node/gateway/relay/host-sockets.ts'
 import type {
   BufferMax,
   BulkConnection,
@@ -12,7 +18,7 @@ import type {
 import { ERRNO, hostError } from '../../../stack/host/host-error.ts'
 import { LITTLE_ENDIAN } from '../../../stack/host/netlink/netlink.ts'
 import { kernelSample } from '../../../stack/host/netlink/tcp-diag.ts'
-import { CALLS_IN_A_ROW, type FlowSockets, KERNEL_BLOCK_BYTES, SOL_SOCKET } from './kernel-sockets.ts'
+import { CONSECUTIVE_CALLS_MAX, type FlowSockets, KERNEL_BLOCK_BYTES, SOL_SOCKET } from './kernel-sockets.ts'
 
 export const SOL_TCP = 6
 export const TCP_CONGESTION = 13
@@ -48,8 +54,8 @@ export class KernelBulk implements BulkConnection {
   private input: 'open' | 'seen' | 'ended' = 'open'
   /** The errno of a read or write that failed. */
   private errno = 0
-  private callsInARow = 0
-  private isDue = false
+  private consecutiveCalls = 0
+  private isScheduled = false
   private last: SenderFigures | null = null
   private lastUnsent = 0
 
@@ -60,7 +66,7 @@ export class KernelBulk implements BulkConnection {
     this.isConnected = isConnected
     // A process that is killed must not leave its data in the lab.
     sockets.calls.socketResetOnClose(fd, 1)
-    sockets.watch(fd, this, READABLE | WRITABLE | PEER_ENDED | EDGES)
+    sockets.watch(fd, this, READABLE | WRITABLE | PEER_CLOSED | EDGE_TRIGGERED)
   }
 
   get local(): EndName {
@@ -76,7 +82,7 @@ export class KernelBulk implements BulkConnection {
     if (!this.hasRoom()) return 0
     const taken = bytes.subarray(0, KERNEL_BLOCK_BYTES - this.head.length)
     this.head = Buffer.concat([this.head, taken])
-    this.soon()
+    this.schedule()
     return taken.length
   }
 
@@ -144,7 +150,7 @@ export class KernelBulk implements BulkConnection {
     if (this.output !== 'open' || this.fd < 0) return
     this.output = 'closing'
     this.flush()
-    this.soon()
+    this.schedule()
   }
 
   abort(): void {
@@ -156,7 +162,7 @@ export class KernelBulk implements BulkConnection {
 
   ready(events: number): void {
     if (this.fd < 0) return
-    this.callsInARow = 0
+    this.consecutiveCalls = 0
     if ((events & FAILED) !== 0) this.errno ||= -this.sockets.calls.socketError(this.fd)
     if (this.errno !== 0) return this.finish(hostError(this.isConnected ? 'send' : 'connect', this.errno))
     if (!this.isConnected && (events & WRITABLE) !== 0) {
@@ -165,7 +171,7 @@ export class KernelBulk implements BulkConnection {
     }
     if (!this.isConnected) return
     this.flush()
-    if (this.fd >= 0 && this.input === 'open' && (events & (READABLE | PEER_ENDED)) !== 0) {
+    if (this.fd >= 0 && this.input === 'open' && (events & (READABLE | PEER_CLOSED)) !== 0) {
       if (this.onReadable === null) this.drain()
       else this.onReadable()
     }
@@ -183,17 +189,17 @@ export class KernelBulk implements BulkConnection {
 
   /** On a fast link the kernel never makes a sender wait, nor runs out of data for a receiver. */
   private mayCall(): boolean {
-    if (++this.callsInARow <= CALLS_IN_A_ROW) return true
-    this.soon()
+    if (++this.consecutiveCalls <= CONSECUTIVE_CALLS_MAX) return true
+    this.schedule()
     return false
   }
 
   /** Goes on without an event of the kernel. */
-  private soon(): void {
-    if (this.isDue) return
-    this.isDue = true
+  private schedule(): void {
+    if (this.isScheduled) return
+    this.isScheduled = true
     setImmediate(() => {
-      this.isDue = false
+      this.isScheduled = false
       this.ready(READABLE)
     })
   }
@@ -202,7 +208,7 @@ export class KernelBulk implements BulkConnection {
     while (this.fd >= 0 && this.isConnected && this.head.length + this.padding > 0) {
       const size = Math.min(KERNEL_BLOCK_BYTES, this.head.length + this.padding)
       const sent = this.sockets.write(this.fd, this.head, size)
-      if (sent < 0) return this.refused(-sent)
+      if (sent < 0) return this.onErrno(-sent)
       this.padding -= Math.max(0, sent - this.head.length)
       this.head = this.head.subarray(sent)
     }
@@ -215,18 +221,18 @@ export class KernelBulk implements BulkConnection {
   private read(size: number, into?: Uint8Array): number {
     if (this.fd < 0 || this.input !== 'open') return 0
     const got = this.sockets.read(this.fd, size, into)
-    if (got < 0) this.refused(-got)
+    if (got < 0) this.onErrno(-got)
     if (got === 0) {
       this.input = 'seen'
-      this.soon()
+      this.schedule()
     }
     return Math.max(0, got)
   }
 
-  private refused(errno: number): void {
+  private onErrno(errno: number): void {
     if (errno === ERRNO.EAGAIN) return
     this.errno ||= errno
-    this.soon()
+    this.schedule()
   }
 
   private finish(error: Error | null): void {

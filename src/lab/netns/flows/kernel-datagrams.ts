@@ -1,6 +1,6 @@
 /** The UDP sockets of a kernel host, as the sources and sinks of flows use them. */
 
-import { EDGES, READABLE, WRITABLE } from '../../../node/gateway/relay/host-sockets.ts'
+import { EDGE_TRIGGERED, READABLE, WRITABLE } from '../../../node/gateway/relay/host-sockets.ts'
 import type { DatagramFlow, DatagramListener, EndName } from '../../../node/services/iperf/bulk.ts'
 import { ERRNO, hostError } from '../../../stack/host/host-error.ts'
 import { type FlowSockets, KERNEL_BLOCK_BYTES, SOL_SOCKET } from './kernel-sockets.ts'
@@ -11,9 +11,9 @@ const DROPS = 8
 const RECEIVE_BUFFER_BYTES = 16 * 1024 * 1024
 /** Words of a train in native-shims/udp.c, and the indexes of its data's offset and size. */
 const [TRAIN_WORDS, OFFSET, BYTES] = [9, 6, 7]
-const READ_AT_ONCE = 32
-const trains = new Int32Array(READ_AT_ONCE * TRAIN_WORDS)
-const received = new Uint8Array(READ_AT_ONCE * KERNEL_BLOCK_BYTES)
+const READ_BATCH = 32
+const trains = new Int32Array(READ_BATCH * TRAIN_WORDS)
+const received = new Uint8Array(READ_BATCH * KERNEL_BLOCK_BYTES)
 
 /** A sender on a connected socket. It reads nothing, since a sink never replies. */
 export function sendingFlow(sockets: FlowSockets, fd: number, remote: EndName): DatagramFlow {
@@ -44,7 +44,7 @@ export function sendingFlow(sockets: FlowSockets, fd: number, remote: EndName): 
     isBlocked = false
     flow.onWritable?.()
   }
-  sockets.watch(fd, { ready }, WRITABLE | EDGES)
+  sockets.watch(fd, { ready }, WRITABLE | EDGE_TRIGGERED)
   return flow
 }
 
@@ -74,7 +74,7 @@ export function datagramListener(
     },
   }
   const ready = (): void => {
-    const count = calls.udpReceive(fd, received, trains, READ_AT_ONCE)
+    const count = calls.udpReceive(fd, received, trains, READ_BATCH)
     for (let at = 0; isOpen && at < count * TRAIN_WORDS; at += TRAIN_WORDS) {
       const [offset, size] = [trains[at + OFFSET]!, trains[at + BYTES]!]
       listener.onDatagram?.(received.subarray(offset, offset + size), size)

@@ -3,7 +3,7 @@
 import { existsSync } from 'node:fs'
 import type { NoteDeviation } from '../../../node/flows/channel-client.ts'
 import type { FlowContext } from '../../../node/flows/context.ts'
-import { EDGES, READABLE } from '../../../node/gateway/relay/host-sockets.ts'
+import { EDGE_TRIGGERED, READABLE } from '../../../node/gateway/relay/host-sockets.ts'
 import type {
   BufferMax,
   BulkConnection,
@@ -52,8 +52,8 @@ export class KernelNetwork implements FlowNetwork {
     return sockets.open(this.namespace, family, SOCK_STREAM, fd => {
       orThrow(this.configure(fd, family, settings), `use the congestion control ${settings.congestion}`)
       if (localPort !== undefined) sockets.bind(fd, family, localPort)
-      const begun = sockets.calls.socketConnect(fd, address, port)
-      if (begun !== -ERRNO.EINPROGRESS) orThrow(begun, 'connect')
+      const result = sockets.calls.socketConnect(fd, address, port)
+      if (result !== -ERRNO.EINPROGRESS) orThrow(result, 'connect')
       return new KernelBulk(sockets, fd, false, this.bufferMax)
     })
   }
@@ -75,7 +75,7 @@ export class KernelNetwork implements FlowNetwork {
       const ready = (): void => {
         while (isOpen && this.accept(fd, listener));
       }
-      sockets.watch(fd, { ready }, READABLE | EDGES)
+      sockets.watch(fd, { ready }, READABLE | EDGE_TRIGGERED)
       return listener
     })
   }

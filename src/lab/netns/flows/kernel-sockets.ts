@@ -13,7 +13,7 @@ import type { Mblk } from '../../../stack/streams/mblk/mblk.ts'
 /** Most bytes of one read or write. */
 export const KERNEL_BLOCK_BYTES = 65_536
 /** Most reads or writes of one socket before the others have their turn. */
-export const CALLS_IN_A_ROW = 16
+export const CONSECUTIVE_CALLS_MAX = 16
 
 export const SOL_SOCKET = 1
 const [IPPROTO_IP, IP_TOS] = [0, 1]
@@ -39,8 +39,8 @@ export class FlowSockets {
 
   /** Makes a socket in a namespace, and closes it again if `prepare` throws. */
   open<T>(namespace: string, family: 4 | 6, type: number, prepare: (fd: number) => T): T {
-    const made = insideNamespace(this.calls, namespace, () => this.calls.socketOpen(family, type, 0))
-    const fd = orThrow(made, 'open a socket')
+    const opened = insideNamespace(this.calls, namespace, () => this.calls.socketOpen(family, type, 0))
+    const fd = orThrow(opened, 'open a socket')
     try {
       return prepare(fd)
     } catch (error) {

@@ -7,13 +7,13 @@ import { spawn } from 'node:child_process'
 import { setMaxListeners } from 'node:events'
 import type { Duplex } from 'node:stream'
 import { ControlClient } from '../../../node/control/client.ts'
-import { FLOWS_PROTOCOL, failureText, type OpenCommand } from '../../../node/flows/channel.ts'
+import { FLOWS_PROTOCOL, formatFlowError, type OpenCommand } from '../../../node/flows/channel.ts'
 import {
-  CHANNEL_ANSWER_MS,
+  CHANNEL_TIMEOUT_MS,
   ChannelClient,
   type NoteDeviation,
   type NoteStall,
-  silence,
+  timeoutMessage,
 } from '../../../node/flows/channel-client.ts'
 import type { FlowNode, OpenSink, OpenSource, ReceivedFlow, SentFlow } from '../../../node/flows/orders.ts'
 import { compiledFile } from '../../../stack/host/package-path.ts'
@@ -75,7 +75,7 @@ export class RealTimeNodes {
     const owner = isKernel ? `the process for the ${role}s of kernel hosts` : name
     const known = this.channels.get(owner)
     const open = await known?.catch(() => null)
-    if (open?.ended === null) return open
+    if (open?.endReason === null) return open
     // Another caller may have begun to connect meanwhile.
     if (this.channels.get(owner) === known) this.channels.set(owner, this.connect(owner, isKernel))
     return await this.channels.get(owner)!
@@ -99,19 +99,19 @@ export class RealTimeNodes {
 
   private async upgrade(name: string): Promise<Duplex> {
     const control = new ControlClient(new LabDirectory(this.topology.name).socket(name))
-    const over = new AbortController()
-    const giveUp = (): void => over.abort()
-    const timer = setTimeout(giveUp, CHANNEL_ANSWER_MS)
+    const finished = new AbortController()
+    const giveUp = (): void => finished.abort()
+    const timer = setTimeout(giveUp, CHANNEL_TIMEOUT_MS)
     this.closing.signal.addEventListener('abort', giveUp)
     try {
-      return (await control.upgrade('/flows', {}, FLOWS_PROTOCOL, over.signal)).socket
+      return (await control.upgrade('/flows', {}, FLOWS_PROTOCOL, finished.signal)).socket
     } catch (error) {
       this.closing.signal.throwIfAborted()
-      if (over.signal.aborted) throw new Error(silence(name))
+      if (finished.signal.aborted) throw new Error(timeoutMessage(name))
       const { code, cause } = error as { code?: string; cause?: unknown }
       // The socket's error is the cause if nothing answered. An answer of the node has none.
       const isDown = code === 'ERR_NOT_FOUND' && cause !== undefined
-      throw new Error(isDown ? `${name} does not run` : `${name}: ${failureText(error)}`)
+      throw new Error(isDown ? `${name} does not run` : `${name}: ${formatFlowError(error)}`)
     } finally {
       clearTimeout(timer)
       this.closing.signal.removeEventListener('abort', giveUp)

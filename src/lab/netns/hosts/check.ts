@@ -4,7 +4,7 @@ import { tryActions } from '../../../stack/host/enter.ts'
 import { ERRNO } from '../../../stack/host/host-error.ts'
 import { findProgram } from '../../../stack/host/privilege.ts'
 import { sysctlPath } from '../../../stack/host/sysctl.ts'
-import type { Complaint } from '../../topology/complaints.ts'
+import type { LabDiagnostic } from '../../topology/diagnostics.ts'
 import { nodesHere } from '../../topology/placement.ts'
 import { linksOf, type Topology } from '../../topology/topology.ts'
 import { podman } from './container.ts'
@@ -35,16 +35,16 @@ async function findImage(image: string): Promise<Verdict> {
   )
 }
 
-export async function checkHosts(topology: Topology): Promise<Complaint[]> {
-  const complaints: Complaint[] = []
+export async function checkHosts(topology: Topology): Promise<LabDiagnostic[]> {
+  const diagnostics: LabDiagnostic[] = []
   // The hosts of a range have the same settings.
   const verdicts = new Map<string, Verdict>()
   for (const { name, host: { workdir, image, sysctls = {} } = {} } of nodesHere(topology)) {
-    const check = async (keys: string[], subject: string, judge: () => Verdict | Promise<Verdict>) => {
+    const check = async (keys: string[], subject: string, validate: () => Verdict | Promise<Verdict>) => {
       const id = `${keys[0]} ${subject}`
-      if (!verdicts.has(id)) verdicts.set(id, await judge())
+      if (!verdicts.has(id)) verdicts.set(id, await validate())
       const message = verdicts.get(id)
-      if (message) complaints.push({ path: ['nodes', name, ...keys], message })
+      if (message) diagnostics.push({ path: ['nodes', name, ...keys], message })
     }
     if (workdir !== undefined)
       await check(['workdir'], workdir, () =>
@@ -60,5 +60,5 @@ export async function checkHosts(topology: Topology): Promise<Complaint[]> {
       await check(['sysctls', setting], `${path} ${value}`, () => trySysctl(path, value))
     }
   }
-  return complaints
+  return diagnostics
 }

@@ -6,7 +6,7 @@ import { type ChildProcess, execFile, type SpawnOptions, spawn } from 'node:chil
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { StackError } from '../../../stack/base/errors.ts'
-import { enterWords } from '../../../stack/host/enter.ts'
+import { enterArgv } from '../../../stack/host/enter.ts'
 import type { ProcessRecord } from '../../state/journal.ts'
 import { holderOf, type LabDirectory } from '../../state/lab-directory.ts'
 import { isAlive, MARK_VARIABLE, recordOf } from '../../state/marks.ts'
@@ -26,9 +26,9 @@ const idOutside = (kind: 'uid' | 'gid'): string =>
     : String(process[`gete${kind}`]!())
 
 /** Without root, podman must use the lab's user namespace: from one of its own it could not join the host's network. */
-function podmanWords(holder: ProcessRecord | null = null): string[] {
+function podmanCommand(holder: ProcessRecord | null = null): string[] {
   if (!isInside() && process.geteuid!() === 0) return ['podman']
-  const enter = holder !== null && isAlive(holder) ? enterCommand('', holder) : enterWords(['user'])
+  const enter = holder !== null && isAlive(holder) ? enterCommand('', holder) : enterArgv(['user'])
   const ids = [`_CONTAINERS_ROOTLESS_UID=${idOutside('uid')}`, `_CONTAINERS_ROOTLESS_GID=${idOutside('gid')}`]
   const words = ['env', '_CONTAINERS_USERNS_CONFIGURED=done', ...ids, 'podman', '--cgroup-manager=cgroupfs']
   return isInside() ? words : [...enter, ...words]
@@ -36,7 +36,7 @@ function podmanWords(holder: ProcessRecord | null = null): string[] {
 
 /** @returns null on success, or else podman's message */
 export function podman(args: readonly string[], holder?: ProcessRecord | null): Promise<string | null> {
-  const [program, ...words] = [...podmanWords(holder), ...args]
+  const [program, ...words] = [...podmanCommand(holder), ...args]
   return new Promise(done => {
     execFile(program!, words, { timeout: PODMAN_MS, killSignal: 'SIGKILL' }, (error, _, stderr) =>
       done(error && (stderr.trim() || `podman ended with ${error.signal ?? error.code}`)),
@@ -101,7 +101,13 @@ export function spawnInContainer(
     })
   const isTerminal = stdio === 'inherit' && process.stdout.isTTY && process.stdin.isTTY
   const [program, ...words] = [
-    ...[...podmanWords(holder), 'exec', '--interactive', ...(isTerminal ? ['--tty'] : []), ...variables(env)],
+    ...[
+      ...podmanCommand(holder),
+      'exec',
+      '--interactive',
+      ...(isTerminal ? ['--tty'] : []),
+      ...variables(env),
+    ],
     ...(user === undefined ? [] : [`--user=${user}`]),
     ...(Array.isArray(stdio) && stdio.length > 3 ? [`--preserve-fds=${stdio.length - 3}`] : []),
     ...[readFileSync(directory.hostFile(name, 'container'), 'utf8'), ...command],

@@ -28,19 +28,19 @@ function withLateReplies(echo: Echo): Echo {
     lingering++
     const lingerMs = Math.max(timeoutMs, Math.min(LATE_MS_MAX, Math.max(LINGER_MS, 2 * slowestMs)))
     return new Promise((resolve, reject) => {
-      let isOver = false
+      let isFinished = false
       const timer = setTimeout(() => {
-        isOver = true
+        isFinished = true
         resolve({ kind: 'timeout', sequence })
       }, timeoutMs + START_MS)
-      const take = (result: EchoResult): void => {
+      const recordResult = (result: EchoResult): void => {
         if (result.kind === 'reply') slowestMs = Math.max(slowestMs, result.milliseconds)
-        const isLate = result.kind === 'reply' && (isOver || result.milliseconds > timeoutMs)
+        const isLate = result.kind === 'reply' && (isFinished || result.milliseconds > timeoutMs)
         if (isLate) onLate(result.milliseconds)
         resolve(isLate ? { kind: 'timeout', sequence } : result)
       }
       void echo({ ...request, timeoutMs: lingerMs })
-        .then(take, reject)
+        .then(recordResult, reject)
         .finally(() => {
           lingering--
           clearTimeout(timer)
@@ -67,7 +67,7 @@ export function hostEcho(lab: RunningLab, name: string): Echo {
       address,
     ]
     const options = { env: { LC_ALL: 'C' }, signal }
-    const began = performance.now()
+    const startMs = performance.now()
     const child = isIP(address)
       ? spawnInside(context, name, ping, words, options)
       : spawnWithView(context, lab.node(name), [ping, ...words], options)
@@ -75,7 +75,7 @@ export function hostEcho(lab: RunningLab, name: string): Echo {
     const [output, errors] = await Promise.all([text(child.stdout!), text(child.stderr!), ended])
     const [, from, hops, time] = /bytes from (\S+): .*ttl=(\d+)(?: time=([\d.]+))?/.exec(output) ?? []
     // A request of under 16 bytes has no room for ping's timestamp.
-    const milliseconds = Number(time ?? performance.now() - began)
+    const milliseconds = Number(time ?? performance.now() - startMs)
     if (from !== undefined) return { kind: 'reply', sequence, from, bytes, ttl: Number(hops), milliseconds }
     const reason =
       /^From .*/m.exec(output)?.[0].replace(' icmp_seq=1', ':') ?? errors.replace(/^\S*ping: /, '').trim()

@@ -9,7 +9,7 @@ import { withholdDescriptors } from '../../../stack/host/process/processes.ts'
 import { setSysctl } from '../../../stack/host/sysctl.ts'
 import { openHostPorts } from '../../state/host-ports.ts'
 import { endProcesses, isAlive, signalAll } from '../../state/marks.ts'
-import { markProgramsHit } from '../../state/outside-programs.ts'
+import { markProgramsKilled } from '../../state/outside-programs.ts'
 import { cidrAddress } from '../../topology/addressing.ts'
 import type { LabNode } from '../../topology/topology.ts'
 import { announceHost } from '../announce.ts'
@@ -18,7 +18,7 @@ import { reserveNeighbours } from '../neighbours.ts'
 import { certify, type LabProcessContext, nodeStart, spawnInside } from '../node-process.ts'
 import type { RunningLab } from '../running-lab.ts'
 import { removeContainers, startContainer } from './container.ts'
-import { makeOwnRun } from './own-run.ts'
+import { makePrivateRunDir } from './own-run.ts'
 import { type HostStart, runPrograms } from './programs.ts'
 import {
   containerInit,
@@ -78,7 +78,7 @@ export async function startHost(start: HostStart): Promise<void> {
   reserveNeighbours(context, [node.name])
   await certify(context, node)
   if (node.exec.length === 0 && node.host === undefined && node.ports === undefined) return
-  makeOwnRun(context.directory, node.name)
+  makePrivateRunDir(context.directory, node.name)
   // Do not pass on our descriptors: a daemon would hold them open.
   withholdDescriptors()
   if (node.ports?.length) await startPortProxy(context, node)
@@ -86,7 +86,7 @@ export async function startHost(start: HostStart): Promise<void> {
   await runPrograms(start)
 }
 
-const silence = (lab: RunningLab, name: string, isOn: boolean): void =>
+const setSilent = (lab: RunningLab, name: string, isOn: boolean): void =>
   lab.links(name, control => control.setBlackholeRule(isOn))
 
 async function endPrograms(
@@ -94,7 +94,7 @@ async function endPrograms(
   name: string,
   isOrderly: boolean,
 ): Promise<void> {
-  markProgramsHit(directory, name)
+  markProgramsKilled(directory, name)
   // A container's first process comes last, since its end kills all others.
   const init = containerInit(directory, name)
   const programs = isOrderly ? hostProcesses(context, name).filter(({ pid }) => pid !== init?.pid) : []
@@ -107,17 +107,17 @@ async function endPrograms(
 export async function stopHost(
   lab: RunningLab,
   name: string,
-  how: 'kill' | 'stop' | 'power-off',
+  mode: 'kill' | 'stop' | 'power-off',
 ): Promise<void> {
-  silence(lab, name, how === 'power-off')
-  const action = how === 'kill' ? {} : { action: how }
+  setSilent(lab, name, mode === 'power-off')
+  const action = mode === 'kill' ? {} : { action: mode }
   lab.record({ kind: 'stopped', node: name, ...action, us: hostNowUs() })
-  await endPrograms(lab, name, how === 'stop')
-  silence(lab, name, true)
+  await endPrograms(lab, name, mode === 'stop')
+  setSilent(lab, name, true)
 }
 
 /** Starts a kernel host that is stopped or not healthy. After a failure it is stopped. @throws StackError */
-export async function startHostAgain(lab: RunningLab, name: string, signal?: AbortSignal): Promise<void> {
+export async function restartHost(lab: RunningLab, name: string, signal?: AbortSignal): Promise<void> {
   const node = lab.node(name)
   if (node.kind !== 'linux') throw new StackError('ERR_BAD_ARGUMENT', `${name} is not a kernel host`)
   if (['up', 'paused'].includes(hostState(lab.summary(), name)) && hostProblem(lab.directory, name) === null)
@@ -125,7 +125,7 @@ export async function startHostAgain(lab: RunningLab, name: string, signal?: Abo
       hint: 'if it is paused, "lab fault continue" resumes it',
     })
   await endPrograms(lab, name, false)
-  silence(lab, name, false)
+  setSilent(lab, name, false)
   lab.record({ kind: 'process', node: name, us: hostNowUs() })
   try {
     await startHost({ context: lab.context, node, signal, timeoutMs: HEALTH_TIMEOUT_MS, isAgain: true })
@@ -141,7 +141,7 @@ export async function startHostAgain(lab: RunningLab, name: string, signal?: Abo
 /** No program runs while the host is silent, since its sends would fail. */
 export function signalHost(lab: RunningLab, name: string, signal: 'SIGSTOP' | 'SIGCONT'): void {
   const { context } = lab
-  if (signal === 'SIGCONT') silence(lab, name, false)
+  if (signal === 'SIGCONT') setSilent(lab, name, false)
   signalAll(() => hostProcesses(context, name), signal)
-  if (signal === 'SIGSTOP') silence(lab, name, true)
+  if (signal === 'SIGSTOP') setSilent(lab, name, true)
 }

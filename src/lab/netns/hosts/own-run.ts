@@ -20,7 +20,7 @@ import type { LabDirectory } from '../../state/lab-directory.ts'
 const RESOLV = '/etc/resolv.conf'
 
 /** Daemons expect the folders that their packages made at boot, such as /run/sshd, so these are there, empty. */
-export function makeOwnRun(directory: LabDirectory, node: string): string {
+export function makePrivateRunDir(directory: LabDirectory, node: string): string {
   const own = directory.hostFile(node, 'run')
   if (mkdirSync(own, { recursive: true }) === undefined) return own
   chmodSync(own, 0o755)

@@ -6,10 +6,10 @@
 import { createSocket, type SocketType } from 'node:dgram'
 import { connect, createServer, isIP, type LookupFunction } from 'node:net'
 import { relayDatagrams } from '../../../node/process/datagram-relay.ts'
-import { entranceOfProcess } from '../../../node/process/entrance.ts'
+import { processPortImpairer } from '../../../node/process/port-impairer.ts'
 import { userOfClient } from '../../../stack/host/local-user.ts'
 import { relay } from '../../../stack/socket/relay.ts'
-import { relayStranger } from './stranger-connection.ts'
+import { relayExternalClient } from './external-connection.ts'
 
 const CONNECTIONS_MAX = 1_024
 const [list = '', ...own] = process.argv.slice(2)
@@ -24,9 +24,9 @@ function serveTcp(fd: number, port: number): void {
   const listener = createServer(options, socket => {
     const isOwn = userOfClient(socket, 3 + targets.length) === 'own'
     const { remoteAddress } = socket
-    entranceOfProcess(port)!.admit(socket, client => {
+    processPortImpairer(port)!.admit(socket, client => {
       if (isOwn) void relay(client, connect(target))
-      else void relayStranger(client, remoteAddress, localPort => connect({ ...target, localPort }))
+      else void relayExternalClient(client, remoteAddress, localPort => connect({ ...target, localPort }))
     })
   })
   listener.maxConnections = CONNECTIONS_MAX
@@ -36,7 +36,7 @@ function serveTcp(fd: number, port: number): void {
 function serveUdp(fd: number, port: number, type: SocketType): void {
   const { address, family } = addresses[0]!
   relayDatagrams(createSocket(type).bind({ fd }), {
-    entrance: entranceOfProcess(port),
+    entrance: processPortImpairer(port),
     open: async () => ({ socket: createSocket(family === 4 ? 'udp4' : 'udp6'), address, port }),
   })
 }

@@ -27,7 +27,7 @@ const SETTLE_POLLS = 20
 
 const IN_BACKGROUND = /[^&\\]&\s*(#.*\s*)?$/
 /** For a later start: `ip` and `tc` succeed in adding what an earlier start has added, so the command goes on. */
-const ADD_AGAIN = `add_again() {
+const IDEMPOTENT_ADD = `add_again() {
   case " $* " in *' add '* | *' a '*) ;; *) command "$@"; return ;; esac
   { refusal=$(LC_ALL=C command "$@" 2>&1 >&7); } 7>&1 && return
   case $refusal in *exists* | *'already assigned'* | *'Exclusivity flag'*) ;; *) echo "$refusal" >&2; false ;; esac
@@ -59,7 +59,7 @@ function startShell({ context, node, isAgain }: HostStart, command: string, outp
   const failures = openSync(directory.hostFile(node.name, 'failures'), 'a')
   try {
     const words = ['/bin/sh', '-c', IN_BACKGROUND.test(command) ? WATCHED : PLAIN, '/bin/sh', command]
-    if (isAgain) words.push(ADD_AGAIN)
+    if (isAgain) words.push(IDEMPOTENT_ADD)
     const cwd = readFileSync(directory.hostFile(node.name, 'folder'), 'utf8')
     const stdio = ['ignore' as const, output, output, output, failures]
     return spawnProgram(context, node, words, { stdio, detached: true, ...(existsSync(cwd) && { cwd }) })
@@ -70,7 +70,7 @@ function startShell({ context, node, isAgain }: HostStart, command: string, outp
 }
 
 /** @returns null for success, `timeout`, or how the process has ended */
-async function failureOf(
+async function waitForFailure(
   child: ChildProcess,
   timeoutMs: number,
   signal?: AbortSignal,
@@ -89,15 +89,15 @@ async function failureOf(
 async function runCommand(start: HostStart, command: string): Promise<void> {
   const { context, node, signal } = start
   const output = openSync(context.directory.log(node.name), 'a', 0o600)
-  const end = await failureOf(startShell(start, command, output), EXEC_TIMEOUT_MS, signal)
+  const end = await waitForFailure(startShell(start, command, output), EXEC_TIMEOUT_MS, signal)
   if (end === null) return
   const tail = logTail(context.directory, node.name)
-  const what = `${node.name}: "${command}"`
+  const subject = `${node.name}: "${command}"`
   if (end === 'timeout')
-    throw new StackError('ERR_HOST', `${what} still runs after ${EXEC_TIMEOUT_MS / 1_000} s\n${tail}`, {
+    throw new StackError('ERR_HOST', `${subject} still runs after ${EXEC_TIMEOUT_MS / 1_000} s\n${tail}`, {
       ...(!IN_BACKGROUND.test(command) && { hint: 'end the command of a server with &' }),
     })
-  throw new StackError('ERR_HOST', `${what} ended with ${end}\n${tail}`, {
+  throw new StackError('ERR_HOST', `${subject} ended with ${end}\n${tail}`, {
     ...(start.isAgain && {
       hint: 'a node keeps its interfaces and files, so its commands must be repeatable',
     }),
@@ -126,15 +126,16 @@ async function untilReady(start: HostStart, ready: string): Promise<void> {
   const isReady = async (): Promise<boolean> =>
     isPort
       ? listensOn(hostProcesses(context, node.name), Number(ready))
-      : (await failureOf(startShell(start, ready, openSync(output, 'w')), EXEC_TIMEOUT_MS, signal)) === null
+      : (await waitForFailure(startShell(start, ready, openSync(output, 'w')), EXEC_TIMEOUT_MS, signal)) ===
+        null
   do {
     if (await isReady()) return isPort ? expectListener(context, node.name, Number(ready)) : undefined
     await delay(POLL_MS)
     checkBackground(start)
   } while (performance.now() < deadline)
   if (!isPort) appendFileSync(context.directory.log(node.name), readFileSync(output))
-  const what = isPort ? `no program has listened on TCP port ${ready}` : `"${ready}" has not succeeded`
-  throw nodeFailure(context, node, `is not ready: ${what} in ${timeoutMs / 1_000} s`)
+  const problem = isPort ? `no program has listened on TCP port ${ready}` : `"${ready}" has not succeeded`
+  throw nodeFailure(context, node, `is not ready: ${problem} in ${timeoutMs / 1_000} s`)
 }
 
 export const hasCommands = ({ exec, host }: Pick<LabNode, 'exec' | 'host'>): boolean =>

@@ -20,10 +20,10 @@ export class SharedProcess {
   private readonly name: string
   private readonly namespaces: string
   private readonly orders: JournalTail
-  private readonly answers: LabJournal
+  private readonly replies: LabJournal
   private readonly nodes: SharedNodes
   /** The lives that have not ended, by id. */
-  private readonly lives = new Map<string, SharedIncarnation>()
+  private readonly incarnations = new Map<string, SharedIncarnation>()
   private isClosing = false
   private isLabEnding = false
 
@@ -44,7 +44,7 @@ export class SharedProcess {
     this.name = name
     this.namespaces = namespaces
     this.orders = new JournalTail(directory.journal, offset)
-    this.answers = new LabJournal(directory.journal)
+    this.replies = new LabJournal(directory.journal)
   }
 
   /** Runs until a signal ends the process, or the lab's journal is gone. */
@@ -68,41 +68,41 @@ export class SharedProcess {
     for (const entry of this.isClosing ? [] : this.orders.read()) {
       // After an interrupted removal, the lab may be used again.
       if (entry.kind === 'removing' || entry.kind === 'order') this.isLabEnding = entry.kind === 'removing'
-      if (entry.kind === 'order' && entry.to === this.name) this.obey(entry)
+      if (entry.kind === 'order' && entry.to === this.name) this.execute(entry)
     }
   }
 
-  private obey(order: OrderEntry): void {
+  private execute(order: OrderEntry): void {
     const { action } = order
-    const incarnation = this.lives.get(order.life)
-    if (action === 'start') this.begin(order)
-    else if (incarnation === undefined) this.answer(order, 'ended')
+    const incarnation = this.incarnations.get(order.life)
+    if (action === 'start') this.startIncarnation(order)
+    else if (incarnation === undefined) this.reply(order, 'ended')
     else if (action === 'pause') {
       incarnation.pause()
-      this.answer(order, 'paused')
+      this.reply(order, 'paused')
     } else if (action === 'continue') {
       incarnation.resume()
-      this.answer(order, 'running')
+      this.reply(order, 'running')
     } else incarnation.end(action)
   }
 
-  private begin(order: OrderEntry): void {
+  private startIncarnation(order: OrderEntry): void {
     const { directory } = this
     const log = directory.log(order.node)
     const namespace = netnsPath(namespaceName(directory.lab, order.node), this.namespaces)
     const file = directory.nodeFile(order.node)
     const incarnation = this.nodes.start({ file, log, namespace, hosts: directory.sharedHosts })
-    this.lives.set(order.life, incarnation)
+    this.incarnations.set(order.life, incarnation)
     void incarnation.ended.then(end => {
-      this.lives.delete(order.life)
+      this.incarnations.delete(order.life)
       // The end of the whole process is recorded by its shell.
       if (this.isClosing) return
       recordEnd(log, end)
-      this.answer(order, 'ended')
+      this.reply(order, 'ended')
     })
   }
 
-  private answer({ node, life }: OrderEntry, state: LifecycleState): void {
-    this.answers.write({ kind: 'life', node, life, state })
+  private reply({ node, life }: OrderEntry, state: LifecycleState): void {
+    this.replies.write({ kind: 'life', node, life, state })
   }
 }

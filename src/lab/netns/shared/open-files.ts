@@ -32,7 +32,7 @@ function openFilesMax(pid: number | 'self'): number {
 const sum = (numbers: readonly number[]): number => numbers.reduce((all, one) => all + one, 0)
 
 /** @returns a function from the number of processes to the limit that each needs, whichever of these nodes it gets */
-function filesOf(topology: Topology, nodes: readonly LabNode[]): (processes: number) => number {
+function requiredFileLimit(topology: Topology, nodes: readonly LabNode[]): (processes: number) => number {
   const links = nodes.map(({ name }) => linksOf(topology, name).length + Number(topology.uplink === name))
   const services = nodes.map(node => Object.keys(node.services).length)
   const held = nodes.map((_, i) => NODE_FILES + LINK_FILES * links[i]! + SERVICE_FILES * services[i]!)
@@ -61,12 +61,12 @@ export function checkOpenFiles(context: LabProcessContext, staying: readonly Pro
   const limit = Math.min(openFilesMax('self'), ...limits)
   const stacks = nodesHere(topology).filter(({ kind }) => kind !== 'linux')
   // To find the nodes that share takes time, and mostly the limit is far away.
-  if (filesOf(topology, stacks)(processes) <= limit) return
+  if (requiredFileLimit(topology, stacks)(processes) <= limit) return
   const sharing = stacks.filter(node =>
     sharesProcess(context.features, topology, node, configOf(context, node)),
   )
   const { length } = sharing
-  const filesFor = filesOf(topology, sharing)
+  const filesFor = requiredFileLimit(topology, sharing)
   const needed = filesFor(processes)
   if (length === 0 || needed <= limit) return
   const enough = sharing.map((_, i) => i + 1).find(count => filesFor(count) <= limit)

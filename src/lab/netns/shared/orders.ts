@@ -38,7 +38,7 @@ export function sendOrder(
   signalProcess(process, ORDER_SIGNAL)
 }
 
-export const stuckRemedy = (lab: string, pid: number): string =>
+export const stuckHint = (lab: string, pid: number): string =>
   `"kill -KILL ${pid}" ends the shared process with all its nodes, and "putnext lab fault reset --lab ${lab}" starts them again`
 
 /** @throws StackError `ERR_BUSY` if the node's log says that its process is stuck, which then obeys no order */
@@ -49,7 +49,7 @@ export function refuseStuck(directory: LabDirectory, { node, process }: OrderedI
     'ERR_BUSY',
     `the shared process of ${directory.lab}/${node} takes no orders: ${stall}`,
     {
-      hint: stuckRemedy(directory.lab, process.pid),
+      hint: stuckHint(directory.lab, process.pid),
     },
   )
 }
@@ -57,9 +57,9 @@ export function refuseStuck(directory: LabDirectory, { node, process }: OrderedI
 /** An order that has been sent. One of its two waits must follow. */
 export class PendingOrder {
   private readonly directory: LabDirectory
-  private readonly life: OrderedIncarnation
+  private readonly incarnation: OrderedIncarnation
   private readonly action: LifecycleCommand
-  private readonly answers: JournalTail
+  private readonly replies: JournalTail
   private readonly deadline = performance.now() + ORDER_MS
   private stallCheckAt = performance.now() + STALL_POLL_MS
 
@@ -69,25 +69,25 @@ export class PendingOrder {
     action: Exclude<LifecycleCommand, 'start'>,
   ) {
     this.directory = directory
-    this.life = incarnation
+    this.incarnation = incarnation
     this.action = action
-    this.answers = new JournalTail(directory.journal, 'end')
+    this.replies = new JournalTail(directory.journal, 'end')
     using journal = new LabJournal(directory.journal)
     sendOrder(journal, incarnation, action)
   }
 
   /**
    * Waits until the order has taken effect, or the node has ended.
-   * @returns false if `patienceMs` have passed first
+   * @returns false if `graceMs` have passed first
    * @throws StackError `ERR_TIMED_OUT`, `ERR_BUSY`
    */
-  async wait(patienceMs = Number.POSITIVE_INFINITY): Promise<boolean> {
-    const end = performance.now() + patienceMs
+  async wait(graceMs = Number.POSITIVE_INFINITY): Promise<boolean> {
+    const end = performance.now() + graceMs
     try {
       for (; !this.isDone(); await delay(POLL_MS)) if (performance.now() >= end) return false
       return true
     } finally {
-      this.answers.close()
+      this.replies.close()
     }
   }
 
@@ -97,20 +97,20 @@ export class PendingOrder {
     try {
       while (!this.isDone()) Atomics.wait(sleeper, 0, 0, POLL_MS)
     } finally {
-      this.answers.close()
+      this.replies.close()
     }
   }
 
   private isDone(): boolean {
-    const { id, node, process } = this.life
+    const { id, node, process } = this.incarnation
     const wanted: LifecycleState[] = ['ended']
     if (this.action === 'pause') wanted.push('paused')
     if (this.action === 'continue') wanted.push('running')
-    const entries = this.answers.read()
+    const entries = this.replies.read()
     if (entries.some(one => one.kind === 'life' && one.life === id && wanted.includes(one.state))) return true
     if (!isAlive(process)) return true
     if (performance.now() >= this.stallCheckAt) {
-      refuseStuck(this.directory, this.life)
+      refuseStuck(this.directory, this.incarnation)
       this.stallCheckAt = performance.now() + STALL_POLL_MS
     }
     if (performance.now() < this.deadline) return false

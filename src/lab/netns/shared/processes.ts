@@ -8,7 +8,7 @@ import { randomBytes } from 'node:crypto'
 import { statSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
 import { StackError } from '../../../stack/base/errors.ts'
-import { enterWords } from '../../../stack/host/enter.ts'
+import { enterArgv } from '../../../stack/host/enter.ts'
 import { compiledFile } from '../../../stack/host/package-path.ts'
 import { endOf, endText, shareEnd } from '../../../stack/host/process/process-end.ts'
 import { BOARD_VARIABLE } from '../../../stack/machine/host.ts'
@@ -41,7 +41,7 @@ function startProcess(
   args.push(String(statSync(directory.journal).size))
   if (topology.shareModules) args.push('modules')
   // In an empty network namespace, a socket that is opened by mistake reaches neither the host nor a node.
-  const command = [...enterWords(['network']), process.execPath, compiledFile('lab/shared.js'), ...args]
+  const command = [...enterArgv(['network']), process.execPath, compiledFile('lab/shared.js'), ...args]
   const env = { [BOARD_VARIABLE]: directory.loadBoard }
   const { record } = spawnCommand(site.mark, command, directory.log(name), env)
   if (record === null) throw cannotStart('a shared process')

@@ -2,13 +2,13 @@
 import type { NodeConfigInput } from '../../../node/config/schema.ts'
 import type { Features } from '../../../node/features.ts'
 import { reasonForOwnProcess } from '../../../node/process/sharing.ts'
-import { grantedCpus } from '../../../stack/host/process/granted.ts'
-import { endingTurn, graceMsOf, LAST_TURN } from '../../file/dependencies.ts'
+import { availableCpus } from '../../../stack/host/process/resource-limits.ts'
+import { graceMsOf, LAST_STOP_ORDER, stopOrder } from '../../file/dependencies.ts'
 import type { LabNode, Topology } from '../../topology/topology.ts'
 
 /** Largest number of shared processes on this machine; 0 in a lab that has none. */
 export const sharedProcessesMax = ({ shareProcesses = 0 }: Topology): number =>
-  shareProcesses === true ? grantedCpus() : shareProcesses
+  shareProcesses === true ? availableCpus() : shareProcesses
 
 /**
  * Says why a node needs a process of its own in a lab that shares processes.
@@ -23,7 +23,7 @@ export function ownProcessReason(
 ): string | null {
   if (node.ownProcess === true) return 'it has "ownProcess: true"'
   if ((node.ports ?? []).length > 0) return 'it publishes ports on the host'
-  const endsApart = endingTurn(features, node) < LAST_TURN || graceMsOf(features, node) > 0
+  const endsApart = stopOrder(features, node) < LAST_STOP_ORDER || graceMsOf(features, node) > 0
   return (
     reasonForOwnProcess(features, config, shareModules) ??
     (endsApart ? 'its services must end before other nodes do' : null)

@@ -22,7 +22,7 @@ export class ScriptArguments {
     const value = this.raw(name)
     if (value === undefined && fallback !== undefined) return fallback
     if (typeof value === 'number' && Number.isInteger(value) && value >= least && value <= most) return value
-    throw bad(name, value, `a whole number from ${least} to ${most}`)
+    throw badArgument(name, value, `a whole number from ${least} to ${most}`)
   }
 
   flag(name: string, fallback = false): boolean {
@@ -30,21 +30,21 @@ export class ScriptArguments {
     if (value === undefined) return fallback
     if (typeof value === 'boolean') return value
     if (value === 0 || value === 1) return value === 1
-    throw bad(name, value, 'true or false')
+    throw badArgument(name, value, 'true or false')
   }
 
   string(name: string, fallback?: string): string {
     const value = this.raw(name)
     if (value === undefined && fallback !== undefined) return fallback
     if (typeof value === 'string') return value
-    throw bad(name, value, 'text')
+    throw badArgument(name, value, 'text')
   }
 
   choice<T extends string>(name: string, choices: readonly T[], fallback?: T): T {
     const value = this.raw(name)
     if (value === undefined && fallback !== undefined) return fallback
     const found = choices.find(one => one === value)
-    if (found === undefined) throw bad(name, value, `one of ${choices.join(', ')}`)
+    if (found === undefined) throw badArgument(name, value, `one of ${choices.join(', ')}`)
     return found
   }
 
@@ -53,14 +53,14 @@ export class ScriptArguments {
     if (value === undefined) return undefined
     if (typeof value === 'object' && value !== null && !Array.isArray(value))
       return value as Record<string, unknown>
-    throw bad(name, value, 'an object')
+    throw badArgument(name, value, 'an object')
   }
 
   strings(name: string): readonly string[] | undefined {
     const value = this.raw(name)
     if (value === undefined) return undefined
     if (Array.isArray(value) && value.every(one => typeof one === 'string')) return value as string[]
-    throw bad(name, value, 'a list of text')
+    throw badArgument(name, value, 'a list of text')
   }
 
   /** @throws Misuse if there is a field that the command did not read */
@@ -72,8 +72,8 @@ export class ScriptArguments {
   }
 }
 
-function bad(name: string, value: unknown, expected: string): Misuse {
-  const shown =
+function badArgument(name: string, value: unknown, expected: string): Misuse {
+  const problem =
     value === undefined ? 'is missing: it has to be' : `${JSON.stringify(value)?.slice(0, 80)} is not`
-  return new Misuse('bad-argument', `${name} ${shown} ${expected}`)
+  return new Misuse('bad-argument', `${name} ${problem} ${expected}`)
 }

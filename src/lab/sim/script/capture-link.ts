@@ -84,7 +84,7 @@ export class CaptureLink {
    * @param gsoSize - segment size of a super-segment; 0 for an ordinary packet
    * @returns false when no block is left
    */
-  bring(packet: Uint8Array, gsoSize: number): boolean {
+  inject(packet: Uint8Array, gsoSize: number): boolean {
     const { arena } = this.stream.runtime
     // An empty packet becomes a message of one empty block, like an empty read from a device.
     const mp = packet.length === 0 ? allocb(arena, 0) : messageFrom(arena, packet, 0, packet.length, 'kernel')
@@ -114,28 +114,28 @@ export class CaptureLink {
   private writePut(q: Queue<CaptureLink>, mp: Mblk): void {
     if (mp.type !== M_DATA) driverControl(q, mp, this.info)
     else if (this.isBlocked || q.first !== null) putq(q, mp)
-    else this.keep(mp)
+    else this.capture(mp)
   }
 
   private writeService(q: Queue<CaptureLink>): void {
     while (!this.isBlocked) {
       const mp = getq(q)
       if (mp === null) return
-      this.keep(mp)
+      this.capture(mp)
     }
   }
 
   /** @param mp - consumed */
-  private keep(mp: Mblk): void {
+  private capture(mp: Mblk): void {
     const { gsoSize } = mp
-    const whole = completeChecksum(mp)
-    if (whole === null) {
+    const complete = completeChecksum(mp)
+    if (complete === null) {
       this.overrun++
       return
     }
-    const bytes = new Uint8Array(messageBytes(whole))
-    readMessage(whole, 0, bytes, 0, bytes.length, 'kernel')
-    freemsg(whole)
+    const bytes = new Uint8Array(messageBytes(complete))
+    readMessage(complete, 0, bytes, 0, bytes.length, 'kernel')
+    freemsg(complete)
     this.sent.push({ at: this.clock.now(), bytes, gsoSize })
     if (this.sent.length <= CAPTURED_MAX) return
     this.sent.shift()

@@ -14,18 +14,20 @@ import type { ScriptWorldOptions } from './world.ts'
 const SEED_MAX = 0xffff_ffff
 /** Latest start time of the stack's clock, leaving room for a script: 2^52 µs is 142 years. */
 const START_MAX = 2 ** 52
-const ARENA_LEAST = 1024 * 1024
-const ARENA_MOST = 1024 * 1024 * 1024
+const ARENA_BYTES_MIN = 1024 * 1024
+const ARENA_BYTES_MAX = 1024 * 1024 * 1024
 
 /** Options that must be set before the stack starts. */
-type Early = Partial<Pick<ScriptWorldOptions, 'seed' | 'startUs' | 'addresses' | 'arenaBytes'>>
+type StartupOptions = Partial<Pick<ScriptWorldOptions, 'seed' | 'startUs' | 'addresses' | 'arenaBytes'>>
 
-function readEarly(args: ScriptArguments): Early {
+function readStartupOptions(args: ScriptArguments): StartupOptions {
   const addresses = args.strings('addresses')
   return {
     ...(args.has('seed') ? { seed: args.integer('seed', 0, SEED_MAX) } : {}),
     ...(args.has('startUs') ? { startUs: args.integer('startUs', 0, START_MAX) } : {}),
-    ...(args.has('arenaBytes') ? { arenaBytes: args.integer('arenaBytes', ARENA_LEAST, ARENA_MOST) } : {}),
+    ...(args.has('arenaBytes')
+      ? { arenaBytes: args.integer('arenaBytes', ARENA_BYTES_MIN, ARENA_BYTES_MAX) }
+      : {}),
     ...(addresses === undefined ? {} : { addresses }),
   }
 }
@@ -35,7 +37,7 @@ function readEarly(args: ScriptArguments): Early {
  * time.
  */
 const config: Command = args => {
-  const early = readEarly(args)
+  const early = readStartupOptions(args)
   const mtu = args.has('mtu') ? args.integer('mtu', MTU_MIN, MTU_MAX) : null
   const offload = args.has('offload') ? args.flag('offload') : null
   const blocked = args.has('linkBlocked') ? args.flag('linkBlocked') : null
@@ -102,8 +104,8 @@ const counters: Command = args => {
   const all = args.flag('all')
   return session => {
     const parts = Object.entries(session.stack.stack.counters()).map(([part, values]) => {
-      const shown = Object.entries(values).filter(([, value]) => all || value !== 0)
-      return [part, Object.fromEntries(shown)] as const
+      const entries = Object.entries(values).filter(([, value]) => all || value !== 0)
+      return [part, Object.fromEntries(entries)] as const
     })
     return { value: Object.fromEntries(parts) }
   }
@@ -130,7 +132,7 @@ const now: Command = () => session => ({
 
 /** Closes the stack and restarts at time 0, with the same configuration or another seed. */
 const reset: Command = args => {
-  const early = readEarly(args)
+  const early = readStartupOptions(args)
   return session => {
     const leaked = session.reset()
     session.options = { ...session.options, ...early }

@@ -8,7 +8,7 @@ import type { Command, Session } from './session.ts'
 import { readOption, SETTING_OPTIONS, showOption } from './socket-options.ts'
 
 /** Options that belong to the socket rather than to its connection. */
-interface OwnOption {
+interface SocketLevelOption {
   read?(socket: ScriptSocket, value: unknown): void
   show(socket: ScriptSocket, session: Session): unknown
 }
@@ -28,14 +28,14 @@ function milliseconds(name: string, value: unknown): number {
 }
 
 /** Reads `{onoff, linger}`, with `linger` in seconds as in struct linger. */
-function lingerOf(value: unknown): number | null {
+function parseLinger(value: unknown): number | null {
   const { onoff, linger } = (value ?? {}) as { onoff?: unknown; linger?: unknown }
   if (typeof linger !== 'number' || !(linger >= 0))
     throw new Misuse('bad-argument', 'SO_LINGER: {onoff, linger}')
   return isOn('SO_LINGER', onoff) ? linger * 1_000 : null
 }
 
-const OWN: Readonly<Record<string, OwnOption>> = {
+const SOCKET_LEVEL_OPTIONS: Readonly<Record<string, SocketLevelOption>> = {
   SO_REUSEADDR: {
     read: (socket, value) => {
       socket.reuseAddress = isOn('SO_REUSEADDR', value)
@@ -57,7 +57,7 @@ const OWN: Readonly<Record<string, OwnOption>> = {
   },
   SO_LINGER: {
     read: (socket, value) => {
-      socket.lingerMs = lingerOf(value)
+      socket.lingerMs = parseLinger(value)
     },
     show: ({ lingerMs }) => ({ onoff: Number(lingerMs !== null), linger: (lingerMs ?? 0) / 1_000 }),
   },
@@ -85,22 +85,23 @@ const TTL = 64
 const MSS_UNKNOWN = 536
 
 /** Effective values of options that were not set: a setting of 0 means the stack's default. */
-const STACKS_OWN: Readonly<Record<string, (socket: ScriptSocket, tcp: Readonly<TcpSettings>) => number>> = {
-  TCP_MAXSEG: socket => socket.info().sndMss ?? MSS_UNKNOWN,
-  SO_RCVBUF: (socket, tcp) => socket.info().rcvBuf ?? tcp.receiveBytes,
-  SO_SNDBUF: (socket, tcp) => socket.info().sndBuf ?? tcp.sendBytes,
-  TCP_KEEPIDLE: (_, tcp) => tcp.keepIdleMs / 1_000,
-  TCP_KEEPINTVL: (_, tcp) => tcp.keepIntervalMs / 1_000,
-  TCP_KEEPCNT: (_, tcp) => tcp.keepProbes,
-  IP_TTL: () => TTL,
-  IPV6_UNICAST_HOPS: () => TTL,
-}
+const STACK_DEFAULTS: Readonly<Record<string, (socket: ScriptSocket, tcp: Readonly<TcpSettings>) => number>> =
+  {
+    TCP_MAXSEG: socket => socket.info().sndMss ?? MSS_UNKNOWN,
+    SO_RCVBUF: (socket, tcp) => socket.info().rcvBuf ?? tcp.receiveBytes,
+    SO_SNDBUF: (socket, tcp) => socket.info().sndBuf ?? tcp.sendBytes,
+    TCP_KEEPIDLE: (_, tcp) => tcp.keepIdleMs / 1_000,
+    TCP_KEEPINTVL: (_, tcp) => tcp.keepIntervalMs / 1_000,
+    TCP_KEEPCNT: (_, tcp) => tcp.keepProbes,
+    IP_TTL: () => TTL,
+    IPV6_UNICAST_HOPS: () => TTL,
+  }
 
 /** All option names, for error messages. */
-const KNOWN = [...Object.keys(OWN), ...SETTING_OPTIONS]
+const OPTION_NAMES = [...Object.keys(SOCKET_LEVEL_OPTIONS), ...SETTING_OPTIONS]
 
 function refuse(name: string): Errno {
-  return new Errno('ENOPROTOOPT', `unknown option ${name}; there are ${KNOWN.join(', ')}`)
+  return new Errno('ENOPROTOOPT', `unknown option ${name}; there are ${OPTION_NAMES.join(', ')}`)
 }
 
 const setsockopt: Command = args => {
@@ -109,7 +110,7 @@ const setsockopt: Command = args => {
   const value = args.raw('value')
   return session => {
     const socket = session.find(fd)
-    const own = Object.hasOwn(OWN, name) ? OWN[name]! : null
+    const own = Object.hasOwn(SOCKET_LEVEL_OPTIONS, name) ? SOCKET_LEVEL_OPTIONS[name]! : null
     if (own !== null) {
       if (own.read === undefined) throw new Errno('ENOPROTOOPT', `${name} can be read only`)
       own.read(socket, value)
@@ -128,11 +129,12 @@ const getsockopt: Command = args => {
   const name = args.string('name')
   return session => {
     const socket = session.find(fd)
-    if (Object.hasOwn(OWN, name)) return { value: 0, result: OWN[name]!.show(socket, session) }
-    const shown = showOption(name, socket.effective(session.options.tcp.congestion))
-    if (shown === undefined) throw refuse(name)
-    const own = shown === 0 ? STACKS_OWN[name] : undefined
-    const result = own === undefined ? shown : own(socket, { ...TCP_SETTINGS, ...session.options.tcp })
+    if (Object.hasOwn(SOCKET_LEVEL_OPTIONS, name))
+      return { value: 0, result: SOCKET_LEVEL_OPTIONS[name]!.show(socket, session) }
+    const setting = showOption(name, socket.effective(session.options.tcp.congestion))
+    if (setting === undefined) throw refuse(name)
+    const own = setting === 0 ? STACK_DEFAULTS[name] : undefined
+    const result = own === undefined ? setting : own(socket, { ...TCP_SETTINGS, ...session.options.tcp })
     return { value: 0, result }
   }
 }

@@ -12,7 +12,7 @@ const PORT_MAX = 0xffff
 export const readFd = (args: ScriptArguments): number => args.integer('fd', -1, FD_MAX)
 
 /** Reads whether this call blocks, overriding the socket's own mode. */
-export const readWaits = (args: ScriptArguments): boolean | null =>
+export const readBlocking = (args: ScriptArguments): boolean | null =>
   args.has('nonblock') ? !args.flag('nonblock') : null
 
 /** Reads an optional address and port. Both default to the wildcard. */
@@ -30,8 +30,8 @@ const socket: Command = args => {
   args.choice('type', ['stream'], 'stream')
   const nonblock = args.flag('nonblock')
   return session => {
-    const made = new ScriptSocket(session.stack.runtime, domain === 'inet' ? 4 : 6, nonblock)
-    return { value: session.add(made) }
+    const created = new ScriptSocket(session.stack.runtime, domain === 'inet' ? 4 : 6, nonblock)
+    return { value: session.add(created) }
   }
 }
 
@@ -54,14 +54,14 @@ const listen: Command = args => {
 
 const accept: Command = args => {
   const fd = readFd(args)
-  const waits = readWaits(args)
+  const waits = readBlocking(args)
   const nonblock = args.flag('acceptNonblock')
   return session => {
     const from = session.find(fd)
     const attempt = from.accept(connection => {
-      const made = ScriptSocket.accepted(session.stack.runtime, from, connection, nonblock)
+      const accepted = ScriptSocket.accepted(session.stack.runtime, from, connection, nonblock)
       const { address, port } = connection.remote
-      return { value: session.add(made), address, port }
+      return { value: session.add(accepted), address, port }
     })
     return new BlockingCall(attempt, {
       mayWait: waits ?? !from.nonblock,
@@ -75,7 +75,7 @@ const connect: Command = args => {
   const fd = readFd(args)
   const address = args.string('address')
   const port = args.integer('port', 0, PORT_MAX)
-  const waits = readWaits(args)
+  const waits = readBlocking(args)
   return session => {
     const found = session.find(fd)
     const mayWait = waits ?? !found.nonblock
@@ -92,14 +92,14 @@ const connect: Command = args => {
 const close: Command = args => {
   const fd = readFd(args)
   return session => {
-    const gone = session.remove(fd)
-    const lingerUs = (gone.lingerMs ?? 0) * 1_000
-    return new BlockingCall(gone.close(), {
+    const removed = session.remove(fd)
+    const lingerUs = (removed.lingerMs ?? 0) * 1_000
+    return new BlockingCall(removed.close(), {
       // As on Linux, O_NONBLOCK does not matter here.
       mayWait: lingerUs > 0,
       timeoutUs: lingerUs,
       onTimeout: () => {
-        gone.drop()
+        removed.drop()
         return { value: 0 }
       },
     })

@@ -3,7 +3,7 @@
 import { patternByte } from '../../../stack/packet/build.ts'
 import type { ScriptArguments } from './arguments.ts'
 import { BlockingCall, type CallAttempt, type CallResult } from './call.ts'
-import { readFd, readWaits } from './commands-socket.ts'
+import { readBlocking, readFd } from './commands-socket.ts'
 import { Errno, Misuse } from './errno.ts'
 import { fromHex, toHex } from './packet-fields.ts'
 import type { ScriptSocket } from './script-socket.ts'
@@ -41,7 +41,7 @@ const write: Command = args => {
   const fd = readFd(args)
   const data = readData(args)
   const flags = readFlags(args)
-  const waits = flags.has('MSG_DONTWAIT') ? false : readWaits(args)
+  const waits = flags.has('MSG_DONTWAIT') ? false : readBlocking(args)
   const isTestData = args.has('size')
   return session => {
     const socket = session.find(fd)
@@ -49,7 +49,7 @@ const write: Command = args => {
     const bytes = data(socket)
     const sending = { sent: 0 }
     const done = (): CallResult => {
-      if (isTestData) socket.usedBytes(sending.sent)
+      if (isTestData) socket.consumeBytes(sending.sent)
       return { value: sending.sent }
     }
     const attempt = sendAll(socket, bytes, sending, done, flags)
@@ -78,7 +78,7 @@ function sendAll(
     } catch (error) {
       // The bytes sent before the error count; the next call reports the error.
       if (sending.sent > 0 && error instanceof Errno) {
-        socket.untake(error)
+        socket.restoreError(error)
         return done()
       }
       throw error
@@ -94,14 +94,14 @@ function sendAll(
 const read: Command = args => {
   const fd = readFd(args)
   const size = args.integer('size', 0, TRANSFER_MAX, 65_536)
-  const shown = args.choice('as', ['hex', 'text', 'pattern'], 'hex')
+  const format = args.choice('as', ['hex', 'text', 'pattern'], 'hex')
   const flags = readFlags(args)
-  const waits = flags.has('MSG_DONTWAIT') ? false : readWaits(args)
+  const waits = flags.has('MSG_DONTWAIT') ? false : readBlocking(args)
   return session => {
     const socket = session.find(fd)
     const into = new Uint8Array(size)
     const reading = { have: 0 }
-    const show = (): CallResult => showData(socket, into.subarray(0, reading.have), shown)
+    const show = (): CallResult => formatData(socket, into.subarray(0, reading.have), format)
     const attempt = receiveSome(socket, into, reading, flags.has('MSG_WAITALL'), show)
     return new BlockingCall(attempt, {
       mayWait: waits ?? !socket.nonblock,
@@ -140,17 +140,17 @@ function receiveOrStop(socket: ScriptSocket, into: Uint8Array, have: number): nu
     return socket.receive(into, have)
   } catch (error) {
     if (have === 0 || !(error instanceof Errno)) throw error
-    socket.untake(error)
+    socket.restoreError(error)
     return 'end'
   }
 }
 
-function showData(socket: ScriptSocket, bytes: Uint8Array, shown: 'hex' | 'text' | 'pattern'): CallResult {
+function formatData(socket: ScriptSocket, bytes: Uint8Array, format: 'hex' | 'text' | 'pattern'): CallResult {
   const value = bytes.length
   const position = socket.readPlace
   socket.readPlace += value
-  if (shown === 'text') return { value, text: new TextDecoder().decode(bytes) }
-  if (shown === 'hex') return { value, hex: toHex(bytes) }
+  if (format === 'text') return { value, text: new TextDecoder().decode(bytes) }
+  if (format === 'hex') return { value, hex: toHex(bytes) }
   const wrong = bytes.findIndex((byte, i) => byte !== patternByte(position + i))
   return wrong < 0 ? { value, pattern: true } : { value, pattern: false, wrongAt: position + wrong }
 }
@@ -158,8 +158,8 @@ function showData(socket: ScriptSocket, bytes: Uint8Array, shown: 'hex' | 'text'
 /** Reports which of `events` are ready, waiting up to `ms` for one (-1: forever). */
 const poll: Command = args => {
   const fd = readFd(args)
-  const asked = args.strings('events') ?? ['POLLIN', 'POLLOUT', 'POLLRDHUP']
-  const unknown = asked.find(event => !(POLL_EVENTS as readonly string[]).includes(event))
+  const requested = args.strings('events') ?? ['POLLIN', 'POLLOUT', 'POLLRDHUP']
+  const unknown = requested.find(event => !(POLL_EVENTS as readonly string[]).includes(event))
   if (unknown !== undefined)
     throw new Misuse('bad-argument', `events: "${unknown}" is none of ${POLL_EVENTS.join(', ')}`)
   const ms = args.integer('ms', -1, 0x7fff_ffff, 0)
@@ -168,7 +168,7 @@ const poll: Command = args => {
     const poll = (): CallResult => {
       const events = socket
         .poll()
-        .filter(one => one === 'POLLERR' || one === 'POLLHUP' || asked.includes(one))
+        .filter(one => one === 'POLLERR' || one === 'POLLHUP' || requested.includes(one))
       return { value: events.length === 0 ? 0 : 1, events }
     }
     const attempt: CallAttempt = () => {

@@ -50,7 +50,7 @@ const inject: Command = args => {
   if ((hex === null) === (fields === undefined)) throw new Misuse('bad-argument', 'give hex or packet')
   const bytes = hex !== null ? fromHex(hex) : encodePacket(fields!)
   return session => {
-    if (!session.stack.link.bring(bytes, gsoSize))
+    if (!session.stack.link.inject(bytes, gsoSize))
       throw new Errno('ENOBUFS', 'no block is left for the packet')
     session.rest()
     return { value: bytes.length }
@@ -64,19 +64,19 @@ const inject: Command = args => {
  */
 const expect: Command = args => {
   const count = args.has('count') ? args.integer('count', 0, 1_000_000) : null
-  const within = readTime(args, ['us', 'ms', 's']) ?? 0
+  const timeoutUs = readTime(args, ['us', 'ms', 's']) ?? 0
   const decoded = args.flag('decode')
   return session => {
     const world = session.stack
     const { sent } = world.link
-    const enough = (): boolean => count !== null && sent.length >= Math.max(1, count)
-    if (within > 0 && !enough()) session.advance(world.now + within, enough)
+    const hasEnough = (): boolean => count !== null && sent.length >= Math.max(1, count)
+    if (timeoutUs > 0 && !hasEnough()) session.advance(world.now + timeoutUs, hasEnough)
     const taken = sent.splice(0, count === null || count === 0 ? sent.length : count)
-    return judge(session, taken, count, decoded)
+    return expectResult(session, taken, count, decoded)
   }
 }
 
-function judge(
+function expectResult(
   session: Session,
   taken: CapturedPacket[],
   count: number | null,

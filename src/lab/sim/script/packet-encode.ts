@@ -33,7 +33,7 @@ export function encodePacket(fields: Description): Uint8Array {
       source,
       destination,
       protocol,
-      payload: hexOf(fields, 'payload'),
+      payload: readHex(fields, 'payload'),
       ...(protocol === IPPROTO_TCP && tcpSegment(fields)),
       ...((protocol === IPPROTO_ICMP || protocol === IPPROTO_ICMPV6) && icmpMessage(fields)),
       ...(family === 4 && ipv4(fields)),
@@ -54,7 +54,7 @@ function protocolNumber(fields: Description, family: 4 | 6): number {
 }
 
 function ipv4(fields: Description): Partial<PacketSpec> {
-  const ipOptions = hexOf(fields, 'ipOptions')
+  const ipOptions = readHex(fields, 'ipOptions')
   if (ipOptions.length % 4 !== 0 || ipOptions.length > 40)
     throw new PacketError('ipOptions must have a multiple of 4 bytes, up to 40')
   const identification = integer(fields, 'identification', 0, U16_MAX, 0)
@@ -93,7 +93,7 @@ function tcpOption(option: Description | null): TcpOptionSpec {
   if (typeof option !== 'object' || option === null) throw new PacketError('an option must be an object')
   const { kind } = option
   const value = (most: number): number => integer(option, 'value', 0, most, null)
-  if (kind === 'raw') return [...hexOf(option, 'hex')]
+  if (kind === 'raw') return [...readHex(option, 'hex')]
   if (kind === 'eol' || kind === 'nop') return [OPTION_KINDS[kind]]
   if (kind === 'sackPermitted') return { sackPermitted: true }
   if (kind === 'windowScale') return { windowScale: value(255) }
@@ -102,7 +102,7 @@ function tcpOption(option: Description | null): TcpOptionSpec {
   if (kind === 'sack') return { sack: sackEdges(option['blocks']) }
   if (typeof kind !== 'number' || !Number.isInteger(kind) || kind < 0 || kind > 255)
     throw new PacketError(`unknown option kind ${JSON.stringify(kind)}`)
-  const bytes = hexOf(option, 'hex')
+  const bytes = readHex(option, 'hex')
   return [kind, 2 + bytes.length, ...bytes]
 }
 
@@ -144,7 +144,7 @@ function integer(
   )
 }
 
-function hexOf(fields: Description, name: string): Uint8Array {
+function readHex(fields: Description, name: string): Uint8Array {
   const value = fields[name] ?? ''
   if (typeof value !== 'string') throw new PacketError(`${name} must be hex`)
   return fromHex(value)

@@ -127,7 +127,7 @@ export class ScriptSocket {
   }
 
   remoteName(): ScriptAddress {
-    if (this.connection === null || this.phase !== 'connected' || this.isOver)
+    if (this.connection === null || this.phase !== 'connected' || this.isFinished)
       throw new Errno('ENOTCONN', 'not connected')
     const { address, port } = this.connection.remote
     return { address, port }
@@ -166,7 +166,7 @@ export class ScriptSocket {
     if (this.phase === 'listening') throw new Errno('EISCONN', 'a listening socket')
     if (this.phase === 'connected') return this.connectResult()
     const isNew = this.phase === 'idle'
-    if (isNew) this.begin(address, port)
+    if (isNew) this.startConnect(address, port)
     this.unreportedConnect = !waits
     return () => {
       if (this.phase === 'connected') {
@@ -187,7 +187,7 @@ export class ScriptSocket {
     return () => DONE
   }
 
-  private begin(address: string, port: number): void {
+  private startConnect(address: string, port: number): void {
     const { bound } = this
     const options: TcpConnectOptions = {
       address,
@@ -204,7 +204,7 @@ export class ScriptSocket {
   // ---- errors
 
   /** Whether the connection has ended and no data is left to read. */
-  get isOver(): boolean {
+  get isFinished(): boolean {
     return this.connection !== null && this.connection.closeReason !== null
   }
 
@@ -250,7 +250,7 @@ export class ScriptSocket {
     // As on Linux, data already received can still be read after a shutdown.
     if (this.readShut) return 'end'
     this.throwError()
-    if (connection.ended || this.isOver) return 'end'
+    if (connection.ended || this.isFinished) return 'end'
     return null
   }
 
@@ -264,7 +264,7 @@ export class ScriptSocket {
     const { connection } = this
     this.throwError()
     if (this.phase === 'connecting') return 0
-    if (this.phase !== 'connected' || connection === null || this.isOver)
+    if (this.phase !== 'connected' || connection === null || this.isFinished)
       throw new Errno('EPIPE', 'not connected')
     const taken = asErrno(() => (urgent ? connection.writeUrgent(bytes) : connection.write(bytes)))
     // Apply MSG_MORE by corking; the next write without it uncorks. Corking after the write works: nothing was sent
@@ -275,7 +275,7 @@ export class ScriptSocket {
   }
 
   /** Puts back an error that occurred after part of a call was done: the next call reports it. */
-  untake(error: Errno): void {
+  restoreError(error: Errno): void {
     this.error = error
     this.errorReported = false
   }
@@ -286,7 +286,7 @@ export class ScriptSocket {
   }
 
   /** @param length - bytes of {@link nextBytes} that were sent */
-  usedBytes(length: number): void {
+  consumeBytes(length: number): void {
     this.written += length
   }
 
@@ -306,7 +306,7 @@ export class ScriptSocket {
       this.disconnected()
       return DONE
     }
-    if (this.connection === null || this.isOver) throw new Errno('ENOTCONN', 'not connected')
+    if (this.connection === null || this.isFinished) throw new Errno('ENOTCONN', 'not connected')
     if (how !== 'wr') this.readShut = true
     if (how !== 'rd') this.connection.shutdown()
     return DONE
@@ -318,11 +318,11 @@ export class ScriptSocket {
     this.listener?.close()
     if (connection === null) return () => DONE
     if (lingerMs === 0) connection.abort()
-    else if (lingerMs === null || this.phase !== 'connected' || this.isOver) connection.close()
+    else if (lingerMs === null || this.phase !== 'connected' || this.isFinished) connection.close()
     else {
       connection.shutdown()
       return () => {
-        if (!this.isOver && !FIN_ACKNOWLEDGED.includes(connection.state)) return null
+        if (!this.isFinished && !FIN_ACKNOWLEDGED.includes(connection.state)) return null
         connection.close()
         return DONE
       }
@@ -343,8 +343,8 @@ export class ScriptSocket {
     const { connection, listener } = this
     if (listener !== null) return listenerEvents(listener)
     if (connection === null) return NEVER_CONNECTED
-    const ended = connection.ended || this.isOver || this.readShut
-    const failed = this.isOver && !this.errorReported && REASON_ERRNO[connection.closeReason!] !== null
+    const ended = connection.ended || this.isFinished || this.readShut
+    const failed = this.isFinished && !this.errorReported && REASON_ERRNO[connection.closeReason!] !== null
     return connectionEvents(connection, { connected: this.phase === 'connected', ended, failed })
   }
 
@@ -371,7 +371,7 @@ export class ScriptSocket {
 
   /** @param congestion - the stack's control */
   effective(congestion: string = CONNECTION_SETTINGS.congestion): ConnectionSettings {
-    if (this.connection !== null && !this.isOver) return this.connection.settings
+    if (this.connection !== null && !this.isFinished) return this.connection.settings
     return { ...CONNECTION_SETTINGS, congestion, ...this.settings }
   }
 }

@@ -19,7 +19,7 @@ import { ScriptWorld, type ScriptWorldOptions, WORLD_DEFAULTS, WorldFault } from
 export const LINE_MAX = 8 * 1024 * 1024
 /** Maximum number of blocked calls. */
 export const WAITING_MAX = 1_024
-const RESTS_MAX = 100_000
+const SETTLE_ROUNDS_MAX = 100_000
 /** The first descriptor: 0 to 2 are taken in every process. */
 const FIRST_FD = 3
 
@@ -88,7 +88,7 @@ export class Session {
       if (members['id'] !== undefined) head['id'] = members['id']
       this.command(head, members)
     } catch (error) {
-      this.answerError(head, error)
+      this.replyError(head, error)
     }
   }
 
@@ -100,7 +100,7 @@ export class Session {
       text = decodeText(bytes, 'the script')
     } catch (error) {
       const misuse = error instanceof Misuse ? error : new Misuse('bad-json', (error as Error).message)
-      this.answerError({ line: ++this.lines }, misuse)
+      this.replyError({ line: ++this.lines }, misuse)
       return
     }
     this.line(text)
@@ -119,7 +119,7 @@ export class Session {
     const outcome = action(this)
     if (outcome instanceof BlockingCall) return this.begin(head, outcome)
     this.rest()
-    this.answer(head, outcome)
+    this.reply(head, outcome)
   }
 
   /** Starts a call that may block. It is tried now, and again after every event. */
@@ -133,7 +133,7 @@ export class Session {
     // Work that the call started, such as the SYN of a connect, may finish before any time passes.
     this.rest()
     if (this.tryOne(pending)) return this.rest()
-    if (!call.mayWait) return this.giveUp(pending)
+    if (!call.mayWait) return this.timeOut(pending)
     if (this.pending.length >= WAITING_MAX) throw new Misuse('too-many', `${WAITING_MAX} calls wait already`)
     this.pending.push(pending)
   }
@@ -144,19 +144,19 @@ export class Session {
       const result = call.attempt()
       if (result === null) return false
       if (this.begun) this.stack.settle()
-      this.answer(head, result)
+      this.reply(head, result)
     } catch (error) {
-      this.answerError(head, error)
+      this.replyError(head, error)
     }
     return true
   }
 
-  private giveUp({ head, call }: Pending): void {
+  private timeOut({ head, call }: Pending): void {
     try {
-      if (typeof call.onTimeout === 'function') this.answer(head, call.onTimeout())
-      else this.answerError(head, new Errno(call.onTimeout, 'the call would have to wait'))
+      if (typeof call.onTimeout === 'function') this.reply(head, call.onTimeout())
+      else this.replyError(head, new Errno(call.onTimeout, 'the call would have to wait'))
     } catch (error) {
-      this.answerError(head, error)
+      this.replyError(head, error)
     }
   }
 
@@ -169,7 +169,7 @@ export class Session {
     // Repeat: one call's progress may unblock another, as a read makes room for a write. Even a failed attempt may give
     // the stack work.
     for (let i = 0; this.settlePending() || !this.stack.isIdle; i++) {
-      if (i > RESTS_MAX) throw new WorldFault('calls that wait and the stack keep each other awake')
+      if (i > SETTLE_ROUNDS_MAX) throw new WorldFault('calls that wait and the stack keep each other awake')
       this.stack.settle()
     }
   }
@@ -182,7 +182,7 @@ export class Session {
     const left = before.filter(pending => {
       if (this.tryOne(pending)) return false
       if (pending.deadline === null || pending.deadline > now) return true
-      this.giveUp(pending)
+      this.timeOut(pending)
       return false
     })
     this.pending = [...left, ...this.pending]
@@ -226,9 +226,9 @@ export class Session {
   remove(fd: number): ScriptSocket {
     const socket = this.find(fd)
     this.sockets.delete(fd)
-    const gone = this.pending.filter(({ call }) => call.fd === fd)
+    const aborted = this.pending.filter(({ call }) => call.fd === fd)
     this.pending = this.pending.filter(({ call }) => call.fd !== fd)
-    for (const { head } of gone) this.answerError(head, new Errno('EBADF', `socket ${fd} was closed`))
+    for (const { head } of aborted) this.replyError(head, new Errno('EBADF', `socket ${fd} was closed`))
     return socket
   }
 
@@ -237,7 +237,7 @@ export class Session {
   /** Ends the stack and begins anew with the same options, at time 0. @returns what was leaked, or null */
   reset(): string | null {
     const error = new Errno('EBADF', 'the script was reset')
-    for (const { head } of this.pending.splice(0)) this.answerError(head, error)
+    for (const { head } of this.pending.splice(0)) this.replyError(head, error)
     return this.finish()
   }
 
@@ -249,7 +249,7 @@ export class Session {
     if (this.ended) return null
     this.ended = true
     const error = new Misuse('end-of-input', 'the script ended while the call waited')
-    for (const { head } of this.pending.splice(0)) this.answerError(head, error)
+    for (const { head } of this.pending.splice(0)) this.replyError(head, error)
     return this.finish()
   }
 
@@ -263,11 +263,11 @@ export class Session {
 
   // ---- answers
 
-  private answer(head: Readonly<Record<string, unknown>>, result: CallResult): void {
+  private reply(head: Readonly<Record<string, unknown>>, result: CallResult): void {
     this.write(JSON.stringify({ ...head, at: this.now, ok: true, ...result, ...this.faults() }))
   }
 
-  private answerError(head: Readonly<Record<string, unknown>>, error: unknown): void {
+  private replyError(head: Readonly<Record<string, unknown>>, error: unknown): void {
     const reported = describeError(error)
     this.write(JSON.stringify({ ...head, at: this.now, ok: false, ...reported, ...this.faults() }))
   }

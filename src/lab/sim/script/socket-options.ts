@@ -25,7 +25,7 @@ interface Option {
 const invalid = (name: string, value: unknown): Errno =>
   new Errno('EINVAL', `${name}: ${JSON.stringify(value)} is out of range`)
 
-const integerOf = (name: string, value: unknown): number => {
+const parseInteger = (name: string, value: unknown): number => {
   const number = typeof value === 'boolean' ? Number(value) : value
   if (typeof number !== 'number' || !Number.isInteger(number))
     throw new Misuse('bad-argument', `${name}: value must be a whole number or a boolean`)
@@ -33,14 +33,14 @@ const integerOf = (name: string, value: unknown): number => {
 }
 
 const flag = (name: string, setting: FlagSetting): Option => ({
-  read: value => ({ [setting]: integerOf(name, value) !== 0 }),
+  read: value => ({ [setting]: parseInteger(name, value) !== 0 }),
   show: settings => Number(settings[setting]),
 })
 
 /** @param unit - factor from the option's unit to the setting's */
 const number = (name: string, setting: NumberSetting, least: number, most: number, unit = 1): Option => ({
   read: value => {
-    const count = integerOf(name, value)
+    const count = parseInteger(name, value)
     if (count < least || count > most) throw invalid(name, value)
     return { [setting]: count * unit }
   },
@@ -62,8 +62,8 @@ const congestion: Option = {
   show: settings => (settings.congestion === 'newreno' ? 'reno' : settings.congestion),
 }
 
-const BUFFER_LEAST = 2_048
-const BUFFER_MOST = 1 << 30
+const BUFFER_MIN = 2_048
+const BUFFER_MAX = 1 << 30
 
 /** Bounds are Linux's, so that a value that is refused there is refused here. */
 const OPTIONS: Readonly<Record<string, Option>> = {
@@ -77,8 +77,8 @@ const OPTIONS: Readonly<Record<string, Option>> = {
   TCP_KEEPCNT: number('TCP_KEEPCNT', 'keepProbes', 1, 127),
   TCP_USER_TIMEOUT: number('TCP_USER_TIMEOUT', 'userTimeoutMs', 0, 0x7fff_ffff),
   TCP_MAXSEG: number('TCP_MAXSEG', 'maxSegment', 88, 32_767),
-  SO_RCVBUF: number('SO_RCVBUF', 'receiveBytes', BUFFER_LEAST, BUFFER_MOST),
-  SO_SNDBUF: number('SO_SNDBUF', 'sendBytes', BUFFER_LEAST, BUFFER_MOST),
+  SO_RCVBUF: number('SO_RCVBUF', 'receiveBytes', BUFFER_MIN, BUFFER_MAX),
+  SO_SNDBUF: number('SO_SNDBUF', 'sendBytes', BUFFER_MIN, BUFFER_MAX),
   IP_TTL: number('IP_TTL', 'ttl', 1, 255),
   IPV6_UNICAST_HOPS: number('IPV6_UNICAST_HOPS', 'ttl', 0, 255),
   IP_TOS: number('IP_TOS', 'trafficClass', 0, 255),

@@ -28,13 +28,13 @@ export function connectionEvents(
   { closeReason, stream, urgentAhead }: TcpConnection,
   { connected, ended, failed }: { connected: boolean; ended: boolean; failed: boolean },
 ): PollEvent[] {
-  const over = closeReason !== null
+  const isClosed = closeReason !== null
   const events: PollEvent[] = []
   if (ended || stream.top.first?.type === M_DATA) events.push('POLLIN')
-  if (over || (connected && stream.poll().writable)) events.push('POLLOUT')
+  if (isClosed || (connected && stream.poll().writable)) events.push('POLLOUT')
   if (ended) events.push('POLLRDHUP')
   if (failed) events.push('POLLERR')
-  if (over) events.push('POLLHUP')
+  if (isClosed) events.push('POLLHUP')
   if (urgentAhead > 0) events.push('POLLPRI')
   return events
 }

@@ -13,7 +13,7 @@ import {
 } from './flows.ts'
 import { type ControlChoice, controlName } from './run.ts'
 
-export const USUAL_LINKS: readonly string[] = [
+export const DEFAULT_LINKS: readonly string[] = [
   'rate=10mbit delay=20ms limit=15ms',
   'rate=10mbit delay=20ms limit=120ms',
   'rate=10mbit delay=20ms limit=40ms loss=1%',
@@ -58,29 +58,32 @@ export interface ControlComparisonOptions extends Pick<FlowsOptions, 'seconds' |
 /** Steps for one control on one link. */
 export const FIGURES_STEPS = 3 * RUN_STEPS
 
-function* figuresOf(control: ControlChoice, plan: Omit<FlowsOptions, 'controls'>): Stepwise<ControlFigures> {
+function* measureControl(
+  control: ControlChoice,
+  plan: Omit<FlowsOptions, 'controls'>,
+): Stepwise<ControlFigures> {
   const rate = ({ bitsPerSecond }: MeasuredFlow): number => bitsPerSecond
-  const [alone] = yield* flowSteps({ ...plan, controls: [control] })
-  const together = (yield* flowSteps({ ...plan, controls: [control, control, control] })).map(rate)
+  const [solo] = yield* flowSteps({ ...plan, controls: [control] })
+  const competing = (yield* flowSteps({ ...plan, controls: [control, control, control] })).map(rate)
   const [cubic = 0, own = 0] = (yield* flowSteps({ ...plan, controls: ['cubic', control] })).map(rate)
   return {
-    ...alone!,
-    together,
-    fairness: jainIndex(together) ?? 0,
+    ...solo!,
+    together: competing,
+    fairness: jainIndex(competing) ?? 0,
     shareBesideCubic: own && own / (own + cubic),
   }
 }
 
 export function* comparisonSteps(
   controls: readonly ControlChoice[],
-  { links = USUAL_LINKS, seconds = RUN_SECONDS, seed = 1 }: ControlComparisonOptions,
+  { links = DEFAULT_LINKS, seconds = RUN_SECONDS, seed = 1 }: ControlComparisonOptions,
 ): Stepwise<ControlComparison> {
   for (const link of links) readLink(link)
   const compared = links.map((link): LinkComparison => ({ link, results: [], failures: [] }))
   for (const { link, results, failures } of compared)
     for (const control of controls)
       try {
-        results.push(yield* figuresOf(control, { link, seconds, seed }))
+        results.push(yield* measureControl(control, { link, seconds, seed }))
       } catch (error) {
         if (!(error instanceof StackError) || error.code !== 'ERR_MODULE_FAULT') throw error
         failures.push({ control: controlName(control), problem: error.message })

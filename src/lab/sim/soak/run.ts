@@ -7,8 +7,8 @@ import { LINK_CSUM, LINK_TSO4, LINK_TSO6 } from '../../../stack/streams/link-inf
 import type { Runtime } from '../../../stack/streams/runtime.ts'
 import { START_US, Stacks } from '../stacks.ts'
 import { makeTraceModule, type PacketListener, Trace } from '../trace.ts'
-import { Party } from './party.ts'
-import { type ConnectionPlan, drawScenario, type Scenario } from './scenario.ts'
+import { SoakEndpoint } from './endpoint.ts'
+import { type ConnectionPlan, randomScenario, type Scenario } from './scenario.ts'
 
 /** The result of one run of {@link soak}. */
 export interface SoakResult {
@@ -34,7 +34,7 @@ const SEED_STRIDE = 1_000_003
 const WRAPS_MS = [2 ** 31 / 1_000, 2 ** 32 / 1_000, 2 ** 33 / 1_000, 2 ** 31, 2 ** 32]
 
 /** Returns the clock's first value in µs, up to two seconds before a wrap. */
-function startOf(seed: number): number {
+function randomStartUs(seed: number): number {
   const random = new Prng(seed ^ 0xc10c)
   return (Math.floor(WRAPS_MS[random.below(WRAPS_MS.length)]!) - random.below(2_000)) * 1_000
 }
@@ -44,7 +44,7 @@ class Soak {
   readonly stacks: Stacks
   readonly trace = new Trace()
   readonly problems: string[] = []
-  readonly parties: Party[] = []
+  readonly endpoints: SoakEndpoint[] = []
   private readonly random: Prng
   private listeners: TcpListener[] = []
   private readonly expected: number
@@ -56,7 +56,7 @@ class Soak {
     const capabilities = scenario.offload ? LINK_CSUM | LINK_TSO4 | LINK_TSO6 : 0
     this.stacks = new Stacks({
       seed,
-      startUs: startOf(seed),
+      startUs: randomStartUs(seed),
       wire: { mtu, capabilities },
       impair,
       tcp,
@@ -75,12 +75,12 @@ class Soak {
   private begin(plan: ConnectionPlan, index: number): void {
     const { client, server } = this.stacks
     const port = FIRST_PORT + index
-    const places = [2 * index * SEED_STRIDE, (2 * index + 1) * SEED_STRIDE] as const
+    const offsets = [2 * index * SEED_STRIDE, (2 * index + 1) * SEED_STRIDE] as const
     const listener = TcpListener.open(server.runtime, { port, settings: plan.server.settings })
     this.listeners.push(listener)
     listener.onConnection = () => {
       for (let c = listener.accept(); c !== null; c = listener.accept())
-        this.join(`server ${index}`, server.runtime, c, plan, [places[1], places[0]])
+        this.addEndpoint(`server ${index}`, server.runtime, c, plan, [offsets[1], offsets[0]])
     }
     this.at(plan.beginsMs, () => {
       const address = plan.family === 4 ? server.address : server.address6
@@ -89,20 +89,20 @@ class Soak {
         port,
         settings: plan.client.settings,
       })
-      this.join(`client ${index}`, client.runtime, connection, plan, places)
+      this.addEndpoint(`client ${index}`, client.runtime, connection, plan, offsets)
     })
   }
 
-  private join(
+  private addEndpoint(
     name: string,
     runtime: Runtime,
     connection: TcpConnection,
     plan: ConnectionPlan,
-    places: readonly [number, number],
+    offsets: readonly [number, number],
   ): void {
     const isClient = runtime === this.stacks.client.runtime
     const [own, other] = isClient ? [plan.client, plan.server] : [plan.server, plan.client]
-    this.parties.push(new Party(name, runtime, connection, own, other.bytes, places, this.random))
+    this.endpoints.push(new SoakEndpoint(name, runtime, connection, own, other.bytes, offsets, this.random))
   }
 
   private planCut({ atMs, forMs }: { atMs: number; forMs: number }): void {
@@ -123,7 +123,7 @@ class Soak {
   // ---- time
 
   private get isDone(): boolean {
-    return this.parties.length >= this.expected && this.parties.every(({ stage }) => stage !== 'working')
+    return this.endpoints.length >= this.expected && this.endpoints.every(({ stage }) => stage !== 'working')
   }
 
   run(): void {
@@ -139,7 +139,7 @@ class Soak {
         break
       }
     }
-    for (const party of this.parties)
+    for (const party of this.endpoints)
       if (party.stage !== 'closed' || this.problems.length > 0) this.problems.push(party.describe())
     this.drain()
   }
@@ -177,7 +177,7 @@ export const replayHint = (seed: number): string => `again: putnext sim run tcp 
  */
 export function soak(
   seed: number,
-  scenario: Scenario = drawScenario(seed),
+  scenario: Scenario = randomScenario(seed),
   listener: PacketListener | null = null,
 ): SoakResult {
   const run = new Soak(scenario)

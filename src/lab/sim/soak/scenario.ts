@@ -44,10 +44,10 @@ export interface Scenario {
 }
 
 /** Seed salt that gives late readers their own random sequence. */
-const LATE_READERS = 0x1a7e
+const LATE_READER_SALT = 0x1a7e
 
 /** Draws a log-uniform number, so that small and large values are equally likely. */
-function logarithmic(random: Random, least: number, most: number): number {
+function logUniform(random: Random, least: number, most: number): number {
   return Math.round(least * power(most / least, random.unit()))
 }
 
@@ -69,7 +69,7 @@ function power(base: number, exponent: number): number {
 const chance = (random: Random, probability: number): boolean => random.unit() < probability
 const pick = <T>(random: Random, choices: readonly T[]): T => choices[random.below(choices.length)]!
 /** Zero in half of the cases, else up to `most`. */
-const sometimes = (random: Random, most: number): number => (chance(random, 0.5) ? 0 : random.unit() * most)
+const zeroOrUpTo = (random: Random, most: number): number => (chance(random, 0.5) ? 0 : random.unit() * most)
 
 interface Impairment {
   readonly loss: number
@@ -79,32 +79,32 @@ interface Impairment {
   readonly [option: string]: unknown
 }
 
-function drawImpair(random: Random): Impairment {
-  const delay = chance(random, 0.1) ? 1_000 * random.unit() : sometimes(random, 100)
+function randomImpairment(random: Random): Impairment {
+  const delay = chance(random, 0.1) ? 1_000 * random.unit() : zeroOrUpTo(random, 100)
   return {
     seed: random.int32() >>> 0,
     delay,
-    jitter: Math.min(delay, sometimes(random, chance(random, 0.2) ? 200 : 20)),
+    jitter: Math.min(delay, zeroOrUpTo(random, chance(random, 0.2) ? 200 : 20)),
     jitterReorder: chance(random, 0.5),
-    loss: sometimes(random, chance(random, 0.2) ? 0.2 : 0.05),
-    duplicate: sometimes(random, chance(random, 0.2) ? 0.5 : 0.05),
-    reorder: sometimes(random, chance(random, 0.2) ? 0.5 : 0.1),
-    corrupt: sometimes(random, 0.03),
+    loss: zeroOrUpTo(random, chance(random, 0.2) ? 0.2 : 0.05),
+    duplicate: zeroOrUpTo(random, chance(random, 0.2) ? 0.5 : 0.05),
+    reorder: zeroOrUpTo(random, chance(random, 0.2) ? 0.5 : 0.1),
+    corrupt: zeroOrUpTo(random, 0.03),
     ...(chance(random, 0.3)
-      ? { rate: logarithmic(random, 1e6, 1e9), limit: logarithmic(random, 10, 400) }
+      ? { rate: logUniform(random, 1e6, 1e9), limit: logUniform(random, 10, 400) }
       : {}),
   }
 }
 
-function drawPart(random: Random, answers: boolean): SenderPlan {
-  const bytes = chance(random, 0.1) ? 0 : logarithmic(random, 1, 1_500_000)
+function randomSenderPlan(random: Random, isResponder: boolean): SenderPlan {
+  const bytes = chance(random, 0.1) ? 0 : logUniform(random, 1, 1_500_000)
   return {
     bytes,
-    chunk: logarithmic(random, 1 + (bytes >> 9), 100_000),
-    pauses: chance(random, 0.3) ? logarithmic(random, 1, 200) : 0,
-    pauseMs: logarithmic(random, 1, 3_000),
-    take: logarithmic(random, 500, 300_000),
-    answers,
+    chunk: logUniform(random, 1 + (bytes >> 9), 100_000),
+    pauses: chance(random, 0.3) ? logUniform(random, 1, 200) : 0,
+    pauseMs: logUniform(random, 1, 3_000),
+    take: logUniform(random, 500, 300_000),
+    answers: isResponder,
     readsLate: false,
     lingers: chance(random, 0.5),
     settings: {
@@ -112,14 +112,14 @@ function drawPart(random: Random, answers: boolean): SenderPlan {
       // A longer list would change the run of every seed.
       congestion: pick(random, ['cubic', 'newreno']),
       quickAck: chance(random, 0.1),
-      ...(chance(random, 0.2) ? { receiveBytes: logarithmic(random, 4_096, 100_000) } : {}),
-      ...(chance(random, 0.2) ? { sendBytes: logarithmic(random, 4_096, 100_000) } : {}),
-      ...(chance(random, 0.1) ? { maxSegment: logarithmic(random, 100, 1_400) } : {}),
+      ...(chance(random, 0.2) ? { receiveBytes: logUniform(random, 4_096, 100_000) } : {}),
+      ...(chance(random, 0.2) ? { sendBytes: logUniform(random, 4_096, 100_000) } : {}),
+      ...(chance(random, 0.1) ? { maxSegment: logUniform(random, 100, 1_400) } : {}),
     },
   }
 }
 
-const drawTcp = (random: Random): Partial<TcpSettings> => ({
+const randomTcpSettings = (random: Random): Partial<TcpSettings> => ({
   timestamps: chance(random, 0.75) ? 1 : 0,
   sack: chance(random, 0.75) ? 1 : 0,
   windowScaling: chance(random, 0.8) ? 1 : 0,
@@ -132,7 +132,7 @@ const drawTcp = (random: Random): Partial<TcpSettings> => ({
   initialWindowSegments: pick(random, [1, 3, 10, 10, 64]),
   rtoMinMs: pick(random, [50, 200, 200, 1_000]),
   reassemblySegments: pick(random, [100, 1_024, 1_024]),
-  ...(chance(random, 0.2) ? { memoryBytes: logarithmic(random, 1_048_576, 4_194_304) } : {}),
+  ...(chance(random, 0.2) ? { memoryBytes: logUniform(random, 1_048_576, 4_194_304) } : {}),
 })
 
 /**
@@ -141,21 +141,22 @@ const drawTcp = (random: Random): Partial<TcpSettings> => ({
  * connection only when the client sends more. If segments are reordered, a valid one may seem to carry a wrong cookie
  * (RFC 4987 §3.6).
  */
-function mayForceCookies(connections: readonly ConnectionPlan[], way: Impairment): boolean {
+function mayForceCookies(connections: readonly ConnectionPlan[], impairment: Impairment): boolean {
   return (
-    !connections.some(plan => plan.client.answers) && way.loss + way.corrupt + way.reorder + way.jitter === 0
+    !connections.some(plan => plan.client.answers) &&
+    impairment.loss + impairment.corrupt + impairment.reorder + impairment.jitter === 0
   )
 }
 
-function drawConnection(random: Random, mtu: number): ConnectionPlan {
-  const client = drawPart(random, chance(random, 0.1))
+function randomConnection(random: Random, mtu: number): ConnectionPlan {
+  const client = randomSenderPlan(random, chance(random, 0.1))
   return {
     beginsMs: random.below(500),
     // RFC 8200 §5: IPv6 requires an MTU of at least 1,280.
     family: mtu < 1_280 ? 4 : pick(random, [4, 6] as const),
     client,
     // If each side waited for the end of the other's data, neither would send.
-    server: drawPart(random, !client.answers && chance(random, 0.4)),
+    server: randomSenderPlan(random, !client.answers && chance(random, 0.4)),
   }
 }
 
@@ -175,11 +176,11 @@ function withoutBudget({ memoryBytes: _, ...rest }: Partial<TcpSettings>): Parti
  * Makes one side of some connections read late. The connection would deadlock if both sides read late, or if the late
  * reader also waited for the end of the peer's data.
  */
-function drawLateReader(random: Random, plan: ConnectionPlan): ConnectionPlan {
+function withRandomLateReader(random: Random, plan: ConnectionPlan): ConnectionPlan {
   const side = pick(random, ['client', 'server'] as const)
   if (!chance(random, 0.3) || plan[side].answers) return plan
   // Small buffers, so that both directions are full at once.
-  const buffers = { receiveBytes: logarithmic(random, 4_096, 32_768), sendBytes: 4_096 }
+  const buffers = { receiveBytes: logUniform(random, 4_096, 32_768), sendBytes: 4_096 }
   const settings = { ...plan[side].settings, ...buffers }
   return { ...plan, [side]: { ...plan[side], readsLate: true, settings } }
 }
@@ -191,15 +192,15 @@ const linger = (plan: ConnectionPlan): ConnectionPlan => ({
 })
 
 /** The same seed gives the same scenario. */
-export function drawScenario(seed: number): Scenario {
+export function randomScenario(seed: number): Scenario {
   const random = new Prng(seed)
   const mtu = pick(random, [576, 1_280, 1_500, 1_500, 9_000])
-  const late = new Prng(seed ^ LATE_READERS)
-  const connections = Array.from({ length: 1 + random.below(4) }, () => drawConnection(random, mtu)).map(
-    plan => drawLateReader(late, plan),
+  const late = new Prng(seed ^ LATE_READER_SALT)
+  const connections = Array.from({ length: 1 + random.below(4) }, () => randomConnection(random, mtu)).map(
+    plan => withRandomLateReader(late, plan),
   )
-  let [client, server] = [drawTcp(random), drawTcp(random)]
-  const impair = [drawImpair(random), drawImpair(random)] as const
+  let [client, server] = [randomTcpSettings(random), randomTcpSettings(random)]
+  const impair = [randomImpairment(random), randomImpairment(random)] as const
   if (server.synCookies === 2 && !mayForceCookies(connections, impair[0]))
     server = { ...server, synCookies: 1 }
   if (connections.some(mayCloseWindow)) [client, server] = [withoutBudget(client), withoutBudget(server)]
@@ -211,7 +212,7 @@ export function drawScenario(seed: number): Scenario {
     mtu,
     offload: chance(random, 0.5),
     impair,
-    cut: chance(random, 0.15) ? { atMs: random.below(2_000), forMs: logarithmic(random, 10, 8_000) } : null,
+    cut: chance(random, 0.15) ? { atMs: random.below(2_000), forMs: logUniform(random, 10, 8_000) } : null,
     tcp: [client, server],
     connections: isBad ? connections.map(linger) : connections,
   }

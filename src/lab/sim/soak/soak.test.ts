@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest'
 import { seedsOf } from '../../../../test/support/run-size.ts'
 import { replayHint, type SoakResult, soak } from './run.ts'
-import { drawScenario } from './scenario.ts'
+import { randomScenario } from './scenario.ts'
 
 /** What is wrong with a run, with the command that shows it again. */
 const reported = (result: SoakResult): string[] =>
@@ -27,7 +27,7 @@ describe('sim/soak: two stacks over a bad link, in virtual time', () => {
   })
 
   it('a link that is cut for ever is noticed', () => {
-    const scenario = { ...drawScenario(4), cut: { atMs: 600, forMs: 100_000_000 } }
+    const scenario = { ...randomScenario(4), cut: { atMs: 600, forMs: 100_000_000 } }
     expect(soak(4, scenario).problems.join()).toMatch(/timed-out|stalled/)
   })
 })

@@ -1,9 +1,9 @@
 /** The rules about packets for drivers: a translator turns them back, and a multiplexor carries them to its peer. */
 import { thrownMessage } from '../../../stack/base/user-code.ts'
 import type { Bench, ComplianceOptions } from '../../../stack/checks/testing/compliance-bench.ts'
+import { ModuleMistake } from '../../../stack/checks/testing/compliance-error.ts'
 import { distinctFlows, packetRules } from '../../../stack/checks/testing/compliance-packets.ts'
 import { lineOfFunction } from '../../../stack/checks/testing/locations.ts'
-import { ModuleMistake } from '../../../stack/checks/testing/mistake.ts'
 import { PacketTrial } from '../../../stack/checks/testing/packet-trial.ts'
 import { numberedPacket } from '../../../stack/checks/testing/packets.ts'
 import type { Probe } from '../../../stack/checks/testing/probe.ts'
@@ -25,7 +25,7 @@ interface DriverPacketRig {
 type DriverPacketRule = (rig: DriverPacketRig, options: ComplianceOptions & { ethernet?: boolean }) => void
 
 /** Applies rules for modules to the way from one probe to the other. */
-const asForModules =
+const fromModuleRules =
   (...names: string[]): DriverPacketRule =>
   (rig, options) => {
     const { test, stream, info, probe, far } = rig
@@ -49,18 +49,22 @@ const asForModules =
       if (file === undefined || (error instanceof ModuleMistake && error.clue.place)) throw error
       const line = lineOfFunction(options.source ?? '', 'send')
       const [text, ...details] = thrownMessage(error).split('\n')
-      const place = line === null ? file : `${file}:${line}`
-      throw new ModuleMistake(text!, { place, details: details.join('\n') || undefined }, { cause: error })
+      const location = line === null ? file : `${file}:${line}`
+      throw new ModuleMistake(
+        text!,
+        { place: location, details: details.join('\n') || undefined },
+        { cause: error },
+      )
     }
   }
 
 export const driverPacketRules: Readonly<Record<string, DriverPacketRule>> = {
-  'packets that it translates come out right': asForModules(
+  'packets that it translates come out right': fromModuleRules(
     'packets with finished checksums come out right',
     'fragments come out right',
   ),
-  'a damaged packet never becomes valid': asForModules('a damaged packet never becomes valid'),
-  'link-local and multicast packets come out right': asForModules(
+  'a damaged packet never becomes valid': fromModuleRules('a damaged packet never becomes valid'),
+  'link-local and multicast packets come out right': fromModuleRules(
     'link-local and multicast packets come out right',
   ),
 }

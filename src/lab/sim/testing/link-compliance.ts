@@ -12,10 +12,10 @@ import { locationOfError } from '../../../stack/checks/open-error.ts'
 import type { ComplianceCase } from '../../../stack/checks/testing/compliance.ts'
 import type { ComplianceOptions } from '../../../stack/checks/testing/compliance-bench.ts'
 import { strayWrite } from '../../../stack/checks/testing/compliance-cause.ts'
+import { ModuleMistake, ModuleOpenError } from '../../../stack/checks/testing/compliance-error.ts'
 import { waitLong } from '../../../stack/checks/testing/compliance-outage.ts'
 import { type DriverUnderTest, driverCompliance } from '../../../stack/checks/testing/driver-compliance.ts'
 import { flat } from '../../../stack/checks/testing/messages.ts'
-import { ModuleMistake, OpenMistake } from '../../../stack/checks/testing/mistake.ts'
 import { numberedPacket } from '../../../stack/checks/testing/packets.ts'
 import { type Probe, pushProbe } from '../../../stack/checks/testing/probe.ts'
 import { makeTestRuntime, type TestRuntime } from '../../../stack/checks/testing/runtime.ts'
@@ -57,9 +57,9 @@ const NEEDS_DEVICE = 'back-enabled'
 
 /** Opens the driver as a node does, and remembers its first exception. */
 class LinkBench {
-  mistake: ModuleMistake | null = null
+  violation: ModuleMistake | null = null
   /** The driver, with the link's settings. */
-  readonly opening: AnyDriver
+  readonly configuredDriver: AnyDriver
   readonly options: LinkComplianceOptions
   private readonly info: AnyDriver
   /** The arena of the current rule. */
@@ -77,10 +77,10 @@ class LinkBench {
     this.info = info
     this.options = options
     this.settings = { mtu: undefined, hasFrames, lower }
-    this.opening = {
+    this.configuredDriver = {
       ...info,
       open: (q, given) => {
-        q.keeper!.onFault = (_q, error) => this.note(ModuleMistake, error)
+        q.keeper!.onFault = (_q, error) => this.recordViolation(ModuleMistake, error)
         this.arena = q.stream.runtime.arena
         this.uppers.add(q.keeper!)
         try {
@@ -88,19 +88,19 @@ class LinkBench {
           this.isDefined = state instanceof DriverInstance
           return state
         } catch (error) {
-          if (given === options.open) this.note(OpenMistake, error)
+          if (given === options.open) this.recordViolation(ModuleOpenError, error)
           throw error
         }
       },
     }
   }
 
-  private note(Mistake: typeof ModuleMistake, error: unknown): void {
-    this.mistake ??= new Mistake(thrownMessage(error), { place: locationOfError(this.info, error) })
+  private recordViolation(Violation: typeof ModuleMistake, error: unknown): void {
+    this.violation ??= new Violation(thrownMessage(error), { place: locationOfError(this.info, error) })
   }
 
   /** @returns the leak or the write to freed memory that explains a rule's failure, or null */
-  causeOf(error: unknown): ModuleMistake | null {
+  findCause(error: unknown): ModuleMistake | null {
     if (this.arena === null) return null
     const [mp] = error instanceof ArenaLeak ? this.arena.keptMessages() : []
     if (mp === undefined) return strayWrite('driver', [this.arena])
@@ -123,27 +123,27 @@ class LinkBench {
   /** Links a wire below the stream for each lower link. @returns their far ends */
   wire(stream: Stream, breaker?: LinkBreaker): Stream[] {
     return this.settings.lower.map(({ name, hasFrames }) => {
-      const [near, far] = makeWire({ capabilities: 0, frames: hasFrames }).map(end =>
+      const [near, farEnds] = makeWire({ capabilities: 0, frames: hasFrames }).map(end =>
         Stream.open(stream.runtime, end),
       )
-      for (const end of [near!, far!]) breaker?.add(end)
+      for (const end of [near!, farEnds!]) breaker?.add(end)
       this.link(stream, near!, name)
-      return far!
+      return farEnds!
     })
   }
 
   /** The fixture of the rules for all drivers. */
   underTest(test: TestRuntime): DriverUnderTest {
-    let far: Stream[] = []
+    let farEnds: Stream[] = []
     const drain = (): void => {
-      for (const end of far) while (end.poll().readable) freemsg(end.getmsg()!)
+      for (const end of farEnds) while (end.poll().readable) freemsg(end.getmsg()!)
     }
     const opened = (stream: Stream): void => {
-      far = this.wire(stream)
+      farEnds = this.wire(stream)
       test.settle()
     }
     const node = this.info.lower === undefined ? this.nodeOn(test) : null
-    return { info: this.opening, drain, opened, dispose: () => node?.close() }
+    return { info: this.configuredDriver, drain, opened, dispose: () => node?.close() }
   }
 
   /** Gives the driver the IP and the sockets of a node, whose own link loses all packets. */
@@ -169,7 +169,7 @@ class LinkBench {
     const node = this.nodeOn(test)
     const before = streams.size
     try {
-      const stream = Stream.open(test.runtime, this.opening, { options: options.open })
+      const stream = Stream.open(test.runtime, this.configuredDriver, { options: options.open })
       const hasOpenedMore = streams.size > before + 1
       stream.close()
       return hasOpenedMore
@@ -185,16 +185,17 @@ class LinkBench {
   run(check: (rig: LinkRig) => void, breaker?: LinkBreaker): void {
     const test = makeTestRuntime()
     const node = this.info.lower === undefined ? this.nodeOn(test) : null
-    const open = (): Stream => Stream.open(test.runtime, this.opening, { options: this.options.open })
+    const open = (): Stream =>
+      Stream.open(test.runtime, this.configuredDriver, { options: this.options.open })
     const stream = open()
-    const far = this.wire(stream, breaker)
+    const farEnds = this.wire(stream, breaker)
     const settle = (): void => test.advance(this.options.patience ?? milliseconds(1))
     const probe = pushProbe(stream)
     settle()
     try {
-      check({ test, stream, probe, far, open, link: this.link.bind(this), settle })
+      check({ test, stream, probe, far: farEnds, open, link: this.link.bind(this), settle })
     } finally {
-      for (const one of [...test.runtime.streams]) if (one.driver === this.opening) one.close()
+      for (const one of [...test.runtime.streams]) if (one.driver === this.configuredDriver) one.close()
       node?.close()
     }
     test.finish()
@@ -212,15 +213,15 @@ interface LinkRig {
   settle(): void
 }
 
-function askLink({ test, probe, settle }: LinkRig): LinkInfo | null {
+function queryLinkInfo({ test, probe, settle }: LinkRig): LinkInfo | null {
   probe.discard()
   probe.send(makeLinkQuery(test.arena)!)
   settle()
-  const answer = probe.got.findLast(mp => controlCode(mp) === CTL_LINK_INFO)
-  return answer === undefined ? null : readLinkInfo(answer)
+  const reply = probe.got.findLast(mp => controlCode(mp) === CTL_LINK_INFO)
+  return reply === undefined ? null : readLinkInfo(reply)
 }
 
-const isUp = (rig: LinkRig): boolean => askLink(rig)?.up === true
+const isUp = (rig: LinkRig): boolean => queryLinkInfo(rig)?.up === true
 
 /** Opens a second instance at the far ends of the wires. @returns the probe above it */
 function openPeer({ far, open, link, settle }: LinkRig): Probe {
@@ -256,7 +257,7 @@ function survivesOutage(rig: LinkRig, breaker: LinkBreaker, kind: OutageKind): v
 }
 
 /** @returns how the packets that arrived differ from those that were sent, or null if they do not */
-function differenceOf(sent: readonly Uint8Array[], got: readonly Uint8Array[]): string | null {
+function describeDifference(sent: readonly Uint8Array[], got: readonly Uint8Array[]): string | null {
   if (got.join(' ') === sent.join(' ')) return null
   const growths = new Set(got.map((packet, i) => packet.length - (sent[i]?.length ?? Number.NaN)))
   const [growth = 0] = growths
@@ -279,7 +280,7 @@ const multiplexorRules: Readonly<Record<string, (rig: LinkRig, options: LinkComp
     })
     const got = packetsAt(peer)
     assert(got.length > 0, 'no packet arrived')
-    const text = differenceOf(sent, got)
+    const text = describeDifference(sent, got)
     const hint = 'if that is intended, add: export const compliance = { transparent: false }'
     assert(transparent === false || text === null, `${text}; ${hint}`)
   },
@@ -287,7 +288,7 @@ const multiplexorRules: Readonly<Record<string, (rig: LinkRig, options: LinkComp
   'packets of the full MTU fit the lower links': (rig, { transparent, ethernet }) => {
     const { test, stream, probe, far, settle } = rig
     const peer = openPeer(rig)
-    const mtu = askLink(rig)?.mtu ?? 0
+    const mtu = queryLinkInfo(rig)?.mtu ?? 0
     assert(mtu > 0, 'the link reports no MTU')
     const payload = mtu + (ethernet ? ETHERNET_HEADER_SIZE : 0) - IPV4_HEADER_SIZE - UDP_HEADER_SIZE
     // A multiplexor may use its lower links in turn.
@@ -378,17 +379,17 @@ export function linkCompliance(info: AnyDriver, given: LinkComplianceOptions = {
     })),
   ]
   // The driver's own exception explains more than the symptoms that follow it.
-  const alone = rules.map(({ name, run }) => ({
+  const standaloneCases = rules.map(({ name, run }) => ({
     name,
     run() {
-      bench.mistake = null
+      bench.violation = null
       try {
         run()
       } catch (error) {
-        throw bench.mistake ?? bench.causeOf(error) ?? error
+        throw bench.violation ?? bench.findCause(error) ?? error
       }
-      if (bench.mistake !== null) throw bench.mistake
+      if (bench.violation !== null) throw bench.violation
     },
   }))
-  return isTunnel ? [...alone, ...tunnelCases(info, given)] : alone
+  return isTunnel ? [...standaloneCases, ...tunnelCases(info, given)] : standaloneCases
 }

@@ -6,10 +6,10 @@ import { Lockstep } from '../../../stack/checks/lockstep.ts'
 import { locationInStack } from '../../../stack/checks/stack-frames.ts'
 import type { ComplianceCase } from '../../../stack/checks/testing/compliance.ts'
 import { strayWrite, thrownText } from '../../../stack/checks/testing/compliance-cause.ts'
-import { ModuleMistake, OpenMistake } from '../../../stack/checks/testing/mistake.ts'
+import { ModuleMistake, ModuleOpenError } from '../../../stack/checks/testing/compliance-error.ts'
 import type { InetStackOptions } from '../../../stack/inet/stack.ts'
-import { PacketJudge } from '../../../stack/packet/verify/judge.ts'
-import { snapshotOf } from '../../../stack/packet/verify/snapshot.ts'
+import { PacketValidator } from '../../../stack/packet/verify/judge.ts'
+import { takeSnapshot } from '../../../stack/packet/verify/snapshot.ts'
 import { allocb, freemsg } from '../../../stack/streams/mblk/alloc.ts'
 import {
   Arena,
@@ -20,8 +20,8 @@ import {
 import type { Mblk } from '../../../stack/streams/mblk/mblk.ts'
 import type { StackEvent } from '../../../stack/streams/runtime.ts'
 import { LinkBreaker } from './outage.ts'
-import { macOf, packetOf, proxyAnswer } from './raw-frames.ts'
-import { addressOf, headersOf } from './raw-packets.ts'
+import { macOf, packetOf, proxyReply } from './raw-frames.ts'
+import { addressOf, parseHeaders } from './raw-packets.ts'
 import { TrialNode } from './trial-node.ts'
 
 const ARENA_BYTES = 4 * 1024 * 1024
@@ -30,15 +30,15 @@ const PACKETS_MAX = 20_000
 /** Most packets that a node remembers. */
 const SENT_MAX = 256
 /** Delay of the answers in {@link NodePair.whileResolving}. ARP and NDP give up after three seconds. */
-const RESOLUTION = milliseconds(1_500)
+const RESOLUTION_DELAY = milliseconds(1_500)
 /** Most deadlines in one call of {@link NodePair.wait}. */
 const DEADLINES_MAX = 8_000
 /** Warnings that tell of a mistake. */
-const MISTAKES = ['link.oversized', 'module.async-hook']
+const VIOLATION_WARNINGS = ['link.oversized', 'module.async-hook']
 
 /** Turns a packet for a distant peer into one from that peer. No checksum changes. */
 function mirrored(packet: Buffer): Buffer {
-  const { sourceAt, destinationAt } = headersOf(packet)
+  const { sourceAt, destinationAt } = parseHeaders(packet)
   const end = 2 * destinationAt - sourceAt
   const parts = [[0, sourceAt], [destinationAt, end], [sourceAt, destinationAt], [end]]
   return Buffer.concat(parts.map(([from, to]) => packet.subarray(from, to)))
@@ -55,20 +55,20 @@ export class NodePair {
   isCut = false
   readonly breaker = new LinkBreaker()
   /** Says what the rule is doing, for the report of a failure. */
-  doing = ''
+  activity = ''
   /** Sees each packet on the cable. */
   onPacket: (packet: Buffer) => void = () => {}
   /** Called at the end, before the stacks close. */
   readonly closers: (() => void)[] = []
-  private readonly underWay: [to: TrialNode, frame: Buffer][] = []
+  private readonly inFlight: [to: TrialNode, frame: Buffer][] = []
   /** The frames of ARP and NDP that are held back; null while they pass. */
-  private resolutions: typeof this.underWay | null = null
-  private readonly judges = [new PacketJudge(), new PacketJudge()]
+  private resolutions: typeof this.inFlight | null = null
+  private readonly checkers = [new PacketValidator(), new PacketValidator()]
   private readonly isMirrored: boolean
   /** True if both nodes have the same address, so that they must not hear each other claim it. */
   private readonly sharesAddress: boolean
   private readonly allocations = new Map<Mblk, Error>()
-  private mistake: ModuleMistake | null = null
+  private violation: ModuleMistake | null = null
 
   /** @param isMirrored - both nodes have the same addresses, and each sees the other at whatever address it sends to */
   constructor(ends: TrialEnds, isMirrored: boolean, stack?: InetStackOptions) {
@@ -83,7 +83,7 @@ export class NodePair {
     this.isMirrored = isMirrored
     this.sharesAddress = addresses[0]!.some(one => addresses[1]!.includes(one))
     this.nodes = arenas.map((arena, index) => {
-      const runtime = this.time.add(index + 1, event => this.judge(event), arena)
+      const runtime = this.time.add(index + 1, event => this.checkEvent(event), arena)
       const ethernet = { index, breaker: this.breaker, stack }
       return new TrialNode(runtime, addresses[index]!, mp => this.transmit(index, mp), ethernet)
     }) as [TrialNode, TrialNode]
@@ -91,25 +91,25 @@ export class NodePair {
 
   /** @param mp - consumed */
   private transmit(from: number, mp: Mblk): void {
-    const snapshot = snapshotOf(mp)
+    const snapshot = takeSnapshot(mp)
     const frame = snapshot.bytes
     freemsg(mp)
     const bytes = packetOf(frame)
     if (bytes === null) return this.resolve(from, frame)
-    const problem = this.judges[from]!.problemOf({ ...snapshot, bytes })
-    if (problem !== null) this.blame(`a packet on the wire is wrong: ${problem.text}`)
+    const problem = this.checkers[from]!.findProblem({ ...snapshot, bytes })
+    if (problem !== null) this.recordViolation(`a packet on the wire is wrong: ${problem.text}`)
     const packet = this.isMirrored ? mirrored(bytes) : bytes
     if (this.sent[from]!.push(packet) > SENT_MAX) this.sent[from]!.shift()
     this.onPacket(packet)
     if (this.isCut) return
-    this.underWay.push([this.nodes[1 - from]!, Buffer.concat([frame.subarray(0, -bytes.length), packet])])
+    this.inFlight.push([this.nodes[1 - from]!, Buffer.concat([frame.subarray(0, -bytes.length), packet])])
   }
 
   /** Carries a frame of ARP or NDP. The cable answers for every address that the other node does not answer for. */
   private resolve(from: number, frame: Buffer): void {
     const [requester, other] = [this.nodes[from]!, this.nodes[1 - from]!]
-    const proxy = proxyAnswer(frame, macOf(1 - from))
-    const queue = this.resolutions ?? this.underWay
+    const proxy = proxyReply(frame, macOf(1 - from))
+    const queue = this.resolutions ?? this.inFlight
     if (proxy !== null && (this.sharesAddress || !other.stack.isLocal(addressOf(proxy.target))))
       queue.push([requester, proxy.answer])
     else if (!this.sharesAddress) queue.push([other, frame])
@@ -117,44 +117,44 @@ export class NodePair {
 
   /** Runs `work` while the nodes have forgotten each other's MAC addresses, and wait for the answers. */
   whileResolving(work: () => void): void {
-    const held: typeof this.underWay = (this.resolutions = [])
-    this.doing = 'its packets waited for ARP and NDP'
+    const held: typeof this.inFlight = (this.resolutions = [])
+    this.activity = 'its packets waited for ARP and NDP'
     // A link forgets its neighbours when its carrier returns.
     for (const kind of ['carrier', null] as const) {
       this.breaker.set(kind)
       this.settle()
     }
     work()
-    this.advance(RESOLUTION)
+    this.advance(RESOLUTION_DELAY)
     this.resolutions = null
-    this.underWay.push(...held)
+    this.inFlight.push(...held)
     this.settle()
   }
 
   /** Installs protocols, and then attaches the links. A node starts in this order, and time passes in between. */
   start(install: (node: TrialNode, index: number) => void, hasLan = false): void {
     for (const [i, node] of this.nodes.entries()) this.open(node, () => install(node, i))
-    this.doing = 'its node had no links yet'
+    this.activity = 'its node had no links yet'
     this.advance(milliseconds(1))
-    this.doing = ''
+    this.activity = ''
     for (const node of this.nodes) node.attach()
     if (hasLan) for (const node of this.nodes) node.attachLan()
     this.time.settle()
   }
 
-  private judge({ level, name, text }: StackEvent): void {
+  private checkEvent({ level, name, text }: StackEvent): void {
     // Both nodes may hold one address on purpose.
     if (name === 'ether.duplicate') return
-    if (level !== 'error' && !MISTAKES.includes(name)) return
+    if (level !== 'error' && !VIOLATION_WARNINGS.includes(name)) return
     const failure = this.time.runtimes.flatMap(({ failures }) => failures.list())[0]
-    this.blame(failure?.reason ?? thrownText(text), failure?.place ?? locationInStack(text))
+    this.recordViolation(failure?.reason ?? thrownText(text), failure?.place ?? locationInStack(text))
   }
 
   /** Records the first mistake, which the next step throws. */
-  blame(text: string, place: string | null = null): void {
-    this.mistake ??= new ModuleMistake(text, {
-      place,
-      details: this.doing ? `while ${this.doing}` : undefined,
+  recordViolation(text: string, location: string | null = null): void {
+    this.violation ??= new ModuleMistake(text, {
+      place: location,
+      details: this.activity ? `while ${this.activity}` : undefined,
     })
   }
 
@@ -164,12 +164,12 @@ export class NodePair {
     try {
       return open()
     } catch (error) {
-      throw new OpenMistake(thrownMessage(error), {}, { cause: error })
+      throw new ModuleOpenError(thrownMessage(error), {}, { cause: error })
     } finally {
       for (const stream of runtime.streams)
         if (!before.has(stream))
           stream.onUncaught = error =>
-            this.blame(thrownMessage(error), locationInStack((error as Error)?.stack))
+            this.recordViolation(thrownMessage(error), locationInStack((error as Error)?.stack))
     }
   }
 
@@ -177,11 +177,11 @@ export class NodePair {
   settle(): void {
     for (let count = 0; ; count++) {
       this.time.settle()
-      if (count > PACKETS_MAX) this.blame('the two ends answer each other without end')
-      if (this.mistake !== null) throw this.mistake
-      const [to, frame] = this.underWay.shift() ?? []
+      if (count > PACKETS_MAX) this.recordViolation('the two ends answer each other without end')
+      if (this.violation !== null) throw this.violation
+      const [to, frame] = this.inFlight.shift() ?? []
       if (to === undefined) return
-      to.receive(to.messageOf(frame!))
+      to.receive(to.toMessage(frame!))
     }
   }
 
@@ -210,7 +210,7 @@ export class NodePair {
 
   /** Gives a node a packet from its link. */
   feed(node: TrialNode, packet: Buffer): void {
-    node.receive(node.arrivalOf(packet))
+    node.receive(node.inboundFrame(packet))
     this.settle()
   }
 
@@ -222,11 +222,11 @@ export class NodePair {
       return hoard
     })
     for (const hoard of hoards) for (const mp of hoard.splice(0, spare)) freemsg(mp)
-    this.doing = 'memory was short'
+    this.activity = 'memory was short'
     work()
     this.settle()
     for (const mp of hoards.flat()) freemsg(mp)
-    this.doing = ''
+    this.activity = ''
   }
 
   /** Records from now on where each message is allocated. That is slow, so it is only for repeating a failure. */
@@ -251,19 +251,20 @@ export class NodePair {
   /** Closes everything. No block and no timer may be left. */
   finish(): void {
     this.settle()
-    const { doing } = this
-    this.doing = 'it was closing'
+    const { activity: doing } = this
+    this.activity = 'it was closing'
     for (const close of this.closers.reverse()) close()
     for (const node of this.nodes) node.close()
     this.time.close()
     this.advance(seconds(1))
-    this.doing = doing
+    this.activity = doing
     for (const { arena } of this.time.runtimes) {
       const { blocksInUse, viewsInUse, foreignInUse } = arena.state()
       if (blocksInUse + viewsInUse + foreignInUse === 0) arena.assertWhole()
-      else this.blame(LEAK, this.locationOfLeak())
+      else this.recordViolation(LEAK, this.locationOfLeak())
     }
-    if (this.time.nextDeadline() !== Infinity) this.blame('a timer is still armed after the close: cancel it')
+    if (this.time.nextDeadline() !== Infinity)
+      this.recordViolation('a timer is still armed after the close: cancel it')
     this.settle()
   }
 }
@@ -273,9 +274,9 @@ const LEAK =
   'link.deliver, lower.send, link.drop or freemsg, and free kept messages at the close'
 
 /** Ends a rule that cannot exercise its subject. The message says why, and what would help. */
-export class Unchecked extends Error {}
+export class RuleSkipped extends Error {}
 
-/** A rule may return a note, and throws {@link Unchecked} if it cannot exercise its subject. */
+/** A rule may return a note, and throws {@link RuleSkipped} if it cannot exercise its subject. */
 // biome-ignore lint/suspicious/noConfusingVoidType: most rules return nothing
 export type PairRules<Bench> = Readonly<Record<string, (bench: Bench) => string | void>>
 
@@ -291,7 +292,7 @@ export function pairCases<Bench extends { readonly pair: NodePair }>(
         if (note) one.note = note
       } catch (error) {
         const arenas = bench.pair.time.runtimes.map(({ arena }) => arena)
-        if (!(error instanceof Unchecked)) throw strayWrite('driver', arenas) ?? error
+        if (!(error instanceof RuleSkipped)) throw strayWrite('driver', arenas) ?? error
         one.skipped = error.message
       }
       bench.pair.finish()

@@ -3,12 +3,12 @@ import type { TrialEnds } from '../../../node/links/trial-link.ts'
 import { formatAddress, isMulticast } from '../../../stack/base/address/address.ts'
 import { assert } from '../../../stack/base/assert.ts'
 import { seconds } from '../../../stack/base/time.ts'
-import { locationIn } from '../../../stack/base/user-code.ts'
+import { errorLocation } from '../../../stack/base/user-code.ts'
 import { IPPROTO_UDP } from '../../../stack/base/wire.ts'
 import type { Installable } from '../../../stack/inet/custom/define.ts'
 import { replacementBy } from '../../../stack/inet/custom/replacement.ts'
 import type { ProtocolDefinition } from '../../../stack/inet/custom/types.ts'
-import { snapshotOf } from '../../../stack/packet/verify/snapshot.ts'
+import { takeSnapshot } from '../../../stack/packet/verify/snapshot.ts'
 import { destination, UdpEndpoint } from '../../../stack/socket/endpoint.ts'
 import { freemsg } from '../../../stack/streams/mblk/alloc.ts'
 import { protocolHosts } from '../../../stack/transport/custom.ts'
@@ -50,7 +50,7 @@ export class ProtocolBench {
     this.pair = new NodePair(ends, false, { replace: replacementBy(definition) })
     this.pair.isCut = isAlone
     this.pair.onPacket = packet => {
-      if (this.isOwn(packet)) this.packets[raw.headersOf(packet).family as 4 | 6]++
+      if (this.isOwn(packet)) this.packets[raw.parseHeaders(packet).family as 4 | 6]++
     }
     this.pair.start((node, i) => {
       this.install(node, i)
@@ -76,8 +76,8 @@ export class ProtocolBench {
   }
 
   /** The line of the protocol's last such call, or else that of its definition. */
-  placeOf(call: (typeof TRACED)[number]): string | null {
-    return locationIn(this.protocol.definition, this.lastCalls.get(call))
+  locationOf(call: (typeof TRACED)[number]): string | null {
+    return errorLocation(this.protocol.definition, this.lastCalls.get(call))
   }
 
   /** The protocol's routes through a next hop on both nodes, as text. */
@@ -97,7 +97,7 @@ export class ProtocolBench {
   }
 
   /** @returns a note if one node has sent packets, and the other's protocol has got none */
-  unheard(): string {
+  undeliveredNote(): string {
     const from = [0, 1].find(i => this.sentBy(i).length > 0 && this.inputs[1 - i]?.() === 0)
     if (from === undefined) return ''
     const address = raw.addressOf(this.unwrap(this.sentBy(from).at(-1)!).envelope.destination)
@@ -132,7 +132,7 @@ export class ProtocolBench {
 
   /** A protocol over UDP may choose another source port, as BFD does. */
   private isOwn(packet: Buffer): boolean {
-    const { protocol, isFragment, sourcePort, destinationPort } = raw.headersOf(packet)
+    const { protocol, isFragment, sourcePort, destinationPort } = raw.parseHeaders(packet)
     const hasPort = this.port === null || this.port === sourcePort || this.port === destinationPort
     return protocol === this.number && !isFragment && hasPort
   }
@@ -157,24 +157,27 @@ export class ProtocolBench {
     const { pair } = this
     const [near, far] = pair.nodes
     const [client, server] = (this.sockets ??= this.openSockets())
-    const answers: Buffer[] = []
+    const replies: Buffer[] = []
     server.onMessage = mp => server.reply(mp) || freemsg(mp)
     client.onMessage = mp => {
-      answers.push(mp.cont === null ? Buffer.alloc(0) : snapshotOf(mp.cont).bytes)
+      replies.push(mp.cont === null ? Buffer.alloc(0) : takeSnapshot(mp.cont).bytes)
       freemsg(mp)
     }
     for (const address of [...far.addresses, `${far.linkLocal}%eth0`])
       for (const size of sizes) {
         const payload = raw.randomBytes(near.runtime.random, size)
-        const what = `a datagram of ${size} bytes to ${address}`
-        pair.doing = `it echoed ${what}`
-        answers.length = 0
-        client.sendTo(size === 0 ? null : near.messageOf(payload), destination(address, SOCKET_PORT))
+        const description = `a datagram of ${size} bytes to ${address}`
+        pair.activity = `it echoed ${description}`
+        replies.length = 0
+        client.sendTo(size === 0 ? null : near.toMessage(payload), destination(address, SOCKET_PORT))
         pair.advance(seconds(1))
-        assert(answers.length === 1, `${what} came back ${answers.length} times`)
-        assert(answers[0]!.equals(payload), `${what} came back changed, with ${answers[0]!.length} bytes`)
+        assert(replies.length === 1, `${description} came back ${replies.length} times`)
+        assert(
+          replies[0]!.equals(payload),
+          `${description} came back changed, with ${replies[0]!.length} bytes`,
+        )
       }
-    pair.doing = ''
+    pair.activity = ''
   }
 
   /** The sockets of the first and the second node, once {@link echo} has opened them. */

@@ -2,7 +2,7 @@
 import type { TrialEnds } from '../../../node/links/trial-link.ts'
 import { seconds } from '../../../stack/base/time.ts'
 import type { ComplianceCase } from '../../../stack/checks/testing/compliance.ts'
-import { type PairRules, pairCases, Unchecked } from './node-pair.ts'
+import { type PairRules, pairCases, RuleSkipped } from './node-pair.ts'
 import { OUTAGE_KINDS, OUTAGES } from './outage.ts'
 import { type AnyProtocol, ProtocolBench, WARM_UP } from './protocol-bench.ts'
 import { expectDamageIsDropped, feedArbitrary, SIZES } from './protocol-input.ts'
@@ -18,10 +18,10 @@ const RULES: PairRules<ProtocolBench> = {
   'what it sends is valid IP': bench => {
     bench.echo([100])
     const hasSent = (): boolean => bench.sentBy(0).length + bench.sentBy(1).length > 0
-    if (hasSent()) return bench.unheard()
+    if (hasSent()) return bench.undeliveredNote()
     feedArbitrary(bench)
     if (!hasSent())
-      throw new Unchecked(
+      throw new RuleSkipped(
         'it sent nothing, by itself or as an answer. If options make it send, give them as "open" or "ends" in "compliance"',
       )
     return ''
@@ -29,7 +29,7 @@ const RULES: PairRules<ProtocolBench> = {
 
   'a reload replaces it while it runs': bench => {
     bench.echo([100])
-    bench.pair.doing = 'it was reloaded'
+    bench.pair.activity = 'it was reloaded'
     bench.reload()
     bench.echo([100])
   },
@@ -39,7 +39,7 @@ const RULES: PairRules<ProtocolBench> = {
     const calls = bench.watch(bench.pair.nodes[1], bench.hasSockets ? 'read' : 'input')
     feedArbitrary(bench)
     bench.echo([100])
-    if (calls?.() === 0) throw new Unchecked('no packet reached the protocol')
+    if (calls?.() === 0) throw new RuleSkipped('no packet reached the protocol')
   },
 
   'ICMP errors do no harm': bench => {
@@ -47,15 +47,15 @@ const RULES: PairRules<ProtocolBench> = {
     const [node] = pair.nodes
     bench.echo([100])
     const calls = bench.watch(node, 'pathError')
-    const invented = bench.envelopes(0).map(one => raw.wrap(one, raw.randomBytes(node.runtime.random, 64)))
+    const forged = bench.envelopes(0).map(one => raw.wrap(one, raw.randomBytes(node.runtime.random, 64)))
     const routers = bench.envelopes(1).map(({ source }) => source)
-    pair.doing = 'it got ICMP errors'
-    for (const packet of [...bench.sentBy(0).slice(-2), ...invented])
-      for (const error of raw.errorsAbout(packet, routers[raw.headersOf(packet).family === 4 ? 0 : 1]!))
+    pair.activity = 'it got ICMP errors'
+    for (const packet of [...bench.sentBy(0).slice(-2), ...forged])
+      for (const error of raw.icmpErrorsFor(packet, routers[raw.parseHeaders(packet).family === 4 ? 0 : 1]!))
         pair.feed(node, error)
     pair.advance(WARM_UP)
     bench.echo([100])
-    if (calls?.() === 0) throw new Unchecked('no error reached "pathError"')
+    if (calls?.() === 0) throw new RuleSkipped('no error reached "pathError"')
   },
 
   'lack of memory costs packets, not the protocol': bench => {
@@ -63,8 +63,8 @@ const RULES: PairRules<ProtocolBench> = {
     const before = steadyState(bench)
     for (const [i, node] of pair.nodes.entries())
       for (const spare of [0, 1, 2]) {
-        const invented = raw.wrap(bench.envelopes(1 - i)[0]!, raw.randomBytes(node.runtime.random, 64))
-        const arriving = [...bench.sentBy(1 - i).slice(-2), invented].map(packet => node.arrivalOf(packet))
+        const forged = raw.wrap(bench.envelopes(1 - i)[0]!, raw.randomBytes(node.runtime.random, 64))
+        const arriving = [...bench.sentBy(1 - i).slice(-2), forged].map(packet => node.inboundFrame(packet))
         pair.starve(node, spare, () => {
           for (const mp of arriving) node.receive(mp)
           pair.advance(seconds(5))
@@ -79,7 +79,7 @@ const RULES: PairRules<ProtocolBench> = {
     const before = steadyState(bench)
     bench.pair.whileResolving(() => {})
     expectRecovery(bench, before, 'a short loss of the carrier')
-    if (bench.sentBy(0).length + bench.sentBy(1).length === 0) throw new Unchecked('it sent nothing')
+    if (bench.sentBy(0).length + bench.sentBy(1).length === 0) throw new RuleSkipped('it sent nothing')
   },
 
   ...Object.fromEntries(

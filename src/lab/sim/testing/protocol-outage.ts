@@ -1,6 +1,6 @@
 /** Judges a protocol after an outage by what it did before: it sends again, and its routes come back. */
 import { type Duration, seconds } from '../../../stack/base/time.ts'
-import { ModuleMistake } from '../../../stack/checks/testing/mistake.ts'
+import { ModuleMistake } from '../../../stack/checks/testing/compliance-error.ts'
 import { OUTAGES, type OutageKind } from './outage.ts'
 import { ProtocolBench } from './protocol-bench.ts'
 
@@ -31,13 +31,13 @@ function silentFamilies(
   return hasWaited || silent().length === 0 ? silent() : null
 }
 
-function expectRoutesArePlaced(bench: ProtocolBench): void {
+function expectRoutesInstalled(bench: ProtocolBench): void {
   const waiting = bench.pair.nodes
     .flatMap(({ runtime }) => runtime.deviations.read().deviations)
     .find(({ place }) => place === `${bench.protocol.name}.addRoute`)
   if (waiting !== undefined)
     throw new ModuleMistake(`a route is ${waiting.text}; ${waiting.remedy}`, {
-      place: bench.placeOf('addRoute'),
+      place: bench.locationOf('addRoute'),
     })
 }
 
@@ -46,7 +46,7 @@ export function steadyState(bench: ProtocolBench): SteadyState {
   bench.echo([100])
   const early = { ...bench.packets }
   bench.pair.wait(INTERVAL)
-  expectRoutesArePlaced(bench)
+  expectRoutesInstalled(bench)
   const used = ([4, 6] as const).filter(family => bench.packets[family] > early[family])
   const silent = silentFamilies(bench, used) ?? used
   return { families: used.filter(family => !silent.includes(family)), routes: bench.routes() }
@@ -60,7 +60,7 @@ export function expectRecovery(bench: ProtocolBench, { families, routes }: Stead
     const present = bench.routes()
     return routes.filter(route => !present.includes(route))
   }
-  pair.doing = `it recovered from ${cause}`
+  pair.activity = `it recovered from ${cause}`
   // A packet that `linksChanged` sends does not show that the timers run.
   pair.wait(seconds(10))
   const [family] = silentFamilies(bench, families, recovery) ?? []
@@ -68,13 +68,13 @@ export function expectRecovery(bench: ProtocolBench, { families, routes }: Stead
     throw new ModuleMistake(
       `it sent over IPv${family} regularly, but sends nothing in the ${RECOVERY_MINUTES} minutes after ${cause}. ` +
         'Set its timer again on every path, also when "send" returns false, the link is down or the peer is silent',
-      { place: bench.placeOf('send') },
+      { place: bench.locationOf('send') },
     )
   if (pair.wait(recovery, () => missing().length === 0))
     throw new ModuleMistake(
       `${missing()[0]} does not come back in the ${RECOVERY_MINUTES} minutes after ${cause}. ` +
         'When a neighbour or a route expires, forget it wholly, so that the next announcement calls addRoute again',
-      { place: bench.placeOf('addRoute') },
+      { place: bench.locationOf('addRoute') },
     )
   bench.echo([100])
 }
@@ -90,9 +90,9 @@ function endsByItself({ protocol, ends, pair }: ProtocolBench, family: 4 | 6): b
 function expectRoutesExpire(bench: ProtocolBench, { families }: SteadyState): void {
   if (families.length === 0 || bench.routes().length === 0) return
   // A route that the protocol adds without any neighbour comes from its options.
-  const alone = new ProtocolBench(bench.protocol, bench.ends, true)
-  alone.pair.wait(INTERVAL)
-  const configured = alone.routes()
+  const isolated = new ProtocolBench(bench.protocol, bench.ends, true)
+  isolated.pair.wait(INTERVAL)
+  const configured = isolated.routes()
   const learnt = (): string[] => bench.routes().filter(route => !configured.includes(route))
   const { clock } = bench.pair.time
   const start = clock.now()
@@ -103,14 +103,14 @@ function expectRoutesExpire(bench: ProtocolBench, { families }: SteadyState): vo
     throw new ModuleMistake(
       `${learnt()[0]} is still there after its neighbour has been silent for over ${minutes} minutes. ` +
         'Give each route a lifetime, and call removeRoute when that ends',
-      { place: bench.placeOf('addRoute') },
+      { place: bench.locationOf('addRoute') },
     )
 }
 
 export function survivesOutage(bench: ProtocolBench, kind: OutageKind): void {
   const { pair } = bench
   const before = steadyState(bench)
-  pair.doing = `its link had ${OUTAGES[kind]}`
+  pair.activity = `its link had ${OUTAGES[kind]}`
   pair.breaker.set(kind)
   pair.wait(OUTAGE)
   if (kind === 'silent') expectRoutesExpire(bench, before)

@@ -2,7 +2,7 @@
 
 import { fold, sumBytes } from '../../../stack/base/checksum.ts'
 import { withOptions } from '../../../stack/base/named-options.ts'
-import { atOnce, type Steps } from '../../../stack/base/steps.ts'
+import { runStepsSync, type Steps } from '../../../stack/base/steps.ts'
 import { milliseconds } from '../../../stack/base/time.ts'
 import { ECN_CE, IPPROTO_UDP } from '../../../stack/base/wire.ts'
 import { chainOf, flat } from '../../../stack/checks/testing/messages.ts'
@@ -19,14 +19,14 @@ import { Stream } from '../../../stack/streams/stream.ts'
 const LINK = { direction: 'out', rate: '8mbit', limit: 100 }
 const ARENA_BYTES = 4 * 2 ** 20
 const ROUNDS = 1_000
-const NUMBER_AT = 48
+const NUMBER_OFFSET = 48
 
 interface QueueTraffic {
   readonly flows: number
   /** Packets that arrive in this millisecond. The link sends about two. */
   arrivals(ms: number): number
-  /** Makes its packets in place of {@link numbered}. */
-  readonly packet?: typeof numbered
+  /** Makes its packets in place of {@link numberedPacket}. */
+  readonly packet?: typeof numberedPacket
   readonly link?: object
   /** Changes of the link, which take turns every 100 ms. */
   readonly changes?: readonly object[]
@@ -48,26 +48,26 @@ const TRAFFIC: Readonly<Record<string, QueueTraffic>> = {
     arrivals: () => 3,
     changes: [{ rate: '2mbit' }, { partition: true }, { partition: false, rate: '8mbit' }, { limit: 10 }],
   },
-  'with damaged and link-local packets': { flows: 5, arrivals: () => 3, packet: unusual },
+  'with damaged and link-local packets': { flows: 5, arrivals: () => 3, packet: unusualPacket },
 }
 
 /** A UDP packet that carries its number. Sizes vary, and a third of the packets is not ECN-capable. */
-function numbered(number: number, flows: number, ecn = number % 3): Buffer {
+function numberedPacket(number: number, flows: number, ecn = number % 3): Buffer {
   const packet = Buffer.alloc([64, 1_500, 200, 576][number % 4]!)
   packet.set([0x45, ecn, packet.length >> 8, packet.length])
   packet.set([64, IPPROTO_UDP, 0, 0, 10, 0, 0, 1, 10], 8)
   packet.writeUInt16BE(0xffff - fold(sumBytes(packet, 0, 20)), 10)
   packet.writeUInt16BE(1_024 + (number % flows), 20)
   packet.writeUInt16BE(packet.length - 20, 24)
-  packet.writeUInt32BE(number, NUMBER_AT)
+  packet.writeUInt32BE(number, NUMBER_OFFSET)
   return packet
 }
 
-/** As {@link numbered}. Half of the packets have a damaged IPv4 header, and the others are link-local IPv6. */
-function unusual(number: number, flows: number, ecn = number % 3): Buffer {
-  const packet = numbered(number, flows, ecn)
+/** As {@link numberedPacket}. Half of the packets have a damaged IPv4 header, and the others are link-local IPv6. */
+function unusualPacket(number: number, flows: number, ecn = number % 3): Buffer {
+  const packet = numberedPacket(number, flows, ecn)
   if (number % 8 < 4) return packet.fill(0x40, 5, 6)
-  const payload = packet.subarray(NUMBER_AT)
+  const payload = packet.subarray(NUMBER_OFFSET)
   const udp = { sourcePort: 1_024 + (number % flows) }
   return Buffer.from(
     buildPacket({ source: 'fe80::1', destination: 'ff02::1', trafficClass: ecn, udp, payload }),
@@ -97,7 +97,7 @@ function* runTraffic(discipline: AnyDiscipline, queue: string, traffic: QueueTra
   for (let ms = 0; ms < ROUNDS; ms++) {
     if (ms % 100 === 99 && changes.length > 0) impairModule.configure!(q, changes.shift())
     for (let left = traffic.arrivals(ms); left > 0; left--) {
-      near.putmsg(chainOf(test.arena, (traffic.packet ?? numbered)(sent++, traffic.flows)))
+      near.putmsg(chainOf(test.arena, (traffic.packet ?? numberedPacket)(sent++, traffic.flows)))
       test.settle()
     }
     advance(1)
@@ -112,10 +112,10 @@ function* runTraffic(discipline: AnyDiscipline, queue: string, traffic: QueueTra
 }
 
 /** Two links with the same seed and traffic run side by side, so that state outside `queue.state` shows. */
-function runTwins(discipline: AnyDiscipline, queue: string): void {
-  const twins = [0, 1].map(() => runTraffic(discipline, queue, { flows: 5, arrivals: () => 3 }))
-  for (let ms = 0; ms < ROUNDS; ms++) for (const twin of twins) twin.next()
-  const [first, second] = twins.map(twin => Buffer.concat(atOnce(twin)))
+function checkDeterminism(discipline: AnyDiscipline, queue: string): void {
+  const runs = [0, 1].map(() => runTraffic(discipline, queue, { flows: 5, arrivals: () => 3 }))
+  for (let ms = 0; ms < ROUNDS; ms++) for (const run of runs) run.next()
+  const [first, second] = runs.map(run => Buffer.concat(runStepsSync(run)))
   if (first!.equals(second!)) return
   throw new Error(
     'two equal links differ: keep all state in queue.state, and use queue.random() and queue.nowUs',
@@ -125,13 +125,13 @@ function runTwins(discipline: AnyDiscipline, queue: string): void {
 function checkArrivals(
   arrived: Buffer[],
   sent: number,
-  { flows, packet: make = numbered }: QueueTraffic,
+  { flows, packet: make = numberedPacket }: QueueTraffic,
   counters: Impair['out']['counters'],
 ): void {
   const numbers = new Set<number>()
   let marked = 0
   for (const packet of arrived) {
-    const number = packet.readUInt32BE(NUMBER_AT)
+    const number = packet.readUInt32BE(NUMBER_OFFSET)
     if (numbers.has(number)) throw new Error(`packet ${number} arrived twice`)
     numbers.add(number)
     if (packet.equals(make(number, flows))) continue
@@ -162,10 +162,10 @@ export function queueCompliance(
   const queue = withOptions(discipline.name, options)
   const accounting = Object.entries(TRAFFIC).map(([name, traffic]) => ({
     name: `accounts for every packet ${name}`,
-    run: () => void atOnce(runTraffic(discipline, queue, traffic)),
+    run: () => void runStepsSync(runTraffic(discipline, queue, traffic)),
   }))
   return [
     ...accounting,
-    { name: 'gives the same run for the same seed', run: () => runTwins(discipline, queue) },
+    { name: 'gives the same run for the same seed', run: () => checkDeterminism(discipline, queue) },
   ]
 }

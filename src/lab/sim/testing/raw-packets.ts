@@ -29,7 +29,7 @@ export function addressOf(bytes: Buffer): IpAddress {
   return bytes.length === 4 ? fromV4Word(word(0)) : fromWords(6, word(0), word(1), word(2), word(3))
 }
 
-export function headersOf(packet: Buffer): PacketCursor {
+export function parseHeaders(packet: Buffer): PacketCursor {
   const p = new PacketCursor()
   p.readBytes(packet, 0, packet.length, false)
   return p
@@ -37,7 +37,7 @@ export function headersOf(packet: Buffer): PacketCursor {
 
 /** @param isUdp - false to count a UDP header as payload */
 export function unwrap(packet: Buffer, isUdp = true): { envelope: PacketEnvelope; payload: Buffer } {
-  const p = headersOf(packet)
+  const p = parseHeaders(packet)
   const { sourceAt, destinationAt, protocol, transportAt } = p
   const hasPorts = isUdp && protocol === wire.IPPROTO_UDP
   const envelope: PacketEnvelope = {
@@ -100,8 +100,8 @@ const ICMP_ERRORS = {
 } as const
 
 /** Every ICMP error about a packet, each with quotes of several lengths. */
-export function errorsAbout(packet: Buffer, router: Buffer): Buffer[] {
-  const { family, transportAt } = headersOf(packet)
+export function icmpErrorsFor(packet: Buffer, router: Buffer): Buffer[] {
+  const { family, transportAt } = parseHeaders(packet)
   const protocol = family === 4 ? wire.IPPROTO_ICMP : wire.IPPROTO_ICMPV6
   const envelope = { source: router, destination: unwrap(packet).envelope.source, protocol, ports: null }
   return ICMP_ERRORS[family as 4 | 6].flatMap(([type, code, word]) =>

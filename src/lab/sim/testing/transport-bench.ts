@@ -30,7 +30,7 @@ export class BenchProgram {
   readonly socket: TcpConnection
   peer: BenchProgram | null = null
   /** Bytes that it wants to have written. */
-  goal = 0
+  targetBytes = 0
   shutsDown = false
   reads = true
   /** `open`, `closed`, or the code of the error that ended the connection. */
@@ -51,7 +51,7 @@ export class BenchProgram {
 
   /** Writes so many more bytes, and then shuts its side down. */
   end(bytes: number): void {
-    this.goal += bytes
+    this.targetBytes += bytes
     this.shutsDown = true
   }
 
@@ -61,15 +61,15 @@ export class BenchProgram {
     if (peer === null || socket.stream.isClosed) return false
     const before = socket.bytesRead + socket.bytesWritten
     if (this.reads && this.isReadable) this.read(peer)
-    const isWhole = peer.shutsDown && socket.bytesRead === peer.goal
-    assert(!socket.ended || isWhole, `${this.name} read the end of the data too early`)
-    while (this.isWritable && socket.bytesWritten < this.goal && socket.closeReason === null) {
+    const isComplete = peer.shutsDown && socket.bytesRead === peer.targetBytes
+    assert(!socket.ended || isComplete, `${this.name} read the end of the data too early`)
+    while (this.isWritable && socket.bytesWritten < this.targetBytes && socket.closeReason === null) {
       const chunk = pattern
         .subarray(socket.bytesWritten % pattern.length)
-        .subarray(0, this.goal - socket.bytesWritten)
+        .subarray(0, this.targetBytes - socket.bytesWritten)
       this.isWritable = socket.write(chunk) === chunk.length
     }
-    if (this.shutsDown && socket.bytesWritten === this.goal) socket.shutdown()
+    if (this.shutsDown && socket.bytesWritten === this.targetBytes) socket.shutdown()
     return socket.bytesRead + socket.bytesWritten > before
   }
 
@@ -84,7 +84,7 @@ export class BenchProgram {
 
   toString(): string {
     const { bytesWritten, bytesRead, ended } = this.socket
-    return `${this.name} (${this.outcome}) wrote ${bytesWritten} of ${this.goal} bytes, and read ${bytesRead}${ended ? ' and the end' : ''}`
+    return `${this.name} (${this.outcome}) wrote ${bytesWritten} of ${this.targetBytes} bytes, and read ${bytesRead}${ended ? ' and the end' : ''}`
   }
 }
 
@@ -110,7 +110,7 @@ export class TransportBench {
   /** Packets that both stacks have sent. */
   packets = 0
   /** Whether the link loses the packet of this number, counted from 1. */
-  loses: (packet: number) => boolean = () => false
+  shouldDrop: (packet: number) => boolean = () => false
   /** Name of a warning that breaks the rule, as every error does. */
   forbiddenWarning: string | null = null
   private readonly faults: string[] = []
@@ -137,7 +137,7 @@ export class TransportBench {
       const link = this.breaker.add(Stream.open(runtime, driver))
       link.push(impairModule, { delay: '5ms', ...impair, direction: 'out' })
       if (ethernet) link.push('ether', { mac: `02:00:00:00:00:0${i + 1}` })
-      link.push(counting, this)
+      link.push(countingModule, this)
       stack.attachLink(link, { name: 'wire', addresses: [`10.0.0.${i + 1}/24`, `fd00::${i + 1}/64`] })
       if (transport !== 'tcp') transport.install(runtime, { options: options[i] as object })
       return stack
@@ -191,8 +191,8 @@ export class TransportBench {
     }
   }
 
-  until(what: string, isDone: () => boolean): void {
-    assert(this.run(WAIT_SECONDS, isDone), `waited in vain for ${what}`)
+  until(description: string, isDone: () => boolean): void {
+    assert(this.run(WAIT_SECONDS, isDone), `waited in vain for ${description}`)
   }
 
   /** Closes the sockets. The stacks must then fall idle by themselves, and hold no block. */
@@ -207,7 +207,7 @@ export class TransportBench {
   }
 }
 
-const counting: ModuleInfo<TransportBench> = builtIn({
+const countingModule: ModuleInfo<TransportBench> = builtIn({
   name: 'counting',
   hiwat: 2,
   lowat: 1,
@@ -215,6 +215,7 @@ const counting: ModuleInfo<TransportBench> = builtIn({
   close: () => {},
   read: { put: putnext },
   write: {
-    put: (q, mp) => (mp.type === M_DATA && q.state.loses(++q.state.packets) ? freemsg(mp) : putnext(q, mp)),
+    put: (q, mp) =>
+      mp.type === M_DATA && q.state.shouldDrop(++q.state.packets) ? freemsg(mp) : putnext(q, mp),
   },
 })

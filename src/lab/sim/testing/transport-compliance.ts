@@ -38,7 +38,7 @@ function expectOutcome(bench: TransportBench, program: BenchProgram, outcome: st
 function singleLosses(bench: TransportBench): void {
   for (let lost = 1; lost <= SINGLE_LOSSES; lost++) {
     bench.packets = 0
-    bench.loses = packet => packet === lost
+    bench.shouldDrop = packet => packet === lost
     try {
       exchange(bench, bench.connect(), 100)
     } catch (cause) {
@@ -64,8 +64,8 @@ function halfClose(bench: TransportBench): void {
 
 function close(bench: TransportBench): void {
   const [client, server] = bench.connect()
-  client.goal = 150_000
-  bench.until('the last write', () => client.socket.bytesWritten === client.goal)
+  client.targetBytes = 150_000
+  bench.until('the last write', () => client.socket.bytesWritten === client.targetBytes)
   client.shutsDown = true
   client.socket.close()
   bench.until('all data and its end', () => server.socket.ended)
@@ -78,7 +78,7 @@ function reset(bench: TransportBench): void {
   client.socket.abort()
   expectOutcome(bench, server, 'ERR_CONN_RESET')
   for (const [first, second] of [bench.connect(), bench.connect().reverse()]) {
-    first!.goal = 150_000
+    first!.targetBytes = 150_000
     bench.until('the first data', () => second!.socket.bytesRead > 0)
     first!.socket.abort()
     expectOutcome(bench, second!, 'ERR_CONN_RESET')
@@ -88,15 +88,15 @@ function reset(bench: TransportBench): void {
 function backPressure(bench: TransportBench): void {
   const [client, server] = bench.connect()
   server.reads = false
-  client.goal = FLOOD_BYTES
+  client.targetBytes = FLOOD_BYTES
   const isFlooded = bench.run(300, () => client.socket.bytesWritten === FLOOD_BYTES || bench.time.arena.isLow)
   assert(!isFlooded, 'the writer was not stopped, although its peer reads nothing')
-  client.goal = client.socket.bytesWritten
+  client.targetBytes = client.socket.bytesWritten
   server.reads = true
   // The news that there is room again gets lost.
-  bench.loses = () => true
+  bench.shouldDrop = () => true
   bench.run(0.001)
-  bench.loses = () => false
+  bench.shouldDrop = () => false
   exchange(bench, [client, server])
 }
 
@@ -107,31 +107,31 @@ function refusal(bench: TransportBench): void {
 
 function deadPeer(bench: TransportBench): void {
   const [client] = bench.connect()
-  bench.loses = () => true
-  client.goal = 1_000
+  bench.shouldDrop = () => true
+  client.targetBytes = 1_000
   for (const program of [client, bench.call()]) expectOutcome(bench, program, 'ERR_TIMED_OUT')
 }
 
 /** Seconds for which the transport retransmits if its packets vanish without any error. */
-function timeoutOf(bench: TransportBench): number {
+function measureTimeoutSeconds(bench: TransportBench): number {
   const programs = bench.connect()
   const start = bench.time.clock.now()
-  bench.loses = () => true
-  for (const program of programs) program.goal = 1_000
+  bench.shouldDrop = () => true
+  for (const program of programs) program.targetBytes = 1_000
   bench.run(4 * OUTAGE_SECONDS_MAX, () => programs.some(({ outcome }) => outcome !== 'open'))
-  bench.loses = () => false
+  bench.shouldDrop = () => false
   for (const { socket } of bench.programs.splice(0)) if (!socket.stream.isClosed) socket.abort()
   return (bench.time.clock.now() - start) / 1e6
 }
 
 function outage(bench: TransportBench, kind: OutageKind): void {
   // A timeout is the transport's own choice. Its backoff must still leave a try after the repair.
-  const length = Math.floor(timeoutOf(bench) / 4)
+  const length = Math.floor(measureTimeoutSeconds(bench) / 4)
   const programs = bench.connect()
   // After this time, the stacks doubt each other's MAC address.
   bench.run(60)
   bench.breaker.set(kind)
-  for (const program of programs) program.goal = 20_000
+  for (const program of programs) program.targetBytes = 20_000
   bench.run(length)
   bench.breaker.set(null)
   const ended = programs.find(({ outcome }) => outcome !== 'open')
@@ -144,7 +144,7 @@ function outage(bench: TransportBench, kind: OutageKind): void {
 
 const shortExchange = (bench: TransportBench): void => exchange(bench, bench.connect(), 20_000)
 
-function several(bench: TransportBench): void {
+function concurrentConnections(bench: TransportBench): void {
   exchange(bench, Array.from({ length: 8 }, () => bench.connect()).flat(), 20_000)
 }
 
@@ -159,8 +159,8 @@ function longConnection(bench: TransportBench): void {
   const [client, server] = bench.connect()
   bench.forbiddenWarning = 'module.holds-too-many'
   for (let packets = 0; packets < 2 * HELD_MAX; packets += BURST_PACKETS) {
-    client.goal += BURST_PACKETS * BURST_MTU
-    bench.until('the written data', () => server.socket.bytesRead === client.goal)
+    client.targetBytes += BURST_PACKETS * BURST_MTU
+    bench.until('the written data', () => server.socket.bytesRead === client.targetBytes)
   }
   exchange(bench, [client, server], 0)
 }
@@ -178,7 +178,7 @@ const RULES: readonly TransportRule[] = [
   ['back pressure: the writer waits for a reader that pauses, and resumes', backPressure],
   ['refusal: a port without a listener gives ERR_CONN_REFUSED', refusal],
   ['dead peer: writing and connecting end with ERR_TIMED_OUT', deadPeer],
-  ['several connections: their data stays apart', several],
+  ['several connections: their data stays apart', concurrentConnections],
   ['small MTU: packets fit into 576 bytes', unfragmented, { mtu: 576 }],
   ['IPv6: data arrives, in packets of 1,280 bytes at most', unfragmented, { mtu: 1_280, family: 6 }],
   [

@@ -12,7 +12,7 @@ import { putnext } from '../../../stack/streams/putnext.ts'
 import type { Runtime } from '../../../stack/streams/runtime.ts'
 import { Stream } from '../../../stack/streams/stream.ts'
 import type { LinkBreaker } from './outage.ts'
-import { frameOf, macOf } from './raw-frames.ts'
+import { macOf, wrapInFrame } from './raw-frames.ts'
 
 export const OUTER_MTU = 1_500
 
@@ -85,13 +85,13 @@ export class TrialNode {
     this.stack.attachLink(this.lan, { name: 'lan0', addresses })
   }
 
-  messageOf(bytes: Uint8Array): Mblk | null {
+  toMessage(bytes: Uint8Array): Mblk | null {
     return messageFrom(this.runtime.arena, bytes, 0, bytes.length, 'edge')
   }
 
   /** The frame in which a packet arrives from the other node. */
-  arrivalOf(packet: Buffer): Mblk | null {
-    return this.messageOf(frameOf(packet, macOf(this.index), macOf(1 - this.index)))
+  inboundFrame(packet: Buffer): Mblk | null {
+    return this.toMessage(wrapInFrame(packet, macOf(this.index), macOf(1 - this.index)))
   }
 
   /** @param mp - a frame; consumed */

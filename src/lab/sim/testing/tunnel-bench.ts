@@ -2,9 +2,9 @@
 import type { NodeLink } from '../../../node/links/link.ts'
 import { openTrialLink, type TrialEnds } from '../../../node/links/trial-link.ts'
 import { type Duration, milliseconds, seconds } from '../../../stack/base/time.ts'
-import { ModuleMistake } from '../../../stack/checks/testing/mistake.ts'
+import { ModuleMistake } from '../../../stack/checks/testing/compliance-error.ts'
 import type { CustomProtocol } from '../../../stack/inet/custom/define.ts'
-import { snapshotOf } from '../../../stack/packet/verify/snapshot.ts'
+import { takeSnapshot } from '../../../stack/packet/verify/snapshot.ts'
 import { destination, UdpEndpoint } from '../../../stack/socket/endpoint.ts'
 import { builtIn } from '../../../stack/streams/built-in.ts'
 import { readLinkInfo } from '../../../stack/streams/link-info.ts'
@@ -14,7 +14,7 @@ import { M_CTL, M_DATA } from '../../../stack/streams/mblk/types.ts'
 import type { AnyDriver, AnyQueue, ModuleInfo } from '../../../stack/streams/module.ts'
 import { putnext } from '../../../stack/streams/putnext.ts'
 import { NodePair } from './node-pair.ts'
-import { headersOf, randomBytes } from './raw-packets.ts'
+import { parseHeaders, randomBytes } from './raw-packets.ts'
 import { OUTER_MTU, type TrialNode } from './trial-node.ts'
 
 const LINK = 'tunnel0'
@@ -38,7 +38,7 @@ export interface TunnelTrial extends TrialEnds {
 
 function tapPut(q: AnyQueue, mp: Mblk): void {
   const end: TunnelBenchSide = q.state
-  if (mp.type === M_DATA) (q.isRead ? end.delivered : end.taken).push(snapshotOf(mp).bytes)
+  if (mp.type === M_DATA) (q.isRead ? end.delivered : end.transmitted).push(takeSnapshot(mp).bytes)
   else if (mp.type === M_CTL && q.isRead) end.mtu = readLinkInfo(mp)?.mtu ?? end.mtu
   putnext(q, mp)
 }
@@ -58,7 +58,7 @@ export class TunnelBenchSide {
   /** The addresses inside the tunnel, by family. */
   readonly inner: Readonly<Record<4 | 6, string>>
   /** The packets that the driver was given, and those that it has passed up. */
-  readonly taken: Buffer[] = []
+  readonly transmitted: Buffer[] = []
   readonly delivered: Buffer[] = []
   /** The datagrams that its socket has received. */
   readonly datagrams: Buffer[] = []
@@ -71,7 +71,7 @@ export class TunnelBenchSide {
     this.inner = { 4: `203.0.113.${number}`, 6: `fd00:7e57::${number}` }
     this.socket = UdpEndpoint.open(node.runtime, { bind: { port: PORT } })
     this.socket.onMessage = mp => {
-      this.datagrams.push(mp.cont === null ? Buffer.alloc(0) : snapshotOf(mp.cont).bytes)
+      this.datagrams.push(mp.cont === null ? Buffer.alloc(0) : takeSnapshot(mp.cont).bytes)
       freemsg(mp)
     }
   }
@@ -104,8 +104,8 @@ export class TunnelBench {
     this.sides = [new TunnelBenchSide(pair.nodes[0], 1), new TunnelBenchSide(pair.nodes[1], 2)]
     pair.onPacket = packet => {
       this.largestBytes = Math.max(this.largestBytes, packet.length)
-      if (headersOf(packet).isFragment)
-        pair.blame(
+      if (parseHeaders(packet).isFragment)
+        pair.recordViolation(
           `an outer packet does not fit the outer MTU of ${OUTER_MTU} bytes, and left in fragments: ` +
             `the driver's "mtu", ${this.sides[0].mtu}, must leave room for all outer headers`,
         )
@@ -140,8 +140,8 @@ export class TunnelBench {
     this.pair.advance(this.options.patience ?? milliseconds(1))
   }
 
-  forget(): void {
-    for (const side of this.sides) side.taken.length = side.delivered.length = side.datagrams.length = 0
+  clearCaptured(): void {
+    for (const side of this.sides) side.transmitted.length = side.delivered.length = side.datagrams.length = 0
     for (const sent of this.pair.sent) sent.length = 0
   }
 
@@ -149,7 +149,7 @@ export class TunnelBench {
   send(from: TunnelBenchSide, family: 4 | 6, payload: Buffer): void {
     const { inner } = this.sides.find(side => side !== from)!
     from.socket.sendTo(
-      payload.length === 0 ? null : from.node.messageOf(payload),
+      payload.length === 0 ? null : from.node.toMessage(payload),
       destination(inner[family], PORT),
     )
   }
@@ -158,19 +158,20 @@ export class TunnelBench {
   carry(from: TunnelBenchSide, family: 4 | 6, payloadBytes: number): void {
     const to = this.sides.find(side => side !== from)!
     const payload = randomBytes(from.node.runtime.random, payloadBytes)
-    this.forget()
-    this.pair.doing = `it carried an IPv${family} packet with ${payloadBytes} bytes of UDP payload`
+    this.clearCaptured()
+    this.pair.activity = `it carried an IPv${family} packet with ${payloadBytes} bytes of UDP payload`
     this.send(from, family, payload)
     this.wait()
     const hasArrived = to.datagrams.some(one => one.equals(payload))
     const isSame =
-      from.taken.length === to.delivered.length && from.taken.every((one, i) => one.equals(to.delivered[i]!))
+      from.transmitted.length === to.delivered.length &&
+      from.transmitted.every((one, i) => one.equals(to.delivered[i]!))
     if (hasArrived && (isSame || this.options.transparent === false)) return
-    throw new ModuleMistake(this.whyNot(from, to), { details: `while ${this.pair.doing}` })
+    throw new ModuleMistake(this.explainLoss(from, to), { details: `while ${this.pair.activity}` })
   }
 
-  private whyNot(from: TunnelBenchSide, to: TunnelBenchSide): string {
-    const [sent, got] = [from.taken[0], to.delivered[0]]
+  private explainLoss(from: TunnelBenchSide, to: TunnelBenchSide): string {
+    const [sent, got] = [from.transmitted[0], to.delivered[0]]
     if (sent !== undefined && got !== undefined && !sent.equals(got)) {
       const growth = got.length - sent.length
       if (growth === 0)
@@ -178,7 +179,7 @@ export class TunnelBench {
       const change = `${Math.abs(growth)} bytes ${growth > 0 ? 'longer' : 'shorter'}`
       return `a packet arrived ${change} than it was sent: the receiver must remove exactly the header that "send" adds`
     }
-    if (to.delivered.length > from.taken.length) return 'a packet arrived more than once'
+    if (to.delivered.length > from.transmitted.length) return 'a packet arrived more than once'
     const drops = this.sides.flatMap(({ link }) => {
       const { info, state } = link!.stream.bottom
       return Object.entries(info.counters?.(state) ?? {}).filter(

@@ -7,18 +7,18 @@ import * as wire from '../../../stack/base/wire.ts'
 import { hostedDrivers } from '../../../stack/checks/hosted-driver.ts'
 import type { ComplianceCase } from '../../../stack/checks/testing/compliance.ts'
 import { KEPT_VIEW } from '../../../stack/checks/testing/compliance-cause.ts'
+import { ModuleMistake } from '../../../stack/checks/testing/compliance-error.ts'
 import { NEIGHBOUR_PACKETS } from '../../../stack/checks/testing/compliance-packets.ts'
-import { ModuleMistake } from '../../../stack/checks/testing/mistake.ts'
 import { buildPacket } from '../../../stack/packet/build.ts'
 import { UdpEndpoint } from '../../../stack/socket/endpoint.ts'
 import { TcpConnection } from '../../../stack/socket/tcp/connection.ts'
 import { TcpListener } from '../../../stack/socket/tcp/listener.ts'
 import { allocb } from '../../../stack/streams/mblk/alloc.ts'
 import type { AnyDriver } from '../../../stack/streams/module.ts'
-import { type PairRules, pairCases, Unchecked } from './node-pair.ts'
+import { type PairRules, pairCases, RuleSkipped } from './node-pair.ts'
 import { OUTAGE_KINDS, OUTAGES, type OutageKind } from './outage.ts'
-import { frameOf, macOf } from './raw-frames.ts'
-import { errorsAbout, type PacketEnvelope, randomBytes, unwrap, wrap } from './raw-packets.ts'
+import { macOf, wrapInFrame } from './raw-frames.ts'
+import { icmpErrorsFor, type PacketEnvelope, randomBytes, unwrap, wrap } from './raw-packets.ts'
 import { BenchProgram } from './transport-bench.ts'
 import { OUTER_MTU } from './trial-node.ts'
 import { TunnelBench, type TunnelBenchSide, type TunnelTrial } from './tunnel-bench.ts'
@@ -38,7 +38,7 @@ const payloadMax = ({ sides }: TunnelBench, family: 4 | 6): number =>
 
 function everySize(bench: TunnelBench, family: 4 | 6): void {
   const { mtu } = bench.sides[0]
-  if (family === 6 && mtu < wire.IPV6_MTU_MIN) throw new Unchecked(`the MTU, ${mtu}, is too small for IPv6`)
+  if (family === 6 && mtu < wire.IPV6_MTU_MIN) throw new RuleSkipped(`the MTU, ${mtu}, is too small for IPv6`)
   const max = payloadMax(bench, family)
   for (let size = 0; size <= max; size++) bench.carry(bench.sides[size % 2]!, family, size)
   bench.carry(bench.sides[1 - (max % 2)]!, family, max)
@@ -57,17 +57,17 @@ interface Sample {
 function sample(bench: TunnelBench, payloadBytes = 40): Sample {
   // The first packet may have to wait for ARP.
   for (let i = 0; i < 2; i++) bench.carry(bench.sides[0], 4, payloadBytes)
-  const [inner, outer] = [bench.sides[0].taken.at(-1)!, bench.pair.sent[0].at(-1)!]
+  const [inner, outer] = [bench.sides[0].transmitted.at(-1)!, bench.pair.sent[0].at(-1)!]
   const { envelope, payload } = unwrap(outer)
   if (envelope.protocol === wire.IPPROTO_TCP)
-    throw new Unchecked('the tunnel runs over TCP, so it gets no single packets')
+    throw new RuleSkipped('the tunnel runs over TCP, so it gets no single packets')
   return { inner, outer, envelope, payload, headerBytes: payload.indexOf(inner) }
 }
 
 /** Gives the second end an outer packet. @returns whether its driver passed anything up */
-function delivers(bench: TunnelBench, { envelope }: Sample, payload: Buffer, what: string): boolean {
-  bench.forget()
-  bench.pair.doing = `it got ${what}`
+function delivers(bench: TunnelBench, { envelope }: Sample, payload: Buffer, description: string): boolean {
+  bench.clearCaptured()
+  bench.pair.activity = `it got ${description}`
   bench.pair.isCut = true
   bench.pair.feed(bench.pair.nodes[1], wrap(envelope, payload))
   bench.wait()
@@ -76,7 +76,7 @@ function delivers(bench: TunnelBench, { envelope }: Sample, payload: Buffer, wha
 }
 
 /** Each bit flipped, and the lowest and highest bits all set. So a field gets its extremes while its neighbour stays valid. */
-function tellingValues(byte: number): Set<number> {
+function byteMutations(byte: number): Set<number> {
   const changes = (bit: number): number[] => [
     byte ^ (1 << bit),
     byte | (0xff >> bit),
@@ -91,7 +91,7 @@ function feedDamaged(bench: TunnelBench, one: Sample): void {
   const end = Math.min(headerBytes < 0 ? payload.length : headerBytes, DAMAGED_BYTES_MAX)
   for (let at = 0; at < end; at++) {
     const cuts = [...Array(Math.min(end + CUT_BYTES + 1, payload.length)).keys()].slice(at + 1)
-    for (const value of tellingValues(payload[at]!)) {
+    for (const value of byteMutations(payload[at]!)) {
       const damaged = Buffer.from(payload).fill(value, at, at + 1)
       const change = `0x${damaged.toString('hex', at, at + 1)} at offset ${at} of its header`
       for (const size of [payload.length, ...cuts])
@@ -105,17 +105,17 @@ function feedDamaged(bench: TunnelBench, one: Sample): void {
   }
 }
 
-function stillWorks(bench: TunnelBench): void {
-  const { doing } = bench.pair
+function expectStillWorks(bench: TunnelBench): void {
+  const { activity: doing } = bench.pair
   for (const side of bench.sides) bench.carry(side, 4, 100)
-  bench.pair.doing = doing
+  bench.pair.activity = doing
 }
 
 function tcp(bench: TunnelBench, family: 4 | 6): void {
   const { pair, sides } = bench
   const [near, far] = pair.time.runtimes
   const target = { address: sides[1].inner[family], port: 40_000 + family }
-  pair.doing = `it carried TCP over IPv${family}`
+  pair.activity = `it carried TCP over IPv${family}`
   const listener = TcpListener.open(far!, target)
   const client = new BenchProgram('the client', TcpConnection.connect(near!, target), new Prng(1))
   for (let i = 0; i < 10; i++) bench.wait()
@@ -138,18 +138,18 @@ function tcp(bench: TunnelBench, family: 4 | 6): void {
 /** Both ends send during the outage, so that their neighbours and paths fail. */
 function survivesOutage(bench: TunnelBench, kind: OutageKind): void {
   const { pair, sides } = bench
-  stillWorks(bench)
-  pair.doing = `its outer link had ${OUTAGES[kind]}`
+  expectStillWorks(bench)
+  pair.activity = `its outer link had ${OUTAGES[kind]}`
   pair.breaker.set(kind)
   for (const delay of [1, 60, 20, 600]) {
     for (const side of sides) bench.send(side, 4, Buffer.alloc(100))
     pair.wait(seconds(delay))
   }
   pair.breaker.set(null)
-  pair.doing = `its outer link was repaired after ${OUTAGES[kind]}`
+  pair.activity = `its outer link was repaired after ${OUTAGES[kind]}`
   // Keep-alives, or a connection that the tunnel opens anew, take their time.
   const arrives = (side: TunnelBenchSide): boolean => side.datagrams.length > 0
-  bench.forget()
+  bench.clearCaptured()
   for (let left = RECOVERY_SECONDS; left > 0 && !sides.every(arrives); left--) {
     for (const side of sides) bench.send(side, 4, Buffer.alloc(100))
     pair.wait(seconds(1))
@@ -159,7 +159,7 @@ function survivesOutage(bench: TunnelBench, kind: OutageKind): void {
       `no packet passes in the ${RECOVERY_SECONDS} s after the repair of ${OUTAGES[kind]}: ` +
         'treat a failed send or an ICMP error as the loss of one packet, and keep trying',
     )
-  stillWorks(bench)
+  expectStillWorks(bench)
 }
 
 const RULES: PairRules<TunnelBench> = {
@@ -175,7 +175,7 @@ const RULES: PairRules<TunnelBench> = {
   },
 
   'TCP passes in both directions': bench => {
-    stillWorks(bench)
+    expectStillWorks(bench)
     tcp(bench, 4)
     if (bench.sides[0].mtu >= wire.IPV6_MTU_MIN) tcp(bench, 6)
   },
@@ -183,49 +183,49 @@ const RULES: PairRules<TunnelBench> = {
   'short outer packets do no harm, and are not delivered': bench => {
     const one = sample(bench)
     for (let size = 0; size < one.payload.length; size++) {
-      const what = `an outer packet with only ${size} bytes of payload`
-      if (delivers(bench, one, one.payload.subarray(0, size), what) && size < one.headerBytes)
+      const description = `an outer packet with only ${size} bytes of payload`
+      if (delivers(bench, one, one.payload.subarray(0, size), description) && size < one.headerBytes)
         throw new ModuleMistake(
-          `${what} was delivered, but the header has ${one.headerBytes}: check the length first`,
+          `${description} was delivered, but the header has ${one.headerBytes}: check the length first`,
         )
-      assert(bench.sides[1].datagrams.length === 0, `${what} reached a socket`)
+      assert(bench.sides[1].datagrams.length === 0, `${description} reached a socket`)
     }
-    stillWorks(bench)
-    bench.pair.doing = 'it got short outer packets'
+    expectStillWorks(bench)
+    bench.pair.activity = 'it got short outer packets'
   },
 
   'random outer packets do no harm, and reach no socket': bench => {
     const one = sample(bench)
     const { random } = bench.pair.nodes[1].runtime
-    const what = 'outer packets with random bytes'
+    const description = 'outer packets with random bytes'
     for (let i = 0; i < RANDOM_PACKETS; i++) {
       const payload = randomBytes(random, 1 + ((i * 37) % 1_400))
       // A part of the true header leads past the first checks.
       one.payload.copy(payload, 0, 0, i % (Math.max(one.headerBytes, 8) + 1))
-      delivers(bench, one, payload, what)
+      delivers(bench, one, payload, description)
       assert(bench.sides[1].datagrams.length === 0, 'a random packet reached a socket')
     }
     feedDamaged(bench, one)
-    bench.pair.doing = `it got ${what}`
+    bench.pair.activity = `it got ${description}`
   },
 
   'packets of a foreign network are not delivered': bench => {
     const { pair, sides, options } = bench
     const { inner } = sample(bench)
     if (!options.foreign?.length)
-      throw new Unchecked(
+      throw new RuleSkipped(
         'if the header names a network, add the options of another to "compliance", as in foreign: [{ vni: 43 }]',
       )
     for (const foreign of options.foreign) {
       const sender = `a sender with ${JSON.stringify(foreign)}`
       sides[0].close()
-      bench.forget()
-      pair.doing = `it got packets from ${sender}`
+      bench.clearCaptured()
+      pair.activity = `it got packets from ${sender}`
       bench.open(sides[0], { ...(pair.options[0] as object), ...foreign })
       bench.wait()
-      sides[0].transmit(sides[0].node.messageOf(inner)!)
+      sides[0].transmit(sides[0].node.toMessage(inner)!)
       bench.wait()
-      if (pair.sent[0].length === 0) throw new Unchecked(`${sender} sends nothing`)
+      if (pair.sent[0].length === 0) throw new RuleSkipped(`${sender} sends nothing`)
       if (sides[1].delivered.length > 0)
         throw new ModuleMistake(
           `a packet from ${sender} was delivered: compare the header with the link's own settings, or give the tunnel a "key"`,
@@ -238,18 +238,20 @@ const RULES: PairRules<TunnelBench> = {
     // A byte that differs between these is a length, a sum or a sequence number.
     const [other, one] = [sample(bench, 333), sample(bench)]
     if (one.headerBytes < 0)
-      throw new Unchecked('the inner packet cannot be seen in the outer one, so the header is unknown')
+      throw new RuleSkipped('the inner packet cannot be seen in the outer one, so the header is unknown')
     const fixed = [...one.payload.subarray(0, one.headerBytes).keys()].filter(
       at => one.payload[at] !== 0 && one.payload[at] === other.payload[at] && !ignored.includes(at),
     )
-    if (fixed.length === 0) throw new Unchecked('the header has no fixed byte but zeros')
+    if (fixed.length === 0) throw new RuleSkipped('the header has no fixed byte but zeros')
     for (const at of fixed) {
-      const what = `a packet with 0 in place of 0x${one.payload[at]!.toString(16).padStart(2, '0')} at offset ${at} of its header`
-      if (!delivers(bench, one, Buffer.from(one.payload).fill(0, at, at + 1), what)) continue
+      const description = `a packet with 0 in place of 0x${one.payload[at]!.toString(16).padStart(2, '0')} at offset ${at} of its header`
+      if (!delivers(bench, one, Buffer.from(one.payload).fill(0, at, at + 1), description)) continue
       if (foreign === undefined)
-        throw new Unchecked(`${what} was delivered, which breaks this rule once "compliance" has "foreign"`)
+        throw new RuleSkipped(
+          `${description} was delivered, which breaks this rule once "compliance" has "foreign"`,
+        )
       throw new ModuleMistake(
-        `${what} was delivered: check that field. If a receiver may ignore it, add ignored: [${at}] to "compliance"`,
+        `${description} was delivered: check that field. If a receiver may ignore it, add ignored: [${at}] to "compliance"`,
       )
     }
   },
@@ -259,9 +261,9 @@ const RULES: PairRules<TunnelBench> = {
     const { pair } = bench
     // The same packet, as the second end would have sent it.
     const own = wrap({ ...envelope, source: envelope.destination, destination: envelope.source }, payload)
-    pair.doing = 'it got ICMP errors'
-    for (const error of errorsAbout(own, envelope.source)) pair.feed(pair.nodes[1], error)
-    stillWorks(bench)
+    pair.activity = 'it got ICMP errors'
+    for (const error of icmpErrorsFor(own, envelope.source)) pair.feed(pair.nodes[1], error)
+    expectStillWorks(bench)
   },
 
   'lack of memory costs packets, not the tunnel': bench => {
@@ -272,21 +274,21 @@ const RULES: PairRules<TunnelBench> = {
       const tight = allocb(near.node.runtime.arena, inner.length)!
       tight.dblk.bytes.set(inner, tight.wptr)
       tight.wptr += inner.length
-      const roomy = near.node.messageOf(inner)!
-      bench.pair.starve(near.node, spare, () => [tight, roomy].forEach(near.transmit, near))
-      const arriving = far.node.arrivalOf(outer)
+      const withHeadroom = near.node.toMessage(inner)!
+      bench.pair.starve(near.node, spare, () => [tight, withHeadroom].forEach(near.transmit, near))
+      const arriving = far.node.inboundFrame(outer)
       bench.pair.starve(far.node, spare, () => far.node.receive(arriving))
     }
-    stillWorks(bench)
-    bench.pair.doing = 'memory was short'
+    expectStillWorks(bench)
+    bench.pair.activity = 'memory was short'
   },
 
   'a damaged packet never becomes valid': bench => {
     const { inner } = sample(bench)
     const [near, far] = bench.sides
-    bench.forget()
-    bench.pair.doing = 'it carried a damaged packet'
-    near.transmit(near.node.messageOf(inner.with(-1, inner.at(-1)! ^ 1))!)
+    bench.clearCaptured()
+    bench.pair.activity = 'it carried a damaged packet'
+    near.transmit(near.node.toMessage(inner.with(-1, inner.at(-1)! ^ 1))!)
     bench.wait()
     if (far.datagrams.length > 0)
       throw new ModuleMistake(
@@ -298,32 +300,32 @@ const RULES: PairRules<TunnelBench> = {
     const [near] = bench.sides
     for (const spec of NEIGHBOUR_PACKETS) {
       const packet = Buffer.from(buildPacket(spec))
-      bench.pair.doing = `it carried a packet from ${spec.source} to ${spec.destination}`
+      bench.pair.activity = `it carried a packet from ${spec.source} to ${spec.destination}`
       // The frames are for no node, so that the far end takes none of them for a claim to its address.
       near.transmit(
-        near.node.messageOf(bench.options.ethernet ? frameOf(packet, macOf(2), macOf(3)) : packet)!,
+        near.node.toMessage(bench.options.ethernet ? wrapInFrame(packet, macOf(2), macOf(3)) : packet)!,
       )
       bench.wait()
     }
-    stillWorks(bench)
+    expectStillWorks(bench)
   },
 
   'outer packets that wait for ARP or NDP arrive unchanged': bench => {
     const { pair, sides } = bench
     const payloads = [40, 41].map(size => randomBytes(sides[0].node.runtime.random, size))
     sample(bench)
-    bench.forget()
+    bench.clearCaptured()
     pair.whileResolving(() => {
       for (const payload of payloads) bench.send(sides[0], 4, payload)
     })
     bench.wait()
-    const [{ taken }, { delivered }] = sides
+    const [{ transmitted: taken }, { delivered }] = sides
     // A tunnel may drop packets until it trusts its outer link again.
     if (bench.options.transparent !== false && !delivered.every(one => taken.some(sent => sent.equals(one))))
       throw new ModuleMistake(
         `a packet changed while it waited for the outer link's ARP or NDP. ${KEPT_VIEW}`,
       )
-    if (delivered.length === 0) throw new Unchecked('it sent nothing just after its outer link came back')
+    if (delivered.length === 0) throw new RuleSkipped('it sent nothing just after its outer link came back')
   },
 
   ...Object.fromEntries(
@@ -334,11 +336,11 @@ const RULES: PairRules<TunnelBench> = {
   ),
 
   'a reload keeps the link working': bench => {
-    stillWorks(bench)
+    expectStillWorks(bench)
     for (const { link, node } of bench.sides)
       bench.pair.open(node, () => hostedDrivers.get(link!.stream)!.restart(bench.info))
     bench.waitForAddresses()
-    stillWorks(bench)
+    expectStillWorks(bench)
   },
 
   'closing frees the port, and the link opens again': bench => {
@@ -357,7 +359,7 @@ const RULES: PairRules<TunnelBench> = {
     }
     bench.open(sides[1], pair.options[1])
     bench.waitForAddresses()
-    stillWorks(bench)
+    expectStillWorks(bench)
   },
 }
 

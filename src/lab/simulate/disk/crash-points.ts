@@ -3,21 +3,21 @@ import type { Random } from '../../../stack/base/prng.ts'
 import type { IncarnationEnd, ProgramIncarnation } from '../incarnation.ts'
 
 /** A waiting crash strikes at one in this many calls, so that it reaches the later steps of a sequence too. */
-const CALLS_PER_STRIKE = 3
+const CALLS_PER_CRASH = 3
 
 export class CrashPoints {
   private readonly waiting = new Map<string, { how: IncarnationEnd; random: Random; strike: () => void }>()
   /** The incarnations that a crash has ended inside a synchronous call. */
-  readonly struck = new WeakSet<ProgramIncarnation>()
+  readonly crashed = new WeakSet<ProgramIncarnation>()
 
   /** The hosts that have changed a file so far. */
   readonly writers = new Set<string>()
 
   /** Resolves inside a call of the host, or else with `timeout`. */
-  async wait(host: string, how: IncarnationEnd, random: Random, timeout: Promise<void>): Promise<void> {
+  async wait(host: string, endKind: IncarnationEnd, random: Random, timeout: Promise<void>): Promise<void> {
     await Promise.race([
       timeout,
-      new Promise<void>(strike => this.waiting.set(host, { how, random, strike })),
+      new Promise<void>(trigger => this.waiting.set(host, { how: endKind, random, strike: trigger })),
     ])
     this.waiting.delete(host)
   }
@@ -31,12 +31,12 @@ export class CrashPoints {
     // An asynchronous call counts when it takes its time.
     if (isSynchronous && incarnation.hasWorkTime) incarnation.owner.noteWork?.()
     const crash = this.waiting.get(incarnation.name)
-    if (crash && !incarnation.isDead && crash.random.below(CALLS_PER_STRIKE) === 0) {
+    if (crash && !incarnation.isDead && crash.random.below(CALLS_PER_CRASH) === 0) {
       crash.strike()
       if (isSynchronous) incarnation.end(crash.how)
-      if (isSynchronous) this.struck.add(incarnation)
+      if (isSynchronous) this.crashed.add(incarnation)
     }
     if (isSynchronous && incarnation.hasExited) throw new Error(`${incarnation.name} has exited`)
-    if (isSynchronous && this.struck.has(incarnation)) throw new Error(`${incarnation.name} has crashed`)
+    if (isSynchronous && this.crashed.has(incarnation)) throw new Error(`${incarnation.name} has crashed`)
   }
 }

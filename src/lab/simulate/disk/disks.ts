@@ -144,27 +144,27 @@ export class HostDisks {
   private change(
     mirror: FolderMirror | undefined,
     path: string,
-    what: PathChange,
-    depth: CompareDepth = what === 'name' ? 'name' : 'all',
+    scope: PathChange,
+    depth: CompareDepth = scope === 'name' ? 'name' : 'all',
   ): CallEnd {
-    const before = locate(path, what === 'content')
+    const before = locate(path, scope === 'content')
     const kindBefore = statOf(before)?.kind
     if (mirror && isIn(mirror, before)) mirror.compare(before, depth, false)
     return outcome => {
-      const real = locate(path, what === 'content')
+      const real = locate(path, scope === 'content')
       if (mirror && isIn(mirror, real)) return void mirror.compare(real, depth, true)
       const kind = statOf(real)?.kind
       if (outcome && mirror === undefined) {
-        for (const other of this.mirrors.values()) if (isIn(other, real)) other.leave(real)
-      } else if (outcome && mirror && (kind !== kindBefore || (what !== 'name' && kind === 'file')))
+        for (const other of this.mirrors.values()) if (isIn(other, real)) other.exempt(real)
+      } else if (outcome && mirror && (kind !== kindBefore || (scope !== 'name' && kind === 'file')))
         this.noteOutside(mirror, path)
     }
   }
 
-  private copy(mirror: FolderMirror | undefined, from: string, to: string, what: PathChange): CallEnd {
-    const end = this.change(mirror, to, what)
+  private copy(mirror: FolderMirror | undefined, from: string, to: string, scope: PathChange): CallEnd {
+    const end = this.change(mirror, to, scope)
     return outcome => {
-      const target = locate(to, what === 'content')
+      const target = locate(to, scope === 'content')
       // Copying a file to itself does nothing.
       if (outcome && mirror && isIn(mirror, target) && !isSameFile(locate(from, true), target))
         mirror.copyOver(target)

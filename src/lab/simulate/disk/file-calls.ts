@@ -26,16 +26,16 @@ const pathOf = (given: unknown): string =>
   String(ArrayBuffer.isView(given) ? Buffer.from(bytesOf(given)) : given)
 
 const open = ([path, flags]: Untyped[]): BindingCall => ({ kind: 'open', path: pathOf(path), flags })
-const change = (path: unknown, what: PathChange): BindingCall => ({
+const change = (path: unknown, scope: PathChange): BindingCall => ({
   kind: 'change',
   path: pathOf(path),
-  what,
+  what: scope,
 })
-const copy = ([from, to]: Untyped[], what: PathChange): BindingCall => ({
+const copy = ([from, to]: Untyped[], scope: PathChange): BindingCall => ({
   kind: 'copy',
   from: pathOf(from),
   to: pathOf(to),
-  what,
+  what: scope,
 })
 const sync = ([fd]: Untyped[]): BindingCall => ({ kind: 'sync', fd })
 

@@ -1,12 +1,12 @@
 /**
- * Mirrors a host's real folder on a {@link Platter}, which has the rules for what a power loss keeps. The mirror holds
+ * Mirrors a host's real folder on a {@link DiskImage}, which has the rules for what a power loss keeps. The mirror holds
  * only the names and contents that calls have touched. A difference that no call explains counts as synced.
  */
 import fs from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import { attempt } from '../../../node/base/attempt.ts'
 import type { Random } from '../../../stack/base/prng.ts'
-import { Inode, Platter, type SyncRequest } from '../../sim/platter.ts'
+import { DiskImage, Inode, type SyncRequest } from '../../sim/disk-image.ts'
 
 /** Saved, since programs may replace them. */
 const { lstatSync, readdirSync, readFileSync, readlinkSync } = fs
@@ -39,10 +39,10 @@ export class MirrorEntry extends Inode {
   /** Serial of the newest complete sync of the whole file. */
   private syncedSerial = 0
 
-  constructor(kind: NameKind, place: string) {
+  constructor(kind: NameKind, imageFolder: string) {
     super()
     this.kind = kind
-    this.place = place
+    this.place = imageFolder
   }
 
   content(from = 0, to = this.size): Buffer {
@@ -52,14 +52,14 @@ export class MirrorEntry extends Inode {
   }
 
   /** A sync has nothing left to do once a later one of the whole file is complete. */
-  override keep(request: SyncRequest): void {
+  override persist(request: SyncRequest): void {
     if (request.serial < this.syncedSerial) return
     if (request.end === Number.POSITIVE_INFINITY) this.syncedSerial = request.serial
-    super.keep(request)
+    super.persist(request)
   }
 
   sync(from?: number, to?: number): void {
-    this.keep(this.begin(from, to))
+    this.persist(this.beginSync(from, to))
   }
 }
 
@@ -92,7 +92,7 @@ export class FolderMirror {
   readonly root: string
   /** Number of files that the host has opened for writing, or changed in another way. */
   changedFiles = 0
-  private readonly platter = new Platter()
+  private readonly image = new DiskImage()
   private readonly top = new MirrorEntry('folder', '/0')
   private folders = 0
   private changedBytes = 0
@@ -100,7 +100,7 @@ export class FolderMirror {
   constructor(host: string, root: string) {
     this.host = host
     this.root = root
-    this.platter.makeFolder(this.top.place)
+    this.image.makeFolder(this.top.place)
   }
 
   /**
@@ -115,7 +115,7 @@ export class FolderMirror {
   private compareBelow(path: string, depth: CompareDepth, isUnsynced: boolean): MirrorEntry | undefined {
     const entry = path === this.root ? this.top : this.compareEntry(path, depth, isUnsynced)
     if (entry?.kind !== 'folder' || depth === 'name' || depth === 'size') return entry
-    const names = new Set([...this.platter.list(entry.place), ...(statOf(path) ? readdirSync(path) : [])])
+    const names = new Set([...this.image.list(entry.place), ...(statOf(path) ? readdirSync(path) : [])])
     for (const name of [...names].sort()) this.compareBelow(join(path, name), depth, isUnsynced)
     return entry
   }
@@ -130,8 +130,8 @@ export class FolderMirror {
       this.charge(NAME_BYTES)
       if (entry) this.remove(key)
       entry = real && (this.findLinked(real, path) ?? new MirrorEntry(real.kind, `/${++this.folders}`))
-      if (entry) this.platter.make(key, entry)
-      if (entry?.kind === 'folder') this.platter.makeFolder(entry.place)
+      if (entry) this.image.make(key, entry)
+      if (entry?.kind === 'folder') this.image.makeFolder(entry.place)
       if (!isUnsynced) this.syncName(path)
     }
     if (!entry || !real) return undefined
@@ -147,17 +147,17 @@ export class FolderMirror {
   /** Finds a file under another name, if the link is older than the mirror. Both names share writes and syncs. */
   private findLinked({ kind, ino, nlink }: NameStat, path: string): MirrorEntry | undefined {
     if (kind !== 'file' || nlink < 2) return undefined
-    if (!this.platter.files.some(({ inode }) => (inode as MirrorEntry).ino === ino)) return undefined
+    if (!this.image.files.some(({ inode }) => (inode as MirrorEntry).ino === ino)) return undefined
     return [...this.list()].find(([other, entry]) => entry.ino === ino && isSameFile(other, path))?.[1]
   }
 
   private remove(key: string): void {
-    const { kind, place } = this.platter.find(key) as MirrorEntry
-    this.platter.remove(key)
+    const { kind, place } = this.image.find(key) as MirrorEntry
+    this.image.remove(key)
     if (kind !== 'folder') return
     // The program can no longer sync this folder, so a file that was moved here could come back for ever.
-    this.platter.syncMovesInto(place)
-    for (const name of this.platter.list(place)) this.remove(`${place}/${name}`)
+    this.image.syncMovesInto(place)
+    for (const name of this.image.list(place)) this.remove(`${place}/${name}`)
   }
 
   private compareContent(path: string, entry: MirrorEntry, size: number, isUnsynced: boolean): void {
@@ -190,23 +190,23 @@ export class FolderMirror {
     if (!source || !target || !this.find(from) || this.find(from) === this.find(to)) return
     this.charge(NAME_BYTES)
     const replaced = this.find(to)
-    if (replaced?.kind === 'folder') this.platter.syncMovesInto(replaced.place)
-    this.platter[call](source, target)
+    if (replaced?.kind === 'folder') this.image.syncMovesInto(replaced.place)
+    this.image[call](source, target)
   }
 
   /** Begins an `fsync`, which covers no later change. @returns the function that ends it, with or without success */
   beginSync(entry: MirrorEntry): (isDone: boolean) => void {
-    const { changeCount } = this.platter
-    const request = entry.kind === 'folder' ? undefined : entry.begin()
+    const { changeCount } = this.image
+    const request = entry.kind === 'folder' ? undefined : entry.beginSync()
     return isDone => {
       if (!isDone) return
-      if (request) entry.keep(request)
-      else this.platter.syncFolder(entry.place, changeCount)
+      if (request) entry.persist(request)
+      else this.image.syncFolder(entry.place, changeCount)
     }
   }
 
   /** Protects `path` from a power loss, until the host changes it again. */
-  leave(path: string): void {
+  exempt(path: string): void {
     const entry = this.find(path)
     if (entry) entry.isMirrored = false
     this.syncName(path)
@@ -217,8 +217,8 @@ export class FolderMirror {
     this.changedBytes += bytes
     if (this.changedBytes <= WRITE_BACK_BYTES) return
     this.changedBytes = bytes
-    this.checkSize(Math.max(bytes, this.platter.bytes))
-    this.platter.syncAll()
+    this.checkSize(Math.max(bytes, this.image.bytes))
+    this.image.syncAll()
   }
 
   private checkSize(bytes: number): void {
@@ -227,11 +227,11 @@ export class FolderMirror {
   }
 
   get filesAtRisk(): number {
-    return [...this.platter.atRisk].filter(entry => (entry as MirrorEntry).kind !== 'folder').length
+    return [...this.image.atRisk].filter(entry => (entry as MirrorEntry).kind !== 'folder').length
   }
 
   losePower(random: Random | null): void {
-    this.platter.losePower(random)
+    this.image.losePower(random)
   }
 
   /** @returns the entries by path, each folder before its contents */
@@ -240,8 +240,8 @@ export class FolderMirror {
     // A lost rename can leave a folder with two names, or inside itself. It keeps the first.
     const seen = new Set<MirrorEntry>()
     const visit = (folder: string, { place }: MirrorEntry): void => {
-      for (const name of this.platter.list(place)) {
-        const entry = this.platter.find(`${place}/${name}`) as MirrorEntry
+      for (const name of this.image.list(place)) {
+        const entry = this.image.find(`${place}/${name}`) as MirrorEntry
         if (seen.has(entry)) continue
         all.set(join(folder, name), entry)
         if (entry.kind !== 'folder') continue
@@ -256,14 +256,14 @@ export class FolderMirror {
   private syncName(path: string): void {
     for (let at = path; at !== this.root; at = dirname(at)) {
       const key = this.keyOf(at)
-      if (key !== undefined) this.platter.syncName(key)
+      if (key !== undefined) this.image.syncName(key)
     }
   }
 
   private find(path: string): MirrorEntry | undefined {
     if (path === this.root) return this.top
     const key = this.keyOf(path)
-    return key !== undefined && this.platter.has(key) ? (this.platter.find(key) as MirrorEntry) : undefined
+    return key !== undefined && this.image.has(key) ? (this.image.find(key) as MirrorEntry) : undefined
   }
 
   /** @returns the path on the platter, if the mirror has the folder of `path` */

@@ -33,20 +33,20 @@ export function losePower(mirror: FolderMirror, random: Random | null): string[]
   for (const [path, { kind }] of [...before].reverse())
     if (lost.has(path)) (kind === 'folder' ? rmdirSync : unlinkSync)(path)
   mkdirSync(mirror.root, { recursive: true })
-  const placed = new Map([...after].flatMap(([path, entry]) => (lost.has(path) ? [] : [[entry, path]])))
+  const intactPaths = new Map([...after].flatMap(([path, entry]) => (lost.has(path) ? [] : [[entry, path]])))
   for (const [path, entry] of after) {
     if (!lost.has(path)) continue
-    create(path, entry, placed.get(entry))
-    placed.set(entry, path)
+    create(path, entry, intactPaths.get(entry))
+    intactPaths.set(entry, path)
   }
   return [...lost].map(path => `${relative(mirror.root, path)} ${lossAt(path)}`)
 }
 
-/** @param twin - another name that the entry has already */
-function create(path: string, entry: MirrorEntry, twin: string | undefined): void {
+/** @param linkTarget - another name that the entry has already */
+function create(path: string, entry: MirrorEntry, linkTarget: string | undefined): void {
   if (entry.kind === 'link') return symlinkSync(entry.content(), path)
   if (entry.kind === 'folder') mkdirSync(path)
-  else if (twin !== undefined) linkSync(twin, path)
+  else if (linkTarget !== undefined) linkSync(linkTarget, path)
   else writeFileSync(path, entry.content())
   chmodSync(path, entry.mode)
 }

@@ -8,7 +8,7 @@ const { copyFileSync, statSync, truncateSync } = fs
 const { open } = fs.promises
 
 /** The arguments of the `writeFile` that is being called. */
-let writing: { path: Untyped; data: Untyped; options: Untyped } | undefined
+let pendingWrite: { path: Untyped; data: Untyped; options: Untyped } | undefined
 
 export function patchFileSteps(patches: Patches): void {
   patches.swap(fsBinding.calls, 'writeFileUtf8', (_, args, original) => {
@@ -31,11 +31,11 @@ export function patchFileSteps(patches: Patches): void {
     patches.swap(owner, name, (_, args, original) => {
       const [path, data, given] = args
       const options = typeof given === 'string' ? { encoding: given } : given
-      writing = { path, data, options: { ...options, flag: options?.flag || flag } }
+      pendingWrite = { path, data, options: { ...options, flag: options?.flag || flag } }
       try {
         return original(...args)
       } finally {
-        writing = undefined
+        pendingWrite = undefined
       }
     })
   // With a filter, Node copies a tree file by file.
@@ -54,13 +54,13 @@ export function writeInSteps(
   done: (error: unknown) => void,
 ): boolean {
   if (job.constructor.name !== 'WriteFileJob') return false
-  if (writing === undefined) {
+  if (pendingWrite === undefined) {
     const problem = "it calls a writeFile from before simulate(). Import it in the host's files"
     if (incarnation.hasWorkTime) incarnation.fail(new Error(problem))
     else incarnation.owner.disks?.noteUntracked(incarnation.name, problem)
     return false
   }
-  const { path, data, options } = writing
+  const { path, data, options } = pendingWrite
   const write = async (): Promise<void> => {
     const file = await open(path, options.flag, options.mode)
     await file.writeFile(data, options.encoding).finally(() => file.close())

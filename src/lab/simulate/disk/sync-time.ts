@@ -26,7 +26,7 @@ export function watchSends(patches: Patches): void {
 }
 
 /** Returns the longest time that a message from a node takes on these links, without retransmissions, in µs. */
-export function transitUsOf(links: readonly LabLink[], node: string): number {
+export function maxTransitUs(links: readonly LabLink[], node: string): number {
   const times = links.map(link => {
     const { delay, jitter } = parseImpairOptions(impairOf(link, node) ?? {}).out
     return delay + jitter

@@ -23,9 +23,9 @@ const install = (object: object, key: PropertyKey, version: Version): boolean =>
 
 const getters = new WeakSet<object>()
 /** True while a member looks for its version. That may use members which are divided too. */
-let isChoosing = false
+let isResolving = false
 
-class DividedMember {
+class PerHostMember {
   private readonly object: object
   private readonly key: PropertyKey
   private readonly own = new WeakMap<ProgramIncarnation, Version>()
@@ -70,13 +70,13 @@ class DividedMember {
   }
 
   private version(): Version {
-    if (isChoosing) return this.shared
-    isChoosing = true
+    if (isResolving) return this.shared
+    isResolving = true
     try {
       const incarnation = currentIncarnation()
       return incarnation && this.own.has(incarnation) ? this.own.get(incarnation) : this.shared
     } finally {
-      isChoosing = false
+      isResolving = false
     }
   }
 
@@ -99,9 +99,9 @@ class DividedMember {
 }
 
 /** The shared classes of one run. */
-export class DividedClasses {
-  private readonly known = new Map<object, Properties>()
-  private members: DividedMember[] = []
+export class PerHostClasses {
+  private readonly snapshots = new Map<object, Properties>()
+  private members: PerHostMember[] = []
   private readonly isExempt: (object: object, key: PropertyKey) => boolean
   private loading: ProgramIncarnation | undefined
 
@@ -110,7 +110,7 @@ export class DividedClasses {
   }
 
   watch(object: object, properties: Properties): void {
-    this.known.set(object, properties)
+    this.snapshots.set(object, properties)
   }
 
   /** Runs the code of a file. Its changes belong to the running host. */
@@ -150,20 +150,20 @@ export class DividedClasses {
     this.findChanges((object, key, before) => {
       const now = getOwnPropertyDescriptor(object, key)
       if (now?.configurable === false || getters.has(now?.get as object) || this.isExempt(object, key)) return
-      const member = new DividedMember(object, key, before)
+      const member = new PerHostMember(object, key, before)
       this.members.push(member)
       member.close(incarnation)
     })
   }
 
   private findChanges(onChange: (object: object, key: PropertyKey, before: Version) => void): void {
-    for (const [object, before] of this.known) {
+    for (const [object, before] of this.snapshots) {
       const keys = ownKeys(object)
       const isKept = (key: PropertyKey) => isSame(before.get(key), getOwnPropertyDescriptor(object, key))
       if (keys.length === before.size && keys.every(isKept)) continue
       for (const key of new Set([...keys, ...before.keys()]))
         if (!isKept(key)) onChange(object, key, before.get(key))
-      this.known.set(object, propertiesOf(object))
+      this.snapshots.set(object, propertiesOf(object))
     }
   }
 }

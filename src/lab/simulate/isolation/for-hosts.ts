@@ -1,7 +1,7 @@
 /** Patches that hold only for the code of hosts. The test's body keeps the state of its runner. */
 import { outsideIncarnations, type ProgramIncarnation, perIncarnation } from '../incarnation.ts'
 import type { Patches, Replacement, Untyped } from '../patches.ts'
-import { divide } from '../program/globals.ts'
+import { isolate } from '../program/globals.ts'
 
 export function swapForHosts(patches: Patches, object: object, key: string, replacement: Replacement): void {
   patches.swap(object, key, function (incarnation, args, original) {
@@ -10,7 +10,7 @@ export function swapForHosts(patches: Patches, object: object, key: string, repl
 }
 
 /** Gives each host its own values of some properties. They begin as the runner's, unless `first` has them. */
-export function divideForHosts(
+export function isolatePerHost(
   patches: Patches,
   object: Untyped,
   keys: string[],
@@ -20,11 +20,11 @@ export function divideForHosts(
   const ownerIn = perIncarnation(
     incarnation => incarnation.node && { ...outsideIncarnations(copy), ...first?.() },
   )
-  for (const key of keys) divide(patches, object, key, ownerIn)
+  for (const key of keys) isolate(patches, object, key, ownerIn)
 }
 
 /** Calls back at the end of an incarnation, or at once: code can go on after `process.exit()`. */
-export function atEnd(incarnation: ProgramIncarnation, ending: () => unknown): void {
-  if (incarnation.isDead) ending()
-  else incarnation.onEnd(ending)
+export function atEnd(incarnation: ProgramIncarnation, handler: () => unknown): void {
+  if (incarnation.isDead) handler()
+  else incarnation.onEnd(handler)
 }

@@ -16,7 +16,7 @@ interface Subscription {
   readonly standIn: unknown
 }
 
-const standIns = new WeakSet<object>()
+const wrappers = new WeakSet<object>()
 
 const subscriptionsOf = perIncarnation((incarnation): Subscription[] => {
   const all: Subscription[] = []
@@ -28,8 +28,13 @@ const subscriptionsOf = perIncarnation((incarnation): Subscription[] => {
 
 function patchChannels(patches: Patches): void {
   const { prototype, listenersOf } = activeChannel
-  const note = (incarnation: ProgramIncarnation, channel: object, given: unknown, standIn: object): void => {
-    standIns.add(standIn)
+  const record = (
+    incarnation: ProgramIncarnation,
+    channel: object,
+    given: unknown,
+    standIn: object,
+  ): void => {
+    wrappers.add(standIn)
     subscriptionsOf(incarnation).push({ channel, given, standIn })
   }
   const find = (incarnation: ProgramIncarnation, channel: object, given: unknown): Subscription | undefined =>
@@ -38,9 +43,9 @@ function patchChannels(patches: Patches): void {
   swapForHosts(patches, prototype, 'subscribe', function (incarnation, [given], original) {
     if (typeof given !== 'function') return original.call(this, given)
     if (incarnation.isDead) return
-    const standIn = (...args: unknown[]): unknown => isRunning(incarnation) && given(...args)
-    note(incarnation, this, given, standIn)
-    return original.call(this, standIn)
+    const wrapper = (...args: unknown[]): unknown => isRunning(incarnation) && given(...args)
+    record(incarnation, this, given, wrapper)
+    return original.call(this, wrapper)
   })
   swapForHosts(patches, prototype, 'bindStore', function (incarnation, [store, transform], original) {
     if (incarnation.isDead) return
@@ -51,7 +56,7 @@ function patchChannels(patches: Patches): void {
       withScope: (context: unknown) =>
         isRunning(incarnation) ? store.withScope(context) : { [Symbol.dispose]() {} },
     }
-    if (!known) note(incarnation, this, store, standIn)
+    if (!known) record(incarnation, this, store, standIn)
     return original.call(
       this,
       standIn,
@@ -70,7 +75,7 @@ function patchChannels(patches: Patches): void {
       const incarnation = currentIncarnation()
       const hasOwn =
         incarnation !== undefined && subscriptionsOf(incarnation).some(({ channel }) => channel === this)
-      return hasOwn || listenersOf(this).some((listener: object) => !standIns.has(listener))
+      return hasOwn || listenersOf(this).some((listener: object) => !wrappers.has(listener))
     },
   })
 }

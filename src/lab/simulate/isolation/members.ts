@@ -5,7 +5,7 @@ import type { Untyped } from '../patches.ts'
 /** The objects that hosts get in place of the modules. They are valid for one run. */
 const views = new Map<object, object>()
 
-export const forgetViews = (): void => views.clear()
+export const clearViews = (): void => views.clear()
 
 export const hasView = (module: object): boolean => views.has(module)
 
@@ -25,7 +25,7 @@ function makeView(module: object): object {
     const descriptor = Object.getOwnPropertyDescriptor(from, key)
     if (descriptor) Object.defineProperty(to, key, descriptor)
   }
-  const divide = (key: PropertyKey): void => {
+  const isolate = (key: PropertyKey): void => {
     copy(key, module, shared)
     divided.add(key)
     Object.defineProperty(module, key, {
@@ -48,7 +48,7 @@ function makeView(module: object): object {
       const isFixed = Object.getOwnPropertyDescriptor(module, key)?.configurable === false
       if (isFixed || descriptor.configurable === false || !Object.isExtensible(module))
         return Reflect.defineProperty(module, key, descriptor)
-      if (!divided.has(key)) divide(key)
+      if (!divided.has(key)) isolate(key)
       copy(key, holderOf(key), writable())
       return Reflect.defineProperty(writable(), key, { ...descriptor, configurable: true })
     },

@@ -4,7 +4,7 @@ import { EventEmitter } from 'node:events'
 import threads from 'node:worker_threads'
 import { perIncarnation } from '../incarnation.ts'
 import type { Patches, Untyped } from '../patches.ts'
-import { atEnd, divideForHosts, swapForHosts } from './for-hosts.ts'
+import { atEnd, isolatePerHost, swapForHosts } from './for-hosts.ts'
 import { patchStorages } from './storages.ts'
 
 let starts = 0
@@ -57,5 +57,5 @@ export function patchRegistries(patches: Patches): void {
     return url
   })
   const keys = [...Object.keys(new EventEmitter()), 'settings', 'schedulingPolicy']
-  divideForHosts(patches, cluster, keys, () => ({ ...new EventEmitter(), settings: {} }))
+  isolatePerHost(patches, cluster, keys, () => ({ ...new EventEmitter(), settings: {} }))
 }

@@ -10,7 +10,7 @@ import tls from 'node:tls'
 import zlib from 'node:zlib'
 import { type ProgramIncarnation, perIncarnation } from '../incarnation.ts'
 import type { Patches, Untyped } from '../patches.ts'
-import { atEnd, divideForHosts, swapForHosts } from './for-hosts.ts'
+import { atEnd, isolatePerHost, swapForHosts } from './for-hosts.ts'
 
 interface Setting {
   get(): unknown
@@ -35,7 +35,7 @@ function withValues<T>(incarnation: ProgramIncarnation, work: () => T): T {
   }
 }
 
-function ownSetting(patches: Patches, owners: object[], name: string): void {
+function isolateSetting(patches: Patches, owners: object[], name: string): void {
   const setting = settingOf(owners[0], name)
   for (const owner of owners) {
     swapForHosts(patches, owner, `get${name}`, incarnation => withValues(incarnation, setting.get))
@@ -49,22 +49,24 @@ function ownSetting(patches: Patches, owners: object[], name: string): void {
   }
 }
 
-const authoritiesOf = perIncarnation((): { list?: string[] } => ({}))
+const caCertificatesOf = perIncarnation((): { list?: string[] } => ({}))
 
 function patchTls(patches: Patches): void {
   const defaults = ['CIPHERS', 'ECDH_CURVE', 'MIN_VERSION', 'MAX_VERSION'].map(name => `DEFAULT_${name}`)
-  divideForHosts(patches, tls, [...defaults, 'CLIENT_RENEG_LIMIT', 'CLIENT_RENEG_WINDOW'])
+  isolatePerHost(patches, tls, [...defaults, 'CLIENT_RENEG_LIMIT', 'CLIENT_RENEG_WINDOW'])
   swapForHosts(patches, tls, 'setDefaultCACertificates', (incarnation, [given], original) => {
     if (!Array.isArray(given)) return original(given)
     const texts = given.map(one => (ArrayBuffer.isView(one) ? new TextDecoder().decode(one as Untyped) : one))
     const each = texts.flatMap(text => text.split(/(?<=-----END CERTIFICATE-----)(?=.*-----BEGIN)/s))
-    authoritiesOf(incarnation).list = [...new Set(each.map(text => String(new crypto.X509Certificate(text))))]
+    caCertificatesOf(incarnation).list = [
+      ...new Set(each.map(text => String(new crypto.X509Certificate(text)))),
+    ]
   })
   swapForHosts(patches, tls, 'getCACertificates', (incarnation, [type = 'default'], original) => {
-    return (type === 'default' && authoritiesOf(incarnation).list) || original(type)
+    return (type === 'default' && caCertificatesOf(incarnation).list) || original(type)
   })
   swapForHosts(patches, tls, 'createSecureContext', (incarnation, [options], original) => {
-    const { list } = authoritiesOf(incarnation)
+    const { list } = caCertificatesOf(incarnation)
     return original(list && !options?.ca ? { ...options, ca: list } : options)
   })
 }
@@ -73,7 +75,12 @@ function patchTls(patches: Patches): void {
  * Node reads these settings where no patch reaches. Each has the value of the latest living host that set it.
  * @param settingFor - returns the setting that a call with these arguments changes
  */
-function lend(patches: Patches, owner: object, key: string, settingFor: (args: unknown[]) => Setting): void {
+function shareSetting(
+  patches: Patches,
+  owner: object,
+  key: string,
+  settingFor: (args: unknown[]) => Setting,
+): void {
   const claims = new Map<Setting, Map<ProgramIncarnation | null, unknown>>()
   swapForHosts(patches, owner, key, (incarnation, args, original) => {
     if (args[0] === undefined && args.length < 2) return original(...args)
@@ -88,20 +95,20 @@ function lend(patches: Patches, owner: object, key: string, settingFor: (args: u
   })
 }
 
-function lendSettings(patches: Patches): void {
+function shareSettings(patches: Patches): void {
   const { getDefaultHighWaterMark: get, setDefaultHighWaterMark: set } = stream
   const [bytes, objects] = [false, true].map(
     (mode): Setting => ({ get: () => get(mode), set: value => set(mode, value as number) }),
   )
-  lend(patches, stream, 'setDefaultHighWaterMark', ([mode]) => (mode ? objects! : bytes!))
+  shareSetting(patches, stream, 'setDefaultHighWaterMark', ([mode]) => (mode ? objects! : bytes!))
   const umask: Setting = { get: process.umask, set: process.umask as Setting['set'] }
-  lend(patches, process, 'umask', () => umask)
+  shareSetting(patches, process, 'umask', () => umask)
   for (const [owner, name] of [
     [crypto, 'Fips'],
     [zlib, 'MaxZipContentSize'],
   ] as const) {
     const setting = settingOf(owner, name)
-    lend(patches, owner, `set${name}`, () => setting)
+    shareSetting(patches, owner, `set${name}`, () => setting)
   }
 }
 
@@ -116,15 +123,15 @@ const ACCESSORS: readonly (readonly [Untyped, string])[] = [
 ]
 
 export function patchSettings(patches: Patches): void {
-  ownSetting(patches, [dns, dns.promises], 'DefaultResultOrder')
-  ownSetting(patches, [net], 'DefaultAutoSelectFamily')
-  ownSetting(patches, [net], 'DefaultAutoSelectFamilyAttemptTimeout')
+  isolateSetting(patches, [dns, dns.promises], 'DefaultResultOrder')
+  isolateSetting(patches, [net], 'DefaultAutoSelectFamily')
+  isolateSetting(patches, [net], 'DefaultAutoSelectFamilyAttemptTimeout')
   swapForHosts(patches, net.Socket.prototype, 'connect', function (incarnation, args, original) {
     return withValues(incarnation, () => original.apply(this, args))
   })
   patchTls(patches)
-  divideForHosts(patches, Error, ['prepareStackTrace'])
-  lendSettings(patches)
+  isolatePerHost(patches, Error, ['prepareStackTrace'])
+  shareSettings(patches)
   for (const [owner, key] of ACCESSORS) {
     const before = owner[key]
     patches.onUndo(() => owner[key] === before || Reflect.set(owner, key, before))

@@ -8,7 +8,7 @@ import {
 } from '../incarnation.ts'
 import { observerKeys } from '../internals.ts'
 import type { Patches, Untyped } from '../patches.ts'
-import { atEnd, divideForHosts, swapForHosts } from './for-hosts.ts'
+import { atEnd, isolatePerHost, swapForHosts } from './for-hosts.ts'
 
 const timelineOf = perIncarnation(() => ({
   entries: { mark: [], measure: [], resource: [] } as Record<string, PerformanceEntry[]>,
@@ -61,7 +61,7 @@ function patchEntries(patches: Patches): void {
     swapForHosts(patches, performance, name, (incarnation, args) =>
       timelineOf(incarnation).events[name](...args),
     )
-  divideForHosts(patches, performance, ['onresourcetimingbufferfull'])
+  isolatePerHost(patches, performance, ['onresourcetimingbufferfull'])
 }
 
 function bindObserver(incarnation: ProgramIncarnation, observer: Untyped): void {

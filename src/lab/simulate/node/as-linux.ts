@@ -2,7 +2,7 @@
 import type { Node } from '../../../node/node.ts'
 import { declareCounters, limit } from '../../../stack/base/counter-classes.ts'
 import type { InetStack } from '../../../stack/inet/stack.ts'
-import { clientPortsOf } from '../../../stack/inet/tcp/open/client-ports.ts'
+import { makeClientPorts } from '../../../stack/inet/tcp/open/client-ports.ts'
 import type { HostedProgram } from '../../../stack/socket/host.ts'
 import type { TcpSettings } from '../../../stack/transport/settings.ts'
 import type { Site } from '../site.ts'
@@ -41,15 +41,15 @@ export function behaveAsLinux(node: Node, site: Site | undefined): void {
   if (!cores || adapted.has(node)) return
   adapted.add(node)
   // A user's protocol keeps its own rules.
-  if (node.config.replace?.udp === undefined) cores.udp.isAsLinux = true
+  if (node.config.replace?.udp === undefined) cores.udp.mimicsLinux = true
   if (node.config.replace?.tcp !== undefined) return
   const { tcp } = cores.transport
   const { congestion: _, ...own } = node.config.tcp
   const settings = Object.assign(tcp.settings, LINUX_TCP, own)
   settings.sendBytesMax = Math.max(settings.sendBytesMax, settings.sendBytes)
-  tcp.isAsLinux = true
+  tcp.mimicsLinux = true
   if (site) tcp.isNeighbourLost = address => site.isNeighbourLost(node.name, address)
-  tcp.clientPorts = clientPortsOf(tcp)
+  tcp.clientPorts = makeClientPorts(tcp)
 }
 
 /** Linux caps the size that a program asks for, and then doubles it. */
@@ -57,7 +57,7 @@ export const receiveBytesFor = (askedBytes: number): number =>
   2 * Math.min(askedBytes, RECEIVE_BYTES_MAX) || RECEIVE_BYTES
 
 /** What a datagram costs in Linux's receive buffer: its block of memory, and the record that describes it. */
-function chargeOf(bytes: number): number {
+function trueSize(bytes: number): number {
   if (bytes < 198) return 832
   if (bytes > 16_000) return bytes + 832
   return 2 ** Math.ceil(Math.log2(bytes + 379)) + 256
@@ -69,15 +69,15 @@ function chargeOf(bytes: number): number {
  */
 export const receiveBufferOf =
   (node: Node, name: string, bind: HostedProgram['bind']): HostedProgram['buffer'] =>
-  (receive, askedBytes) => {
+  (receive, requestedBytes) => {
     let used = 0
     const read = bind((...[data, remote]: Parameters<typeof receive>) => {
-      used -= chargeOf(data.length)
+      used -= trueSize(data.length)
       receive(data, remote)
     })
     return (data, remote) => {
-      const charge = chargeOf(data.length)
-      if (used > 0 && used + charge > receiveBytesFor(askedBytes())) {
+      const charge = trueSize(data.length)
+      if (used > 0 && used + charge > receiveBytesFor(requestedBytes())) {
         const from = remote.address.replace(/^::ffff:/, '')
         if (/^(127\.|::1$)/.test(from) || node.hosts[name]?.includes(from))
           return void coresOf(node)!.udp.counters['receive-full']++

@@ -114,7 +114,7 @@ function patchPerformance(patches: Patches): void {
 /** Times of events, in ms. An event that Node makes gets its time when that is first read. */
 const eventTimes = new WeakMap<object, number>()
 
-function patchStamps(patches: Patches): void {
+function patchEventTimestamps(patches: Patches): void {
   const stamp = (incarnation: ProgramIncarnation, event: object): object => {
     if (!eventTimes.has(event)) eventTimes.set(event, uptimeMs(incarnation))
     return event
@@ -184,7 +184,7 @@ export function patchClocks(patches: Patches): void {
   patchFormats(patches, Intl)
   // Some distributions build Node without it.
   if ('Temporal' in globalThis) patchTemporal(patches, Temporal)
-  patchStamps(patches)
+  patchEventTimestamps(patches)
   patchHistograms(patches)
   patchPerformance(patches)
   patches.swap(os, 'uptime', incarnation => incarnation.machine.clock.now() / 1e6)

@@ -12,16 +12,16 @@ export function closeFilesAtEnd(patches: Patches): void {
     cancels.get(fd)?.()
     return close(fd, ...rest)
   })
-  const own = (incarnation: ProgramIncarnation, fd: number): number => {
-    const ending = (): void => fs.closeSync(fd)
-    if (incarnation.node) cancels.set(fd, incarnation.onEnd(ending))
+  const track = (incarnation: ProgramIncarnation, fd: number): number => {
+    const onEnd = (): void => fs.closeSync(fd)
+    if (incarnation.node) cancels.set(fd, incarnation.onEnd(onEnd))
     return fd
   }
-  patches.swap(fs, 'openSync', (incarnation, args, original) => own(incarnation, original(...args)))
+  patches.swap(fs, 'openSync', (incarnation, args, original) => track(incarnation, original(...args)))
   patches.swap(fs, 'open', (incarnation, args, original) => {
     const done = args.pop()
-    const opened = (error: unknown, fd: number): void =>
-      error ? done(error) : done(null, own(incarnation, fd))
-    original(...args, typeof done === 'function' ? opened : done)
+    const onOpened = (error: unknown, fd: number): void =>
+      error ? done(error) : done(null, track(incarnation, fd))
+    original(...args, typeof done === 'function' ? onOpened : done)
   })
 }

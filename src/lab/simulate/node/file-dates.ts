@@ -24,18 +24,29 @@ type FileName = string | number
 type Effect = 'create' | 'write' | 'times' | 'entry'
 type EffectsOf = (args: Untyped[]) => [file: unknown, ...effects: (Effect | false)[]][]
 
-const opening: EffectsOf = ([path, flags]) => [
+const openEffects: EffectsOf = ([path, flags]) => [
   [path, (flags & O_CREAT) !== 0 && 'create', (flags & O_TRUNC) !== 0 && 'write'],
 ]
-const writing: EffectsOf = ([file]) => [[file, 'create', 'write']]
-const removing: EffectsOf = ([path]) => [[path, 'entry']]
-const timing: EffectsOf = ([file]) => [[file, 'times']]
+const writeEffects: EffectsOf = ([file]) => [[file, 'create', 'write']]
+const removeEffects: EffectsOf = ([path]) => [[path, 'entry']]
+const utimesEffects: EffectsOf = ([file]) => [[file, 'times']]
 
 /** The calls of Node's binding that change dates. */
 const EFFECTS: Record<string, EffectsOf> = {
-  ...{ open: opening, openFileHandle: opening, unlink: removing, rmdir: removing, rmSync: removing },
-  ...{ writeBuffer: writing, writeBuffers: writing, writeString: writing, writeFileUtf8: writing },
-  ...{ ftruncate: writing, utimes: timing, futimes: timing, lutimes: timing },
+  ...{
+    open: openEffects,
+    openFileHandle: openEffects,
+    unlink: removeEffects,
+    rmdir: removeEffects,
+    rmSync: removeEffects,
+  },
+  ...{
+    writeBuffer: writeEffects,
+    writeBuffers: writeEffects,
+    writeString: writeEffects,
+    writeFileUtf8: writeEffects,
+  },
+  ...{ ftruncate: writeEffects, utimes: utimesEffects, futimes: utimesEffects, lutimes: utimesEffects },
   mkdir: ([path]) => [[path, 'create']],
   copyFile: ([, path]) => [[path, 'create', 'write']],
   symlink: ([, path]) => [[path, 'create']],
@@ -43,14 +54,14 @@ const EFFECTS: Record<string, EffectsOf> = {
   rename: paths => paths.slice(0, 2).map(path => [path, 'entry']),
 }
 
-const timespecOf = (ms: number): Timespec => [Math.floor(ms / 1_000), Math.floor(ms % 1_000) * 1e6]
-const msOf = ([seconds, nanoseconds]: Timespec): number => seconds * 1_000 + nanoseconds / 1e6
-const datesOf = (dateOf: (kind: keyof Dates) => Timespec): Dates =>
+const toTimespec = (ms: number): Timespec => [Math.floor(ms / 1_000), Math.floor(ms % 1_000) * 1e6]
+const toMs = ([seconds, nanoseconds]: Timespec): number => seconds * 1_000 + nanoseconds / 1e6
+const buildDates = (dateOf: (kind: keyof Dates) => Timespec): Dates =>
   Object.fromEntries(KINDS.map(kind => [kind, dateOf(kind)])) as Dates
 
 /** Returns the path and those of its parents that do not exist. */
-const missingOf = (path: string): string[] =>
-  fs.existsSync(path) || dirname(path) === path ? [] : [path, ...missingOf(dirname(path))]
+const missingPaths = (path: string): string[] =>
+  fs.existsSync(path) || dirname(path) === path ? [] : [path, ...missingPaths(dirname(path))]
 
 function nameOf(file: unknown): FileName | undefined {
   if (typeof file === 'number') return file
@@ -63,10 +74,10 @@ class FileDates {
   private readonly realStartMs = outsideIncarnations(Date.now)
 
   /** Replaces the dates in a result of `stat`. */
-  show(incarnation: ProgramIncarnation, fields: StatFields): void {
-    const shown = this.update(incarnation, fields)
+  rewriteStat(incarnation: ProgramIncarnation, fields: StatFields): void {
+    const simulated = this.update(incarnation, fields)
     const convert = fields instanceof BigInt64Array ? BigInt : Number
-    for (const kind of KINDS) fields.set(shown[kind].map(part => convert(part)) as Untyped, STAT[kind])
+    for (const kind of KINDS) fields.set(simulated[kind].map(part => convert(part)) as Untyped, STAT[kind])
   }
 
   note(incarnation: ProgramIncarnation, file: FileName, effect: Effect): void {
@@ -81,35 +92,36 @@ class FileDates {
   }
 
   private update(incarnation: ProgramIncarnation, fields: StatFields, effect?: Effect): Dates {
-    const real = datesOf(kind => [Number(fields[STAT[kind]]), Number(fields[STAT[kind] + 1])])
+    const real = buildDates(kind => [Number(fields[STAT[kind]]), Number(fields[STAT[kind] + 1])])
     const inode = `${Number(fields[STAT.dev])} ${Number(fields[STAT.ino])}`
     const known = this.byInode.get(inode)
-    const now = timespecOf(incarnation.machine.wallMs())
-    const isKnown = known !== undefined && msOf(known.real.birthtime) === msOf(real.birthtime)
+    const now = toTimespec(incarnation.machine.wallMs())
+    const isKnown = known !== undefined && toMs(known.real.birthtime) === toMs(real.birthtime)
     // Native code, such as SQLite, writes unseen. Its change gets the date at which it is noticed.
     const isChanged = isKnown
-      ? msOf(known.real.mtime) !== msOf(real.mtime)
-      : (Number(fields[STAT.mode]) & S_IFMT) === S_IFREG && msOf(real.mtime) > this.realStartMs
+      ? toMs(known.real.mtime) !== toMs(real.mtime)
+      : (Number(fields[STAT.mode]) & S_IFMT) === S_IFREG && toMs(real.mtime) > this.realStartMs
     // No file from before the run is in its future.
     const capped = (kind: keyof Dates) =>
-      msOf(real[kind]) < START_WALL_MS ? real[kind] : timespecOf(START_WALL_MS)
-    let shown = isKnown ? known.shown : datesOf(capped)
-    if (effect === 'create') shown = datesOf(() => now)
-    else if (effect === 'times') shown = { ...shown, atime: real.atime, mtime: real.mtime, ctime: now }
-    else if (effect || isChanged) shown = { ...shown, mtime: now, ctime: now }
-    this.byInode.set(inode, { real, shown })
-    return shown
+      toMs(real[kind]) < START_WALL_MS ? real[kind] : toTimespec(START_WALL_MS)
+    let simulated = isKnown ? known.shown : buildDates(capped)
+    if (effect === 'create') simulated = buildDates(() => now)
+    else if (effect === 'times')
+      simulated = { ...simulated, atime: real.atime, mtime: real.mtime, ctime: now }
+    else if (effect || isChanged) simulated = { ...simulated, mtime: now, ctime: now }
+    this.byInode.set(inode, { real, shown: simulated })
+    return simulated
   }
 }
 
 /** Returns the files whose dates a call will change, if it succeeds. */
-function changesOf(all: ReturnType<EffectsOf>): [FileName, Effect][] {
+function changedFiles(all: ReturnType<EffectsOf>): [FileName, Effect][] {
   const changes: [FileName, Effect][] = []
   for (const [given, ...effects] of all) {
     const file = effects.some(Boolean) ? nameOf(given) : undefined
     if (file === undefined) continue
     if (typeof file === 'string') {
-      const created = effects.includes('create') ? missingOf(file) : []
+      const created = effects.includes('create') ? missingPaths(file) : []
       for (const path of created) changes.push([path, 'create'])
       const entry = effects.includes('entry') ? file : created.at(-1)
       if (entry) changes.push([dirname(entry), 'write'])
@@ -125,7 +137,7 @@ export function patchFileDates(patches: Patches): void {
   const dates = new FileDates()
   const follow = (object: object, name: string, effectsOf: EffectsOf): void =>
     patches.swap(object, name, (incarnation, args, original) => {
-      const changes = changesOf(effectsOf(args))
+      const changes = changedFiles(effectsOf(args))
       if (changes.length === 0) return original(...args)
       return mapResult(original, args, result => {
         for (const [file, effect] of changes) dates.note(incarnation, file, effect)
@@ -135,13 +147,13 @@ export function patchFileDates(patches: Patches): void {
   for (const [name, effectsOf] of Object.entries(EFFECTS)) follow(fsBinding.calls, name, effectsOf)
   // In later releases of Node 26, one native job writes a whole file.
   if (fsBinding.calls.WriteFileJob) {
-    follow(fs, 'writeFile', writing)
-    for (const name of ['writeFile', 'appendFile']) follow(fs.promises, name, writing)
+    follow(fs, 'writeFile', writeEffects)
+    for (const name of ['writeFile', 'appendFile']) follow(fs.promises, name, writeEffects)
   }
   for (const name of ['stat', 'lstat', 'fstat'])
     patches.swap(fsBinding.calls, name, (incarnation, args, original) =>
       mapResult(original, args, fields => {
-        if (fields) dates.show(incarnation, fields)
+        if (fields) dates.rewriteStat(incarnation, fields)
         return fields
       }),
     )

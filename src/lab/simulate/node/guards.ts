@@ -31,11 +31,11 @@ const REAL_VALUES =
 
 /** Fails the test. @returns the error, whose stack shows the program's call */
 export function refuse(incarnation: ProgramIncarnation, kind: string): Error {
-  const [, what, advice] = REFUSALS.find(([pattern]) => pattern.test(kind))!
+  const [, description, advice] = REFUSALS.find(([pattern]) => pattern.test(kind))!
   const hint = incarnation.node === null ? 'Do it before simulate(), or in sim.outside(() => ...).' : advice
   const error = new StackError(
     'ERR_NOT_SUPPORTED',
-    `${incarnation.name} uses ${what} (${kind}), which cannot be simulated. ${hint}`,
+    `${incarnation.name} uses ${description} (${kind}), which cannot be simulated. ${hint}`,
   )
   incarnation.fail(error)
   return error

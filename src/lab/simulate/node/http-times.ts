@@ -1,7 +1,7 @@
 /** The places where Node's HTTP reads the real clock by itself: `Date` headers, deadlines of requests, and pings. */
 import http2 from 'node:http2'
 import type { ProgramIncarnation } from '../incarnation.ts'
-import { takeDateHeader, takeRequestDeadlines } from '../internals.ts'
+import { interceptDateHeader, interceptRequestDeadlines } from '../internals.ts'
 import type { Patches, Replacement, Untyped } from '../patches.ts'
 import { uptimeMs } from './clocks.ts'
 
@@ -40,24 +40,30 @@ const ping: Replacement = function (incarnation, args, original) {
   )
 }
 
-const OF_HTTP2 = { ping, respond: withDate(0), respondWithFile: withDate(1), respondWithFD: withDate(1) }
+const HTTP2_REPLACEMENTS = {
+  ping,
+  respond: withDate(0),
+  respondWithFile: withDate(1),
+  respondWithFD: withDate(1),
+}
 
 export function patchHttpTimes(patches: Patches): void {
-  takeDateHeader(patches, httpDate)
-  takeRequestDeadlines(patches, uptimeMs)
+  interceptDateHeader(patches, httpDate)
+  interceptRequestDeadlines(patches, uptimeMs)
   // Node does not export the classes of sessions and streams, so their first objects lead to them.
   const patched = new Set<object>()
   const patchClassOf = (object: Untyped): void => {
     const prototype = Object.getPrototypeOf(object)
     if (patched.has(prototype)) return
     patched.add(prototype)
-    for (const [name, replacement] of Object.entries(OF_HTTP2)) patches.swap(prototype, name, replacement)
+    for (const [name, replacement] of Object.entries(HTTP2_REPLACEMENTS))
+      patches.swap(prototype, name, replacement)
   }
   for (const name of ['createServer', 'createSecureServer', 'performServerHandshake', 'connect'])
     patches.swap(http2, name, (_, args, original) => {
-      const made = original(...args)
-      patchClassOf(made)
-      if (name === 'connect') return made
-      return made.prependOnceListener('session', patchClassOf).prependOnceListener('stream', patchClassOf)
+      const created = original(...args)
+      patchClassOf(created)
+      if (name === 'connect') return created
+      return created.prependOnceListener('session', patchClassOf).prependOnceListener('stream', patchClassOf)
     })
 }

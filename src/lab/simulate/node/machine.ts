@@ -3,7 +3,7 @@ import os from 'node:os'
 import perfHooks, { type EventLoopUtilization, performance } from 'node:perf_hooks'
 import v8 from 'node:v8'
 import { currentIncarnation, type ProgramIncarnation } from '../incarnation.ts'
-import { divideForHosts, swapForHosts } from '../isolation/for-hosts.ts'
+import { isolatePerHost, swapForHosts } from '../isolation/for-hosts.ts'
 import type { Patches, Replacement, Untyped } from '../patches.ts'
 import { uptimeMs } from './clocks.ts'
 
@@ -45,7 +45,7 @@ function patchOs(patches: Patches): void {
   })
   const { navigator } = globalThis as Untyped
   if (navigator)
-    divideForHosts(patches, navigator, ['hardwareConcurrency'], () => ({ hardwareConcurrency: CPUS }))
+    isolatePerHost(patches, navigator, ['hardwareConcurrency'], () => ({ hardwareConcurrency: CPUS }))
 }
 
 function patchUsage(patches: Patches): void {

@@ -3,7 +3,7 @@ import dns from 'node:dns'
 import { isIP } from 'node:net'
 import { promisify } from 'node:util'
 import { canonicalName, isLocalhost } from '../../../stack/base/address/hosts.ts'
-import { lookupOf, notAnswered } from '../../../stack/socket/lookup.ts'
+import { lookupOf, noAnswerError } from '../../../stack/socket/lookup.ts'
 import { currentIncarnation, type ProgramIncarnation, perIncarnation } from '../incarnation.ts'
 import { beforeRealLookup, dnsChannel } from '../internals.ts'
 import type { Patches, Untyped } from '../patches.ts'
@@ -14,14 +14,14 @@ const ATTEMPTS = 2
 const TIMEOUT_US = 5_000_000
 
 /** Calls back when a query of the host has reached the name server, or when all attempts have timed out. */
-function askServer(
+function queryServer(
   incarnation: ProgramIncarnation,
   done: (isAnswered: boolean) => void,
   attemptsLeft = ATTEMPTS,
 ): void {
   if (attemptsLeft === 0) done(false)
   else if (incarnation.owner.site?.query(incarnation.name) ?? true) done(true)
-  else incarnation.afterWork(TIMEOUT_US, () => askServer(incarnation, done, attemptsLeft - 1))
+  else incarnation.afterWork(TIMEOUT_US, () => queryServer(incarnation, done, attemptsLeft - 1))
 }
 
 function lookup(
@@ -41,7 +41,7 @@ function lookup(
   const order =
     given?.order ??
     (given?.verbatim == null ? dns.getDefaultResultOrder() : given.verbatim ? 'verbatim' : 'ipv4first')
-  const answer = (error: unknown, found: unknown): void => {
+  const complete = (error: unknown, found: unknown): void => {
     if (error) return callback(error)
     const sign =
       order === 'ipv6first' || (order === 'verbatim' && incarnation.owner.site?.listsIpv6First) ? -1 : 1
@@ -52,11 +52,11 @@ function lookup(
   const find = lookupOf({ ...socketHostOf(incarnation), lookup: undefined })
   const resolve = (): void =>
     find(name, { family: mapsV4 ? 0 : family, all: true }, (error, found) =>
-      isInstant ? answer(error, found) : incarnation.afterWorkTime(() => answer(error, found)),
+      isInstant ? complete(error, found) : incarnation.afterWorkTime(() => complete(error, found)),
     )
   // These two are in every `/etc/hosts`.
   if (isLocalhost(name) || canonicalName(name) === incarnation.name) return resolve()
-  return askServer(incarnation, isAnswered => (isAnswered ? resolve() : callback(notAnswered(name))))
+  return queryServer(incarnation, isAnswered => (isAnswered ? resolve() : callback(noAnswerError(name))))
 }
 
 /** AI_V4MAPPED of getaddrinfo(3): adds mapped IPv4 addresses if there is no IPv6 address, or if `isAll` is set. */
@@ -83,21 +83,22 @@ async function query(
   const found = await host.findName!(name, 0)
   if (!found?.length) return found ? dns.NOTFOUND : dns.TIMEOUT
   const records = found.map(address => ({ address, ttl: 0, type: isIP(address) === 4 ? 'A' : 'AAAA' }))
-  const asked = type === 'ANY' ? records : records.flatMap(each => (each.type === type ? [each.address] : []))
-  return asked.length > 0 ? asked : dns.NODATA
+  const matching =
+    type === 'ANY' ? records : records.flatMap(each => (each.type === type ? [each.address] : []))
+  return matching.length > 0 ? matching : dns.NODATA
 }
 
 function patchQueries(patches: Patches): void {
   /** The resolver of each unanswered request. Hosts share the default resolver, but each cancels only its own. */
   const pendingOf = perIncarnation(() => new Map<object, object>())
-  const answer = (incarnation: ProgramIncarnation, request: object, records: unknown[] | string): void =>
+  const complete = (incarnation: ProgramIncarnation, request: object, records: unknown[] | string): void =>
     incarnation.guard(() => dnsChannel.complete(request, records))
   for (const [method, type] of dnsChannel.queries)
     patches.swap(dnsChannel.prototype, method, function (incarnation, [request, name]) {
       const pending = pendingOf(incarnation).set(request, this)
       const finish = (records: unknown[] | string): void =>
-        incarnation.afterWorkTime(() => pending.delete(request) && answer(incarnation, request, records))
-      askServer(incarnation, isAnswered =>
+        incarnation.afterWorkTime(() => pending.delete(request) && complete(incarnation, request, records))
+      queryServer(incarnation, isAnswered =>
         isAnswered ? query(incarnation, type, name).then(finish) : finish(dns.TIMEOUT),
       )
       return 0
@@ -106,7 +107,7 @@ function patchQueries(patches: Patches): void {
     const pending = pendingOf(incarnation)
     for (const [request, resolver] of pending)
       if (resolver === this && pending.delete(request))
-        process.nextTick(answer, incarnation, request, dns.CANCELLED)
+        process.nextTick(complete, incarnation, request, dns.CANCELLED)
   })
 }
 

@@ -6,7 +6,7 @@ import { outsideIncarnations, type ProgramIncarnation, perIncarnation } from '..
 import { fsBinding } from '../internals.ts'
 import type { Patches, Untyped } from '../patches.ts'
 import { mapResult } from './file-results.ts'
-import { REAL_CHANCE, warn } from './warnings.ts'
+import { REAL_RANDOM_HINT, warn } from './warnings.ts'
 
 const NAME_LETTERS = 'abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789'
 
@@ -65,7 +65,11 @@ async function webKey(
       extractable,
       usages,
     )
-  warn(incarnation, `subtle.generateKey() for ${(algorithm ?? real.publicKey.algorithm).name}`, REAL_CHANCE)
+  warn(
+    incarnation,
+    `subtle.generateKey() for ${(algorithm ?? real.publicKey.algorithm).name}`,
+    REAL_RANDOM_HINT,
+  )
   return real
 }
 
@@ -73,7 +77,7 @@ async function webKey(
 export function patchTemporaryNames(patches: Patches): void {
   const { calls } = fsBinding
   const { O_RDWR, O_CREAT, O_EXCL } = fs.constants
-  const draw = (
+  const randomName = (
     incarnation: ProgramIncarnation,
     prefix: string | Uint8Array,
     encoding: Untyped,
@@ -83,15 +87,15 @@ export function patchTemporaryNames(patches: Patches): void {
       () => NAME_LETTERS[spareRandomOf(incarnation).below(NAME_LETTERS.length)],
     )
     const path = Buffer.concat([Buffer.from(prefix), Buffer.from(letters.join(''))])
-    if (fs.existsSync(path)) return draw(incarnation, prefix, encoding)
+    if (fs.existsSync(path)) return randomName(incarnation, prefix, encoding)
     return [path, encoding === 'buffer' ? path : path.toString(encoding ?? 'utf8')]
   }
   patches.swap(calls, 'mkdtemp', (incarnation, [prefix, encoding, ...request]) => {
-    const [path, name] = draw(incarnation, prefix, encoding)
+    const [path, name] = randomName(incarnation, prefix, encoding)
     return mapResult(calls.mkdir, [path, 0o700, false, ...request], () => name)
   })
   patches.swap(calls, 'mkstemp', (incarnation, [prefix, encoding, ...request]) => {
-    const [path, name] = draw(incarnation, prefix, encoding)
+    const [path, name] = randomName(incarnation, prefix, encoding)
     return mapResult(calls.open, [path, O_RDWR | O_CREAT | O_EXCL, 0o600, ...request], fd => [name, fd])
   })
 }
@@ -99,11 +103,11 @@ export function patchTemporaryNames(patches: Patches): void {
 export function patchRandom(patches: Patches): void {
   const swapWithCallback = (
     name: string,
-    draw: (incarnation: ProgramIncarnation, args: Untyped[], original: Untyped) => unknown,
+    generate: (incarnation: ProgramIncarnation, args: Untyped[], original: Untyped) => unknown,
   ): void =>
     patches.swap(crypto, name, (incarnation, args, original) => {
       const callback = typeof args.at(-1) === 'function' && args.pop()
-      const value = draw(incarnation, args, original)
+      const value = generate(incarnation, args, original)
       return callback ? incarnation.afterWorkTime(() => setImmediate(callback, null, value)) : value
     })
   swapWithCallback('randomBytes', (incarnation, args, original) =>

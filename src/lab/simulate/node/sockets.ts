@@ -2,7 +2,7 @@
 import dgram from 'node:dgram'
 import net from 'node:net'
 import os from 'node:os'
-import { interfacesOf } from '../../../stack/ipc/program/interfaces.ts'
+import { toNetworkInterfaces } from '../../../stack/ipc/program/interfaces.ts'
 import { isForKernel, routeSockets } from '../../../stack/socket/behind-node.ts'
 import type { SocketHost } from '../../../stack/socket/host.ts'
 import { DatagramSocket, dgramOn } from '../../../stack/socket/index.ts'
@@ -10,7 +10,7 @@ import { Stream } from '../../../stack/streams/stream.ts'
 import type { LinkAddresses } from '../../../stack/transport/link-addresses.ts'
 import { currentIncarnation } from '../incarnation.ts'
 import { isRealSocket } from '../internals.ts'
-import { shownOnLan } from '../mesh.ts'
+import { withLanNetmask } from '../mesh.ts'
 import type { Patches, Untyped } from '../patches.ts'
 import { patchNames } from './names.ts'
 import { refuseNetwork, socketHostOf } from './socket-host.ts'
@@ -26,11 +26,11 @@ function hostOf(options: Readonly<Record<string, unknown>>): SocketHost | undefi
   return refuseNetwork(incarnation, `${kind} cannot be simulated`, 'Use a port of localhost.')
 }
 
-const refuse = (ways: string): never =>
+const refuse = (advice: string): never =>
   refuseNetwork(
     currentIncarnation()!,
     'this socket would reach the real network',
-    `In a host's files, ${ways}.`,
+    `In a host's files, ${advice}.`,
   )
 
 /** Makes a socket. A program's subclass of `net.Socket` becomes a subclass of the stack's socket. */
@@ -38,11 +38,11 @@ function construct(base: typeof net.Socket, [options]: Untyped[], target: Untype
   if (target.prototype === base.prototype) return new base(options)
   const host = !options?.handle && hostOf({ ...options })
   if (!host) return Reflect.construct(base, [options], target)
-  const ours = Object.getPrototypeOf(new base())
+  const simulated = Object.getPrototypeOf(new base())
   let first = target.prototype
   while (Object.getPrototypeOf(first) instanceof base) first = Object.getPrototypeOf(first)
-  if (first !== ours) Object.setPrototypeOf(first, ours)
-  return Reflect.construct(ours.constructor, [host, options], target)
+  if (first !== simulated) Object.setPrototypeOf(first, simulated)
+  return Reflect.construct(simulated.constructor, [host, options], target)
 }
 
 export function patchSockets(patches: Patches): void {
@@ -67,9 +67,11 @@ export function patchSockets(patches: Patches): void {
       return this instanceof DatagramSocket ? original.apply(this, args) : refuse('call dgram.createSocket')
     })
   for (const call of ['bindSync', 'connectSync'] as const) {
-    const ours = DatagramSocket.prototype[call]
+    const simulated = DatagramSocket.prototype[call]
     if (!(call in Socket.prototype))
-      patches.define(DatagramSocket.prototype, call, { get: () => (currentIncarnation() ? undefined : ours) })
+      patches.define(DatagramSocket.prototype, call, {
+        get: () => (currentIncarnation() ? undefined : simulated),
+      })
   }
   patches.swap(DatagramSocket.prototype, 'bind', function (_incarnation, args, original) {
     hostOf({ fd: args[0]?.fd })
@@ -79,7 +81,7 @@ export function patchSockets(patches: Patches): void {
     const stream = Stream.open(socketHostOf(incarnation).runtime, 'udp')
     const links = stream.ioctlNow('udp.links') as LinkAddresses[]
     stream.close()
-    return interfacesOf(links.map(shownOnLan))
+    return toNetworkInterfaces(links.map(withLanNetmask))
   })
   patchNames(patches)
 }

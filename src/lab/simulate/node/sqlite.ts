@@ -10,7 +10,7 @@ import { spareBytes } from './random.ts'
 import { warn } from './warnings.ts'
 
 /** Index of the time value among each function's arguments. */
-const TIME_AT = { date: 0, time: 0, datetime: 0, julianday: 0, unixepoch: 0, strftime: 1 }
+const TIME_ARGUMENT_INDEX = { date: 0, time: 0, datetime: 0, julianday: 0, unixepoch: 0, strftime: 1 }
 const KEYWORDS = { current_date: 'date', current_time: 'time', current_timestamp: 'datetime' }
 const NOW = /^(?:now|(subsec(?:ond)?))$/i
 const CALL_FOR_NOW =
@@ -19,7 +19,7 @@ const CALL_FOR_NOW =
 const PURE_EXPRESSION =
   /\bcheck\s*\(|\bas\s*\((?!\s*(?:select|with|values)\b)|\bindex\b[^;(]*\bon\b[^;(]*\(/gi
 /** Also matches strings and comments, so that their text is skipped. */
-const DISTRUST_OF_SCHEMA =
+const TRUSTED_SCHEMA_OFF =
   /'[^']*'|"[^"]*"|--.*|\/\*[\s\S]*?\*\/|(\bpragma\s+trusted_schema\s*[=(]\s*)(['"]?)(?:off|no|false|0)\2/gi
 
 const SCHEMA = 'select name, sql from sqlite_schema where sql is not null'
@@ -28,17 +28,17 @@ const CALL = /'[^']*'|\b(?:table|view|exists|references|into|on)\s+"?\w+|(\w+)"?
 
 /** Undefined under `--no-experimental-sqlite`. */
 const sqlite = process.getBuiltinModule('node:sqlite')
-let plain: DatabaseSync | undefined
+let plainDatabase: DatabaseSync | undefined
 const statements = new Map<string, StatementSync>()
 const adapted = new WeakSet<DatabaseSync>()
 /** For each connection, whether the program has turned `trusted_schema` off, and the functions that it has added. */
-const trusts = new WeakMap<DatabaseSync, { isOff: boolean; readonly functions: Set<string> }>()
-const trustOf = (database: DatabaseSync) =>
-  trusts.getOrInsertComputed(database, () => ({ isOff: false, functions: new Set() }))
+const schemaTrust = new WeakMap<DatabaseSync, { isOff: boolean; readonly functions: Set<string> }>()
+const schemaTrustOf = (database: DatabaseSync) =>
+  schemaTrust.getOrInsertComputed(database, () => ({ isOff: false, functions: new Set() }))
 
 function preparePlain(sql: string): StatementSync {
-  plain ??= outsideIncarnations(() => new sqlite.DatabaseSync(':memory:', { readBigInts: true }))
-  return outsideIncarnations(() => plain!.prepare(sql))
+  plainDatabase ??= outsideIncarnations(() => new sqlite.DatabaseSync(':memory:', { readBigInts: true }))
+  return outsideIncarnations(() => plainDatabase!.prepare(sql))
 }
 
 /** Calls SQLite's own function. */
@@ -66,7 +66,7 @@ function randomBlob(size: unknown): Uint8Array {
 function adapt(database: DatabaseSync): void {
   adapted.add(database)
   const pure = { deterministic: true, useBigIntArguments: true }
-  for (const [name, at] of Object.entries(TIME_AT))
+  for (const [name, at] of Object.entries(TIME_ARGUMENT_INDEX))
     database.function(name, { ...pure, varargs: true }, (...args) => computeTime(name, at, args))
   for (const [keyword, name] of Object.entries(KEYWORDS))
     database.function(keyword, {}, () => computeTime(name, 0, []))
@@ -76,7 +76,7 @@ function adapt(database: DatabaseSync): void {
 }
 
 /** Returns the text up to the parenthesis that closes the one before it. */
-function untilClosed(text: string): string {
+function upToClosingParen(text: string): string {
   let depth = 1
   for (const { 0: token, index } of text.matchAll(/'[^']*'|[()]/g)) {
     if (token === '(') depth++
@@ -88,23 +88,23 @@ function untilClosed(text: string): string {
 /** Covers the two ways in which SQLite treats added functions otherwise than its own. @returns the text to run */
 function checkedSql(incarnation: ProgramIncarnation, database: DatabaseSync, sql: string): string {
   for (const { 0: start, index } of /\b(?:create|alter)\b/i.test(sql) ? sql.matchAll(PURE_EXPRESSION) : [])
-    if (CALL_FOR_NOW.test(untilClosed(sql.slice(index + start.length))))
+    if (CALL_FOR_NOW.test(upToClosingParen(sql.slice(index + start.length))))
       incarnation.fail(
         new Error(
           "SQLite refuses the rows of a table with 'now' in a CHECK, an index or a generated column. Pass the time as a value",
         ),
       )
-  return sql.replace(DISTRUST_OF_SCHEMA, (text, start) => {
+  return sql.replace(TRUSTED_SCHEMA_OFF, (text, start) => {
     if (start === undefined) return text
     warn(incarnation, "SQLite's trusted_schema", 'It stays on, since the simulated clock needs it.')
-    trustOf(database).isOff = true
+    schemaTrustOf(database).isOff = true
     return `${start}on`
   })
 }
 
 /** Fails the test if the schema has a call that SQLite refuses without `trusted_schema`. */
 function checkTrust(incarnation: ProgramIncarnation, database: DatabaseSync): void {
-  const { isOff, functions } = trustOf(database)
+  const { isOff, functions } = schemaTrustOf(database)
   if (!isOff || !database.isOpen) return
   let rows: Untyped[] = []
   try {
@@ -133,7 +133,8 @@ export function patchSqlite(patches: Patches): void {
       closeWithHost(incarnation, this)
       if (!adapted.has(this) && this.isOpen) outsideIncarnations(() => adapt(this))
       if (typeof args[0] === 'string') args[0] = checkedSql(incarnation, this, args[0])
-      if (name === 'function' || name === 'aggregate') trustOf(this).functions.add(`${args[0]}`.toLowerCase())
+      if (name === 'function' || name === 'aggregate')
+        schemaTrustOf(this).functions.add(`${args[0]}`.toLowerCase())
       const result = original.apply(this, args)
       checkTrust(incarnation, this)
       return result
@@ -141,7 +142,7 @@ export function patchSqlite(patches: Patches): void {
   patches.swap(prototype, 'open', function (_, args, original) {
     original.apply(this, args)
     adapted.delete(this)
-    trusts.delete(this)
+    schemaTrust.delete(this)
   })
   for (const name of ['close', Symbol.dispose])
     patches.swap(prototype, name, function (incarnation, args, original) {

@@ -6,7 +6,7 @@ import timers, { clearTimeout } from 'node:timers'
 import { instant } from '../../../stack/base/time.ts'
 import type { Timer } from '../../../stack/base/timers.ts'
 import { currentIncarnation, type ProgramIncarnation, perIncarnation } from '../incarnation.ts'
-import { nodeTimer, ON_IMMEDIATE, type TimerBackend, takeTimers } from '../internals.ts'
+import { interceptTimers, nodeTimer, ON_IMMEDIATE, type TimerBackend } from '../internals.ts'
 import type { Patches, Untyped } from '../patches.ts'
 
 const pendingOf = perIncarnation(incarnation => {
@@ -82,7 +82,7 @@ export function guardImmediate(incarnation: ProgramIncarnation, immediate: Untyp
 }
 
 export function patchTimers(patches: Patches): void {
-  takeTimers(patches, timer => {
+  interceptTimers(patches, timer => {
     const incarnation = currentIncarnation()
     return incarnation && new VirtualTimer(incarnation, timer)
   })

@@ -9,8 +9,9 @@ import type { Patches } from '../patches.ts'
 /** Subjects of the warnings so far. Each appears once in a process, and not in each seed. */
 const warned = new Set<string>()
 
-export const REAL_CHANCE = 'It does not follow the seed, so runs differ. Use fixed keys where that matters.'
-const REAL_MEASURE = 'It measures the real machine, so runs differ.'
+export const REAL_RANDOM_HINT =
+  'It does not follow the seed, so runs differ. Use fixed keys where that matters.'
+const REAL_MEASURE_HINT = 'It measures the real machine, so runs differ.'
 /** Types of performance entries that Node times with the real clock. */
 const REAL_ENTRIES = /^(function|http2?|net|dns)$/
 
@@ -33,16 +34,21 @@ export function patchWarnings(patches: Patches): void {
         return original.apply(this, args)
       })
   }
-  warnOfCalls(crypto, ['generateKeyPair', 'generateKeyPairSync', 'publicEncrypt', 'encapsulate'], REAL_CHANCE)
-  warnOfCalls(crypto, ['generatePrime', 'generatePrimeSync'], REAL_CHANCE)
+  warnOfCalls(
+    crypto,
+    ['generateKeyPair', 'generateKeyPairSync', 'publicEncrypt', 'encapsulate'],
+    REAL_RANDOM_HINT,
+  )
+  warnOfCalls(crypto, ['generatePrime', 'generatePrimeSync'], REAL_RANDOM_HINT)
   for (const name of ['ECDH', 'DiffieHellman', 'DiffieHellmanGroup'])
-    warnOfCalls(Reflect.get(crypto, name).prototype, ['generateKeys'], REAL_CHANCE)
-  for (const target of [fs, fs.promises]) warnOfCalls(target, ['statfs', 'statfsSync'], REAL_MEASURE)
-  warnOfCalls(v8, ['getHeapCodeStatistics', 'getCppHeapStatistics'], REAL_MEASURE)
+    warnOfCalls(Reflect.get(crypto, name).prototype, ['generateKeys'], REAL_RANDOM_HINT)
+  for (const target of [fs, fs.promises]) warnOfCalls(target, ['statfs', 'statfsSync'], REAL_MEASURE_HINT)
+  warnOfCalls(v8, ['getHeapCodeStatistics', 'getCppHeapStatistics'], REAL_MEASURE_HINT)
   patches.swap(PerformanceObserver.prototype, 'observe', function (incarnation, [options], original) {
     original.call(this, options)
     for (const type of options.entryTypes ?? [options.type])
-      if (REAL_ENTRIES.test(type)) warn(incarnation, `performance entries of the type ${type}`, REAL_MEASURE)
+      if (REAL_ENTRIES.test(type))
+        warn(incarnation, `performance entries of the type ${type}`, REAL_MEASURE_HINT)
   })
   patches.swap(Atomics, 'wait', (incarnation, args, original) => {
     const result = original(...args)

@@ -69,25 +69,25 @@ function onResource(_id: number, type: string, _trigger: number, resource: Untyp
   }
 }
 
-function promised(what: string): Replacement {
+function promised(description: string): Replacement {
   return function (incarnation, args, original) {
     const result = original.apply(this, args)
     result.catch(() => {})
-    return activeDriver?.queuePromise(incarnation, what, () => result) ?? result
+    return activeDriver?.queuePromise(incarnation, description, () => result) ?? result
   }
 }
 
 /** Queues work that ends by calling `request[key]`. */
 function queueRequest(
   incarnation: ProgramIncarnation,
-  what: string,
+  description: string,
   request: Untyped,
   key: string,
   start: () => unknown,
 ): void {
-  const callback = AsyncResource.bind(request[key], what, request)
+  const callback = AsyncResource.bind(request[key], description, request)
   queuedRequests.add(request)
-  activeDriver?.queue(incarnation, what, finish => {
+  activeDriver?.queue(incarnation, description, finish => {
     request[key] = (...results: unknown[]) => {
       // All calls of stat share one array.
       const own = results.map(each =>
@@ -133,7 +133,7 @@ function callAndReport(call: () => Untyped, args: Untyped[], request: Untyped, e
 /** Queues a host's sync. It covers the changes before its start, and makes them durable only when its time is over. */
 function queueSync(
   incarnation: ProgramIncarnation,
-  what: string,
+  description: string,
   request: Untyped,
   call: () => Untyped,
   begin: () => CallEnd | undefined,
@@ -151,10 +151,10 @@ function queueSync(
   if (request) {
     const done = request[WORK.onFileDone].bind(request)
     request[WORK.onFileDone] = (error: unknown) => complete(error, done)
-    return void queueRequest(incarnation, what, request, WORK.onFileDone, start)
+    return void queueRequest(incarnation, description, request, WORK.onFileDone, start)
   }
   return new Promise((resolve, reject) => {
-    activeDriver!.queuePromise(incarnation, what, start).then(
+    activeDriver!.queuePromise(incarnation, description, start).then(
       () => complete(null, () => resolve()),
       error => complete(error, reject),
     )
@@ -162,7 +162,7 @@ function queueSync(
 }
 
 function fileCall(name: string): Replacement {
-  const what = `fs.${name}`
+  const description = `fs.${name}`
   return function (incarnation, args, original) {
     const call = (): Untyped => original.apply(this, args)
     if (activeDriver === undefined) return call()
@@ -171,7 +171,7 @@ function fileCall(name: string): Replacement {
     const { disks, crashPoints } = incarnation.owner
     if (crashPoints && isChangingCall(name, args)) crashPoints.meet(incarnation, isSynchronous)
     if (!isSynchronous && incarnation.node && isSyncCall(name))
-      return queueSync(incarnation, what, request, call, () => disks?.begin(incarnation, name, args))
+      return queueSync(incarnation, description, request, call, () => disks?.begin(incarnation, name, args))
     const isSlowCopy = name === 'copyFile' && incarnation.hasWorkTime && !isSynchronous
     const cancelPart = isSlowCopy ? copyPartAtEnd(incarnation, args) : undefined
     const start = (): Untyped => {
@@ -180,8 +180,8 @@ function fileCall(name: string): Replacement {
       return end ? callAndReport(call, args, request, end) : call()
     }
     if (isSynchronous) return start()
-    if (request) return queueRequest(incarnation, what, request, WORK.onFileDone, start)
-    return activeDriver.queuePromise(incarnation, what, async () => {
+    if (request) return queueRequest(incarnation, description, request, WORK.onFileDone, start)
+    return activeDriver.queuePromise(incarnation, description, async () => {
       const result = await start()
       // Node warns or throws when it collects an open handle.
       if (incarnation.node && result instanceof fsBinding.fileHandle.constructor) {

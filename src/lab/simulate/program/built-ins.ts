@@ -2,8 +2,8 @@
 import { EventEmitter } from 'node:events'
 import { inspect } from 'node:util'
 import { outsideIncarnations } from '../incarnation.ts'
-import { DividedClasses, isSame, type Properties, propertiesOf } from '../isolation/classes.ts'
-import { forgetViews, hasView, viewOf } from '../isolation/members.ts'
+import { isSame, PerHostClasses, type Properties, propertiesOf } from '../isolation/classes.ts'
+import { clearViews, hasView, viewOf } from '../isolation/members.ts'
 import type { Patches, Untyped } from '../patches.ts'
 
 /** Shared objects of this run, with their properties from before a program could change them. */
@@ -15,7 +15,7 @@ const isExempt = (object: object, key: PropertyKey): boolean =>
   hasView(object) ||
   (Array.isArray(object) && object !== Array.prototype) ||
   (object === Error && key === 'stackTraceLimit')
-let classes = new DividedClasses(isExempt)
+let classes = new PerHostClasses(isExempt)
 
 /** Runs the code of a host's file, whose patches of built-in classes then hold only for that host. */
 export const withOwnClasses = <T>(work: () => T): T => classes.load(work)
@@ -38,11 +38,11 @@ function restoreLater<T extends object>(object: T): T {
 /** Loading `node:domain` changes emitters and adds a hook. That happens once, so it must outlast the host and the run. */
 function loadDomains(): void {
   outsideIncarnations(() => process.getBuiltinModule('node:domain'))
-  const keep = (object: object, key: string): unknown =>
+  const save = (object: object, key: string): unknown =>
     saved.get(object)?.set(key, Object.getOwnPropertyDescriptor(object, key)!)
-  keep(EventEmitter, 'usingDomains')
-  keep(EventEmitter, 'init')
-  keep(EventEmitter.prototype, 'emit')
+  save(EventEmitter, 'usingDomains')
+  save(EventEmitter, 'init')
+  save(EventEmitter.prototype, 'emit')
 }
 
 export function loadBuiltIn(name: string, load: (name: string) => Untyped): Untyped {
@@ -61,10 +61,10 @@ function restore(): void {
   }
 }
 
-export function keepBuiltIns(patches: Patches): void {
+export function preserveBuiltIns(patches: Patches): void {
   saved.clear()
-  classes = new DividedClasses(isExempt)
-  forgetViews()
+  classes = new PerHostClasses(isExempt)
+  clearViews()
   saveClasses(propertiesOf(globalThis))
   // These are behind getters, or are no classes.
   for (const object of [Buffer, inspect.defaultOptions, inspect.styles, performance, crypto])

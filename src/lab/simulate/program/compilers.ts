@@ -35,10 +35,10 @@ function withTypeScript(ts: Untyped, { text, file, isModule, options }: Compiler
   const fileName = isForNode ? file.replace(/[cm]?ts$/, isModule ? 'mts' : 'cts') : file
   const compilerOptions = ts.convertCompilerOptionsFromJson({ ...options, ...MAPS, module }, '.').options
   const output = ts.transpileModule(text, { fileName, compilerOptions, reportDiagnostics: true })
-  const mistake = output.diagnostics.find((one: Untyped) => one.file)
-  if (!mistake) return { code: output.outputText, map: output.sourceMapText }
-  const { line, character } = mistake.file.getLineAndCharacterOfPosition(mistake.start)
-  const message = ts.flattenDiagnosticMessageText(mistake.messageText, '\n')
+  const diagnostic = output.diagnostics.find((one: Untyped) => one.file)
+  if (!diagnostic) return { code: output.outputText, map: output.sourceMapText }
+  const { line, character } = diagnostic.file.getLineAndCharacterOfPosition(diagnostic.start)
+  const message = ts.flattenDiagnosticMessageText(diagnostic.messageText, '\n')
   throw new SyntaxError(`${message} (${line + 1}:${character + 1})`)
 }
 

@@ -17,10 +17,10 @@ type CountedScript = { scriptId: string; url: string; functions: CountedFunction
 const FOLDER = process.env['NODE_V8_COVERAGE'] && resolve(process.env['NODE_V8_COVERAGE'])
 
 /** Scripts by V8's id, since only a script's first report has its whole length. */
-const known = new Map<string, HostScript>()
+const scriptsById = new Map<string, HostScript>()
 
 /** Returns a function that moves a range into the source, or drops it if a compiler added its code. */
-function moverOf(script: HostScript): (range: CountedRange) => CountedRange[] {
+function rangeMapper(script: HostScript): (range: CountedRange) => CountedRange[] {
   const starts = lineStartsOf(script.source)
   const inSource = (offset: number, more = 0): number | undefined => {
     const position = script.locationOf(offset)
@@ -42,7 +42,7 @@ function moverOf(script: HostScript): (range: CountedRange) => CountedRange[] {
 }
 
 function inSource(script: HostScript, functions: CountedFunction[]): CountedFunction[] {
-  const move = moverOf(script)
+  const move = rangeMapper(script)
   const isOurs = ({ ranges }: CountedFunction): boolean => ranges[0]!.startOffset < script.headLength
   const own = functions
     .filter(one => !isOurs(one) && move(one.ranges[0]!).length > 0)
@@ -54,8 +54,8 @@ function inSource(script: HostScript, functions: CountedFunction[]): CountedFunc
   // The tools merge this with Node's own import of the file only if both have one length.
   const note = isTyped(script.file) ? `\n\n//# sourceURL=${pathToFileURL(script.file)}` : ''
   const [all, ...blocks] = body.ranges
-  const whole = { startOffset: 0, endOffset: script.source.length + note.length, count: all!.count }
-  return [{ ...body, functionName: '', ranges: [whole, ...blocks.flatMap(move)] }, ...own]
+  const fullRange = { startOffset: 0, endOffset: script.source.length + note.length, count: all!.count }
+  return [{ ...body, functionName: '', ranges: [fullRange, ...blocks.flatMap(move)] }, ...own]
 }
 
 function correct(path: string): void {
@@ -65,9 +65,10 @@ function correct(path: string): void {
   report.result = report.result.flatMap((counted: CountedScript) => {
     const { scriptId, url, functions } = counted
     const length = functions[0]?.ranges[0]?.endOffset
-    const script = known.get(scriptId) ?? scriptsByName.get(url)?.find(({ code }) => code.length === length)
+    const script =
+      scriptsById.get(scriptId) ?? scriptsByName.get(url)?.find(({ code }) => code.length === length)
     if (!script) return [counted]
-    known.set(scriptId, script)
+    scriptsById.set(scriptId, script)
     const { file, isTransformed } = script
     if (isInPackage(file) || file.endsWith('.json') || (isTransformed && !script.sourceMap())) return []
     if (isTyped(file) && mapped.some(isTyped)) return []

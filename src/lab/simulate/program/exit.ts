@@ -15,7 +15,7 @@ const UNSETTLED_AWAIT = 13
 const signalOf = (signal: unknown): NodeJS.Signals | undefined =>
   Object.entries(constants.signals).find(pair => pair.includes(signal as string))?.[0] as NodeJS.Signals
 
-function errorOf(status: ExitStatus): Error {
+function exitError(status: ExitStatus): Error {
   const cause = typeof status === 'number' ? '' : `: it sent itself ${status}`
   return new Error(`the program exited with code ${shellCode(status)}${cause}`)
 }
@@ -46,7 +46,7 @@ export function addExits(incarnation: ProgramIncarnation, own: Untyped): void {
   /** Only an exception stops the program's code. The test's code goes on, so that its `run` resolves. */
   const end = (status: ExitStatus, isByTest = false): void => {
     if (!incarnation.isDead) ending.isEndedByCall = isByTest
-    ending.exit(status, () => errorOf(status))
+    ending.exit(status, () => exitError(status))
     if (isByTest) return
     incarnation.hasExited = true
     throw new Error(`${incarnation.name} has exited`)
@@ -71,19 +71,19 @@ export function addExits(incarnation: ProgramIncarnation, own: Untyped): void {
     reallyExit: (code = 0) => end(code),
     abort: () => end(shellCode('SIGABRT')),
     exit(code = own.exitCode ?? 0): void {
-      const isAsked = signalOf(Number(code) - 128) !== undefined && isCalledByTest()
-      if (isAsked) ending.ask(Number(code))
-      exit(code, isAsked)
+      const isRequested = signalOf(Number(code) - 128) !== undefined && isCalledByTest()
+      if (isRequested) ending.expectExit(Number(code))
+      exit(code, isRequested)
     },
     kill(pid: number, signal: NodeJS.Signals | number = 'SIGTERM'): boolean {
       if (pid !== own.pid) throw Object.assign(new Error('kill ESRCH'), { code: 'ESRCH' })
       if (signal === 0) return true
       const name = signalOf(signal)
       if (name === undefined) throw new TypeError(`Unknown signal: ${signal}`)
-      const isAsked = isCalledByTest()
-      if (isAsked) ending.ask(name)
+      const isRequested = isCalledByTest()
+      if (isRequested) ending.expectExit(name)
       if (isHandled(name)) setImmediate(() => own.emit(name, name, constants.signals[name]))
-      else deliver(name, isAsked)
+      else deliver(name, isRequested)
       return true
     },
   }

@@ -11,25 +11,25 @@ import { ADD_REQUEST, agentModule, loadUndici } from '../internals.ts'
 import { STORAGES, storageOf } from '../isolation/storages.ts'
 import type { Patches, Untyped } from '../patches.ts'
 
-type OfIncarnation = (incarnation: ProgramIncarnation) => Untyped
+type IncarnationGetter = (incarnation: ProgramIncarnation) => Untyped
 
 const FROM_UNDICI = /^(fetch|Request|Response|Headers|FormData|WebSocket|EventSource|(Message|Close)Event)$/
 
 /** Moves a property to the object that `ownerIn` returns, for the code of incarnations. */
-export function divide(patches: Patches, object: Untyped, key: string, ownerIn: OfIncarnation): void {
+export function isolate(patches: Patches, object: Untyped, key: string, ownerIn: IncarnationGetter): void {
   const shared = { [key]: outsideIncarnations(() => object[key]) }
   const owner = (incarnation = currentIncarnation()) => (incarnation && ownerIn(incarnation)) ?? shared
   patches.define(object, key, { get: () => owner()[key], set: value => Reflect.set(owner(), key, value) })
 }
 
 /** @returns functions that return the `globalThis` of an incarnation's modules, and the library behind its `fetch` */
-export function patchGlobals(patches: Patches): { globalOf: OfIncarnation; undiciOf: OfIncarnation } {
+export function patchGlobals(patches: Patches): { globalOf: IncarnationGetter; undiciOf: IncarnationGetter } {
   const names = Object.getOwnPropertyNames(globalThis)
   const divided = new Set(['globalThis', 'global'])
-  const divideOnce = (key: string | symbol): void => {
+  const isolateOnce = (key: string | symbol): void => {
     if (typeof key === 'symbol' || divided.has(key)) return
     divided.add(key)
-    divide(patches, globalThis, key, globalOf)
+    isolate(patches, globalThis, key, globalOf)
   }
   // Node's fetch has one pool of connections, and one timer for all its time-outs.
   const undiciOf = perIncarnation(incarnation => incarnation.run(() => loadUndici(globalOf(incarnation))))
@@ -37,7 +37,7 @@ export function patchGlobals(patches: Patches): { globalOf: OfIncarnation; undic
     const own = {}
     const global = new Proxy(own, {
       defineProperty(_, key, descriptor) {
-        if (!incarnation.isDead) divideOnce(key)
+        if (!incarnation.isDead) isolateOnce(key)
         return Reflect.defineProperty(own, key, descriptor)
       },
     })
@@ -54,7 +54,7 @@ export function patchGlobals(patches: Patches): { globalOf: OfIncarnation; undic
       })
     return Object.assign(global, { global, globalThis: global })
   })
-  names.filter(key => FROM_UNDICI.test(key)).forEach(divideOnce)
+  names.filter(key => FROM_UNDICI.test(key)).forEach(isolateOnce)
 
   // An assignment to an undeclared variable bypasses the incarnation's object, but reaches the prototype of the real
   // one.
@@ -76,7 +76,7 @@ export function patchGlobals(patches: Patches): { globalOf: OfIncarnation; undic
   patches.onUndo(() => Object.setPrototypeOf(globalThis, prototype))
 
   for (const key of Object.keys(http).filter(one => FROM_UNDICI.test(one)))
-    divide(patches, http, key, undiciOf)
+    isolate(patches, http, key, undiciOf)
   for (const module of [http, https] as Untyped[]) {
     // A program may have kept the real agent from before the simulation.
     patches.swap(module.globalAgent, ADD_REQUEST, (_, args) => {
@@ -86,7 +86,7 @@ export function patchGlobals(patches: Patches): { globalOf: OfIncarnation; undic
     const ownerIn = perIncarnation(() => ({
       globalAgent: new module.Agent({ keepAlive: true, timeout: 5000 }),
     }))
-    divide(patches, module === http ? agentModule : module, 'globalAgent', ownerIn)
+    isolate(patches, module === http ? agentModule : module, 'globalAgent', ownerIn)
   }
   return { globalOf, undiciOf }
 }

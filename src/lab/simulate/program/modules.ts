@@ -14,7 +14,7 @@ import type { ModuleLink } from './rewrite.ts'
 import type { HostScript } from './script.ts'
 import type { ProgramSources } from './sources.ts'
 
-interface Linked {
+interface LinkedModule {
   readonly namespace: Untyped
   /** Returns a promise only if there is a top-level `await` in the module or below it. */
   evaluate(): Promise<unknown> | undefined
@@ -33,7 +33,7 @@ const namedFirst = (a: Untyped, b: Untyped): number => Number(a.names === 'all')
 
 export class IncarnationModules {
   private readonly cache: Record<string, Untyped> = Object.create(null)
-  private readonly linked = new Map<string, Linked>()
+  private readonly linked = new Map<string, LinkedModule>()
   private readonly compiled = new Map<string, object>()
   private readonly global: Untyped
   private readonly main: string
@@ -108,11 +108,11 @@ export class IncarnationModules {
     return this.compiled.getOrInsertComputed(file, () => outsideIncarnations(compile))
   }
 
-  private link(file: string): Linked {
+  private link(file: string): LinkedModule {
     if (this.linked.has(file)) return this.linked.get(file)!
     const bindings = Object.create(null, { [Symbol.toStringTag]: { value: 'Module' } })
     const namespace: Untyped = new Proxy(bindings, { ownKeys: sortedKeys })
-    let run: Linked['evaluate'] = (): undefined => {
+    let run: LinkedModule['evaluate'] = (): undefined => {
       const exports = this.require(file)
       bind(namespace, 'default', () => exports)
       // As in Node, a name keeps its first value, so a wrapper can call the function that it replaces.
@@ -142,7 +142,7 @@ export class IncarnationModules {
     return { namespace, evaluate }
   }
 
-  private linkModule(file: string, namespace: object): Linked['evaluate'] {
+  private linkModule(file: string, namespace: object): LinkedModule['evaluate'] {
     const find = (name: string) => this.sources.resolve(name, file, 'import')
     const url = urlOf(file)
     const locate = (name: string) => (/^[./]/.test(name) ? new URL(name, url).href : urlOf(find(name)))
@@ -152,7 +152,7 @@ export class IncarnationModules {
     const steps = this.make(file, self)(offer)
     const isAsync = 'then' in steps.next()
     const script = this.sources.scriptOf(file)
-    const otherOf = ({ specifier, isSource }: ModuleLink): Linked =>
+    const otherOf = ({ specifier, isSource }: ModuleLink): LinkedModule =>
       isSource
         ? { namespace: { default: this.sourceOf(find(specifier)) }, evaluate: () => undefined }
         : this.link(find(specifier))

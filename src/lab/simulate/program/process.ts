@@ -24,9 +24,9 @@ const LINE_MAX = 65_536
 function output(incarnation: ProgramIncarnation, fd: number, log: (line: string) => void): Writable {
   const decoder = new TextDecoder()
   const splitter = new LineSplitter(LINE_MAX - 1)
-  incarnation.onEnd(() => splitter.rest && log(splitter.rest))
+  incarnation.onEnd(() => splitter.partialLine && log(splitter.partialLine))
   const write = (bytes: Buffer, _: string, done: () => void): void => {
-    const lines = splitter.pieces(decoder.decode(bytes, { stream: true }))
+    const lines = splitter.fragments(decoder.decode(bytes, { stream: true }))
     if (!incarnation.isDead) outsideIncarnations(() => lines.forEach(log))
     done()
   }
@@ -52,7 +52,7 @@ const REFUSED_CALLS = ['execve', '_kill', '_debugProcess']
 const USER_CALLS = ['setuid', 'seteuid', 'setgid', 'setegid', 'setgroups', 'initgroups']
 
 /** Root must keep its rights, since they are those of all hosts. For other users these calls change nothing, or fail. */
-function keepUser(incarnation: ProgramIncarnation, own: Untyped): void {
+function preserveUser(incarnation: ProgramIncarnation, own: Untyped): void {
   if (own.getuid?.() !== 0 && own.geteuid?.() !== 0) return
   for (const name of USER_CALLS)
     own[name] = () =>
@@ -99,7 +99,7 @@ function catchErrors(incarnation: ProgramIncarnation, own: Untyped): void {
   }
 }
 
-function finalizationOf(own: Untyped): object {
+function makeFinalization(own: Untyped): object {
   const callbacks = new Map<object, () => void>()
   const registerFor = (event: string) => (ref: object, callback: Untyped) => {
     callbacks.set(ref, callback)
@@ -139,10 +139,10 @@ export function makeProcess(
     chdir: () => incarnation.fail(new Error('process.chdir() would move all hosts: use absolute paths')),
   }
   const own: Untyped = Object.setPrototypeOf(members, real)
-  Object.defineProperty(own, 'finalization', { value: finalizationOf(own) })
+  Object.defineProperty(own, 'finalization', { value: makeFinalization(own) })
   addExits(incarnation, own)
   refuseCalls(incarnation, own)
-  keepUser(incarnation, own)
+  preserveUser(incarnation, own)
   catchErrors(incarnation, own)
   return own.on('warning', printWarning)
 }

@@ -13,9 +13,9 @@ import { patchSettings } from '../isolation/settings.ts'
 import { patchTimeline } from '../isolation/timeline.ts'
 import type { LoaderHooks } from '../options.ts'
 import type { Patches, Untyped } from '../patches.ts'
-import { keepBuiltIns } from './built-ins.ts'
+import { preserveBuiltIns } from './built-ins.ts'
 import { correctCoverageAtExit } from './coverage.ts'
-import { divide, patchGlobals } from './globals.ts'
+import { isolate, patchGlobals } from './globals.ts'
 import { IncarnationModules } from './modules.ts'
 import { type IncarnationOptions, makeConsole, makeProcess } from './process.ts'
 import { patchProxies } from './proxies.ts'
@@ -68,7 +68,7 @@ export function patchPrograms(patches: Patches): void {
   keepIncarnationAfterUpgrade(patches)
   // Node's own code reads these from the real process.
   for (const key of ['env', 'argv'])
-    divide(patches, process, key, incarnation => programs.get(incarnation)?.process)
+    isolate(patches, process, key, incarnation => programs.get(incarnation)?.process)
   patches.swap(os, 'hostname', (incarnation, _, original) =>
     incarnation.node ? incarnation.name : original(),
   )
@@ -109,7 +109,7 @@ export function patchPrograms(patches: Patches): void {
   correctCoverageAtExit()
   patchRunnerCoverage(patches)
   patchOwnState(patches)
-  keepBuiltIns(patches)
+  preserveBuiltIns(patches)
 }
 
 /** State that Node keeps once for a process, and that each host must have for itself. */
@@ -120,7 +120,7 @@ function patchOwnState(patches: Patches): void {
   patchTimeline(patches)
 }
 
-function isFull(): boolean {
+function isHeapFull(): boolean {
   const { used_heap_size: used, heap_size_limit: limit } = getHeapStatistics()
   return used > limit * 0.75
 }
@@ -130,8 +130,8 @@ function isFull(): boolean {
  * @throws Error if live objects fill 75% of the heap
  */
 function checkHeap(): void {
-  if (!isFull()) return
+  if (!isHeapFull()) return
   // V8 counts garbage as used, and may let it grow almost to the limit.
   findCollector()?.({ type: 'major' })
-  if (isFull()) throw new Error('the heap is 75% full: use fewer seeds, or --max-old-space-size')
+  if (isHeapFull()) throw new Error('the heap is 75% full: use fewer seeds, or --max-old-space-size')
 }

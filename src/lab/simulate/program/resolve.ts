@@ -7,7 +7,7 @@ import { manifestIn } from '../../../node/modules/memory-resolve.ts'
 import { resolveIn } from '../../../node/modules/resolve-import.ts'
 import { coded } from '../../../stack/socket/coded-error.ts'
 import type { Untyped } from '../patches.ts'
-import { aliasesOf, configAbove, isFile } from './tsconfig.ts'
+import { configAbove, isFile, resolveAliases } from './tsconfig.ts'
 
 export type LoadingCall = 'import' | 'require'
 
@@ -20,8 +20,8 @@ const isRelative = (name: string): boolean => /^\.\.?(?:\/|$)/.test(name)
 
 /** TypeScript names its files by the ending of their output. `resolveIn` drops the root from paths. */
 function fileAt(path: string): string | undefined {
-  const whole = isAbsolute(path) ? path : `/${path}`
-  return [whole, whole.replace(/js$/, 'ts'), whole.replace(/js$/, 'tsx')].find(isFile)
+  const absolute = isAbsolute(path) ? path : `/${path}`
+  return [absolute, absolute.replace(/js$/, 'ts'), absolute.replace(/js$/, 'tsx')].find(isFile)
 }
 const has = (path: string): boolean => fileAt(path) !== undefined
 const disk = { has, get: (path: string) => (has(path) ? readFileSync(fileAt(path)!) : undefined) }
@@ -34,8 +34,8 @@ function complete(name: string, from: string): string | undefined {
   return found && has(found) ? realpathSync(fileAt(found)!) : undefined
 }
 
-function findAsNode(name: string, from: string, how: LoadingCall): string {
-  if (how === 'require') return createRequire(from).resolve(name)
+function findAsNode(name: string, from: string, call: LoadingCall): string {
+  if (call === 'require') return createRequire(from).resolve(name)
   const isPath = isAbsolute(name) || isRelative(name)
   const yarn = isPath ? null : (Module as Untyped).findPnpApi?.(from)
   const found = yarn?.resolveRequest(name, from, { conditions: IMPORT_CONDITIONS }) ?? complete(name, from)
@@ -43,17 +43,17 @@ function findAsNode(name: string, from: string, how: LoadingCall): string {
   throw coded(Error, 'ERR_MODULE_NOT_FOUND', `Cannot find module '${name}' imported from ${from}`)
 }
 
-function find(name: string, from: string, how: LoadingCall, isCompiled: boolean): string {
-  if (name.startsWith('file:')) return findAsNode(fileURLToPath(name), from, how)
-  if (!isCompiled) return findAsNode(name, from, how)
-  if (isRelative(name) || isAbsolute(name)) return complete(name, from) ?? findAsNode(name, from, how)
+function find(name: string, from: string, call: LoadingCall, isCompiled: boolean): string {
+  if (name.startsWith('file:')) return findAsNode(fileURLToPath(name), from, call)
+  if (!isCompiled) return findAsNode(name, from, call)
+  if (isRelative(name) || isAbsolute(name)) return complete(name, from) ?? findAsNode(name, from, call)
   const config = configAbove(from)
-  for (const path of aliasesOf(name, config)) {
+  for (const path of resolveAliases(name, config)) {
     const found = complete(path, from)
     if (found && !/\.d\.[cm]?ts$/.test(found)) return found
   }
   try {
-    return findAsNode(name, from, how)
+    return findAsNode(name, from, call)
   } catch (error) {
     const { baseUrl } = config.options
     const found = (baseUrl && complete(join(baseUrl, name), from)) || complete(name, from)
@@ -63,9 +63,9 @@ function find(name: string, from: string, how: LoadingCall, isCompiled: boolean)
 }
 
 /** @param isCompiled - true to follow tsconfig.json, and to let `require` find TypeScript */
-export function resolveFile(name: string, from: string, how: LoadingCall, isCompiled = false): string {
-  const key = `${how}\0${from}\0${name}\0${isCompiled}`
-  return resolved.getOrInsertComputed(key, () => find(name, from, how, isCompiled))
+export function resolveFile(name: string, from: string, call: LoadingCall, isCompiled = false): string {
+  const key = `${call}\0${from}\0${name}\0${isCompiled}`
+  return resolved.getOrInsertComputed(key, () => find(name, from, call, isCompiled))
 }
 
 const typeIn = (folder: string): unknown =>

@@ -61,12 +61,12 @@ const linkOf = (node: LinkingNode): ModuleLink => ({
   isSource: 'phase' in node,
 })
 
-const awaits = (node: AnyNode): boolean =>
+const hasAwait = (node: AnyNode): boolean =>
   node.type === 'AwaitExpression' ||
   (node.type === 'ForOfStatement' && node.await) ||
   (node.type === 'VariableDeclaration' && node.kind === 'await using')
 
-function joined(parts: readonly string[]): RewrittenText {
+function joinParts(parts: readonly string[]): RewrittenText {
   const edits: TextEdit[] = []
   for (let from = 0, at = 0; from < parts.length; from++) {
     const { length } = parts[from]!
@@ -84,8 +84,8 @@ export function rewrite(text: string, isModule: boolean): RewrittenText {
   const locals = new Map<string, string>()
   const callees: AnyNode[] = []
   let prefix = ''
-  const offer = (name: string, local = name) => locals.set(name, local)
-  const declared = { VariablePattern: ({ name }: Identifier) => offer(name), Expression() {} }
+  const addExport = (name: string, local = name) => locals.set(name, local)
+  const declared = { VariablePattern: ({ name }: Identifier) => addExport(name), Expression() {} }
   const replace = (start: number, end: number, by = ';'): void => {
     for (let at = start; at < end; at++)
       parts[at] = text[at] === '\n' ? '\n' : at < start + by.length ? '' : ' '
@@ -99,7 +99,7 @@ export function rewrite(text: string, isModule: boolean): RewrittenText {
     else if (type === 'CallExpression') callees.push(node.callee)
     else if (type === 'TaggedTemplateExpression') callees.push(node.tag)
     else if (type === 'MetaProperty' && node.meta.name === 'import') replace(start, end, '$$self.meta')
-    else if (awaits(node) && !above.some(one => /Function|ClassBody/.test(one.type))) prefix = 'async'
+    else if (hasAwait(node) && !above.some(one => /Function|ClassBody/.test(one.type))) prefix = 'async'
     else if (type === 'ExportDefaultDeclaration') {
       const { declaration } = node
       const isHoisted = declaration.type === 'FunctionDeclaration'
@@ -107,12 +107,12 @@ export function rewrite(text: string, isModule: boolean): RewrittenText {
       replace(start, declaration.start, name || isHoisted ? ';' : ';let $default=')
       if (isHoisted && !name) parts[text.indexOf('(', declaration.start)] = ' $default('
       parts[end - 1] += ';'
-      offer('default', name || '$default')
+      addExport('default', name || '$default')
     } else if (type === 'ExportNamedDeclaration' && !node.source) {
       const { declaration, specifiers } = node
       replace(start, declaration?.start ?? end)
-      if (!declaration) for (const one of specifiers) offer(nameOf(one.exported), nameOf(one.local))
-      else if ('id' in declaration) offer(declaration.id.name)
+      if (!declaration) for (const one of specifiers) addExport(nameOf(one.exported), nameOf(one.local))
+      else if ('id' in declaration) addExport(declaration.id.name)
       else recursive(declaration, null, declared)
     } else if (
       type === 'ImportDeclaration' ||
@@ -123,7 +123,7 @@ export function rewrite(text: string, isModule: boolean): RewrittenText {
       links.push(linkOf(node))
     }
   })
-  if (!isModule) return joined(parts)
+  if (!isModule) return joinParts(parts)
   // Through `with`, each use of an imported name reads its present value. A call must not get its object as `this`.
   const imported = new Set(links.flatMap(({ names }) => (names === 'all' ? [] : names.map(([name]) => name))))
   for (const { name, start, end } of callees.filter(one => one.type === 'Identifier')) {
@@ -138,5 +138,5 @@ export function rewrite(text: string, isModule: boolean): RewrittenText {
     ? [...locals.keys(), ...passedOn.flat().map(([name]) => name)]
     : undefined
   const head = `with ($$self.imports) return ${prefix} function* ($$offer) { 'use strict'; yield $$offer([${getters}]);`
-  return { ...joined(parts), head, links, exported }
+  return { ...joinParts(parts), head, links, exported }
 }

@@ -34,7 +34,7 @@ function warnOnce(text: string): undefined {
 }
 
 /** Jest hides the runtime of a test file. It shows as `this` in a method that the `jest` object calls. */
-function runtimeOf(jest: Untyped, { prototype }: Untyped): Untyped {
+function findJestRuntime(jest: Untyped, { prototype }: Untyped): Untyped {
   const { clearAllMocks } = prototype
   let runtime: Untyped
   prototype.clearAllMocks = function (this: Untyped): void {
@@ -67,7 +67,7 @@ function findInstrumenter(global: Untyped): Instrumenter | undefined {
     return warnOnce("vitest's coverage does not count the code of hosts. For that, run: npx c8 vitest run")
   const { cache } = createRequire(CODE_URL)
   const path = global[JEST_OBJECT] && Object.keys(cache).find(one => JEST_RUNTIME.test(one))
-  const runtime = path && runtimeOf(global[JEST_OBJECT], cache[path]!.exports.default)
+  const runtime = path && findJestRuntime(global[JEST_OBJECT], cache[path]!.exports.default)
   const options = runtime?._coverageOptions
   if (!options?.collectCoverage) return undefined
   if (options.coverageProvider === 'v8')

@@ -17,7 +17,7 @@ export interface SourcePosition {
   readonly column: number
 }
 
-const COMMON_HEAD = 'return function (exports, require, module, __filename, __dirname) {'
+const COMMONJS_HEAD = 'return function (exports, require, module, __filename, __dirname) {'
 
 /** Each distinct version of each file, the newest first, by the name that V8 has for them. */
 export const scriptsByName = new Map<string, HostScript[]>()
@@ -46,20 +46,20 @@ export class HostScript {
   readonly code: string
   readonly headLength: number
   private readonly edits: readonly TextEdit[]
-  private readonly givenMap: TransformedCode['map']
-  private known: { hash?: string; lineStarts?: number[]; map?: [SourceMap, URL] | null } = {}
+  private readonly inputMap: TransformedCode['map']
+  private cache: { hash?: string; lineStarts?: number[]; map?: [SourceMap, URL] | null } = {}
 
   /** @param output - a string has the positions of `source` */
   constructor(file: string, source: string, output: string | TransformedCode, isModule: boolean) {
     const { code: text, map } = typeof output === 'string' ? { code: output, map: undefined } : output
     const rewritten =
       isModule || /\bimport\s*(?:\.\s*source\s*)?\(/.test(text) ? rewrite(text, isModule) : undefined
-    const head = rewritten?.head ?? COMMON_HEAD
+    const head = rewritten?.head ?? COMMONJS_HEAD
     this.file = file
     this.source = source
     this.text = text
     this.isTransformed = typeof output !== 'string'
-    this.givenMap = map
+    this.inputMap = map
     this.links = rewritten?.links
     this.exported = rewritten?.exported
     this.edits = rewritten?.edits ?? []
@@ -75,8 +75,8 @@ export class HostScript {
 
   /** The same as `getScriptHash()` of a frame in this script. */
   get hash(): string {
-    this.known.hash ??= createHash('sha256').update(this.code).digest('hex')
-    return this.known.hash
+    this.cache.hash ??= createHash('sha256').update(this.code).digest('hex')
+    return this.cache.hash
   }
 
   /** Converts an offset in `code` to one in `text`. */
@@ -92,9 +92,9 @@ export class HostScript {
    * @returns undefined for code that a compiler added. `past` is the distance from the place that the map names.
    */
   locationOf(offset: number): (SourcePosition & { readonly past: number }) | undefined {
-    this.known.lineStarts ??= lineStartsOf(this.text)
-    const line = this.known.lineStarts.findLastIndex(start => start <= offset)
-    const column = offset - this.known.lineStarts[line]!
+    this.cache.lineStarts ??= lineStartsOf(this.text)
+    const line = this.cache.lineStarts.findLastIndex(start => start <= offset)
+    const column = offset - this.cache.lineStarts[line]!
     const [map, base] = this.sourceMap() ?? []
     if (!map) return { file: this.file, line, column, past: 0 }
     const entry: Untyped = map.findEntry(line, column)
@@ -113,9 +113,9 @@ export class HostScript {
 
   /** Returns the source map, and the base of its paths. */
   sourceMap(): [SourceMap, URL] | null {
-    if (this.known.map !== undefined) return this.known.map
-    this.known.map = readSourceMap(this.file, isInPackage(this.file) ? '' : this.text, this.givenMap)
-    return this.known.map
+    if (this.cache.map !== undefined) return this.cache.map
+    this.cache.map = readSourceMap(this.file, isInPackage(this.file) ? '' : this.text, this.inputMap)
+    return this.cache.map
   }
 
   private mapForDebugger(): string {

@@ -97,14 +97,14 @@ export class ProgramSources {
     this.hooks = hooks
   }
 
-  resolve(name: string, from: string, how: LoadingCall): string {
-    return this.resolved.getOrInsertComputed(`${how}\0${from}\0${name}`, () =>
+  resolve(name: string, from: string, call: LoadingCall): string {
+    return this.resolved.getOrInsertComputed(`${call}\0${from}\0${name}`, () =>
       outsideIncarnations(() => {
         try {
-          return this.find(name, from, how, this.isCompiled.get(from) === true)
+          return this.find(name, from, call, this.isCompiled.get(from) === true)
         } catch (error) {
           if (!isTyped(from)) throw error
-          return this.find(name, from, how, true)
+          return this.find(name, from, call, true)
         }
       }),
     )
@@ -112,11 +112,11 @@ export class ProgramSources {
 
   scriptOf(file: string): HostScript {
     return outsideIncarnations(
-      () => this.transformed(file) ?? this.counted(file) ?? cached(file, this.translatorOf(file))!,
+      () => this.transformed(file) ?? this.instrumented(file) ?? cached(file, this.translatorOf(file))!,
     )
   }
 
-  private counted(file: string): HostScript | undefined {
+  private instrumented(file: string): HostScript | undefined {
     const translator = instrumenter()
     return translator && cached(file, translator)
   }
@@ -128,11 +128,11 @@ export class ProgramSources {
       : withAdvice
   }
 
-  private find(written: string, from: string, how: LoadingCall, isCompiled: boolean): string {
+  private find(written: string, from: string, call: LoadingCall, isCompiled: boolean): string {
     const name = this.hooks.resolve?.(written, from) ?? written
     if (typeof name !== 'string') refuse(`the option "resolve" must return a string at once, for ${written}`)
     if (isBuiltin(name)) return name.replace(/^(?:node:)?/, 'node:')
-    return resolveFile(name, from, name !== written && isAbsolute(name) ? 'import' : how, isCompiled)
+    return resolveFile(name, from, name !== written && isAbsolute(name) ? 'import' : call, isCompiled)
   }
 
   private transformed(file: string): HostScript | undefined {

@@ -2,9 +2,9 @@
 import type { Patches, Untyped } from '../patches.ts'
 import { scriptsByName } from './script.ts'
 
-const NAMES_OF_FILE = /^get(?:FileName|ScriptNameOrSourceURL)$/
+const FILE_NAME_GETTERS = /^get(?:FileName|ScriptNameOrSourceURL)$/
 
-function corrected(site: Untyped): unknown {
+function correctCallSite(site: Untyped): unknown {
   const name = site.getScriptNameOrSourceURL()
   const script = scriptsByName.get(name)?.find(({ hash }) => hash === site.getScriptHash())
   if (!script) return site
@@ -17,7 +17,7 @@ function corrected(site: Untyped): unknown {
   // Without a file's name, the runner cannot apply the map of its own copy of that file.
   const get = (_: object, key: string | symbol): unknown => {
     if (key === 'toString') return describe
-    return NAMES_OF_FILE.test(String(key)) ? () => undefined : site[key]?.bind?.(site)
+    return FILE_NAME_GETTERS.test(String(key)) ? () => undefined : site[key]?.bind?.(site)
   }
   return new Proxy({}, { get })
 }
@@ -26,7 +26,7 @@ export function patchStacks(patches: Patches): void {
   const format: Untyped = Error.prepareStackTrace
   const plain = (error: Error, sites: unknown[]): string => [error, ...sites].join('\n    at ')
   patches.set(Error, 'prepareStackTrace', (error: Error, sites: unknown[]) =>
-    (format ?? plain)(error, sites.map(corrected)),
+    (format ?? plain)(error, sites.map(correctCallSite)),
   )
 }
 

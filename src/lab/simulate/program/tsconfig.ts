@@ -104,13 +104,13 @@ export function configAbove(file: string): ProjectConfig {
 }
 
 /** Returns the places that `paths` gives for a name. An exact key wins, and then the longest prefix. */
-export function aliasesOf(name: string, { options, pathsFolder }: ProjectConfig): string[] {
+export function resolveAliases(name: string, { options, pathsFolder }: ProjectConfig): string[] {
   const paths: Record<string, string[]> = options['paths'] ?? {}
-  const fits = (key: string): boolean => {
+  const matchesKey = (key: string): boolean => {
     const [head, tail] = key.split('*') as [string, string?]
     return tail !== undefined && name.startsWith(head) && name.slice(head.length).endsWith(tail)
   }
-  const patterns = Object.keys(paths).filter(fits)
+  const patterns = Object.keys(paths).filter(matchesKey)
   patterns.sort((a, b) => b.indexOf('*') - a.indexOf('*'))
   const key = Object.hasOwn(paths, name) ? name : patterns[0]
   if (key === undefined) return []

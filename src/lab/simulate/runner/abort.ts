@@ -15,24 +15,24 @@ export interface AbortSignals {
   readonly warning: AbortSignal
 }
 
-const ENDINGS = ['exit', 'SIGINT', 'SIGTERM'] as const
+const EXIT_EVENTS = ['exit', 'SIGINT', 'SIGTERM'] as const
 const unfinished = new Set<AbortController>()
 
 function abortAll(): void {
   for (const test of unfinished) test.abort(new Error('the process is ending'))
 }
 
-function followProcess(test: AbortController): void {
+function watchProcess(test: AbortController): void {
   if (unfinished.add(test).size > 1) return
   // The first listener of a signal would keep it from ending an endless loop.
-  for (const name of ENDINGS)
+  for (const name of EXIT_EVENTS)
     if (name === 'exit' || process.listenerCount(name) > 0)
       process.prependOnceListener(name as 'exit', abortAll)
 }
 
-function forgetProcess(test: AbortController): void {
+function unwatchProcess(test: AbortController): void {
   unfinished.delete(test)
-  if (unfinished.size === 0) for (const name of ENDINGS) process.off(name, abortAll)
+  if (unfinished.size === 0) for (const name of EXIT_EVENTS) process.off(name, abortAll)
 }
 
 function abortAfter(controller: AbortController, ms: number | undefined): NodeJS.Timeout | undefined {
@@ -54,12 +54,12 @@ export async function untilAborted<T>(
   if (given === undefined) caller.signal?.throwIfAborted()
   const timer = abortAfter(warning, afterMs)
   for (const signal of [given, caller.signal]) signal?.addEventListener('abort', onAbort)
-  followProcess(end)
+  watchProcess(end)
   try {
     return await work({ signal: end.signal, warning: warning.signal })
   } finally {
     clearTimeout(timer)
     for (const signal of [given, caller.signal]) signal?.removeEventListener('abort', onAbort)
-    forgetProcess(end)
+    unwatchProcess(end)
   }
 }

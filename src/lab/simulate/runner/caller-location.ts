@@ -9,7 +9,7 @@ import { testGlobal } from './context.ts'
 const FRAMES = 10
 
 /** The runner applies its source maps only to errors of the test's context. */
-function stackNow(): string {
+function currentStack(): string {
   const { Error: TestError } = testGlobal()
   const { stackTraceLimit } = TestError
   Reflect.set(TestError, 'stackTraceLimit', FRAMES)
@@ -21,7 +21,7 @@ function stackNow(): string {
 /** @returns the place as `shop.test.js:12:5`, or an empty text if the stack has no frame of the test */
 export const callerLocation = (): string =>
   outsideIncarnations(() => {
-    const locations = fileFrames(stackNow()).map(({ file, line, column }) => `${file}:${line}:${column}`)
+    const locations = fileFrames(currentStack()).map(({ file, line, column }) => `${file}:${line}:${column}`)
     // The first frame is in this file, or in the bundle that has it. The simulator's other frames are nearby.
     const own = `${dirname(locations[0] ?? '/').replace(/\/runner$/, '')}/`
     const location = locations.find(one => !one.startsWith(own))

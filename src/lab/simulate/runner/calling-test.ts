@@ -4,7 +4,7 @@ import { createHook, executionAsyncResource } from 'node:async_hooks'
 import { createHash } from 'node:crypto'
 import { createRequire } from 'node:module'
 import vm from 'node:vm'
-import { forShell } from '../../../stack/base/text/shell.ts'
+import { quoteIfNeeded } from '../../../stack/base/text/shell.ts'
 import { CODE_URL } from '../../../stack/host/package-path.ts'
 import { vitestState } from '../internals.ts'
 import type { Untyped } from '../patches.ts'
@@ -136,7 +136,7 @@ function configOption(runner: string): string {
   const commands = (process.env['npm_lifecycle_script'] ?? '')
     .split(/[&|;]/)
     .filter(one => one.includes(name))
-  const line = [...process.argv.map(forShell), commands.length === 1 ? commands[0] : ''].join(' ')
+  const line = [...process.argv.map(quoteIfNeeded), commands.length === 1 ? commands[0] : ''].join(' ')
   const option = name === 'mocha' ? '--config' : '--config|-c'
   const value = new RegExp(` (?:${option})[ =]('[^']*'|"[^"]*"|\\S+)`).exec(line)?.[1]
   return value ? ` --config ${value}` : ''
@@ -150,13 +150,18 @@ export function followTests(): (body: unknown) => CallingTest {
     const { runner, filter, signal, timeoutMs } = test
     const file = shown(test.file ?? process.argv[1] ?? '.')
     const selection = filter
-      ? ` ${filter[0]} ${forShell(filter[1].replace(/[$()*+.?[\\\]^{|}]/g, '\\$&'))}`
+      ? ` ${filter[0]} ${quoteIfNeeded(filter[1].replace(/[$()*+.?[\\\]^{|}]/g, '\\$&'))}`
       : ''
     const hash = createHash('sha256').update(`${file} ${test.id ?? body}`)
     const id = `test-${hash.digest('hex').slice(0, 8)}`
     const command =
       runner === 'node'
-        ? [runner, ...process.execArgv.map(forShell), file, ...process.argv.slice(2).map(forShell)].join(' ')
+        ? [
+            runner,
+            ...process.execArgv.map(quoteIfNeeded),
+            file,
+            ...process.argv.slice(2).map(quoteIfNeeded),
+          ].join(' ')
         : `${runner}${configOption(runner)} ${file}${selection}`
     return { id, command, signal, timeoutMs }
   }

@@ -62,16 +62,18 @@ export async function inContextOf<T>(body: unknown, work: () => Promise<T>): Pro
 }
 
 /** @returns each class of the test's context that the main one has too, with that twin */
-function twinClasses(global: Untyped): [own: Untyped, twin: Untyped][] {
+function classPairs(global: Untyped): [own: Untyped, twin: Untyped][] {
   const pairs = CLASSES.map((name): [Untyped, Untyped] => [global[name], main[name]])
-  return pairs.filter(([own, twin]) => own?.prototype && own.prototype !== twin.prototype)
+  return pairs.filter(([own, counterpart]) => own?.prototype && own.prototype !== counterpart.prototype)
 }
 
 /** @returns a `Symbol.hasInstance` for a class. Its subclasses inherit that, but accept only their own instances */
-function acceptTwin({ prototype }: Untyped, twin: Untyped): PropertyDescriptor {
+function crossContextHasInstance({ prototype }: Untyped, counterpart: Untyped): PropertyDescriptor {
   const isInstance = Function.prototype[Symbol.hasInstance]
   function hasInstance(this: Untyped, value: unknown): boolean {
-    return isInstance.call(this, value) || (this.prototype === prototype && isInstance.call(twin, value))
+    return (
+      isInstance.call(this, value) || (this.prototype === prototype && isInstance.call(counterpart, value))
+    )
   }
   return { value: hasInstance, configurable: true }
 }
@@ -79,20 +81,20 @@ function acceptTwin({ prototype }: Untyped, twin: Untyped): PropertyDescriptor {
 /** Makes `instanceof` and `expect` in the test file accept the values of hosts, also after a simulation. */
 function joinClasses(global: Untyped): void {
   joined.add(global)
-  const twins = new Map<object, object>()
-  for (const [own, twin] of twinClasses(global)) {
-    Object.defineProperty(own, Symbol.hasInstance, acceptTwin(own, twin))
-    twins.set(own.prototype, twin.prototype).set(twin.prototype, own.prototype)
+  const counterparts = new Map<object, object>()
+  for (const [own, counterpart] of classPairs(global)) {
+    Object.defineProperty(own, Symbol.hasInstance, crossContextHasInstance(own, counterpart))
+    counterparts.set(own.prototype, counterpart.prototype).set(counterpart.prototype, own.prototype)
   }
   // The matchers compare constructors. So one side gets the other's prototype for this comparison.
   function acrossContexts(this: Untyped, a: Untyped, b: Untyped, testers: Untyped[]): boolean | undefined {
     if (Object(a) !== a || Object(b) !== b) return undefined
-    if (twins.get(Object.getPrototypeOf(a)) !== Object.getPrototypeOf(b)) return undefined
+    if (counterparts.get(Object.getPrototypeOf(a)) !== Object.getPrototypeOf(b)) return undefined
     const changed = [b, a].find(Object.isExtensible)
     if (changed === undefined) return undefined
     const prototype = Object.getPrototypeOf(changed)
     const isStrict = testers.some(({ name }) => name === 'typeEquality')
-    Object.setPrototypeOf(changed, twins.get(prototype)!)
+    Object.setPrototypeOf(changed, counterparts.get(prototype)!)
     try {
       return this.equals(a, b, testers, isStrict)
     } finally {
@@ -137,8 +139,8 @@ function forward(patches: Patches, target: Untyped, source: Untyped, key: Proper
 export function patchTestContext(patches: Patches): void {
   const global = testGlobal()
   if (global === main) return
-  for (const [own, twin] of twinClasses(global))
-    patches.define(twin, Symbol.hasInstance, acceptTwin(twin, own))
+  for (const [own, counterpart] of classPairs(global))
+    patches.define(counterpart, Symbol.hasInstance, crossContextHasInstance(counterpart, own))
   const targets = new Map<object, object>([[main, global]])
   for (const name of ['process', 'Math', 'Date'])
     if (global[name] !== main[name]) targets.set(main[name], global[name])

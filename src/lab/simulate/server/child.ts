@@ -46,7 +46,7 @@ interface ChildOptions {
 }
 
 /** Opens a file that has no name. Unlike a pipe, it never makes a program wait for this process. */
-function openNameless(flags: string, content: string | Uint8Array = ''): number {
+function openUnlinked(flags: string, content: string | Uint8Array = ''): number {
   const path = privateFolder('.stdio')
   writeFileSync(path, content, { mode: 0o600 })
   const fd = openSync(path, flags)
@@ -65,8 +65,8 @@ export class ServerChild {
   private ending: Promise<void> | undefined
 
   constructor({ description, owner }: InstalledServer, command: readonly string[], options: ChildOptions) {
-    this.output = openNameless('a+')
-    const input = openNameless('r', options.input)
+    this.output = openUnlinked('a+')
+    const input = openUnlinked('r', options.input)
     const settings = Object.entries({ ...description.env, ...options.env }).map(pair => pair.join('='))
     this.child = spawn('/bin/sh', ['-c', GATE, 'sh', ...settings, ...command], {
       ...owner,

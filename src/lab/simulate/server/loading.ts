@@ -25,7 +25,7 @@ const SHORT_STEPS_MAX = 100
 const LONG_WAIT_US = 1e6
 const REPORT_EVERY_MS = 10_000
 /** Real time in which a client must notice the end of its server, and print its position. */
-const LAST_WORDS_MS = 5_000
+const CLIENT_EXIT_MS = 5_000
 /** Places in the kernel at which a thread waits for real time or for a FUSE file system, and not for the server. */
 const OTHER_WAITS = /nanosleep|request_wait_answer/
 
@@ -33,7 +33,7 @@ const readProc = (path: string): string => unlessHidden(() => readFileSync(`/pro
 
 type Deadlines = ReadonlyMap<number, number>
 
-export interface LoadingParts {
+export interface DataLoadContext {
   readonly server: ServerProcess
   readonly client: ServerChild
   readonly command: LoadCommand
@@ -43,8 +43,8 @@ export interface LoadingParts {
   readonly limitMs: number
 }
 
-export class Loading {
-  private readonly parts: LoadingParts
+export class DataLoad {
+  private readonly context: DataLoadContext
   private readonly name: string
   private readonly threads: ServerThreads
   private readonly startMs = realNowMs()
@@ -56,8 +56,8 @@ export class Loading {
   /** The client's last progress, and the server's waits since then. */
   private statement = { mark: '', sinceMs: this.startMs, waitedUs: 0, shortSteps: 0 }
 
-  constructor(parts: LoadingParts) {
-    this.parts = parts
+  constructor(parts: DataLoadContext) {
+    this.context = parts
     this.name = parts.command.name ?? parts.command.program
     this.threads = new ServerThreads(parts.owner)
     this.threads.add(parts.client.pid)
@@ -67,7 +67,7 @@ export class Loading {
 
   /** Resolves when the client has ended. */
   async run(): Promise<void> {
-    const { server, client } = this.parts
+    const { server, client } = this.context
     try {
       while (client.isAlive) {
         await this.step()
@@ -75,15 +75,15 @@ export class Loading {
       }
       await server.turn()
     } catch (error) {
-      throw await this.located(error as Error)
+      throw await this.withPosition(error as Error)
     } finally {
       this.threads.close()
     }
   }
 
   private async step(): Promise<void> {
-    const { server, client, limitMs } = this.parts
-    const turns = server.clock.serveYoungest(this.statement.waitedUs === 0)
+    const { server, client, limitMs } = this.context
+    const turns = server.clock.serveNewest(this.statement.waitedUs === 0)
     this.turns += turns
     const sleepMark = turns === 0 ? this.sleepMark() : undefined
     const deadlines = turns === 0 ? server.clock.idleDeadlines() : undefined
@@ -111,7 +111,7 @@ export class Loading {
   }
 
   private noteProgress(): void {
-    const [read = 0, written = 0] = readProc(`${this.parts.client.pid}/io`).match(/\d+/g) ?? []
+    const [read = 0, written = 0] = readProc(`${this.context.client.pid}/io`).match(/\d+/g) ?? []
     const mark = `${read} ${written} ${this.turns}`
     const nowMs = realNowMs()
     if (mark !== this.statement.mark) this.statement = { mark, sinceMs: nowMs, waitedUs: 0, shortSteps: 0 }
@@ -131,7 +131,7 @@ export class Loading {
   }
 
   private moveClock(deadlines: Deadlines): void {
-    const { server } = this.parts
+    const { server } = this.context
     const { statement } = this
     const { wallUs, monotonicUs } = server.time
     const stepUs = this.nextStop(deadlines, monotonicUs) - monotonicUs
@@ -150,10 +150,10 @@ export class Loading {
   }
 
   /** Ends the server, so that the client prints the statement that it has reached. */
-  private async located(error: Error): Promise<Error> {
-    const { server, client, command } = this.parts
+  private async withPosition(error: Error): Promise<Error> {
+    const { server, client, command } = this.context
     await server.kill()
-    for (const endMs = realNowMs() + LAST_WORDS_MS; client.isAlive && realNowMs() < endMs;) await sleep(1)
+    for (const endMs = realNowMs() + CLIENT_EXIT_MS; client.isAlive && realNowMs() < endMs;) await sleep(1)
     const position = command.positionIn?.(client.takeOutput())
     return new Error(`loading ${this.name} stopped${position ? ` at ${position}` : ''}: ${error.message}`)
   }

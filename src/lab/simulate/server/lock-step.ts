@@ -19,7 +19,7 @@ const REQUEST_EFFECT_US = 1e6
 /** Pieces of background work that extend this time, as a server syncs its files before it exits. */
 const EXIT_WORK_COUNT = 20
 
-export interface LockStepParts {
+export interface LockStepContext {
   readonly server: InstalledServer
   readonly place: ServerPlace
   readonly driver: Driver
@@ -32,7 +32,7 @@ export class LockStep {
   readonly ready: Promise<void>
   private readonly readiness = Promise.withResolvers<void>()
   private readonly incarnation: ProgramIncarnation
-  private readonly parts: LockStepParts
+  private readonly context: LockStepContext
   private readonly log: (line: string) => void
   private readonly process: ServerProcess
   /** The connections, in the order in which they get their turns. */
@@ -47,13 +47,13 @@ export class LockStep {
 
   constructor(
     incarnation: ProgramIncarnation,
-    parts: LockStepParts,
+    parts: LockStepContext,
     log: (line: string) => void,
     previous?: LockStep,
   ) {
     const seed = `${incarnation.name} ${incarnation.random.below(2 ** 31)}`
     this.incarnation = incarnation
-    this.parts = parts
+    this.context = parts
     this.log = log
     this.pacing = new Pacing(incarnation, parts.server.description, this.wake)
     const pace = this.pacing.forStart(previous?.incarnation)
@@ -114,7 +114,7 @@ export class LockStep {
     const { incarnation } = this
     if (this.isDue) return
     this.isDue = true
-    this.parts.driver
+    this.context.driver
       .exclusive(() => this.step().then(() => this.passSignals()), incarnation)
       .then(() => incarnation.guard(() => this.afterStep()))
       .catch(error => incarnation.fail(error))
@@ -125,7 +125,7 @@ export class LockStep {
     this.process.setTime(this.time())
     if (!this.process.isReady || this.process.nextDeadlineUs <= this.incarnation.machine.clock.now())
       await this.settle()
-    const { overlaps } = this.parts.server.description
+    const { overlaps } = this.context.server.description
     // A turn for one connection may free the server to read from an earlier one.
     for (let hasSent = true; hasSent;) {
       hasSent = false

@@ -14,7 +14,7 @@ export class Pacing {
   private readonly description: ServerDescription
   private readonly wake: () => void
   private readonly workUs: number
-  private isGathering = false
+  private isBatching = false
 
   /** @param wake - passes all waiting input to the server */
   constructor(incarnation: ProgramIncarnation, description: ServerDescription, wake: () => void) {
@@ -32,9 +32,9 @@ export class Pacing {
     const { shortest, longest } = RESTART_US
     // Tests without `workTime` may rely on the instant of a restart after a crash.
     const isSlow = previous !== undefined && (this.workUs > 0 || endingOf(previous).isStopping)
-    const usualUs = isSlow ? shortest + random.below(longest - shortest) : 0
-    if (usualUs > 0 && startMs === undefined) this.incarnation.owner.noteWork?.()
-    const startUs = startMs === undefined ? usualUs : startMs * 1_000
+    const baseUs = isSlow ? shortest + random.below(longest - shortest) : 0
+    if (baseUs > 0 && startMs === undefined) this.incarnation.owner.noteWork?.()
+    const startUs = startMs === undefined ? baseUs : startMs * 1_000
     return { commitUs: this.workUs, startedUs: Math.floor(machine.clock.now() + startUs) }
   }
 
@@ -42,12 +42,12 @@ export class Pacing {
   readonly onInput = (): void => {
     const { incarnation, workUs } = this
     if (workUs === 0) return this.wake()
-    if (this.isGathering) return
-    this.isGathering = true
+    if (this.isBatching) return
+    this.isBatching = true
     incarnation.owner.noteWork?.()
     const at = after(incarnation.machine.clock.now(), microseconds(1 + incarnation.random.below(workUs)))
     incarnation.machine.setAlarm(at, () => {
-      this.isGathering = false
+      this.isBatching = false
       incarnation.guard(this.wake)
     })
   }

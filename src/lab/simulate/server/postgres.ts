@@ -3,7 +3,7 @@ import { existsSync, readdirSync } from 'node:fs'
 import { dirname } from 'node:path'
 import * as v from 'valibot'
 import { warnOnce } from '../node/warnings.ts'
-import { checked, durationSchema, refuse } from '../options.ts'
+import { durationSchema, parseOptions, refuse } from '../options.ts'
 import { type ServerDescription, START_MS_MAX } from './description.ts'
 import { loadCommands } from './postgres-data.ts'
 import { stopsSyncing, stopsSyncingIn } from './postgres-syncing.ts'
@@ -55,7 +55,7 @@ const optionsSchema = v.strictObject({
 export type PostgresOptions = v.InferInput<typeof optionsSchema>
 
 /** Settings that spare the simulation work which no client sees. */
-const USUAL_SETTINGS = {
+const DEFAULT_SETTINGS = {
   autovacuum: 'off',
   bgwriter_delay: '10s',
   max_logical_replication_workers: 0,
@@ -122,7 +122,7 @@ function debianPrograms(): string[] {
  * @throws StackError if an option is invalid, or sets something that the simulation controls
  */
 export function postgres(options: PostgresOptions = {}): ServerDescription {
-  const { program, user, database, files, sql, startTime, settings } = checked(
+  const { program, user, database, files, sql, startTime, settings } = parseOptions(
     'postgres',
     optionsSchema,
     options,
@@ -152,7 +152,7 @@ export function postgres(options: PostgresOptions = {}): ServerDescription {
         unix_socket_directories: dirname(socket),
         dynamic_shared_memory_type: 'mmap',
       }
-      const all = Object.entries({ ...USUAL_SETTINGS, ...settings, ...fixed })
+      const all = Object.entries({ ...DEFAULT_SETTINGS, ...settings, ...fixed })
       return ['-D', data, ...all.flatMap(pair => ['-c', pair.join('=')])]
     },
     ready: /database system is ready to accept connections/,

@@ -6,16 +6,16 @@ import { refuse } from '../options.ts'
 import type { SeedRun } from '../run.ts'
 import { ServerChild } from './child.ts'
 import { findServer, type InstalledServer, type ServerDescription } from './description.ts'
-import { copyData, firstData, newTemplate } from './first-data.ts'
-import { LockStep, type LockStepParts } from './lock-step.ts'
-import { forgetSnapshot, stopWithSnapshot } from './snapshot.ts'
+import { copyData, initialData, newTemplate } from './initial-data.ts'
+import { LockStep, type LockStepContext } from './lock-step.ts'
+import { removeSnapshot, stopWithSnapshot } from './snapshot.ts'
 import { makeWorkspace, privateFolder, removeFolder, reportToWatchdog } from './workspace.ts'
 
 export class RealServer {
   private readonly run: SeedRun
   private readonly name: string
   private readonly server: InstalledServer
-  private parts: LockStepParts | undefined
+  private context: LockStepContext | undefined
   private latest: LockStep | undefined
 
   constructor(run: SeedRun, name: string, description: ServerDescription) {
@@ -38,8 +38,8 @@ export class RealServer {
   async start(incarnation: ProgramIncarnation, log: (line: string) => void): Promise<void> {
     const parts = await this.run.driver.exclusive(async () => {
       await this.latest?.kill()
-      if (this.latest) forgetSnapshot(this.parts!)
-      return (this.parts ??= await this.install())
+      if (this.latest) removeSnapshot(this.context!)
+      return (this.context ??= await this.install())
     }, incarnation)
     this.latest = new LockStep(incarnation, parts, log, this.latest)
     return this.latest.ready
@@ -50,30 +50,30 @@ export class RealServer {
     const { run, server, name } = this
     if (!run.isRunning(name)) refuse(`prepareServer: ${name} is down: restart() it before you return it`)
     const data = await run.driver.exclusive(async () => {
-      await stopWithSnapshot(this.parts!, () => this.latest!.stop())
+      await stopWithSnapshot(this.context!, () => this.latest!.stop())
       return newTemplate(server, workspace => copyData(server, this.folder, workspace))
     })
     return { ...server.description, data }
   }
 
-  private async install(): Promise<LockStepParts> {
+  private async install(): Promise<LockStepContext> {
     const { run, server } = this
-    const shim = loadShim() as LockStepParts['shim']
+    const shim = loadShim() as LockStepContext['shim']
     const limitMs = run.settings.realLimit
     // The path is the same in each run, since a server may print or send it.
     const folder = privateFolder(this.name)
     reportToWatchdog('folder', run.folder)
-    const place = makeWorkspace(folder, server)
-    run.closings.push(async () => {
+    const workspace = makeWorkspace(folder, server)
+    run.cleanups.push(async () => {
       await ServerChild.killAll()
       removeFolder(folder)
     })
-    await copyData(server, await firstData(server, run.driver, limitMs), place)
-    if (server.description.stopsSyncingIn?.(place))
+    await copyData(server, await initialData(server, run.driver, limitMs), workspace)
+    if (server.description.stopsSyncingIn?.(workspace))
       run.disks.noteUntracked(
         this.name,
         'a setting in its initial data lets the server acknowledge writes before it syncs them. Leave that setting out',
       )
-    return { server, place, shim, limitMs, driver: run.driver }
+    return { server, place: workspace, shim, limitMs, driver: run.driver }
   }
 }

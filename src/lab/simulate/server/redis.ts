@@ -1,7 +1,7 @@
 /** Redis or Valkey as a host. */
 import { relative } from 'node:path'
 import * as v from 'valibot'
-import { checked, refuse } from '../options.ts'
+import { parseOptions, refuse } from '../options.ts'
 import type { ServerDescription } from './description.ts'
 
 const optionsSchema = v.strictObject({
@@ -21,7 +21,7 @@ const optionsSchema = v.strictObject({
 export type RedisOptions = v.InferInput<typeof optionsSchema>
 
 /** Acknowledged writes outlast a crash. */
-const USUAL_SETTINGS = { appendonly: true, appendfsync: 'always' }
+const DEFAULT_SETTINGS = { appendonly: true, appendfsync: 'always' }
 
 /** Settings that would let the server leave its folder, reach a real network, hide its log, or run threads at once. */
 const FIXED_SETTINGS =
@@ -40,7 +40,7 @@ const QUIET_LEVELS = new Map([
 type RedisValue = string | number | boolean | readonly string[]
 
 /** Returns the words of each line that a setting would have in redis.conf. */
-function linesOf(key: string, value: RedisValue = []): string[][] {
+function configLines(key: string, value: RedisValue = []): string[][] {
   return [value].flat().map(line => {
     const text = typeof line === 'boolean' ? (line ? 'yes' : 'no') : String(line)
     if (!LIST_SETTINGS.test(key) || text.trim() === '') return [text]
@@ -49,28 +49,28 @@ function linesOf(key: string, value: RedisValue = []): string[][] {
 }
 
 /** Returns the name and a password of each user that the settings define, if the password is not hashed. */
-function loginsOf({ requirepass, user }: Readonly<Record<string, RedisValue>>): [string, string][] {
-  const logins = linesOf('user', user).map(([name, ...rules]): [string, string] => [
+function parseLogins({ requirepass, user }: Readonly<Record<string, RedisValue>>): [string, string][] {
+  const logins = configLines('user', user).map(([name, ...rules]): [string, string] => [
     name!,
     rules.findLast(rule => rule.startsWith('>'))?.slice(1) ?? '',
   ])
   return [...logins, ['default', String(requirepass || '')]]
 }
 
-const requestOf = (...words: string[]): string =>
+const encodeRequest = (...words: string[]): string =>
   `*${words.length}\r\n${words.map(word => `$${Buffer.byteLength(word)}\r\n${word}\r\n`).join('')}`
 
 /** Without the append-only file, a signal saves the data only under some settings, which clients can also change. */
-function snapshotOf(settings: Readonly<Record<string, RedisValue>>): ServerDescription['snapshot'] {
-  const last = (key: string): string | undefined => linesOf(key, settings[key]).at(-1)?.join(' ')
+function snapshotSettings(settings: Readonly<Record<string, RedisValue>>): ServerDescription['snapshot'] {
+  const last = (key: string): string | undefined => configLines(key, settings[key]).at(-1)?.join(' ')
   if (last('appendonly')?.toLowerCase() !== 'no') return undefined
   const nameOf = (command: string): string =>
-    linesOf('rename-command', settings['rename-command']).find(
+    configLines('rename-command', settings['rename-command']).find(
       ([old]) => old!.toUpperCase() === command,
     )?.[1] ?? command
   // Each user tries both commands, since it may be allowed only one of them.
-  const saving = requestOf(nameOf('SHUTDOWN'), 'SAVE') + requestOf(nameOf('SAVE'))
-  const logins = loginsOf(settings).map(login => requestOf(nameOf('AUTH'), ...login))
+  const saving = encodeRequest(nameOf('SHUTDOWN'), 'SAVE') + encodeRequest(nameOf('SAVE'))
+  const logins = parseLogins(settings).map(login => encodeRequest(nameOf('AUTH'), ...login))
   return {
     request: ['', ...logins].map(login => login + saving).join(''),
     file: last('dbfilename') ?? 'dump.rdb',
@@ -83,8 +83,8 @@ const STOPS_SYNCING =
   /\s(?:appendfsync\s+(?:\$\d+\s+)?"?(?:everysec|no)|no-appendfsync-on-rewrite\s+(?:\$\d+\s+)?"?yes)\b/i
 
 /** Without the append-only file, a crash loses as much as a power-off, since Redis syncs its snapshots. */
-function isDurable(settings: Parameters<typeof snapshotOf>[0]): boolean {
-  const last = (key: string): string | undefined => linesOf(key, settings[key]).at(-1)?.[0]?.toLowerCase()
+function isDurable(settings: Parameters<typeof snapshotSettings>[0]): boolean {
+  const last = (key: string): string | undefined => configLines(key, settings[key]).at(-1)?.[0]?.toLowerCase()
   if (last('appendonly') === 'no') return true
   return (last('appendfsync') ?? 'always') === 'always' && last('no-appendfsync-on-rewrite') !== 'yes'
 }
@@ -108,7 +108,7 @@ function isDurable(settings: Parameters<typeof snapshotOf>[0]): boolean {
  * @throws StackError if an option is invalid, or sets something that the simulation controls
  */
 export function redis(options: RedisOptions = {}): ServerDescription {
-  const { program, settings } = checked('redis', optionsSchema, options)
+  const { program, settings } = parseOptions('redis', optionsSchema, options)
   for (const key of Object.keys(settings)) {
     if (!/^[a-z][a-z\d_.-]*$/.test(key))
       refuse(`redis: write the setting "${key}" in lower case, as in redis.conf`)
@@ -116,10 +116,10 @@ export function redis(options: RedisOptions = {}): ServerDescription {
   }
   const { loglevel, 'tcp-keepalive': idle = 300 } = settings
   if (typeof idle !== 'number') refuse('redis: tcp-keepalive must be a number')
-  const [, password] = loginsOf(settings).find(([name]) => name === 'default')!
+  const [, password] = parseLogins(settings).find(([name]) => name === 'default')!
   const login = password ? `:${encodeURIComponent(password)}@` : ''
   const hiddenLines = QUIET_LEVELS.get(String(loglevel).toLowerCase())
-  const snapshot = snapshotOf(settings)
+  const snapshot = snapshotSettings(settings)
   return {
     programs: program ? [program] : ['redis-server', 'valkey-server'],
     packages:
@@ -130,12 +130,12 @@ export function redis(options: RedisOptions = {}): ServerDescription {
       // INFO and CLIENT LIST show the socket's path, so it must be the same in every run.
       const fixed = { port: 0, unixsocket: relative(data, socket), 'jemalloc-bg-thread': false }
       const all = Object.entries({
-        ...USUAL_SETTINGS,
+        ...DEFAULT_SETTINGS,
         ...settings,
         ...fixed,
         ...(hiddenLines && { loglevel: 'notice' }),
       })
-      return all.flatMap(([key, value]) => linesOf(key, value).flatMap(words => [`--${key}`, ...words]))
+      return all.flatMap(([key, value]) => configLines(key, value).flatMap(words => [`--${key}`, ...words]))
     },
     isDurable: isDurable(settings),
     stopsSyncing: STOPS_SYNCING,

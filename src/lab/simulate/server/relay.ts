@@ -71,10 +71,10 @@ export class ServerRelay {
 
   /** Reads as much from the server as the client has room for. @returns true if there were bytes */
   receive(): boolean {
-    const room = OUTPUT_MAX - this.socket.writableLength - this.outputBytes
-    if (typeof this.fd !== 'number' || this.outputEnd !== undefined || room <= 0) return false
+    const freeBytes = OUTPUT_MAX - this.socket.writableLength - this.outputBytes
+    if (typeof this.fd !== 'number' || this.outputEnd !== undefined || freeBytes <= 0) return false
     const fd = this.fd
-    const length = this.attempt(() => readSync(fd, scratch, 0, room, null))
+    const length = this.attempt(() => readSync(fd, scratch, 0, freeBytes, null))
     if (length === 0) this.outputEnd = 'due'
     if (!length) return false
     this.output.push(Buffer.from(scratch.subarray(0, length)))

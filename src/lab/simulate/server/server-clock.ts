@@ -16,18 +16,18 @@ const LIBRARY = 'server-clock.so'
 
 /** Longest time for which the wait for a server blocks the event loop. */
 const BLOCKING_MS = 20
-const NAP_MS = { shortest: 0.01, longest: 1 }
+const SLEEP_MS = { shortest: 0.01, longest: 1 }
 /** Time in which a client that loads data usually sends its next statement. */
 const NEXT_STATEMENT_MS = 2
-const napCell = new Int32Array(new SharedArrayBuffer(4))
+const sleepCell = new Int32Array(new SharedArrayBuffer(4))
 
-const deadlineOf = (slots: readonly ThreadSlot[]): number =>
+const earliestDeadline = (slots: readonly ThreadSlot[]): number =>
   Math.min(...slots.map(slot => Math.min(slot.dueUs, slot.alarmUs)))
 
 export class ServerClock {
   /** Variables for the server's environment. */
   readonly env: Record<string, string>
-  /** Monotonic time of the server's next timer after {@link rest}, in µs. */
+  /** Monotonic time of the server's next timer after {@link runUntilIdle}, in µs. */
   nextDeadlineUs = Number.POSITIVE_INFINITY
   private readonly table: ServerTable
   private readonly threads: ServerThreads
@@ -35,7 +35,7 @@ export class ServerClock {
   private pace: ServerPace | undefined
   private interleaving: Interleaving | undefined
   /** Index of the slot of the newest thread, when the server was last at rest. */
-  private youngest: number | undefined
+  private newestSlot: number | undefined
   private nowUs = 0
   private isClosed = false
 
@@ -52,7 +52,7 @@ export class ServerClock {
     if (owner) for (const path of [library, this.table.path, folder]) fs.chownSync(path, owner.uid, owner.gid)
   }
 
-  /** Real ids of the server's live processes after {@link rest}. */
+  /** Real ids of the server's live processes after {@link runUntilIdle}. */
   get pids(): number[] {
     const live = [...this.threads.all.values()].filter(thread => !thread.isZombie)
     return [...new Set(live.map(thread => thread.pid))]
@@ -82,7 +82,7 @@ export class ServerClock {
   }
 
   /** Lets the server whose first process is `pid` run, until it has nothing left to do at this instant. */
-  async rest(pid: number, limitMs: number): Promise<void> {
+  async runUntilIdle(pid: number, limitMs: number): Promise<void> {
     const startMs = realNowMs()
     let yieldedMs = startMs
     let turnMs = startMs
@@ -97,23 +97,23 @@ export class ServerClock {
         await new Promise(resolve => setImmediate(resolve))
         yieldedMs = realNowMs()
       }
-      Atomics.wait(napCell, 0, 0, Math.min(NAP_MS.shortest + nowMs - turnMs, NAP_MS.longest))
+      Atomics.wait(sleepCell, 0, 0, Math.min(SLEEP_MS.shortest + nowMs - turnMs, SLEEP_MS.longest))
     }
   }
 
   /** If all threads sleep and none is due, returns the monotonic time of each one's next timer in µs, by its serial. */
   idleDeadlines(): Map<number, number> | undefined {
     const slots = this.threads.areAsleep() ? this.readSlots() : undefined
-    if (slots === undefined || deadlineOf(slots) <= this.nowUs) return undefined
-    return new Map(slots.map(slot => [slot.serial, deadlineOf([slot])]))
+    if (slots === undefined || earliestDeadline(slots) <= this.nowUs) return undefined
+    return new Map(slots.map(slot => [slot.serial, earliestDeadline([slot])]))
   }
 
   /**
    * For a short time, gives the newest thread a turn whenever a client has woken it. No other thread gets one, so this
    * needs no proof that all sleep, which costs more than a small statement. @returns the number of turns
    */
-  serveYoungest(isInputExpected: boolean): number {
-    const { table, youngest = -1 } = this
+  serveNewest(isInputExpected: boolean): number {
+    const { table, newestSlot: youngest = -1 } = this
     if (this.isClosed || !table.hasHadTurn(youngest)) return 0
     const startMs = realNowMs()
     let turns = 0
@@ -125,7 +125,7 @@ export class ServerClock {
       }
       if (state === 'ready' || state === 'running') activeMs = nowMs
       else if (!isInputExpected || nowMs - activeMs > NEXT_STATEMENT_MS) break
-      Atomics.wait(napCell, 0, 0, NAP_MS.shortest)
+      Atomics.wait(sleepCell, 0, 0, SLEEP_MS.shortest)
     }
     return turns
   }
@@ -149,13 +149,13 @@ export class ServerClock {
       else if (!thread.isZombie) slots.push(slot)
     }
     slots.sort((a, b) => a.serial - b.serial)
-    this.youngest = slots.at(-1)?.index
+    this.newestSlot = slots.at(-1)?.index
     return slots
   }
 
   /** Sends one alarm or gives one turn. @returns false if none is due */
   private wakeNext(slots: readonly ThreadSlot[]): boolean {
-    this.nextDeadlineUs = deadlineOf(slots)
+    this.nextDeadlineUs = earliestDeadline(slots)
     if (this.nextDeadlineUs > this.nowUs) return false
     const alarmed = slots.find(slot => slot.alarmUs <= this.nowUs)
     if (alarmed) this.sendAlarm(alarmed)

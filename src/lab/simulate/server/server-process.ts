@@ -81,7 +81,7 @@ export class ServerProcess {
   async turn(): Promise<void> {
     if (this.status !== undefined) return
     try {
-      await this.clock.rest(this.child.pid, this.start.limitMs)
+      await this.clock.runUntilIdle(this.child.pid, this.start.limitMs)
     } catch (error) {
       if (this.child.isAlive) throw this.failure(`failed: ${(error as Error).message}`)
     } finally {
@@ -101,7 +101,7 @@ export class ServerProcess {
   }
 
   /** Moves the clock from timer to timer until `isDone`. It is for a server that no simulation sees any more, or yet. */
-  async hurry(isDone: () => boolean): Promise<void> {
+  async fastForward(isDone: () => boolean): Promise<void> {
     const latestUs = this.time.monotonicUs + TIMEOUT_US
     for (await this.turn(); !isDone(); await this.turn()) {
       const { wallUs, monotonicUs } = this.time
@@ -121,7 +121,7 @@ export class ServerProcess {
   async stop(): Promise<void> {
     this.isEnding = true
     this.child.signal(this.start.server.description.stopSignal ?? 'SIGTERM')
-    await this.hurry(() => !this.child.isAlive)
+    await this.fastForward(() => !this.child.isAlive)
     const code = await this.child.exit
     if (typeof code === 'number' && code !== 0) throw this.failure(`failed to stop (${code})`)
     await this.kill()
@@ -138,7 +138,7 @@ export class ServerProcess {
   private takeLines(): string[] {
     const output = this.child.takeOutput()
     if (output === '') return []
-    const lines = this.splitter.pieces(output)
+    const lines = this.splitter.fragments(output)
     this.lastLines = [...this.lastLines, ...lines].slice(-LAST_LINES)
     const { hiddenLines } = this.start.server.description
     for (const line of lines) if (!hiddenLines || line.search(hiddenLines) < 0) this.start.log(line)
@@ -152,7 +152,7 @@ export class ServerProcess {
 
   logEnd(): string {
     this.takeLines()
-    const log = [...this.lastLines, this.splitter.rest].join('\n').trim()
+    const log = [...this.lastLines, this.splitter.partialLine].join('\n').trim()
     return log ? `Its log ends:\n${log}` : 'Its log is empty.'
   }
 }

@@ -93,7 +93,7 @@ export class ServerThreads {
   /** @returns false also if the process's memory map is hidden */
   lacksLibrary(pid: number, name: string): boolean {
     const fd = unlessHidden(() =>
-      fileCalls.open(this.user, -1, `/proc/${pid}/maps`, constants.O_RDONLY).now(),
+      fileCalls.open(this.user, -1, `/proc/${pid}/maps`, constants.O_RDONLY).runSync(),
     )
     if (fd === undefined) return false
     try {
@@ -119,12 +119,12 @@ export class ServerThreads {
    * A thread shows the state S before it sleeps, and also within calls that do not sleep, such as waitpid with WNOHANG.
    * For the file `syscall`, Linux waits until the thread has left the CPU, or reports that it goes on.
    */
-  private callOf({ syscall }: Thread): string | undefined {
+  private readSyscall({ syscall }: Thread): string | undefined {
     if (syscall === undefined) return undefined
     return unlessHidden(() => {
       const call = this.readsAsUser ? undefined : unless(['EPERM'], () => readFromStart(syscall))
       this.readsAsUser = call === undefined
-      return call ?? fileCalls.read(this.user, syscall).now()
+      return call ?? fileCalls.read(this.user, syscall).runSync()
     })
   }
 
@@ -132,7 +132,7 @@ export class ServerThreads {
   private poll(tid: number): boolean {
     const thread = this.all.get(tid)!
     // This read comes first, so that the counts show each run that has ended before it.
-    const call = thread.isZombie ? '' : this.callOf(thread)
+    const call = thread.isZombie ? '' : this.readSyscall(thread)
     thread.isOpaque = call === undefined
     this.awake = tid
     if (call?.startsWith('running')) return true

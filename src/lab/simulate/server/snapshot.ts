@@ -2,13 +2,13 @@
 import { closeSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { refuse } from '../options.ts'
-import type { LockStepParts } from './lock-step.ts'
+import type { LockStepContext } from './lock-step.ts'
 
 const writtenAt = (path: string): number | undefined => statSync(path, { throwIfNoEntry: false })?.mtimeMs
 
 /** Stops a server, and makes it write its snapshot first if it needs a request for that. */
 export async function stopWithSnapshot(
-  { server, place, shim }: LockStepParts,
+  { server, place, shim }: LockStepContext,
   stop: () => Promise<void>,
 ): Promise<void> {
   const { snapshot } = server.description
@@ -29,7 +29,7 @@ export async function stopWithSnapshot(
 }
 
 /** Before a restart, removes a snapshot that only the preparation has written. A copy keeps the file's time. */
-export function forgetSnapshot({ server, place }: LockStepParts): void {
+export function removeSnapshot({ server, place }: LockStepContext): void {
   const { snapshot, data } = server.description
   if (!snapshot?.isForgotten || data === undefined) return
   const path = join(place.data, snapshot.file)

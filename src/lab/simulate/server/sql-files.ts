@@ -2,7 +2,7 @@
 import { existsSync, readFileSync, statSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
 import { gunzipSync } from 'node:zlib'
-import { decodeText, encodingOf } from '../../../stack/base/text/decode.ts'
+import { decodeText, detectEncoding } from '../../../stack/base/text/decode.ts'
 import { refuse } from '../options.ts'
 import { hashOf } from './workspace.ts'
 
@@ -45,8 +45,8 @@ function unpacked(path: string, bytes: Buffer): Buffer {
 }
 
 /** Converts UTF-16 to UTF-8. The server decodes all else, since a dump may name its own encoding. */
-function narrowed(path: string, bytes: Buffer): Buffer {
-  if (encodingOf(bytes) === 'UTF-8') return bytes
+function toUtf8(path: string, bytes: Buffer): Buffer {
+  if (detectEncoding(bytes) === 'UTF-8') return bytes
   const text = decodeText(bytes, `postgres: ${path}`)
   const declared = /^SET client_encoding = '(?!UTF-?8)(\w+)'/im.exec(text)?.[1]
   if (declared)
@@ -109,7 +109,7 @@ export function readSqlFile(file: string, directory: string): SqlSource {
   const bytes = unpacked(path, stored)
   if (isArchive(bytes))
     return { kind: 'archive', text: '', version: hashOf(stored), ...(bytes !== stored && { input: bytes }) }
-  const script = narrowed(path, bytes)
+  const script = toUtf8(path, bytes)
   checkPlain(path, script)
   const source = readScript(script, dirname(path), directory)
   if (script === stored) return source

@@ -43,12 +43,12 @@ export class Interleaving {
   /** @param due - oldest first */
   next<Thread extends DueThread>(due: readonly Thread[]): ServerTurn<Thread> {
     // The first process starts the new ones. It runs last, so that none of them meets a lock of interrupted work.
-    const rivals = due.filter(thread => thread.serial !== 1)
-    if (rivals.length < 2 || rivals.some(thread => thread.kind === 'new')) {
+    const candidates = due.filter(thread => thread.serial !== 1)
+    if (candidates.length < 2 || candidates.some(thread => thread.kind === 'new')) {
       this.bounds.clear()
-      return oldestFirst(rivals.length > 0 ? rivals : due)
+      return oldestFirst(candidates.length > 0 ? candidates : due)
     }
-    const thread = rivals[this.random.below(rivals.length)]!
+    const thread = candidates[this.random.below(candidates.length)]!
     const bound = (thread.kind === 'busy' && this.bounds.get(thread.serial)) || FIRST_SLICE_STEPS
     this.bounds.set(thread.serial, Math.min(bound * SLICE_GROWTH, SLICE_STEPS_MAX))
     return { thread, slice: 1 + this.random.below(bound) }

@@ -33,8 +33,10 @@ const isOpenToAll = (folder: string): boolean =>
 
 /** A socket's path has at most 107 bytes, `LD_PRELOAD` cannot quote, and root's servers may run as another user. */
 function temporaryFolder(): string {
-  const usual = realpathSync(tmpdir())
-  return /^[\w./-]{1,40}$/.test(usual) && (process.getuid!() !== 0 || isOpenToAll(usual)) ? usual : '/tmp'
+  const systemTmp = realpathSync(tmpdir())
+  return /^[\w./-]{1,40}$/.test(systemTmp) && (process.getuid!() !== 0 || isOpenToAll(systemTmp))
+    ? systemTmp
+    : '/tmp'
 }
 
 /** Identifies the data of a folder by its recipe or its sources. */

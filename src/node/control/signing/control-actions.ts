@@ -7,7 +7,7 @@ import type { AuditAction, AuditDetail } from '../../../stack/transport/audit.ts
 import type { RpcOptions } from '../rpc-messages.ts'
 
 const TEXT_MAX = 256
-const FACTS_MAX = 32
+const FIELDS_MAX = 32
 /** Largest number of written keys that one entry lists; further ones are counted. */
 const WRITES_MAX = 1_024
 
@@ -18,7 +18,7 @@ export const shortText = (text: string): string =>
   text.length <= TEXT_MAX ? text : `${text.slice(0, TEXT_MAX)}...`
 
 /** A text, number or truth value in a form for JSON; undefined for anything else. */
-function scalarOf(value: unknown): string | number | boolean | undefined {
+function toScalar(value: unknown): string | number | boolean | undefined {
   if (typeof value === 'string') return shortText(value)
   if (typeof value === 'bigint') return `${value}`
   return typeof value === 'number' || typeof value === 'boolean' ? value : undefined
@@ -28,23 +28,23 @@ function scalarOf(value: unknown): string | number | boolean | undefined {
  * The fields with these names, and the same of the structures below them.
  * @param depth - levels of structures to look into
  */
-export function factsOf(value: unknown, names: ReadonlySet<string>, depth = 0): AuditDetail {
-  if (!isStructure(value)) return scalarOf(value) === undefined ? {} : { value: scalarOf(value) }
-  const facts = Object.entries(value).flatMap(([name, inner]): [string, unknown][] => {
+export function pickFields(value: unknown, names: ReadonlySet<string>, depth = 0): AuditDetail {
+  if (!isStructure(value)) return toScalar(value) === undefined ? {} : { value: toScalar(value) }
+  const fields = Object.entries(value).flatMap(([name, inner]): [string, unknown][] => {
     if (!isStructure(inner))
-      return names.has(name) && (scalarOf(inner) ?? '') !== '' ? [[name, scalarOf(inner)]] : []
-    const below = depth > 0 && !Array.isArray(inner) ? factsOf(inner, names, depth - 1) : {}
+      return names.has(name) && (toScalar(inner) ?? '') !== '' ? [[name, toScalar(inner)]] : []
+    const below = depth > 0 && !Array.isArray(inner) ? pickFields(inner, names, depth - 1) : {}
     return Object.keys(below).length === 0 ? [] : [[name, below]]
   })
-  return Object.fromEntries(facts.slice(0, FACTS_MAX))
+  return Object.fromEntries(fields.slice(0, FIELDS_MAX))
 }
 
 /** The names of a structure's fields, without their values. */
 export const namesOf = (value: unknown): string[] =>
-  isStructure(value) ? Object.keys(value).slice(0, FACTS_MAX).map(shortText) : []
+  isStructure(value) ? Object.keys(value).slice(0, FIELDS_MAX).map(shortText) : []
 
 /** Keys are bytes; most are UTF-8. */
-function keyText(key: unknown): string {
+function formatKey(key: unknown): string {
   const bytes = Buffer.from(String(key).slice(0, 4 * TEXT_MAX + 4), 'latin1')
   const text = bytes.toString()
   return shortText(text.includes('\uFFFD') ? `0x${bytes.toString('hex')}` : text)
@@ -54,7 +54,7 @@ function keyText(key: unknown): string {
  * The keys that a request of the store or of etcd may write, from both branches of its transactions.
  * @returns null if it only reads
  */
-export function writesOf(request: unknown): AuditDetail | null {
+export function writtenKeys(request: unknown): AuditDetail | null {
   const writes: AuditDetail[] = []
   let count = 0
   const pending: [value: unknown, field: string, isElse: boolean][] = [[request, '', false]]
@@ -69,9 +69,9 @@ export function writesOf(request: unknown): AuditDetail | null {
       const end = value['end'] || value['rangeEnd']
       writes.push({
         ...(isPut
-          ? { put: keyText(value['key']), bytes: (value['value'] as Uint8Array).length }
-          : { remove: keyText(value['key']) }),
-        ...(end ? { until: keyText(end) } : {}),
+          ? { put: formatKey(value['key']), bytes: (value['value'] as Uint8Array).length }
+          : { remove: formatKey(value['key']) }),
+        ...(end ? { until: formatKey(end) } : {}),
         ...(isElse ? { else: true } : {}),
       })
     }
@@ -97,7 +97,7 @@ export type RpcDescriber = (request: RpcOptions, otherwise: AuditAction) => Audi
 export type RpcDescriberLoader = () => Promise<RpcDescriber>
 
 /** Fields of requests that hold no secret. Options of modules may, so only their names are shown. */
-const FACTS = new Set(
+const PUBLIC_FIELDS = new Set(
   'op name target reason stream module below onFault command file allowOlder link backend of weight directory path id role direction filter commands source replace matches address port to toPort accept program version procedure'.split(
     ' ',
   ),
@@ -105,7 +105,7 @@ const FACTS = new Set(
 /** Requests that change nothing, although they are posted. */
 const PROBES = ['/ping', '/reach']
 
-export const contentOf = ({ method, target, body }: ControlCall): string => `${method} ${target}\n${body}`
+export const signedContent = ({ method, target, body }: ControlCall): string => `${method} ${target}\n${body}`
 
 /** @returns null if the request changes nothing */
 export function controlAction({ target, body }: ControlCall, describeRpc: RpcDescriber): AuditAction | null {
@@ -113,7 +113,7 @@ export function controlAction({ target, body }: ControlCall, describeRpc: RpcDes
   if (PROBES.includes(pathname)) return null
   const fields = body === '' ? Object.fromEntries(searchParams) : JSON.parse(body)
   const names = namesOf(fields?.options ?? fields?.impair)
-  const detail = { ...factsOf(fields, FACTS), ...(names.length === 0 ? {} : { options: names }) }
+  const detail = { ...pickFields(fields, PUBLIC_FIELDS), ...(names.length === 0 ? {} : { options: names }) }
   const action = { action: `control${pathname.replaceAll('/', '.')}`, detail }
   return pathname === '/rpc' ? describeRpc(fields, action) : action
 }

@@ -1,6 +1,6 @@
 /** Signs a command's requests to a node that keeps an audit log. */
 
-import { type ControlCall, contentOf, controlAction, type RpcDescriber } from './control-actions.ts'
+import { type ControlCall, controlAction, type RpcDescriber, signedContent } from './control-actions.ts'
 import { type RequestTarget, SIGNATURE_HEADER, signerIn, signRequest } from './signed-request.ts'
 
 /**
@@ -15,5 +15,7 @@ export function signControlCall(
 ): Record<string, string> {
   const action = controlAction(call, describeRpc)
   if (action === null) return {}
-  return { [SIGNATURE_HEADER]: signRequest(signerIn(ticket), target, action, contentOf(call), Date.now()) }
+  return {
+    [SIGNATURE_HEADER]: signRequest(signerIn(ticket), target, action, signedContent(call), Date.now()),
+  }
 }

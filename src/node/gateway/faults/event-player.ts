@@ -6,10 +6,10 @@ import { Timer } from '../../../stack/base/timers.ts'
 import { unplayedEvent } from '../../../stack/base/unplayed-event.ts'
 import { describeImpairOptions, parseImpairOptions } from '../../../stack/module/impair/impair-options.ts'
 import type { Stream } from '../../../stack/streams/stream.ts'
-import { refuseLoneKeys, valuesInForce } from '../../config/impair-entries.ts'
+import { effectiveValues, refuseOrphanKeys } from '../../config/impair-entries.ts'
 import type { GatewayPart } from '../types.ts'
 import { EVENTS_MAX, type FaultEvent } from './fault-events.ts'
-import { destinationsOf } from './fault-options.ts'
+import { parseDestinations } from './fault-options.ts'
 import type { DestinationImpair, LinkFaults } from './faults.ts'
 
 /** The beginning of an event, or with `ends` the end of its `for=`. */
@@ -20,7 +20,7 @@ interface PlayerStep {
 }
 
 const isSame = (a: string, b: string): boolean =>
-  JSON.stringify(destinationsOf(a)) === JSON.stringify(destinationsOf(b))
+  JSON.stringify(parseDestinations(a)) === JSON.stringify(parseDestinations(b))
 
 export class EventPlayer implements GatewayPart {
   readonly counters = {}
@@ -116,7 +116,7 @@ export class EventPlayer implements GatewayPart {
   private impair(event: FaultEvent): () => void {
     const replaced = this.active(false).filter(({ to }) => isSame(to, event.to))
     const options = parseImpairOptions(event.values, event.keeps ? replaced[0]?.options : undefined)
-    if (event.keeps) refuseLoneKeys(event.values, valuesInForce(describeImpairOptions(options)))
+    if (event.keeps) refuseOrphanKeys(event.values, effectiveValues(describeImpairOptions(options)))
     const fault = this.push(event, {})
     fault.change(options)
     for (const old of replaced) this.end(old)

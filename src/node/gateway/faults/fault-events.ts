@@ -5,10 +5,10 @@ import { parseTimeMs } from '../../../stack/base/text/units.ts'
 import { checkQueues } from '../../../stack/module/impair/disciplines.ts'
 import { MissingImpairSetting, parseImpairOptions } from '../../../stack/module/impair/impair-options.ts'
 import { IMPAIR_PRESETS } from '../../../stack/module/impair/impair-presets.ts'
-import { refuseLoneKeys } from '../../config/impair-entries.ts'
+import { refuseOrphanKeys } from '../../config/impair-entries.ts'
 import { splitWords } from '../../config/impair-words.ts'
 import { withTrace } from '../../config/trace-file.ts'
-import { destinationsOf, readWords } from './fault-options.ts'
+import { parseDestinations, readWords } from './fault-options.ts'
 
 /** The keys that each action takes, besides the values of `impair`. In labs `reset` undoes faults, so it is none here. */
 const ACTIONS = {
@@ -55,8 +55,8 @@ function readEvent(text: string): FaultEvent {
     if (Number.isFinite(ms)) return ms
     throw badEvent(text, `has "${time}", which is not a time such as 200ms or 5s`)
   }
-  const [, time = '0', what = text] = /^\s*at\s+([^:]*?)\s*:(.*)$/s.exec(text) ?? []
-  const [first = '', ...written] = splitWords(what)
+  const [, time = '0', body = text] = /^\s*at\s+([^:]*?)\s*:(.*)$/s.exec(text) ?? []
+  const [first = '', ...written] = splitWords(body)
   if (!Object.hasOwn(ACTIONS, first))
     throw badEvent(text, `has no action "${first}"; known: ${Object.keys(ACTIONS).join(', ')}`)
   const action = first as FaultEvent['action']
@@ -65,7 +65,7 @@ function readEvent(text: string): FaultEvent {
   const odd = words.find(word => !word.includes('=') || !keys.includes(word.split('=')[0]!))
   if (odd !== undefined && action !== 'impair') throw badEvent(text, `is wrong: ${action} takes no "${odd}"`)
   const { to = '*', for: duration, keep, ...values } = withTrace(readWords(words), '.')
-  destinationsOf(String(to))
+  parseDestinations(String(to))
   if (keep !== undefined && keep !== 'yes') throw badEvent(text, `has keep=${keep} in place of keep=yes`)
   if (action === 'impair' && Object.keys(values).length === 0)
     throw badEvent(text, `needs KEY=VALUE, or one of ${Object.keys(IMPAIR_PRESETS).join(', ')}`)
@@ -75,7 +75,7 @@ function readEvent(text: string): FaultEvent {
     // With `keep`, only the values in force at that time show whether all go together.
     if (keep === undefined || !(error instanceof MissingImpairSetting)) throw error
   }
-  if (keep === undefined) refuseLoneKeys(values, {}, 'give both; to keep the other values, add keep=yes')
+  if (keep === undefined) refuseOrphanKeys(values, {}, 'give both; to keep the other values, add keep=yes')
   return {
     text,
     atMs: timeMs(time),

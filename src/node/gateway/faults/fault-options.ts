@@ -4,7 +4,7 @@ import { StackError } from '../../../stack/base/errors.ts'
 import { readWord } from '../../../stack/base/text/json.ts'
 import { checkQueues } from '../../../stack/module/impair/disciplines.ts'
 import { parseImpairOptions } from '../../../stack/module/impair/impair-options.ts'
-import { impairEntries, refuseLoneKeys } from '../../config/impair-entries.ts'
+import { impairEntries, refuseOrphanKeys } from '../../config/impair-entries.ts'
 import { impairWarnings, splitWords } from '../../config/impair-words.ts'
 import { withTrace } from '../../config/trace-file.ts'
 import { type DestinationRule, parseRule } from '../rules/rules.ts'
@@ -32,7 +32,7 @@ const badFault = (text: string): StackError =>
     hint: "write: 'to=api.example:443,192.0.2.0/24 delay=50ms loss=1%'",
   })
 
-export const destinationsOf = (to: string): DestinationRule[] =>
+export const parseDestinations = (to: string): DestinationRule[] =>
   to.split(',').map(text => parseRule(text, null))
 
 /** A word without a key names a preset. */
@@ -57,9 +57,9 @@ export function readFaults(faults: GatewayFault | readonly GatewayFault[]): Reco
       typeof fault === 'string' ? readWords(splitWords(fault)) : fault,
       '.',
     )
-    destinationsOf(String(to))
+    parseDestinations(String(to))
     checkQueues(parseImpairOptions(values))
-    refuseLoneKeys(values)
+    refuseOrphanKeys(values)
     return { to: String(to), ...values }
   })
 }
@@ -67,7 +67,7 @@ export function readFaults(faults: GatewayFault | readonly GatewayFault[]): Reco
 /** Receives a warning with its code. */
 export type WarnOfFault = (code: string, text: string) => void
 
-interface WrittenFaults {
+interface FaultsInput {
   readonly faults?: readonly object[]
   /** Modules of the link, as a node file lists them. */
   readonly modules?: readonly unknown[] | undefined
@@ -78,12 +78,12 @@ const valuesOfModules = (modules: readonly unknown[] = []): object[] =>
   modules.map(module => impairEntries(module)[0]?.[1] ?? {})
 
 /** @throws StackError `ERR_BAD_CONFIG` if an `impair` among a link's modules has a value that cannot act */
-export function refuseLoneModuleKeys(modules: WrittenFaults['modules']): void {
-  for (const values of valuesOfModules(modules)) refuseLoneKeys(values)
+export function refuseOrphanModuleKeys(modules: FaultsInput['modules']): void {
+  for (const values of valuesOfModules(modules)) refuseOrphanKeys(values)
 }
 
 /** Gives the warnings that labs give for such values. */
-export function warnOfValues({ faults = [], modules, events = [] }: WrittenFaults, warn: WarnOfFault): void {
+export function warnOfValues({ faults = [], modules, events = [] }: FaultsInput, warn: WarnOfFault): void {
   for (const values of [...faults, ...valuesOfModules(modules), ...events.map(event => event.values)])
     for (const text of impairWarnings(values)) warn('gateway.impair-value', `impair: ${text}`)
 }

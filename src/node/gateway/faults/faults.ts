@@ -14,13 +14,13 @@ import type { Queue } from '../../../stack/streams/queue.ts'
 import type { Stream } from '../../../stack/streams/stream.ts'
 import type { FlowDecider } from '../decide.ts'
 import type { LinkLoopback } from '../loopback/loopback.ts'
-import { ownDestinations } from '../loopback/loopback-ports.ts'
-import type { CalledAddress } from '../names/destinations.ts'
+import { loopbackDestinations } from '../loopback/loopback-ports.ts'
+import type { DialedAddress } from '../names/destinations.ts'
 import type { GatewayNames } from '../names/names.ts'
 import { type DestinationRule, HOST_NAME, matchesRules } from '../rules/rules.ts'
 import type { GatewayPart } from '../types.ts'
-import { destinationsOf, type GatewayFault, readFaults } from './fault-options.ts'
-import { flowBegunBy, UndecidedPackets } from './undecided-packets.ts'
+import { type GatewayFault, parseDestinations, readFaults } from './fault-options.ts'
+import { flowOpenedBy, UndecidedPackets } from './undecided-packets.ts'
 
 /** The gateway starts after the faults, and before the first packet. */
 type GatewayOfLink = () => { readonly names: GatewayNames; readonly decider: FlowDecider }
@@ -52,7 +52,7 @@ export class DestinationImpair extends Impair {
   to = '*'
   hasMatched = false
   /** The destinations that also match the program's own loopback. */
-  ownRules: readonly DestinationRule[] = []
+  loopbackRules: readonly DestinationRule[] = []
   private rules: readonly DestinationRule[] = []
   private readonly context: FaultContext
   private readonly keys = new Int32Array(KEY_WORDS << FLOW_BITS)
@@ -73,7 +73,7 @@ export class DestinationImpair extends Impair {
 
   configure(options: unknown): void {
     const { to = this.to, ...values } = (options ?? {}) as Record<string, unknown>
-    const rules = destinationsOf(String(to))
+    const rules = parseDestinations(String(to))
     const { context } = this
     const next = parseImpairOptions(values, this.options)
     if (String(to) !== this.to || !isDeepStrictEqual(next, this.options)) {
@@ -84,7 +84,8 @@ export class DestinationImpair extends Impair {
     this.change(next)
     this.to = String(to)
     this.rules = rules
-    this.ownRules = context.loopback === null ? [] : ownDestinations(this.to, context.loopback.kernel)
+    this.loopbackRules =
+      context.loopback === null ? [] : loopbackDestinations(this.to, context.loopback.kernel)
     context.onChange()
   }
 
@@ -132,21 +133,23 @@ export class DestinationImpair extends Impair {
     const port = Math.max(0, isOut ? packet.destinationPort : packet.sourcePort)
     const protocol =
       packet.protocol === IPPROTO_TCP ? 'tcp' : packet.protocol === IPPROTO_UDP ? 'udp' : 'icmp'
-    const called: CalledAddress = { protocol, address, port }
+    const destination: DialedAddress = { protocol, address, port }
     const isMatch = this.context.loopback?.isOwn(mp)
-      ? matchesRules(this.ownRules, { ...called, names: [HOST_NAME] })
-      : this.matchesOutside(called, isOut)
+      ? matchesRules(this.loopbackRules, { ...destination, names: [HOST_NAME] })
+      : this.matchesOutside(destination, isOut)
     this.hasMatched ||= isMatch
     return isMatch
   }
 
-  private matchesOutside(called: CalledAddress, isOut: boolean): boolean {
+  private matchesOutside(destination: DialedAddress, isOut: boolean): boolean {
     const { rules } = this
     const { names, decider } = this.context.gateway()
-    if (names.destinations.matches(rules, called)) return true
+    if (names.destinations.matches(rules, destination)) return true
     const flow =
-      isOut && names.destinations.mayMatchLater(rules, called.address) && flowBegunBy(packet, called)
-    this.verdict = flow ? decider.foresee(flow) : null
+      isOut &&
+      names.destinations.mayMatchLater(rules, destination.address) &&
+      flowOpenedBy(packet, destination)
+    this.verdict = flow ? decider.decideEarly(flow) : null
     return false
   }
 }
@@ -170,7 +173,7 @@ export class LinkFaults implements GatewayPart {
   private readonly link: Stream
   private readonly loopback: LinkLoopback | null
   private isClosed = false
-  private moreDiverted: readonly DestinationRule[] = []
+  private extraDiverted: readonly DestinationRule[] = []
 
   constructor(link: Stream, gateway: GatewayOfLink, loopback: LinkLoopback | null = null) {
     this.link = link
@@ -226,12 +229,14 @@ export class LinkFaults implements GatewayPart {
 
   private divert(): void {
     if (!this.isClosed)
-      this.loopback?.divert(this.instances.flatMap(({ ownRules }) => ownRules).concat(this.moreDiverted))
+      this.loopback?.divert(
+        this.instances.flatMap(({ loopbackRules: ownRules }) => ownRules).concat(this.extraDiverted),
+      )
   }
 
   /** Diverts further destinations of the program's loopback to the link; null ends that for all. */
   alsoDivert(rules: readonly DestinationRule[] | null): void {
-    this.moreDiverted = rules === null ? [] : [...this.moreDiverted, ...rules]
+    this.extraDiverted = rules === null ? [] : [...this.extraDiverted, ...rules]
     this.divert()
   }
 

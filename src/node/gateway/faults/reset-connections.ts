@@ -2,13 +2,13 @@
 
 import { parseAddress, parsePrefix, prefixContains } from '../../../stack/base/address/address.ts'
 import type { GuestLoopback } from '../../../stack/host/guest/loopback.ts'
-import { foreignOf } from '../../../stack/inet/foreign.ts'
+import { enableForeignAddresses } from '../../../stack/inet/foreign.ts'
 import type { InetNetwork } from '../../network/inet-network.ts'
 import type { Node } from '../../node.ts'
 import type { Gateway } from '../gateway.ts'
-import { ownDestinations } from '../loopback/loopback-ports.ts'
+import { loopbackDestinations } from '../loopback/loopback-ports.ts'
 import { HOST_NAME, matchesRules } from '../rules/rules.ts'
-import { destinationsOf } from './fault-options.ts'
+import { parseDestinations } from './fault-options.ts'
 import type { LinkFaults } from './faults.ts'
 import { type GuestSocket, guestSockets, resetSockets, socketKey } from './guest-resets.ts'
 
@@ -26,14 +26,14 @@ export function resetConnections(
   { node, gateway, faults, address, guest }: ResetContext,
   to: string,
 ): number {
-  const rules = destinationsOf(to)
-  const ownRules = guest.loopback === undefined ? [] : ownDestinations(to, guest.loopback)
+  const rules = parseDestinations(to)
+  const ownRules = guest.loopback === undefined ? [] : loopbackDestinations(to, guest.loopback)
   const isOutside = ({ address, port }: { address: string; port: number }): boolean =>
     gateway.names.destinations.matches(rules, { protocol: 'tcp', address, port })
   const sockets = guest.pid === undefined ? [] : guestSockets(guest.pid)
   const keys = new Set(sockets.map(({ local, remote }) => socketKey(local, remote)))
   const loopback = (guest.loopback?.prefixes ?? []).map(text => parsePrefix(text)!)
-  const isChosen = ({ local, remote }: GuestSocket): boolean => {
+  const isSelected = ({ local, remote }: GuestSocket): boolean => {
     if (!loopback.some(prefix => prefixContains(prefix, parseAddress(remote.address)!)))
       return isOutside(remote)
     // Without a second end in the guest, the connection leads to a host port.
@@ -42,13 +42,13 @@ export function resetConnections(
       matchesRules(ownRules, { ...end, protocol: 'tcp', names: [HOST_NAME] }),
     )
   }
-  const chosen = sockets.filter(socket => socket.isOpen && isChosen(socket))
-  if (chosen.length > 0) {
+  const selected = sockets.filter(socket => socket.isOpen && isSelected(socket))
+  if (selected.length > 0) {
     // The answers of sockets on the loopback must reach the link.
     faults.alsoDivert(ownRules)
-    resetSockets(node.links.get('tun0')!.stream, chosen, () => faults.alsoDivert(null))
+    resetSockets(node.links.get('tun0')!.stream, selected, () => faults.alsoDivert(null))
   }
-  const ends = foreignOf((node.network as InetNetwork).stack).resetConnections(isOutside)
+  const ends = enableForeignAddresses((node.network as InetNetwork).stack).resetConnections(isOutside)
   // Behind a fault, the node's end outlives a socket that the program has closed. No program notices that reset.
-  return guest.pid === undefined ? ends : chosen.length
+  return guest.pid === undefined ? ends : selected.length
 }

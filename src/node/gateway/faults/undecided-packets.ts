@@ -11,18 +11,18 @@ import { SHORTAGES } from '../../../stack/streams/health/drops.ts'
 import { freemsg } from '../../../stack/streams/mblk/alloc.ts'
 import type { Mblk } from '../../../stack/streams/mblk/mblk.ts'
 import type { Queue } from '../../../stack/streams/queue.ts'
-import type { CalledAddress } from '../names/destinations.ts'
+import type { DialedAddress } from '../names/destinations.ts'
 import type { GatewayFlow } from '../types.ts'
 
 /** Most packets that wait in one fault. Further ones are dropped. */
 const WAITING_MAX = 4_096
 
 /** The flow that a packet of the program may begin; null if it begins none. */
-export function flowBegunBy(packet: PacketCursor, called: CalledAddress): GatewayFlow | null {
+export function flowOpenedBy(packet: PacketCursor, destination: DialedAddress): GatewayFlow | null {
   const { protocol, sourcePort } = packet
   const port = protocol === IPPROTO_TCP || protocol === IPPROTO_UDP ? sourcePort : packet.icmpIdentifier
   if (port < 0 || (protocol === IPPROTO_TCP && (packet.tcpFlags & SYN) === 0)) return null
-  return { ...called, sourceAddress: formatAddress(packet.source()!), sourcePort: port }
+  return { ...destination, sourceAddress: formatAddress(packet.source()!), sourcePort: port }
 }
 
 export class UndecidedPackets {

@@ -7,7 +7,7 @@
 
 import { parsePrefix, prefixContains } from '../../../stack/base/address/address.ts'
 import { ALL_PORTS, type DivertedPorts, type GuestLoopback } from '../../../stack/host/guest/loopback.ts'
-import { destinationsOf } from '../faults/fault-options.ts'
+import { parseDestinations } from '../faults/fault-options.ts'
 import { hostsFile } from '../names/dns-host.ts'
 import { type DestinationRule, HOST_NAME, parseRule } from '../rules/rules.ts'
 import type { GatewayOptions } from '../types.ts'
@@ -22,10 +22,10 @@ export function hostPortRules(options: Pick<GatewayOptions, 'hostPorts' | 'allow
 }
 
 /** The destinations of a fault that name the program's own loopback. A wider prefix or a star does not. */
-export function ownDestinations(to: string, loopback: GuestLoopback): DestinationRule[] {
+export function loopbackDestinations(to: string, loopback: GuestLoopback): DestinationRule[] {
   const texts = to.split(',')
   const own = loopback.prefixes.map(text => parsePrefix(text)!)
-  return destinationsOf(to).flatMap((rule, i): DestinationRule[] => {
+  return parseDestinations(to).flatMap((rule, i): DestinationRule[] => {
     if (rule.host === HOST_NAME) return texts[i]!.toLowerCase().includes(HOST_NAME) ? [] : [rule]
     // The hosts file may have further names for the loopback.
     const hosts =
@@ -48,7 +48,7 @@ export function divertAtStart(
   faults: readonly Record<string, unknown>[],
 ): boolean {
   try {
-    const own = faults.flatMap(({ to }) => ownDestinations(String(to), loopback))
+    const own = faults.flatMap(({ to }) => loopbackDestinations(String(to), loopback))
     const open = hostPortRules(options)
     loopback.divert(portsOf([...open, ...own]))
     return true

@@ -8,7 +8,7 @@ import { type PacketAddress, packetAddress } from '../../../stack/base/address/p
 import { declareCounters, plainCounters, TALLY } from '../../../stack/base/counter-classes.ts'
 import { ACK, IPPROTO_TCP, IPPROTO_UDP, SYN } from '../../../stack/base/wire.ts'
 import type { GuestLoopback } from '../../../stack/host/guest/loopback.ts'
-import { localhostBeside } from '../../../stack/host/guest/subnets.ts'
+import { localhostAlias } from '../../../stack/host/guest/subnets.ts'
 import { PacketCursor } from '../../../stack/packet/reader.ts'
 import { PacketWriter } from '../../../stack/packet/writer.ts'
 import { builtIn } from '../../../stack/streams/built-in.ts'
@@ -58,7 +58,7 @@ export class LinkLoopback {
   /** The source of flows to host ports, by which their replies are recognised. */
   private readonly source: PacketAddress
   private hostPorts: readonly DestinationRule[]
-  private own: readonly PacketAddress[] = []
+  private guestAddresses: readonly PacketAddress[] = []
   private readonly ports = new Uint8Array(65_536)
   /** For each slot: the client's and the server's port; and the protocol, family and way of the client's packets. */
   private readonly flows = new Int32Array(2 << FLOW_BITS)
@@ -72,7 +72,7 @@ export class LinkLoopback {
     this.kernel = kernel
     this.mtu = mtu
     this.gateway = packetAddress(...addresses)
-    this.source = packetAddress(...addresses.map(localhostBeside))
+    this.source = packetAddress(...addresses.map(localhostAlias))
     this.hostPorts = hostPorts
     if (hostPorts.length === 0) return
     this.plumb()
@@ -82,7 +82,7 @@ export class LinkLoopback {
   }
 
   get hasCarried(): boolean {
-    return this.counters.own > 0 || this.kernel.hasCarried
+    return this.counters.own > 0 || this.kernel.hasLocalTraffic
   }
 
   /** Diverts the host ports and the destinations of all faults. Warns if the kernel cannot. */
@@ -124,7 +124,7 @@ export class LinkLoopback {
 
   private isOwnAddress(at: number, isSource: boolean): boolean {
     if (reader.family === 4 && reader.u8(at) === 127) return true
-    const { own } = this
+    const { guestAddresses: own } = this
     for (let i = 0; i < own.length; i++)
       if (isSource ? reader.sourceIs(own[i]!) : reader.destinationIs(own[i]!)) return true
     return false
@@ -132,7 +132,7 @@ export class LinkLoopback {
 
   private plumb(): void {
     const { link } = this
-    this.own = this.kernel.prefixes.map(prefix => packetAddress(prefix.split('/')[0]!))
+    this.guestAddresses = this.kernel.prefixes.map(prefix => packetAddress(prefix.split('/')[0]!))
     const info: ModuleInfo<null> = builtIn({
       name: 'loopback',
       hiwat: 256 * 1024,
@@ -156,12 +156,12 @@ export class LinkLoopback {
 
   private receive(q: AnyQueue, mp: Mblk): void {
     packet.open(mp)
-    const way = this.wayOfPacket()
+    const direction = this.packetDirection()
     if (packet.protocol === IPPROTO_TCP) this.fitSegment(mp)
-    if (way === TO_HOST) translate(this.source, this.gateway)
-    this.counters[way === TO_HOST ? 'to-host' : 'own']++
+    if (direction === TO_HOST) translate(this.source, this.gateway)
+    this.counters[direction === TO_HOST ? 'to-host' : 'own']++
     const taken = packet.take()
-    if (taken !== null) putnext(way === FROM_OWN ? this.link.top.other : q, taken)
+    if (taken !== null) putnext(direction === FROM_OWN ? this.link.top.other : q, taken)
   }
 
   private send(q: AnyQueue, mp: Mblk): void {
@@ -186,7 +186,7 @@ export class LinkLoopback {
     if (packet.mss > mss) packet.setMss(mss)
   }
 
-  private wayOfPacket(): number {
+  private packetDirection(): number {
     const { sourcePort: from, destinationPort: to, protocol, icmpType } = packet
     if (from < 0) return icmpType === ECHO_REQUEST4 || icmpType === ECHO_REQUEST6 ? TO_OWN : FROM_OWN
     const { flows } = this
@@ -199,10 +199,10 @@ export class LinkLoopback {
       // The program may bind a UDP port between two datagrams.
       if (flows[at] === ((from << 16) | to) && protocol === IPPROTO_TCP) return flows[at + 1]! & 15
     }
-    const way = this.isForHost(isFirst) ? TO_HOST : isFirst || this.isFromClient() ? TO_OWN : FROM_OWN
-    flows[at] = way === FROM_OWN ? (to << 16) | from : (from << 16) | to
-    flows[at + 1] = kind | (way === FROM_OWN ? TO_OWN : way)
-    return way
+    const direction = this.isForHost(isFirst) ? TO_HOST : isFirst || this.isFromClient() ? TO_OWN : FROM_OWN
+    flows[at] = direction === FROM_OWN ? (to << 16) | from : (from << 16) | to
+    flows[at + 1] = kind | (direction === FROM_OWN ? TO_OWN : direction)
+    return direction
   }
 
   private isForHost(isFirst: boolean): boolean {

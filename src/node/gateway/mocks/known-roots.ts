@@ -34,7 +34,7 @@ export function rootsAt(path: string): string[] {
 }
 
 /** The files of `http.sslCAInfo`, also for single URLs. A variable would override all of these. */
-function filesOfGit(): string[] {
+function gitCaFiles(): string[] {
   const words = ['config', '--null', '--type=path', '--get-regexp', '^http\\..*sslcainfo$']
   const { stdout } = spawnSync('git', words, { encoding: 'utf8', timeout: GIT_MS })
   return (stdout ?? '').split('\0').flatMap(entry => entry.split('\n')[1] ?? [])
@@ -42,14 +42,14 @@ function filesOfGit(): string[] {
 
 /** The files that programs read whatever the variables say, by their real paths. None of them holds a key. */
 export function filesToCover(): string[] {
-  const paths = [...SYSTEM_FILES, ...filesOfGit()].filter(existsSync).map(path => realpathSync(path))
+  const paths = [...SYSTEM_FILES, ...gitCaFiles()].filter(existsSync).map(path => realpathSync(path))
   return [...new Set(paths)].filter(
     path => certificatesIn(path).length > 0 && !/PRIVATE KEY/.test(readRegularFile(path)),
   )
 }
 
 /** The files of `cert` in pip's settings, which the variables of `requests` override. */
-export function filesOfPip(env: NodeJS.ProcessEnv, cwd: string): string[] {
+export function pipCaFiles(env: NodeJS.ProcessEnv, cwd: string): string[] {
   const { HOME = '', XDG_CONFIG_HOME = join(HOME, '.config'), VIRTUAL_ENV, PIP_CONFIG_FILE = [] } = env
   const folders = [
     '/etc',

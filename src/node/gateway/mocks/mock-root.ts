@@ -6,7 +6,7 @@ import { join, resolve } from 'node:path'
 import { rootCertificates } from 'node:tls'
 import type { Features } from '../../features.ts'
 import { type MockIssuer, securityOf } from '../../security.ts'
-import { certificatesIn, filesOfPip, filesToCover, rootsAt, SYSTEM_FILES } from './known-roots.ts'
+import { certificatesIn, filesToCover, pipCaFiles, rootsAt, SYSTEM_FILES } from './known-roots.ts'
 
 export interface MockRoot extends MockIssuer {
   /** Temporary folder with the files that the variables name. */
@@ -19,9 +19,15 @@ export interface MockRoot extends MockIssuer {
 }
 
 /** Variables of libraries that bring Mozilla's roots with them. */
-const FOR_BUNDLED = ['REQUESTS_CA_BUNDLE', 'HTTPLIB2_CA_CERTS', 'GRPC_DEFAULT_SSL_ROOTS_FILE_PATH']
+const BUNDLED_CA_VARIABLES = ['REQUESTS_CA_BUNDLE', 'HTTPLIB2_CA_CERTS', 'GRPC_DEFAULT_SSL_ROOTS_FILE_PATH']
 /** Variables that win over a program's settings, and so are never added. */
-const OVERRIDING = ['GIT_SSL_CAINFO', 'PIP_CERT', 'AWS_CA_BUNDLE', 'CARGO_HTTP_CAINFO', 'npm_config_cafile']
+const OVERRIDING_VARIABLES = [
+  'GIT_SSL_CAINFO',
+  'PIP_CERT',
+  'AWS_CA_BUNDLE',
+  'CARGO_HTTP_CAINFO',
+  'npm_config_cafile',
+]
 
 /** For each variable to set, the roots that its readers would have on the host. */
 function rootsByVariable(env: NodeJS.ProcessEnv, cwd: string, system: string[]): Map<string, string[]> {
@@ -34,12 +40,17 @@ function rootsByVariable(env: NodeJS.ProcessEnv, cwd: string, system: string[]):
     ['PUTNEXT_MOCK_ROOT', []],
     ['NODE_EXTRA_CA_CERTS', []],
     ['SSL_CERT_FILE', ofOpenSsl],
-    ...FOR_BUNDLED.map(name => [name, bundled] as const),
-    ['REQUESTS_CA_BUNDLE', named('CURL_CA_BUNDLE') ?? [...bundled, ...filesOfPip(env, cwd).flatMap(read)]],
+    ...BUNDLED_CA_VARIABLES.map(name => [name, bundled] as const),
+    ['REQUESTS_CA_BUNDLE', named('CURL_CA_BUNDLE') ?? [...bundled, ...pipCaFiles(env, cwd).flatMap(read)]],
   ])
   // With this variable, curl ignores SSL_CERT_DIR.
   if (!env['SSL_CERT_DIR']) roots.set('CURL_CA_BUNDLE', ofOpenSsl)
-  for (const name of ['NODE_EXTRA_CA_CERTS', 'CURL_CA_BUNDLE', ...FOR_BUNDLED, ...OVERRIDING])
+  for (const name of [
+    'NODE_EXTRA_CA_CERTS',
+    'CURL_CA_BUNDLE',
+    ...BUNDLED_CA_VARIABLES,
+    ...OVERRIDING_VARIABLES,
+  ])
     if (env[name]) roots.set(name, read(env[name]))
   return roots
 }
@@ -48,10 +59,11 @@ function rootsByVariable(env: NodeJS.ProcessEnv, cwd: string, system: string[]):
 export async function openMockRoot(features: Features): Promise<MockRoot | null> {
   const issuer = await securityOf(features)?.makeMockIssuer()
   if (issuer === undefined) return null
-  const withOwn = (roots: readonly string[]): string => [...new Set(roots), issuer.certificate].join('\n')
+  const withMockRoot = (roots: readonly string[]): string =>
+    [...new Set(roots), issuer.certificate].join('\n')
   const systemFile = SYSTEM_FILES.find(existsSync)
   const system = systemFile === undefined ? [...rootCertificates] : certificatesIn(systemFile)
-  const files = Object.fromEntries(filesToCover().map(path => [path, withOwn(certificatesIn(path))]))
+  const files = Object.fromEntries(filesToCover().map(path => [path, withMockRoot(certificatesIn(path))]))
   const folder = mkdtempSync(join(tmpdir(), 'putnext-roots-'))
   // A process that changes its user must still read its roots.
   chmodSync(folder, 0o755)
@@ -66,7 +78,7 @@ export async function openMockRoot(features: Features): Promise<MockRoot | null>
   }
   const environment = (env: NodeJS.ProcessEnv, cwd = '.'): NodeJS.ProcessEnv => {
     const roots = [...rootsByVariable(env, cwd, system)]
-    return { ...env, ...Object.fromEntries(roots.map(([name, had]) => [name, fileWith(withOwn(had))])) }
+    return { ...env, ...Object.fromEntries(roots.map(([name, had]) => [name, fileWith(withMockRoot(had))])) }
   }
   const close = (): void => rmSync(folder, { recursive: true, force: true })
   return { ...issuer, folder, files, environment, close }

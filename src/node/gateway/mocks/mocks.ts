@@ -15,20 +15,20 @@ type SecureServer = tls.Server & tls.SecureContextOptions
 const HTTPS_PORT = 443
 /** Servers whose certificate is ours, perhaps from an earlier run. */
 const certified = new WeakSet<Server>()
-const fronts = new WeakMap<Server, tls.Server>()
+const tlsFrontends = new WeakMap<Server, tls.Server>()
 
 /** A server that ends TLS for a plain one, and offers its protocol by ALPN. */
-function frontOf(server: Server): tls.Server {
-  if (!fronts.has(server)) {
+function tlsFrontendOf(server: Server): tls.Server {
+  if (!tlsFrontends.has(server)) {
     const protocol =
       server instanceof http.Server ? 'http/1.1' : 'updateSettings' in server ? 'h2' : undefined
     const options = { ALPNProtocols: protocol && [protocol] }
-    fronts.set(
+    tlsFrontends.set(
       server,
       tls.createServer(options, socket => server.emit('connection', socket)),
     )
   }
-  return fronts.get(server)!
+  return tlsFrontends.get(server)!
 }
 
 const needsCertificate = (server: Server): server is SecureServer =>
@@ -37,7 +37,8 @@ const needsCertificate = (server: Server): server is SecureServer =>
 
 const hasReader = (socket: Socket): boolean =>
   socket.listenerCount('data') + socket.listenerCount('readable') > 0
-const endsOf = (socket: Socket): string => [socket.remotePort, socket.localAddress, socket.localPort].join()
+const connectionKey = (socket: Socket): string =>
+  [socket.remotePort, socket.localAddress, socket.localPort].join()
 
 interface MockConnection {
   readonly connection: TcpConnection
@@ -92,14 +93,14 @@ export class Mocks {
     mock: Server,
     endsTls = flow.port === HTTPS_PORT,
   ): (connection: TcpConnection) => void {
-    const server = endsTls && !(mock instanceof tls.Server) ? frontOf(mock) : mock
+    const server = endsTls && !(mock instanceof tls.Server) ? tlsFrontendOf(mock) : mock
     const certify = needsCertificate(server) ? this.certifier(server, flow) : null
     return connection => {
       let socket: Socket | undefined
       try {
         certify?.()
         socket = this.accept(connection, mock as ServerOpts)
-        if (server instanceof tls.Server) this.followTls(server, socket)
+        if (server instanceof tls.Server) this.trackTls(server, socket)
         server.emit('connection', Object.assign(socket, { server }))
       } catch (error) {
         if (socket === undefined) connection.abort()
@@ -124,8 +125,8 @@ export class Mocks {
     }
   }
 
-  private followTls(server: Server, socket: Socket): void {
-    const ends = endsOf(socket)
+  private trackTls(server: Server, socket: Socket): void {
+    const ends = connectionKey(socket)
     this.handshakes.set(ends, this.open.get(socket)!)
     this.countSecure(server, 1)
     socket.once('close', () => {
@@ -142,7 +143,7 @@ export class Mocks {
   }
 
   private readonly onSecure = (top: Socket): void => {
-    const mocked = this.handshakes.get(endsOf(top))
+    const mocked = this.handshakes.get(connectionKey(top))
     if (mocked !== undefined) mocked.top = top
   }
 

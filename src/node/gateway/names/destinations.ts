@@ -13,11 +13,11 @@ import {
 import { embeddedV4 } from '../rules/rules-scope.ts'
 import type { GatewayContext } from '../types.ts'
 import { hostResolvConf, hostsFile, searchedNames } from './dns-host.ts'
-import { NameMemory } from './dns-memory.ts'
 import type { HostsAliases } from './guest-hosts.ts'
+import { NameMemory } from './name-cache.ts'
 
 /** A flow's destination as the program addressed it. */
-export type CalledAddress = Omit<RuleTarget, 'names'>
+export type DialedAddress = Omit<RuleTarget, 'names'>
 
 export class KnownDestinations {
   /** Grows when a stand-in gets other real addresses, so that results of `matches` are stale. */
@@ -41,11 +41,11 @@ export class KnownDestinations {
   }
 
   /** The address as the host would call it, and the names that gave it, the most likely first. */
-  identify(called: string): Pick<RuleTarget, 'address' | 'names'> {
-    if (this.gateway.includes(called))
-      return { address: called.includes(':') ? '::1' : '127.0.0.1', names: [HOST_NAME] }
-    const alias = this.hostsAliases.get(called)
-    const address = alias?.address ?? called
+  identify(dialed: string): Pick<RuleTarget, 'address' | 'names'> {
+    if (this.gateway.includes(dialed))
+      return { address: dialed.includes(':') ? '::1' : '127.0.0.1', names: [HOST_NAME] }
+    const alias = this.hostsAliases.get(dialed)
+    const address = alias?.address ?? dialed
     const inner = address.includes(':') ? embeddedV4(parseAddress(address)!) : null
     const names = (inner === null ? [address] : [address, formatAddress(inner)]).flatMap(one => [
       ...this.memory.namesOf(one),
@@ -62,8 +62,8 @@ export class KnownDestinations {
 
   /** The address under which the guest knows a name of the hosts file. */
   guestAddress(name: string, address: string): string {
-    for (const [standIn, alias] of this.hostsAliases)
-      if (alias.name === name && alias.address === address) return standIn
+    for (const [synthetic, alias] of this.hostsAliases)
+      if (alias.name === name && alias.address === address) return synthetic
     return address
   }
 
@@ -75,16 +75,16 @@ export class KnownDestinations {
   }
 
   /** Notes the result of a stand-in's lookup, in which the search list may have extended its name. */
-  addReal(standIn: string, found: { readonly name: string; readonly addresses: readonly string[] }): void {
-    const name = this.memory.invented.get(standIn)!
+  addReal(synthetic: string, found: { readonly name: string; readonly addresses: readonly string[] }): void {
+    const name = this.memory.synthetic.get(synthetic)!
     if (found.name !== name) this.targets.set(name, [found.name, ...(this.targets.get(found.name) ?? [])])
     const addresses = found.addresses.toSorted()
-    if (addresses.join() !== this.real.get(standIn)?.join()) this.version++
-    this.real.set(standIn, addresses)
+    if (addresses.join() !== this.real.get(synthetic)?.join()) this.version++
+    this.real.set(synthetic, addresses)
   }
 
   /** True if a rule matches any known name or address of the flow's destination. */
-  matches(rules: readonly DestinationRule[], flow: CalledAddress): boolean {
+  matches(rules: readonly DestinationRule[], flow: DialedAddress): boolean {
     // Lookups go to the same address as host ports, but not to localhost or to its other names.
     if (flow.port === 53 && this.gateway.includes(flow.address))
       return matchesRules(
@@ -99,16 +99,16 @@ export class KnownDestinations {
       ...(this.targets.get(name) ?? []),
       ...search.flatMap(domain => (name.endsWith(`.${domain}`) ? name.slice(0, -domain.length - 1) : [])),
     ])
-    const others = this.real.get(flow.address) ?? [known.address]
+    const realAddresses = this.real.get(flow.address) ?? [known.address]
     return (
       matchesRules(rules, { ...flow, names }) ||
-      others.some(address => matchesRules(rules, { ...flow, address, names: [] }))
+      realAddresses.some(address => matchesRules(rules, { ...flow, address, names: [] }))
     )
   }
 
   /** True if the address is a stand-in, and a rule might match once its real addresses are known. */
   mayMatchLater(rules: readonly DestinationRule[], address: string): boolean {
-    const name = this.memory.invented.get(address)
+    const name = this.memory.synthetic.get(address)
     if (name === undefined || this.real.has(address)) return false
     const longer = searchedNames(name).filter(one => one !== name)
     return rules.some(({ host }) => typeof host !== 'string') || longer.some(one => matchesName(rules, one))

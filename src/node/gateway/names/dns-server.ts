@@ -73,25 +73,26 @@ async function answerQuery(bytes: Uint8Array, isUdp: boolean, resolve: Resolve):
   if (rcode < 0) return null
   const { type, end, udpBytes, hasEdns } = question
   const name = readName(bytes, HEADER_BYTES, 0, end)?.name
-  if (rcode !== RCODE.NOERROR || name === undefined) return ownAnswer(bytes, question, rcode || RCODE.FORMERR)
+  if (rcode !== RCODE.NOERROR || name === undefined)
+    return localAnswer(bytes, question, rcode || RCODE.FORMERR)
   const limit = isUdp ? Math.min(udpBytes, UDP_BYTES) : MESSAGE_BYTES_MAX
   const answer = await resolve({ name, type, bytes, limit, isTcp: !isUdp, hasEdns }).catch(
     () => RCODE.SERVFAIL,
   )
   if (answer instanceof Uint8Array) return answer
   return typeof answer === 'number'
-    ? ownAnswer(bytes, question, answer)
-    : ownAnswer(bytes, question, RCODE.NOERROR, name, answer)
+    ? localAnswer(bytes, question, answer)
+    : localAnswer(bytes, question, RCODE.NOERROR, name, answer)
 }
 
-function ownAnswer(
+function localAnswer(
   query: Uint8Array,
   question: DnsQuestion,
   rcode: number,
   name = '',
   addresses: readonly string[] = [],
 ): Uint8Array {
-  const { type, end, hasEdns, isSecure, ownBytes } = question
+  const { type, end, hasEdns, isSecure, optBytes: ownBytes } = question
   const found = addresses
     .map(text => parseAddress(text)!)
     .filter(({ family }) => type === (family === 4 ? TYPE.A : TYPE.AAAA))
@@ -101,7 +102,7 @@ function ownAnswer(
   writer.setU16(2, FLAG.QR | FLAG.RA | (u16(query, 2) & (OPCODE_MASK | FLAG.RD)) | (rcode & 15))
   writer.setU16(4, end > HEADER_BYTES ? 1 : 0)
   writer.setU16(6, found.length)
-  writer.asked(query.subarray(HEADER_BYTES, end))
+  writer.copyQuestion(query.subarray(HEADER_BYTES, end))
   for (const { family, words } of found)
     writer.record({ name, type, ttl: 0, write: () => writer.words(family === 4 ? words.slice(3) : words) })
   writer.raw(new Uint8Array(ownBytes))

@@ -12,14 +12,14 @@ import type { Family } from '../../../stack/base/address/address.ts'
 import { kernelHost } from '../../../stack/kernel/host.ts'
 import { DNS_PORT, MESSAGE_BYTES_MAX, TYPE } from '../../dns/constants.ts'
 import { Forwarder } from '../../dns/forwarder.ts'
-import { askServers } from '../../dns/inquiry.ts'
-import { addressesIn, queryFor } from '../../dns/queries.ts'
+import { queryServers } from '../../dns/lookup.ts'
+import { addressesIn, encodeQuery } from '../../dns/queries.ts'
 import { hostResolvConf, hostsAddress } from './dns-host.ts'
 import type { GuestQuery } from './dns-server.ts'
 
 const ARENA_BYTES = 4 * 1024 * 1024
 /** Most questions that wait for an answer. A lookup has one for each family. */
-const ASKED_MAX = 2_048
+const PENDING_MAX = 2_048
 /** A server's turn as a share of `timeout`. It ends before the program gives up. */
 const TURN_SHARE = 0.8
 
@@ -40,18 +40,18 @@ export class UpstreamDns {
   }
 
   /** Sends only the flags and the question of a checked query. @returns null if no server answers */
-  ask({ bytes, limit, isTcp, hasEdns }: Omit<GuestQuery, 'name' | 'type'>): Promise<Uint8Array | null> {
+  query({ bytes, limit, isTcp, hasEdns }: Omit<GuestQuery, 'name' | 'type'>): Promise<Uint8Array | null> {
     const conf = hostResolvConf()
     const { servers, options, timeoutMs } = conf
     if (this.current?.conf !== conf)
-      this.current = { conf, forwarder: new Forwarder(this.host, [], ASKED_MAX) }
-    return this.current.forwarder.ask(bytes, limit, given => {
+      this.current = { conf, forwarder: new Forwarder(this.host, [], PENDING_MAX) }
+    return this.current.forwarder.forward(bytes, limit, given => {
       const first = options.includes('rotate') ? this.turns++ % servers.length : 0
       const endpoints = [...servers.slice(first), ...servers.slice(0, first)].map(server => ({
         address: withLinkName(server),
         port: DNS_PORT,
       }))
-      return askServers(this.host, () => endpoints, {
+      return queryServers(this.host, () => endpoints, {
         ...given,
         isTcp: isTcp || options.includes('use-vc'),
         isPlain: !hasEdns,
@@ -70,11 +70,11 @@ export class UpstreamDns {
   ): Promise<{ name: string; addresses: string[]; aliases: string[] } | null> {
     const { options } = hostResolvConf()
     const both = family === 4 ? [TYPE.A, TYPE.AAAA] : [TYPE.AAAA, TYPE.A]
-    const askOptions = { limit: MESSAGE_BYTES_MAX, isTcp: false, hasEdns: options.includes('edns0') }
+    const queryOptions = { limit: MESSAGE_BYTES_MAX, isTcp: false, hasEdns: options.includes('edns0') }
     for (const name of names) {
       let isSilent = true
       for (const type of options.includes('no-aaaa') ? [TYPE.A] : both) {
-        const answer = await this.ask({ bytes: queryFor(name, type), ...askOptions })
+        const answer = await this.query({ bytes: encodeQuery(name, type), ...queryOptions })
         isSilent &&= answer === null
         if (answer === null) continue
         const aliases: string[] = []

@@ -5,7 +5,7 @@ import { isLinkLocal, isMulticast, parseAddress } from '../../../stack/base/addr
 import { canonicalName } from '../../../stack/base/address/hosts.ts'
 import { scopeOf } from '../rules/rules-scope.ts'
 import { hostsAddress, hostsFile } from './dns-host.ts'
-import { INVENTED_MAX, standIn } from './dns-memory.ts'
+import { SYNTHETIC_MAX, syntheticAddress } from './name-cache.ts'
 
 /** Most names that get a stand-in. */
 const ALIASES_MAX = 65_536
@@ -22,25 +22,26 @@ export function guestHosts(): { files: Record<string, string>; aliases: HostsAli
   const { lines, names, addresses } = hostsFile()
   const own = addresses.get(canonicalName(hostname()))
   const aliases = new Map<string, { name: string; address: string }>()
-  const standIns = new Map<string, string>()
+  const syntheticAddresses = new Map<string, string>()
   for (const [address, all] of names) {
     const parsed = parseAddress(address)!
     const isLocal = scopeOf(parsed) === 'loopback' || isMulticast(parsed) || isLinkLocal(parsed)
     if (isLocal || own?.has(address)) continue
     for (const name of [...all].slice(1, 1 + ALIASES_MAX - aliases.size)) {
       // Lookups take their stand-ins from the other end of the range.
-      const invented = standIn(INVENTED_MAX - aliases.size, parsed.family)
-      aliases.set(invented, { name, address })
-      standIns.set(`${address} ${name}`, invented)
+      const synthetic = syntheticAddress(SYNTHETIC_MAX - aliases.size, parsed.family)
+      aliases.set(synthetic, { name, address })
+      syntheticAddresses.set(`${address} ${name}`, synthetic)
     }
   }
   if (aliases.size === 0) return { files: {}, aliases }
   const text = lines.flatMap(([first = '', ...words]) => {
     const address = hostsAddress(first)
-    const standInOf = (word: string): string | undefined => standIns.get(`${address} ${canonicalName(word)}`)
-    const kept = words.filter(word => standInOf(word) === undefined)
-    const moved = words.filter(standInOf).map(word => `${standInOf(word)} ${word}\n`)
-    return kept.length > 0 ? [`${first} ${kept.join(' ')}\n`, ...moved] : moved
+    const syntheticAddressOf = (word: string): string | undefined =>
+      syntheticAddresses.get(`${address} ${canonicalName(word)}`)
+    const unchanged = words.filter(word => syntheticAddressOf(word) === undefined)
+    const moved = words.filter(syntheticAddressOf).map(word => `${syntheticAddressOf(word)} ${word}\n`)
+    return unchanged.length > 0 ? [`${first} ${unchanged.join(' ')}\n`, ...moved] : moved
   })
   return { files: { '/etc/hosts': text.join('') }, aliases }
 }

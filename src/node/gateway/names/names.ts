@@ -3,10 +3,10 @@
 import { isLoopback, parseAddress } from '../../../stack/base/address/address.ts'
 import { u16 } from '../../../stack/base/bytes.ts'
 import {
-  ASKED,
   type CountersOf,
   declareCounters,
   PROTOCOL,
+  REQUESTED,
   TALLY,
 } from '../../../stack/base/counter-classes.ts'
 import { StackError } from '../../../stack/base/errors.ts'
@@ -39,15 +39,15 @@ const COUNTERS = declareCounters({
   forwarded: TALLY,
   unanswered: PROTOCOL,
   // Lookups that no rule allows, and flows that are refused for their destination.
-  'refused-names': ASKED,
-  'refused-flows': ASKED,
+  'refused-names': REQUESTED,
+  'refused-flows': REQUESTED,
   forgotten: TALLY,
   'refused-full': GATEWAY_FULL,
 })
 /** SVCB, HTTPS (RFC 9460) and ANY: their answers would carry real addresses beside the invented ones. */
 const TYPES_WITH_ADDRESSES = [64, 65, TYPE.ANY]
 /** Most real addresses of one name that a flow tries. */
-const TRIED_MAX = 16
+const ADDRESS_ATTEMPTS_MAX = 16
 /** Most names of one address in the hosts file that are listed for a flow. */
 const LISTED_MAX = 8
 
@@ -59,7 +59,7 @@ export class GatewayNames implements GatewayPart {
   private readonly rules: readonly DestinationRule[] | null
   private readonly closers: (() => void)[]
   private upstream: Promise<UpstreamDns> | null = null
-  private hasGivenHostName = false
+  private hasResolvedHostName = false
 
   constructor(context: GatewayContext) {
     this.counters = context.node.runtime.drops.counters(COUNTERS, 'gateway')
@@ -124,7 +124,7 @@ export class GatewayNames implements GatewayPart {
 
   /** The addresses that the host may call for an admitted flow; none if it is refused. Rejects if its lookup fails. */
   hostAddresses(flow: NamedFlow): string[] | Promise<string[]> {
-    const name = this.destinations.memory.invented.get(flow.address)
+    const name = this.destinations.memory.synthetic.get(flow.address)
     if (name !== undefined) return this.realAddresses(flow, name)
     if (!this.context.addresses.includes(flow.address)) return [flow.address]
     const target = this.targetOf(flow)
@@ -138,12 +138,12 @@ export class GatewayNames implements GatewayPart {
   private async realAddresses(flow: GatewayFlow, name: string): Promise<string[]> {
     const family = flow.address.includes(':') ? 6 : 4
     const found = await (this.context.options.outside?.lookup(name, family) ??
-      this.find(searchedNames(name).filter(this.mayAsk), family))
+      this.find(searchedNames(name).filter(this.mayQuery), family))
     if (found === null) throw new StackError('ERR_NOT_FOUND', `the host cannot resolve ${name}`)
     this.destinations.addReal(flow.address, found)
     const names = this.destinations.withOrigins([found.name])
     const targets = found.addresses.map(address => ({ ...flow, address, names }))
-    const allowed = targets.filter(target => this.allows(target)).slice(0, TRIED_MAX)
+    const allowed = targets.filter(target => this.allows(target)).slice(0, ADDRESS_ATTEMPTS_MAX)
     if (!this.check(allowed[0] ?? targets[0]!)) return []
     for (const [host, target] of new Map(allowed.map(one => [hostToAllow(one), one])))
       if (host !== name) this.list.addCall({ ...target, names: found.name === name ? [] : [found.name] })
@@ -156,13 +156,13 @@ export class GatewayNames implements GatewayPart {
     return found
   }
 
-  private readonly mayAsk = (name: string): boolean =>
+  private readonly mayQuery = (name: string): boolean =>
     this.rules === null || this.destinations.withOrigins([name]).some(one => matchesName(this.rules!, one))
 
   /** The allowed name that a forbidden one is short for. Only with `connect` does the gateway apply the search list. */
-  private async longName(name: string): Promise<string | null> {
+  private async expandName(name: string): Promise<string | null> {
     const { connect, outside } = this.context.options
-    const names = connect && !outside ? searchedNames(name).filter(this.mayAsk) : []
+    const names = connect && !outside ? searchedNames(name).filter(this.mayQuery) : []
     if (names.length === 0) return null
     const found = await this.find(names, 4)
     // A single label that no server knows may be a mock's.
@@ -183,15 +183,15 @@ export class GatewayNames implements GatewayPart {
     const caution = DNS_PORTS.includes(target.port) ? ', which lets the program ask there for any name' : ''
     const remedy =
       host === HOST_NAME
-        ? `name ${target.port} as a host port${this.hidingNote}`
+        ? `name ${target.port} as a host port${this.shadowingNote}`
         : `add the rule ${rule}${caution}`
     this.report(formatRule(target.names[0] ?? target.address, target), rule, remedy)
     return false
   }
 
   /** A program that has not looked up the host's name may mean a server with the gateway's address. */
-  private get hidingNote(): string {
-    if (this.hasGivenHostName) return ''
+  private get shadowingNote(): string {
+    if (this.hasResolvedHostName) return ''
     return `. To reach a server that has ${this.context.addresses.join(' or ')}, choose another subnet (--subnet)`
   }
 
@@ -207,60 +207,62 @@ export class GatewayNames implements GatewayPart {
   private async answer(query: GuestQuery): Promise<GuestAnswer> {
     const { name, type } = query
     const { addresses, options } = this.context
-    this.hasGivenHostName ||= name === HOST_NAME
+    this.hasResolvedHostName ||= name === HOST_NAME
     if (name === HOST_NAME) return addresses
     // RFC 6761 §6.3. It is the program's own loopback.
     if (/(^|\.)localhost$/.test(name)) return ['127.0.0.1', '::1']
     const isAddress = type === TYPE.A || type === TYPE.AAAA
-    if (!this.mayAsk(name)) {
-      const long = isAddress ? await this.longName(name) : null
+    if (!this.mayQuery(name)) {
+      const long = isAddress ? await this.expandName(name) : null
       if (long !== null) return this.answer({ ...query, name: long })
       this.counters['refused-names']++
-      if (this.isOwnChoice(name)) this.report(`the lookup of ${name}`, name)
+      if (this.isExplicitName(name)) this.report(`the lookup of ${name}`, name)
       // Any other code would end a resolver's walk through its search list, or make it ask again.
       return RCODE.NXDOMAIN
     }
-    if (this.isOwnChoice(name)) this.list.addLookup(name)
+    if (this.isExplicitName(name)) this.list.addLookup(name)
     const listed = isAddress ? hostsFile().addresses.get(name) : undefined
     if (listed !== undefined) {
       const known = [...listed].map(address => this.destinations.guestAddress(name, address))
-      return this.remember(name, known)
+      return this.cacheAddresses(name, known)
     }
     if (options.connect === undefined) return this.forward(query)
     if (!isPlainName(name)) return RCODE.NXDOMAIN
     // Without rules, nothing says yet that this name may be asked.
     if (!isAddress)
       return this.rules === null || TYPES_WITH_ADDRESSES.includes(type) ? [] : this.forward(query)
-    const invented = this.destinations.memory.invent(name, type === TYPE.A ? 4 : 6)
-    if (invented !== null) return [invented]
+    const synthetic = this.destinations.memory.synthesize(name, type === TYPE.A ? 4 : 6)
+    if (synthetic !== null) return [synthetic]
     this.counters['refused-full']++
     return RCODE.SERVFAIL
   }
 
   /** Whether a name is worth listing: not one that a resolver made from a known name and its search list. */
-  private isOwnChoice(name: string): boolean {
+  private isExplicitName(name: string): boolean {
     const stem = searchStem(name)
     if (stem === null) return isPlainName(name)
-    const isKnown = this.list.hasName(stem) || (this.rules !== null && this.mayAsk(stem))
+    const isKnown = this.list.hasName(stem) || (this.rules !== null && this.mayQuery(stem))
     return isPlainName(name) && !isKnown && stem !== HOST_NAME
   }
 
   private async forward(query: GuestQuery): Promise<GuestAnswer> {
-    const { name, type: asked, bytes, limit } = query
+    const { name, type: queryType, bytes, limit } = query
     const { outside } = this.context.options
-    const servers = outside && asked !== TYPE.A && asked !== TYPE.AAAA ? await outside.dns.servers() : []
+    const servers =
+      outside && queryType !== TYPE.A && queryType !== TYPE.AAAA ? await outside.dns.servers() : []
     if (outside && servers.length === 0) {
       const found = isPlainName(name) ? await outside.find(name) : []
       this.counters[found === null ? 'unanswered' : 'forwarded']++
       if (found === null) return RCODE.SERVFAIL
-      return found.length === 0 ? RCODE.NXDOMAIN : this.remember(name, found)
+      return found.length === 0 ? RCODE.NXDOMAIN : this.cacheAddresses(name, found)
     }
-    const answer = await (outside?.dns.ask(bytes, limit, servers) ?? (await this.openUpstream()).ask(query))
+    const answer = await (outside?.dns.query(bytes, limit, servers) ??
+      (await this.openUpstream()).query(query))
     this.counters[answer === null ? 'unanswered' : 'forwarded']++
     if (answer === null || !isPlainName(name)) return answer ?? RCODE.SERVFAIL
     if (u16(answer, 6) > 0 && !this.list.hasName(name)) this.list.addLookup(name)
     const aliases: string[] = []
-    this.remember(name, [
+    this.cacheAddresses(name, [
       ...addressesIn(answer, name, TYPE.A, aliases),
       ...addressesIn(answer, name, TYPE.AAAA),
     ])
@@ -268,7 +270,7 @@ export class GatewayNames implements GatewayPart {
     return answer
   }
 
-  private remember(name: string, addresses: readonly string[]): readonly string[] {
+  private cacheAddresses(name: string, addresses: readonly string[]): readonly string[] {
     for (const address of addresses)
       if (this.destinations.memory.add(hostsAddress(address)!, name)) this.counters.forgotten++
     return addresses

@@ -3,13 +3,13 @@
 import { readFileSync } from 'node:fs'
 import type { Verdict } from '../../../stack/base/verdict.ts'
 import type { Tun } from '../../../stack/driver/tun.ts'
-import { withLength } from '../../../stack/host/guest/subnets.ts'
+import { withPrefixLength } from '../../../stack/host/guest/subnets.ts'
 import { loadShim } from '../../../stack/host/shim.ts'
 import type { Stream } from '../../../stack/streams/stream.ts'
 import type { FailedModule } from '../../base/failed-module.ts'
 import { controlSocketPath } from '../../base/state-dir.ts'
 import type { NodeConfig } from '../../config/config.ts'
-import { validNodeConfig } from '../../config/meaning.ts'
+import { validNodeConfig } from '../../config/semantic-checks.ts'
 import type { ControlPort } from '../../control/control.ts'
 import type { Features } from '../../features.ts'
 import type { NodeLoop } from '../../loop/loop.ts'
@@ -18,7 +18,7 @@ import { EventPlayer } from '../faults/event-player.ts'
 import type { GatewayFault } from '../faults/fault-options.ts'
 import { LinkFaults } from '../faults/faults.ts'
 import { type ResetContext, resetConnections } from '../faults/reset-connections.ts'
-import { addressesOf, Gateway, limitsOf } from '../gateway.ts'
+import { Gateway, linkAddresses, resolveLimits } from '../gateway.ts'
 import { LinkLoopback } from '../loopback/loopback.ts'
 import { hostPortRules } from '../loopback/loopback-ports.ts'
 import type { MockRoot } from '../mocks/mock-root.ts'
@@ -65,15 +65,15 @@ export interface GuestNode {
 const TX_DROP_COLUMN = 11
 
 /** Only the report of a mistake needs the parser of YAML. */
-async function configOf(features: Features, options: GuestNodeOptions): Promise<NodeConfig> {
+async function buildConfig(features: Features, options: GuestNodeOptions): Promise<NodeConfig> {
   const { name = `exec-${process.pid}`, modules, load, mtu } = options
-  const addresses = addressesOf(options).addresses.map(withLength)
+  const addresses = linkAddresses(options).addresses.map(withPrefixLength)
   const file = {
     version: 1,
     name,
     arena: { size: `${ARENA_MIB}MiB` },
     // All connections have one source, which may leave any number of them unread.
-    tcp: { memoryBytes: 0.75 * ARENA_MIB * 2 ** 20, zeroWindowPerSource: limitsOf(options).connections },
+    tcp: { memoryBytes: 0.75 * ARENA_MIB * 2 ** 20, zeroWindowPerSource: resolveLimits(options).connections },
     modules: load,
     links: [{ name: 'tun0', driver: 'tun', addresses, mtu, modules }],
   }
@@ -94,7 +94,7 @@ async function startOn(
   const untaken = [descriptor]
   const adopts = { takeDescriptor: () => untaken.pop()!, onLinked }
   try {
-    return await Node.open(features, await configOf(features, options), {
+    return await Node.open(features, await buildConfig(features, options), {
       directory,
       adopts,
       ...(events && { events }),
@@ -111,7 +111,7 @@ function reportUnusedModules(node: Node, modules: readonly string[], guest: Rese
   // The guest's kernel sends multicast by itself.
   const multicast = node.counters()['ip']?.['multicast-not-member'] ?? 0
   if (driver.counters!(bottom.state)['rx-packets']! > multicast) return
-  const remedy = guest.loopback?.hasCarried
+  const remedy = guest.loopback?.hasLocalTraffic
     ? "; the program's own loopback carried traffic, which bypasses modules and captures" +
       ': to include a port, name it in a fault, as in --impair to=localhost:PORT'
     : ''
@@ -148,7 +148,7 @@ export async function startGuestNode(
     // The gateway's own modules are not on the link yet.
     modules = stream.modules
     const { mtu = 1_500 } = options
-    const { addresses } = addressesOf(options)
+    const { addresses } = linkAddresses(options)
     const loopback =
       guest.loopback &&
       new LinkLoopback(stream, guest.loopback, { hostPorts: hostPortRules(options), addresses, mtu })
@@ -182,7 +182,7 @@ export async function startGuestNode(
     await close()
     throw error
   }
-  const context = { node, gateway, faults, guest, address: addressesOf(options).addresses[0]! }
+  const context = { node, gateway, faults, guest, address: linkAddresses(options).addresses[0]! }
   const player = new EventPlayer(node.links.get('tun0')!.stream, faults, ({ to }) =>
     resetConnections(context, to),
   )

@@ -3,7 +3,7 @@
 import { chooseSubnets } from '../../../stack/host/guest/subnets.ts'
 import { type HostRoute, hostRoutes } from '../../../stack/host/netlink/host-routes.ts'
 
-const USUAL_MTU = 1_500
+const DEFAULT_MTU = 1_500
 /** Most routes that a guest copies. Beyond it, the program learns each MTU from an ICMP error. */
 const COPIED_MAX = 1_024
 
@@ -32,9 +32,9 @@ export async function planRouting(plan: {
   const isCopied =
     (plan.through ?? plan.mtu) === undefined &&
     host.length <= COPIED_MAX &&
-    host.some(({ mtu }) => mtu < USUAL_MTU)
+    host.some(({ mtu }) => mtu < DEFAULT_MTU)
   return {
     subnets,
-    routes: isCopied ? host.map(({ to, mtu }) => ({ to, mtu: Math.min(mtu, USUAL_MTU) })) : [],
+    routes: isCopied ? host.map(({ to, mtu }) => ({ to, mtu: Math.min(mtu, DEFAULT_MTU) })) : [],
   }
 }

@@ -7,7 +7,7 @@ import { checkCallOptions, optional } from '../../config/call-options.ts'
 const texts = v.array(v.string())
 const count = whole(1, 262_144)
 const ms = whole(1, 2 ** 31 - 1)
-const ofPrograms = { cwd: v.string(), env: v.object({}) }
+const programEntries = { cwd: v.string(), env: v.object({}) }
 const stdio = v.picklist(['inherit', 'pipe', 'ignore'])
 
 export const LIMIT_SCHEMAS: Record<string, v.GenericSchema> = {
@@ -36,12 +36,12 @@ const SCHEMAS = {
     strict: v.boolean(),
   }),
   spawn: optional({
-    ...ofPrograms,
+    ...programEntries,
     stdio: v.union([stdio, v.pipe(v.array(v.union([stdio, v.number()])), v.length(3))]),
   }),
   close: optional({ timeout: ms }),
   run: optional({
-    ...ofPrograms,
+    ...programEntries,
     input: v.union([v.string(), v.instance(Uint8Array)]),
     timeout: ms,
     maxBuffer: whole(0, 2 ** 28),

@@ -123,9 +123,9 @@ async function checkFaults(
   warn: WarnOfFault,
 ): Promise<Record<string, unknown>[] | undefined> {
   if ((impair ?? modules ?? timed) === undefined) return undefined
-  const { readFaults, refuseLoneModuleKeys, warnOfValues } = await import('../faults/fault-options.ts')
+  const { readFaults, refuseOrphanModuleKeys, warnOfValues } = await import('../faults/fault-options.ts')
   const faults = readFaults(impair || [])
-  refuseLoneModuleKeys(modules)
+  refuseOrphanModuleKeys(modules)
   warnOfValues({ faults, modules, events: timed }, warn)
   return faults
 }

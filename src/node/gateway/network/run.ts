@@ -36,11 +36,11 @@ export interface NetworkRunResult {
 async function collect(pipe: Readable, exited: Promise<unknown>, bytesMax: number) {
   const chunks: Buffer[] = []
   let bytes = 0
-  const keep = (chunk: Buffer): void => {
+  const append = (chunk: Buffer): void => {
     if (bytes < bytesMax) chunks.push(chunk.subarray(0, bytesMax - bytes))
     bytes += chunk.length
   }
-  pipe.on('data', keep)
+  pipe.on('data', append)
   await exited
   for (let before = -1; before < bytes && bytes <= bytesMax;) {
     before = bytes
@@ -48,7 +48,7 @@ async function collect(pipe: Readable, exited: Promise<unknown>, bytesMax: numbe
     await setImmediate()
     await setImmediate()
   }
-  ;(pipe.off('data', keep) as Socket).unref()
+  ;(pipe.off('data', append) as Socket).unref()
   return { text: Buffer.concat(chunks).toString(), isCut: bytes > bytesMax }
 }
 

@@ -8,7 +8,7 @@ import type { GuestProgram, GuestSpawnOptions } from '../../../stack/host/guest/
 import type { NodeEvent } from '../../base/event-log.ts'
 import { expectedKinds } from '../../base/expected-deviations.ts'
 import { type FailedModule, isOnLink } from '../../base/failed-module.ts'
-import { failureText } from '../../base/failure-words.ts'
+import { formatFailure } from '../../base/failure-words.ts'
 import type { Features } from '../../features.ts'
 import type { Node } from '../../node.ts'
 import type { GatewayCall } from '../decide.ts'
@@ -190,7 +190,7 @@ export class GuestNetwork {
     // A flow's module that fails ends its flow, which the program sees.
     const failure = this.failedModules.find(isOnLink)
     if (isFirst && failure !== undefined)
-      throw new StackError('ERR_MODULE_FAULT', failureText(failure), {
+      throw new StackError('ERR_MODULE_FAULT', formatFailure(failure), {
         hint: 'fix the module; if the failure is intended, call network.node.dismissFailures() before the close',
       })
     const warnings = isFirst ? checkVerdict(this.verdict(), this.rules).filter(one => !isLogged(one)) : []

@@ -17,7 +17,7 @@ const DRAIN_MS = 60_000
 /** Time after which Linux may discard a closed socket whose peer reads nothing, in ms. A reset shows that later. */
 const ORPHAN_MS = 60_000
 /** Time after which the wait is announced, in ms. */
-const QUIET_MS = 2_000
+const ANNOUNCE_AFTER_MS = 2_000
 /** Longest time for a slow mock's work on its last data before the process ends, in ms. */
 const LAST_WORK_MS = 1_000
 const POLL_MS = 5
@@ -27,7 +27,7 @@ export class Drain {
   lost = 0
   private readonly node: Node
   private readonly parts: ReadonlyMap<string, GatewayPart>
-  private begin = 0
+  private startMs = 0
   private limitMs = DRAIN_MS
   private hasAnnounced = false
   private hadSlowMock = false
@@ -42,25 +42,25 @@ export class Drain {
   }
 
   private get elapsedMs(): number {
-    return performance.now() - this.begin
+    return performance.now() - this.startMs
   }
 
   /** The programs' kernel goes on sending after their exit. */
   async run(limitMs: number = DRAIN_MS): Promise<void> {
-    this.begin = performance.now()
+    this.startMs = performance.now()
     this.limitMs = limitMs
     let movedAt = 0
     let before = ''
     let cutOff = 0
     for (let now = 0; now < limitMs; now = this.elapsedMs) {
       if (now > ORPHAN_MS) cutOff += this.parts.get('tcp')!.countCutOff!()
-      const behind = this.sum('behind')
-      const left = behind + this.sum('unfinished')
+      const lagging = this.sum('behind')
+      const left = lagging + this.sum('unfinished')
       const state = JSON.stringify([left, this.node.network.counters()])
       this.hadSlowMock ||= Boolean(this.parts.get('flows')!.behind)
-      if (state !== before || behind > 0) movedAt = now
+      if (state !== before || lagging > 0) movedAt = now
       else if (left === 0 || now > movedAt + STALL_MS) break
-      if (behind > 0) this.announce()
+      if (lagging > 0) this.announce()
       before = state
       await setTimeout(left === 0 ? 0 : POLL_MS)
       // The event loop reads the device between a timer and an immediate.
@@ -101,7 +101,7 @@ export class Drain {
   }
 
   private announce(): void {
-    if (this.hasAnnounced || this.elapsedMs < QUIET_MS) return
+    if (this.hasAnnounced || this.elapsedMs < ANNOUNCE_AFTER_MS) return
     this.hasAnnounced = true
     const text = `waiting up to ${this.limitMs / 1000} s for a server or mock to read the program's data`
     this.node.events.add('info', 'gateway.waiting', text)

@@ -17,7 +17,7 @@ export const HOST_TRAFFIC_CLASS = 11
 /** An error's `type << 8 | code`; 0 if the host's kernel raised it without ICMP. */
 export const HOST_ICMP = 12
 export const HOST_MTU = 13
-const PIECES = 14
+const IOVECS = 14
 
 /** Options of setsockopt(2), for IPv4 and IPv6. */
 export const RECEIVE_ERRORS = [11, 25] as const
@@ -38,7 +38,7 @@ export const READS_MAX = 64
 
 export class HostDatagrams {
   /** Details of the datagram that was last received, or is sent next. */
-  readonly words: Int32Array = new Int32Array(PIECES + 2 * STREAM_FRAGMENT_MAX)
+  readonly words: Int32Array = new Int32Array(IOVECS + 2 * STREAM_FRAGMENT_MAX)
   private readonly calls: HostSockets['calls']
   private readonly arena: Arena
   private readonly counters: { 'no-buffers': number }
@@ -71,7 +71,7 @@ export class HostDatagrams {
     for (let bp: Mblk | null = data; bp !== null; bp = bp.cont) {
       if (bp.rptr === bp.wptr) continue
       if (bp.bytes !== this.arena.bytes || count === STREAM_FRAGMENT_MAX) return this.sendCopy(fd, data)
-      this.describe(count++, bp.rptr, bp.wptr - bp.rptr)
+      this.setIovec(count++, bp.rptr, bp.wptr - bp.rptr)
     }
     return this.calls.datagramMove(fd, this.arena.bytes, this.words, count, 0)
   }
@@ -80,7 +80,7 @@ export class HostDatagrams {
   private sendCopy(fd: number, data: Mblk): number {
     const copy = msgpullup(data, -1)
     if (copy === null) return -ERRNO.ENOBUFS
-    this.describe(0, copy.rptr, copy.wptr - copy.rptr)
+    this.setIovec(0, copy.rptr, copy.wptr - copy.rptr)
     const sent = this.calls.datagramMove(fd, copy.dblk.bytes, this.words, 1, 0)
     freemsg(copy)
     return sent
@@ -91,8 +91,8 @@ export class HostDatagrams {
     const head = allocb(this.arena, HEAD_BYTES, HEADROOM_BYTES)
     const tail = head === null ? null : allocb(this.arena, 0xffff)
     let count = 0
-    if (head !== null) this.describe(count++, head.wptr, HEAD_BYTES)
-    if (tail !== null) this.describe(count++, tail.wptr, 0xffff)
+    if (head !== null) this.setIovec(count++, head.wptr, HEAD_BYTES)
+    if (tail !== null) this.setIovec(count++, tail.wptr, 0xffff)
     const size = this.calls.datagramMove(
       fd,
       this.arena.bytes,
@@ -113,8 +113,8 @@ export class HostDatagrams {
     return null
   }
 
-  private describe(index: number, offset: number, bytes: number): void {
-    this.words[PIECES + 2 * index] = offset
-    this.words[PIECES + 2 * index + 1] = bytes
+  private setIovec(index: number, offset: number, bytes: number): void {
+    this.words[IOVECS + 2 * index] = offset
+    this.words[IOVECS + 2 * index + 1] = bytes
   }
 }

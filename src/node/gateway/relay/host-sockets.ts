@@ -19,8 +19,8 @@ export const READABLE = 0x1
 export const URGENT = 0x2
 export const WRITABLE = 0x4
 export const FAILED = 0x8
-export const PEER_ENDED = 0x2000
-export const EDGES = 1 << 31
+export const PEER_CLOSED = 0x2000
+export const EDGE_TRIGGERED = 1 << 31
 
 export interface SocketWatcher {
   /** A turn of the node follows this call. */
@@ -102,14 +102,14 @@ export class HostSockets {
       const isOutside = bp.dblk.bytes !== this.loop.runtime.arena.bytes
       if (isOutside && ++pinned === REGION_COUNT) break
       if (isOutside) this.calls.pin(this.port, pinned, bp.dblk.bytes)
-      this.describe(count++, isOutside ? pinned : 0, bp.rptr, bp.wptr - bp.rptr)
+      this.setFragment(count++, isOutside ? pinned : 0, bp.rptr, bp.wptr - bp.rptr)
     }
     return this.calls.streamWrite(this.port, DESC_WORDS, count, fd)
   }
 
   /** Offers `bytes` from the block's `wptr` on as fragment `index` of the next {@link read}. */
   offer(index: number, mp: Mblk, bytes: number): void {
-    this.describe(index, 0, mp.wptr, bytes)
+    this.setFragment(index, 0, mp.wptr, bytes)
   }
 
   /** Calls readv(2) once. The caller advances `wptr`. @returns bytes read, or `-errno` */
@@ -117,7 +117,7 @@ export class HostSockets {
     return this.calls.streamRead(this.port, DESC_WORDS, count, fd)
   }
 
-  private describe(index: number, region: number, offset: number, bytes: number): void {
+  private setFragment(index: number, region: number, offset: number, bytes: number): void {
     const at = DESC_WORDS + 3 * index
     this.fragments[at] = region
     this.fragments[at + 1] = offset

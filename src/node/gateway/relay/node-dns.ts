@@ -2,7 +2,7 @@
 import type { SocketHost } from '../../../stack/socket/host.ts'
 import { DNS_PORT } from '../../dns/constants.ts'
 import { FORWARDING, Forwarder } from '../../dns/forwarder.ts'
-import { askServers } from '../../dns/inquiry.ts'
+import { queryServers } from '../../dns/lookup.ts'
 
 export class NodeDns {
   private readonly host: SocketHost
@@ -28,10 +28,10 @@ export class NodeDns {
   }
 
   /** @returns null if no server answers */
-  ask(query: Uint8Array, limit: number, servers: readonly string[]): Promise<Uint8Array | null> {
+  query(query: Uint8Array, limit: number, servers: readonly string[]): Promise<Uint8Array | null> {
     const endpoints = servers.map(address => ({ address, port: DNS_PORT }))
-    return this.forwarder.ask(query, limit, question =>
-      askServers(this.host, () => endpoints, { ...question, ...FORWARDING }),
+    return this.forwarder.forward(query, limit, question =>
+      queryServers(this.host, () => endpoints, { ...question, ...FORWARDING }),
     )
   }
 }

@@ -13,16 +13,16 @@ import { messageBytes } from '../../../stack/streams/mblk/message.ts'
 import { sumMessage } from '../../../stack/streams/mblk/sum.ts'
 import { ERROR_PROHIBITED } from '../../../stack/transport/path-errors.ts'
 import { FAMILY } from '../../../stack/transport/unitdata.ts'
-import { OutwardFlow } from './udp-outward.ts'
+import { OutboundFlow } from './udp-outbound.ts'
 import { familyAt, icmpProtocol, withIcmp } from './udp-packets.ts'
 
 const SOCK_RAW = 3
-const BARRED =
+const PING_DENIED =
   'the host allows this user no ping socket: add the group to the sysctl net.ipv4.ping_group_range'
 const requestType = (family: number): number =>
   family === 4 ? icmp.ICMP4_ECHO_REQUEST : icmp.ICMP6_ECHO_REQUEST
 const replyType = (family: number): number => (family === 4 ? icmp.ICMP4_ECHO_REPLY : icmp.ICMP6_ECHO_REPLY)
-const sumOf = (mp: Mblk): number => fold(sumMessage(mp, 0, messageBytes(mp)))
+const messageChecksum = (mp: Mblk): number => fold(sumMessage(mp, 0, messageBytes(mp)))
 
 /** Replaces the header, and keeps its sequence number. @param echo - consumed */
 function retyped(echo: Mblk, type: number, identifier: number): Mblk | null {
@@ -31,7 +31,7 @@ function retyped(echo: Mblk, type: number, identifier: number): Mblk | null {
   return withIcmp(echo, type, 0, (identifier << 16) | sequence)
 }
 
-export class PingFlow extends OutwardFlow {
+export class PingFlow extends OutboundFlow {
   protected override readonly refusal: number = ERROR_PROHIBITED
   /** Identifier on a raw socket, which receives all ICMP of the peer. A ping socket sets and checks its own. */
   private readonly identifier = this.shared.gateway.node.runtime.identity.below(0x1_0000)
@@ -43,7 +43,7 @@ export class PingFlow extends OutwardFlow {
     this.isRaw = fd < 0
     if (this.isRaw) fd = sockets.calls.socketOpen(family, SOCK_RAW, icmpProtocol(family))
     if (fd === -ERRNO.EPERM && counters['ping-barred']++ === 0)
-      gateway.report(new StackError('ERR_PERMISSION', BARRED), this.flow)
+      gateway.report(new StackError('ERR_PERMISSION', PING_DENIED), this.flow)
     return fd
   }
 
@@ -51,7 +51,7 @@ export class PingFlow extends OutwardFlow {
     const mp = retyped(data, requestType(familyAt(this.ends, 0)), this.identifier)
     if (mp === null) return void this.shared.counters['no-buffers']++
     // Only a raw socket of IPv4 leaves the checksum to its user. The others replace it.
-    icmp.setIcmpChecksum(mp.dblk.bytes, mp.rptr, ~sumOf(mp))
+    icmp.setIcmpChecksum(mp.dblk.bytes, mp.rptr, ~messageChecksum(mp))
     super.toHost(mp)
   }
 
@@ -59,7 +59,8 @@ export class PingFlow extends OutwardFlow {
     const family = familyAt(this.ends, 0)
     const isUnchecked = this.isRaw && family === 4
     if (isUnchecked) data.rptr += ipv4HeaderBytes(data.bytes, data.rptr)
-    if (this.owns(data, replyType(family)) && (!isUnchecked || sumOf(data) === 0xffff)) super.fromHost(data)
+    if (this.owns(data, replyType(family)) && (!isUnchecked || messageChecksum(data) === 0xffff))
+      super.fromHost(data)
     else freemsg(data)
   }
 

@@ -55,7 +55,7 @@ export class ServedPorts implements GatewayPart {
   /** @throws StackError if the guest listens on the port, and the node cannot serve it */
   async serves(port: number): Promise<boolean> {
     await this.settle()
-    if (this.outside.isGone)
+    if (this.outside.hasEnded)
       throw new StackError(
         'ERR_HANGUP',
         `the node ${this.outside.client.node.name} has ended under the program`,
@@ -79,7 +79,7 @@ export class ServedPorts implements GatewayPart {
   }
 
   private poll(): void {
-    if (this.timer === null || this.outside.isGone) return
+    if (this.timer === null || this.outside.hasEnded) return
     /** For each port, whether the guest listens on it with IPv6. */
     const wanted = new Map<number, boolean>()
     const listeners = this.guestListeners()
@@ -121,13 +121,13 @@ export class ServedPorts implements GatewayPart {
     listener.onConnection = () => {
       for (let outer = listener.accept(); outer !== null; outer = listener.accept()) {
         this.counters.accepted++
-        this.outside.carryInward(outer, this.inside, this.call(outer, port))
+        this.outside.relayInbound(outer, this.inside, this.connectToGuest(outer, port))
       }
     }
   }
 
   /** The program sees its client's own address and port, where the guest can send to these. */
-  private call({ remote }: TcpConnection, port: number): TcpConnection {
+  private connectToGuest({ remote }: TcpConnection, port: number): TcpConnection {
     const client = remote.address.replace(/^::ffff:(?=.*\.)/, '')
     const address = this.guestAddresses.find(one => isV6(one) === isV6(client))!
     const { runtime } = this.inside

@@ -10,7 +10,7 @@ import type { TcpConnection } from '../../../stack/socket/tcp/connection.ts'
 import { allocb, freeb } from '../../../stack/streams/mblk/alloc.ts'
 import { FRAME_BLOCK_BYTES, HEADROOM_BYTES } from '../../../stack/streams/mblk/arena.ts'
 import type { Mblk } from '../../../stack/streams/mblk/mblk.ts'
-import { FAILED, PEER_ENDED, READABLE, type SocketWatcher, URGENT, WRITABLE } from './host-sockets.ts'
+import { FAILED, PEER_CLOSED, READABLE, type SocketWatcher, URGENT, WRITABLE } from './host-sockets.ts'
 import { TcpUpload, type UploadHost } from './tcp-upload.ts'
 
 const SMALL_BYTES = FRAME_BLOCK_BYTES - HEADROOM_BYTES
@@ -31,7 +31,7 @@ export interface JoinHost extends UploadHost {
 
 export class TcpJoin implements SocketWatcher {
   /** Called once with 0 or `-errno`, when the host's connect(2) has answered. */
-  onAnswer: ((error: number) => void) | null = null
+  onConnectResult: ((error: number) => void) | null = null
   /** A close waits for data that the server has not taken yet. */
   isAwaited = false
   inner: TcpConnection | null = null
@@ -46,7 +46,7 @@ export class TcpJoin implements SocketWatcher {
   private hasReadAll = false
   private hasSentFin = false
   /** The inner connection is over, and all its data was taken. */
-  private isInnerOver = false
+  private isInnerFinished = false
   private timer: Timer | null = null
   private retryUs = RETRY_US
   private lingerMark = Number.NaN
@@ -61,7 +61,7 @@ export class TcpJoin implements SocketWatcher {
 
   /** 0 if the host has all that the program sent; otherwise a number that changes while the server reads. */
   get unfinished(): number {
-    if (this.onAnswer !== null || this.hasSentFin) return 0
+    if (this.onConnectResult !== null || this.hasSentFin) return 0
     return 1 + (this.inner?.bytesRead ?? 0) + this.host.sockets.calls.socketUnsent(this.fd)
   }
 
@@ -81,9 +81,9 @@ export class TcpJoin implements SocketWatcher {
 
   ready(events: number): void {
     this.events |= events
-    const { onAnswer } = this
-    if (onAnswer === null) return this.move()
-    this.onAnswer = null
+    const { onConnectResult: onAnswer } = this
+    if (onAnswer === null) return this.pump()
+    this.onConnectResult = null
     if ((events & FAILED) !== 0) this.error = this.host.sockets.calls.socketError(this.fd)
     // With these errors the server has accepted, and may have sent data before its reset.
     onAnswer(this.error === -ERRNO.ECONNRESET || this.error === -ERRNO.EPIPE ? 0 : this.error)
@@ -93,15 +93,15 @@ export class TcpJoin implements SocketWatcher {
   begin(inner: TcpConnection): void {
     this.inner = inner
     this.upload = new TcpUpload(this.host, inner)
-    inner.onReadable = inner.onConnect = inner.onWritable = inner.onEnd = () => this.move()
+    inner.onReadable = inner.onConnect = inner.onWritable = inner.onEnd = () => this.pump()
     inner.onClosed = () => {
-      this.isInnerOver = true
-      this.move()
+      this.isInnerFinished = true
+      this.pump()
     }
-    this.move()
+    this.pump()
   }
 
-  private move(): void {
+  private pump(): void {
     const { inner } = this
     if (inner === null || this.fd < 0) return
     const hasWrittenAll = this.send(inner, this.upload!)
@@ -114,7 +114,7 @@ export class TcpJoin implements SocketWatcher {
       const left = undelivered(inner)
       return this.resetAfter(this.hasReadAll && left === 0, inner.bytesWritten - left)
     }
-    const isFlushed = hasWrittenAll && this.isInnerOver
+    const isFlushed = hasWrittenAll && this.isInnerFinished
     if ((this.events & FAILED) !== 0 || (reason === 'done' && isFlushed)) this.close()
     else if (reason !== 'done') {
       const left = this.host.sockets.calls.socketUnsent(this.fd)
@@ -168,10 +168,10 @@ export class TcpJoin implements SocketWatcher {
   private receive(inner: TcpConnection): boolean {
     const { sockets, counters } = this.host
     const { arena } = inner.stream.runtime
-    const room = inner.closeReason === null ? windowRoom(inner.stream) : 0
-    if (room === 0) return false
-    const each = Math.min(room, this.isBulk && arena.spares(LARGE_BYTES) ? LARGE_BYTES : SMALL_BYTES)
-    const wanted = this.isBulk ? Math.min(BLOCKS_PER_READ, (room / each) | 0) : 1
+    const windowBytes = inner.closeReason === null ? windowRoom(inner.stream) : 0
+    if (windowBytes === 0) return false
+    const each = Math.min(windowBytes, this.isBulk && arena.spares(LARGE_BYTES) ? LARGE_BYTES : SMALL_BYTES)
+    const wanted = this.isBulk ? Math.min(BLOCKS_PER_READ, (windowBytes / each) | 0) : 1
     let count = 0
     for (; count < wanted && arena.spares(each + HEADROOM_BYTES); count++) {
       offered[count] = allocb(arena, each, HEADROOM_BYTES)
@@ -190,7 +190,7 @@ export class TcpJoin implements SocketWatcher {
       return false
     }
     // A short read has emptied the socket, unless it stopped at an end or at urgent data.
-    if (got < count * each && (this.events & (PEER_ENDED | FAILED | URGENT)) === 0) this.events &= ~READABLE
+    if (got < count * each && (this.events & (PEER_CLOSED | FAILED | URGENT)) === 0) this.events &= ~READABLE
     this.isBulk = got >= Math.min(each, SMALL_BYTES)
     counters['bytes-in'] += got
     return inner.putmsg(mp)
@@ -218,7 +218,7 @@ export class TcpJoin implements SocketWatcher {
 
   private retry(): void {
     const { timers, recent } = this.inner!.stream.runtime
-    this.timer ??= new Timer(this.move.bind(this))
+    this.timer ??= new Timer(this.pump.bind(this))
     if (this.timer.armed) return
     timers.arm(this.timer, instant(recent[0]! + this.retryUs))
     this.retryUs = Math.min(2 * this.retryUs, RETRY_MAX_US)

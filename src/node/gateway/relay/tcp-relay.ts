@@ -13,12 +13,12 @@
 import { type CountersOf, declareCounters, TALLY } from '../../../stack/base/counter-classes.ts'
 import { ERRNO } from '../../../stack/host/host-error.ts'
 import { SOCK_STREAM } from '../../../stack/host/socket-calls.ts'
-import { foreignOf, type HeldSyn, type UnreachableKind } from '../../../stack/inet/foreign.ts'
+import { enableForeignAddresses, type HeldSyn, type UnreachableKind } from '../../../stack/inet/foreign.ts'
 import { TcpConnection } from '../../../stack/socket/tcp/connection.ts'
 import type { InetNetwork } from '../../network/inet-network.ts'
 import { GATEWAY_FULL } from '../counters.ts'
 import type { FlowModule, FlowVerdict, GatewayContext, GatewayFlow, GatewayPart } from '../types.ts'
-import { EDGES, HostSockets, PEER_ENDED, READABLE, URGENT, WRITABLE } from './host-sockets.ts'
+import { EDGE_TRIGGERED, HostSockets, PEER_CLOSED, READABLE, URGENT, WRITABLE } from './host-sockets.ts'
 import { type JoinHost, TcpJoin } from './tcp-join.ts'
 
 const COUNTERS = declareCounters({
@@ -69,7 +69,7 @@ export class TcpRelay implements GatewayPart {
     this.counts = context.node.runtime.drops.counters(COUNTERS, 'gateway')
     const { node, limits } = context
     this.context = context
-    this.syns = foreignOf((node.network as InetNetwork).stack).listen(syn => this.judge(syn), {
+    this.syns = enableForeignAddresses((node.network as InetNetwork).stack).listen(syn => this.decide(syn), {
       heldMax: limits.waitingSyns,
       onFull: () =>
         this.warnFull(`${limits.waitingSyns} attempts wait for an answer (limits.waitingSyns, or --limit)`),
@@ -128,7 +128,7 @@ export class TcpRelay implements GatewayPart {
     this.context.warnOnce('gateway.full', `the gateway refuses connections, because ${reason}`)
   }
 
-  private judge(syn: HeldSyn): void {
+  private decide(syn: HeldSyn): void {
     const { address, port } = syn.local
     const flow: GatewayFlow = {
       protocol: 'tcp',
@@ -138,15 +138,15 @@ export class TcpRelay implements GatewayPart {
       sourcePort: syn.remote.port,
     }
     const verdict = this.context.decide(flow)
-    if (!(verdict instanceof Promise)) return this.follow(syn, flow, verdict)
-    let isGone = false
+    if (!(verdict instanceof Promise)) return this.applyVerdict(syn, flow, verdict)
+    let isAborted = false
     syn.onGone = () => {
-      isGone = true
+      isAborted = true
     }
-    void verdict.then(late => isGone || this.follow(syn, flow, late))
+    void verdict.then(late => isAborted || this.applyVerdict(syn, flow, late))
   }
 
-  private follow(syn: HeldSyn, flow: GatewayFlow, verdict: FlowVerdict): void {
+  private applyVerdict(syn: HeldSyn, flow: GatewayFlow, verdict: FlowVerdict): void {
     if (verdict.action === 'drop') return syn.drop()
     if (verdict.action === 'refuse' || !this.hasRoom()) return syn.refuse()
     if (verdict.action === 'pass') return this.connect(syn, flow, verdict)
@@ -160,9 +160,11 @@ export class TcpRelay implements GatewayPart {
   private connect(syn: HeldSyn, flow: GatewayFlow, verdict: FlowVerdict & { action: 'pass' }): void {
     const { node, options } = this.context
     const { address, port, modules } = verdict
-    const [next, ...others] = verdict.others
+    const [next, ...fallbacks] = verdict.others
     const tryNext =
-      next === undefined ? null : () => this.connect(syn, flow, { ...verdict, address: next, others })
+      next === undefined
+        ? null
+        : () => this.connect(syn, flow, { ...verdict, address: next, others: fallbacks })
     const fail = tryNext ?? ((errno: number) => this.reject(syn, errno))
     if (options.outside?.carries(address))
       return options.outside.connect(
@@ -177,21 +179,21 @@ export class TcpRelay implements GatewayPart {
     if (fd < 0) return fail(-fd)
     const join = new TcpJoin(this.host, fd)
     syn.onGone = () => join.close()
-    join.onAnswer = error => {
+    join.onConnectResult = error => {
       if (error === 0) return this.accept(syn, flow, modules, inner => join.begin(inner))
       join.close()
       fail(-error)
     }
-    const begun = calls.socketConnect(fd, address, port)
-    const error = begun === 0 || begun === -ERRNO.EINPROGRESS ? this.watch(fd, join) : begun
-    if (error !== 0) join.onAnswer(error)
+    const result = calls.socketConnect(fd, address, port)
+    const error = result === 0 || result === -ERRNO.EINPROGRESS ? this.watch(fd, join) : result
+    if (error !== 0) join.onConnectResult(error)
   }
 
   private watch(fd: number, join: TcpJoin): number {
     const { sockets } = this.host
     this.joins.add(join)
     sockets.calls.packetOption(fd, SOL_TCP, TCP_NODELAY, 1)
-    return sockets.watch(fd, join, READABLE | WRITABLE | URGENT | PEER_ENDED | EDGES)
+    return sockets.watch(fd, join, READABLE | WRITABLE | URGENT | PEER_CLOSED | EDGE_TRIGGERED)
   }
 
   private reject(syn: HeldSyn, errno: number): void {

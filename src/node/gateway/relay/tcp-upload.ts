@@ -20,7 +20,7 @@ export interface UploadHost {
   readonly counters: Record<'bytes-out' | 'parked-bytes', number>
 }
 
-const keep = (): void => {}
+const noFree = (): void => {}
 
 export class TcpUpload {
   private readonly host: UploadHost
@@ -88,7 +88,7 @@ export class TcpUpload {
     const { pieces, receiveBytes } = this.parked!
     const { sockets, counters } = this.host
     for (let chunk = pieces[0]; chunk !== undefined; chunk = pieces[0]) {
-      const mp = esballoc(this.inner.stream.runtime.arena, chunk, keep)
+      const mp = esballoc(this.inner.stream.runtime.arena, chunk, noFree)
       if (mp === null) return -ERRNO.ENOBUFS
       const written = sockets.write(fd, mp)
       freeb(mp)

@@ -8,7 +8,7 @@ import { messageFrom, readMessage } from '../../../stack/streams/mblk/pullup.ts'
 import * as path from '../../../stack/transport/path-errors.ts'
 import { PingFlow } from './ping.ts'
 import type { DatagramContext } from './udp-flow.ts'
-import { OutwardFlow } from './udp-outward.ts'
+import { OutboundFlow } from './udp-outbound.ts'
 
 /** Errors that are passed on to the program. */
 const ERRORS = [
@@ -21,19 +21,19 @@ const ERRORS = [
 ]
 
 /** Each side has its own arena, so a datagram crosses as a copy. */
-function bytesOf(data: Mblk | null): Uint8Array {
+function copyBytes(data: Mblk | null): Uint8Array {
   const bytes = new Uint8Array(data === null ? 0 : messageBytes(data))
   if (data !== null) readMessage(data, 0, bytes, 0, bytes.length, 'edge')
   return bytes
 }
 
-function messageOf({ gateway, counters }: DatagramContext, bytes: Uint8Array): Mblk | null {
+function toMessage({ gateway, counters }: DatagramContext, bytes: Uint8Array): Mblk | null {
   const mp = messageFrom(gateway.node.runtime.arena, bytes, 0, bytes.length, 'edge')
   if (mp === null) counters['no-buffers']++
   return mp
 }
 
-export class NodeUdpFlow extends OutwardFlow {
+export class NodeUdpFlow extends OutboundFlow {
   private endpoint: UdpEndpoint | null = null
 
   protected override toHost(data: Mblk): void {
@@ -44,10 +44,10 @@ export class NodeUdpFlow extends OutwardFlow {
       this.endpoint ??= this.openEndpoint(verdict.address, verdict.port)
       this.drop(
         data,
-        this.endpoint.sendOwned(bytesOf(data), null, () => {}) ? 'datagrams-out' : 'send-failed',
+        this.endpoint.sendOwned(copyBytes(data), null, () => {}) ? 'datagrams-out' : 'send-failed',
       )
     } catch {
-      this.answerError(data, path.ERROR_NET_UNREACHABLE, false)
+      this.sendIcmpError(data, path.ERROR_NET_UNREACHABLE, false)
     }
   }
 
@@ -58,12 +58,16 @@ export class NodeUdpFlow extends OutwardFlow {
       connect: { address, port },
     })
     const fail = (code?: string): void => {
-      const quoted = messageOf(shared, bytesOf(null))
+      const quoted = toMessage(shared, copyBytes(null))
       if (quoted !== null)
-        this.answerError(quoted, ERRORS.find(each => path.errorMeaning(each).error === code) ?? 0, false)
+        this.sendIcmpError(
+          quoted,
+          ERRORS.find(each => path.describePathError(each).error === code) ?? 0,
+          false,
+        )
     }
     endpoint.onMessage = mp => {
-      const data = messageOf(shared, bytesOf(mp.cont))
+      const data = toMessage(shared, copyBytes(mp.cont))
       freemsg(mp)
       // The defaults, in place of the hop limit and traffic class of the host's latest datagram.
       shared.host.words.fill(0)
@@ -90,7 +94,7 @@ export class NodePingFlow extends PingFlow {
     const { verdict, shared } = this
     if (verdict?.action !== 'pass' || !shared.gateway.options.outside!.carries(verdict.address))
       return super.toHost(data)
-    const request = bytesOf(data)
+    const request = copyBytes(data)
     this.drop(data, 'datagrams-out')
     void shared.gateway.options
       .outside!.ping(
@@ -101,13 +105,13 @@ export class NodePingFlow extends PingFlow {
       )
       .then(result => {
         if (result === null || result.kind === 'timeout' || shared.ip.isClosed) return
-        const echo = messageOf(shared, request)
+        const echo = toMessage(shared, request)
         if (echo === null) return
         if (result.kind === 'reply') this.toGuest(echo, result.ttl, 0)
         else
-          this.answerError(
+          this.sendIcmpError(
             echo,
-            ERRORS.find(each => path.errorMeaning(each).text === result.reason) ?? 0,
+            ERRORS.find(each => path.describePathError(each).text === result.reason) ?? 0,
             false,
           )
       })

@@ -14,7 +14,7 @@ import type { SocketHost } from '../../../stack/socket/host.ts'
 import { acceptSocket } from '../../../stack/socket/net/socket.ts'
 import { relay } from '../../../stack/socket/relay.ts'
 import { TcpConnection } from '../../../stack/socket/tcp/connection.ts'
-import type { UnaskedDrops } from '../../../stack/streams/health/drops.ts'
+import type { UnintendedDrops } from '../../../stack/streams/health/drops.ts'
 import type { EventLog } from '../../base/event-log.ts'
 import { attachToNode } from '../../control/attach-to-node.ts'
 import { ControlClient } from '../../control/client.ts'
@@ -53,7 +53,7 @@ export class OutsideNode {
   /** Connections that ended with unsent data while a close waited for them. */
   broken = 0
   /** True once the node has ended. A node that starts again is another one. */
-  isGone = false
+  hasEnded = false
   readonly client: IpcClient
   readonly dns: NodeDns
   private readonly control: ControlClient
@@ -77,7 +77,7 @@ export class OutsideNode {
     const client = await attachToNode(control)
     const outside = new OutsideNode(control, client)
     client.onDown = () => {
-      outside.isGone = true
+      outside.hasEnded = true
       events?.add(
         'warn',
         'gateway.node-gone',
@@ -123,7 +123,7 @@ export class OutsideNode {
     syn.onGone = () => {
       this.open.get(outer)?.resetAndDestroy()
       outer.abort()
-      this.forget(outer)
+      this.untrack(outer)
     }
     outer.onClosed = (reason, error) => {
       const kind = UNREACHABLE[error?.code ?? '']
@@ -139,12 +139,12 @@ export class OutsideNode {
   }
 
   /** Carries a connection that the node has accepted to the program, which `inner` is calling. */
-  carryInward(outer: TcpConnection, inside: SocketHost, inner: TcpConnection): void {
+  relayInbound(outer: TcpConnection, inside: SocketHost, inner: TcpConnection): void {
     const join = this.hold(outer, inside)
     inner.onConnect = () => join(inner)
     inner.onClosed = () => {
       this.open.get(outer)?.resetAndDestroy()
-      this.forget(outer)
+      this.untrack(outer)
     }
   }
 
@@ -158,11 +158,11 @@ export class OutsideNode {
     return inner => {
       // Binds the send buffer to the program's window.
       windowRoom(inner.stream)
-      void relay(acceptSocket(inside, inner, SOCKET_OPTIONS).unref(), socket).then(() => this.forget(outer))
+      void relay(acceptSocket(inside, inner, SOCKET_OPTIONS).unref(), socket).then(() => this.untrack(outer))
     }
   }
 
-  private forget(outer: TcpConnection): void {
+  private untrack(outer: TcpConnection): void {
     const socket = this.open.get(outer)
     if (socket && this.awaited.has(socket) && !socket.writableFinished) this.broken++
     this.open.delete(outer)
@@ -170,18 +170,23 @@ export class OutsideNode {
   }
 
   /** Sends one echo request. @returns null if the node was not asked, or is gone */
-  async ping(address: string, bytes: number, ttl: number, drops: UnaskedDrops): Promise<EchoResult | null> {
+  async ping(
+    address: string,
+    bytes: number,
+    ttl: number,
+    drops: UnintendedDrops,
+  ): Promise<EchoResult | null> {
     if (this.pings.size >= PINGS_MAX) {
       this.counters['pings-full']++
       drops.at(LIMITS, 'gateway').pings++
       return null
     }
-    const ending = new AbortController()
-    this.pings.add(ending)
-    const lines = this.control.ping({ address, bytes, ttl, count: 1, timeoutMs: PING_MS }, ending.signal)
+    const controller = new AbortController()
+    this.pings.add(controller)
+    const lines = this.control.ping({ address, bytes, ttl, count: 1, timeoutMs: PING_MS }, controller.signal)
     const first = await lines.next().catch(() => null)
     await lines.return(null)
-    this.pings.delete(ending)
+    this.pings.delete(controller)
     return first?.value ?? null
   }
 
@@ -192,9 +197,9 @@ export class OutsideNode {
   }
 
   get behind(): number {
-    const behind = [...this.open.values()].filter(socket => socket?.writableLength)
-    for (const socket of behind) this.awaited.add(socket!)
-    return behind.length
+    const lagging = [...this.open.values()].filter(socket => socket?.writableLength)
+    for (const socket of lagging) this.awaited.add(socket!)
+    return lagging.length
   }
 
   close(): Promise<void> {

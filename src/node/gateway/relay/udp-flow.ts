@@ -1,11 +1,11 @@
 /** The datagrams between one port of the guest and one peer outside. */
 
 import {
-  ASKED,
   declareCounters,
   NO_MEMORY,
   OVERRUN,
   PROTOCOL,
+  REQUESTED,
   SPLIT,
   TALLY,
 } from '../../../stack/base/counter-classes.ts'
@@ -25,8 +25,8 @@ export const DATAGRAM_COUNTERS = declareCounters({
   'datagrams-out': TALLY,
   'datagrams-in': TALLY,
   'errors-in': TALLY,
-  refused: ASKED,
-  dropped: ASKED,
+  refused: REQUESTED,
+  dropped: REQUESTED,
   'not-unicast': PROTOCOL,
   'flows-full': GATEWAY_FULL,
   'waiting-full': OVERRUN,

@@ -54,7 +54,7 @@ export function withRequest(data: Mblk, tuple: Int32Array, protocol: number): Mb
 }
 
 /** Makes an ICMP error. @param sent - the guest's message from its transport header on; its IP header is rebuilt */
-export function errorAbout(sent: Mblk, tuple: Int32Array, error: number, mtu: number): Mblk | null {
+export function icmpErrorFor(sent: Mblk, tuple: Int32Array, error: number, mtu: number): Mblk | null {
   const family = tuple[unit.FAMILY]!
   const protocol = tuple[unit.PROTOCOL]!
   const size = messageBytes(sent)

@@ -10,8 +10,8 @@
 
 import { formatAddress } from '../../../stack/base/address/address.ts'
 import { IPPROTO_UDP } from '../../../stack/base/wire.ts'
-import { localhostBeside } from '../../../stack/host/guest/subnets.ts'
-import { type ForeignAddresses, foreignOf } from '../../../stack/inet/foreign.ts'
+import { localhostAlias } from '../../../stack/host/guest/subnets.ts'
+import { enableForeignAddresses, type ForeignAddresses } from '../../../stack/inet/foreign.ts'
 import { REC_OWN, REC_PORTS, TupleTable } from '../../../stack/inet/tcp/tables/tuple-table.ts'
 import { icmpIdentifier } from '../../../stack/inet/wire/icmp.ts'
 import { localOf, remoteOf, UdpEndpoint } from '../../../stack/socket/endpoint.ts'
@@ -28,7 +28,7 @@ import { HostSockets } from './host-sockets.ts'
 import { PingFlow } from './ping.ts'
 import { NodePingFlow, NodeUdpFlow } from './through-flows.ts'
 import { DATAGRAM_COUNTERS, type DatagramContext, type RelayedFlow } from './udp-flow.ts'
-import { OutwardFlow } from './udp-outward.ts'
+import { OutboundFlow } from './udp-outbound.ts'
 import { TUPLE_WORDS } from './udp-packets.ts'
 
 const SWEEP_SECONDS = 5
@@ -47,7 +47,7 @@ class RelayedFlows extends TupleTable {
     const at = this.allocate()
     this.words.set(flow.tuple.subarray(unit.REMOTE), at)
     this.words[at + REC_PORTS] = portsAt(flow.tuple, 0)
-    this.enter(at)
+    this.insert(at)
     this.flows.set(at, flow)
   }
 
@@ -73,8 +73,8 @@ export class UdpRelay implements GatewayPart, DatagramContext {
   readonly foreign: ForeignAddresses
   readonly ip: Stream
   /** Each direction has its own table, so that clients outside cannot use up the guest's flows. */
-  readonly inward: RelayedFlows
-  readonly outward: RelayedFlows
+  readonly inbound: RelayedFlows
+  readonly outbound: RelayedFlows
   waitingBytes = 0
   private readonly endpoint: UdpEndpoint
   private sweep: NodeJS.Timeout | null
@@ -85,8 +85,8 @@ export class UdpRelay implements GatewayPart, DatagramContext {
     this.counters = runtime.drops.counters(DATAGRAM_COUNTERS, 'gateway')
     this.sockets = HostSockets.acquire(loop)
     this.host = new HostDatagrams(this.sockets, runtime.arena, this.counters)
-    this.inward = new RelayedFlows(REC_OWN, runtime.identity.int32())
-    this.outward = new RelayedFlows(REC_OWN, runtime.identity.int32())
+    this.inbound = new RelayedFlows(REC_OWN, runtime.identity.int32())
+    this.outbound = new RelayedFlows(REC_OWN, runtime.identity.int32())
     this.ip = Stream.open(runtime, 'ip', { name: 'ip-gateway' })
     // IP returns the requests that it refuses, and counts them.
     this.ip.onReadable = () => {
@@ -96,9 +96,9 @@ export class UdpRelay implements GatewayPart, DatagramContext {
     this.endpoint = UdpEndpoint.open(runtime, options, 'udp-gateway')
     this.endpoint.stream.release()
     this.endpoint.onMessage = mp => this.fromGuest(mp)
-    this.foreign = foreignOf((network as InetNetwork).stack)
-    this.foreign.narrowLinks([...gateway.guestAddresses, ...gateway.addresses.map(localhostBeside)])
-    this.foreign.takeEveryPort(this.endpoint.stream)
+    this.foreign = enableForeignAddresses((network as InetNetwork).stack)
+    this.foreign.narrowLinks([...gateway.guestAddresses, ...gateway.addresses.map(localhostAlias)])
+    this.foreign.bindAllPorts(this.endpoint.stream)
     this.sweep = setInterval(() => this.age(SWEEP_SECONDS), 1000 * SWEEP_SECONDS).unref()
   }
 
@@ -113,7 +113,7 @@ export class UdpRelay implements GatewayPart, DatagramContext {
       this.counters['not-unicast']++
       freemsg(data)
     } else {
-      const flow = this.outward.get(words, at) ?? this.inward.get(words, at) ?? this.begin(mp)
+      const flow = this.outbound.get(words, at) ?? this.inbound.get(words, at) ?? this.openFlow(mp)
       flow.idleSeconds = 0
       flow.hopLimit = words[at + unit.HOP_LIMIT] || 1
       flow.trafficClass = words[at + unit.TRAFFIC_CLASS]!
@@ -123,18 +123,18 @@ export class UdpRelay implements GatewayPart, DatagramContext {
     freemsg(mp)
   }
 
-  private begin(mp: Mblk): OutwardFlow {
+  private openFlow(mp: Mblk): OutboundFlow {
     const tuple = mp.dblk.arena.words.slice(mp.rptr >> 2, (mp.rptr >> 2) + TUPLE_WORDS)
-    const asked: GatewayFlow = {
+    const requested: GatewayFlow = {
       protocol: tuple[unit.PROTOCOL] === IPPROTO_UDP ? 'udp' : 'icmp',
       address: formatAddress(localOf(mp)),
       port: tuple[unit.LOCAL_PORT]!,
       sourceAddress: formatAddress(remoteOf(mp)),
       sourcePort: tuple[unit.REMOTE_PORT]!,
     }
-    const [Udp, Ping] = this.gateway.options.outside ? [NodeUdpFlow, NodePingFlow] : [OutwardFlow, PingFlow]
-    const flow = new (asked.protocol === 'udp' ? Udp : Ping)(this, tuple, asked)
-    if (this.admit(this.outward, flow)) flow.decide()
+    const [Udp, Ping] = this.gateway.options.outside ? [NodeUdpFlow, NodePingFlow] : [OutboundFlow, PingFlow]
+    const flow = new (requested.protocol === 'udp' ? Udp : Ping)(this, tuple, requested)
+    if (this.admit(this.outbound, flow)) flow.decide()
     else flow.settle({ action: 'refuse' })
     return flow
   }
@@ -153,14 +153,14 @@ export class UdpRelay implements GatewayPart, DatagramContext {
   }
 
   private age(seconds: number): void {
-    this.counters.expired += this.inward.age(seconds) + this.outward.age(seconds)
+    this.counters.expired += this.inbound.age(seconds) + this.outbound.age(seconds)
   }
 
   close(): void {
     if (this.sweep === null) return
     clearInterval(this.sweep)
     this.sweep = null
-    this.outward.age(Number.POSITIVE_INFINITY)
+    this.outbound.age(Number.POSITIVE_INFINITY)
     this.endpoint.close()
     this.ip.close()
     this.sockets.release()

@@ -2,7 +2,7 @@
 
 import { appendFileSync, existsSync, statSync, writeFileSync } from 'node:fs'
 import { StackError } from '../../../stack/base/errors.ts'
-import { encodingOf } from '../../../stack/base/text/decode.ts'
+import { detectEncoding } from '../../../stack/base/text/decode.ts'
 import { readFileBytes, readTextFile } from '../../../stack/host/file/text-file.ts'
 import { parseRule, shortened } from './rules.ts'
 
@@ -15,8 +15,8 @@ export const formatRulesFile = (rules: readonly string[]): string =>
 
 /** A file without a version is of version 1. @throws StackError `ERR_BAD_CONFIG` */
 export function parseRulesFile(text: string, file: string): string[] {
-  return text.split('\n').flatMap((whole, index) => {
-    const line = whole.split('#')[0]!
+  return text.split('\n').flatMap((rawLine, index) => {
+    const line = rawLine.split('#')[0]!
     const bad = (at: number, message: string, hint: string): StackError =>
       new StackError('ERR_BAD_CONFIG', `${file}:${index + 1}:${at + 1}: ${message}`, { hint })
     const version = /^version:?\s+(\S+)$/i.exec(line.trim())?.[1]
@@ -58,7 +58,7 @@ export function openRulesFile(file: string): (rules: readonly string[]) => numbe
     if (added.length === 0) return 0
     const end = text.includes('\r\n') ? '\r\n' : '\n'
     const lines = (text.endsWith('\n') ? '' : end) + added.join(end) + end
-    if (encodingOf(readFileBytes(file, { maxBytes: BYTES_MAX })) === 'UTF-8') appendFileSync(file, lines)
+    if (detectEncoding(readFileBytes(file, { maxBytes: BYTES_MAX })) === 'UTF-8') appendFileSync(file, lines)
     else writeFileSync(file, text + lines)
     return added.length
   }

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, it, onTestFinished } from 'vitest'
-import { NameMemory } from '../names/dns-memory.ts'
+import { NameMemory } from '../names/name-cache.ts'
 import { isAllowed, matchesName, parseRule, type RuleTarget } from './rules.ts'
 import { formatRulesFile, openRulesFile, parseRulesFile, readAllowed } from './rules-file.ts'
 import { DestinationList } from './rules-list.ts'
@@ -158,12 +158,12 @@ describe('gateway: the memory of names', () => {
 
   it('never gives an invented address to a second name', () => {
     const memory = new NameMemory(2)
-    expect(words('a b c a').map(name => memory.invent(name, 4))).toEqual([
+    expect(words('a b c a').map(name => memory.synthesize(name, 4))).toEqual([
       '198.18.0.1',
       '198.18.0.2',
       null,
       '198.18.0.1',
     ])
-    expect(memory.namesOf(memory.invent('b', 6)!)).toEqual(['b'])
+    expect(memory.namesOf(memory.synthesize('b', 6)!)).toEqual(['b'])
   })
 })

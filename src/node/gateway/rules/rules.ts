@@ -58,8 +58,8 @@ export function parseRule(text: string, portProtocol: 'tcp' | null = 'tcp'): Des
       hint: HINT,
     })
   if (text.includes('://')) throw bad('is a URL')
-  const [, place = '', protocol] = /^(.*?)(?:\/(tcp|udp|icmp|dns))?$/s.exec(text.trim().toLowerCase())!
-  const [hostText = place, portText] = splitHostPort(place, 'anyPort')
+  const [, hostPort = '', protocol] = /^(.*?)(?:\/(tcp|udp|icmp|dns))?$/s.exec(text.trim().toLowerCase())!
+  const [hostText = hostPort, portText] = splitHostPort(hostPort, 'anyPort')
   const host = parseHost(hostText)
   if (host === null) throw bad('has no valid name, address or prefix')
   if (typeof host !== 'string') {
@@ -148,17 +148,17 @@ export function matchesRules(
   test: RuleTest = () => true,
 ): boolean {
   const index = indexOf(rules)
-  const fits: RuleTest = rule =>
+  const matches: RuleTest = rule =>
     (rule.protocol ?? protocol) === protocol &&
     (rule.ports === null || (port >= rule.ports[0] && port <= rule.ports[1])) &&
     test(rule)
-  if (index.get('*')?.some(fits) || names.some(name => someForName(index, name, fits))) return true
+  if (index.get('*')?.some(matches) || names.some(name => someForName(index, name, matches))) return true
   const parsed = parseAddress(address)
   return [parsed, parsed?.family === 6 ? embeddedV4(parsed) : null].some(
     one =>
       one !== null &&
-      (index.get(formatAddress(one))?.some(fits) ||
-        index.get(PREFIXES)?.some(rule => fits(rule) && prefixContains(rule.host as Prefix, one))),
+      (index.get(formatAddress(one))?.some(matches) ||
+        index.get(PREFIXES)?.some(rule => matches(rule) && prefixContains(rule.host as Prefix, one))),
   )
 }
 

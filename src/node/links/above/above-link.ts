@@ -9,7 +9,7 @@ import { LinkControl } from '../../../stack/host/netlink/links.ts'
 import type { Shim } from '../../../stack/host/shim.ts'
 import { getSysctl, setSysctl } from '../../../stack/host/sysctl.ts'
 import { ephemeralRangeOf, KernelAbove } from '../../../stack/inet/above/kernel-above.ts'
-import { type KernelView, kernelViewOf } from '../../../stack/inet/above/kernel-view.ts'
+import { buildKernelView, type KernelView } from '../../../stack/inet/above/kernel-view.ts'
 import type { PortRange } from '../../../stack/transport/ephemeral-ports.ts'
 import { KERNEL_PORTS_BYTES } from '../../../stack/transport/kernel-ports.ts'
 import { unless } from '../../base/attempt.ts'
@@ -56,7 +56,7 @@ export function putKernelAbove(network: Network, shim: Shim, config: DeviceLinkC
   try {
     const above = new KernelAbove(stack, { link: config.name, ports, hasIpv6: site.hasIpv6 })
     ends.push(() => above.close())
-    if (isFirstProcessor(runtime)) ends.push(leadKernel(above, site))
+    if (isFirstProcessor(runtime)) ends.push(mirrorToKernel(above, site))
     return end
   } catch (error) {
     end()
@@ -65,43 +65,43 @@ export function putKernelAbove(network: Network, shim: Shim, config: DeviceLinkC
 }
 
 /** Gives the kernel the stack's addresses and routes, now and after each change. @returns a function that ends it */
-function leadKernel({ ip, link, groups }: KernelAbove, site: PlaceholderSite): () => void {
+function mirrorToKernel({ ip, link, groups }: KernelAbove, site: PlaceholderSite): () => void {
   const { shim, namespace, device, range } = site
   const families = site.hasIpv6 ? ([4, 6] as const) : ([4] as const)
-  const view = (): KernelView => kernelViewOf(ip, link, families)
+  const view = (): KernelView => buildKernelView(ip, link, families)
   setSysctl(shim, namespace, 'net.ipv4.ip_local_port_range', `${range.first} ${range.last}`)
   using first = new LinkControl(shim, namespace)
   const kernel = new KernelAddresses(first, first.get(device).index, site.hasIpv6)
   const isInherited = kernel.inherit(first, device)
   // The node opens its other links in this turn. A former node's sockets must not lose their addresses meanwhile.
-  if (!isInherited) kernel.follow(first, view())
-  else for (const family of families) groups.ask(family)
+  if (!isInherited) kernel.sync(first, view())
+  else for (const family of families) groups.sendQuery(family)
   let isDue = false
-  let isOver = false
-  const follow = (): void => {
+  let isStopped = false
+  const sync = (): void => {
     isDue = false
-    if (isOver || !link.up) return
+    if (isStopped || !link.up) return
     try {
-      groups.followLinks()
+      groups.syncLinks()
       const wanted = view()
       if (kernel.has(wanted)) return
       using control = new LinkControl(shim, namespace)
-      kernel.follow(control, wanted)
+      kernel.sync(control, wanted)
     } catch (error) {
       site.warn(`the kernel lacks an address or a route of the node: ${(error as Error).message}`)
     }
   }
-  const changed = (): void => {
-    if (!link.up) kernel.doubt()
-    if (!isDue) queueMicrotask(follow)
+  const onChange = (): void => {
+    if (!link.up) kernel.invalidate()
+    if (!isDue) queueMicrotask(sync)
     isDue = true
   }
   const { watchers } = ip.destinations
-  watchers.push(changed)
-  changed()
+  watchers.push(onChange)
+  onChange()
   return () => {
-    isOver = true
-    watchers.splice(watchers.indexOf(changed), 1)
+    isStopped = true
+    watchers.splice(watchers.indexOf(onChange), 1)
     try {
       using control = new LinkControl(shim, namespace)
       kernel.removeRules(control)

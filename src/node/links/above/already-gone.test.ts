@@ -46,7 +46,7 @@ describe.each<[string, number[], (errno: number) => unknown]>([
     [ERRNO.ESRCH],
     errno => {
       const congestion = new PortCongestion('10.0.0.1', 5201, 'reno')
-      Object.assign(congestion, { copied: '' })
+      Object.assign(congestion, { copiedRoute: '' })
       congestion.remove({ request: refusal(errno) } as unknown as LinkControl)
     },
   ],
@@ -58,9 +58,9 @@ describe.each<[string, number[], (errno: number) => unknown]>([
       const control = { request } as unknown as LinkControl
       const kernel = new KernelAddresses(control, 1, false)
       const routes = new Map([['10.0.0.0/8', { source: '10.0.0.1', mtu: null }]])
-      kernel.follow(control, { addresses: new Map(), routes })
+      kernel.sync(control, { addresses: new Map(), routes })
       request.mockImplementation(refusal(errno))
-      kernel.follow(control, { addresses: new Map(), routes: new Map() })
+      kernel.sync(control, { addresses: new Map(), routes: new Map() })
     },
   ],
 ])('%s', (_, gone, act) => {

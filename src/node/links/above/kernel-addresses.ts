@@ -1,22 +1,22 @@
 /** Keeps the addresses, rules and routes of the kernel above a node equal to what the node's stack needs. */
 import { addressBytes, prefixBytes } from '../../../stack/base/address/address-bytes.ts'
-import { HostRefusal } from '../../../stack/host/host-error.ts'
+import { HostErrnoError } from '../../../stack/host/host-error.ts'
 import type { LinkControl } from '../../../stack/host/netlink/links.ts'
 import * as rt from '../../../stack/host/netlink/rtnetlink.ts'
 import { encodeLookupRule, type LookupRule } from '../../../stack/host/netlink/rules.ts'
-import type { KernelView, KernelWay } from '../../../stack/inet/above/kernel-view.ts'
+import type { KernelRouteAttributes, KernelView } from '../../../stack/inet/above/kernel-view.ts'
 import { unless } from '../../base/attempt.ts'
 
 /** The rules for the node's addresses come before that of the table `local`, which has priority 0 at first. */
 const [OWN_PRIORITY, LOCAL_PRIORITY] = [1, 2]
 /** The kernel's answers if an address or a route is gone already. */
-const GONE = ['ESRCH', 'EADDRNOTAVAIL', 'ENODEV', 'ENOENT'] as const
+const ALREADY_REMOVED = ['ESRCH', 'EADDRNOTAVAIL', 'ENODEV', 'ENOENT'] as const
 
-function remove(control: LinkControl, what: string, encode: (sequence: number) => Uint8Array): void {
+function remove(control: LinkControl, description: string, encode: (sequence: number) => Uint8Array): void {
   try {
-    control.request(`remove ${what}`, encode)
+    control.request(`remove ${description}`, encode)
   } catch (error) {
-    if (!HostRefusal.is(error, ...GONE)) throw error
+    if (!HostErrnoError.is(error, ...ALREADY_REMOVED)) throw error
   }
 }
 
@@ -32,14 +32,14 @@ function ruleOf(address: string): LookupRule {
   return { family: rt.familyOf(sentTo), priority: OWN_PRIORITY, table: 'main', sentTo }
 }
 
-const isSameWay = (a: KernelWay | null | undefined, b: KernelWay): boolean =>
+const isSameRoute = (a: KernelRouteAttributes | null | undefined, b: KernelRouteAttributes): boolean =>
   a?.source === b.source && a.mtu === b.mtu
 
 export class KernelAddresses {
   private readonly link: number
   /** What the kernel has, as in a {@link KernelView}. Null if the details are not known. */
   private readonly addresses = new Map<string, string | null>()
-  private readonly routes = new Map<string, KernelWay | null>()
+  private readonly routes = new Map<string, KernelRouteAttributes | null>()
 
   /** @param link - the index of the device */
   constructor(control: LinkControl, link: number, hasIpv6: boolean) {
@@ -62,7 +62,7 @@ export class KernelAddresses {
   }
 
   /** The kernel drops routes and IPv6 addresses when a device goes down. */
-  doubt(): void {
+  invalidate(): void {
     for (const known of [this.addresses, this.routes]) for (const key of known.keys()) known.set(key, null)
   }
 
@@ -71,25 +71,25 @@ export class KernelAddresses {
       addresses.size === this.addresses.size &&
       routes.size === this.routes.size &&
       [...addresses].every(([address, broadcast]) => this.addresses.get(address) === broadcast) &&
-      [...routes].every(([to, way]) => isSameWay(this.routes.get(to), way))
+      [...routes].every(([to, target]) => isSameRoute(this.routes.get(to), target))
     )
   }
 
   /** New addresses come first and old ones go last, because the kernel drops the routes that have one as a source. */
-  follow(control: LinkControl, view: KernelView): void {
+  sync(control: LinkControl, view: KernelView): void {
     const { link, addresses, routes } = this
     for (const [address, broadcast] of view.addresses)
       if (addresses.get(address) !== broadcast) this.add(control, address, broadcast)
-    for (const [to, way] of view.routes) {
-      if (isSameWay(routes.get(to), way)) continue
+    for (const [to, target] of view.routes) {
+      if (isSameRoute(routes.get(to), target)) continue
       const route = {
         to: prefixBytes(to),
         link,
-        source: addressBytes(way.source),
-        ...(way.mtu !== null && { mtu: way.mtu }),
+        source: addressBytes(target.source),
+        ...(target.mtu !== null && { mtu: target.mtu }),
       }
       control.request(`add the route to ${to}`, sequence => rt.encodeRouteAdd(sequence, route, true))
-      routes.set(to, way)
+      routes.set(to, target)
     }
     for (const to of routes.keys()) {
       if (view.routes.has(to)) continue

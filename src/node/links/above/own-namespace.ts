@@ -14,10 +14,10 @@ const IN6_ADDR_GEN_MODE_NONE = 1
 export function refuseSharedNamespace(control: LinkControl, device: string): void {
   const others = control.list().filter(({ name }) => name !== 'lo' && name !== device)
   const hardware = others.find(({ kind }) => kind === '')
-  const way = (others.some(({ up }) => up) ? control.routes() : []).find(
+  const defaultRoute = (others.some(({ up }) => up) ? control.routes() : []).find(
     route => route.isMain && route.to.endsWith('/0') && route.device !== device,
   )
-  if (hardware === undefined && way === undefined) return
+  if (hardware === undefined && defaultRoute === undefined) return
   const sign = hardware === undefined ? 'a default route' : `the interface ${hardware.name}`
   throw new StackError(
     'ERR_BAD_CONFIG',

@@ -82,7 +82,7 @@ export class Placeholders implements KernelPorts {
   take(holder: object, binding: PortBinding): boolean {
     const slot = portSlot(binding.protocol === 'udp', binding.port)
     this.release(holder)
-    const row = this.concernsKernel(binding) ? this.table.locked(() => this.keep(slot, binding)) : -1
+    const row = this.concernsKernel(binding) ? this.table.locked(() => this.reserve(slot, binding)) : -1
     this.table.markTaken(slot)
     if (row === null) return false
     if (row >= 0) this.rows.set(holder, row)
@@ -120,7 +120,7 @@ export class Placeholders implements KernelPorts {
   }
 
   /** @returns the row; -1 if the port is free but not kept; null if a program has it */
-  private keep(slot: number, binding: PortBinding): number | null {
+  private reserve(slot: number, binding: PortBinding): number | null {
     const { table } = this
     const key = keyOf(binding)
     const same = table.share(slot, other => other === key)
@@ -132,14 +132,15 @@ export class Placeholders implements KernelPorts {
       return own >= 0 ? own : null
     }
     const isEphemeral = binding.isEphemeral === true
-    const isKept = fd >= 0 && !isScarce(fd, isEphemeral) && !(isEphemeral && this.rows.size >= EPHEMERAL_MAX)
-    const row = isKept ? table.add(slot, key, fd) : -1
+    const isReserved =
+      fd >= 0 && !isScarce(fd, isEphemeral) && !(isEphemeral && this.rows.size >= EPHEMERAL_MAX)
+    const row = isReserved ? table.add(slot, key, fd) : -1
     if (row >= 0) return row
     if (fd >= 0) this.shim.fdClose(fd)
     if (!isEphemeral && !this.hasWarned) {
       this.hasWarned = true
-      const why = fd < 0 ? errnoName(-fd) : 'the node has too many ports or open files'
-      this.site.warn(`a Linux program could bind port ${binding.port} too, and would get nothing: ${why}`)
+      const reason = fd < 0 ? errnoName(-fd) : 'the node has too many ports or open files'
+      this.site.warn(`a Linux program could bind port ${binding.port} too, and would get nothing: ${reason}`)
     }
     return -1
   }

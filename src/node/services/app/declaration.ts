@@ -14,7 +14,7 @@ const module = v.pipe(
   v.description('The program, as a path relative to this file or the name of an installed package'),
 )
 
-const PROCESSORS = 'must be a number of threads, or all'
+const PROCESSORS_MESSAGE = 'must be a number of threads, or all'
 
 const options = v.pipe(
   v.optional(
@@ -31,8 +31,11 @@ const options = v.pipe(
           processors: v.pipe(
             v.optional(
               v.union(
-                [v.literal('all'), v.pipe(v.number(), v.integer(PROCESSORS), v.minValue(1, PROCESSORS))],
-                PROCESSORS,
+                [
+                  v.literal('all'),
+                  v.pipe(v.number(), v.integer(PROCESSORS_MESSAGE), v.minValue(1, PROCESSORS_MESSAGE)),
+                ],
+                PROCESSORS_MESSAGE,
               ),
               'all',
             ),

@@ -3,7 +3,7 @@
 import { declareCounters, plainCounters, TALLY } from '../../../stack/base/counter-classes.ts'
 import { loadAsMain, refuseWorkers } from '../../../stack/host/process/main-module.ts'
 import { expectProgram } from '../../../stack/host/process/uncaught.ts'
-import { putBehindNode } from '../../../stack/socket/behind-node.ts'
+import { interceptNodeSockets } from '../../../stack/socket/behind-node.ts'
 import type { SocketHost } from '../../../stack/socket/host.ts'
 import type { Server } from '../../../stack/socket/net/net.ts'
 import type { RunningService, ServiceContext } from '../declaration.ts'
@@ -33,12 +33,12 @@ export async function startApp({ module, args }: Program, context: ServiceContex
   }
   const servers = new Set<Server>()
   const counters = plainCounters(COUNTERS)
-  const giveSocketsBack = putBehindNode(host, server => {
+  const giveSocketsBack = interceptNodeSockets(host, server => {
     server.on('listening', () => servers.add(server)).on('close', () => servers.delete(server))
     server.on('connection', () => counters.connections++)
   })
   const allowWorkers = refuseWorkers()
-  const giveBack = (): void => {
+  const restore = (): void => {
     allowWorkers()
     giveSocketsBack()
   }
@@ -53,7 +53,7 @@ export async function startApp({ module, args }: Program, context: ServiceContex
     await waitForStart(load, context)
   } catch (error) {
     // If the start was given up, the program goes on loading, and must not listen on the machine's network.
-    void loading.then(giveBack, giveBack)
+    void loading.then(restore, restore)
     throw error
   }
   return {
@@ -61,6 +61,6 @@ export async function startApp({ module, args }: Program, context: ServiceContex
     close() {
       for (const server of servers) server.close()
     },
-    release: giveBack,
+    release: restore,
   }
 }

@@ -36,7 +36,7 @@ export function checkConditions(headers: IncomingHttpHeaders, own: Validators): 
 }
 
 /** Evaluates `If-Range`: whether the `Range` still applies (RFC 9110 §13.1.5). */
-export function rangeStillHolds(ifRange: string | undefined, own: Validators): boolean {
+export function ifRangeMatches(ifRange: string | undefined, own: Validators): boolean {
   if (ifRange === undefined) return true
   const text = ifRange.trim()
   if (text.startsWith('"') || text.startsWith('W/')) return text === own.etag

@@ -64,7 +64,7 @@ const UNKNOWN = 'application/octet-stream'
 /** Returns the `Content-Type` of a file. @param name - the file's base name */
 export function contentTypeOf(name: string): string {
   const dot = name.lastIndexOf('.')
-  const ending = dot <= 0 ? '' : name.slice(dot + 1).toLowerCase()
-  const type = Object.hasOwn(TYPES, ending) ? TYPES[ending]! : UNKNOWN
+  const extension = dot <= 0 ? '' : name.slice(dot + 1).toLowerCase()
+  const type = Object.hasOwn(TYPES, extension) ? TYPES[extension]! : UNKNOWN
   return type.startsWith('text/') || type === 'application/json' ? `${type}; charset=utf-8` : type
 }

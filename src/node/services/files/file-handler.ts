@@ -5,7 +5,7 @@ import type { IncomingMessage, OutgoingHttpHeaders, ServerResponse } from 'node:
 import { join } from 'node:path'
 import { Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
-import { checkConditions, rangeStillHolds, type Validators, validatorsOf } from './conditions.ts'
+import { checkConditions, ifRangeMatches, type Validators, validatorsOf } from './conditions.ts'
 import { contentTypeOf } from './content-type.ts'
 import { listingPage, readListing } from './listing.ts'
 import { type ByteRange, contentRange, readRangeHeader } from './ranges.ts'
@@ -45,11 +45,11 @@ const REASONS: Readonly<Record<number, string>> = {
 }
 
 export class FileHandler {
-  private readonly served: ServedDirectory
+  private readonly directory: ServedDirectory
   private readonly options: FileHandlerOptions
 
   constructor(served: ServedDirectory, options: FileHandlerOptions) {
-    this.served = served
+    this.directory = served
     this.options = options
   }
 
@@ -81,7 +81,7 @@ export class FileHandler {
     const path = readRequestPath(request.url ?? '/')
     if (path.kind === 'refused') return refuse(request, response, 400)
     if (!this.options.hidden && isHidden(path.names)) return refuse(request, response, 404)
-    const opened = await this.served.open(path.names)
+    const opened = await this.directory.open(path.names)
     if (opened.kind === 'directory') return this.sendDirectory(request, response, path, opened)
     if (opened.kind === 'file' && !path.directory)
       return sendFile(request, response, path.names.at(-1)!, opened)
@@ -99,17 +99,17 @@ export class FileHandler {
     try {
       // Redirect to add the trailing slash: links on the page are relative to the last slash (RFC 3986 §5.2.4).
       if (!path.directory) return refuse(request, response, 301, { location: directoryLocation(names) })
-      const index = await this.served.open([...names, INDEX])
+      const index = await this.directory.open([...names, INDEX])
       if (index.kind === 'file') return await sendFile(request, response, INDEX, index)
       if (index.kind === 'directory') await index.directory.close()
       if (!this.options.listings) return refuse(request, response, 403)
       const { entries, cut } = await readListing(opened.directory, opened.path, this.options.hidden)
-      const kept = await Promise.all(
-        entries.map(({ name }) => this.served.wouldServe(join(opened.path, name), [...names, name])),
+      const isServable = await Promise.all(
+        entries.map(({ name }) => this.directory.wouldServe(join(opened.path, name), [...names, name])),
       )
       const page = listingPage(
         names,
-        entries.filter((_, i) => kept[i]),
+        entries.filter((_, i) => isServable[i]),
         cut,
       )
       sendText(request, response, 200, page, {
@@ -160,14 +160,14 @@ async function sendFile(
     if (condition === 412) return refuse(request, response, 412)
     const type = contentTypeOf(name)
     const headers = { ...validators, 'accept-ranges': 'bytes', 'content-type': type }
-    const answer = rangeOf(request, own, stats.size)
-    if (answer.kind === 'unsatisfiable')
+    const selection = selectRanges(request, own, stats.size)
+    if (selection.kind === 'unsatisfiable')
       return refuse(request, response, 416, { 'content-range': `bytes */${stats.size}` })
-    if (answer.kind === 'parts' && answer.ranges.length > 1)
-      return await sendParts(response, handle, answer.ranges, stats.size, { ...validators, type })
-    const range = answer.kind === 'parts' ? answer.ranges[0]! : { first: 0, last: stats.size - 1 }
-    const part = answer.kind === 'parts' ? { 'content-range': contentRange(range, stats.size) } : {}
-    response.writeHead(answer.kind === 'parts' ? 206 : 200, {
+    if (selection.kind === 'parts' && selection.ranges.length > 1)
+      return await sendParts(response, handle, selection.ranges, stats.size, { ...validators, type })
+    const range = selection.kind === 'parts' ? selection.ranges[0]! : { first: 0, last: stats.size - 1 }
+    const part = selection.kind === 'parts' ? { 'content-range': contentRange(range, stats.size) } : {}
+    response.writeHead(selection.kind === 'parts' ? 206 : 200, {
       ...headers,
       ...part,
       'content-length': range.last - range.first + 1,
@@ -179,14 +179,14 @@ async function sendFile(
 }
 
 /** RFC 9110 §14.2: only a GET has ranges. */
-function rangeOf(
+function selectRanges(
   request: IncomingMessage,
   own: Validators,
   size: number,
 ): ReturnType<typeof readRangeHeader> {
   const { range, 'if-range': ifRange } = request.headers
   if (request.method !== 'GET' || Array.isArray(ifRange)) return { kind: 'whole' }
-  return readRangeHeader(rangeStillHolds(ifRange, own) ? range : undefined, size)
+  return readRangeHeader(ifRangeMatches(ifRange, own) ? range : undefined, size)
 }
 
 /** Several ranges: multipart/byteranges, RFC 9110 §14.6. */
@@ -225,12 +225,12 @@ function sendBody(
   async function* chunks(): AsyncGenerator<Buffer> {
     for (const part of parts)
       if (typeof part === 'string') yield Buffer.from(part)
-      else yield* readRangeOf(handle, part)
+      else yield* readRange(handle, part)
   }
   return pipeline(Readable.from(chunks(), { objectMode: false, highWaterMark: READ_BYTES }), response)
 }
 
-async function* readRangeOf(handle: FileHandle, { first, last }: ByteRange): AsyncGenerator<Buffer> {
+async function* readRange(handle: FileHandle, { first, last }: ByteRange): AsyncGenerator<Buffer> {
   for (let at = first; at <= last;) {
     const chunk = Buffer.allocUnsafeSlow(Math.min(READ_BYTES, last + 1 - at))
     const { bytesRead } = await handle.read(chunk, 0, chunk.length, at)

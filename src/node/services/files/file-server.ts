@@ -83,7 +83,7 @@ function logRequest(
   report: (entry: RequestEntry) => void,
 ): void {
   const { socket, method = '', url = '' } = request
-  const began = performance.now()
+  const startMs = performance.now()
   const before = socket.bytesWritten
   // A dual-stack server sees IPv4 peers as v4-mapped addresses. Log the plain IPv4 address.
   const address = (socket.remoteAddress ?? '').replace(MAPPED, '')
@@ -95,7 +95,7 @@ function logRequest(
       target: url.slice(0, TARGET_SHOWN_MAX),
       status: response.statusCode,
       bytes: response.writableFinished ? bodyBytes(method, response) : socket.bytesWritten - before,
-      milliseconds: Math.round((performance.now() - began) * 1_000) / 1_000,
+      milliseconds: Math.round((performance.now() - startMs) * 1_000) / 1_000,
       complete: response.writableFinished,
     }),
   )

@@ -8,7 +8,7 @@ import { checkNodeConfig, Node } from '../../../entry/node.ts'
 import { connect, type Socket } from '../../../stack/socket/net/net.ts'
 import { Arena } from '../../../stack/streams/mblk/arena.ts'
 import { type FileService, startFileService } from './file-service.ts'
-import { REQUESTS_AHEAD_MAX } from './request-queue.ts'
+import { PIPELINED_MAX } from './request-queue.ts'
 import { ServedDirectory } from './served-directory.ts'
 
 const REQUEST = 'GET /file HTTP/1.1\r\nhost: a\r\n\r\n'
@@ -94,7 +94,7 @@ describe('service/files/file-service', () => {
   })
 
   it('more requests at once than are taken ahead are all answered, in order', async () => {
-    const names = Array.from({ length: 10 * REQUESTS_AHEAD_MAX }, (_, i) => `none-${i}`)
+    const names = Array.from({ length: 10 * PIPELINED_MAX }, (_, i) => `none-${i}`)
     for (const name of names) writeFileSync(join(directory, name), `<${name}>`)
     const client = ask(names.map(name => `GET /${name} HTTP/1.1\r\nhost: a\r\n\r\n`).join(''))
     client.socket.end()

@@ -51,8 +51,8 @@ export async function startFileService(
   server.emit('listening')
   const open = new Set<StreamSocket>()
   const refusals = new Set<StreamSocket>()
-  const places = `${connectionsMax} connections to port ${listener.port} are open (the limit); new ones are refused`
-  const limit = new ServiceLimit(reportLimit, 'files.full', places)
+  const limitText = `${connectionsMax} connections to port ${listener.port} are open (the limit); new ones are refused`
+  const limit = new ServiceLimit(reportLimit, 'files.full', limitText)
   let accepted = 0
   listener.onConnection = socket => {
     const isFull = open.size >= connectionsMax

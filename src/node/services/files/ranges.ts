@@ -7,7 +7,7 @@ export interface ByteRange {
 }
 
 /** The kind of response: the whole file (no range, or one that is to be ignored), parts, or 416. */
-type RangeAnswer =
+type RangeSelection =
   | { readonly kind: 'whole' }
   | { readonly kind: 'parts'; readonly ranges: readonly ByteRange[] }
   | { readonly kind: 'unsatisfiable' }
@@ -15,7 +15,7 @@ type RangeAnswer =
 /** Maximum ranges per request. RFC 9110 §14.2 lets a server ignore a request with many small ranges. */
 const RANGES_MAX = 16
 
-const WHOLE: RangeAnswer = { kind: 'whole' }
+const WHOLE: RangeSelection = { kind: 'whole' }
 const SPEC = /^([0-9]*)-([0-9]*)$/
 
 /**
@@ -23,7 +23,7 @@ const SPEC = /^([0-9]*)-([0-9]*)$/
  * @param header - undefined without one
  * @param size - of the file, in bytes
  */
-export function readRangeHeader(header: string | undefined, size: number): RangeAnswer {
+export function readRangeHeader(header: string | undefined, size: number): RangeSelection {
   const set = header === undefined ? null : /^bytes[ \t]*=(.*)$/i.exec(header)
   // RFC 9110 §14.2: a unit or a syntax that is not understood is ignored.
   if (set === null) return WHOLE

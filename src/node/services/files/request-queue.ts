@@ -8,7 +8,7 @@ import type { Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
 
 /** Maximum parsed requests per connection, including the one being answered. */
-export const REQUESTS_AHEAD_MAX = 8
+export const PIPELINED_MAX = 8
 /**
  * Bytes fed to the parser at a time. A 64 KiB chunk can hold thousands of requests, and the parser cannot stop within a
  * chunk.
@@ -17,21 +17,25 @@ const CHUNK_BYTES = 256
 /** How long a peer may keep sending after a malformed request while it receives the error response, in ms. */
 const LINGER_MS = 2_000
 
-type Answer = (request: IncomingMessage, response: ServerResponse) => void
+type RequestHandler = (request: IncomingMessage, response: ServerResponse) => void
 
 /**
  * Makes a server answer each connection's requests one at a time.
- * @param answer - must end or destroy the response
+ * @param handler - must end or destroy the response
  * @param statusOf - returns the status for a malformed request, such as `400 Bad Request`
  */
-export function serializeRequests(server: Server, answer: Answer, statusOf: (error: Error) => string): void {
+export function serializeRequests(
+  server: Server,
+  handler: RequestHandler,
+  statusOf: (error: Error) => string,
+): void {
   const queues = new WeakMap<Socket, RequestQueue>()
-  server.on('connection', socket => queues.set(socket, new RequestQueue(socket, answer)))
-  const take = (request: IncomingMessage, response: ServerResponse): void =>
+  server.on('connection', socket => queues.set(socket, new RequestQueue(socket, handler)))
+  const enqueue = (request: IncomingMessage, response: ServerResponse): void =>
     queues.get(request.socket)!.add(request, response)
-  server.on('request', take)
+  server.on('request', enqueue)
   // RFC 9110 §10.1.1: an unknown expectation may be ignored. If Node answered it, the response would be out of turn.
-  server.on('checkExpectation', take)
+  server.on('checkExpectation', enqueue)
   server.on('clientError', (error: NodeJS.ErrnoException, socket) =>
     queues.get(socket as Socket)!.refuse(statusOf(error), error.code === 'ERR_HTTP_REQUEST_TIMEOUT'),
   )
@@ -51,17 +55,17 @@ export function endWithStatus(socket: Duplex, status: string): void {
 
 class RequestQueue {
   private readonly socket: Socket
-  private readonly answer: Answer
+  private readonly handler: RequestHandler
   /** Parsed requests; the first is being answered. */
   private readonly waiting: [IncomingMessage, ServerResponse][] = []
   /** Whether we paused reading, as opposed to node:http, which resumes by itself. */
-  private held = false
+  private isPaused = false
   /** Status to send for malformed input after the last valid request. */
   private refusal: string | null = null
 
-  constructor(socket: Socket, answer: Answer) {
+  constructor(socket: Socket, handler: RequestHandler) {
     this.socket = socket
-    this.answer = answer
+    this.handler = handler
     const [parse] = socket.listeners('data') as ((chunk: Buffer) => void)[]
     if (parse === undefined) return
     socket.off('data', parse)
@@ -72,8 +76,8 @@ class RequestQueue {
     const { socket, waiting } = this
     for (let at = 0; at < chunk.length; at += CHUNK_BYTES) {
       if (!socket.writable || this.refusal !== null) return
-      if (!socket.isPaused() && waiting.length >= REQUESTS_AHEAD_MAX) {
-        this.held = true
+      if (!socket.isPaused() && waiting.length >= PIPELINED_MAX) {
+        this.isPaused = true
         socket.pause()
       }
       if (socket.isPaused()) return void socket.unshift(chunk.subarray(at))
@@ -84,7 +88,7 @@ class RequestQueue {
   add(request: IncomingMessage, response: ServerResponse): void {
     this.waiting.push([request, response])
     response.on('close', () => this.next())
-    if (this.waiting.length === 1) this.answer(request, response)
+    if (this.waiting.length === 1) this.handler(request, response)
   }
 
   /** @param isLate - the next request has begun but has stalled */
@@ -98,12 +102,12 @@ class RequestQueue {
   private next(): void {
     this.waiting.shift()
     if (this.socket.destroyed) return void (this.waiting.length = 0)
-    if (this.held && this.waiting.length < REQUESTS_AHEAD_MAX) {
-      this.held = false
+    if (this.isPaused && this.waiting.length < PIPELINED_MAX) {
+      this.isPaused = false
       this.socket.resume()
     }
     const [first] = this.waiting
-    if (first !== undefined) this.answer(...first)
+    if (first !== undefined) this.handler(...first)
     else if (this.refusal !== null) endWithStatus(this.socket, this.refusal)
   }
 }

@@ -5,14 +5,14 @@ import { connectFirst, resolveName } from '../../../stack/socket/connect-name.ts
 import type { SocketHost } from '../../../stack/socket/host.ts'
 import { TcpConnection } from '../../../stack/socket/tcp/connection.ts'
 import type { Trust } from '../../../stack/transport/trust.ts'
-import { HttpExchange, messageBytesOf, type OutgoingContent } from './exchange.ts'
+import { type BufferedMessage, BufferedMessageReader, parseResponseHead } from './buffered-message.ts'
+import { HttpExchange, type OutgoingContent, serializeMessage } from './exchange.ts'
 import type { ResponseHead } from './http-head.ts'
-import { parseResponseHead, type WholeMessage, WholeMessageReader } from './whole-message.ts'
 
-const ANSWER_MS = 10_000
+const RESPONSE_TIMEOUT_MS = 10_000
 const BODY_BYTES_MAX = 4 * 1024 * 1024
 
-export type WebResponse = WholeMessage<ResponseHead>
+export type WebResponse = BufferedMessage<ResponseHead>
 
 export interface WebCall extends OutgoingContent {
   /** `GET` by default, `POST` with a body. */
@@ -45,18 +45,18 @@ export async function webCall(host: SocketHost, url: URL, call: WebCall = {}): P
   const tcp =
     addresses.length === 1
       ? TcpConnection.connect(host.runtime, { address: addresses[0]!, port })
-      : await connectFirst(host.runtime, { addresses, port, limitMs: ANSWER_MS, signal })
+      : await connectFirst(host.runtime, { addresses, port, limitMs: RESPONSE_TIMEOUT_MS, signal })
   return callOn(tcp, url, call)
 }
 
 function callOn(tcp: TcpConnection, url: URL, call: WebCall): Promise<WebResponse> {
   const { trust, signal, method = call.body === undefined ? 'GET' : 'POST' } = call
   return new Promise((resolve, reject) => {
-    const reader = new WholeMessageReader(parseResponseHead, call.bodyBytesMax ?? BODY_BYTES_MAX)
-    const exchange = new HttpExchange(tcp, reader, ANSWER_MS)
+    const reader = new BufferedMessageReader(parseResponseHead, call.bodyBytesMax ?? BODY_BYTES_MAX)
+    const exchange = new HttpExchange(tcp, reader, RESPONSE_TIMEOUT_MS)
     const abort = (): void => exchange.close(new StackError('ERR_CONN_ABORTED', 'the request was given up'))
     signal?.addEventListener('abort', abort)
-    exchange.onOver = error => {
+    exchange.onClosed = error => {
       signal?.removeEventListener('abort', abort)
       reject(error ?? new StackError('ERR_CONN_RESET', 'the server closed the connection'))
     }
@@ -74,6 +74,6 @@ function callOn(tcp: TcpConnection, url: URL, call: WebCall): Promise<WebRespons
       seal.onSealed = error => error !== null && exchange.close(error)
     }
     const content = { ...call, headers: { host: url.host, 'user-agent': 'putnext', ...call.headers } }
-    exchange.send(messageBytesOf(`${method} ${url.pathname}${url.search} HTTP/1.1`, content), false)
+    exchange.send(serializeMessage(`${method} ${url.pathname}${url.search} HTTP/1.1`, content), false)
   })
 }

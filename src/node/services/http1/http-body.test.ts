@@ -16,11 +16,11 @@ it.each([
   ['0\r\na: b', '\n\r\n'],
 ])('a chunked body: of %j the first byte that is wrong does not pass, nor what follows', (right, wrong) => {
   const { body, passed } = pass(right + wrong)
-  expect([passed, body.isBroken, body.isOver]).toEqual([right, true, false])
+  expect([passed, body.isMalformed, body.isComplete]).toEqual([right, true, false])
 })
 
 it('a chunked body ends behind its trailers', () => {
   const text = '3;a="b"\r\nabc\r\n0\r\na: b\r\n\r\n'
   const { body, passed } = pass(`${text}GET /`)
-  expect([passed, body.isBroken, body.isOver]).toEqual([text, false, true])
+  expect([passed, body.isMalformed, body.isComplete]).toEqual([text, false, true])
 })

@@ -35,9 +35,9 @@ export type BodyKind = 'request' | 'response' | 'decoded'
 
 export class HttpBody {
   /** Whether the whole body has passed. */
-  isOver: boolean
+  isComplete: boolean
   /** Whether the body is malformed. The connection must then be closed. */
-  isBroken = false
+  isMalformed = false
   /** Number of bytes to skip after those that the last {@link pass} let through. */
   dropped = 0
   readonly framing: Framing
@@ -55,24 +55,24 @@ export class HttpBody {
     this.framing = framing
     this.kind = kind
     if (framing.kind === 'length') this.left = framing.bytes
-    this.isOver = framing.kind === 'length' && framing.bytes === 0
+    this.isComplete = framing.kind === 'length' && framing.bytes === 0
   }
 
   /** Scans the bytes from `from` to `to`. @returns the end offset of the bytes to forward; see {@link dropped} */
   pass(bytes: ReadonlyBytes, from: number, to: number): number {
     this.dropped = 0
-    if (this.isOver || this.isBroken) return from
+    if (this.isComplete || this.isMalformed) return from
     if (this.framing.kind === 'rest') return to
     if (this.framing.kind === 'chunked') return this.passChunks(bytes, from, to)
     const size = Math.min(this.left, to - from)
     this.left -= size
-    this.isOver = this.left === 0
+    this.isComplete = this.left === 0
     return from + size
   }
 
   private passChunks(bytes: ReadonlyBytes, from: number, to: number): number {
     let at = from
-    while (at < to && !this.isOver) {
+    while (at < to && !this.isComplete) {
       const drops = this.drops(bytes[at]!)
       if (!drops && this.dropped > 0) break
       if (this.part === 'data') {
@@ -83,8 +83,8 @@ export class HttpBody {
         continue
       }
       // Do not forward the invalid byte: the receiver might read it as the end of the body.
-      this.isBroken = ++this.lineBytes > LINE_BYTES_MAX || !this.step(bytes[at]!)
-      if (this.isBroken) break
+      this.isMalformed = ++this.lineBytes > LINE_BYTES_MAX || !this.step(bytes[at]!)
+      if (this.isMalformed) break
       if (drops) this.dropped++
       at++
     }
@@ -122,7 +122,7 @@ export class HttpBody {
       case 'trailer':
         return this.collect(byte, TRAILER, 'trailer-lf')
       default:
-        this.isOver = byte === LF && this.line === ''
+        this.isComplete = byte === LF && this.line === ''
         this.part = 'trailer'
         this.line = ''
         return byte === LF

@@ -123,7 +123,7 @@ export function httpField(fields: readonly HttpField[], name: string): string {
 }
 
 /** The members of a list, in lower case. */
-export const listOf = (value: string): string[] =>
+export const parseList = (value: string): string[] =>
   value === '' ? [] : value.split(',').map(each => trimmed(each).toLowerCase())
 
 /**
@@ -155,7 +155,7 @@ export function requestFraming({ fields, minor }: RequestHead): Framing | HttpRe
   const bytes = contentLength(fields)
   // An empty Transfer-Encoding field counts too: other parsers may read only the first such field, or only the last.
   const codings = fields.flatMap(({ name, value }) =>
-    name !== 'transfer-encoding' ? [] : value === '' ? [''] : listOf(value),
+    name !== 'transfer-encoding' ? [] : value === '' ? [''] : parseList(value),
   )
   if (codings.length === 0)
     return bytes === null ? EMPTY : Number.isNaN(bytes) ? unclear : { kind: 'length', bytes }
@@ -177,14 +177,14 @@ export function withFraming(fields: readonly HttpField[], framing: HttpField | n
 }
 
 /** Whether the connection may be used again after this message (RFC 9112 §9.3). */
-export function isKept(fields: readonly HttpField[], minor: number): boolean {
-  const options = listOf(httpField(fields, 'connection'))
+export function isKeepAlive(fields: readonly HttpField[], minor: number): boolean {
+  const options = parseList(httpField(fields, 'connection'))
   return minor === 1 ? !options.includes('close') : options.includes('keep-alive')
 }
 
 /** The fields to forward: all except the hop-by-hop ones. */
 export function forwardedFields(fields: readonly HttpField[]): HttpField[] {
-  const named = listOf(httpField(fields, 'connection'))
+  const named = parseList(httpField(fields, 'connection'))
   return fields.filter(({ name }) => !HOP_BY_HOP.has(name) && !isNamed(name, named))
 }
 
@@ -192,7 +192,7 @@ export function forwardedFields(fields: readonly HttpField[]): HttpField[] {
 const isNamed = (name: string, named: readonly string[]): boolean =>
   named.includes(name) && !isFraming(name) && name !== 'host'
 
-export function headText(first: string, fields: readonly HttpField[]): string {
+export function formatHead(first: string, fields: readonly HttpField[]): string {
   let text = `${first}\r\n`
   for (const { name, value } of fields) text += `${name}: ${value}\r\n`
   return `${text}\r\n`

@@ -15,9 +15,9 @@ import { TcpListener } from '../../../stack/socket/tcp/listener.ts'
 import type { Runtime } from '../../../stack/streams/runtime.ts'
 import type { TcpListenOptions } from '../../../stack/transport/tcp-options.ts'
 import type { GateOptions, PeerIdentity, Trust } from '../../../stack/transport/trust.ts'
-import { HttpExchange, messageBytesOf, type OutgoingContent } from './exchange.ts'
+import { type BufferedMessage, BufferedMessageReader, parseRequestHead } from './buffered-message.ts'
+import { HttpExchange, type OutgoingContent, serializeMessage } from './exchange.ts'
 import type { RequestHead } from './http-head.ts'
-import { parseRequestHead, type WholeMessage, WholeMessageReader } from './whole-message.ts'
 
 const COUNTERS = declareCounters({
   requests: TALLY,
@@ -41,7 +41,7 @@ const BODY_BYTES_MAX = 64 * 1024
 const CONNECTION_MS = 30_000
 const CHUNK_BYTES = 128 * 1024
 
-export interface WebRequest extends WholeMessage<RequestHead> {
+export interface WebRequest extends BufferedMessage<RequestHead> {
   /** The client's address. */
   readonly address: string
   /** The address that the client called. */
@@ -115,10 +115,10 @@ export class WebServer {
       protocols: ['http/1.1'],
       allowsAnonymous: true,
     })
-    const reader = new WholeMessageReader(parseRequestHead, BODY_BYTES_MAX)
+    const reader = new BufferedMessageReader(parseRequestHead, BODY_BYTES_MAX)
     const exchange = new HttpExchange(tcp, reader, CONNECTION_MS)
     this.open.set(exchange, address)
-    exchange.onOver = () => this.open.delete(exchange)
+    exchange.onClosed = () => this.open.delete(exchange)
     exchange.onMessage = message => {
       if ('why' in message) {
         this.counters.malformedRequests++
@@ -127,7 +127,7 @@ export class WebServer {
       this.counters.requests++
       // The only request is answered even if it revokes its own client, as a logout does.
       if (seal !== undefined) seal.rule = { refusalOf: () => null }
-      void this.answer({ ...message, address, localAddress, peer: seal?.peer ?? null }).then(reply => {
+      void this.handle({ ...message, address, localAddress, peer: seal?.peer ?? null }).then(reply => {
         if (reply.file === undefined) return send(exchange, reply, message.method !== 'HEAD')
         // Only a file makes a connection live longer than CONNECTION_MS.
         if (seal !== undefined) seal.rule = null
@@ -136,7 +136,7 @@ export class WebServer {
     }
   }
 
-  private async answer(request: WebRequest): Promise<WebReply> {
+  private async handle(request: WebRequest): Promise<WebReply> {
     try {
       return await this.handler(request)
     } catch (error) {
@@ -152,7 +152,7 @@ export class WebServer {
 
 function send(exchange: HttpExchange<RequestHead>, reply: WebReply, sendsBody: boolean): void {
   const content = reply.status === 204 ? reply : { body: '', ...reply }
-  exchange.send(messageBytesOf(statusLine(reply), content, sendsBody), true)
+  exchange.send(serializeMessage(statusLine(reply), content, sendsBody), true)
 }
 
 const statusLine = ({ status }: WebReply): string => `HTTP/1.1 ${status} ${STATUS_CODES[status] ?? ''}`
@@ -167,7 +167,7 @@ async function sendFile(
   const headers = { ...reply.headers, 'content-length': `${file.bytes}` }
   const buffer = Buffer.allocUnsafeSlow(Math.min(CHUNK_BYTES, end))
   try {
-    let isOpen = await exchange.sendPart(messageBytesOf(statusLine(reply), { headers }), end === 0)
+    let isOpen = await exchange.sendPart(serializeMessage(statusLine(reply), { headers }), end === 0)
     for (let at = 0; isOpen && at < end; at += CHUNK_BYTES) {
       const chunk = buffer.subarray(0, end - at)
       if ((await file.read(chunk, at)) < chunk.length) throw new Error('the file has become shorter')

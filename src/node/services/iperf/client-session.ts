@@ -3,7 +3,7 @@ import { fitToPath, type TestParameters, wireParameters } from './parameters.ts'
 import {
   ACCESS_DENIED,
   CLIENT_TERMINATE,
-  ControlIntake,
+  ControlBuffer,
   CREATE_STREAMS,
   DISPLAY_RESULTS,
   EXCHANGE_RESULTS,
@@ -36,7 +36,7 @@ export class IperfClientSession {
   parameters: TestParameters
   private readonly host: ClientHost
   private readonly cookie: Uint8Array
-  private readonly intake = new ControlIntake()
+  private readonly input = new ControlBuffer()
   private own: SideResults | null = null
   private remote: SideResults | null = null
   /** Whether SERVER_ERROR was received. Its error numbers follow. */
@@ -63,7 +63,7 @@ export class IperfClientSession {
   }
 
   /** Called when the test's time or byte limit is reached. */
-  testOver(): void {
+  endTest(): void {
     if (this.state !== 'running') return
     this.own = this.host.measure()
     this.state = 'ending'
@@ -71,7 +71,7 @@ export class IperfClientSession {
   }
 
   controlIn(bytes: Uint8Array): void {
-    this.intake.add(bytes)
+    this.input.add(bytes)
     while (this.state !== 'over' && this.step());
   }
 
@@ -93,14 +93,14 @@ export class IperfClientSession {
   private step(): boolean {
     if (this.refused) return this.takeRefusal()
     if (this.state === 'results') return this.takeResults()
-    const state = this.intake.state()
+    const state = this.input.state()
     if (state === null) return false
-    if (!this.follow(state)) this.fail(`the server sent state ${state}, which is not expected here`)
+    if (!this.handleState(state)) this.fail(`the server sent state ${state}, which is not expected here`)
     return true
   }
 
   /** @returns false if `state` is unexpected at this point */
-  private follow(state: number): boolean {
+  private handleState(state: number): boolean {
     switch (state) {
       case PARAM_EXCHANGE:
         if (this.state !== 'begin') return false
@@ -145,18 +145,18 @@ export class IperfClientSession {
   }
 
   private takeRefusal(): boolean {
-    const numbers = this.intake.take(SERVER_ERROR_BYTES)
+    const numbers = this.input.take(SERVER_ERROR_BYTES)
     if (numbers === null) return false
     const view = new DataView(numbers.buffer, numbers.byteOffset)
     const [iperfError, systemError] = [view.getUint32(0), view.getUint32(4)]
     const system = systemError === 0 ? '' : ` (errno ${systemError})`
-    const meaning = REFUSED_OPTIONS.has(iperfError) ? `: ${REFUSED_OPTIONS.get(iperfError)}` : ''
-    this.fail(`the server refused the test with error ${iperfError} of iperf3${system}${meaning}`)
+    const explanation = REFUSED_OPTIONS.has(iperfError) ? `: ${REFUSED_OPTIONS.get(iperfError)}` : ''
+    this.fail(`the server refused the test with error ${iperfError} of iperf3${system}${explanation}`)
     return true
   }
 
   private takeResults(): boolean {
-    const document = this.intake.json()
+    const document = this.input.json()
     if (document === null) return false
     this.remote = document === 'invalid' ? null : readResults(document.value)
     if (this.remote === null) this.fail('the results of the server are malformed')

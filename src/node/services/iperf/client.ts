@@ -55,7 +55,7 @@ class ClientRun implements ClientHost {
   private readonly streams: TrafficStream[] = []
   private traffic: Traffic | null = null
   /** Cancels the current timeout; null if none is running. */
-  private patience: (() => void) | null = null
+  private cancelTimeout: (() => void) | null = null
   private stopped = false
   private connectError: Error | null = null
 
@@ -75,7 +75,7 @@ class ClientRun implements ClientHost {
         this.link = new ControlLink(
           this.control,
           bytes => {
-            this.wait(`no answer in state "${this.session.state}"`)
+            this.armTimeout(`no answer in state "${this.session.state}"`)
             this.session.controlIn(bytes)
           },
           () => this.session.controlEnded(),
@@ -84,7 +84,7 @@ class ClientRun implements ClientHost {
         this.session.begin(this.segmentBytes)
       },
     )
-    this.wait('no connection')
+    this.armTimeout('no connection')
   }
 
   private connect(settings: BulkSettings, onConnect: () => void): BulkConnection {
@@ -119,7 +119,8 @@ class ClientRun implements ClientHost {
     if (plan === undefined) return this.session.connected()
     try {
       const next = (): void => this.openNext(plans)
-      const connection = this.options.parameters.protocol === 'udp' ? this.greet(next) : this.introduce(next)
+      const connection =
+        this.options.parameters.protocol === 'udp' ? this.openUdpStream(next) : this.openTcpStream(next)
       this.streams.push({ ...plan, connection })
     } catch (error) {
       this.connectError = error as Error
@@ -127,7 +128,7 @@ class ClientRun implements ClientHost {
     }
   }
 
-  private introduce(onConnect: () => void): BulkConnection {
+  private openTcpStream(onConnect: () => void): BulkConnection {
     const connection = this.connect(this.settings, () => {
       connection.write(this.cookie)
       onConnect()
@@ -135,7 +136,7 @@ class ClientRun implements ClientHost {
     return connection
   }
 
-  private greet(onConnect: () => void): BulkConnection {
+  private openUdpStream(onConnect: () => void): BulkConnection {
     const { network, address, port, parameters } = this.options
     const connection = new DatagramConnection(
       network.openDatagrams(address, port, parameters.trafficClass, 0, parameters.windowBytes),
@@ -145,13 +146,13 @@ class ClientRun implements ClientHost {
     connection.onConnect = onConnect
     connection.onClosed = error => this.session.streamFailed(error?.message ?? 'UDP ended')
     // Defer the hello until the stream has been added to the list.
-    network.time.after(milliseconds(0), () => connection.greet())
+    network.time.after(milliseconds(0), () => connection.sendHello())
     return connection
   }
 
   begin(parameters: TestParameters): void {
     const { network, intervalSeconds, report } = this.options
-    this.calm()
+    this.disarmTimeout()
     this.traffic = new Traffic({
       parameters,
       segmentBytes: this.segmentBytes,
@@ -160,8 +161,8 @@ class ClientRun implements ClientHost {
       intervalSeconds,
       report,
       onUsedUp: () => {
-        this.session.testOver()
-        this.wait('no results')
+        this.session.endTest()
+        this.armTimeout('no results')
       },
       onFailed: reason => this.session.streamFailed(reason),
     })
@@ -173,7 +174,7 @@ class ClientRun implements ClientHost {
   }
 
   over(outcome: SessionOutcome): void {
-    this.calm()
+    this.disarmTimeout()
     if (this.traffic !== null) {
       this.traffic.measure()
       this.traffic.close()
@@ -204,18 +205,18 @@ class ClientRun implements ClientHost {
     this.session.terminate('interrupted')
   }
 
-  private wait(what: string): void {
-    this.calm()
+  private armTimeout(description: string): void {
+    this.disarmTimeout()
     const { timeoutMs, network } = this.options
     if (this.session.state === 'running' || this.session.state === 'over') return
-    this.patience = network.time.after(milliseconds(timeoutMs), () => {
-      this.connectError ??= new StackError('ERR_TIMED_OUT', `${what} in ${timeoutMs} ms`)
+    this.cancelTimeout = network.time.after(milliseconds(timeoutMs), () => {
+      this.connectError ??= new StackError('ERR_TIMED_OUT', `${description} in ${timeoutMs} ms`)
       this.session.terminate('timeout')
     })
   }
 
-  private calm(): void {
-    this.patience?.()
-    this.patience = null
+  private disarmTimeout(): void {
+    this.cancelTimeout?.()
+    this.cancelTimeout = null
   }
 }

@@ -26,7 +26,7 @@ describe('service/iperf/datagram-connection', () => {
     const server = new DatagramConnection(far, kernelNetwork.time, false)
     let connected = 0
     client.onConnect = () => connected++
-    client.greet()
+    client.sendHello()
     far.onDatagram!(output[0]!, HELLO_BYTES)
     far.onDatagram!(output[0]!, HELLO_BYTES)
     expect(answered).toEqual([answerTo(helloBytes(), HELLO_BYTES), answerTo(helloBytes(), HELLO_BYTES)])

@@ -12,7 +12,7 @@ import {
 } from './datagram-header.ts'
 
 /** Interval at which an unanswered hello is resent. */
-const HELLO_EVERY: Duration = milliseconds(250)
+const HELLO_INTERVAL: Duration = milliseconds(250)
 
 export class DatagramConnection implements BulkConnection {
   onConnect: (() => void) | null = null
@@ -26,7 +26,7 @@ export class DatagramConnection implements BulkConnection {
   private readonly header = new Uint8Array(DATAGRAM_HEADER_BYTES)
   private waiting = 0
   /** Cancels the next hello; null if none is scheduled. */
-  private hello: (() => void) | null = null
+  private cancelHello: (() => void) | null = null
   private isClient = false
   private isClosed = false
 
@@ -52,25 +52,25 @@ export class DatagramConnection implements BulkConnection {
   }
 
   /** The client's side: repeats the hello until there is an answer, which `onConnect` reports. */
-  greet(): void {
+  sendHello(): void {
     if (this.isClosed) return
     this.isClient = true
-    this.hello = this.time.after(HELLO_EVERY, () => this.greet())
+    this.cancelHello = this.time.after(HELLO_INTERVAL, () => this.sendHello())
     this.flow.send(helloBytes(), HELLO_BYTES)
   }
 
   private receive(head: Uint8Array, size: number): void {
-    if (this.hello !== null) {
+    if (this.cancelHello !== null) {
       // Any datagram confirms the hello: data may overtake the reply to it.
-      this.hello()
-      this.hello = null
+      this.cancelHello()
+      this.cancelHello = null
       this.onConnect?.()
     }
     // Ignore a second reply, which arrives if the hello was sent twice.
     if (this.isClient && size === HELLO_BYTES) return
-    const answer = answerTo(head, size)
-    if (answer !== null) return void this.flow.send(answer, HELLO_BYTES)
-    if (!this.meter.take(head, size, this.time.epochUs())) return
+    const reply = answerTo(head, size)
+    if (reply !== null) return void this.flow.send(reply, HELLO_BYTES)
+    if (!this.meter.record(head, size, this.time.epochUs())) return
     this.waiting += size
     this.onReadable?.()
   }
@@ -115,8 +115,8 @@ export class DatagramConnection implements BulkConnection {
 
   close(): void {
     this.isClosed = true
-    this.hello?.()
-    this.hello = null
+    this.cancelHello?.()
+    this.cancelHello = null
     this.flow.close()
   }
 

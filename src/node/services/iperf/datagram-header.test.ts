@@ -12,7 +12,7 @@ function received(
   for (const [i, count] of counts.entries()) {
     const [sent, got] = timesUs[i] ?? [0, 0]
     writeHeader(head, sent, count, wide)
-    meter.take(head, 1_448, got)
+    meter.record(head, 1_448, got)
   }
   return meter
 }
@@ -70,12 +70,12 @@ describe('service/iperf/datagram-header', () => {
     meter.beginCounting()
     const head = new Uint8Array(DATAGRAM_HEADER_BYTES)
     writeHeader(head, 0, 8, false)
-    meter.take(head, 100, 0)
+    meter.record(head, 100, 0)
     expect(meter.figures).toMatchObject({ packets: 2, lost: 1, outOfOrder: 0 })
   })
 
   it('what is too short is no datagram of a test', () => {
-    expect(new DatagramMeter(false).take(new Uint8Array(16), 11, 0)).toBe(false)
-    expect(new DatagramMeter(true).take(new Uint8Array(16), 12, 0)).toBe(false)
+    expect(new DatagramMeter(false).record(new Uint8Array(16), 11, 0)).toBe(false)
+    expect(new DatagramMeter(true).record(new Uint8Array(16), 12, 0)).toBe(false)
   })
 })

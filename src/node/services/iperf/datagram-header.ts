@@ -20,7 +20,7 @@ const WORD = 2 ** 32
  * side checked them.
  */
 const HELLO = [0x39, 0x38, 0x37, 0x36]
-const ANSWER = [0x36, 0x37, 0x38, 0x39]
+const HELLO_REPLY = [0x36, 0x37, 0x38, 0x39]
 export const HELLO_BYTES = 4
 
 export const helloBytes = (): Uint8Array => Uint8Array.from(HELLO)
@@ -31,7 +31,7 @@ export const helloBytes = (): Uint8Array => Uint8Array.from(HELLO)
  */
 export function answerTo(bytes: Uint8Array, size: number): Uint8Array | null {
   if (size !== HELLO_BYTES) return null
-  return Uint8Array.from(ANSWER.every((byte, i) => bytes[i] === byte) ? HELLO : ANSWER)
+  return Uint8Array.from(HELLO_REPLY.every((byte, i) => bytes[i] === byte) ? HELLO : HELLO_REPLY)
 }
 
 /** Writes a header. @param nowUs - time on any steady clock */
@@ -65,7 +65,7 @@ export class DatagramMeter {
    * @param nowUs - arrival time on the receiver's clock
    * @returns false if it is not a test datagram
    */
-  take(head: Uint8Array, size: number, nowUs: number): boolean {
+  record(head: Uint8Array, size: number, nowUs: number): boolean {
     if (size < (this.wide ? DATAGRAM_HEADER_BYTES : NARROW_BYTES)) return false
     const view = new DataView(head.buffer, head.byteOffset, head.byteLength)
     const upper = view.getUint32(COUNT)

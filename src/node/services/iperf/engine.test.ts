@@ -6,7 +6,7 @@ import { connect, type Socket } from 'node:net'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { kernelNetwork } from '../../../../test/support/iperf/kernel-network.ts'
 import { until } from '../../../../test/support/until.ts'
-import { titled } from '../../../stack/host/testing/requirements.ts'
+import { titleWithSkipReason } from '../../../stack/host/testing/requirements.ts'
 import { type ClientOptions, runClient } from './client.ts'
 import type { EndLine, IntervalLine, IperfLine } from './lines.ts'
 import { readParameters, type TestParameters, wireParameters } from './parameters.ts'
@@ -221,24 +221,27 @@ describe('service/iperf: peers that misbehave', () => {
 
 const hasIperf = spawnSync('iperf3', ['--version']).error === undefined
 
-describe.skipIf(!hasIperf)(titled('service/iperf: the real iperf3', hasIperf ? '' : 'no iperf3'), () => {
-  it.each([[], ['-R'], ['--bidir', '-P', '2']])('its client with our server: %j', async (...options) => {
-    const child = spawn('iperf3', [
-      '-c',
-      '127.0.0.1',
-      '-p',
-      String(server.port),
-      '-t',
-      '1',
-      '--json',
-      ...options,
-    ])
-    let text = ''
-    child.stdout.on('data', chunk => {
-      text += String(chunk)
+describe.skipIf(!hasIperf)(
+  titleWithSkipReason('service/iperf: the real iperf3', hasIperf ? '' : 'no iperf3'),
+  () => {
+    it.each([[], ['-R'], ['--bidir', '-P', '2']])('its client with our server: %j', async (...options) => {
+      const child = spawn('iperf3', [
+        '-c',
+        '127.0.0.1',
+        '-p',
+        String(server.port),
+        '-t',
+        '1',
+        '--json',
+        ...options,
+      ])
+      let text = ''
+      child.stdout.on('data', chunk => {
+        text += String(chunk)
+      })
+      expect(await once(child, 'close')).toEqual([0, null])
+      const { end } = JSON.parse(text) as { end: { sum_received: { bits_per_second: number } } }
+      expect(end.sum_received.bits_per_second).toBeGreaterThan(0)
     })
-    expect(await once(child, 'close')).toEqual([0, null])
-    const { end } = JSON.parse(text) as { end: { sum_received: { bits_per_second: number } } }
-    expect(end.sum_received.bits_per_second).toBeGreaterThan(0)
-  })
-})
+  },
+)

@@ -86,7 +86,7 @@ export function streamNumber(index: number): number {
 }
 
 /** Buffers a control connection's input, from which the caller takes states, JSON documents or raw bytes. */
-export class ControlIntake {
+export class ControlBuffer {
   private waiting = new Uint8Array(0)
 
   add(bytes: Uint8Array): void {

@@ -52,7 +52,7 @@ function datagramsOf(sender: StreamResult, receiver: StreamResult): DatagramFigu
   return { packets: sender.packets, lost, outOfOrder, jitterMs: jitter * 1_000 }
 }
 
-const NOTHING: StreamResult = {
+const EMPTY_RESULT: StreamResult = {
   number: 0,
   bytes: 0,
   retransmits: -1,
@@ -63,7 +63,7 @@ const NOTHING: StreamResult = {
 }
 
 function resultOf({ streams }: SideResults, number: number): StreamResult {
-  return streams.find(stream => stream.number === number) ?? NOTHING
+  return streams.find(stream => stream.number === number) ?? EMPTY_RESULT
 }
 
 /** Figures of one direction of an interval, all streams together. */
@@ -238,9 +238,9 @@ function endDocument(line: EndLine): Record<string, unknown> {
   })
   const sumFor = (sending: boolean, side: IperfSide): Record<string, unknown> => {
     const { bytes, seconds, retransmits } = endSum(line, sending, side)
-    const again = side === 'sent' && retransmits !== null ? { retransmits } : {}
+    const retransmitField = side === 'sent' && retransmits !== null ? { retransmits } : {}
     const datagrams = endDatagrams(line.streams, sending, side)
-    if (datagrams === null) return { ...part(bytes, seconds, sending), ...again }
+    if (datagrams === null) return { ...part(bytes, seconds, sending), ...retransmitField }
     return { ...part(bytes, seconds, side === 'sent'), ...datagramDocument(datagrams) }
   }
   /** UDP has a third sum: what the sender sent, with the receiver's loss and jitter. */

@@ -3,7 +3,7 @@
 import { readParameters, type StreamPlan, type TestParameters } from './parameters.ts'
 import {
   CLIENT_TERMINATE,
-  ControlIntake,
+  ControlBuffer,
   CREATE_STREAMS,
   DISPLAY_RESULTS,
   EXCHANGE_RESULTS,
@@ -55,7 +55,7 @@ export class ServerSession {
   parameters: TestParameters | null = null
   private readonly host: SessionHost
   private readonly cookie: Uint8Array
-  private readonly intake = new ControlIntake()
+  private readonly input = new ControlBuffer()
   private streamsJoined = 0
   private own: SideResults | null = null
 
@@ -107,7 +107,7 @@ export class ServerSession {
 
   /** Handles bytes received on the control connection. */
   controlIn(bytes: Uint8Array): void {
-    this.intake.add(bytes)
+    this.input.add(bytes)
     while (this.state !== 'over' && this.step());
   }
 
@@ -133,7 +133,7 @@ export class ServerSession {
     if (this.state === 'parameters') return this.takeParameters()
     if (this.state === 'results') return this.takeResults()
     if (this.state === 'preparing') return false
-    const state = this.intake.state()
+    const state = this.input.state()
     if (state === null) return false
     if (state === CLIENT_TERMINATE) this.fail('the client ended the test')
     else if (state === TEST_END && this.state === 'running') this.endTest()
@@ -143,7 +143,7 @@ export class ServerSession {
   }
 
   private takeParameters(): boolean {
-    const document = this.intake.json()
+    const document = this.input.json()
     if (document === null) return false
     const read = document === 'invalid' ? null : readParameters(document.value)
     if (read?.kind === 'parameters') this.prepare(read.parameters)
@@ -185,7 +185,7 @@ export class ServerSession {
   }
 
   private takeResults(): boolean {
-    const document = this.intake.json()
+    const document = this.input.json()
     if (document === null) return false
     const remote = document === 'invalid' ? null : readResults(document.value)
     if (remote === null) {

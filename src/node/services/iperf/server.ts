@@ -23,13 +23,13 @@ import { ServerSession, type SessionHost, type SessionOutcome } from './server-s
 import { Traffic, type TrafficStream } from './traffic.ts'
 
 /** Maximum connections that have not sent their cookie yet. */
-const GREETING_MAX = 256
+const HANDSHAKES_MAX = 256
 /** Timeout for each of a client's steps in a test. */
-const STEP = seconds(15)
+const STEP_TIMEOUT = seconds(15)
 /** Maximum idle time once a test's duration is over. For a test limited by bytes, it applies throughout. */
 const GRACE = seconds(30)
 const STALL = seconds(120)
-const WATCH_EVERY = seconds(1)
+const POLL_INTERVAL = seconds(1)
 
 export interface IperfServerOptions {
   readonly network: BulkNetwork
@@ -54,7 +54,7 @@ export class IperfServer {
   private readonly options: IperfServerOptions
   private readonly listener: BulkListener
   /** Connections that have not sent their cookie, each with a function that cancels its timeout. */
-  private readonly greeting = new Map<BulkConnection, () => void>()
+  private readonly handshakes = new Map<BulkConnection, () => void>()
   private readonly limit: ServiceLimit
   private tests = 0
   private busy = 0
@@ -67,7 +67,7 @@ export class IperfServer {
     this.listener = listener
     this.address = listener.address
     this.port = listener.port
-    const text = `${GREETING_MAX} connections to port ${this.port} have not identified themselves (the limit); new ones are reset`
+    const text = `${HANDSHAKES_MAX} connections to port ${this.port} have not identified themselves (the limit); new ones are reset`
     const { time } = options.network
     this.limit = new ServiceLimit(
       options.reportLimit ?? (() => {}),
@@ -77,7 +77,7 @@ export class IperfServer {
     )
     listener.onConnection = connection => {
       if (this.borrower?.onConnection) this.borrower.onConnection(connection)
-      else this.greet(connection)
+      else this.awaitCookie(connection)
     }
     options.report({ kind: 'listening', address: this.address, port: this.port })
   }
@@ -118,16 +118,16 @@ export class IperfServer {
     return lent
   }
 
-  private greet(connection: BulkConnection): void {
-    if (this.greeting.size >= GREETING_MAX) {
+  private awaitCookie(connection: BulkConnection): void {
+    if (this.handshakes.size >= HANDSHAKES_MAX) {
       this.limit.refuse()
       return connection.abort()
     }
     const drop = (): void => {
-      this.forget(connection)
+      this.endHandshake(connection)
       connection.abort()
     }
-    this.greeting.set(connection, this.options.network.time.after(STEP, drop))
+    this.handshakes.set(connection, this.options.network.time.after(STEP_TIMEOUT, drop))
     const cookie = new Uint8Array(COOKIE_BYTES)
     let size = 0
     connection.onEnd = drop
@@ -135,24 +135,24 @@ export class IperfServer {
     connection.onReadable = () => {
       size += connection.fill(cookie, size, COOKIE_BYTES - size)
       if (size < COOKIE_BYTES) return
-      this.forget(connection)
+      this.endHandshake(connection)
       connection.onReadable = null
       connection.onEnd = null
       connection.onClosed = null
-      this.introduced(connection, cookie)
+      this.onCookie(connection, cookie)
     }
   }
 
-  private forget(connection: BulkConnection): void {
-    this.greeting.get(connection)?.()
-    this.greeting.delete(connection)
+  private endHandshake(connection: BulkConnection): void {
+    this.handshakes.get(connection)?.()
+    this.handshakes.delete(connection)
   }
 
   /**
    * Handles a connection that has sent its cookie. The first becomes the control connection; later ones join its test
    * or are refused.
    */
-  private introduced(connection: BulkConnection, cookie: Uint8Array): void {
+  private onCookie(connection: BulkConnection, cookie: Uint8Array): void {
     if (this.test?.join(connection, cookie) === true) return
     if (this.test === null && this.borrower === null && !this.closed) {
       this.tests++
@@ -181,8 +181,8 @@ export class IperfServer {
     if (this.closed) return
     this.closed = true
     this.listener.close()
-    for (const connection of [...this.greeting.keys()]) {
-      this.forget(connection)
+    for (const connection of [...this.handshakes.keys()]) {
+      this.endHandshake(connection)
       connection.abort()
     }
     this.test?.terminate('the server ends')
@@ -198,19 +198,19 @@ class ServedTest implements SessionHost {
   private traffic: Traffic | null = null
   private serverOutput: ServerOutput | null = null
   private datagrams: DatagramListener | null = null
-  private readonly onOver: () => void
+  private readonly onEnd: () => void
   private readonly time: BulkTime
   /** Cancels the next timeout check. */
-  private watch: () => void
+  private cancelPoll: () => void
   /** When the current step has to be done; null while data flows. */
   private deadline: Instant | null
 
-  constructor(options: IperfServerOptions, control: BulkConnection, cookie: Uint8Array, onOver: () => void) {
+  constructor(options: IperfServerOptions, control: BulkConnection, cookie: Uint8Array, onEnd: () => void) {
     this.options = options
-    this.onOver = onOver
+    this.onEnd = onEnd
     this.time = options.network.time
-    this.deadline = after(this.time.now(), STEP)
-    this.watch = this.time.after(WATCH_EVERY, () => this.poll())
+    this.deadline = after(this.time.now(), STEP_TIMEOUT)
+    this.cancelPoll = this.time.after(POLL_INTERVAL, () => this.poll())
     options.report({ kind: 'accepted', ...control.remote })
     // Nagle's algorithm would hold back TEST_RUNNING, which starts the client's clock.
     options.network.apply(control, { noDelay: true, maxSegment: 0, windowBytes: 0 })
@@ -218,7 +218,7 @@ class ServedTest implements SessionHost {
     this.link = new ControlLink(
       control,
       bytes => {
-        if (this.deadline !== null) this.deadline = after(this.time.now(), STEP)
+        if (this.deadline !== null) this.deadline = after(this.time.now(), STEP_TIMEOUT)
         this.session.controlIn(bytes)
       },
       () => this.session.controlEnded(),
@@ -282,7 +282,7 @@ class ServedTest implements SessionHost {
       network,
       intervalSeconds,
       report: line => {
-        this.serverOutput?.take(line)
+        this.serverOutput?.add(line)
         report(line)
       },
       onUsedUp: null,
@@ -292,7 +292,7 @@ class ServedTest implements SessionHost {
   }
 
   measure(): SideResults {
-    this.deadline = after(this.time.now(), STEP)
+    this.deadline = after(this.time.now(), STEP_TIMEOUT)
     return this.traffic!.measure()
   }
 
@@ -301,7 +301,7 @@ class ServedTest implements SessionHost {
   }
 
   over(outcome: SessionOutcome): void {
-    this.watch()
+    this.cancelPoll()
     if (this.traffic !== null) {
       this.traffic.measure()
       this.traffic.close()
@@ -310,7 +310,7 @@ class ServedTest implements SessionHost {
     this.link.close()
     if (outcome.kind === 'done') this.options.report(endLine(this.streams, outcome.own, outcome.remote))
     else this.options.report({ kind: 'failed', reason: outcome.reason })
-    this.onOver()
+    this.onEnd()
   }
 
   terminate(reason: string): void {
@@ -319,7 +319,7 @@ class ServedTest implements SessionHost {
 
   /** Checks for timeouts, so that a hung client cannot lock others out forever. */
   private poll(): void {
-    this.watch = this.time.after(WATCH_EVERY, () => this.poll())
+    this.cancelPoll = this.time.after(POLL_INTERVAL, () => this.poll())
     const now = this.time.now()
     if (this.deadline !== null) {
       if (now > this.deadline) this.terminate('the client does not go on')

@@ -253,7 +253,7 @@ function askRecorded(steps: readonly Step[], parameters: TestParameters, cut: nu
   session.begin()
   for (const [from, text] of steps.slice(1)) {
     if (host.opened > 0 && session.state === 'streams') session.connected()
-    if (host.begun !== null && session.state === 'running') session.testOver()
+    if (host.begun !== null && session.state === 'running') session.endTest()
     if (from === 'server')
       for (let at = 0; at < text.length; at += cut) session.controlIn(bytesOf(text.slice(at, at + cut)))
   }

@@ -205,7 +205,7 @@ export class TcpNetwork implements BulkNetwork {
         port,
         ...(localPort === undefined ? {} : { localPort }),
         transport: this.transport,
-        settings: settingsOf(settings),
+        settings: clampSettings(settings),
       }),
     )
   }
@@ -289,7 +289,7 @@ export class TcpNetwork implements BulkNetwork {
     const isReplaced = protocolHosts.get(this.runtime)?.replace.tcp !== undefined
     const isRefused = isReplaced || optionsProblem(settings.congestion ?? '', controls) !== null
     const congestion = isRefused ? undefined : readCongestion(settings.congestion, controls)
-    return settingsOf({ ...settings, congestion })
+    return clampSettings({ ...settings, congestion })
   }
 
   random(size: number): Uint8Array {
@@ -303,7 +303,7 @@ export class TcpNetwork implements BulkNetwork {
 }
 
 /** Clamps a peer's requested settings to the range that a connection supports; 0 stays 0, the stack's default. */
-function settingsOf({ noDelay, maxSegment, windowBytes, congestion, trafficClass }: BulkSettings) {
+function clampSettings({ noDelay, maxSegment, windowBytes, congestion, trafficClass }: BulkSettings) {
   const buffer = clamp(windowBytes, WINDOW_BYTES_MIN, WINDOW_BYTES_MAX)
   return {
     noDelay,
@@ -322,11 +322,11 @@ function clamp(value: number, min: number, max: number): number {
 /** The time of a node's own stack, for throughput tests. */
 function stackTime({ clock, timers, wallMs, processorUsage }: Runtime): BulkTime {
   // Read the wall clock only once: it may jump, and has only millisecond resolution.
-  const began = clock.now()
-  const beganUs = wallMs() * 1_000
+  const startedAt = clock.now()
+  const startUs = wallMs() * 1_000
   return {
     now: () => clock.now(),
-    epochUs: () => Math.round(beganUs + between(began, clock.now())),
+    epochUs: () => Math.round(startUs + between(startedAt, clock.now())),
     after: (delay: Duration, callback) => {
       const timer = new Timer(() => callback())
       timers.arm(timer, after(clock.now(), delay))

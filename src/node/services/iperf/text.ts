@@ -1,6 +1,6 @@
 /** Formats a throughput test like iperf3. */
 
-import { inUnits } from '../../../stack/base/text/size.ts'
+import { formatInUnits } from '../../../stack/base/text/size.ts'
 import type { DatagramFigures } from './datagram-header.ts'
 import type { EndLine, EndStream, IntervalLine, StartLine } from './lines.ts'
 import { datagramSum, endDatagrams, endSum, type IperfSide, intervalSum, rate } from './report.ts'
@@ -13,14 +13,14 @@ function digits(value: number): string {
 }
 
 const scaled = (value: number, step: number, units: readonly string[]): string =>
-  inUnits(value, step, units, amount => digits(amount).padStart(4))
+  formatInUnits(value, step, units, amount => digits(amount).padStart(4))
 
 /** Formats a size, such as `1.00 MBytes`. */
-export const bytesText = (bytes: number): string =>
+export const formatBytes = (bytes: number): string =>
   scaled(bytes, 1_024, ['Bytes', 'KBytes', 'MBytes', 'GBytes', 'TBytes'])
 
 /** Formats a rate, such as `67.1 Gbits/sec`. */
-export const rateText = (bitsPerSecond: number): string =>
+export const formatRate = (bitsPerSecond: number): string =>
   scaled(bitsPerSecond, 1_000, ['bits/sec', 'Kbits/sec', 'Mbits/sec', 'Gbits/sec', 'Tbits/sec'])
 
 function row(
@@ -32,50 +32,50 @@ function row(
   rest: string,
 ): string {
   const time = `${start.toFixed(2)}-${end.toFixed(2)}`.padStart(11).padEnd(14)
-  return `[${id}] ${time} sec  ${bytesText(bytes).padEnd(11)}  ${rateText(bitsPerSecond).padEnd(14)}  ${rest}`.trimEnd()
+  return `[${id}] ${time} sec  ${formatBytes(bytes).padEnd(11)}  ${formatRate(bitsPerSecond).padEnd(14)}  ${rest}`.trimEnd()
 }
 
-const idOf = (number: number): string => String(number).padStart(3)
+const formatId = (number: number): string => String(number).padStart(3)
 
-export function startText({ parameters, streams }: StartLine): string {
+export function formatStart({ parameters, streams }: StartLine): string {
   const lines = streams.map(
     ({ number, local, remote }) =>
-      `[${idOf(number)}] local ${local.address} port ${local.port} connected to ${remote.address} port ${remote.port}`,
+      `[${formatId(number)}] local ${local.address} port ${local.port} connected to ${remote.address} port ${remote.port}`,
   )
-  const what = { forward: 'the client sends', reverse: 'the server sends', both: 'both send' }[
+  const direction = { forward: 'the client sends', reverse: 'the server sends', both: 'both send' }[
     parameters.direction
   ]
   const more = parameters.protocol === 'udp' ? 'Jitter    Lost/Total Datagrams' : 'Retr  Cwnd    '
-  lines.push(`[ ID] Interval            Transfer     Bitrate         ${more}  (${what})`)
+  lines.push(`[ ID] Interval            Transfer     Bitrate         ${more}  (${direction})`)
   return lines.join('\n')
 }
 
 /** Whether there are streams in both directions; each line then shows its direction. */
-const isBoth = (streams: readonly { readonly sending: boolean }[]): boolean =>
+const isBidirectional = (streams: readonly { readonly sending: boolean }[]): boolean =>
   new Set(streams.map(({ sending }) => sending)).size > 1
 
-const ofDatagrams = (streams: readonly { readonly datagrams: DatagramFigures | null }[]): boolean =>
+const hasDatagrams = (streams: readonly { readonly datagrams: DatagramFigures | null }[]): boolean =>
   streams.some(({ datagrams }) => datagrams !== null)
 
 const role = (both: boolean, sending: boolean): string => (!both ? '' : sending ? 'TX  ' : 'RX  ')
 
 /** Formats jitter and loss, such as `0.012 ms  0/861 (0%)`. */
-function datagramText({ jitterMs, lost, packets }: DatagramFigures): string {
+function formatDatagrams({ jitterMs, lost, packets }: DatagramFigures): string {
   const percent = packets === 0 ? 0 : (lost / packets) * 100
   return `${jitterMs.toFixed(3)} ms  ${lost}/${packets} (${percent < 0.01 ? '0' : percent.toPrecision(2)}%)`
 }
 
-export const intervalText = (line: IntervalLine): string =>
+export const formatInterval = (line: IntervalLine): string =>
   intervalRows(line, () => (line.omitted ? '  (omitted)' : ''))
 
 /** The summary of a test that was cut short. @param totals - all its intervals as one */
-export function soFarText(totals: IntervalLine): string {
+export function formatPartialSummary(totals: IntervalLine): string {
   const streams = totals.streams.map(stream => ({ ...stream, figures: null }))
   const rows = intervalRows(
     { ...totals, streams },
     sending => `  ${sending ? 'sender' : 'receiver'} (cut short)`,
   )
-  return `${endHead(ofDatagrams(streams))}\n${rows}`
+  return `${endHead(hasDatagrams(streams))}\n${rows}`
 }
 
 const endHead = (isUdp: boolean): string =>
@@ -83,23 +83,30 @@ const endHead = (isUdp: boolean): string =>
 
 function intervalRows(line: IntervalLine, note: (sending: boolean) => string): string {
   const { start, end, streams } = line
-  const isUdp = ofDatagrams(streams)
-  const both = isBoth(streams)
+  const isUdp = hasDatagrams(streams)
+  const both = isBidirectional(streams)
   const lines = streams.map(({ number, sending, bytes, retransmits, figures, datagrams }) => {
-    const again = retransmits === null || isUdp ? '' : String(retransmits).padStart(4)
-    const fared = datagrams === null ? '' : datagramText(datagrams)
-    const cwnd = figures === null ? '' : bytesText(figures.cwndBytes).padStart(12)
-    const rest = `${role(both, sending)}${again}${cwnd}${fared}${note(sending)}`
-    return row(idOf(number), start, end, bytes, rate(bytes, end - start), rest)
+    const retransmitColumn = retransmits === null || isUdp ? '' : String(retransmits).padStart(4)
+    const fared = datagrams === null ? '' : formatDatagrams(datagrams)
+    const cwnd = figures === null ? '' : formatBytes(figures.cwndBytes).padStart(12)
+    const rest = `${role(both, sending)}${retransmitColumn}${cwnd}${fared}${note(sending)}`
+    return row(formatId(number), start, end, bytes, rate(bytes, end - start), rest)
   })
   for (const sending of [true, false]) {
     if (streams.filter(stream => stream.sending === sending).length < 2) continue
     const { bytes, bitsPerSecond, retransmits } = intervalSum(line, sending)
-    const again = retransmits === null || isUdp ? '' : String(retransmits).padStart(4)
+    const retransmitColumn = retransmits === null || isUdp ? '' : String(retransmits).padStart(4)
     const sum = datagramSum(streams, sending)
-    const fared = sum === null ? '' : datagramText(sum)
+    const fared = sum === null ? '' : formatDatagrams(sum)
     lines.push(
-      row('SUM', start, end, bytes, bitsPerSecond, `${role(both, sending)}${again}${fared}${note(sending)}`),
+      row(
+        'SUM',
+        start,
+        end,
+        bytes,
+        bitsPerSecond,
+        `${role(both, sending)}${retransmitColumn}${fared}${note(sending)}`,
+      ),
     )
   }
   return lines.join('\n')
@@ -107,24 +114,24 @@ function intervalRows(line: IntervalLine, note: (sending: boolean) => string): s
 
 const SIDES: readonly IperfSide[] = ['sent', 'received']
 
-export function endText(line: EndLine): string {
+export function formatEnd(line: EndLine): string {
   const { streams } = line
   // UDP has no retransmissions, so that column shows jitter.
-  const isUdp = ofDatagrams(streams)
-  const both = isBoth(streams)
+  const isUdp = hasDatagrams(streams)
+  const both = isBidirectional(streams)
   const lines = [endHead(isUdp)]
   const add = (id: string, sending: boolean, side: IperfSide, summed: readonly EndStream[]): void => {
     const { bytes, seconds, retransmits } = endSum({ streams: summed }, sending, side)
     const datagrams = endDatagrams(summed, sending, side)
-    const again = side === 'sent' && retransmits !== null ? String(retransmits).padStart(4) : ''
-    const fared = datagrams === null ? again : datagramText(datagrams)
+    const retransmitColumn = side === 'sent' && retransmits !== null ? String(retransmits).padStart(4) : ''
+    const fared = datagrams === null ? retransmitColumn : formatDatagrams(datagrams)
     const subject = side === 'sent' ? 'sender' : 'receiver'
     const rest = `${role(both, sending)}${fared.padEnd(4)}  ${subject}`
     lines.push(row(id, 0, seconds, bytes, rate(bytes, seconds), rest))
   }
   for (const stream of streams) {
     const { number, sending } = stream
-    for (const side of SIDES) add(idOf(number), sending, side, [stream])
+    for (const side of SIDES) add(formatId(number), sending, side, [stream])
   }
   for (const sending of [true, false]) {
     if (streams.filter(stream => stream.sending === sending).length < 2) continue

@@ -21,7 +21,7 @@ const PACED_BYTES_MIN = 1_400
  * Default rate limit in virtual time, for all connections of one side together. Computing takes no time there, so an
  * unlimited sender on unlimited links would send forever without the clock advancing.
  */
-export const TIMELESS_BITS_PER_SECOND = 100_000_000
+export const VIRTUAL_BITS_PER_SECOND = 100_000_000
 /** A last interval shorter than this fraction of a whole one is not reported. */
 const LAST_INTERVAL_PART = 0.1
 
@@ -111,8 +111,8 @@ export class Traffic {
     this.limitBytes = isOpenEnded ? 0 : parameters.bytes || parameters.blocks * blockBytes
     const isTimeless = this.time.processorUsage === null
     const senders = streams.filter(({ sending }) => sending).length
-    const asked = Math.min(parameters.bitsPerSecond || paced, paced || parameters.bitsPerSecond)
-    this.bitsPerSecond = asked || (isTimeless ? TIMELESS_BITS_PER_SECOND / senders : 0)
+    const rate = Math.min(parameters.bitsPerSecond || paced, paced || parameters.bitsPerSecond)
+    this.bitsPerSecond = rate || (isTimeless ? VIRTUAL_BITS_PER_SECOND / senders : 0)
     const pacedBytes = Math.max(PACED_BYTES_MIN, Math.ceil((paced / 8) * (PACE_US / 1e6)))
     this.writeBytes = Math.min(
       blockBytes,
@@ -157,15 +157,15 @@ export class Traffic {
       if (this.running)
         this.options.onFailed(`stream ${flow.number}: ${error?.message ?? 'the peer closed it'}`)
     }
-    connection.onReadable = () => this.take(flow)
-    if (!flow.sending) return this.take(flow)
+    connection.onReadable = () => this.receive(flow)
+    if (!flow.sending) return this.receive(flow)
     connection.onWritable = () => this.send(flow)
     this.send(flow)
   }
 
   // ---- data
 
-  private take(flow: Flow): void {
+  private receive(flow: Flow): void {
     const bytes = flow.connection.drain()
     // Data that arrives after the end is drained so that nothing blocks, but not counted.
     if (!this.running || flow.sending || bytes === 0) return
@@ -182,9 +182,9 @@ export class Traffic {
     const isDatagram = this.options.parameters.protocol === 'udp'
     while (this.running) {
       const limited = this.limitBytes > 0 && !this.omitting
-      const left = limited ? this.leftFor(flow) : most
+      const left = limited ? this.bytesLeft(flow) : most
       if (left <= 0) return this.usedUp()
-      if (this.bitsPerSecond > 0 && !this.mayGoOn(flow)) return
+      if (this.bitsPerSecond > 0 && !this.maySend(flow)) return
       // Always send a full datagram, so that its header fits however little is left to send.
       const size = isDatagram ? most : Math.min(most, left)
       if (!flow.connection.sendShared(size)) return
@@ -197,15 +197,15 @@ export class Traffic {
   }
 
   /** The bytes that a flow may still send, in a test that is limited by bytes or blocks. */
-  private leftFor({ bytes }: Flow): number {
+  private bytesLeft({ bytes }: Flow): number {
     const { parameters } = this.options
     const left = this.limitBytes - this.sent
     if (!parameters.wantsWholeBlocks) return left
-    const begun = bytes % parameters.blockBytes
-    return begun > 0 || left > 0 ? parameters.blockBytes - begun : 0
+    const partialBytes = bytes % parameters.blockBytes
+    return partialBytes > 0 || left > 0 ? parameters.blockBytes - partialBytes : 0
   }
 
-  private mayGoOn(flow: Flow): boolean {
+  private maySend(flow: Flow): boolean {
     const elapsed = between(this.beganAt, this.time.now()) / 1_000_000
     const beforeBurst = flow.allBytes - (flow.allBytes % this.burstBytes)
     if (beforeBurst * 8 <= elapsed * this.bitsPerSecond) return true
@@ -219,7 +219,7 @@ export class Traffic {
   // ---- time
 
   /** Returns when the current phase ends: the warm-up, or else the test. Null if this side has no time limit. */
-  private partEnd(): Instant | null {
+  private phaseEnd(): Instant | null {
     const { parameters, onUsedUp } = this.options
     if (this.omitting) return after(this.beganAt, seconds(parameters.omitSeconds))
     if (onUsedUp === null || parameters.seconds === 0) return null
@@ -228,14 +228,14 @@ export class Traffic {
 
   private schedule(): void {
     const interval = after(this.intervalAt, seconds(this.options.intervalSeconds))
-    const next = earlier(interval, this.partEnd())!
+    const next = earlier(interval, this.phaseEnd())!
     this.timer = this.time.after(between(this.time.now(), next), () => this.tick())
   }
 
   private tick(): void {
     if (!this.running) return
     const now = this.time.now()
-    const end = this.partEnd()
+    const end = this.phaseEnd()
     if (now >= after(this.intervalAt, seconds(this.options.intervalSeconds))) this.reportInterval(now)
     if (end !== null && now >= end) {
       if (this.omitting) this.beginCounting(now)

@@ -5,7 +5,7 @@ import type { StackError } from '../../../stack/base/errors.ts'
 import {
   type Destination,
   destination,
-  dropAnswersAfterHangup,
+  dropRepliesAfterHangup,
   localOf,
   remoteOf,
   type SendOptions,
@@ -54,23 +54,23 @@ class UdpFlow implements DatagramFlow {
   private readonly onClose: () => void
 
   /**
-   * @param called - the local address that the peer sends to, used as the source of replies; null for a connected
+   * @param localAddress - the local address that the peer sends to, used as the source of replies; null for a connected
    * endpoint
    */
   constructor(
     endpoint: UdpEndpoint,
     block: PreparedBlock,
     remote: EndName,
-    called: IpAddress | null,
+    localAddress: IpAddress | null,
     onClose: () => void,
   ) {
     this.endpoint = endpoint
     this.block = block
     this.remote = remote
     const local = endpoint.names.local ?? { address: '', port: 0 }
-    this.to = called === null ? null : destination(remote.address, remote.port)
-    this.options = called === null ? {} : { from: called }
-    this.local = called === null ? local : { address: formatAddress(called), port: local.port }
+    this.to = localAddress === null ? null : destination(remote.address, remote.port)
+    this.options = localAddress === null ? {} : { from: localAddress }
+    this.local = localAddress === null ? local : { address: formatAddress(localAddress), port: local.port }
     this.onClose = onClose
   }
 
@@ -101,7 +101,7 @@ class UdpFlow implements DatagramFlow {
 }
 
 /** Whether a router reported a smaller path MTU. That datagram is lost, and IP fragments the next ones. */
-const isNarrowPath = ({ error, refusedHere }: UdpError): boolean =>
+const isPathMtuError = ({ error, refusedHere }: UdpError): boolean =>
   error.code === 'ERR_FRAGMENT_NEEDED' && !refusedHere
 
 /** A node's UDP has no send buffer: it hands each datagram to IP at once. */
@@ -128,11 +128,11 @@ export function openUdpFlow(
   )
   const flow = new UdpFlow(endpoint, block, { address, port }, null, () => endpoint.close())
   const head = new Uint8Array(DATAGRAM_HEADER_BYTES)
-  dropAnswersAfterHangup(endpoint)
+  dropRepliesAfterHangup(endpoint)
   endpoint.onMessage = mp => eachDatagram(mp, head, (bytes, size) => flow.onDatagram?.(bytes, size))
   endpoint.onWritable = () => flow.onWritable?.()
   endpoint.onError = error => {
-    if (!isNarrowPath(error)) flow.onError?.(error.error)
+    if (!isPathMtuError(error)) flow.onError?.(error.error)
   }
   return flow
 }
@@ -164,7 +164,7 @@ export function listenForUdpFlows(
     flows.delete(name)
     return null
   }
-  dropAnswersAfterHangup(endpoint)
+  dropRepliesAfterHangup(endpoint)
   endpoint.onMessage = mp => {
     if (listener.onDatagram !== undefined) return eachDatagram(mp, head, listener.onDatagram)
     const flow = flowOf(mp)

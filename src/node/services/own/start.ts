@@ -11,10 +11,12 @@ export type OwnServices = Readonly<Record<string, { readonly module: string }>>
 
 /** A schema of valibot, zod, ArkType or any other library that follows Standard Schema. */
 export interface OptionsSchema<Options> {
-  readonly '~standard': { validate(value: unknown): Checked<Options> | Promise<Checked<Options>> }
+  readonly '~standard': {
+    validate(value: unknown): ValidationResult<Options> | Promise<ValidationResult<Options>>
+  }
 }
 
-type Checked<Options> =
+type ValidationResult<Options> =
   { readonly value: Options; readonly issues?: undefined } | { readonly issues: readonly Issue[] }
 
 interface Issue {
@@ -59,7 +61,7 @@ export interface OwnService<Options = Record<string, unknown>, Context = OwnServ
   start(options: Options, context: Context): RunningService | undefined | Promise<RunningService | undefined>
 }
 
-interface Loaded {
+interface LoadedService {
   readonly file: ImportedFile
   readonly service: OwnService<unknown>
   readonly options: unknown
@@ -71,7 +73,7 @@ interface Loaded {
 export async function loadOwn(
   given: OwnServices[string],
   importFile: ServiceContext['importFile'],
-): Promise<Loaded> {
+): Promise<LoadedService> {
   const { module, ...keys } = given
   const file = await importFile(module)
   const service = (file.exported['default'] ?? file.exported) as OwnService<unknown>
@@ -109,15 +111,15 @@ export async function startOwn(
     releaseAll()
     throw error
   })
-  const end = (how: 'close' | 'abandon' | 'release') => async (): Promise<void> => {
+  const end = (method: 'close' | 'abandon' | 'release') => async (): Promise<void> => {
     try {
-      const ending = service[how]?.()
-      if (how === 'close') await ending
+      const result = service[method]?.()
+      if (method === 'close') await result
     } catch (error) {
       context.warn(`${name}.ended`, String(error))
     }
     // Peers still receive what a closed service has written, which needs its addresses and routes.
-    if (how !== 'close') releaseAll()
+    if (method !== 'close') releaseAll()
   }
   return {
     processors,

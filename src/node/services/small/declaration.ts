@@ -20,7 +20,7 @@ export interface ServicePorts extends KernelBinding {
   readonly tcp: number | null
 }
 
-const NOWHERE: ServicePorts = { udp: null, tcp: null }
+const NO_PORTS: ServicePorts = { udp: null, tcp: null }
 
 const oneProtocol = v.pipe(
   v.optional(v.union([v.boolean(), portNumber], 'must be true, false, or a port'), false),
@@ -42,7 +42,7 @@ const smallService = (standard: number) =>
       false,
     ),
     v.transform((value): ServicePorts => {
-      if (value === false) return NOWHERE
+      if (value === false) return NO_PORTS
       if (value === true) return { udp: standard, tcp: standard }
       if ('port' in value) return { udp: value.port, tcp: value.port, ...kernelBindingOf(value) }
       const own = (port: number | boolean): number | null =>
@@ -94,8 +94,8 @@ export const chargen = declareService({
       const portOf = (name: string, ports: ServicePorts): number | null =>
         protocol === 'tcp' || admitsPlainText(runtime, name) ? ports[protocol] : null
       return {
-        echo: portOf('echo', find(echo)?.options ?? NOWHERE),
-        discard: portOf('discard', find(discard)?.options ?? NOWHERE),
+        echo: portOf('echo', find(echo)?.options ?? NO_PORTS),
+        discard: portOf('discard', find(discard)?.options ?? NO_PORTS),
         chargen: portOf('chargen', own),
       }
     }

@@ -9,7 +9,7 @@
 
 import { declareCounters, NO_MEMORY, PROTOCOL, SPLIT, TALLY } from '../../../stack/base/counter-classes.ts'
 import type { Counters } from '../../../stack/base/counters.ts'
-import { dropAnswersAfterHangup, UdpEndpoint } from '../../../stack/socket/endpoint.ts'
+import { dropRepliesAfterHangup, UdpEndpoint } from '../../../stack/socket/endpoint.ts'
 import { SHORTAGES } from '../../../stack/streams/health/drops.ts'
 import { allocb, freemsg } from '../../../stack/streams/mblk/alloc.ts'
 import { HEADROOM_BYTES } from '../../../stack/streams/mblk/arena.ts'
@@ -90,7 +90,7 @@ export class SmallServices {
     if (port === null) return null
     // Only echo can answer all datagrams of a super-datagram at once.
     const endpoint = UdpEndpoint.open(this.runtime, { bind: { port }, superDatagrams: name === 'echo' }, name)
-    dropAnswersAfterHangup(endpoint)
+    dropRepliesAfterHangup(endpoint)
     endpoint.onMessage = onMessage
     this.endpoints.push(endpoint)
     return endpoint
@@ -112,8 +112,8 @@ export class SmallServices {
   /** RFC 864: replies with a random number of characters, ignoring the request's content. */
   private chargen(mp: Mblk): void {
     if (!this.mayAnswer(mp)) return
-    const asked = mp.cont === null ? 0 : messageBytes(mp.cont)
-    const limit = Math.min(CHARGEN_BYTES_MAX, Math.max(asked, this.chargenBytes))
+    const requestBytes = mp.cont === null ? 0 : messageBytes(mp.cont)
+    const limit = Math.min(CHARGEN_BYTES_MAX, Math.max(requestBytes, this.chargenBytes))
     const size = this.runtime.random.below(limit + 1)
     const block = allocb(this.runtime.arena, size, HEADROOM_BYTES)
     if (block === null) {

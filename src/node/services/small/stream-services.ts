@@ -147,7 +147,7 @@ export class StreamServices {
     if (name === 'chargen') this.pump(conn)
   }
 
-  private forget(name: ServiceName, conn: TcpConnection): void {
+  private release(name: ServiceName, conn: TcpConnection): void {
     conn.close()
     const held = this.held.get(conn)
     if (held !== undefined) freemsg(held)
@@ -180,7 +180,7 @@ export class StreamServices {
         if (!services.held.has(this)) this.shutdown()
       },
       closed() {
-        services.forget('echo', this)
+        services.release('echo', this)
       },
     }
   }
@@ -215,7 +215,7 @@ export class StreamServices {
         this.shutdown()
       },
       closed() {
-        services.forget('discard', this)
+        services.release('discard', this)
       },
     }
   }
@@ -230,7 +230,7 @@ export class StreamServices {
       },
       end: null,
       closed() {
-        services.forget('chargen', this)
+        services.release('chargen', this)
       },
     }
   }
@@ -240,19 +240,19 @@ export class StreamServices {
       writePattern(bytes, at, size, 0)
     })
     const { characters } = this
-    if (characters === null) return this.giveUp(conn)
+    if (characters === null) return this.abort(conn)
     while (conn.closeReason === null) {
       const mp = characters.share()
-      if (mp === null) return this.giveUp(conn)
+      if (mp === null) return this.abort(conn)
       if (conn.putmsg(mp)) continue
       return freemsg(mp)
     }
   }
 
-  private giveUp(conn: TcpConnection): void {
+  private abort(conn: TcpConnection): void {
     this.counters['tcp-no-buffers']++
     conn.abort()
-    this.forget('chargen', conn)
+    this.release('chargen', conn)
   }
 
   /** Stops the services and closes their connections. */

@@ -40,16 +40,16 @@ export function serveHttpProxy(client: Duplex, open: Dialer): void {
 const statusOf = ({ code }: NodeJS.ErrnoException): number =>
   code === 'ERR_ACCESS' ? 403 : code === 'ERR_TIMED_OUT' ? 504 : 502
 
-function refuse(response: ServerResponse, status: number, why: string): void {
+function refuse(response: ServerResponse, status: number, reason: string): void {
   response
     .writeHead(status, STATUS_CODES[status], { 'content-type': TEXT, connection: 'close' })
-    .end(`putnext socks: ${why}\n`)
+    .end(`putnext socks: ${reason}\n`)
 }
 
 async function tunnel(authority: string, client: Duplex, open: Dialer): Promise<void> {
-  const fail = (status: number, why: string): null => {
+  const fail = (status: number, reason: string): null => {
     const head = `HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\ncontent-type: ${TEXT}\r\nconnection: close\r\n\r\n`
-    client.resume().end(`${head}putnext socks: ${why}\n`)
+    client.resume().end(`${head}putnext socks: ${reason}\n`)
     return null
   }
   const to = readAuthority(authority)
@@ -62,7 +62,7 @@ async function tunnel(authority: string, client: Duplex, open: Dialer): Promise<
   await relay(client, there)
 }
 
-function fieldsOf({ headers, rawHeaders, method }: IncomingMessage, authority: string): string[] {
+function upstreamHeaders({ headers, rawHeaders, method }: IncomingMessage, authority: string): string[] {
   const isFramed = headers['content-length'] !== undefined || headers['transfer-encoding'] !== undefined
   return [
     // Keep a Host that differs from the URL, as a tunnel would. That is how users reach a virtual host by its address.
@@ -89,42 +89,44 @@ async function forward(request: IncomingMessage, response: ServerResponse, open:
   }
   socket.once('end', passEnd)
   // Node takes a reset for the end of an answer that has no length, so look first whether the answer was complete.
-  let begun: IncomingMessage | undefined
+  let startedResponse: IncomingMessage | undefined
   let wasReset = false
-  there.on('error', () => (wasReset = begun?.complete !== true))
+  there.on('error', () => (wasReset = startedResponse?.complete !== true))
   try {
-    const answer = await new Promise<IncomingMessage>((resolve, reject) => {
+    const upstreamResponse = await new Promise<IncomingMessage>((resolve, reject) => {
       const options = {
         method,
         path: target.path,
         maxHeaderSize: HEAD_BYTES_MAX,
         createConnection: () => there as Socket,
       }
-      const asked = send({ ...options, headers: fieldsOf(request, target.authority) as never }, resolve).on(
-        'error',
-        reject,
+      const upstreamRequest = send(
+        { ...options, headers: upstreamHeaders(request, target.authority) as never },
+        resolve,
+      ).on('error', reject)
+      upstreamRequest.on('response', head => (startedResponse = head))
+      upstreamRequest.on('close', () =>
+        reject(new Error('the server closed the connection without an answer')),
       )
-      asked.on('response', head => (begun = head))
-      asked.on('close', () => reject(new Error('the server closed the connection without an answer')))
-      request.pipe(asked).on('finish', () => {
+      request.pipe(upstreamRequest).on('finish', () => {
         isSent = true
         passEnd()
       })
     })
     // Node has decoded the chunks, and chooses the framing that this client can read.
-    const isChunked = answer.headers['transfer-encoding']?.toLowerCase() === 'chunked'
+    const isChunked = upstreamResponse.headers['transfer-encoding']?.toLowerCase() === 'chunked'
     response.sendDate = false
     response.writeHead(
-      answer.statusCode!,
-      answer.statusMessage,
-      endToEnd(answer.rawHeaders, isChunked ? ['transfer-encoding'] : []),
+      upstreamResponse.statusCode!,
+      upstreamResponse.statusMessage,
+      endToEnd(upstreamResponse.rawHeaders, isChunked ? ['transfer-encoding'] : []),
     )
     response.flushHeaders()
-    answer.pipe(response, { end: false })
-    await finished(answer).catch(() => {})
-    if (answer.complete && !wasReset) return void response.end()
+    upstreamResponse.pipe(response, { end: false })
+    await finished(upstreamResponse).catch(() => {})
+    if (upstreamResponse.complete && !wasReset) return void response.end()
     // Without a length or chunks, only a reset shows the client that a part is missing.
-    const showsCut = !wasReset && (response.chunkedEncoding || 'content-length' in answer.headers)
+    const showsCut = !wasReset && (response.chunkedEncoding || 'content-length' in upstreamResponse.headers)
     response.write('', () => (showsCut ? socket.destroy() : resetSocket(socket)))
   } finally {
     socket.off('close', abort).off('end', passEnd)

@@ -21,8 +21,8 @@ export function readAuthority(text: string, port = 0): SocksDestination | null {
   const [, literal, name, digits] = AUTHORITY.exec(text) ?? []
   // RFC 6874: a zone follows an encoded percent sign.
   const host = literal?.replace(/%25(?=.)/, '%') ?? name
-  const chosen = digits ? Number(digits) : port
-  return host === undefined || !isPort(chosen) ? null : { host, port: chosen }
+  const targetPort = digits ? Number(digits) : port
+  return host === undefined || !isPort(targetPort) ? null : { host, port: targetPort }
 }
 
 export interface ProxyTarget {

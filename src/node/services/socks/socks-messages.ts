@@ -42,11 +42,11 @@ export function readAddressed(
   return {
     size: end + 2,
     code,
-    to: { host: hostOf(kind, bytes.subarray(4, end)), port: bytes.readUInt16BE(end) },
+    to: { host: decodeHost(kind, bytes.subarray(4, end)), port: bytes.readUInt16BE(end) },
   }
 }
 
-function hostOf(kind: number, address: Buffer): string {
+function decodeHost(kind: number, address: Buffer): string {
   if (kind === IPV4) return address.join('.')
   if (kind === IPV6) return address.toString('hex').replace(/(....)(?!$)/g, '$1:')
   const name = address.toString('latin1', 1)

@@ -41,13 +41,13 @@ export type Dialer = (to: SocksDestination) => Promise<Duplex>
  */
 export async function serveSocks(client: Duplex, open: Dialer): Promise<SocksDestination | null> {
   try {
-    const to = await askedFor(client)
+    const to = await readDestination(client)
     if (to === null) return null
     const there = await open(to).catch((error: StackError) =>
-      refuse(client, replyOf(REPLIES[error.code] ?? FAILED)),
+      refuse(client, encodeReply(REPLIES[error.code] ?? FAILED)),
     )
     if (there === null) return to
-    client.write(replyOf(GRANTED))
+    client.write(encodeReply(GRANTED))
     await relay(client, there)
     return to
   } catch {
@@ -80,15 +80,15 @@ export async function connectSocks(server: Duplex, { host, port }: SocksDestinat
 }
 
 /** @returns the requested destination; null if the client was refused */
-async function askedFor(client: Duplex): Promise<SocksDestination | null> {
+async function readDestination(client: Duplex): Promise<SocksDestination | null> {
   const { kind } = await take(client, readGreeting)
   // SOCKS4 has a different format, so close without a reply.
   if (kind === 'other') return refuse(client, null)
   if (kind === 'authenticated') return refuse(client, Buffer.of(VERSION, NO_METHOD))
   client.write(Buffer.of(VERSION, NO_AUTHENTICATION))
   const { code, to } = await take(client, readAddressed)
-  if (to === null) return refuse(client, replyOf(BAD_ADDRESS))
-  return code === CONNECT ? to : refuse(client, replyOf(NOT_SUPPORTED))
+  if (to === null) return refuse(client, encodeReply(BAD_ADDRESS))
+  return code === CONNECT ? to : refuse(client, encodeReply(NOT_SUPPORTED))
 }
 
 /** Sends a last message and closes. Further input is discarded, or the client's EOF would never be seen. */
@@ -98,7 +98,7 @@ function refuse(client: Duplex, last: Buffer | null): null {
 }
 
 /** Builds a reply. The bound address is 0.0.0.0, since clients do not use it. */
-const replyOf = (code: number): Buffer => Buffer.of(VERSION, code, 0, IPV4, 0, 0, 0, 0, 0, 0)
+const encodeReply = (code: number): Buffer => Buffer.of(VERSION, code, 0, IPV4, 0, 0, 0, 0, 0, 0)
 
 /** Reads one message, and leaves the rest in the stream. @throws Error if the stream ends first */
 export async function take<T extends Sized>(stream: Duplex, read: (bytes: Buffer) => T | null): Promise<T> {
@@ -121,10 +121,10 @@ const EVENTS = ['readable', 'end', 'close'] as const
 
 function nextEvent(stream: Duplex): Promise<void> {
   return new Promise(resolve => {
-    const go = (): void => {
-      for (const event of EVENTS) stream.off(event, go)
+    const onEvent = (): void => {
+      for (const event of EVENTS) stream.off(event, onEvent)
       resolve()
     }
-    for (const event of EVENTS) stream.once(event, go)
+    for (const event of EVENTS) stream.once(event, onEvent)
   })
 }

@@ -272,19 +272,19 @@ export function isUnspecified({ family, words }: IpAddress): boolean {
  * server's output.
  * @param local - the address the program is bound to; null for any
  */
-export function destinationOf(remote: IpAddress, local: IpAddress | null): IpAddress {
+export function resolveDestination(remote: IpAddress, local: IpAddress | null): IpAddress {
   if (!isUnspecified(remote)) return remote
   if (remote.family === 6) return LOOPBACK_V6
   return local?.family === 4 && !isUnspecified(local) ? local : LOOPBACK_V4
 }
 
 /**
- * Gives a link-local `address` the zone of `like`, a link-local address on the same link.
- * If `like` is null, strips the zone, so that the address can be used on another machine.
+ * Gives a link-local `address` the zone of `reference`, a link-local address on the same link.
+ * If `reference` is null, strips the zone, so that the address can be used on another machine.
  */
-export function rezoned(address: IpAddress, like: IpAddress | null): IpAddress {
+export function withZoneOf(address: IpAddress, reference: IpAddress | null): IpAddress {
   const [w0, w1, w2, w3] = address.words
-  const zone = like === null ? 0 : w1 === 0 && like.words[0] === w0 ? like.words[1] : w1
+  const zone = reference === null ? 0 : w1 === 0 && reference.words[0] === w0 ? reference.words[1] : w1
   return address.family === 4 || !hasZone(w0) || zone === w1
     ? address
     : { family: 6, words: [w0, zone, w2, w3] }

@@ -26,7 +26,7 @@ export function formerHostHint(name: string, isNode: (name: string) => boolean):
 }
 
 /** As {@link formerHostHint}, for the names in a stack's hosts table. */
-export const formerHostIn = (
+export const formerHostHintIn = (
   hosts: Parameters<typeof addressesOfHost>[0],
   name: string,
 ): string | undefined => formerHostHint(name, node => addressesOfHost(hosts, node).length > 0)

@@ -29,8 +29,11 @@ const NAME = /^[^\s/%]{1,15}$/
  * Link names in this process by zone number, each with a count of the links that use it. A protocol may come from
  * another copy of Putnext than the node's, so all copies share them.
  */
-const linked = sharedValue('linkedZones', () => new Map<number, { readonly name: string; count: number }>())
-const read = new BoundedMap<number, string>(ZONE_NAMES_MAX)
+const linkZones = sharedValue(
+  'linkedZones',
+  () => new Map<number, { readonly name: string; count: number }>(),
+)
+const parsedZoneNames = new BoundedMap<number, string>(ZONE_NAMES_MAX)
 
 /** Whether an address that begins with this word is valid on one link only, and has room for its zone. */
 export function hasZone(w0: number): boolean {
@@ -48,36 +51,36 @@ export function zoneNumber(name: string): number {
 export function readZone(name: string): number {
   if (!NAME.test(name)) return 0
   const number = zoneNumber(name)
-  if (linked.has(number)) return number
-  read.setNewest(number, name)
+  if (linkZones.has(number)) return number
+  parsedZoneNames.setNewest(number, name)
   return number
 }
 
 /** Registers a link's name for as long as the link exists. @returns the link's zone number */
 export function linkZone(name: string): number {
   const number = zoneNumber(name)
-  const known = linked.get(number)
-  if (known === undefined) linked.set(number, { name, count: 1 })
+  const known = linkZones.get(number)
+  if (known === undefined) linkZones.set(number, { name, count: 1 })
   else known.count++
   return number
 }
 
 /** Called when a link is removed. Addresses that still have its zone remain printable. */
 export function unlinkZone(number: number): void {
-  const known = linked.get(number)
+  const known = linkZones.get(number)
   if (known === undefined || --known.count > 0) return
-  linked.delete(number)
+  linkZones.delete(number)
   readZone(known.name)
 }
 
 /** Names of all links in this process. Another process needs them to print their zones. */
 export function linkNames(): string[] {
-  return [...linked.values()].map(({ name }) => name)
+  return [...linkZones.values()].map(({ name }) => name)
 }
 
 /** The name of a zone number; null if it is unknown. */
 export function zoneName(number: number): string | null {
-  return linked.get(number)?.name ?? read.get(number) ?? null
+  return linkZones.get(number)?.name ?? parsedZoneNames.get(number) ?? null
 }
 
 /**
@@ -86,12 +89,12 @@ export function zoneName(number: number): string | null {
  */
 export function zoneSum(words: Int32Array, at: number, other: number): number {
   return (
-    (words[at] === LINK_LOCAL_WORD ? halves(words[at + 1]!) : 0) +
-    (words[other] === LINK_LOCAL_WORD ? halves(words[other + 1]!) : 0)
+    (words[at] === LINK_LOCAL_WORD ? sumHalves(words[at + 1]!) : 0) +
+    (words[other] === LINK_LOCAL_WORD ? sumHalves(words[other + 1]!) : 0)
   )
 }
 
-const halves = (word: number): number => (word >>> 16) + (word & 0xffff)
+const sumHalves = (word: number): number => (word >>> 16) + (word & 0xffff)
 
 /**
  * The contribution of a header's two addresses to a checksum; below 2^20. Zones, which appear only on loopback, add

@@ -1,5 +1,5 @@
 /** Formats a count with its noun: `1 link`, `2 links`, `3 processes`. */
-export function counted(count: number, what: string): string {
-  const end = count === 1 ? '' : what.endsWith('s') ? 'es' : 's'
-  return `${count} ${what}${end}`
+export function counted(count: number, noun: string): string {
+  const end = count === 1 ? '' : noun.endsWith('s') ? 'es' : 's'
+  return `${count} ${noun}${end}`
 }

@@ -7,13 +7,13 @@ describe('base/text/lines', () => {
     for (const chunks of [[text], [...text]]) {
       const splitter = new LineSplitter(7)
       expect(chunks.flatMap(chunk => splitter.lines(chunk))).toEqual(['one', '', 'zwei ö€'])
-      expect(splitter.rest).toBe('three')
+      expect(splitter.partialLine).toBe('three')
     }
   })
 
   it('a line beyond the limit comes in pieces, or is refused', () => {
     const splitter = new LineSplitter(4)
-    const steps = ['123', '45', '6', '\nok\n'].map(chunk => [splitter.pieces(chunk), splitter.isMidLine])
+    const steps = ['123', '45', '6', '\nok\n'].map(chunk => [splitter.fragments(chunk), splitter.isMidLine])
     expect(steps).toEqual([
       [[], false],
       [['12345'], true],

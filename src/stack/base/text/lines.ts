@@ -6,7 +6,7 @@ import { StackError } from '../errors.ts'
 
 export class LineSplitter {
   /** The start of a line that has not ended yet. */
-  rest = ''
+  partialLine = ''
   /** Whether the last line that was handed out was only a piece. */
   isMidLine = false
   /** Most characters that wait for the end of their line. */
@@ -17,18 +17,18 @@ export class LineSplitter {
   }
 
   /** @returns the lines that end in this chunk, without their LF. A line that grows too long comes in pieces. */
-  pieces(chunk: string): string[] {
+  fragments(chunk: string): string[] {
     const lines = chunk.split('\n')
-    lines[0] = this.rest + lines[0]
+    lines[0] = this.partialLine + lines[0]
     const isTooLong = lines.at(-1)!.length > this.lengthMax
-    this.rest = isTooLong ? '' : lines.pop()!
+    this.partialLine = isTooLong ? '' : lines.pop()!
     if (lines.length > 0) this.isMidLine = isTooLong
     return lines
   }
 
-  /** As {@link pieces}, but only whole lines. @throws StackError `ERR_MSG_TOO_LONG` */
+  /** As {@link fragments}, but only whole lines. @throws StackError `ERR_MSG_TOO_LONG` */
   lines(chunk: string): string[] {
-    const lines = this.pieces(chunk)
+    const lines = this.fragments(chunk)
     if (!this.isMidLine) return lines
     throw new StackError('ERR_MSG_TOO_LONG', `a line is longer than ${this.lengthMax} characters`)
   }

@@ -7,23 +7,23 @@
  * Characters that end a line, move a terminal's cursor or are invisible. Excludes the zero-width joiner and non-joiner,
  * which occur in words and emoji.
  */
-const HIDDEN = /[\p{Cc}\p{Zl}\p{Zp}]|(?![\u200c\u200d])\p{Cf}/gu
+const UNPRINTABLE = /[\p{Cc}\p{Zl}\p{Zp}]|(?![\u200c\u200d])\p{Cf}/gu
 /** A quick test, since nearly all text has no such character. */
-const UNUSUAL = /[^\t\n -~]/
+const MAYBE_UNPRINTABLE = /[^\t\n -~]/
 
-const escaped = (hidden: string): string =>
+const escapeUnicode = (hidden: string): string =>
   hidden.replace(/./gs, unit => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`)
 
 /** For a text that must stay on its line. */
 export const printable = (text: string): string =>
-  text.replace(HIDDEN, hidden => (hidden === '\n' ? '\\n' : escaped(hidden)))
+  text.replace(UNPRINTABLE, hidden => (hidden === '\n' ? '\\n' : escapeUnicode(hidden)))
 
 /** Keeps tabs and line ends, of which CRLF becomes LF. */
 export function printableLines(text: string): string {
-  if (!UNUSUAL.test(text)) return text
+  if (!MAYBE_UNPRINTABLE.test(text)) return text
   return text
     .replaceAll('\r\n', '\n')
-    .replace(HIDDEN, hidden => ('\t\n'.includes(hidden) ? hidden : escaped(hidden)))
+    .replace(UNPRINTABLE, hidden => ('\t\n'.includes(hidden) ? hidden : escapeUnicode(hidden)))
 }
 
 /** For one entry of a log, such as a stack trace. Its further lines are indented, so none passes for another entry. */

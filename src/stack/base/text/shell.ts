@@ -4,4 +4,5 @@
 export const shellQuoted = (text: string): string => `'${text.replaceAll("'", `'\\''`)}'`
 
 /** Quotes a word only if the shell would change it, for commands that people read. */
-export const forShell = (word: string): string => (/^[\w%+,./:=@-]+$/.test(word) ? word : shellQuoted(word))
+export const quoteIfNeeded = (word: string): string =>
+  /^[\w%+,./:=@-]+$/.test(word) ? word : shellQuoted(word)

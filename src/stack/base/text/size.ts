@@ -23,7 +23,7 @@ export const BINARY_UNITS: readonly string[] = ['B', 'KiB', 'MiB', 'GiB', 'TiB']
  * @param step - the factor from each of `units` to the next
  * @param digits - formats the number; by default with three significant digits
  */
-export function inUnits(
+export function formatInUnits(
   value: number,
   step: number,
   units: readonly string[],
@@ -35,15 +35,17 @@ export function inUnits(
 }
 
 /** The shortest form, for sentences: `1.25 MiB`, `4 KiB`. */
-export const bytesText = (bytes: number): string => inUnits(bytes, 1_024, BINARY_UNITS)
+export const bytesText = (bytes: number): string => formatInUnits(bytes, 1_024, BINARY_UNITS)
 
 /** A steady width, for lists and progress: `512 B`, `4.0 KiB`, `150 MiB`. */
 export const sizeText = (bytes: number): string =>
-  inUnits(bytes, 1_024, BINARY_UNITS, (amount, power) => amount.toFixed(power === 0 || amount >= 100 ? 0 : 1))
+  formatInUnits(bytes, 1_024, BINARY_UNITS, (amount, power) =>
+    amount.toFixed(power === 0 || amount >= 100 ? 0 : 1),
+  )
 
 /** In powers of 1,000: `1.5 MB`. */
 export const decimalBytesText = (bytes: number): string =>
-  inUnits(bytes, 1_000, ['B', 'kB', 'MB', 'GB', 'TB'], (amount, power) =>
+  formatInUnits(bytes, 1_000, ['B', 'kB', 'MB', 'GB', 'TB'], (amount, power) =>
     power === 0 ? amount : amount.toFixed(1),
   )
 

@@ -39,5 +39,5 @@ const SYNONYMS: readonly (readonly [foreign: string, ours: string])[] = [
 /** @returns our words for `word`, best first. Case, dashes and underscores in `word` do not matter. */
 export function synonymsOf(word: string): string[] {
   const plain = word.toLowerCase().replace(/[-_]/g, '')
-  return SYNONYMS.flatMap(([foreign, ours]) => (foreign.split(' ').includes(plain) ? ours.split(' ') : []))
+  return SYNONYMS.flatMap(([foreign, term]) => (foreign.split(' ').includes(plain) ? term.split(' ') : []))
 }

@@ -34,38 +34,38 @@ export function tableRows(
   const rows = given.map((row): Row => row.map(cell => cell.replace(/\n/g, printable)))
   const head = rows[0]!
   const widths = head.map((_, column) => Math.max(...rows.map(row => visibleWidth(row[column] ?? ''))))
-  const startOf = (column: number): number =>
+  const columnStart = (column: number): number =>
     widths.slice(0, column).reduce((sum, one) => sum + one + GAP.length, 0)
   const pad = (cell: string, column: number): string => {
     const spaces = ' '.repeat(Math.max(0, (widths[column] ?? 0) - visibleWidth(cell)))
     return column < rightFrom ? cell + spaces : spaces + cell
   }
-  const lineOf = (cells: Row): string => cells.map(pad).join(GAP).trimEnd()
-  const fitting = widths.filter((one, column) => column === 0 || startOf(column) + one <= width).length
-  if (fitting === head.length) return rows.map(lineOf)
+  const formatRow = (cells: Row): string => cells.map(pad).join(GAP).trimEnd()
+  const fitting = widths.filter((one, column) => column === 0 || columnStart(column) + one <= width).length
+  if (fitting === head.length) return rows.map(formatRow)
 
-  const room = width - startOf(fitting)
-  const cellLines = (row: Row): string[] => wrapLine(row[fitting] ?? '', '', room)
+  const remainingWidth = width - columnStart(fitting)
+  const cellLines = (row: Row): string[] => wrapLine(row[fitting] ?? '', '', remainingWidth)
   const canWrap =
     fitting === head.length - 1 &&
-    room >= WRAPPED_WIDTH_MIN &&
-    rows.flatMap(cellLines).every(line => visibleWidth(line) <= room)
-  const wrapped = (row: Row): string[] => {
+    remainingWidth >= WRAPPED_WIDTH_MIN &&
+    rows.flatMap(cellLines).every(line => visibleWidth(line) <= remainingWidth)
+  const wrapRow = (row: Row): string[] => {
     const start = `${row.slice(0, fitting).map(pad).join(GAP)}${GAP}`
-    return cellLines(row).map((line, i) => (i === 0 ? start : ' '.repeat(startOf(fitting))) + line)
+    return cellLines(row).map((line, i) => (i === 0 ? start : ' '.repeat(columnStart(fitting))) + line)
   }
-  const stacked = (row: Row): string[] => {
-    const named = (cell: string, i: number): string =>
+  const stackRow = (row: Row): string[] => {
+    const labelCell = (cell: string, i: number): string =>
       hasHead && head[fitting + i] ? `${head[fitting + i]}: ${cell}` : cell
-    const below = row.slice(fitting).flatMap((cell, i) => (cell === '' ? [] : named(cell, i)))
+    const below = row.slice(fitting).flatMap((cell, i) => (cell === '' ? [] : labelCell(cell, i)))
     const isBare = below.length === 0 || (hasHead && row === head)
-    return [lineOf(row.slice(0, fitting)), ...(isBare ? [] : linesBelow(below, width))]
+    return [formatRow(row.slice(0, fitting)), ...(isBare ? [] : packCells(below, width))]
   }
-  return rows.map(row => (canWrap ? wrapped(row) : stacked(row)).map(line => line.trimEnd()).join('\n'))
+  return rows.map(row => (canWrap ? wrapRow(row) : stackRow(row)).map(line => line.trimEnd()).join('\n'))
 }
 
 /** Puts as many whole cells on a line as fit. A cell that is wider than a line is wrapped. */
-function linesBelow(cells: Row, width: number): string[] {
+function packCells(cells: Row, width: number): string[] {
   const lines: string[] = []
   for (const cell of cells)
     if (lines.length > 0 && visibleWidth(lines.at(-1) + GAP + cell) <= width)

@@ -7,12 +7,12 @@ import { eastAsianWidth } from 'get-east-asian-width'
 // biome-ignore lint/suspicious/noControlCharactersInRegex: a colour begins with ESC
 const COLOUR = /\x1b\[[\d;]*m/g
 /** Each character below U+0300, and each arrow, line or block, takes one column. */
-const UNUSUAL = /[\u0300-\u200f\u2028-\u218f\u2200-\u24ff\u25a0-\uffff]/
+const NOT_SINGLE_WIDTH = /[\u0300-\u200f\u2028-\u218f\u2200-\u24ff\u25a0-\uffff]/
 
 /** The columns that a text takes. Colours and accents take none, and Chinese characters and emoji take two. */
 export function visibleWidth(text: string): number {
   const plain = text.replace(COLOUR, '')
-  if (!UNUSUAL.test(plain)) return plain.length
+  if (!NOT_SINGLE_WIDTH.test(plain)) return plain.length
   const spacing = [...plain.replace(/[\p{Mn}\p{Me}\p{Cf}]/gu, '')]
   return spacing.reduce((sum, character) => sum + eastAsianWidth(character.codePointAt(0)!), 0)
 }

@@ -4,19 +4,20 @@ import type { AnyQueue } from '../../streams/module.ts'
 import { type Call, misuse, shown } from './misuse.ts'
 
 /** @param name - of the parameter */
-export function mustBeWhole(call: Call, name: string, value: number, min: number, max: number): void {
+export function mustBeInteger(call: Call, name: string, value: number, min: number, max: number): void {
   if (Number.isInteger(value) && value >= min && value <= max) return
   const range = max === Infinity ? (min === -Infinity ? '' : ` from ${min} up`) : ` from ${min} to ${max}`
   throw misuse(call, null, `${name} must be a whole number${range}, not ${shown(value)}`)
 }
 
-/** Checks that `length` bytes from `offset` are within `size` bytes. @param what - has that size */
-export function mustFit(call: Call, what: string, offset: number, length: number, size: number): void {
+/** Checks that `length` bytes from `offset` are within `size` bytes. @param subject - has that size */
+export function mustFit(call: Call, subject: string, offset: number, length: number, size: number): void {
   // Joining the name allocates, unless V8 has inlined this function, so it is done only for an error.
-  if (!Number.isInteger(offset) || offset < 0) mustBeWhole(call, `the offset in ${what}`, offset, 0, Infinity)
-  mustBeWhole(call, 'the length', length, 0, Infinity)
+  if (!Number.isInteger(offset) || offset < 0)
+    mustBeInteger(call, `the offset in ${subject}`, offset, 0, Infinity)
+  mustBeInteger(call, 'the length', length, 0, Infinity)
   if (offset + length <= size) return
-  const text = `${length} bytes at offset ${offset} do not fit in ${what}, which has ${size}; check its size first`
+  const text = `${length} bytes at offset ${offset} do not fit in ${subject}, which has ${size}; check its size first`
   throw misuse(call, null, text)
 }
 
@@ -53,7 +54,7 @@ export function mustBeBytes(call: Call, name: string, bytes: ArrayLike<number>):
     throw misuse(call, null, `${name} must be a Buffer or Uint8Array, not ${shown(bytes)}`)
 }
 
-export function mustBePlace(call: Call, { copies }: Pick<Arena, 'copies'>, place: string): void {
+export function mustBeCopyPlace(call: Call, { copies }: Pick<Arena, 'copies'>, place: string): void {
   if (!Object.hasOwn(copies, place))
     throw misuse(call, null, `"place" names the counter of the copy: pass 'stack', not ${shown(place)}`)
 }

@@ -19,9 +19,9 @@ import {
 import type { AnyQueue } from '../../streams/module.ts'
 import { BAND_MAX } from '../../streams/queue.ts'
 import { runnerOf } from '../module-supervisor.ts'
-import { mustBeArena, mustBeQueue, mustBeWhole } from './arguments.ts'
+import { mustBeArena, mustBeInteger, mustBeQueue } from './arguments.ts'
 import { type Call, misuse, shown } from './misuse.ts'
-import { acquired, checkBorrowed, checkHeld } from './ownership.ts'
+import { acquire, checkBorrowed, checkHeld } from './ownership.ts'
 import { checkQueued, suspend } from './queues.ts'
 
 const LINK_INFO_BYTES = 16
@@ -39,7 +39,7 @@ function mustHaveType(call: Call, mp: BorrowedMblk, type: number): void {
 /** Runs a built-in call that sends the message back. */
 function reply<Value>(
   call: Call,
-  answer: (q: AnyQueue, mp: Mblk, value: Value) => void,
+  respond: (q: AnyQueue, mp: Mblk, value: Value) => void,
   q: AnyQueue,
   mp: Mblk,
   value: Value,
@@ -47,7 +47,7 @@ function reply<Value>(
   const caller = suspend(call, q, mp)
   const { arena } = mp.dblk
   try {
-    answer(q, mp, value)
+    respond(q, mp, value)
   } finally {
     arena.running = caller
   }
@@ -81,9 +81,9 @@ export function headFlush(q: AnyQueue, mp: Mblk): void {
 /** A flush request. @param band - only this band; -1 for all @returns null when no block is left */
 export function makeFlush(arena: Arena, flags: number, band = -1): Mblk | null {
   mustBeArena(makeFlush, arena)
-  mustBeWhole(makeFlush, 'the flags, such as FLUSHRW,', flags, 0, FLUSHRW | FLUSHBAND)
-  mustBeWhole(makeFlush, 'the band', band, -1, BAND_MAX)
-  return acquired(flush.makeFlush(arena, flags, band))
+  mustBeInteger(makeFlush, 'the flags, such as FLUSHRW,', flags, 0, FLUSHRW | FLUSHBAND)
+  mustBeInteger(makeFlush, 'the band', band, -1, BAND_MAX)
+  return acquire(flush.makeFlush(arena, flags, band))
 }
 
 /** Reads an M_IOCTL, M_IOCACK or M_IOCNAK. An argument that is not JSON becomes `undefined`. */
@@ -118,16 +118,16 @@ export function answerIoctl(q: AnyQueue, mp: Mblk, action: () => unknown): void 
   checkRequest(answerIoctl, q, mp)
   if (typeof action !== 'function')
     throw misuse(answerIoctl, null, `the third argument must be a function, not ${shown(action)}`)
-  let answer: unknown
+  let result: unknown
   try {
-    answer = action()
+    result = action()
   } catch (error) {
     if (!(error instanceof StackError)) throw error
     return reply(answerIoctl, ioctl.nakIoctl, q, mp, error)
   }
-  if (isPromise(answer))
-    runnerOf('plain', q).review('the action of answerIoctl', answer, false, 'call ackIoctl when it is done')
-  reply(answerIoctl, ioctl.ackIoctl, q, mp, answer)
+  if (isPromise(result))
+    runnerOf('plain', q).review('the action of answerIoctl', result, false, 'call ackIoctl when it is done')
+  reply(answerIoctl, ioctl.ackIoctl, q, mp, result)
 }
 
 /** Creates an M_ERROR with a code and a text. @returns null when no block is left */
@@ -139,27 +139,27 @@ export function makeError(arena: Arena, code: ErrorCode, text: string): Mblk | n
       null,
       `the code must be one of ERROR_CODES, such as 'ERR_PROTOCOL', not ${shown(code)}`,
     )
-  return acquired(condition.makeError(arena, code, text))
+  return acquire(condition.makeError(arena, code, text))
 }
 
 /** Creates an M_HANGUP message. @returns null when no block is left */
 export function makeHangup(arena: Arena): Mblk | null {
   mustBeArena(makeHangup, arena)
-  return acquired(condition.makeHangup(arena))
+  return acquire(condition.makeHangup(arena))
 }
 
 /** Creates the message that asks a link for its properties. Send it downstream. @returns null when no block is left */
 export function makeLinkQuery(arena: Arena): Mblk | null {
   mustBeArena(makeLinkQuery, arena)
-  return acquired(link.makeLinkQuery(arena))
+  return acquire(link.makeLinkQuery(arena))
 }
 
 /** Creates the message that reports a link's properties. Send it upstream. @returns null when no block is left */
 export function makeLinkInfo(arena: Arena, info: link.LinkInfo): Mblk | null {
   mustBeArena(makeLinkInfo, arena)
-  mustBeWhole(makeLinkInfo, 'mtu', info?.mtu, 0, INT_MAX)
-  mustBeWhole(makeLinkInfo, 'capabilities', info.capabilities ?? 0, 0, INT_MAX)
-  return acquired(link.makeLinkInfo(arena, info))
+  mustBeInteger(makeLinkInfo, 'mtu', info?.mtu, 0, INT_MAX)
+  mustBeInteger(makeLinkInfo, 'capabilities', info.capabilities ?? 0, 0, INT_MAX)
+  return acquire(link.makeLinkInfo(arena, info))
 }
 
 /** The code of an M_CTL; 0 for other messages, and if it is too short to have one. */
@@ -187,13 +187,13 @@ function checkLinkInfo(call: Call, mp: Mblk): void {
 /** Clears capability bits of a `CTL_LINK_INFO` on its way up. @param mp - borrowed, not shared */
 export function maskLinkCapabilities(mp: Mblk, clear: number): void {
   checkLinkInfo(maskLinkCapabilities, mp)
-  mustBeWhole(maskLinkCapabilities, 'the bits, such as LINK_CSUM,', clear, -INT_MAX - 1, 0xffff_ffff)
+  mustBeInteger(maskLinkCapabilities, 'the bits, such as LINK_CSUM,', clear, -INT_MAX - 1, 0xffff_ffff)
   link.maskLinkCapabilities(mp, clear)
 }
 
 /** Lowers the MTU in a `CTL_LINK_INFO` by the bytes that the module adds to a packet. @param mp - borrowed, not shared */
 export function narrowLink(mp: Mblk, bytes: number): void {
   checkLinkInfo(narrowLink, mp)
-  mustBeWhole(narrowLink, 'the number of bytes', bytes, -0xffff, 0xffff)
+  mustBeInteger(narrowLink, 'the number of bytes', bytes, -0xffff, 0xffff)
   link.narrowLink(mp, bytes)
 }

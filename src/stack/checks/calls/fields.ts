@@ -6,7 +6,7 @@ import type { ReadonlyBytes } from '../../base/checksum.ts'
 import { copyBytes } from '../../streams/mblk/copy.ts'
 import type { BorrowedMblk, Mblk, UniqueMblk } from '../../streams/mblk/mblk.ts'
 import { readMessage } from '../../streams/mblk/pullup.ts'
-import { mustBeBytes, mustBeWhole, mustFit, mustStayInBlock } from './arguments.ts'
+import { mustBeBytes, mustBeInteger, mustFit, mustStayInBlock } from './arguments.ts'
 import { type Call, misuse } from './misuse.ts'
 import { checkHeld, checkNotPassed } from './ownership.ts'
 
@@ -32,7 +32,7 @@ export function getUint32(mp: BorrowedMblk, offset: number): number {
 
 /** Fills `to`, or its part from `start` to `end`, with the bytes at `offset`. The copy is counted under `stack`. */
 export function getBytes(mp: BorrowedMblk, offset: number, to: Uint8Array, start = 0, end?: number): void {
-  const length = lengthOf(getBytes, to, start, end)
+  const length = checkedLength(getBytes, to, start, end)
   mustFit(getBytes, 'the message', offset, length, checkNotPassed(getBytes, mp))
   mustStayInBlock(getBytes, mp.dblk.arena, to, start, length)
   readMessage(mp, offset, to, start, length, 'stack')
@@ -40,12 +40,12 @@ export function getBytes(mp: BorrowedMblk, offset: number, to: Uint8Array, start
 
 /** Writes the byte at `offset` from the start of a message. No checksum is updated. */
 export function setUint8(mp: UniqueMblk, offset: number, value: number): void {
-  write(setUint8, mp, offset, 1, bitsOf(setUint8, value, 0xff))
+  write(setUint8, mp, offset, 1, checkedBits(setUint8, value, 0xff))
 }
 
 /** Writes 16 bits in network byte order, at `offset` from the start of a message. No checksum is updated. */
 export function setUint16(mp: UniqueMblk, offset: number, value: number): void {
-  write(setUint16, mp, offset, 2, bitsOf(setUint16, value, 0xffff))
+  write(setUint16, mp, offset, 2, checkedBits(setUint16, value, 0xffff))
 }
 
 /**
@@ -67,17 +67,17 @@ export function setUint16(mp: UniqueMblk, offset: number, value: number): void {
  * ```
  */
 export function setUint24(mp: UniqueMblk, offset: number, value: number): void {
-  write(setUint24, mp, offset, 3, bitsOf(setUint24, value, 0xff_ffff))
+  write(setUint24, mp, offset, 3, checkedBits(setUint24, value, 0xff_ffff))
 }
 
 /** Writes 32 bits in network byte order, at `offset` from the start of a message. No checksum is updated. */
 export function setUint32(mp: UniqueMblk, offset: number, value: number): void {
-  write(setUint32, mp, offset, 4, bitsOf(setUint32, value, 0xffff_ffff))
+  write(setUint32, mp, offset, 4, checkedBits(setUint32, value, 0xffff_ffff))
 }
 
 /** Writes `from`, or its part from `start` to `end`, at `offset`. The copy is counted under `stack`. */
 export function setBytes(mp: UniqueMblk, offset: number, from: ReadonlyBytes, start = 0, end?: number): void {
-  let left = lengthOf(setBytes, from, start, end)
+  let left = checkedLength(setBytes, from, start, end)
   checkWritable(setBytes, mp, offset, left)
   for (let bp: Mblk = mp; left > 0; bp = bp.cont!) {
     const length = Math.min(left, bp.wptr - bp.rptr - offset)
@@ -90,18 +90,18 @@ export function setBytes(mp: UniqueMblk, offset: number, from: ReadonlyBytes, st
   }
 }
 
-function lengthOf(call: Call, bytes: ReadonlyBytes, start: number, end = bytes?.length): number {
+function checkedLength(call: Call, bytes: ReadonlyBytes, start: number, end = bytes?.length): number {
   mustBeBytes(call, 'the third argument', bytes)
-  mustBeWhole(call, 'start', start, 0, bytes.length)
-  mustBeWhole(call, 'end', end, start, bytes.length)
+  mustBeInteger(call, 'start', start, 0, bytes.length)
+  mustBeInteger(call, 'end', end, start, bytes.length)
   return end - start
 }
 
 /** Values travel as signed integers within this file, because V8 allocates a larger number that it passes to a call. */
-function bitsOf(call: Call, value: number, max: number): number {
+function checkedBits(call: Call, value: number, max: number): number {
   if (typeof value === 'number' && value >>> 0 === value && value <= max) return value | 0
   const isSigned = call === setUint32 && value < 0
-  mustBeWhole(call, isSigned ? 'the value (apply ">>> 0" to a signed one)' : 'the value', value, 0, max)
+  mustBeInteger(call, isSigned ? 'the value (apply ">>> 0" to a signed one)' : 'the value', value, 0, max)
   return 0
 }
 

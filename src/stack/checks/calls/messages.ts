@@ -15,9 +15,16 @@ import * as message from '../../streams/mblk/message.ts'
 import * as pullup from '../../streams/mblk/pullup.ts'
 import * as sum from '../../streams/mblk/sum.ts'
 import { QPCTL } from '../../streams/mblk/types.ts'
-import { mustBeArena, mustBeBytes, mustBePlace, mustBeWhole, mustFit, mustStayInBlock } from './arguments.ts'
+import {
+  mustBeArena,
+  mustBeBytes,
+  mustBeCopyPlace,
+  mustBeInteger,
+  mustFit,
+  mustStayInBlock,
+} from './arguments.ts'
 import { type Call, misuse, shown } from './misuse.ts'
-import { acquired, checkBlock, checkBorrowed, checkHeld, checkNotPassed, release } from './ownership.ts'
+import { acquire, checkBlock, checkBorrowed, checkHeld, checkNotPassed, release } from './ownership.ts'
 
 /**
  * Allocates a message of one empty block. The caller owns it. A block has 256, 2,048, 4,416, 9,472, 16,640, 33,280 or
@@ -29,15 +36,15 @@ import { acquired, checkBlock, checkBorrowed, checkHeld, checkNotPassed, release
  */
 export function allocb(arena: Arena, size: number, headroom = 0): UniqueMblk | null {
   mustBeArena(allocb, arena)
-  mustBeWhole(allocb, 'size', size, 0, Infinity)
-  mustBeWhole(allocb, 'headroom', headroom, 0, Infinity)
-  return acquired(alloc.allocb(arena, size, headroom))
+  mustBeInteger(allocb, 'size', size, 0, Infinity)
+  mustBeInteger(allocb, 'headroom', headroom, 0, Infinity)
+  return acquire(alloc.allocb(arena, size, headroom))
 }
 
 /** An empty block with `HEADROOM_BYTES` in front, for headers prepended from the inside out. */
 export function allocHeader(arena: Arena): UniqueMblk | null {
   mustBeArena(allocHeader, arena)
-  return acquired(alloc.allocHeader(arena))
+  return acquire(alloc.allocHeader(arena))
 }
 
 /**
@@ -52,7 +59,7 @@ export function esballoc(arena: Arena, bytes: Uint8Array, freeRoutine: FreeRouti
   mustBeBytes(esballoc, 'the memory', bytes)
   if (typeof freeRoutine !== 'function')
     throw misuse(esballoc, null, `the third argument must be a function, not ${shown(freeRoutine)}`)
-  const mp = acquired(alloc.esballoc(arena, bytes, freeRoutine))
+  const mp = acquire(alloc.esballoc(arena, bytes, freeRoutine))
   if (mp !== null) mp.dblk.lender = arena.running
   return mp
 }
@@ -67,10 +74,10 @@ export function messageFrom(
 ): UniqueMblk | null {
   mustBeArena(messageFrom, arena)
   if (!Array.isArray(bytes)) mustBeBytes(messageFrom, 'the second argument', bytes)
-  mustBeWhole(messageFrom, 'start', start, 0, bytes.length)
-  mustBeWhole(messageFrom, 'end', end, start, bytes.length)
-  mustBePlace(messageFrom, arena, place)
-  return acquired(pullup.messageFrom(arena, bytes, start, end, place))
+  mustBeInteger(messageFrom, 'start', start, 0, bytes.length)
+  mustBeInteger(messageFrom, 'end', end, start, bytes.length)
+  mustBeCopyPlace(messageFrom, arena, place)
+  return acquire(pullup.messageFrom(arena, bytes, start, end, place))
 }
 
 /** Frees one block; its `cont` is not followed. @param mp - consumed @see freeb(9F) */
@@ -91,8 +98,8 @@ export function freemsg(mp: Mblk): void {
 
 /** Creates a second reference to the bytes of the first block. @returns null if too many exist @see dupb(9F) */
 export function dupb(mp: BorrowedMblk): Mblk | null {
-  noteOriginal(dupb, mp)
-  return acquired(alloc.dupb(mp))
+  recordOriginal(dupb, mp)
+  return acquire(alloc.dupb(mp))
 }
 
 /**
@@ -116,12 +123,12 @@ export function dupb(mp: BorrowedMblk): Mblk | null {
  * ```
  */
 export function dupmsg(mp: BorrowedMblk): Mblk | null {
-  noteOriginal(dupmsg, mp)
-  return acquired(alloc.dupmsg(mp))
+  recordOriginal(dupmsg, mp)
+  return acquire(alloc.dupmsg(mp))
 }
 
 /** Once a message has a twin, either may be the one that travels on. So both count as made by their holder. */
-function noteOriginal(call: Call, borrowed: BorrowedMblk): void {
+function recordOriginal(call: Call, borrowed: BorrowedMblk): void {
   checkNotPassed(call, borrowed)
   const mp = borrowed as Mblk
   const { running } = mp.dblk.arena
@@ -130,18 +137,18 @@ function noteOriginal(call: Call, borrowed: BorrowedMblk): void {
 
 /** Returns a private copy of the first block. @param arena - for the copy; the original's by default @see copyb(9F) */
 export function copyb(mp: BorrowedMblk, place: CopyPlace = 'stack', arena?: Arena): UniqueMblk | null {
-  noteOriginal(copyb, mp)
+  recordOriginal(copyb, mp)
   if (arena !== undefined) mustBeArena(copyb, arena)
-  mustBePlace(copyb, mp.dblk.arena, place)
-  return acquired(pullup.copyb(mp, place, arena))
+  mustBeCopyPlace(copyb, mp.dblk.arena, place)
+  return acquire(pullup.copyb(mp, place, arena))
 }
 
 /** Returns a private copy of a message. @param arena - for the copy; the original's by default @see copymsg(9F) */
 export function copymsg(mp: BorrowedMblk, place: CopyPlace = 'stack', arena?: Arena): UniqueMblk | null {
-  noteOriginal(copymsg, mp)
+  recordOriginal(copymsg, mp)
   if (arena !== undefined) mustBeArena(copymsg, arena)
-  mustBePlace(copymsg, mp.dblk.arena, place)
-  return acquired(pullup.copymsg(mp, place, arena))
+  mustBeCopyPlace(copymsg, mp.dblk.arena, place)
+  return acquire(pullup.copymsg(mp, place, arena))
 }
 
 /** Copies the type, the band, the offloads, the next hop and the mark to a message that replaces another. */
@@ -174,7 +181,7 @@ export function blockCount(mp: BorrowedMblk): number {
  */
 export function sumMessage(mp: BorrowedMblk, offset: number, length: number, start = 0): number {
   mustFit(sumMessage, 'the message', offset, length, checkNotPassed(sumMessage, mp))
-  mustBeWhole(sumMessage, 'the sum', start, 0, Infinity)
+  mustBeInteger(sumMessage, 'the sum', start, 0, Infinity)
   return sum.sumMessage(mp, offset, length, start)
 }
 
@@ -191,7 +198,7 @@ export function readMessage(
   mustBeBytes(readMessage, 'the third argument', to)
   mustFit(readMessage, 'the array', toOffset, length, to.length)
   mustStayInBlock(readMessage, mp.dblk.arena, to, toOffset, length)
-  mustBePlace(readMessage, mp.dblk.arena, place)
+  mustBeCopyPlace(readMessage, mp.dblk.arena, place)
   pullup.readMessage(mp, offset, to, toOffset, length, place)
 }
 
@@ -206,7 +213,7 @@ export function copyBytes(
   length: number,
 ): void {
   if (context?.copies === undefined) mustBeArena(copyBytes, context as Arena)
-  mustBePlace(copyBytes, context, place)
+  mustBeCopyPlace(copyBytes, context, place)
   mustBeBytes(copyBytes, 'the destination', to)
   mustBeBytes(copyBytes, 'the source', from)
   mustFit(copyBytes, 'the destination', toOffset, length, to.length)
@@ -235,7 +242,7 @@ export function isUnique(mp: Mblk): mp is UniqueMblk {
 /** Makes the first block writable. @param mp - consumed @returns null when no block is left (`mp` is freed) */
 export function unshare(mp: Mblk): UniqueMblk | null {
   checkHeld(unshare, mp, mp?.dblk?.ref === 1)
-  return acquired(pullup.unshare(mp))
+  return acquire(pullup.unshare(mp))
 }
 
 /** Appends a message to another. @param tail - consumed: from now on part of `mp` @see linkb(9F) */
@@ -248,15 +255,15 @@ export function linkb(mp: Mblk, tail: Mblk): void {
     throw misuse(linkb, mp.dblk.arena, text, 'ERR_MODULE_FAULT')
   }
   message.linkb(mp, tail)
-  const keeper = mp.dblk.arena.running ?? mp.keeper
-  if (!isModuleOwner(keeper)) return void acquired(mp)
-  for (let bp: Mblk | null = mp; bp !== null; bp = bp.cont) bp.keeper = keeper
+  const owner = mp.dblk.arena.running ?? mp.keeper
+  if (!isModuleOwner(owner)) return void acquire(mp)
+  for (let bp: Mblk | null = mp; bp !== null; bp = bp.cont) bp.keeper = owner
 }
 
 /** Detaches the first block, which stays the caller's. @returns the rest, or null @see unlinkb(9F) */
 export function unlinkb(mp: Mblk): Mblk | null {
   checkHeld(unlinkb, mp, true)
-  return acquired(message.unlinkb(mp))
+  return acquire(message.unlinkb(mp))
 }
 
 /**
@@ -271,8 +278,8 @@ export function rmvb(mp: Mblk, block: Mblk): Mblk | null {
   while (bp !== null && bp !== block) bp = bp.cont
   if (bp === null) throw misuse(rmvb, null, 'the block is not part of the message')
   const rest = message.rmvb(mp, block)
-  acquired(block)
-  return acquired(rest)
+  acquire(block)
+  return acquire(rest)
 }
 
 /**
@@ -283,7 +290,7 @@ export function rmvb(mp: Mblk, block: Mblk): Mblk | null {
  */
 export function adjmsg(mp: Mblk, length: number): boolean {
   checkHeld(adjmsg, mp, true)
-  mustBeWhole(adjmsg, 'length', length, -Infinity, Infinity)
+  mustBeInteger(adjmsg, 'length', length, -Infinity, Infinity)
   return message.adjmsg(mp, length)
 }
 
@@ -295,8 +302,8 @@ export function adjmsg(mp: Mblk, length: number): boolean {
  */
 export function prepend(mp: Mblk, size: number): UniqueMblk | null {
   checkHeld(prepend, mp)
-  mustBeWhole(prepend, 'size', size, 0, SUPER_BLOCK_BYTES)
-  return acquired(message.prepend(mp, size))
+  mustBeInteger(prepend, 'size', size, 0, SUPER_BLOCK_BYTES)
+  return acquire(message.prepend(mp, size))
 }
 
 /**
@@ -306,13 +313,13 @@ export function prepend(mp: Mblk, size: number): UniqueMblk | null {
  */
 export function unprepend(mp: Mblk, size: number): Mblk {
   mustFit(unprepend, 'the message', 0, size, checkHeld(unprepend, mp))
-  return acquired(message.unprepend(mp, size))
+  return acquire(message.unprepend(mp, size))
 }
 
 /** Returns true if {@link prepend} would use the first block. */
 export function hasHeadroom(mp: BorrowedMblk, size: number): boolean {
   checkBorrowed(hasHeadroom, mp)
-  mustBeWhole(hasHeadroom, 'size', size, 0, Infinity)
+  mustBeInteger(hasHeadroom, 'size', size, 0, Infinity)
   return message.hasHeadroom(mp, size)
 }
 
@@ -326,15 +333,15 @@ export function hasHeadroom(mp: BorrowedMblk, size: number): boolean {
  */
 export function pullupmsg(mp: Mblk, size: number): Mblk | null {
   checkHeld(pullupmsg, mp, size < 0 ? mp?.cont === null : mp?.wptr - mp?.rptr >= size)
-  mustBeWhole(pullupmsg, 'size', size, -Infinity, Infinity)
-  return acquired(pullup.pullupmsg(mp, size))
+  mustBeInteger(pullupmsg, 'size', size, -Infinity, Infinity)
+  return acquire(pullup.pullupmsg(mp, size))
 }
 
 /** Like {@link pullupmsg}, but it returns a new message, and `mp` stays the caller's. @see msgpullup(9F) */
 export function msgpullup(mp: BorrowedMblk, size: number): Mblk | null {
-  noteOriginal(msgpullup, mp)
-  mustBeWhole(msgpullup, 'size', size, -Infinity, Infinity)
-  return acquired(pullup.msgpullup(mp, size))
+  recordOriginal(msgpullup, mp)
+  mustBeInteger(msgpullup, 'size', size, -Infinity, Infinity)
+  return acquire(pullup.msgpullup(mp, size))
 }
 
 /** Whether a message ignores flow control, and overtakes the ordinary ones. */

@@ -42,7 +42,7 @@ import {
 import type { AnyQueue } from '../../streams/module.ts'
 import type { ModuleSupervisor } from '../module-supervisor.ts'
 import type { Call } from './misuse.ts'
-import { FOREIGN, LENT, notLive, PASSED, QUEUED, violation } from './sent.ts'
+import { BORROWED_TEXT, FOREIGN_TEXT, notLiveError, PASSED_TEXT, QUEUED_TEXT, violation } from './sent.ts'
 
 /** A longer chain must be a circle: no arena has as many blocks. */
 const BLOCKS_MAX = 1 << 21
@@ -60,7 +60,7 @@ function isShared({ keeper, giver, at }: Mblk, caller: BlockOwner): boolean {
   return at?.isProgram === true && keeper !== 'passed' && giver !== caller
 }
 
-function outOfRange(call: Call, mp: Mblk, bp: Mblk): Error {
+function outOfRangeError(call: Call, mp: Mblk, bp: Mblk): Error {
   const { rptr, wptr, dblk } = bp
   const range = `has rptr ${rptr - dblk.base} and wptr ${wptr - dblk.base} in memory of ${dblk.lim - dblk.base} bytes`
   return violation(
@@ -76,14 +76,14 @@ const isInBounds = ({ rptr, wptr, dblk }: Mblk): boolean =>
 
 function sizeOfBlock(call: Call, mp: Mblk, bp: Mblk): number {
   if (isInBounds(bp)) return bp.wptr - bp.rptr
-  throw outOfRange(call, mp, bp)
+  throw outOfRangeError(call, mp, bp)
 }
 
 /** The usual case, in which {@link checkHeld} has nothing against a block. @param caller - the running module */
 export const isPlainlyHeld = (bp: Mblk, caller: BlockOwner): boolean =>
   bp.keeper === caller && bp.live === true && bp.queued === false && isInBounds(bp)
 
-const circle = (call: Call, mp: Mblk): Error =>
+const cycleError = (call: Call, mp: Mblk): Error =>
   violation(call, mp, mp, 'is a circle of blocks. A block can be in a chain only once: link a dupb of it')
 
 /** Checks a message that is only read. Any holder may have lent it. @returns its size in bytes */
@@ -93,8 +93,8 @@ export function checkBorrowed(call: Call, borrowed: BorrowedMblk): number {
   let bp: Mblk | null = mp
   let blocks = 0
   do {
-    if (bp?.live !== true) throw notLive(call, mp, bp)
-    if (++blocks > BLOCKS_MAX) throw circle(call, mp)
+    if (bp?.live !== true) throw notLiveError(call, mp, bp)
+    if (++blocks > BLOCKS_MAX) throw cycleError(call, mp)
     size += sizeOfBlock(call, mp, bp)
     bp = bp.cont
   } while (bp !== null)
@@ -103,12 +103,12 @@ export function checkBorrowed(call: Call, borrowed: BorrowedMblk): number {
 
 /** Checks one block of a message that the caller changes or gives up. */
 export function checkBlock(call: Call, mp: Mblk, bp: Mblk, mayBeQueued: boolean): void {
-  if (bp?.live !== true) throw notLive(call, mp, bp)
-  if (bp.keeper === 'lent') throw violation(call, mp, bp, LENT)
+  if (bp?.live !== true) throw notLiveError(call, mp, bp)
+  if (bp.keeper === 'lent') throw violation(call, mp, bp, BORROWED_TEXT)
   const caller = bp.dblk.arena.running
   if (caller === null ? bp.keeper === 'passed' : bp.keeper !== caller && !isShared(bp, caller))
-    throw violation(call, mp, bp, caller === null || bp.giver === caller ? PASSED : FOREIGN)
-  if (bp.queued && !mayBeQueued) throw violation(call, mp, bp, QUEUED)
+    throw violation(call, mp, bp, caller === null || bp.giver === caller ? PASSED_TEXT : FOREIGN_TEXT)
+  if (bp.queued && !mayBeQueued) throw violation(call, mp, bp, QUEUED_TEXT)
 }
 
 /**
@@ -122,7 +122,7 @@ export function checkHeld(call: Call, mp: Mblk, mayBeQueued = false): number {
   let blocks = 0
   do {
     checkBlock(call, mp, bp, mayBeQueued && blocks === 0)
-    if (++blocks > BLOCKS_MAX) throw circle(call, mp)
+    if (++blocks > BLOCKS_MAX) throw cycleError(call, mp)
     size += sizeOfBlock(call, mp, bp)
     bp = bp.cont
   } while (bp !== null)
@@ -138,7 +138,7 @@ export function checkNotPassed(call: Call, borrowed: BorrowedMblk): number {
 }
 
 /** Makes the caller the holder of a message that a call returns. @returns `mp` */
-export function acquired<Message extends Mblk | null>(mp: Message): Message {
+export function acquire<Message extends Mblk | null>(mp: Message): Message {
   if (mp === null) return mp
   const caller = mp.dblk.arena.running as ModuleSupervisor | null
   if (caller === null) return byProgram(mp)

@@ -10,11 +10,11 @@ import { resetConnection } from '../drain.ts'
 import { isFirstWarning } from '../first-warning.ts'
 import { lastPassed } from '../last-passed.ts'
 import type { ModuleSupervisor } from '../module-supervisor.ts'
-import { mustBeQueue, mustBeWhole } from './arguments.ts'
+import { mustBeInteger, mustBeQueue } from './arguments.ts'
 import { type Call, misuse } from './misuse.ts'
-import { acquired, checkBlock, checkHeld, isPlainlyHeld } from './ownership.ts'
-import { handOn, markPassed } from './sent.ts'
-import { orderMistake } from './stream-end.ts'
+import { acquire, checkBlock, checkHeld, isPlainlyHeld } from './ownership.ts'
+import { markPassed, transferOwnership } from './sent.ts'
+import { orderError } from './stream-end.ts'
 
 /** Most times in a row that a put procedure may give a message of the same size to itself. */
 const SELF_PUTS_MAX = 1_000
@@ -25,13 +25,13 @@ const OFFSET_FIELDS = ['offload', 'csumStart', 'csumOffset', 'gsoSize'] as const
 const isByte = (value: number): boolean => value === (value & 0xff)
 const isOffset = (value: number): boolean => value === (value & 0x3fff_ffff)
 
-function hasSoundOffload({ offload, csumStart, csumOffset, gsoSize }: Mblk): boolean {
+function hasValidOffload({ offload, csumStart, csumOffset, gsoSize }: Mblk): boolean {
   if (!isOffset(offload) || !isOffset(gsoSize)) return false
   if (offload === 0) return true
   return isOffset(csumStart) && isOffset(csumOffset) && (gsoSize > 0 || (offload & OFFLOAD_GSO) === 0)
 }
 
-function wrongField(call: Call, mp: Mblk): Error {
+function badFieldError(call: Call, mp: Mblk): Error {
   const field =
     BYTE_FIELDS.find(name => !isByte(mp[name])) ??
     OFFSET_FIELDS.find(name => !isOffset(mp[name])) ??
@@ -44,7 +44,7 @@ function wrongField(call: Call, mp: Mblk): Error {
 function checkOutgoing(call: Call, q: AnyQueue, mp: Mblk): number {
   mustBeQueue(call, q)
   const size = checkHeld(call, mp)
-  if (!isByte(mp.type) || !isByte(mp.band) || !hasSoundOffload(mp)) throw wrongField(call, mp)
+  if (!isByte(mp.type) || !isByte(mp.band) || !hasValidOffload(mp)) throw badFieldError(call, mp)
   return size
 }
 
@@ -59,7 +59,7 @@ export function suspend(call: Call, q: AnyQueue, mp: Mblk): ModuleSupervisor | n
   const caller = arena.running as ModuleSupervisor | null
   const giver = caller ?? (isModuleOwner(mp.keeper) ? (mp.keeper as ModuleSupervisor) : q.keeper)
   giver?.owe(q, mp, -size)
-  handOn(mp, giver)
+  transferOwnership(mp, giver)
   arena.running = null
   return caller
 }
@@ -78,7 +78,7 @@ function send(call: Call, q: AnyQueue, to: AnyQueue | null, mp: Mblk, selfPuts =
 /** Fails a module that lets the end of a connection overtake its data. @returns true if `mp` is consumed */
 function breaksOrder(q: AnyQueue, mp: Mblk): boolean {
   if (mp.type > M_PROTO || mp.at !== q || mp.keeper !== q.keeper || !mp.live || mp.queued) return false
-  const error = orderMistake(putnext, q, mp)
+  const error = orderError(putnext, q, mp)
   if (error === null) return false
   const { arena } = mp.dblk
   if (arena.running !== null) throw error
@@ -93,13 +93,13 @@ function breaksOrder(q: AnyQueue, mp: Mblk): boolean {
  * function refuses nothing, so each error has one source. `ownership.test.ts` shows that the two agree.
  * @returns false if it has done nothing
  */
-function sendUsual(q: AnyQueue, mp: Mblk, supervisor: ModuleSupervisor): boolean {
+function sendFastPath(q: AnyQueue, mp: Mblk, supervisor: ModuleSupervisor): boolean {
   const { arena } = supervisor
   const { next } = q
   if (arena.running !== supervisor || supervisor.endedSides !== 0 || lastPassed.mp !== null || next === null)
     return false
   if (!isPlainlyHeld(mp, supervisor) || mp.type !== M_DATA || mp.band !== 0) return false
-  if ((mp.offload !== 0 || mp.gsoSize !== 0) && !hasSoundOffload(mp)) return false
+  if ((mp.offload !== 0 || mp.gsoSize !== 0) && !hasValidOffload(mp)) return false
   const { cont } = mp
   let size = mp.wptr - mp.rptr
   if (cont !== null) {
@@ -126,9 +126,9 @@ function sendNext(q: AnyQueue, mp: Mblk): void {
 /** Hands a message to the next queue of the stream. @param mp - consumed @see putnext(9F) */
 export function putnext(q: AnyQueue, mp: Mblk): void {
   const supervisor = q?.keeper as ModuleSupervisor | null
-  // Here and in `sendUsual`, comparisons are spelled out: V8 needs a dozen instructions to find that a value is truthy.
-  const mayBeUsual = supervisor !== undefined && supervisor !== null && mp !== undefined && mp !== null
-  if (!mayBeUsual || sendUsual(q, mp, supervisor) === false) sendNext(q, mp)
+  // Here and in `sendFastPath`, comparisons are spelled out: V8 needs a dozen instructions to find that a value is truthy.
+  const canUseFastPath = supervisor !== undefined && supervisor !== null && mp !== undefined && mp !== null
+  if (!canUseFastPath || sendFastPath(q, mp, supervisor) === false) sendNext(q, mp)
 }
 
 /** Sends a message back the way it came. @param mp - consumed @see qreply(9F) */
@@ -188,7 +188,7 @@ function enqueue(call: Call, insert: (q: AnyQueue, mp: Mblk) => void, q: AnyQueu
   if (q.keeper === null || q.keeper !== mp.keeper || (caller !== null && caller !== q.keeper)) {
     const giver = caller ?? (isModuleOwner(mp.keeper) ? (mp.keeper as ModuleSupervisor) : null)
     giver?.owe(q, mp, -size)
-    handOn(mp, giver === q.keeper ? null : giver)
+    transferOwnership(mp, giver === q.keeper ? null : giver)
     q.keeper?.receive(q, mp)
   }
   if (q.service === null) q.stream.runtime.leaks.isNeeded = true
@@ -210,9 +210,9 @@ export function putbq(q: AnyQueue, mp: Mblk): void {
 }
 
 /** Makes the caller the holder of a message from a queue. Its own messages keep their marks, which may be evidence. */
-function dequeued(q: AnyQueue, mp: Mblk): Mblk {
+function acquireDequeued(q: AnyQueue, mp: Mblk): Mblk {
   const caller = mp.dblk.arena.running
-  if (q.keeper === null) return caller === null ? toProgram(mp) : acquired(mp)
+  if (q.keeper === null) return caller === null ? toProgram(mp) : acquire(mp)
   if (caller === null || caller === q.keeper) return mp
   for (let bp: Mblk | null = mp; bp?.keeper === q.keeper; bp = bp.cont) bp.keeper = caller
   return mp
@@ -227,7 +227,7 @@ export function getq(q: AnyQueue): Mblk | null {
   mustBeQueue(getq, q)
   const mp = queue.getq(q)
   if (mp?.type === M_PROTO && q.keeper !== null) (q.keeper as ModuleSupervisor).dequeuedProto = mp
-  return mp === null ? null : dequeued(q, mp)
+  return mp === null ? null : acquireDequeued(q, mp)
 }
 
 /** Takes a given message off the queue. @see rmvq(9F) */
@@ -237,7 +237,7 @@ export function rmvq(q: AnyQueue, mp: Mblk): void {
   if (!mp.queued || mp.at !== q)
     throw misuse(rmvq, mp.dblk.arena, 'the message is not on this queue', 'ERR_MODULE_FAULT')
   queue.rmvq(q, mp)
-  dequeued(q, mp)
+  acquireDequeued(q, mp)
 }
 
 /** Checks that the caller has not broken the messages on its queue, before they are freed. */
@@ -254,14 +254,14 @@ export function checkQueued(call: Call, q: AnyQueue): void {
  */
 export function flushq(q: AnyQueue, flag: number, band = -1): void {
   checkQueued(flushq, q)
-  mustBeWhole(
+  mustBeInteger(
     flushq,
     'the flag, FLUSHDATA or FLUSHALL,',
     flag ?? queue.FLUSHDATA,
     queue.FLUSHDATA,
     queue.FLUSHALL,
   )
-  mustBeWhole(flushq, 'the band', band, -1, queue.BAND_MAX)
+  mustBeInteger(flushq, 'the band', band, -1, queue.BAND_MAX)
   queue.flushq(q, flag, band)
 }
 
@@ -280,14 +280,14 @@ export function canput(q: AnyQueue): boolean {
 /** As {@link canputnext}, for one band. @see bcanputnext(9F) */
 export function bcanputnext(q: AnyQueue, band: number): boolean {
   mustBeQueue(bcanputnext, q)
-  mustBeWhole(bcanputnext, 'the band', band, 0, queue.BAND_MAX)
+  mustBeInteger(bcanputnext, 'the band', band, 0, queue.BAND_MAX)
   return queue.bcanputnext(q, band)
 }
 
 /** As {@link canput}, for one band. @see bcanput(9F) */
 export function bcanput(q: AnyQueue, band: number): boolean {
   mustBeQueue(bcanput, q)
-  mustBeWhole(bcanput, 'the band', band, 0, queue.BAND_MAX)
+  mustBeInteger(bcanput, 'the band', band, 0, queue.BAND_MAX)
   return queue.bcanput(q, band)
 }
 

@@ -20,7 +20,7 @@ const isEnd = ({ isRead }: AnyQueue, { dblk, rptr, wptr }: Mblk): boolean =>
  * @param mp - an M_DATA or M_PROTO that has arrived at `q`, and that its module now passes on
  * @returns the module's mistake, if it has made one
  */
-export function orderMistake(call: Call, q: AnyQueue, mp: Mblk): Error | null {
+export function orderError(call: Call, q: AnyQueue, mp: Mblk): Error | null {
   const supervisor = q.keeper as ModuleSupervisor
   const side = q.isRead ? 1 : 2
   let text = 'this data comes after the end of the stream, which the module has passed on already'

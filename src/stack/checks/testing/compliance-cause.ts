@@ -7,11 +7,11 @@ import type { Arena } from '../../streams/mblk/arena.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
 import { M_DATA, typeName } from '../../streams/mblk/types.ts'
 import type { AnyModule, AnyQueue } from '../../streams/module.ts'
-import { traceOf } from '../code-failure.ts'
+import { formatTrace } from '../code-failure.ts'
 import type { ModuleSupervisor } from '../module-supervisor.ts'
 import { locationInStack } from '../stack-frames.ts'
 import type { Bench } from './compliance-bench.ts'
-import { ModuleMistake } from './mistake.ts'
+import { ModuleMistake } from './compliance-error.ts'
 import type { TestRuntime } from './runtime.ts'
 
 /** Time in which a module that delays messages is assumed to have released them. */
@@ -31,11 +31,11 @@ export function thrownText(stack: string): string {
  * @param details - says what the case was doing
  * @returns the first exception or asynchronous hook of the module; null if there was none
  */
-export function faultOf({ events }: TestRuntime, details?: () => string): ModuleMistake | null {
+export function findFault({ events }: TestRuntime, details?: () => string): ModuleMistake | null {
   const { name, cause } = events.find(one => one.cause !== undefined && FAULTS.includes(one.name)) ?? {}
   if (cause === undefined) return null
   if ('hook' in cause) return new ModuleMistake(cause.problem, { procedure: cause.hook })
-  const text = traceOf(cause.error)
+  const text = formatTrace(cause.error)
   if (name === 'stream.close-fault')
     return new ModuleMistake(`"close" threw: ${thrownText(text)}`, { procedure: 'close' })
   // The errors of Putnext's calls say what to do.
@@ -44,9 +44,9 @@ export function faultOf({ events }: TestRuntime, details?: () => string): Module
   return new ModuleMistake(reason, { place: locationInStack(text), details: details?.() })
 }
 
-/** Throws the result of {@link faultOf}. All that a case sees after a fault is only a symptom. */
+/** Throws the result of {@link findFault}. All that a case sees after a fault is only a symptom. */
 export function expectNoFault(test: TestRuntime, details?: () => string): void {
-  const fault = test.events.length === 0 ? null : faultOf(test, details)
+  const fault = test.events.length === 0 ? null : findFault(test, details)
   if (fault !== null) throw fault
 }
 
@@ -76,9 +76,9 @@ function unservedQueue({ queue, info, test }: Bench): ModuleMistake | null {
     return (test.runtime.counters['messages-flushed-by-pop'] > 0 && unserved.get(info)) || null
   const side = q.isRead ? 'read' : 'write'
   const text = `the module queues messages with putq, but "${side}" has no "service". Add one that takes them with getq`
-  const mistake = new ModuleMistake(text, { block: [q.first!.dblk, 'used'] })
-  unserved.set(info, mistake)
-  return mistake
+  const error = new ModuleMistake(text, { block: [q.first!.dblk, 'used'] })
+  unserved.set(info, error)
+  return error
 }
 
 /** Whether a call made the message. If it made only a new first block, the module may have passed on the old one. */
@@ -87,8 +87,8 @@ const isUnusedResult = ({ at, keeper, cont }: Mblk): boolean =>
 
 /** Call it when all streams are closed. */
 function leakedMessage({ test }: Bench): ModuleMistake | null {
-  const kept = test.arena.keptMessages()
-  const mp = kept.find(isUnusedResult) ?? kept[0]
+  const retained = test.arena.keptMessages()
+  const mp = retained.find(isUnusedResult) ?? retained[0]
   if (mp === undefined) return null
   const { at, keeper, dblk, type } = mp
   if (isUnusedResult(mp)) {
@@ -99,9 +99,9 @@ function leakedMessage({ test }: Bench): ModuleMistake | null {
   }
   const { queue } = keeper as ModuleSupervisor
   const q = (at as AnyQueue) === queue ? queue : queue.other
-  const what = type === M_DATA ? 'a message' : `a message of the type ${typeName(type)}`
+  const subject = type === M_DATA ? 'a message' : `a message of the type ${typeName(type)}`
   const text =
-    `the module neither passes on nor frees ${what} that goes ${q.isRead ? 'up' : 'down'}. ` +
+    `the module neither passes on nor frees ${subject} that goes ${q.isRead ? 'up' : 'down'}. ` +
     'End every path with putnext, putq or freemsg, and free kept messages in "close"'
   return new ModuleMistake(text, { block: [dblk, 'used'], procedure: q.put.name })
 }
@@ -119,11 +119,11 @@ export function strayWrite(writer: 'module' | 'driver', arenas: readonly Arena[]
  * @param error - the symptom
  * @returns null if no mistake explains it
  */
-export function causeOf(bench: Bench, error: unknown): ModuleMistake | null {
+export function diagnoseFailure(bench: Bench, error: unknown): ModuleMistake | null {
   if (error instanceof ModuleMistake) return error
   const { test, top, bottom, stream } = bench
   const stray = strayWrite('module', [test.arena])
-  if (stray !== null) return faultOf(test) ?? stray
+  if (stray !== null) return findFault(test) ?? stray
   try {
     expectNoFault(test)
     for (const probe of stream.isClosed ? [] : [top, bottom]) {
@@ -131,13 +131,13 @@ export function causeOf(bench: Bench, error: unknown): ModuleMistake | null {
       probe.unblock()
     }
     test.advance(LONGEST_DELAY)
-    const mistake = unservedQueue(bench)
-    if (mistake !== null) return mistake
+    const queueError = unservedQueue(bench)
+    if (queueError !== null) return queueError
     for (const open of [...test.runtime.streams]) open.close()
     test.settle()
-    return faultOf(test) ?? leakedMessage(bench)
+    return findFault(test) ?? leakedMessage(bench)
   } catch {
     // The module never comes to rest, or has failed.
-    return faultOf(test)
+    return findFault(test)
   }
 }

@@ -16,7 +16,7 @@ const LONG_BYTES = 70_001
 const CHUNK_BYTES_MAX = 1_500
 /** Most round trips of one conversation. */
 const ROUNDS_MAX = 1_000
-const WHOLE = 65_536
+const UNSPLIT_BYTES = 65_536
 const NAMES = [
   { address: '10.77.1.1', family: 4, port: 40_000 },
   { address: '10.77.1.2', family: 4, port: 7 },
@@ -27,7 +27,7 @@ const ADVICE =
   'there, "peer: { ... }" gives the other end its own options, and "message" makes data that the module accepts'
 
 /** The way in which a conversation is cut. */
-interface Cuts {
+interface Chunking {
   /** Bytes in each write of the programs, and in each piece on the wire. */
   readonly write: number
   readonly wire: number
@@ -46,7 +46,7 @@ function collect(probe: Probe): { bytes: Buffer; isEnded: boolean } {
 }
 
 /** Sends bytes in pieces, each of which the module handles before the next one comes. @param end - a primitive, or 0 */
-function feed({ test }: Bench, probe: Probe, bytes: Buffer, size: number, end: number, cuts: Cuts): void {
+function feed({ test }: Bench, probe: Probe, bytes: Buffer, size: number, end: number, cuts: Chunking): void {
   for (let at = 0; at < bytes.length; at += size) {
     if (at > 0) test.settle()
     const isLast = at + size >= bytes.length && end === ORDREL_REQ && !cuts.endsLater
@@ -69,7 +69,7 @@ function openEnd(bench: Bench, at: number): Rig {
 }
 
 /** Carries bytes both ways until the modules are quiet. @returns the most bytes that it carried at once */
-function carry(bench: Bench, ends: readonly Rig[], cuts: Cuts): number {
+function pump(bench: Bench, ends: readonly Rig[], cuts: Chunking): number {
   let most = 0
   for (let round = 0; ends.some(({ bottom }) => bottom.got.length > 0); round++) {
     assert(round < ROUNDS_MAX, `the two ends still answer each other after ${ROUNDS_MAX} round trips`)
@@ -93,15 +93,15 @@ function expectData({ top }: Rig, wanted: Buffer): void {
   )
 }
 
-/** Both programs write and end. @returns as {@link carry} */
-function converse(bench: Bench, data: Buffer, cuts: Cuts): number {
+/** Both programs write and end. @returns as {@link pump} */
+function runExchange(bench: Bench, data: Buffer, cuts: Chunking): number {
   const ends = [openEnd(bench, 0), openEnd(bench, 1)]
   try {
     bench.test.settle()
     // Without `isReady` a program's end would not wait, and could cut off the answer to a greeting.
-    const greeting = connectionDefinition(bench.info)!.isReady ? 0 : carry(bench, ends, cuts)
+    const greeting = connectionDefinition(bench.info)!.isReady ? 0 : pump(bench, ends, cuts)
     for (const { top } of ends) feed(bench, top, data, cuts.write, ORDREL_REQ, cuts)
-    const most = carry(bench, ends, cuts)
+    const most = pump(bench, ends, cuts)
     const fault = bench.test.events.find(({ level }) => level === 'error')
     assert(fault === undefined, `the module failed: ${fault?.text.split('\n', 2).join('\n')}`)
     // One end's error leaves the other without data, so the error is the cause to report.
@@ -110,11 +110,12 @@ function converse(bench: Bench, data: Buffer, cuts: Cuts): number {
     for (const { stream } of ends) stream.close()
     return Math.max(greeting, most)
   } catch (cause) {
-    const chunks = (size: number): string => (size === WHOLE ? 'whole' : `in pieces of ${size}`)
+    const describeChunks = (size: number): string =>
+      size === UNSPLIT_BYTES ? 'whole' : `in pieces of ${size}`
     const end = cuts.endsLater ? 'a later end (downEnd, upEnd)' : 'the end right behind them (isLast)'
-    const how = `${data.length} bytes, written ${chunks(cuts.write)} and received ${chunks(cuts.wire)}, with ${end}`
-    expectNoFault(bench.test, () => how)
-    throw new Error(`${how}: ${(cause as Error).message}\n${ADVICE}`, { cause })
+    const description = `${data.length} bytes, written ${describeChunks(cuts.write)} and received ${describeChunks(cuts.wire)}, with ${end}`
+    expectNoFault(bench.test, () => description)
+    throw new Error(`${description}: ${(cause as Error).message}\n${ADVICE}`, { cause })
   }
 }
 
@@ -124,16 +125,18 @@ export const connectionRules: Readonly<Record<string, Check>> = {
   'its peer gets the data that was written, in pieces of every size': bench => {
     const data = sample(bench, SHORT_BYTES)
     for (let wire = 1, most = 1; wire <= Math.min(most, CHUNK_BYTES_MAX); wire++)
-      most = converse(bench, data, { write: WHOLE, wire, endsLater: false })
+      most = runExchange(bench, data, { write: UNSPLIT_BYTES, wire, endsLater: false })
   },
 
   'its peer gets short, long and no data, whenever the end comes': bench => {
     const [short, long] = [sample(bench, SHORT_BYTES), sample(bench, LONG_BYTES)]
     for (const endsLater of [false, true]) {
-      for (const write of [1, 7, 64, WHOLE]) converse(bench, short, { write, wire: WHOLE, endsLater })
-      converse(bench, short, { write: 64, wire: 5, endsLater })
-      for (const size of [1_460, WHOLE]) converse(bench, long, { write: size, wire: size, endsLater })
+      for (const write of [1, 7, 64, UNSPLIT_BYTES])
+        runExchange(bench, short, { write, wire: UNSPLIT_BYTES, endsLater })
+      runExchange(bench, short, { write: 64, wire: 5, endsLater })
+      for (const size of [1_460, UNSPLIT_BYTES])
+        runExchange(bench, long, { write: size, wire: size, endsLater })
     }
-    converse(bench, Buffer.alloc(0), { write: WHOLE, wire: WHOLE, endsLater: true })
+    runExchange(bench, Buffer.alloc(0), { write: UNSPLIT_BYTES, wire: UNSPLIT_BYTES, endsLater: true })
   },
 }

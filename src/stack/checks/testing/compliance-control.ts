@@ -21,7 +21,7 @@ import {
   typeName,
 } from '../../streams/mblk/types.ts'
 import type { Check } from './compliance-bench.ts'
-import { bothWays, flood } from './compliance-flow.ts'
+import { flood, inBothDirections } from './compliance-flow.ts'
 import { flat, unknownMessage } from './messages.ts'
 
 /** Message types that no module knows: one ordinary and one high-priority. */
@@ -35,20 +35,22 @@ const dataCount = (first: Mblk | null): number => {
 }
 
 export const controlCases: Readonly<Record<string, Check>> = {
-  'messages of types it does not know pass on unchanged': bothWays((bench, { from, to }, direction) => {
-    for (const type of [UNKNOWN_ORDINARY, UNKNOWN_URGENT, M_CTL, M_SETOPTS, M_PROTO]) {
-      const mp = unknownMessage(bench.test.arena, type)
-      const sent = flat(mp).toString()
-      from.send(mp)
-      bench.settle()
-      const got = to.take()
-      assert(got.length === 1, `${direction}: ${typeName(type)} arrived ${got.length} times`)
-      assert(got[0]!.type === type && flat(got[0]!).toString() === sent, `${typeName(type)} was changed`)
-      freemsg(got[0]!)
-    }
-  }),
+  'messages of types it does not know pass on unchanged': inBothDirections(
+    (bench, { from, to }, direction) => {
+      for (const type of [UNKNOWN_ORDINARY, UNKNOWN_URGENT, M_CTL, M_SETOPTS, M_PROTO]) {
+        const mp = unknownMessage(bench.test.arena, type)
+        const sent = flat(mp).toString()
+        from.send(mp)
+        bench.settle()
+        const got = to.take()
+        assert(got.length === 1, `${direction}: ${typeName(type)} arrived ${got.length} times`)
+        assert(got[0]!.type === type && flat(got[0]!).toString() === sent, `${typeName(type)} was changed`)
+        freemsg(got[0]!)
+      }
+    },
+  ),
 
-  'an empty message and a one-byte message do no harm': bothWays((bench, { from, to }) => {
+  'an empty message and a one-byte message do no harm': inBothDirections((bench, { from, to }) => {
     for (const size of [0, 1]) {
       const mp = allocb(bench.test.arena, 1)!
       mp.wptr += size
@@ -66,9 +68,9 @@ export const controlCases: Readonly<Record<string, Check>> = {
     assert(request?.type === M_IOCTL, 'the request did not reach the driver')
     assert(readIoctl(request).id === 77, 'the request was changed')
     for (const type of [M_IOCACK, M_IOCNAK]) {
-      const answer = makeIoctl(arena, 78, 'no-such-request', 1)
-      answer.type = type
-      bench.bottom.send(answer)
+      const reply = makeIoctl(arena, 78, 'no-such-request', 1)
+      reply.type = type
+      bench.bottom.send(reply)
       bench.settle()
       const [got] = bench.top.take()
       assert(got?.type === type && readIoctl(got).id === 78, `${typeName(type)} did not reach the head`)
@@ -97,7 +99,7 @@ export const controlCases: Readonly<Record<string, Check>> = {
     assert(bench.top.discard() === 1, 'the information did not reach the head')
   },
 
-  'M_FLUSH frees what it queued in the direction that is named, and passes on': bothWays(
+  'M_FLUSH frees what it queued in the direction that is named, and passes on': inBothDirections(
     (bench, { from, to }, direction) => {
       const q = direction === 'down' ? bench.queue.other : bench.queue
       to.blocked = true

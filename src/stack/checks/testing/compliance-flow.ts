@@ -8,8 +8,8 @@ import { messageBytes } from '../../streams/mblk/message.ts'
 import { M_ERROR, M_PCPROTO } from '../../streams/mblk/types.ts'
 import type { Bench, Check, Direction } from './compliance-bench.ts'
 import { expectNoFault } from './compliance-cause.ts'
+import { sharedWriteError } from './compliance-error.ts'
 import { flat } from './messages.ts'
-import { sharedWrite } from './mistake.ts'
 import type { Probe } from './probe.ts'
 
 /** Enough to fill a queue of a few hundred KiB with small packets. */
@@ -28,7 +28,7 @@ export const endsOf = (bench: Bench, direction: Direction): Ends =>
 const text = (mp: Mblk): string => flat(mp).toString()
 
 /** Runs a check for both directions. */
-export function bothWays(check: (bench: Bench, ends: Ends, direction: Direction) => void): Check {
+export function inBothDirections(check: (bench: Bench, ends: Ends, direction: Direction) => void): Check {
   return bench => {
     check(bench, endsOf(bench, 'down'), 'down')
     check(bench, endsOf(bench, 'up'), 'up')
@@ -49,35 +49,35 @@ export function flood(bench: Bench, from: Probe, limit = FLOOD_MESSAGES): number
   return count
 }
 
-function expectSame(bench: Bench, got: readonly Mblk[], sent: readonly string[], what: string): void {
+function expectSame(bench: Bench, got: readonly Mblk[], sent: readonly string[], label: string): void {
   if (!bench.transparent) return
   const error = got.find(mp => mp.type === M_ERROR)
   if (error !== undefined)
-    throw new Error(`${what}: the module refused the data: ${readError(error).message}\n${MESSAGE_ADVICE}`)
-  assert(got.length === sent.length, `${what}: ${got.length} of ${sent.length} messages arrived`)
+    throw new Error(`${label}: the module refused the data: ${readError(error).message}\n${MESSAGE_ADVICE}`)
+  assert(got.length === sent.length, `${label}: ${got.length} of ${sent.length} messages arrived`)
   for (const [i, mp] of got.entries())
-    assert(text(mp) === sent[i], `${what}: message ${i} is another than was sent`)
+    assert(text(mp) === sent[i], `${label}: message ${i} is another than was sent`)
 }
 
 /** Asserts that no queue of the module exceeds its high-water mark by more than one message. */
 export function expectBounded(bench: Bench): void {
-  const largest = messageBytesOf(bench)
+  const largest = sampleMessageBytes(bench)
   for (const q of [bench.queue, bench.queue.other]) {
-    const over = q.zero.count - q.zero.hiwat
-    assert(over < largest, `${q.holderName} holds ${over} bytes more than its high-water mark`)
+    const excess = q.zero.count - q.zero.hiwat
+    assert(excess < largest, `${q.holderName} holds ${excess} bytes more than its high-water mark`)
   }
   for (const { arriving } of [bench.top, bench.bottom]) {
-    const over = arriving!.zero.count - arriving!.zero.hiwat
+    const excess = arriving!.zero.count - arriving!.zero.hiwat
     // A module may make messages larger.
     const last = arriving!.last === null ? 0 : messageBytes(arriving!.last)
     assert(
-      over < Math.max(largest, last + 1),
-      `the module put ${over} bytes too many on a queue that was full`,
+      excess < Math.max(largest, last + 1),
+      `the module put ${excess} bytes too many on a queue that was full`,
     )
   }
 }
 
-function messageBytesOf(bench: Bench): number {
+function sampleMessageBytes(bench: Bench): number {
   const mp = bench.message(0)
   const size = messageBytes(mp)
   freemsg(mp)
@@ -85,7 +85,7 @@ function messageBytesOf(bench: Bench): number {
 }
 
 export const flowCases: Readonly<Record<string, Check>> = {
-  'ordinary messages arrive once and in order': bothWays((bench, { from, to }, direction) => {
+  'ordinary messages arrive once and in order': inBothDirections((bench, { from, to }, direction) => {
     const sent: string[] = []
     for (let i = 0; i < MESSAGES; i++) {
       const mp = bench.message(i)
@@ -98,27 +98,29 @@ export const flowCases: Readonly<Record<string, Check>> = {
     to.discard()
   }),
 
-  'messages keep their order while the way closes and opens': bothWays((bench, { from, to }, direction) => {
-    const sent: string[] = []
-    const { scheduler } = bench.test.runtime
-    for (let i = 0; i < 4 * MESSAGES; i++) {
-      if (i % 97 === 0) to.blocked = true
-      else if (i % 97 === 80) to.unblock()
-      // Run one procedure at a time, so that new messages arrive while the path is open and older ones are still
-      // queued.
-      scheduler.run(1)
-      if (!from.canSend()) continue
-      const mp = bench.message(i)
-      sent.push(text(mp))
-      from.send(mp)
-    }
-    to.unblock()
-    bench.settle()
-    expectSame(bench, to.got, sent, direction)
-    to.discard()
-  }),
+  'messages keep their order while the way closes and opens': inBothDirections(
+    (bench, { from, to }, direction) => {
+      const sent: string[] = []
+      const { scheduler } = bench.test.runtime
+      for (let i = 0; i < 4 * MESSAGES; i++) {
+        if (i % 97 === 0) to.blocked = true
+        else if (i % 97 === 80) to.unblock()
+        // Run one procedure at a time, so that new messages arrive while the path is open and older ones are still
+        // queued.
+        scheduler.run(1)
+        if (!from.canSend()) continue
+        const mp = bench.message(i)
+        sent.push(text(mp))
+        from.send(mp)
+      }
+      to.unblock()
+      bench.settle()
+      expectSame(bench, to.got, sent, direction)
+      to.discard()
+    },
+  ),
 
-  'messages keep their order within each band': bothWays((bench, { from, to }, direction) => {
+  'messages keep their order within each band': inBothDirections((bench, { from, to }, direction) => {
     to.blocked = true
     const sent: string[][] = [[], [], []]
     for (let i = 0; i < MESSAGES; i++) {
@@ -138,7 +140,7 @@ export const flowCases: Readonly<Record<string, Check>> = {
     for (const mp of got) freemsg(mp)
   }),
 
-  'a high-priority message overtakes what waits, even when the way is full': bothWays(
+  'a high-priority message overtakes what waits, even when the way is full': inBothDirections(
     (bench, { from, to }, direction) => {
       to.blocked = true
       flood(bench, from)
@@ -157,16 +159,18 @@ export const flowCases: Readonly<Record<string, Check>> = {
     },
   ),
 
-  'no queue grows beyond its high-water mark by more than one message': bothWays((bench, { from, to }) => {
-    to.blocked = true
-    flood(bench, from)
-    expectBounded(bench)
-    to.unblock()
-    bench.settle()
-    to.discard()
-  }),
+  'no queue grows beyond its high-water mark by more than one message': inBothDirections(
+    (bench, { from, to }) => {
+      to.blocked = true
+      flood(bench, from)
+      expectBounded(bench)
+      to.unblock()
+      bench.settle()
+      to.discard()
+    },
+  ),
 
-  'who was refused is back-enabled when there is room, and nothing is lost': bothWays(
+  'who was refused is back-enabled when there is room, and nothing is lost': inBothDirections(
     (bench, { from, to }, direction) => {
       to.blocked = true
       const sent = flood(bench, from)
@@ -181,15 +185,15 @@ export const flowCases: Readonly<Record<string, Check>> = {
     },
   ),
 
-  'a message whose bytes are shared is not written to': bothWays((bench, { from, to }) => {
+  'a message whose bytes are shared is not written to': inBothDirections((bench, { from, to }) => {
     const mp = bench.message(1)
-    const kept = dupmsg(mp)!
-    const before = text(kept)
+    const duplicate = dupmsg(mp)!
+    const before = text(duplicate)
     from.send(mp)
     bench.settle()
     expectNoFault(bench.test)
-    if (text(kept) !== before) throw sharedWrite(kept.dblk)
-    freemsg(kept)
+    if (text(duplicate) !== before) throw sharedWriteError(duplicate.dblk)
+    freemsg(duplicate)
     to.discard()
   }),
 

@@ -5,8 +5,8 @@ import { CTL_LINK_INFO, controlCode, makeLinkInfo, readLinkInfo } from '../../st
 import { M_DATA } from '../../streams/mblk/types.ts'
 import { type Bench, type Check, DIRECTIONS } from './compliance-bench.ts'
 import { expectNoFault } from './compliance-cause.ts'
+import { ModuleMistake } from './compliance-error.ts'
 import { endsOf } from './compliance-flow.ts'
-import { ModuleMistake } from './mistake.ts'
 import { insertBetween, makeRig } from './probe.ts'
 import type { TestRuntime } from './runtime.ts'
 

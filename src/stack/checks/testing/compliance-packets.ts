@@ -3,11 +3,15 @@ import { formatAddress } from '../../base/address/address.ts'
 import * as wire from '../../base/wire.ts'
 import { buildFragments } from '../../packet/build.ts'
 import type { PacketSpec } from '../../packet/build-spec.ts'
-import { fieldsOf, type PacketSnapshot, snapshotOf } from '../../packet/verify/snapshot.ts'
+import { type PacketSnapshot, parseSnapshot, takeSnapshot } from '../../packet/verify/snapshot.ts'
 import { LINK_CSUM, LINK_TSO4, LINK_TSO6, LINK_USO } from '../../streams/link-info.ts'
 import { freemsg } from '../../streams/mblk/alloc.ts'
 import { type Bench, DIRECTIONS, opposite } from './compliance-bench.ts'
-import { expectDamageStays, expectHeaderDamageStays, INTACT } from './compliance-damage.ts'
+import {
+  expectCorruptionPreserved,
+  expectHeaderCorruptionPreserved,
+  INTACT,
+} from './compliance-corruption.ts'
 import { candidateFlows, type TrialFlow } from './packet-flows.ts'
 import { PacketTrial, type TrialForm } from './packet-trial.ts'
 
@@ -71,7 +75,7 @@ const markedSegments = (flow: TrialFlow): PacketSpec[] =>
 
 /** The packet with its addresses swapped, and also its ports. No checksum changes by that. */
 function mirrored(packet: PacketSnapshot, swapsPorts: boolean): PacketSnapshot {
-  const p = fieldsOf(packet)
+  const p = parseSnapshot(packet)
   const bytes = Buffer.from(packet.bytes)
   const swap = (at: number, size: number): void => {
     packet.bytes.copy(bytes, at, at + size, at + 2 * size)
@@ -93,12 +97,13 @@ function exchange(
   const sent = packets.map(packet => ('framed' in packet ? packet : trial.build(packet)))
   const out = sent.flatMap(packet => trial.send(direction, packet, form))
   if (out.every((packet, i) => sent[i]?.bytes.equals(packet.bytes))) return
-  const whole = out.filter(packet => fieldsOf(packet).fault === null)
+  const wellFormed = out.filter(packet => parseSnapshot(packet).fault === null)
   for (const swapsPorts of [true, false])
-    for (const packet of whole) trial.send(back, mirrored(packet, swapsPorts), { ...form, isAnswer: true })
+    for (const packet of wellFormed)
+      trial.send(back, mirrored(packet, swapsPorts), { ...form, isAnswer: true })
   if (form.cut) return
-  for (const packet of whole) {
-    const p = fieldsOf(packet)
+  for (const packet of wellFormed) {
+    const p = parseSnapshot(packet)
     if (packet.offload !== 0 || p.isFragment || p.quoted !== null) continue
     const ends = { source: formatAddress(p.destination()!), destination: formatAddress(p.source()!) }
     const reply = { type: p.family === 6 ? 129 : 0, word: p.i32(p.transportAt + 4) >>> 0 }
@@ -130,19 +135,19 @@ function otherIcmp(trial: PacketTrial, flow: TrialFlow): PacketSpec[] {
 }
 
 /** A datagram whose checksum will be zero after the module's change: its payload has the checksum of a first try. */
-function summingToZero(trial: PacketTrial, flow: TrialFlow): PacketSpec {
+function zeroChecksumDatagram(trial: PacketTrial, flow: TrialFlow): PacketSpec {
   const payload = Buffer.alloc(20)
   const spec = { ...udp(flow), payload }
-  for (const p of trial.send(flow.direction, trial.build(spec)).map(fieldsOf))
+  for (const p of trial.send(flow.direction, trial.build(spec)).map(parseSnapshot))
     payload.writeUInt16BE(Math.max(0, p.u16(p.checksumAt)), 18)
   return spec
 }
 
 /** A device verifies only the outer checksum of a tunnel over UDP, so the mark must not pass to the inner packet. */
-function sendDamaged(trial: PacketTrial, flow: TrialFlow): void {
+function sendCorrupted(trial: PacketTrial, flow: TrialFlow): void {
   const damaged = trial.build({ ...tcp(flow), checksum: 'wrong' })
   for (const packet of trial.send('down', damaged, { isDamaged: true }))
-    if (fieldsOf(packet).protocol === wire.IPPROTO_UDP)
+    if (parseSnapshot(packet).protocol === wire.IPPROTO_UDP)
       trial.send('up', mirrored(packet, false), { isDamaged: true, isVerified: true })
 }
 
@@ -171,20 +176,20 @@ export const NEIGHBOUR_PACKETS: readonly PacketSpec[] = [
   },
 ]
 
-function keepsDamage(trial: PacketTrial, flow: TrialFlow, identification: number): void {
+function checkCorruptionPreserved(trial: PacketTrial, flow: TrialFlow, identification: number): void {
   const { direction } = flow
   const payload = Buffer.concat([Buffer.alloc(10, ' '), INTACT])
   const specs = [tcp, syn, udp, echo].map(make => ({ ...make(flow), payload }))
   const error = unreachable(flow, mirrored(trial.build(specs[2]!), true).bytes)
   for (const packet of [...specs, error].map(spec => trial.build(spec)))
-    for (const out of expectDamageStays(trial, direction, [packet]))
-      if (!out.bytes.equals(packet.bytes) && fieldsOf(out).fault === null)
+    for (const out of expectCorruptionPreserved(trial, direction, [packet]))
+      if (!out.bytes.equals(packet.bytes) && parseSnapshot(out).fault === null)
         for (const swapsPorts of [true, false])
-          expectDamageStays(trial, opposite(direction), [mirrored(out, swapsPorts)])
+          expectCorruptionPreserved(trial, opposite(direction), [mirrored(out, swapsPorts)])
   const long = { ...udp(flow), identification, payload: Buffer.concat([Buffer.alloc(700, ' '), INTACT]) }
   const fragments = buildFragments(long, 576).map(bytes => trial.build(bytes))
-  expectDamageStays(trial, direction, fragments)
-  if (!isIpv6(flow)) expectHeaderDamageStays(trial, direction, trial.build(udp(flow)))
+  expectCorruptionPreserved(trial, direction, fragments)
+  if (!isIpv6(flow)) expectHeaderCorruptionPreserved(trial, direction, trial.build(udp(flow)))
 }
 
 export const packetRules: Readonly<
@@ -195,7 +200,7 @@ export const packetRules: Readonly<
       const specs = [
         ...segments(flow),
         ...samples(trial, flow).filter(({ icmp }) => icmp),
-        summingToZero(trial, flow),
+        zeroChecksumDatagram(trial, flow),
       ]
       if (!isIpv6(flow)) specs.push({ ...udp(flow), checksum: 'none' })
       const packets = specs.map(spec => trial.build(spec))
@@ -203,7 +208,7 @@ export const packetRules: Readonly<
     }
     for (const flow of flows) exchange(trial, flow, [...otherIcmp(trial, flow), ...markedSegments(flow)])
     // These come last, because a module may hold one back and release it with the next packet.
-    for (const flow of flows) sendDamaged(trial, flow)
+    for (const flow of flows) sendCorrupted(trial, flow)
   },
 
   'packets with unfinished checksums come out right': (trial, flows) => {
@@ -241,14 +246,14 @@ export const packetRules: Readonly<
   'packets in shared blocks come out right, and the blocks stay untouched': (trial, flows) => {
     for (const flow of flows)
       for (const spec of samples(trial, flow)) {
-        const { transportAt, payloadAt } = fieldsOf(trial.build(spec))
+        const { transportAt, payloadAt } = parseSnapshot(trial.build(spec))
         exchange(trial, flow, [spec], { shared: 'all' })
         for (const cut of [1, transportAt, payloadAt]) exchange(trial, flow, [spec], { shared: 'tail', cut })
       }
   },
 
   'a damaged packet never becomes valid': (trial, flows) => {
-    for (const [i, flow] of flows.entries()) keepsDamage(trial, flow, i + 1)
+    for (const [i, flow] of flows.entries()) checkCorruptionPreserved(trial, flow, i + 1)
   },
 
   'link-local and multicast packets come out right': (trial, flows) => {
@@ -268,20 +273,23 @@ export function treatsBytesAlike(bench: Bench): boolean {
   const text = Buffer.from('zig\nZAG')
   const plain = trial.build({ source: '10.77.1.1', destination: '10.77.1.2', udp: {}, payload: 64 })
   const own = bench.message(0)
-  const isPacket = fieldsOf(snapshotOf(own)).fault === null
+  const isPacket = parseSnapshot(takeSnapshot(own)).fault === null
   freemsg(own)
-  if (!isPacket || trial.send('down', plain).some(packet => fieldsOf(packet).family === 0)) return true
+  if (!isPacket || trial.send('down', plain).some(packet => parseSnapshot(packet).family === 0)) return true
   // A packet module that skips its checks changes a field of the text at most, or puts an IP header in front.
   const isRewritten = (packet: PacketSnapshot): boolean =>
-    fieldsOf(packet).family === 0 && text.filter((byte, at) => byte !== packet.bytes[at]).length > 2
-  return !trial.changesLink && DIRECTIONS.some(way => trial.send(way, trial.build(text)).some(isRewritten))
+    parseSnapshot(packet).family === 0 && text.filter((byte, at) => byte !== packet.bytes[at]).length > 2
+  return (
+    !trial.changesLink &&
+    DIRECTIONS.some(direction => trial.send(direction, trial.build(text)).some(isRewritten))
+  )
 }
 
 /** The parts of a packet that the module changed, as text. */
-function changeOf(before: PacketSnapshot, after: PacketSnapshot | undefined): string {
+function describeChange(before: PacketSnapshot, after: PacketSnapshot | undefined): string {
   if (after === undefined || after.bytes.equals(before.bytes)) return String(after === undefined)
   const [was, is] = [before, after]
-    .map(fieldsOf)
+    .map(parseSnapshot)
     .map(p => [p.source()?.words, p.destination()?.words, p.sourcePort, p.destinationPort, p.size, p.mss])
   return was!.map((value, i) => String(value) === String(is![i])).join()
 }
@@ -296,10 +304,10 @@ export function distinctFlows(bench: Bench): TrialFlow[] {
     // Each flow that goes up follows the same one going down.
     if (flow.direction === 'down')
       packets = [syn, udp, hasPorts ? tcp : echo].map(make => trial.build(make(flow)))
-    const changes = packets.map(packet => changeOf(packet, trial.send(flow.direction, packet)[0]))
+    const changes = packets.map(packet => describeChange(packet, trial.send(flow.direction, packet)[0]))
     const key = [flow.direction, ...new Set(changes), changes[1]].join(' ')
-    const kept = families[Number(isIpv6(flow))]!
-    if (!kept.has(key) && kept.size < FLOWS_MAX) kept.set(key, flow)
+    const selected = families[Number(isIpv6(flow))]!
+    if (!selected.has(key) && selected.size < FLOWS_MAX) selected.set(key, flow)
   }
-  return families.flatMap(kept => [...kept.values()])
+  return families.flatMap(selected => [...selected.values()])
 }

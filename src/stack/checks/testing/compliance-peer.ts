@@ -46,7 +46,7 @@ export function sample(bench: Bench, size: number): Buffer {
 }
 
 /** @returns the reason not to check the module against itself; null if there is none */
-export function whyNoPeer(bench: Bench): string | null {
+export function peerSkipReason(bench: Bench): string | null {
   const { peer } = bench.options
   const definition = connectionDefinition(bench.info)!
   if (peer !== undefined) return peer === false ? '"compliance" has "peer: false"' : null
@@ -68,10 +68,10 @@ export function whyNoPeer(bench: Bench): string | null {
 
 /** True if `up` delivers something for the input, and loses or alters none of it when it comes byte by byte. */
 function upWorksOn(bench: Bench, input: Buffer): boolean {
-  const whole = convert(bench, 'up', input)
+  const unsplit = convert(bench, 'up', input)
   const cut = convert(bench, 'up', input, 1)
-  if (whole.isRefused || cut.isRefused || whole.bytes.length === 0) return false
-  return cut.bytes.length > whole.bytes.length || cut.bytes.equals(whole.bytes)
+  if (unsplit.isRefused || cut.isRefused || unsplit.bytes.length === 0) return false
+  return cut.bytes.length > unsplit.bytes.length || cut.bytes.equals(unsplit.bytes)
 }
 
 interface Conversion {
@@ -86,11 +86,16 @@ interface Conversion {
  * Passes data and its end through a new instance: down at this end, or up at its peer. The instance has its own runtime,
  * since a fault here breaks no rule.
  */
-function convert({ info, options }: Bench, way: Direction, input: Buffer, size = input.length): Conversion {
+function convert(
+  { info, options }: Bench,
+  direction: Direction,
+  input: Buffer,
+  size = input.length,
+): Conversion {
   const test = makeTestRuntime({ arenaOptions: { sizeBytes: ARENA_BYTES, poison: false } })
-  const rig = makeRig(test, { isClient: (way === 'down') === (options.isClient ?? true) })
+  const rig = makeRig(test, { isClient: (direction === 'down') === (options.isClient ?? true) })
   insertBetween(rig, info, options.open)
-  const [from, to] = way === 'down' ? [rig.top, rig.bottom] : [rig.bottom, rig.top]
+  const [from, to] = direction === 'down' ? [rig.top, rig.bottom] : [rig.bottom, rig.top]
   const parts: Uint8Array[] = []
   let isRefused = false
   const settle = (): void => {
@@ -104,7 +109,7 @@ function convert({ info, options }: Bench, way: Direction, input: Buffer, size =
     from.send(messageFrom(test.arena, input, at, Math.min(at + size, input.length), 'stack')!)
     settle()
   }
-  from.send(makePrimitive(test.arena, way === 'down' ? ORDREL_REQ : ORDREL_IND)!)
+  from.send(makePrimitive(test.arena, direction === 'down' ? ORDREL_REQ : ORDREL_IND)!)
   settle()
   rig.stream.close()
   return { bytes: Buffer.concat(parts), isRefused, hasThrown: test.runtime.counters['module-faults'] > 0 }

@@ -7,9 +7,9 @@ import { missingMembers } from '../declaration.ts'
 import { errorLocators } from '../open-error.ts'
 import { locationInStack } from '../stack-frames.ts'
 import type { Bench, Check, ComplianceOptions } from './compliance-bench.ts'
-import { causeOf, expectNoFault, thrownText, watchTimers } from './compliance-cause.ts'
+import { diagnoseFailure, expectNoFault, thrownText, watchTimers } from './compliance-cause.ts'
+import { ModuleMistake, ModuleOpenError } from './compliance-error.ts'
 import { lineOfFunction, UseTrace } from './locations.ts'
-import { ModuleMistake, OpenMistake } from './mistake.ts'
 import { numberedPacket } from './packets.ts'
 import { insertBetween, makeRig } from './probe.ts'
 import { makeTestRuntime, type TestRuntime } from './runtime.ts'
@@ -32,8 +32,8 @@ export function runCheck(info: AnyModule, options: ComplianceOptions, check: Che
     return note
   } catch (error) {
     if (!(error instanceof ModuleMistake) || error.clue.place) throw error
-    const place = tracedLocation(error, info, options, check) ?? locationInSource(error, info, options)
-    throw place === null ? error : new ModuleMistake(error.text, { ...error.clue, place })
+    const location = tracedLocation(error, info, options, check) ?? locationInSource(error, info, options)
+    throw location === null ? error : new ModuleMistake(error.text, { ...error.clue, place: location })
   }
 }
 
@@ -62,7 +62,7 @@ function runAttempt(
     test.arena.assertWhole()
     return shortTimer?.message ?? null
   } catch (error) {
-    throw causeOf(bench, error) ?? error
+    throw diagnoseFailure(bench, error) ?? error
   }
 }
 
@@ -87,7 +87,7 @@ function openBench(test: TestRuntime, info: AnyModule, options: ComplianceOption
     const cause = errorLocators.has(info) ? (error as Error).cause : error
     const stack = (cause as Error | null)?.stack ?? String(cause)
     const clue = { place: locationInStack(stack) ?? moduleFiles.get(info) ?? null }
-    throw new OpenMistake(`"open" threw: ${thrownText(stack)}`, clue, { cause })
+    throw new ModuleOpenError(`"open" threw: ${thrownText(stack)}`, clue, { cause })
   }
 }
 
@@ -105,9 +105,9 @@ function tracedLocation(
     const trace = new UseTrace(test.arena)
     try {
       runAttempt(test, info, options, check)
-    } catch (again) {
-      if (again instanceof ModuleMistake && again.text === text)
-        locations.set(text, trace.locationOf(again.clue.block!))
+    } catch (rerunError) {
+      if (rerunError instanceof ModuleMistake && rerunError.text === text)
+        locations.set(text, trace.locationOf(rerunError.clue.block!))
     }
   }
   return locations.get(text) ?? null

@@ -16,7 +16,7 @@ import { counterCases, lifecycleCases } from './compliance-lifecycle.ts'
 import { memoryCases } from './compliance-memory.ts'
 import { outageCases } from './compliance-outage.ts'
 import { distinctFlows, packetRules, treatsBytesAlike } from './compliance-packets.ts'
-import { completesHandshake, connectionDefinition, whyNoPeer } from './compliance-peer.ts'
+import { completesHandshake, connectionDefinition, peerSkipReason } from './compliance-peer.ts'
 import { runCheck } from './compliance-run.ts'
 import type { TrialFlow } from './packet-flows.ts'
 import { PacketTrial } from './packet-trial.ts'
@@ -100,7 +100,7 @@ export function moduleCompliance(
 function connectionCases(makeInfo: () => AnyModule, options: ComplianceOptions): ComplianceCase[] {
   return Object.entries(connectionRules).map(([name, rule], index) => {
     const check: Check = bench => {
-      const reason = whyNoPeer(bench)
+      const reason = peerSkipReason(bench)
       if (reason === null) rule(bench)
       else if (index === 0) one.note = `its output was not fed into its input: ${reason}`
     }

@@ -143,10 +143,10 @@ const cases: Readonly<Record<string, (bench: DriverBench) => void>> = {
   'a request that it does not know is refused': ({ test, probe, settle }) => {
     probe.send(makeIoctl(test.arena, 99, 'no-such-request', { a: 1 }))
     settle()
-    const [answer] = probe.take()
-    assert(answer?.type === M_IOCNAK, 'no M_IOCNAK came up')
-    assert(readIoctl(answer).id === 99, 'the refusal carries another number')
-    freemsg(answer)
+    const [reply] = probe.take()
+    assert(reply?.type === M_IOCNAK, 'no M_IOCNAK came up')
+    assert(readIoctl(reply).id === 99, 'the refusal carries another number')
+    freemsg(reply)
   },
 
   'M_FLUSH empties the queues that it names and comes up without FLUSHW': ({
@@ -222,8 +222,8 @@ const linkCases: Readonly<Record<string, (bench: DriverBench) => void>> = {
     probe.discard()
     probe.send(makeLinkQuery(test.arena)!)
     settle()
-    const answer = probe.got.find(mp => controlCode(mp) === CTL_LINK_INFO)
-    const info = answer === undefined ? null : readLinkInfo(answer)
+    const reply = probe.got.find(mp => controlCode(mp) === CTL_LINK_INFO)
+    const info = reply === undefined ? null : readLinkInfo(reply)
     assert(info !== null && info.mtu >= 68, `the link says ${JSON.stringify(info)}`)
     probe.discard()
   },

@@ -2,8 +2,8 @@
 
 import type { Arena } from '../../streams/mblk/arena.ts'
 import type { Dblk, Mblk } from '../../streams/mblk/mblk.ts'
-import { framesOf, locationInStack } from '../stack-frames.ts'
-import type { Clue } from './mistake.ts'
+import { locationInStack, parseFrames } from '../stack-frames.ts'
+import type { Evidence } from './compliance-error.ts'
 
 /** Most uses that a trace keeps for each block. */
 const USES_MAX = 256
@@ -41,7 +41,7 @@ export class UseTrace {
         const mp = allocate.apply(arena, args)
         if (mp === null) return null
         if (name !== 'takeView') this.uses.delete(mp.dblk)
-        if (arena.running !== null) this.allocations.set(mp.dblk, useOf('', traced))
+        if (arena.running !== null) this.allocations.set(mp.dblk, captureUse('', traced))
         if (!this.followed.has(mp)) this.follow(mp)
         return mp
       }
@@ -49,10 +49,10 @@ export class UseTrace {
     }
   }
 
-  locationOf([dblk, kind]: NonNullable<Clue['block']>): string | null {
+  locationOf([dblk, kind]: NonNullable<Evidence['block']>): string | null {
     if (kind === 'allocated') return locationInStack(this.allocations.get(dblk)?.stack)
     for (const { field, stack = '' } of this.uses.get(dblk)?.toReversed() ?? []) {
-      const frames = framesOf(stack)
+      const frames = parseFrames(stack)
       const [first] = frames
       const isView =
         (field === 'bytes' || field === 'dblk') && (first?.place || /(^|\.)bytes\b/.test(first?.name ?? ''))
@@ -69,7 +69,7 @@ export class UseTrace {
     this.followed.add(mp)
     for (const field of FIELDS) {
       const get = (): unknown => {
-        if (this.arena.running !== null) this.record(values.dblk, useOf(field, get))
+        if (this.arena.running !== null) this.record(values.dblk, captureUse(field, get))
         return values[field]
       }
       Object.defineProperty(mp, field, { get, set: value => Reflect.set(values, field, value) })
@@ -83,7 +83,7 @@ export class UseTrace {
 }
 
 /** @param callee - the stack begins at its caller */
-function useOf(field: string, callee: () => unknown): Use {
+function captureUse(field: string, callee: () => unknown): Use {
   const use = { field }
   Error.captureStackTrace(use, callee)
   return use

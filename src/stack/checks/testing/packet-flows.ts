@@ -6,7 +6,7 @@ import { type Bench, DIRECTIONS, type Direction } from './compliance-bench.ts'
 
 /** Most guessed addresses of each family, and most guessed ports. */
 const [ADDRESSES_MAX, PORTS_MAX] = [6, 16]
-const STRANGERS = [
+const FOREIGN_ADDRESSES = [
   ['10.77.1.1', '198.51.100.7'],
   ['fd77:1::1', '2001:db8:77::7'],
 ]
@@ -57,13 +57,13 @@ export function candidateFlows({ info, queue, options }: Bench): TrialFlow[] {
   const numbers = texts.flatMap(text => numbersIn(text).sort((a, b) => rank(a) - rank(b)))
   const guessed = [...new Set(numbers)].filter(port => port > 0 && port < 0xffff).slice(0, PORTS_MAX)
   const withPorts = [...ports, ...guessed].flatMap(port => [{ destinationPort: port }, { sourcePort: port }])
-  return STRANGERS.flatMap(strangers => {
-    const isOfFamily = (address: string): boolean => address.includes(':') === strangers[0]!.includes(':')
+  return FOREIGN_ADDRESSES.flatMap(foreign => {
+    const isOfFamily = (address: string): boolean => address.includes(':') === foreign[0]!.includes(':')
     const given = addresses.filter(isOfFamily)
-    const all = [...new Set([...strangers, ...given, ...found.filter(isOfFamily).slice(0, ADDRESSES_MAX)])]
+    const all = [...new Set([...foreign, ...given, ...found.filter(isOfFamily).slice(0, ADDRESSES_MAX)])]
     const pairs = all.flatMap(one => all.filter(other => other !== one).map(other => [one, other] as const))
     return pairs.flatMap(pair => {
-      const triesPorts = pair.includes(strangers[1]!) || pair.every(address => given.includes(address))
+      const triesPorts = pair.includes(foreign[1]!) || pair.every(address => given.includes(address))
       return [{}, ...(triesPorts ? withPorts : [])].flatMap(ports =>
         DIRECTIONS.map(direction => ({ direction, source: pair[0], destination: pair[1], ports })),
       )

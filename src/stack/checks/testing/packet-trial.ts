@@ -3,13 +3,13 @@ import { milliseconds } from '../../base/time.ts'
 import { MTU_DEFAULT } from '../../base/wire.ts'
 import { buildMessage } from '../../packet/build.ts'
 import type { PacketSpec } from '../../packet/build-spec.ts'
-import { adviceFor, PacketJudge, type PacketProblem } from '../../packet/verify/judge.ts'
+import { adviceFor, type PacketProblem, PacketValidator } from '../../packet/verify/judge.ts'
 import {
   blocksOf,
-  fieldsOf,
+  formatSnapshot,
   type PacketSnapshot,
-  packetText,
-  snapshotOf,
+  parseSnapshot,
+  takeSnapshot,
 } from '../../packet/verify/snapshot.ts'
 import * as link from '../../streams/link-info.ts'
 import { dupmsg, freemsg } from '../../streams/mblk/alloc.ts'
@@ -17,8 +17,8 @@ import { type Dblk, type Mblk, OFFLOAD_CSUM_VALID } from '../../streams/mblk/mbl
 import { M_DATA } from '../../streams/mblk/types.ts'
 import { type Bench, DIRECTIONS, type Direction, opposite } from './compliance-bench.ts'
 import { expectNoFault, KEPT_VIEW } from './compliance-cause.ts'
+import { ModuleMistake, sharedWriteError } from './compliance-error.ts'
 import { endsOf } from './compliance-flow.ts'
-import { ModuleMistake, sharedWrite } from './mistake.ts'
 
 const OFFLOADS = link.LINK_CSUM | link.LINK_TSO4 | link.LINK_TSO6 | link.LINK_USO
 /** Wait for a packet that does not come out at once, unless the module gives its patience. */
@@ -41,12 +41,12 @@ export interface TrialForm {
 }
 
 /** The bytes of a message with the room in front of each block, where another holder may have its headers. */
-const memoryOf = (mp: Mblk): Buffer =>
+const bytesWithHeadroom = (mp: Mblk): Buffer =>
   Buffer.concat(blocksOf(mp).map(({ dblk, wptr }) => dblk.bytes.subarray(dblk.base, wptr)))
 
 export class PacketTrial {
   private readonly bench: Bench
-  private readonly judges = { down: new PacketJudge(), up: new PacketJudge() }
+  private readonly validators = { down: new PacketValidator(), up: new PacketValidator() }
   readonly isJudging: boolean
   private readonly isDriver: boolean
   /** The first block of the last packet that came out. */
@@ -80,7 +80,7 @@ export class PacketTrial {
 
   build(packet: PacketSpec | Uint8Array): PacketSnapshot {
     const mp = buildMessage(this.bench.test.arena, packet)
-    const snapshot = snapshotOf(mp)
+    const snapshot = takeSnapshot(mp)
     freemsg(mp)
     return snapshot
   }
@@ -99,8 +99,8 @@ export class PacketTrial {
     mp.gsoSize = packet.gsoSize
     if (form.isVerified && direction === 'up') mp.offload ||= OFFLOAD_CSUM_VALID
     const before = { ...packet, offload: mp.offload }
-    const kept = form.shared && dupmsg((form.shared === 'tail' && mp.cont) || mp)
-    const memory = kept && memoryOf(kept)
+    const duplicate = form.shared && dupmsg((form.shared === 'tail' && mp.cont) || mp)
+    const memory = duplicate && bytesWithHeadroom(duplicate)
     from.send(mp)
     test.settle()
     if (to.got.length === 0) test.advance(options.patience ?? TIMEOUT)
@@ -110,16 +110,16 @@ export class PacketTrial {
     const report = (problem: string, after = out[direction][0]): string =>
       [
         `going ${direction}${form.cut ? `, in two blocks cut at byte ${form.cut}` : ''}: ${problem}`,
-        packetText('before', before),
-        after ? packetText('after', after) : 'after: nothing',
+        formatSnapshot('before', before),
+        after ? formatSnapshot('after', after) : 'after: nothing',
       ].join('\n')
     expectNoFault(test, () => report('the module failed'))
-    if (kept && !memoryOf(kept).equals(memory!))
-      throw sharedWrite(kept.dblk, report('bytes that another holder shares were changed'))
-    if (kept) freemsg(kept)
-    for (const way of this.isJudging ? DIRECTIONS : [])
-      for (const after of out[way]) {
-        const problem = this.problemOf(way, before, after, form)
+    if (duplicate && !bytesWithHeadroom(duplicate).equals(memory!))
+      throw sharedWriteError(duplicate.dblk, report('bytes that another holder shares were changed'))
+    if (duplicate) freemsg(duplicate)
+    for (const outDirection of this.isJudging ? DIRECTIONS : [])
+      for (const after of out[outDirection]) {
+        const problem = this.findProblem(outDirection, before, after, form)
         // The advice is about calls and declarations that only a module has.
         if (problem !== null)
           throw new Error(report(problem.text, after) + (this.isDriver ? '' : `\n${adviceFor(problem)}`))
@@ -140,29 +140,33 @@ export class PacketTrial {
     work()
     this.bench.test.advance(RESOLUTION)
     this.waiting = null
-    const [mp, arrived] = waiting.find(([mp, { bytes }]) => !snapshotOf(mp).bytes.equals(bytes)) ?? []
+    const [mp, arrived] = waiting.find(([mp, { bytes }]) => !takeSnapshot(mp).bytes.equals(bytes)) ?? []
     if (mp !== undefined)
       throw new ModuleMistake(`a packet changed while it waited for ARP below the module. ${KEPT_VIEW}`, {
         block: [mp.dblk, 'viewed'],
-        details: `${packetText('before', arrived!)}\n${packetText('after', snapshotOf(mp))}`,
+        details: `${formatSnapshot('before', arrived!)}\n${formatSnapshot('after', takeSnapshot(mp))}`,
       })
     for (const [one] of waiting) freemsg(one)
   }
 
-  private problemOf(
-    way: Direction,
+  private findProblem(
+    direction: Direction,
     before: PacketSnapshot,
     after: PacketSnapshot,
     form: TrialForm,
   ): PacketProblem | null {
-    const problem = this.judges[way].problemOf(after)
+    const problem = this.validators[direction].findProblem(after)
     if (problem === null && before.gsoSize === 0) return null
     // A tunnel that gets a made-up datagram on its port unwraps a payload that never was a packet.
-    if (!form.isAnswer && fieldsOf(after).family === 0 && after.bytes.length <= fieldsOf(before).payloadBytes)
+    if (
+      !form.isAnswer &&
+      parseSnapshot(after).family === 0 &&
+      after.bytes.length <= parseSnapshot(before).payloadBytes
+    )
       return null
     if (problem !== null && (after.offload & OFFLOAD_CSUM_VALID) !== 0)
       return { ...problem, text: `OFFLOAD_CSUM_VALID is stale: ${problem.text}` }
-    if (way === 'down' && before.gsoSize > 0 && after.gsoSize === 0 && after.bytes.length > MTU_DEFAULT)
+    if (direction === 'down' && before.gsoSize > 0 && after.gsoSize === 0 && after.bytes.length > MTU_DEFAULT)
       return {
         text: 'a GSO packet lost its gsoSize, and exceeds the MTU; keep it, split the packet, or use maskLinkCapabilities',
       }
@@ -172,7 +176,7 @@ export class PacketTrial {
   private take(direction: Direction): PacketSnapshot[] {
     const { to } = endsOf(this.bench, direction)
     return to.take().flatMap(mp => {
-      const packet = mp.type === M_DATA ? snapshotOf(mp) : null
+      const packet = mp.type === M_DATA ? takeSnapshot(mp) : null
       if (packet !== null) this.lastBlock = mp.dblk
       if (packet !== null && direction === 'down' && this.waiting !== null) this.waiting.push([mp, packet])
       else freemsg(mp)

@@ -7,23 +7,23 @@ const ADDRESSES_MAX = 32
 const has = (list: readonly Int32Array[], endpoint: Int32Array): boolean =>
   list.some(each => sameEndpoint(each, 0, endpoint, 0))
 
-export class Candidates {
+export class EndpointCandidates {
   /** The next one first. The order is not that of the latest lookup, since name servers rotate their answers. */
   private queue: Int32Array[] = []
   /** The addresses that the endpoint's name had at the latest lookup. */
-  private named: readonly Int32Array[] = []
+  private resolved: readonly Int32Array[] = []
 
   /** Takes the answer to a lookup. New addresses come first; a place that the name never had stays. */
-  learn(found: readonly Int32Array[]): void {
+  update(found: readonly Int32Array[]): void {
     const named = found.slice(0, ADDRESSES_MAX).filter((each, i) => !has(found.slice(0, i), each))
-    const kept = this.queue.filter(each => has(named, each) || !has(this.named, each))
-    this.queue = [...named.filter(each => !has(kept, each)), ...kept]
-    this.named = named
+    const retained = this.queue.filter(each => has(named, each) || !has(this.resolved, each))
+    this.queue = [...named.filter(each => !has(retained, each)), ...retained]
+    this.resolved = named
   }
 
   /** Makes a place the next one. It replaces any other that the name does not have. @param endpoint - borrowed */
   prefer(endpoint: Int32Array): void {
-    const others = this.queue.filter(each => has(this.named, each) && !sameEndpoint(each, 0, endpoint, 0))
+    const others = this.queue.filter(each => has(this.resolved, each) && !sameEndpoint(each, 0, endpoint, 0))
     this.queue = [endpoint.slice(), ...others]
   }
 

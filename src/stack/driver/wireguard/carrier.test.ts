@@ -5,12 +5,12 @@ import { until } from '../../../../test/support/until.ts'
 import { ERRNO } from '../../host/host-error.ts'
 import { type Shim, tryShim } from '../../host/shim.ts'
 import { SOCK_DGRAM, type SocketCalls } from '../../host/socket-calls.ts'
-import { titled } from '../../host/testing/requirements.ts'
-import { ADDRESSES_MAX, AddressedCarrier, UNPROVEN_MAX } from './addressed.ts'
+import { titleWithSkipReason } from '../../host/testing/requirements.ts'
 import { type Carrier, JOB_LENGTH, TRAIN_WORDS } from './carrier.ts'
 import { ENDPOINT_WORDS, formatEndpoint } from './endpoint.ts'
 import { tunnelHost } from './host.ts'
 import { hasNativePath, NativeCarrier, nativeCipher } from './native.ts'
+import { ADDRESSES_MAX, PerAddressCarrier, UNPROVEN_MAX } from './per-address-carrier.ts'
 import { portableCipher } from './portable.ts'
 
 const shim = tryShim() as (Shim & SocketCalls) | null
@@ -56,7 +56,7 @@ function prove({ called }: Carrier): void {
 }
 
 describe.skipIf(!hasNativePath(shim))(
-  titled('wireguard/addressed', hasNativePath(shim) ? '' : 'the native addon has no cipher'),
+  titleWithSkipReason('wireguard/addressed', hasNativePath(shim) ? '' : 'the native addon has no cipher'),
   () => {
     /** Starts a server whose timers the test drives, and which cannot bind the addresses in `lacking`. */
     function start() {
@@ -79,7 +79,7 @@ describe.skipIf(!hasNativePath(shim))(
       const arenaId = shim!.bindArena(new Uint8Array(64))
       const reports = new EventEmitter()
       const client = listen('native')
-      const server = new AddressedCarrier(own, arenaId, 0, {
+      const server = new PerAddressCarrier(own, arenaId, 0, {
         ready: () => reports.emit('ready'),
         failed: () => {},
         unbound: address => unbound.push(address),
@@ -203,7 +203,7 @@ describe('wireguard/carrier', () => {
   })
 
   it.skipIf(!hasNativePath(shim))(
-    titled(
+    titleWithSkipReason(
       'the native way resumes a train in the middle after a full socket',
       !hasNativePath(shim) ? 'the native addon has no cipher' : '',
     ),
@@ -238,7 +238,7 @@ describe('wireguard/carrier', () => {
   )
 
   it.skipIf(!hasNativePath(shim))(
-    titled(
+    titleWithSkipReason(
       "the shim's cipher agrees with Node's, and stays inside its memory",
       !hasNativePath(shim) ? 'the native addon has no cipher' : '',
     ),

@@ -80,17 +80,17 @@ function bad(expected: string): never {
   throw new BadValue(expected)
 }
 
-const keyOf = (text: string): Uint8Array =>
+const requireKey = (text: string): Uint8Array =>
   parseKey(text) ?? bad('must be 44 characters of base64 that end in "=", as "putnext wg" prints them')
 
-function integerOf(text: string, min: number, max: number): number {
+function requireInteger(text: string, min: number, max: number): number {
   const value = /^\d{1,5}$/.test(text) ? Number(text) : -1
   return value >= min && value <= max ? value : bad(`must be a number from ${min} to ${max}`)
 }
 
-const itemsOf = (text: string): string[] => text.split(/[\s,]+/).filter(item => item !== '')
+const splitItems = (text: string): string[] => text.split(/[\s,]+/).filter(item => item !== '')
 
-function prefixOf(text: string): Prefix {
+function requirePrefix(text: string): Prefix {
   const address = text.includes('/') ? null : parseAddress(text)
   const prefix = address === null ? parsePrefix(text) : { address, length: addressBits(address.family) }
   if (prefix !== null && !text.includes('%')) return prefix
@@ -98,30 +98,30 @@ function prefixOf(text: string): Prefix {
 }
 
 /** A name whose last label is a number is a mistyped address. */
-const isName = (text: string): boolean => DOMAIN.test(text) && !/(?:^|\.)\d+\.?$/.test(text)
+const isHostname = (text: string): boolean => DOMAIN.test(text) && !/(?:^|\.)\d+\.?$/.test(text)
 
-function endpointOf(text: string): EndpointConf {
+function requireEndpoint(text: string): EndpointConf {
   const [host = '', digits] = splitHostPort(text, 'needsPort')
   const address = host.includes('%') ? null : parseAddress(host)
   const port = Number(digits)
-  if ((address !== null || isName(host)) && isPort(port)) return { host, address, port }
+  if ((address !== null || isHostname(host)) && isPort(port)) return { host, address, port }
   return bad('must be a host and a port, as vpn.example.org:51820, 192.0.2.1:51820 or [2001:db8::1]:51820')
 }
 
 /** Applies a value. @returns a warning, or nothing */
 type Setter<Section> = (section: Section, value: string, helpers: ConfHelpers) => unknown
 
-const hook = (): string => 'is not run: Putnext never runs commands from this file'
-const forApps = (): string =>
+const ignoreHook = (): string => 'is not run: Putnext never runs commands from this file'
+const ignoreAppSetting = (): string =>
   'is ignored: only the programs of "putnext run" and "putnext socks" use the link'
 
 const INTERFACE: Readonly<Record<string, Setter<WireguardConf>>> = {
-  PrivateKey: (conf, value) => Object.assign(conf, { privateKey: keyOf(value) }),
-  ListenPort: (conf, value) => Object.assign(conf, { listenPort: integerOf(value, 0, 65_535) }),
+  PrivateKey: (conf, value) => Object.assign(conf, { privateKey: requireKey(value) }),
+  ListenPort: (conf, value) => Object.assign(conf, { listenPort: requireInteger(value, 0, 65_535) }),
   MTU: (conf, value) =>
-    Object.assign(conf, { mtu: value === '' ? null : integerOf(value, MTU_MIN, TUNNEL_MTU_MAX) }),
+    Object.assign(conf, { mtu: value === '' ? null : requireInteger(value, MTU_MIN, TUNNEL_MTU_MAX) }),
   Address: ({ addresses }, value, { addressFault }) => {
-    for (const prefix of itemsOf(value).map(prefixOf)) {
+    for (const prefix of splitItems(value).map(requirePrefix)) {
       const fault = addressFault?.(prefix)
       if (fault) bad(`cannot be used: ${fault}`)
       // If an address comes twice, its wider subnet contains the other.
@@ -131,10 +131,10 @@ const INTERFACE: Readonly<Record<string, Setter<WireguardConf>>> = {
     }
   },
   DNS: (conf, value) => {
-    for (const item of itemsOf(value)) {
+    for (const item of splitItems(value)) {
       const address = parseAddress(item)
       if (address !== null) conf.servers.push(formatAddress(address))
-      else if (isName(item)) conf.search.push(item.replace(/\.$/, '').toLowerCase())
+      else if (isHostname(item)) conf.search.push(item.replace(/\.$/, '').toLowerCase())
       // systemd-resolved's routing domains: all names go to the link's servers anyway.
       else if (!item.startsWith('~')) bad('must be addresses of name servers, and domains to search')
     }
@@ -145,29 +145,29 @@ const INTERFACE: Readonly<Record<string, Setter<WireguardConf>>> = {
   },
   FwMark: (_, value) => (/^(?:off|0)$/i.test(value) ? null : "is ignored: the host's routes are not changed"),
   SaveConfig: (_, value) => (/^false$/i.test(value) ? null : 'is ignored: Putnext never writes this file'),
-  PreUp: hook,
-  PostUp: hook,
-  PreDown: hook,
-  PostDown: hook,
-  IncludedApplications: forApps,
-  ExcludedApplications: forApps,
+  PreUp: ignoreHook,
+  PostUp: ignoreHook,
+  PreDown: ignoreHook,
+  PostDown: ignoreHook,
+  IncludedApplications: ignoreAppSetting,
+  ExcludedApplications: ignoreAppSetting,
 }
 
 const PEER: Readonly<Record<string, Setter<PeerConf>>> = {
-  PublicKey: (peer, value) => Object.assign(peer, { publicKey: keyOf(value) }),
-  PresharedKey: (peer, value) => Object.assign(peer, { presharedKey: keyOf(value) }),
-  Endpoint: (peer, value) => Object.assign(peer, { endpoint: endpointOf(value) }),
+  PublicKey: (peer, value) => Object.assign(peer, { publicKey: requireKey(value) }),
+  PresharedKey: (peer, value) => Object.assign(peer, { presharedKey: requireKey(value) }),
+  Endpoint: (peer, value) => Object.assign(peer, { endpoint: requireEndpoint(value) }),
   AllowedIPs: (peer, value) => {
-    for (const item of itemsOf(value)) peer.allowedIps.push(network(prefixOf(item)))
+    for (const item of splitItems(value)) peer.allowedIps.push(network(requirePrefix(item)))
   },
   PersistentKeepalive: (peer, value) =>
-    Object.assign(peer, { keepaliveSeconds: /^off$/i.test(value) ? 0 : integerOf(value, 0, 65_535) }),
+    Object.assign(peer, { keepaliveSeconds: /^off$/i.test(value) ? 0 : requireInteger(value, 0, 65_535) }),
 }
 
 /** Stands for a key that the file has not given yet. */
 const NO_KEY = new Uint8Array(0)
 
-const nameIn = (table: object, written: string): string | undefined =>
+const findSettingName = (table: object, written: string): string | undefined =>
   Object.keys(table).find(name => name.toLowerCase() === written.toLowerCase())
 
 class ConfReader {
@@ -223,7 +223,7 @@ class ConfReader {
     written: string,
     value: string,
   ): void {
-    const name = nameIn(table, written)
+    const name = findSettingName(table, written)
     if (name === undefined) return this.refuse(unknownSetting(written, table))
     try {
       const warning = table[name]!(section, value, this.helpers)
@@ -260,25 +260,25 @@ class ConfReader {
       if (isOwn) this.warn('this peer is ignored: its PublicKey is that of [Interface]', line)
       return !isOwn
     })
-    this.settleAllowedIps()
+    this.dedupeAllowedIps()
   }
 
   /** Reads the file that a hook would give to wg(8). @returns false if there is no key */
   private readKeyFile(): boolean {
     const { line = this.interfaceLine, path } = this.keyHook ?? {}
     const key = path === undefined ? null : parseKey(this.helpers.readKeyFile?.(path)?.trim() ?? '')
-    const why = path === undefined ? 'this command is not run' : 'its file cannot be read, or has no key'
+    const reason = path === undefined ? 'this command is not run' : 'its file cannot be read, or has no key'
     if (key !== null) {
       this.conf.privateKey = key
       this.warn("the private key is read from this command's file", line)
     } else if (this.keyHook === null)
       this.refuse('[Interface] has no PrivateKey: "putnext wg genkey" makes one', line)
-    else this.refuse(`there is no PrivateKey, and ${why}: write the key as "PrivateKey = KEY"`, line)
+    else this.refuse(`there is no PrivateKey, and ${reason}: write the key as "PrivateKey = KEY"`, line)
     return key !== null
   }
 
   /** As in wg(8), a prefix belongs to the last peer that lists it. */
-  private settleAllowedIps(): void {
+  private dedupeAllowedIps(): void {
     const owners = new Map<string, number>()
     for (const peer of this.conf.peers.toReversed())
       peer.allowedIps = peer.allowedIps.filter(prefix => {
@@ -306,7 +306,7 @@ class ConfReader {
 function unknownSetting(written: string, table: object): string {
   const [here, there, other] =
     table === PEER ? ['[Peer]', '[Interface]', INTERFACE] : ['[Interface]', '[Peer]', PEER]
-  const misplaced = nameIn(other, written)
+  const misplaced = findSettingName(other, written)
   if (misplaced !== undefined) return `${misplaced} belongs below ${there}`
   // A key alone on a line looks like a name before "=".
   const name = /^[a-z][a-z0-9 _-]{0,23}$/i.test(written) ? ` "${written}"` : ''

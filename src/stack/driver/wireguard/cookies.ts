@@ -30,10 +30,10 @@ const LOADED_PER_SECOND = 500
 export const SOURCE_PER_SECOND = 20
 
 /** Handshake messages to one peer that can be answered at a time: the latest ones. */
-export const ANSWERABLE_MAX = 4
+export const PENDING_HANDSHAKES_MAX = 4
 
-const mac1KeyOf = (publicKey: Uint8Array): Uint8Array => hash(Buffer.from('mac1----'), publicKey)
-const cookieKeyOf = (publicKey: Uint8Array): Uint8Array => hash(Buffer.from('cookie--'), publicKey)
+const deriveMac1Key = (publicKey: Uint8Array): Uint8Array => hash(Buffer.from('mac1----'), publicKey)
+const deriveCookieKey = (publicKey: Uint8Array): Uint8Array => hash(Buffer.from('cookie--'), publicKey)
 
 /** Writes the MACs of the messages to one peer, and keeps that peer's cookie. */
 export class CookieJar {
@@ -45,14 +45,14 @@ export class CookieJar {
   private expiresAt = Number.NEGATIVE_INFINITY
 
   constructor(peerKey: Uint8Array) {
-    this.mac1Key = mac1KeyOf(peerKey)
-    this.cookieKey = cookieKeyOf(peerKey)
+    this.mac1Key = deriveMac1Key(peerKey)
+    this.cookieKey = deriveCookieKey(peerKey)
   }
 
-  stamp(message: Uint8Array, now: number): void {
+  addMacs(message: Uint8Array, now: number): void {
     const mac1 = mac(this.mac1Key, message.subarray(0, MAC1))
     this.macs.set(i32le(message, SENDER), mac1)
-    if (this.macs.size > ANSWERABLE_MAX) this.macs.delete(this.macs.keys().next().value!)
+    if (this.macs.size > PENDING_HANDSHAKES_MAX) this.macs.delete(this.macs.keys().next().value!)
     message.set(mac1, message.length + MAC1)
     if (now < this.expiresAt) message.set(mac(this.cookie, message.subarray(0, MAC2)), message.length + MAC2)
   }
@@ -87,8 +87,8 @@ export class HandshakeGate {
   private readonly sources = new Map<string, number>()
 
   constructor(ownKey: Uint8Array, random: (bytes: number) => Uint8Array) {
-    this.mac1Key = mac1KeyOf(ownKey)
-    this.cookieKey = cookieKeyOf(ownKey)
+    this.mac1Key = deriveMac1Key(ownKey)
+    this.cookieKey = deriveCookieKey(ownKey)
     this.random = random
   }
 

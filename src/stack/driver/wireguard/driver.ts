@@ -48,7 +48,7 @@ import { Tunnel, type TunnelEffects } from './tunnel.ts'
 /** 1,500 bytes less the headers of IPv6, UDP and WireGuard, as wg-quick(8) has it. */
 const TUNNEL_MTU = 1_420
 const CAPABILITIES = LINK_CSUM | LINK_TSO4 | LINK_TSO6
-const OTHER_SOURCE =
+const SOURCE_ADDRESS_HINT =
   "a peer behind a firewall or NAT must call the address that the host's routes choose as the source"
 
 /** State of one open link: the core, and all its effects. */
@@ -67,7 +67,7 @@ export class WireguardLink implements TunnelEffects, CarrierEvents {
   /** Peers whose names are being looked up. */
   private readonly lookups = new Set<TunnelPeer>()
   /** Peers whose latest lookup has failed. */
-  private readonly unfound = new Set<TunnelPeer>()
+  private readonly unresolved = new Set<TunnelPeer>()
   /** Reasons of the socket's failures that are in the log already. */
   private readonly reported = new Set<string>()
   /** The last time that the host refused to send, in µs, and its reason. */
@@ -151,7 +151,10 @@ export class WireguardLink implements TunnelEffects, CarrierEvents {
   }
 
   unbound(address: string, reason: string): void {
-    this.warnOnce(`bind ${reason}`, `the link cannot answer from ${address} (${reason}); ${OTHER_SOURCE}`)
+    this.warnOnce(
+      `bind ${reason}`,
+      `the link cannot answer from ${address} (${reason}); ${SOURCE_ADDRESS_HINT}`,
+    )
   }
 
   private warnOnce(reason: string, text: string): void {
@@ -195,7 +198,7 @@ export class WireguardLink implements TunnelEffects, CarrierEvents {
 
   unconfirmed(peer: TunnelPeer): void {
     const text = `${formatEndpoint(peer.endpoint)} repeats its handshake, although it was answered`
-    const limit = `. Without the native addon, the link cannot answer from the address that was called, so ${OTHER_SOURCE}`
+    const limit = `. Without the native addon, the link cannot answer from the address that was called, so ${SOURCE_ADDRESS_HINT}`
     const advice = `check PresharedKey and the way back to the peer${this.host.kind === 'portable' ? limit : ''}`
     this.report('warn', 'unconfirmed', peer, `${text}; ${advice}`)
   }
@@ -209,15 +212,15 @@ export class WireguardLink implements TunnelEffects, CarrierEvents {
       if (this.isClosed) return
       const addresses = result instanceof Error ? [] : result.flatMap(text => parseAddress(text) ?? [])
       if (addresses.length > 0) {
-        this.unfound.delete(peer)
+        this.unresolved.delete(peer)
         this.tunnel.now = this.runtime.clock.now()
-        this.tunnel.locate(
+        this.tunnel.setResolvedEndpoints(
           peer,
           addresses.map(address => makeEndpoint(address, endpoint.port)),
         )
         qenable(this.q)
-      } else if (!this.unfound.has(peer)) {
-        this.unfound.add(peer)
+      } else if (!this.unresolved.has(peer)) {
+        this.unresolved.add(peer)
         this.report(
           'warn',
           'no-address',

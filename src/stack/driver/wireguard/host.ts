@@ -2,9 +2,9 @@
 import { randomBytes } from 'node:crypto'
 import { lookup } from 'node:dns'
 import type { Shim } from '../../host/shim.ts'
-import { AddressedCarrier } from './addressed.ts'
 import type { TunnelHost } from './carrier.ts'
 import { hasNativePath, nativeCipher } from './native.ts'
+import { PerAddressCarrier } from './per-address-carrier.ts'
 import { PortableCarrier, portableCipher } from './portable.ts'
 
 /**
@@ -17,7 +17,7 @@ export function tunnelHost(shim: Shim | null, arenaId: number, run: () => void):
     ? {
         kind: 'native',
         cipher: nativeCipher(shim),
-        listen: (port, events) => new AddressedCarrier(shim, arenaId, port, events),
+        listen: (port, events) => new PerAddressCarrier(shim, arenaId, port, events),
       }
     : {
         kind: 'portable',

@@ -58,7 +58,7 @@ export class NativeCarrier implements Carrier {
   private readonly family: 4 | 6
   private readonly poll: number
   /** Whether the kernel cuts trains into datagrams (UDP_SEGMENT, since Linux 4.18). */
-  private readonly cutsTrains: boolean
+  private readonly hasUdpGso: boolean
   private readonly single = new Int32Array(TRAIN_WORDS)
   private isFull = false
 
@@ -91,7 +91,7 @@ export class NativeCarrier implements Carrier {
     // As Linux's WireGuard does, let routers fragment: their ICMP errors would never reach the inner sender.
     set(IP_MTU_DISCOVER, 0)
     set(UDP_GRO, 1)
-    this.cutsTrains = set(UDP_SEGMENT, 0)
+    this.hasUdpGso = set(UDP_SEGMENT, 0)
     this.poll = shim.attach(fd, arenaId, new Int32Array(DESC_WORDS), new Float64Array(1), status => {
       // libuv stops polling after an error of the socket. The next read clears that error.
       if (this.isFull || status < 0) shim.pollStart(this.poll, POLL_READABLE)
@@ -114,12 +114,12 @@ export class NativeCarrier implements Carrier {
   send(bytes: Uint8Array, trains: Int32Array, first: number, end: number): number {
     let train = first
     while (train < end) {
-      const result = this.cutsTrains
+      const result = this.hasUdpGso
         ? this.shim.udpSend(this.fd, this.family, bytes, trains, train, end - train)
         : -EIO
       // The kernel refuses to cut a train for a device without checksum offload, or into datagrams above the MTU.
       const isRefused = result === -EIO || result === -EINVAL || result === -EMSGSIZE
-      const sent = isRefused ? this.sendApart(bytes, trains, train * TRAIN_WORDS) : result
+      const sent = isRefused ? this.sendIndividually(bytes, trains, train * TRAIN_WORDS) : result
       if (sent === -EAGAIN) {
         this.isFull = true
         this.shim.pollStart(this.poll, POLL_READABLE | POLL_WRITABLE)
@@ -132,7 +132,7 @@ export class NativeCarrier implements Carrier {
   }
 
   /** Sends a train's datagrams one by one, and takes each off the train. @returns 1, or -errno */
-  private sendApart(bytes: Uint8Array, trains: Int32Array, at: number): number {
+  private sendIndividually(bytes: Uint8Array, trains: Int32Array, at: number): number {
     const { single } = this
     copyEndpoint(single, 0, trains, at)
     while (trains[at + TRAIN_SIZE_FIELD]! > 0) {

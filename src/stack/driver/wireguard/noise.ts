@@ -181,7 +181,7 @@ export function readResponse(
 const TAI64_EPOCH = 0x4000_0000_0000_000an
 
 /** Encodes a time of day as TAI64N. Later times compare greater, byte by byte. */
-export function timestampOf(wallMs: number): Uint8Array {
+export function encodeTai64n(wallMs: number): Uint8Array {
   const timestamp = Buffer.alloc(12)
   timestamp.writeBigUInt64BE(TAI64_EPOCH + BigInt(Math.floor(wallMs / 1_000)))
   // As in Linux, the lower bits are cleared: an exact clock would help timing attacks.

@@ -58,7 +58,7 @@ export class TunnelOutbox {
   }
 
   /** Adds a message of the handshake. There must be room. */
-  addFinished(message: Uint8Array, to: Int32Array, outlet: TunnelOutlet | null): void {
+  addHandshake(message: Uint8Array, to: Int32Array, outlet: TunnelOutlet | null): void {
     this.arena.bytes.set(message, this.reserve(message.length, to, outlet))
   }
 

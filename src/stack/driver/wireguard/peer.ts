@@ -1,6 +1,6 @@
 /** The state of a peer and of its sessions. `tunnel.ts` has the rules that change it. */
 import type { Mblk } from '../../streams/mblk/mblk.ts'
-import { Candidates } from './candidates.ts'
+import { EndpointCandidates } from './candidates.ts'
 import type { TunnelOutlet } from './carrier.ts'
 import type { PeerConf } from './conf.ts'
 import { CookieJar } from './cookies.ts'
@@ -65,7 +65,7 @@ export class TunnelPeer implements PeerSecrets {
   isCaller: boolean
   /** The outlet at which the last authentic message arrived. */
   heardAt: TunnelOutlet | null = null
-  readonly candidates = new Candidates()
+  readonly candidates = new EndpointCandidates()
   /** Whether the next initiation goes to `endpoint`, whichever candidate's turn it is. */
   prefersEndpoint = false
   /** Packets that wait for a session, oldest first. */

@@ -154,13 +154,13 @@ export class PortableCarrier implements Carrier {
       const size = trains[at + TRAIN_SEGMENT_FIELD]!
       for (let offset = 0; offset < copy.length; offset += size) {
         this.unsent++
-        this.socket.send(copy.subarray(offset, offset + size), trains[at + ENDPOINT_PORT], host, this.sent)
+        this.socket.send(copy.subarray(offset, offset + size), trains[at + ENDPOINT_PORT], host, this.onSent)
       }
     }
     return end
   }
 
-  private readonly sent = (error: NodeJS.ErrnoException | null): void => {
+  private readonly onSent = (error: NodeJS.ErrnoException | null): void => {
     this.unsent--
     if (this.isClosed) return
     if (error !== null) this.events.failed('tx', error.code ?? error.message)

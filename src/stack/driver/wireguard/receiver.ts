@@ -1,7 +1,7 @@
 /** The way in: from the socket's memory, through the cipher into blocks of the arena, and up the stream. */
 
 import { i32le, u16 } from '../../base/bytes.ts'
-import { partsOf } from '../../base/quotient.ts'
+import { ceilDiv } from '../../base/quotient.ts'
 import {
   IPV4_HEADER_SIZE,
   IPV4_SOURCE,
@@ -70,7 +70,7 @@ export class TunnelReceiver {
   private count = 0
   /** The first word of the next train, its bytes that are handled, and the word behind the last train. */
   private train = 0
-  private done = 0
+  private handledBytes = 0
   private end = 0
 
   /** @param up - the driver's read queue */
@@ -83,7 +83,7 @@ export class TunnelReceiver {
   }
 
   /** Whether datagrams of the last read are left for another call of {@link receive}. */
-  private get isBehind(): boolean {
+  private get hasBacklog(): boolean {
     return this.train < this.end
   }
 
@@ -92,7 +92,7 @@ export class TunnelReceiver {
    * @returns false if another call is needed: datagrams are left, or this call did not read the socket
    */
   receive(): boolean {
-    const reads = !this.isBehind
+    const reads = !this.hasBacklog
     if (reads) {
       this.train = 0
       this.end = this.carrier.receive() * TRAIN_WORDS
@@ -100,25 +100,25 @@ export class TunnelReceiver {
     }
     const { trains } = this.carrier
     const { kernel } = this.arena.copies
-    for (let passed = 0; passed < READ_PACKETS && this.isBehind;) {
-      const { train, done } = this
+    for (let passed = 0; passed < READ_PACKETS && this.hasBacklog;) {
+      const { train, handledBytes: done } = this
       const trainBytes = trains[train + TRAIN_SIZE_FIELD]!
       const size = Math.min(trains[train + TRAIN_SEGMENT_FIELD]!, trainBytes - done)
-      passed += partsOf(size, FRAME_BLOCK_BYTES) || 1
+      passed += ceilDiv(size, FRAME_BLOCK_BYTES) || 1
       kernel.bytes += size
-      this.done += size
-      if (this.done >= trainBytes) {
+      this.handledBytes += size
+      if (this.handledBytes >= trainBytes) {
         kernel.calls++
         this.train += TRAIN_WORDS
-        this.done = 0
+        this.handledBytes = 0
       }
-      this.take(train, trains[train + TRAIN_OFFSET]! + done, size)
+      this.handleDatagram(train, trains[train + TRAIN_OFFSET]! + done, size)
     }
     this.open()
-    return reads && !this.isBehind
+    return reads && !this.hasBacklog
   }
 
-  private take(train: number, at: number, size: number): void {
+  private handleDatagram(train: number, at: number, size: number): void {
     const { bytes, trains } = this.carrier
     // Port 0 cannot be answered, and would erase the endpoint of a peer.
     const type = size < DATA_OVERHEAD_BYTES || trains[train + ENDPOINT_PORT] === 0 ? 0 : i32le(bytes, at)
@@ -182,7 +182,7 @@ export class TunnelReceiver {
     const counter = (jobs[job + JOB_COUNTER + 1]! >>> 0) * 2 ** 32 + (jobs[job + JOB_COUNTER]! >>> 0)
     if (counter >= REJECT_AFTER_MESSAGES || !session.window.admit(counter)) return 'rx-replayed'
     session.peer.receivedBytes += length + DATA_OVERHEAD_BYTES
-    tunnel.received(session, length > 0, this.carrier.trains, this.sources[index]!)
+    tunnel.onDataReceived(session, length > 0, this.carrier.trains, this.sources[index]!)
     if (length === 0) return 'rx-keepalives'
     const { bytes, rptr } = mp
     const version = bytes[rptr]! >> 4

@@ -62,18 +62,18 @@ export class TunnelSender {
     for (let batches = 0; this.outbox.flush(this.carrier); batches++) {
       if (batches === BATCHES_MAX || !this.hasWork) return
       // These go first, so that a link that is always full still renews its sessions.
-      if (this.handshakes.length + this.keepalives.size > 0) this.addOwnMessages()
+      if (this.handshakes.length + this.keepalives.size > 0) this.addControlMessages()
       this.addPackets()
     }
     this.isBlocked = true
     this.tunnel.counters['tx-waits']++
   }
 
-  private addOwnMessages(): void {
+  private addControlMessages(): void {
     const { handshakes, outbox, tunnel } = this
     while (handshakes.length > 0 && outbox.hasRoom(handshakes[0]!.message.length)) {
       const { message, to, outlet } = handshakes.shift()!
-      outbox.addFinished(message, to, outlet)
+      outbox.addHandshake(message, to, outlet)
     }
     for (const peer of this.keepalives) {
       if (!outbox.hasRoom(DATA_OVERHEAD_BYTES)) return
@@ -82,7 +82,7 @@ export class TunnelSender {
       if (session === null) continue
       outbox.addData(session, 0)
       tunnel.counters['tx-keepalives']++
-      tunnel.sent(session, false)
+      tunnel.onDataSent(session, false)
     }
   }
 
@@ -96,12 +96,12 @@ export class TunnelSender {
     }
   }
 
-  /** @param given - consumed @returns the packet again if the outbox had no room for all of it */
-  private add(given: Mblk): Mblk | null {
+  /** @param message - consumed @returns the packet again if the outbox had no room for all of it */
+  private add(message: Mblk): Mblk | null {
     const { tunnel } = this
-    const size = messageBytes(given)
+    const size = messageBytes(message)
     const headBytes = Math.min(size, IPV6_HEADER_SIZE)
-    const mp = given.wptr - given.rptr < headBytes ? pullupmsg(given, headBytes) : given
+    const mp = message.wptr - message.rptr < headBytes ? pullupmsg(message, headBytes) : message
     if (mp === null) return this.drop(mp, 'tx-full')
     const version = size === 0 ? 0 : mp.bytes[mp.rptr]! >> 4
     const isV4 = version === 4
@@ -121,8 +121,8 @@ export class TunnelSender {
     }
     const isDone = isSuper
       ? this.addSegments(session, mp, size, headerBytes)
-      : this.addWhole(session, mp, size)
-    tunnel.sent(session, true)
+      : this.addUnsegmented(session, mp, size)
+    tunnel.onDataSent(session, true)
     if (!isDone) return mp
     freemsg(mp)
     return null
@@ -147,7 +147,7 @@ export class TunnelSender {
     return this.drop(mp, 'tx-loop')
   }
 
-  private addWhole(session: TunnelSession, mp: Mblk, size: number): boolean {
+  private addUnsegmented(session: TunnelSession, mp: Mblk, size: number): boolean {
     const at = this.reserve(session, size)
     if (at >= 0) writePacket(mp, size, at)
     return at >= 0

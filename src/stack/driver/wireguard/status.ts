@@ -34,5 +34,5 @@ export function tunnelStatus(tunnel: Tunnel, listenPort: number): TunnelStatus {
     sentBytes: peer.sentBytes,
     persistentKeepalive: peer.conf.keepaliveSeconds,
   }))
-  return { publicKey: formatKey(tunnel.own.publicKey), listenPort, peers }
+  return { publicKey: formatKey(tunnel.staticKeys.publicKey), listenPort, peers }
 }

@@ -13,11 +13,11 @@ import type { Mblk } from '../../streams/mblk/mblk.ts'
 import { AllowedIps } from './allowed-ips.ts'
 import type { TunnelOutlet } from './carrier.ts'
 import type { WireguardConf } from './conf.ts'
-import { ANSWERABLE_MAX, HandshakeGate } from './cookies.ts'
+import { HandshakeGate, PENDING_HANDSHAKES_MAX } from './cookies.ts'
 import type { TunnelCounters } from './counters.ts'
 import { copyEndpoint, ENDPOINT_PORT, makeEndpoint, sameEndpoint } from './endpoint.ts'
 import { COOKIE_REPLY, INITIATION, RECEIVER, RESPONSE_RECEIVER, SENDER } from './messages.ts'
-import { readInitiation, readResponse, timestampOf, writeInitiation, writeResponse } from './noise.ts'
+import { encodeTai64n, readInitiation, readResponse, writeInitiation, writeResponse } from './noise.ts'
 import { type HandshakeAttempt, NEVER, TunnelPeer, TunnelSession } from './peer.ts'
 import { formatKey, KEY_BYTES, KeyPair } from './primitives.ts'
 
@@ -31,7 +31,7 @@ const KEEPALIVE_TIMEOUT = seconds(10)
 /** Silence after an initiation before the endpoint's name is looked up. The answer has until the next one to arrive. */
 const LOOKUP_AFTER = seconds(2)
 /** Age at which an initiation takes no more response. The peer's half of such a session would expire too early. */
-const ANSWERABLE_TIME = seconds(20)
+const INITIATION_LIFETIME = seconds(20)
 /** Responses without a session after which the peer is reported. Fewer can be plain loss. */
 const UNCONFIRMED_MAX = 3
 /** Repetitions of an initiation: 90 seconds of them. */
@@ -55,7 +55,7 @@ export interface TunnelEffects {
   sendKeepalive(peer: TunnelPeer): void
   /** Sends packets that have waited for a session, before any others. @param packets - consumed */
   resume(packets: Mblk[]): void
-  /** Looks up the name of a peer's endpoint, if it has one. The answer goes to {@link Tunnel.locate}. */
+  /** Looks up the name of a peer's endpoint, if it has one. The answer goes to {@link Tunnel.setResolvedEndpoints}. */
   lookUp(peer: TunnelPeer): void
   /** Reports that the first initiation of a handshake got no response. */
   unanswered(peer: TunnelPeer, at: Int32Array): void
@@ -67,7 +67,7 @@ export interface TunnelEffects {
 
 export class Tunnel {
   readonly counters: TunnelCounters
-  readonly own: KeyPair
+  readonly staticKeys: KeyPair
   /** Peers by their public keys in base64. */
   readonly peers = new Map<string, TunnelPeer>()
   readonly allowed = new AllowedIps<TunnelPeer>()
@@ -89,10 +89,10 @@ export class Tunnel {
   constructor(conf: WireguardConf, effects: TunnelEffects, counters: TunnelCounters) {
     this.counters = counters
     this.effects = effects
-    this.own = new KeyPair(conf.privateKey)
-    this.gate = new HandshakeGate(this.own.publicKey, bytes => effects.random(bytes))
+    this.staticKeys = new KeyPair(conf.privateKey)
+    this.gate = new HandshakeGate(this.staticKeys.publicKey, bytes => effects.random(bytes))
     for (const each of conf.peers) {
-      const peer = new TunnelPeer(each, this.own.agree(each.publicKey)!)
+      const peer = new TunnelPeer(each, this.staticKeys.agree(each.publicKey)!)
       this.peers.set(formatKey(each.publicKey), peer)
       for (const prefix of each.allowedIps) this.allowed.add(prefix, peer)
       if (each.endpoint?.address) peer.endpoint.set(makeEndpoint(each.endpoint.address, each.endpoint.port))
@@ -116,7 +116,7 @@ export class Tunnel {
     const session = peer.current
     if (session !== null && session.counter < REJECT_AFTER_MESSAGES && !this.isExpired(session))
       return session
-    this.askForHandshake(peer)
+    this.requestHandshake(peer)
     return null
   }
 
@@ -135,15 +135,15 @@ export class Tunnel {
   }
 
   /** Records that data messages were sent. @param hasPacket - false for a keepalive */
-  sent(session: TunnelSession, hasPacket: boolean): void {
+  onDataSent(session: TunnelSession, hasPacket: boolean): void {
     const { peer } = session
-    this.sentAuthentic(peer)
+    this.onAuthenticSent(peer)
     // §6.5: the peer answers data within KEEPALIVE_TIMEOUT, so silence means that it has lost the session.
     if (hasPacket && peer.answerDueAt === NEVER)
       peer.answerDueAt = this.deadline(KEEPALIVE_TIMEOUT + REKEY_TIMEOUT + peer.jitter)
     // §6.2: only the initiator renews by time, or both peers would at once.
     const isOld = session.isInitiator && this.now - session.bornAt >= REKEY_AFTER_TIME
-    if (isOld || session.counter >= REKEY_AFTER_MESSAGES) this.askForHandshake(peer)
+    if (isOld || session.counter >= REKEY_AFTER_MESSAGES) this.requestHandshake(peer)
   }
 
   /** @returns the session that a data message names, if it may still receive */
@@ -153,9 +153,9 @@ export class Tunnel {
   }
 
   /** Records an authentic data message that was no replay. @param from - its source is the endpoint at word `at` */
-  received(session: TunnelSession, hasPacket: boolean, from: Int32Array, at: number): void {
+  onDataReceived(session: TunnelSession, hasPacket: boolean, from: Int32Array, at: number): void {
     const { peer } = session
-    this.receivedAuthentic(peer, from, at)
+    this.onAuthenticReceived(peer, from, at)
     if (session === peer.next) {
       peer.next = null
       this.establish(session)
@@ -166,20 +166,20 @@ export class Tunnel {
     if (current === null || !current.isInitiator || peer.isRenewing) return
     if (this.now - current.bornAt < REJECT_AFTER_TIME - KEEPALIVE_TIMEOUT - REKEY_TIMEOUT) return
     peer.isRenewing = true
-    this.askForHandshake(peer)
+    this.requestHandshake(peer)
   }
 
   private isExpired(session: TunnelSession): boolean {
     return this.now - session.bornAt >= REJECT_AFTER_TIME
   }
 
-  private sentAuthentic(peer: TunnelPeer): void {
+  private onAuthenticSent(peer: TunnelPeer): void {
     peer.keepaliveAt = NEVER
     this.postponePersistent(peer)
   }
 
   /** §2.1: a peer is where its last authentic message came from. */
-  private receivedAuthentic(peer: TunnelPeer, from: Int32Array, at: number): void {
+  private onAuthenticReceived(peer: TunnelPeer, from: Int32Array, at: number): void {
     peer.answerDueAt = NEVER
     this.postponePersistent(peer)
     if (this.called !== null) this.called.isProven = true
@@ -201,15 +201,15 @@ export class Tunnel {
   // ---- handshakes
 
   /** Takes the addresses that the name of a peer's endpoint has now. They change where the timer sends, not how often. */
-  locate(peer: TunnelPeer, found: readonly Int32Array[]): void {
-    peer.candidates.learn(found)
+  setResolvedEndpoints(peer: TunnelPeer, found: readonly Int32Array[]): void {
+    peer.candidates.update(found)
     if (peer.endpoint[ENDPOINT_PORT] !== 0) return
     peer.endpoint.set(found[0]!)
     // Nothing has been sent without an endpoint, so the first initiation is due.
     if (peer.retryAt !== NEVER) peer.retryAt = this.deadline(0)
   }
 
-  private askForHandshake(peer: TunnelPeer): void {
+  private requestHandshake(peer: TunnelPeer): void {
     peer.retries = 0
     if (peer.retryAt !== NEVER || !isReachable(peer)) return
     // §6.1: at most one handshake message in REKEY_TIMEOUT. A response may still lead to a session meanwhile.
@@ -231,10 +231,16 @@ export class Tunnel {
     const outlet = peer.unanswered++ % 2 === 0 && sameEndpoint(to, 0, peer.endpoint, 0) ? peer.outlet : null
     // The peer refuses a timestamp that does not grow, and the time of day may step back.
     peer.initiationWallMs = Math.max(this.effects.wallMs(), peer.initiationWallMs + INITIATION_GAP / 1_000)
-    const timestamp = timestampOf(peer.initiationWallMs)
-    const { message, sent } = writeInitiation(this.own, peer, this.newEphemeral(), this.newIndex(), timestamp)
+    const timestamp = encodeTai64n(peer.initiationWallMs)
+    const { message, sent } = writeInitiation(
+      this.staticKeys,
+      peer,
+      this.newEphemeral(),
+      this.newIndex(),
+      timestamp,
+    )
     const attempt = { ...sent, peer, to, outlet, sentAt: this.now }
-    this.forgetAttempts(peer, peer.attempts.push(attempt) - ANSWERABLE_MAX)
+    this.dropAttempts(peer, peer.attempts.push(attempt) - PENDING_HANDSHAKES_MAX)
     this.attempts.set(sent.index, attempt)
     this.counters['initiations-sent']++
     this.sendHandshake(peer, message, to, outlet)
@@ -246,10 +252,10 @@ export class Tunnel {
     to: Int32Array,
     outlet: TunnelOutlet | null,
   ): void {
-    peer.cookies.stamp(message, this.now)
+    peer.cookies.addMacs(message, this.now)
     peer.handshakeSentAt = this.now
     peer.sentBytes += message.length
-    this.sentAuthentic(peer)
+    this.onAuthenticSent(peer)
     this.effects.send(message, to, outlet)
   }
 
@@ -260,17 +266,17 @@ export class Tunnel {
 
   /** @returns the counter of the outcome */
   private handle(message: Uint8Array, from: Int32Array): keyof TunnelCounters {
-    if (message[0] === COOKIE_REPLY) return this.takeCookie(message)
+    if (message[0] === COOKIE_REPLY) return this.consumeCookie(message)
     const verdict = this.gate.check(message, from, this.now)
     if (typeof verdict === 'string') return verdict
     if (verdict === null)
-      return message[0] === INITIATION ? this.respond(message, from) : this.finish(message, from)
+      return message[0] === INITIATION ? this.respond(message, from) : this.consumeResponse(message, from)
     this.effects.send(verdict, from, this.called)
     return 'cookies-sent'
   }
 
   /** §6.6: the next repetition uses the cookie. An immediate one would add to the load. */
-  private takeCookie(message: Uint8Array): keyof TunnelCounters {
+  private consumeCookie(message: Uint8Array): keyof TunnelCounters {
     const index = i32le(message, RECEIVER)
     const attempt = this.attempts.get(index)
     const peer = (attempt ?? this.sessions.get(index))?.peer
@@ -282,7 +288,7 @@ export class Tunnel {
   }
 
   private respond(message: Uint8Array, from: Int32Array): keyof TunnelCounters {
-    const initiation = readInitiation(this.own, message, key => this.peers.get(formatKey(key)))
+    const initiation = readInitiation(this.staticKeys, message, key => this.peers.get(formatKey(key)))
     if (typeof initiation === 'string') return initiation
     const { peer, timestamp } = initiation
     if (Buffer.compare(timestamp, peer.timestamp) <= 0) return 'handshake-replayed'
@@ -292,7 +298,7 @@ export class Tunnel {
     // A server that calls back where it was called from must not end a client's roaming, unless it hears no response.
     if (this.called !== peer.heardAt || peer.unconfirmed > 0) peer.isCaller = true
     peer.receivedBytes += message.length
-    this.receivedAuthentic(peer, from, 0)
+    this.onAuthenticReceived(peer, from, 0)
     const [index, remoteIndex] = [this.newIndex(), i32le(message, SENDER)]
     const response = writeResponse(initiation, this.newEphemeral(), index, remoteIndex)
     this.retire(peer.next)
@@ -302,19 +308,20 @@ export class Tunnel {
     return 'responses-sent'
   }
 
-  private finish(message: Uint8Array, from: Int32Array): keyof TunnelCounters {
+  private consumeResponse(message: Uint8Array, from: Int32Array): keyof TunnelCounters {
     const index = i32le(message, RESPONSE_RECEIVER)
     const attempt = this.attempts.get(index)
-    if (attempt === undefined || this.now - attempt.sentAt >= ANSWERABLE_TIME) return 'handshake-unexpected'
+    if (attempt === undefined || this.now - attempt.sentAt >= INITIATION_LIFETIME)
+      return 'handshake-unexpected'
     const { peer } = attempt
-    const keys = readResponse(this.own, peer, attempt, message)
+    const keys = readResponse(this.staticKeys, peer, attempt, message)
     if (keys === null) return 'handshake-invalid'
     // Later attempts stay: if one of them has arrived, the peer has replaced this session with its own.
-    this.forgetAttempts(peer, peer.attempts.indexOf(attempt) + 1)
+    this.dropAttempts(peer, peer.attempts.indexOf(attempt) + 1)
     peer.isCaller = attempt.outlet !== null || peer.conf.endpoint === null
     peer.outlet = null
     peer.receivedBytes += message.length
-    this.receivedAuthentic(peer, from, 0)
+    this.onAuthenticReceived(peer, from, 0)
     const session = this.register(
       new TunnelSession(peer, keys, true, index, i32le(message, SENDER), this.now),
     )
@@ -359,7 +366,7 @@ export class Tunnel {
   }
 
   /** Forgets the oldest `count` attempts. */
-  private forgetAttempts(peer: TunnelPeer, count = ANSWERABLE_MAX): void {
+  private dropAttempts(peer: TunnelPeer, count = PENDING_HANDSHAKES_MAX): void {
     for (const { index } of peer.attempts.splice(0, count)) this.attempts.delete(index)
   }
 
@@ -399,10 +406,10 @@ export class Tunnel {
     if (now >= peer.retryAt) this.retry(peer)
     if (now >= peer.answerDueAt) {
       peer.answerDueAt = NEVER
-      this.askForHandshake(peer)
+      this.requestHandshake(peer)
     }
     if (now >= peer.keepaliveAt || now >= peer.persistentAt) {
-      this.sentAuthentic(peer)
+      this.onAuthenticSent(peer)
       if (this.sessionTo(peer) !== null) this.effects.sendKeepalive(peer)
     }
   }
@@ -415,7 +422,7 @@ export class Tunnel {
     peer.retryAt = NEVER
     peer.keepaliveAt = NEVER
     this.counters['handshakes-given-up']++
-    this.forgetAttempts(peer)
+    this.dropAttempts(peer)
     this.dropStaged(peer)
   }
 
@@ -431,7 +438,7 @@ export class Tunnel {
       peer[slot] = null
     }
     peer.eraseAt = NEVER
-    if (peer.retryAt === NEVER) this.forgetAttempts(peer)
+    if (peer.retryAt === NEVER) this.dropAttempts(peer)
   }
 
   private deadline(delay: number): number {

@@ -6,40 +6,40 @@ import { utimesSeconds } from './times.ts'
 
 type Call = (numbers: readonly number[], name: string, data: string, chunks: readonly Uint8Array[]) => unknown
 
-const itself = (fd = -1): string => `/proc/self/fd/${fd}`
+const fdPath = (fd = -1): string => `/proc/self/fd/${fd}`
 const bytes = (text: string): Buffer => Buffer.from(text, 'latin1')
-const below = (fd: number | undefined, name: string): Buffer =>
-  bytes(name === '' ? itself(fd) : `${itself(fd)}/${name}`)
+const childPath = (fd: number | undefined, name: string): Buffer =>
+  bytes(name === '' ? fdPath(fd) : `${fdPath(fd)}/${name}`)
 /** Resolves a descriptor's real path, for calls that would mishandle the descriptor's symbolic link in /proc. */
-const pathOf = (fd?: number): Buffer => fs.readlinkSync(itself(fd), 'buffer')
+const realPath = (fd?: number): Buffer => fs.readlinkSync(fdPath(fd), 'buffer')
 
 /**
  * Converts a timestamp to seconds for Node, as text: it takes a negative number for "now". Nanosecond values of 10^9 or
  * more mean "now" or "unchanged".
  */
-function secondsOf(seconds: number, nanoseconds: number, beforeNs: bigint): string {
+function formatSeconds(seconds: number, nanoseconds: number, beforeNs: bigint): string {
   if (nanoseconds < 1e9) return String(utimesSeconds(seconds, nanoseconds))
   const ns = nanoseconds % 2 === 1 ? BigInt(Date.now()) * 1_000_000n : beforeNs
   return String(utimesSeconds(Number(ns / 1_000_000_000n), Number(ns % 1_000_000_000n)))
 }
 
 const CALLS: Readonly<Record<string, Call>> = {
-  open: ([fd, flags = 0, mode], name) => fs.openSync(below(fd, name), flags, mode),
-  access: ([fd, mode]) => fs.accessSync(itself(fd), mode),
-  mkdir: ([fd, mode], name) => fs.mkdirSync(below(fd, name), mode),
-  symlink: ([fd], name, target) => fs.symlinkSync(bytes(target), below(fd, name)),
-  link: ([fd, directory], name) => fs.linkSync(pathOf(fd), below(directory, name)),
-  rename: ([from, to], name, newName) => fs.renameSync(below(from, name), below(to, newName)),
-  unlink: ([fd, isDirectory], name) => (isDirectory ? fs.rmdirSync : fs.unlinkSync)(below(fd, name)),
-  readlink: ([fd]) => fs.readlinkSync(pathOf(fd), 'latin1'),
-  chown: ([fd, uid = -1, gid = -1]) => fs.chownSync(itself(fd), uid, gid),
-  chmod: ([fd, mode = 0]) => fs.chmodSync(itself(fd), mode),
+  open: ([fd, flags = 0, mode], name) => fs.openSync(childPath(fd, name), flags, mode),
+  access: ([fd, mode]) => fs.accessSync(fdPath(fd), mode),
+  mkdir: ([fd, mode], name) => fs.mkdirSync(childPath(fd, name), mode),
+  symlink: ([fd], name, target) => fs.symlinkSync(bytes(target), childPath(fd, name)),
+  link: ([fd, directory], name) => fs.linkSync(realPath(fd), childPath(directory, name)),
+  rename: ([from, to], name, newName) => fs.renameSync(childPath(from, name), childPath(to, newName)),
+  unlink: ([fd, isDirectory], name) => (isDirectory ? fs.rmdirSync : fs.unlinkSync)(childPath(fd, name)),
+  readlink: ([fd]) => fs.readlinkSync(realPath(fd), 'latin1'),
+  chown: ([fd, uid = -1, gid = -1]) => fs.chownSync(fdPath(fd), uid, gid),
+  chmod: ([fd, mode = 0]) => fs.chmodSync(fdPath(fd), mode),
   setTimes: ([fd = -1, accessed = 0, accessedNs = 0, modified = 0, modifiedNs = 0]) => {
     const { atimeNs, mtimeNs } = fs.fstatSync(fd, { bigint: true })
     fs.utimesSync(
-      itself(fd),
-      secondsOf(accessed, accessedNs, atimeNs),
-      secondsOf(modified, modifiedNs, mtimeNs),
+      fdPath(fd),
+      formatSeconds(accessed, accessedNs, atimeNs),
+      formatSeconds(modified, modifiedNs, mtimeNs),
     )
   },
   truncate: ([fd = -1, size]) => fs.ftruncateSync(fd, size),

@@ -49,11 +49,11 @@ const ERROR_CODES = new Map(Object.entries(ERRNO).map(([code, number]) => [numbe
 // These errno values have two names each, so pick one.
 ERROR_CODES.set(ERRNO.EAGAIN, 'EAGAIN').set(ERRNO.ENOTSUP, 'ENOTSUP')
 
-let loaded: ShimFiles | null | undefined
+let cachedShim: ShimFiles | null | undefined
 
 function shimOrNull(): ShimFiles | null {
-  if (loaded === undefined) loaded = tryShim()
-  return loaded
+  if (cachedShim === undefined) cachedShim = tryShim()
+  return cachedShim
 }
 
 /** A call that has not been made yet. */
@@ -67,18 +67,18 @@ export class FileCall<T extends number | string = number> {
     numbers: readonly (number | bigint)[],
     name = '',
     data = '',
-    pieces: readonly Uint8Array[] = [],
+    chunks: readonly Uint8Array[] = [],
   ) {
     const words = new BigInt64Array(numbers.length)
     for (let i = 0; i < numbers.length; i++) words[i] = BigInt(numbers[i]!)
     this.operation = operation
-    this.values = [OPERATIONS.indexOf(operation), user, words, name, data, pieces]
+    this.values = [OPERATIONS.indexOf(operation), user, words, name, data, chunks]
   }
 
   /** Runs the call synchronously on this thread. */
-  now(): T {
+  runSync(): T {
     const shim = shimOrNull()
-    if (shim !== null) return this.checked(shim.fileCall(...this.values))
+    if (shim !== null) return this.checkResult(shim.fileCall(...this.values))
     const [, ...rest] = this.values
     return callInNode(this.operation, ...rest) as T
   }
@@ -86,15 +86,15 @@ export class FileCall<T extends number | string = number> {
   /** Runs the call on the thread pool. */
   async later(): Promise<T> {
     const shim = shimOrNull()
-    if (shim === null) return this.now()
+    if (shim === null) return this.runSync()
     const result = await new Promise<number | string>(resolve => {
       const queued = shim.fileCallLater(...this.values, resolve)
       if (queued < 0) resolve(queued)
     })
-    return this.checked(result)
+    return this.checkResult(result)
   }
 
-  private checked(result: number | string): T {
+  private checkResult(result: number | string): T {
     if (typeof result === 'string' || result >= 0) return result as T
     const code = ERROR_CODES.get(-result) ?? 'EIO'
     throw Object.assign(new Error(`${code}: ${this.operation} ${this.values[3]}`.trim()), { code })
@@ -135,8 +135,8 @@ export const fileCalls = {
   /** Reads the first 4,096 bytes. Some files of `/proc` check the user in each read. It needs the native addon. */
   read: (user: Identity, fd: number): FileCall<string> => new FileCall('read', user, [fd]),
   /** Writes up to 1,024 of the pieces, without a copy. */
-  write: (user: Identity, fd: number, pieces: readonly Uint8Array[], offset: number): FileCall =>
-    new FileCall('write', user, [fd, offset], '', '', pieces),
+  write: (user: Identity, fd: number, chunks: readonly Uint8Array[], offset: number): FileCall =>
+    new FileCall('write', user, [fd, offset], '', '', chunks),
   /** Reads an extended attribute of up to 4,096 bytes. */
   getAttribute: (fd: number, name: string): FileCall<string> =>
     new FileCall('getAttribute', OWN_IDENTITY, [fd], name),
@@ -164,7 +164,7 @@ export function conflictingLock(
     LOCK_TYPES.indexOf(type),
     offset,
     length,
-  ]).now()
+  ]).runSync()
   const found = new BigInt64Array(Uint8Array.from(data, byte => byte.charCodeAt(0)).buffer)
   const foundType = LOCK_TYPES[Number(found[0])]
   return foundType === 'none'
@@ -175,7 +175,7 @@ export function conflictingLock(
 /** @returns the handle of an open file and the id of its mount; null if the file system has no handles */
 export function kernelHandleOf(fd: number, flags = 0): (KernelHandle & { readonly mountId: number }) | null {
   try {
-    const data = new FileCall<string>('handle', OWN_IDENTITY, [fd, flags]).now()
+    const data = new FileCall<string>('handle', OWN_IDENTITY, [fd, flags]).runSync()
     const head = Buffer.from(data.slice(0, 8), 'latin1')
     return { mountId: head.readInt32LE(0), type: head.readInt32LE(4), bytes: data.slice(8) }
   } catch (error) {

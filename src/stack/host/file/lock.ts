@@ -30,21 +30,21 @@ type TryLock = (path: string, mode: number) => Promise<FileHandle | null>
  * @throws StackError `ERR_BUSY`; `ERR_SHIM_MISSING` if there is neither a shim nor another way that excludes
  */
 export async function lockFile(path: string, mode: number, shim: Shim | null): Promise<FileHandle> {
-  const tryLock = shim === null ? verified(portableMethod(path)) : byShim(shim)
+  const tryLock = shim === null ? withVerification(portableMethod(path)) : lockViaShim(shim)
   const file = await tryLock(path, mode)
   if (file === null) throw hostError(`lock ${path}`, ERRNO.EAGAIN, BUSY)
   return file
 }
 
 function portableMethod(path: string): TryLock {
-  if (HAS_EXLOCK.includes(process.platform)) return byOpenFlag
+  if (HAS_EXLOCK.includes(process.platform)) return lockViaOpenFlag
   const program = findProgram(['flock'], ['/usr/bin', '/bin', process.env['PATH'] ?? ''].join(delimiter))
-  if (program === null) throw noLock(path, 'there is no program flock')
-  return afterOpening(fd => runFlock(program, fd, path))
+  if (program === null) throw noLockError(path, 'there is no program flock')
+  return openThenLock(fd => runFlock(program, fd, path))
 }
 
 /** A second attempt must fail. Where a system only emulates flock(2), the lock may have ended with the program. */
-const verified =
+const withVerification =
   (tryLock: TryLock): TryLock =>
   async (path, mode) => {
     const file = await tryLock(path, mode)
@@ -53,14 +53,14 @@ const verified =
       const second = await tryLock(path, mode)
       if (second === null) return file
       await second.close()
-      throw noLock(path, 'a lock on this file system does not keep others out')
+      throw noLockError(path, 'a lock on this file system does not keep others out')
     } catch (error) {
       await file.close()
       throw error
     }
   }
 
-const afterOpening =
+const openThenLock =
   (lock: (fd: number, path: string) => boolean | Promise<boolean>): TryLock =>
   async (path, mode) => {
     const file = await open(path, O_RDWR | O_CREAT, mode)
@@ -73,15 +73,15 @@ const afterOpening =
     }
   }
 
-const byShim = (shim: Shim): TryLock =>
-  afterOpening((fd, path) => {
+const lockViaShim = (shim: Shim): TryLock =>
+  openThenLock((fd, path) => {
     const result = shim.fileLock(fd)
     if (result === -ERRNO.EAGAIN) return false
     orThrow(result, `lock ${path}`)
     return true
   })
 
-const byOpenFlag: TryLock = (path, mode) =>
+const lockViaOpenFlag: TryLock = (path, mode) =>
   open(path, O_RDWR | O_CREAT | O_EXLOCK | O_NONBLOCK, mode).catch((error: NodeJS.ErrnoException) => {
     if (error.code === 'EAGAIN') return null
     throw error
@@ -104,13 +104,15 @@ async function runFlock(program: string, fd: number, path: string): Promise<bool
   } catch (error) {
     output = (error as Error).message
   }
-  throw noLock(path, `${program} failed: ${output.trim()}`)
+  throw noLockError(path, `${program} failed: ${output.trim()}`)
 }
 
-function noLock(path: string, why: string): StackError {
+function noLockError(path: string, reason: string): StackError {
   const hint =
     process.platform === 'linux'
       ? `install flock (util-linux or BusyBox) and use a local disk; or, for the native addon, ${shimHint()}`
       : linuxHint()
-  return new StackError('ERR_SHIM_MISSING', `cannot lock ${path} without the native addon: ${why}`, { hint })
+  return new StackError('ERR_SHIM_MISSING', `cannot lock ${path} without the native addon: ${reason}`, {
+    hint,
+  })
 }

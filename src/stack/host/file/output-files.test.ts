@@ -30,7 +30,7 @@ describe('host/file/output-files', () => {
   }
 
   it('keeps the latest files, each of one size', async () => {
-    await files().takeAll(parts('abcdef', 'g', 'hijklm', 'no'))
+    await files().storeAll(parts('abcdef', 'g', 'hijklm', 'no'))
     expect(kept()).toEqual([
       ['out.2', 'ijkl'],
       ['out.3', 'mno'],
@@ -44,13 +44,13 @@ describe('host/file/output-files', () => {
     const output = async function* () {
       for (; read < 5; read++) yield Buffer.from('more')
     }
-    await full.takeAll(output())
+    await full.storeAll(output())
     expect([read, full.trouble]).toEqual([5, 'ENOSPC'])
   })
 
   it('nothing goes that one of two readers has not read yet', async () => {
     const followed = files({ isFollowed: true })
-    const done = followed.takeAll(parts('abcdefghijklmnopqrst'))
+    const done = followed.storeAll(parts('abcdefghijklmnopqrst'))
     const isThere = (name: string) => () => kept().some(([one]) => one === name)
     await until(isThere('out.2'))
     followed.asked(1, 0)
@@ -67,14 +67,14 @@ describe('host/file/output-files', () => {
   it('a reader that has gone stops no program', async () => {
     const followed = files({ readerMs: 1 })
     followed.asked(1, 0)
-    await followed.takeAll(parts('abcdefghijklmnopqrst'))
+    await followed.storeAll(parts('abcdefghijklmnopqrst'))
     expect(kept().map(([, text]) => text)).toEqual(['mnop', 'qrst'])
   })
 
   it('what is left when the program has ended is kept for its readers, and waits for nobody', async () => {
     const followed = files({ isFollowed: true })
     followed.end()
-    await followed.takeAll(parts('abcdefghijklm'))
+    await followed.storeAll(parts('abcdefghijklm'))
     expect(kept().map(([, text]) => text)).toEqual(['abcd', 'efgh', 'ijkl', 'm'])
   })
 })

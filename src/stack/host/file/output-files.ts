@@ -24,7 +24,7 @@ interface Reader {
 
 const POLL_MS = 10
 /** Placeholder id for the reader expected at the start. No real reader has this id. */
-const FIRST = 0
+const INITIAL_READER = 0
 
 export class OutputFiles {
   private readonly path: string
@@ -41,14 +41,14 @@ export class OutputFiles {
   constructor(path: string, limits: OutputLimits) {
     this.path = path
     this.limits = limits
-    if (limits.isFollowed) this.asked(FIRST, 0)
+    if (limits.isFollowed) this.asked(INITIAL_READER, 0)
   }
 
   /**
    * Stores all output. A program that writes faster than the disk has to wait. After a disk error, the remaining output
    * is read and discarded, so that the program keeps running.
    */
-  async takeAll(output: AsyncIterable<Uint8Array>): Promise<void> {
+  async storeAll(output: AsyncIterable<Uint8Array>): Promise<void> {
     try {
       for await (const bytes of output)
         if (this.trouble === null)
@@ -64,7 +64,7 @@ export class OutputFiles {
 
   /** Records that a reader is at offset `from` and will keep reading. */
   asked(reader: number, from: number): void {
-    this.readers.delete(FIRST)
+    this.readers.delete(INITIAL_READER)
     this.readers.set(reader, { from, untilMs: performance.now() + this.limits.readerMs })
   }
 
@@ -77,7 +77,7 @@ export class OutputFiles {
     const { segmentBytes } = this.limits
     for (let at = 0; at < bytes.length;) {
       const inSegment = this.offset % segmentBytes
-      if (inSegment === 0) await this.next()
+      if (inSegment === 0) await this.nextSegment()
       const part = bytes.subarray(at, at + segmentBytes - inSegment)
       await this.file!.writeFile(part)
       at += part.length
@@ -85,7 +85,7 @@ export class OutputFiles {
     }
   }
 
-  private async next(): Promise<void> {
+  private async nextSegment(): Promise<void> {
     const segment = this.offset / this.limits.segmentBytes
     await this.file?.close()
     this.file = null

@@ -2,7 +2,7 @@ import * as fs from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
-import { giveToSudoUser, openPrivateFile, writePrivateFile } from './private-file.ts'
+import { chownToSudoUser, openPrivateFile, writePrivateFile } from './private-file.ts'
 
 const SECRET = Buffer.from('secret')
 let folder = ''
@@ -53,7 +53,7 @@ it('under sudo, new files belong to the user who typed it, and the target of a l
   fs.symlinkSync('../foreign', at('backup/link'))
   writePrivateFile(at('new'), SECRET)
   writePrivateFile(at('backup/link'), SECRET)
-  giveToSudoUser(at('backup'))
+  chownToSudoUser(at('backup'))
   const owners = ['new', 'backup', 'backup/inner', 'foreign'].map(name => fs.statSync(at(name)))
   expect(owners.map(({ uid, gid }) => `${uid}:${gid}`)).toEqual([...Array(3).fill('1234:1235'), '4321:4321'])
 })

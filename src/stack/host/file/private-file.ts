@@ -34,7 +34,7 @@ export function writePrivateFile(path: string, content: Uint8Array, flag?: 'w' |
 }
 
 /** Under sudo, gives a folder that this process has made, with all in it, to the user who typed sudo. */
-export function giveToSudoUser(folder: string): void {
+export function chownToSudoUser(folder: string): void {
   asSudoUser((uid, gid) => {
     // The folder comes last, so that its new owner cannot change what lies in it meanwhile.
     const inside = fs.readdirSync(folder, { recursive: true, encoding: 'utf8' }).sort().reverse()

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, it } from 'vitest'
 import { bundled } from '../../../../test/support/bundled.ts'
-import { missing, titled } from '../testing/requirements.ts'
+import { missing, titleWithSkipReason } from '../testing/requirements.ts'
 import { replaceFile, replaceFiles } from './replace-file.ts'
 
 let folder: string
@@ -60,7 +60,7 @@ it('writes a file whose name has the greatest length', () => {
 const noMounts = missing('namespaces')
 
 it.skipIf(noMounts !== '')(
-  titled('overwrites a mounted file, unless its disk is full', noMounts),
+  titleWithSkipReason('overwrites a mounted file, unless its disk is full', noMounts),
   async () => {
     const program = `${await bundled(join(import.meta.dirname, 'replace-file.ts'))}
     replaceFile('key', 'secret', 0o600)

@@ -20,7 +20,7 @@ export const replaceFile = (...file: FileReplacement): void => replaceFiles([fil
  */
 export function replaceFiles(files: readonly FileReplacement[]): void {
   // Not named after the file, whose name may already have the greatest length.
-  const draftOf = (target: string): string => `${dirname(target)}/.putnext-${crypto.randomUUID()}.tmp`
+  const tempPath = (target: string): string => `${dirname(target)}/.putnext-${crypto.randomUUID()}.tmp`
   const drafts: [
     draft: string | null,
     target: string,
@@ -39,7 +39,7 @@ export function replaceFiles(files: readonly FileReplacement[]): void {
       if (old !== undefined) fs.accessSync(path, fs.constants.W_OK)
       if (mode !== undefined) fs.mkdirSync(dirname(path), { recursive: true })
       const target = mode === undefined ? followLinks(path) : path
-      const draft = old === undefined || isWritable(dirname(target)) ? draftOf(target) : null
+      const draft = old === undefined || isWritable(dirname(target)) ? tempPath(target) : null
       drafts.push([draft, target, content, mode])
       if (draft === null) continue
       fs.writeFileSync(draft, content, { mode: mode ?? old?.mode ?? 0o666, flag: 'wx', flush: true })
@@ -75,13 +75,13 @@ function isWritable(folder: string): boolean {
 }
 
 /** @returns false if the target is a mount point; the draft is removed then */
-function tryRename(draft: string, target: string): boolean {
+function tryRename(tempPath: string, target: string): boolean {
   try {
-    fs.renameSync(draft, target)
+    fs.renameSync(tempPath, target)
     return true
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== 'EBUSY') throw error
-    fs.rmSync(draft)
+    fs.rmSync(tempPath)
     return false
   }
 }

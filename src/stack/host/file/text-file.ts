@@ -14,7 +14,7 @@ export interface TextFileOptions {
 
 export const TEXT_BYTES_MAX = 1024 * 1024
 /** Bytes per read. */
-const PART_BYTES = 64 * 1024
+const CHUNK_BYTES = 64 * 1024
 
 /**
  * Reads a whole text file, whose lines then end with LF or CRLF. Also safe for pipes and endless devices.
@@ -48,7 +48,7 @@ export function readFileBytes(file: string, options: TextFileOptions = {}): Buff
 }
 
 /** Extensions of user-written files. */
-const ENDINGS = ['.yaml', '.yml', '.json', '.jsonl', '.x']
+const EXTENSIONS = ['.yaml', '.yml', '.json', '.jsonl', '.x']
 
 /**
  * Suggests an existing file that differs from `file` only in its extension, such as `shop.yaml` for `shop` or
@@ -56,7 +56,7 @@ const ENDINGS = ['.yaml', '.yml', '.json', '.jsonl', '.x']
  */
 export function similarFileHint(file: string): { readonly hint?: string } {
   const stem = file.replace(/\.\w*$|\/$/, '')
-  const found = ENDINGS.map(ending => stem + ending).find(name => name !== file && existsSync(name))
+  const found = EXTENSIONS.map(extension => stem + extension).find(name => name !== file && existsSync(name))
   return found === undefined ? {} : { hint: `did you mean "${found}"?` }
 }
 
@@ -66,7 +66,7 @@ function readBounded(file: string, maxBytes: number): Buffer | null {
   try {
     const parts: Buffer[] = []
     for (let size = 0; size <= maxBytes;) {
-      const part = Buffer.allocUnsafe(PART_BYTES)
+      const part = Buffer.allocUnsafe(CHUNK_BYTES)
       const got = readSync(fd, part, 0, part.length, null)
       if (got === 0) return Buffer.concat(parts, size)
       parts.push(part.subarray(0, got))

@@ -6,7 +6,7 @@ import { privateNsswitch } from '../name-sources.ts'
 import { readText } from '../privilege.ts'
 import { sshSettings } from '../ssh-settings.ts'
 
-function isOfHost(text: string): boolean {
+function isHostAddress(text: string): boolean {
   const address = text.startsWith('127.') ? null : parseAddress(text)
   if (address === null || formatAddress(address) === '::1') return false
   try {
@@ -30,7 +30,7 @@ function ownHostName(hosts: string, addresses: readonly string[]): Record<string
   const text = hosts.replace(/^[ \t]*([^\s#]+)([^#\n]*)/gm, (line, address: string, rest: string) => {
     const names = rest.split(/\s+/).filter(name => name !== '' && label(name) === own)
     const guest = addresses.find(one => one.includes(':') === address.includes(':'))
-    if (names.length === 0 || guest === undefined || !isOfHost(address)) return line
+    if (names.length === 0 || guest === undefined || !isHostAddress(address)) return line
     return `${guest.split('/')[0]} ${names.join(' ')}\n${line}`
   })
   return text === hosts ? {} : { '/etc/hosts': `${text}\n` }

@@ -12,7 +12,7 @@ import { guestFiles } from './files.ts'
 import { GuestHelper, guestShim } from './helper.ts'
 import { GuestLoopback } from './loopback.ts'
 import { type GuestProgram, type GuestSpawnOptions, startInGuest } from './program.ts'
-import { gatewayIn, guestIn, USUAL_SUBNETS, withLength } from './subnets.ts'
+import { DEFAULT_SUBNETS, gatewayIn, guestIn, withPrefixLength } from './subnets.ts'
 import { configureUnusedLink } from './unused-link.ts'
 
 export { GuestStartError } from './errors.ts'
@@ -86,10 +86,10 @@ export function openGuest(options: GuestOptions = {}): Guest {
   requireOwnProc()
   const firstCwd = process.cwd()
   const temporary = (options.temporary ?? []).filter(path => path !== '').map(path => resolve(path))
-  const { subnets = USUAL_SUBNETS } = options
+  const { subnets = DEFAULT_SUBNETS } = options
   const hasV6 = existsSync('/proc/net/if_inet6')
   const addresses = subnets.flatMap(subnet =>
-    hasV6 || !subnet.includes(':') ? withLength(guestIn(subnet)) : [],
+    hasV6 || !subnet.includes(':') ? withPrefixLength(guestIn(subnet)) : [],
   )
   const files = ['/etc/resolv.conf', options.resolvConf ?? `nameserver ${gatewayIn(subnets[0]!)}\n`]
   for (const [path, text] of Object.entries(guestFiles(options.files ?? {}, addresses)))

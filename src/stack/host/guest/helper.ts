@@ -38,7 +38,7 @@ interface HelperPlan {
   explain(step: NamespaceStep, errno: number): Error
 }
 
-function packed(list: readonly (string | Buffer)[]): Uint8Array {
+function packStrings(list: readonly (string | Buffer)[]): Uint8Array {
   if (list.some(text => text.includes('\0')))
     throw new StackError('ERR_BAD_ARGUMENT', 'an argument, path or variable contains a zero byte')
   return Buffer.concat(list.flatMap(text => [Buffer.from(text), ZERO]))
@@ -60,11 +60,11 @@ export class GuestHelper {
         hint: 'add --allow-child-process',
       })
     const shim = guestShim()
-    const texts = lists.map(packed)
-    const nothing = openSync('/dev/null', 'r+')
-    const fds = Int32Array.from({ length: 4 }, (_, i) => stdio[i] ?? nothing)
+    const texts = lists.map(packStrings)
+    const devNull = openSync('/dev/null', 'r+')
+    const fds = Int32Array.from({ length: 4 }, (_, i) => stdio[i] ?? devNull)
     this.pid = shim.guestFork(fds, ...texts)
-    closeSync(nothing)
+    closeSync(devNull)
     orThrow(this.pid, 'start a process')
     const fd = fds[3]!
     // These values stay if the helper cannot take over its descriptors, and so cannot report.

@@ -3,11 +3,11 @@
 import { readFileSync } from 'node:fs'
 import { readText } from '../privilege.ts'
 
-const REPLACED = '\ufffd'
+const REPLACEMENT_CHARACTER = '\ufffd'
 /** The access mode O_WRONLY, as the last octal digit of the flags in proc(5). */
 const WRITE_ONLY = /^flags:\s*\d*1$/m
 
-function entriesOf(file: string): Buffer[] {
+function readProcEntries(file: string): Buffer[] {
   try {
     const entries = readFileSync(`/proc/self/${file}`, 'latin1').split('\0')
     return entries.map(entry => Buffer.from(entry, 'latin1'))
@@ -18,11 +18,13 @@ function entriesOf(file: string): Buffer[] {
 
 /** Node replaces bytes that are not UTF-8. A text that came from this process's own list gets them back. */
 export function originalBytes(texts: readonly string[], file: 'cmdline' | 'environ'): (string | Buffer)[] {
-  if (!texts.some(text => text.includes(REPLACED))) return [...texts]
-  const unused = entriesOf(file)
+  if (!texts.some(text => text.includes(REPLACEMENT_CHARACTER))) return [...texts]
+  const unused = readProcEntries(file)
   // Several entries can give the same text, and a program's arguments are the last ones.
   const restore = (text: string): string | Buffer => {
-    const at = text.includes(REPLACED) ? unused.findLastIndex(entry => entry.toString() === text) : -1
+    const at = text.includes(REPLACEMENT_CHARACTER)
+      ? unused.findLastIndex(entry => entry.toString() === text)
+      : -1
     return at < 0 ? text : unused.splice(at, 1)[0]!
   }
   return texts.toReversed().map(restore).reverse()

@@ -47,11 +47,11 @@ function encodeAcceptLocal(sequence: number): Uint8Array {
 }
 
 /** Splits a range into aligned blocks. @returns the first port and the mask of each */
-function masksOf([first, last]: DivertedPorts): [number, number][] {
+function portMasks([first, last]: DivertedPorts): [number, number][] {
   if (first > last) return []
   let size = first & -first || 65_536
   while (first + size - 1 > last) size >>= 1
-  return [[first, 65_536 - size], ...masksOf([first + size, last])]
+  return [[first, 65_536 - size], ...portMasks([first + size, last])]
 }
 
 /** Keys that match the IP version, and the source or destination address. */
@@ -73,7 +73,7 @@ export class GuestLoopback {
   private readonly request = diagRequest(0)
   private readonly view = new DataView(this.request.buffer)
   private readonly reply = new Uint8Array(1024)
-  private own: readonly string[] | null = null
+  private cachedPrefixes: readonly string[] | null = null
   /** The port masks of the present filters as text, and the priority of these filters; 0 before the first. */
   private diverted = ''
   private priority = 0
@@ -87,16 +87,16 @@ export class GuestLoopback {
 
   /** The prefixes that the guest reaches over its loopback: 127.0.0.0/8, and each of its other addresses. */
   get prefixes(): readonly string[] {
-    this.own ??= this.links
+    this.cachedPrefixes ??= this.links
       .allAddresses()
       .filter(({ prefix }) => !prefix.startsWith('fe80:'))
       .map(({ prefix }) => prefix.replace(/\/.*/, prefix.includes(':') ? '/128' : '/32'))
       .map(prefix => (prefix.startsWith('127.') ? '127.0.0.0/8' : prefix))
-    return this.own
+    return this.cachedPrefixes
   }
 
   /** Whether a packet has passed without being diverted. */
-  get hasCarried(): boolean {
+  get hasLocalTraffic(): boolean {
     const [link] = this.links.request('find lo', sequence => encodeLinkQuery(sequence, 'lo'))
     return parseAttributes(link!.body, IFINFO_SIZE).get(IFLA_STATS)!.getUint32(0) !== 0
   }
@@ -107,8 +107,8 @@ export class GuestLoopback {
    * @throws StackError if the kernel lacks clsact, u32 or mirred
    */
   divert(ranges: readonly DivertedPorts[]): void {
-    const wanted = [...new Map(ranges.flatMap(masksOf).map(one => [one.join(), one])).values()].sort()
-    const masks = wanted.length > MASKS_MAX ? masksOf(ALL_PORTS) : wanted
+    const wanted = [...new Map(ranges.flatMap(portMasks).map(one => [one.join(), one])).values()].sort()
+    const masks = wanted.length > MASKS_MAX ? portMasks(ALL_PORTS) : wanted
     if (masks.join() === this.diverted) return
     const to = this.links.get(this.device).index
     if (this.priority === 0) this.prepare(to)

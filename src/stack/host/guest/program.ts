@@ -51,9 +51,20 @@ const { signals } = constants
 const SIGNAL_EXIT = 128
 /** The low bits of a stopped process's status in wait(2). */
 const STOPPED = 0x7f
-const PASSED = ['HUP', 'INT', 'QUIT', 'TERM', 'USR1', 'USR2', 'ALRM', 'WINCH', 'TSTP', 'CONT'] as const
+const FORWARDED_SIGNALS = [
+  'HUP',
+  'INT',
+  'QUIT',
+  'TERM',
+  'USR1',
+  'USR2',
+  'ALRM',
+  'WINCH',
+  'TSTP',
+  'CONT',
+] as const
 
-function exitOf(number: number, status: number): GuestExit {
+function decodeExit(number: number, status: number): GuestExit {
   if (number === 0) return { status, signal: null, shellCode: status }
   const signal = (Object.keys(signals) as NodeJS.Signals[]).find(name => signals[name] === number) ?? null
   return { status: null, signal, shellCode: SIGNAL_EXIT + number }
@@ -70,27 +81,27 @@ class SignalRelay {
   helper!: GuestHelper
   private readonly holder: GuestHelper
   private isSuspending = false
-  private hasPassedStop = false
-  private unanswered = 0
+  private hasForwardedStop = false
+  private pendingQueries = 0
   /** The stopped program's process group, if that is not ours: a shell makes one, and gives it the terminal. */
   private stoppedGroup: { readonly id: number; readonly hadTerminal: boolean } | null = null
 
   /** Create it before the program starts, so that no signal falls between. */
   constructor(holder: GuestHelper) {
     this.holder = holder
-    for (const name of PASSED) process.on(`SIG${name}`, this.onSignal)
+    for (const name of FORWARDED_SIGNALS) process.on(`SIG${name}`, this.onSignal)
     holder.onReport = (signal, wasSentToGroup) => {
       const isInGroup = processGroupOf(this.helper.programPid) === processGroupOf(process.pid)
-      if (wasSentToGroup === 0 || !isInGroup) this.pass(signal)
-      this.unanswered--
-      setImmediate(() => this.followStop())
+      if (wasSentToGroup === 0 || !isInGroup) this.forward(signal)
+      this.pendingQueries--
+      setImmediate(() => this.mirrorStop())
     }
   }
 
   private readonly onSignal = (name: NodeJS.Signals): void => {
     // Some programs answer Ctrl-Z with a SIGSTOP to themselves.
     if (name === 'SIGTSTP' || name === 'SIGCONT') this.isSuspending = name === 'SIGTSTP'
-    this.ask(signals[name])
+    this.queryHolder(signals[name])
   }
 
   onStop(by: number): void {
@@ -102,23 +113,23 @@ class SignalRelay {
     // The terminal stops our own group by itself. Without the terminal, a SIGSTOP concerns only the program.
     this.isSuspending ||= by === signals.SIGTSTP || (by === signals.SIGSTOP ? hasTerminal : isApart)
     // A round trip lets our own SIGTSTP be handled first. After "fg" it would stop the program again.
-    this.ask(0)
+    this.queryHolder(0)
   }
 
-  private ask(signal: number): void {
-    this.unanswered++
+  private queryHolder(signal: number): void {
+    this.pendingQueries++
     if (this.holder.channel.writable) this.holder.send(signal)
     else this.holder.onReport(signal, 0)
   }
 
   /** Signals that arrived around our own stop are handled late, when the holder can no longer count them. */
-  private pass(signal: number): void {
+  private forward(signal: number): void {
     if (signal === signals.SIGTSTP) {
       if (!this.isSuspending) return
-      this.hasPassedStop = true
+      this.hasForwardedStop = true
     } else if (signal === signals.SIGCONT) {
-      if (this.isSuspending || !(this.hasPassedStop || this.isStopped())) return
-      this.hasPassedStop = false
+      if (this.isSuspending || !(this.hasForwardedStop || this.isStopped())) return
+      this.hasForwardedStop = false
       const group = this.stoppedGroup
       if (group?.hadTerminal) guestShim().passTerminal(group.id)
       if (group !== null && sendSignal(-group.id, 'SIGCONT')) return
@@ -130,14 +141,14 @@ class SignalRelay {
     return statFields(this.helper.programPid)?.[0] === 'T'
   }
 
-  private followStop(): void {
-    if (!this.isSuspending || this.unanswered > 0 || !this.isStopped()) return
+  private mirrorStop(): void {
+    if (!this.isSuspending || this.pendingQueries > 0 || !this.isStopped()) return
     this.isSuspending = false
     guestShim().raiseDefault(signals.SIGTSTP)
   }
 
   close(): void {
-    for (const name of PASSED) process.off(`SIG${name}`, this.onSignal)
+    for (const name of FORWARDED_SIGNALS) process.off(`SIG${name}`, this.onSignal)
   }
 }
 
@@ -160,26 +171,26 @@ export function startInGuest(
 ): { readonly helper: GuestHelper; readonly program: GuestProgram } {
   const { cwd, env = process.env, stdio = 'inherit', foreground, ignoresHangup } = options
   const pipes: (Socket | undefined)[] = []
-  const farEnds: number[] = []
-  const streamOf = (index: number): number | undefined => {
+  const childFds: number[] = []
+  const stdioFd = (index: number): number | undefined => {
     const kind = typeof stdio === 'string' ? stdio : (stdio[index] ?? 'inherit')
     if (kind !== 'pipe') return kind === 'inherit' ? index : kind === 'ignore' ? undefined : kind
     const { near, far } = standardPipe(index)
     pipes[index] = near
-    farEnds.push(far)
+    childFds.push(far)
     return far
   }
   const variables = Object.entries(env).flatMap(([key, value]) =>
     value === undefined ? [] : `${key}=${value}`,
   )
   const namespaces = holder.programPid === 0 ? '' : `/proc/${holder.programPid}`
-  const place = [namespaces, cwd, ...(ignoresHangup ? ['nohup'] : [])]
+  const contextArgs = [namespaces, cwd, ...(ignoresHangup ? ['nohup'] : [])]
   const relay = foreground ? new SignalRelay(holder) : null
   let helper: GuestHelper
   try {
     helper = new GuestHelper({
-      stdio: [0, 1, 2].map(streamOf),
-      lists: [temporary, place, originalBytes(argv, 'cmdline'), originalBytes(variables, 'environ')],
+      stdio: [0, 1, 2].map(stdioFd),
+      lists: [temporary, contextArgs, originalBytes(argv, 'cmdline'), originalBytes(variables, 'environ')],
       explain: (step, errno) => startFailure(step, errno, argv[0]!, cwd),
     })
   } catch (error) {
@@ -187,13 +198,13 @@ export function startInGuest(
     for (const pipe of pipes) pipe?.destroy()
     throw error
   } finally {
-    for (const fd of farEnds) guestShim().fdClose(fd)
+    for (const fd of childFds) guestShim().fdClose(fd)
   }
   const [stdin = null, stdout = null, stderr = null] = pipes
   helper.channel.ref()
   const exited = new Promise<GuestExit>(resolve => {
-    helper.onReport = (low, high) => (low === STOPPED ? relay?.onStop(high) : resolve(exitOf(low, high)))
-    void helper.ended.then(() => resolve(exitOf(signals.SIGKILL, 0)))
+    helper.onReport = (low, high) => (low === STOPPED ? relay?.onStop(high) : resolve(decodeExit(low, high)))
+    void helper.ended.then(() => resolve(decodeExit(signals.SIGKILL, 0)))
   }).finally(() => {
     relay?.close()
     stdin?.destroy()

@@ -1,8 +1,8 @@
 /** Requests about links that only the relay between a lab's machines makes. @see linux/if_link.h */
 import type { StackError } from '../../base/errors.ts'
-import { attributesOf } from './link-drops.ts'
+import { queryAttributes } from './link-drops.ts'
 import type { LinkControl } from './links.ts'
-import { NetlinkWriter, NLM_F_ACK, u32Of } from './netlink.ts'
+import { attributeU32, NetlinkWriter, NLM_F_ACK } from './netlink.ts'
 import {
   IFLA_LINK,
   IFLA_LINKINFO,
@@ -31,17 +31,17 @@ export function isolatePort(control: LinkControl, name: string): void {
 /** @returns the other end of a veth, under any name and in any namespace; null if the pair is gone */
 export function findPeer(control: LinkControl, name: string): KernelLink | null {
   try {
-    const own = attributesOf(control, name)
+    const own = queryAttributes(control, name)
     const namespace = own.get(IFLA_LINK_NETNSID)
-    const [answer] = control.request(`find the peer of ${name}`, sequence => {
+    const [reply] = control.request(`find the peer of ${name}`, sequence => {
       const query = linkHeader(
         new NetlinkWriter(RTM_GETLINK, NLM_F_ACK, sequence),
-        u32Of(own.get(IFLA_LINK), 0),
+        attributeU32(own.get(IFLA_LINK), 0),
       )
-      if (namespace !== undefined) query.u32(IFLA_TARGET_NETNSID, u32Of(namespace, 0))
+      if (namespace !== undefined) query.u32(IFLA_TARGET_NETNSID, attributeU32(namespace, 0))
       return query.finish()
     })
-    return parseLink(answer!)
+    return parseLink(reply!)
   } catch (error) {
     // The kernel answers EINVAL while it destroys the peer's namespace.
     if (['ERR_NOT_FOUND', 'ERR_BAD_ARGUMENT'].includes((error as StackError).code)) return null

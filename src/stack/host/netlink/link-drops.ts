@@ -7,16 +7,16 @@ const IFLA_STATS64 = 23
 /** Offsets of `rx_dropped` and `tx_dropped` in `struct rtnl_link_stats64`. */
 const [RX_DROPPED, TX_DROPPED] = [48, 56]
 
-export function attributesOf(control: LinkControl, name: string): NetlinkAttributes {
-  const [answer] = control.request(`find ${name}`, sequence => encodeLinkQuery(sequence, name))
-  return parseAttributes(answer!.body, IFINFO_SIZE)
+export function queryAttributes(control: LinkControl, name: string): NetlinkAttributes {
+  const [reply] = control.request(`find ${name}`, sequence => encodeLinkQuery(sequence, name))
+  return parseAttributes(reply!.body, IFINFO_SIZE)
 }
 
-const counterOf = (control: LinkControl, name: string, offset: number): number =>
-  Number(attributesOf(control, name).get(IFLA_STATS64)!.getBigUint64(offset, LITTLE_ENDIAN))
+const readLinkCounter = (control: LinkControl, name: string, offset: number): number =>
+  Number(queryAttributes(control, name).get(IFLA_STATS64)!.getBigUint64(offset, LITTLE_ENDIAN))
 
 export const droppedOnSend = (control: LinkControl, name: string): number =>
-  counterOf(control, name, TX_DROPPED)
+  readLinkCounter(control, name, TX_DROPPED)
 
 export const droppedOnReceive = (control: LinkControl, name: string): number =>
-  counterOf(control, name, RX_DROPPED)
+  readLinkCounter(control, name, RX_DROPPED)

@@ -3,7 +3,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { addressBytes } from '../../base/address/address-bytes.ts'
 import { createNamespace, deleteNamespace } from '../namespace.ts'
 import type { Shim } from '../shim.ts'
-import { shim as loaded, missing, titled } from '../testing/requirements.ts'
+import { shim as loaded, missing, titleWithSkipReason } from '../testing/requirements.ts'
 import { openTun } from '../tun.ts'
 import { LinkControl } from './links.ts'
 import { LITTLE_ENDIAN, NLM_F_DUMP_INTR, NLM_F_MULTI, NLMSG_DONE } from './netlink.ts'
@@ -12,44 +12,49 @@ import { encodeAddressAdd, encodeLinkChange, encodeRouteAdd, encodeRouteDelete }
 const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex')
 const packed = (text: string): string => text.replace(/\s/g, '')
 
-describe.runIf(LITTLE_ENDIAN)(titled('host/rtnetlink bytes', LITTLE_ENDIAN ? '' : 'big-endian'), () => {
-  it('ifa: an IPv6 address without duplicate address detection', () => {
-    const change = { address: addressBytes('fd77:1::2'), length: 64, link: 5, noDad: true }
-    const address = 'fd770001 00000000 00000000 00000002'
-    expect(hex(encodeAddressAdd(9, change))).toBe(
-      packed(`48000000 1400 0506 09000000 00000000  0a 40 00 00 05000000
+describe.runIf(LITTLE_ENDIAN)(
+  titleWithSkipReason('host/rtnetlink bytes', LITTLE_ENDIAN ? '' : 'big-endian'),
+  () => {
+    it('ifa: an IPv6 address without duplicate address detection', () => {
+      const change = { address: addressBytes('fd77:1::2'), length: 64, link: 5, noDad: true }
+      const address = 'fd770001 00000000 00000000 00000002'
+      expect(hex(encodeAddressAdd(9, change))).toBe(
+        packed(`48000000 1400 0506 09000000 00000000  0a 40 00 00 05000000
         1400 0200 ${address}  1400 0100 ${address}  0800 0800 02000000`),
-    )
-  })
+      )
+    })
 
-  it('ifa: an IPv4 address knows no duplicate address detection', () => {
-    const change = { address: addressBytes('10.77.1.1'), length: 24, link: 5, noDad: true }
-    expect(hex(encodeAddressAdd(1, change))).toBe(
-      packed(
-        '28000000 1400 0506 01000000 00000000  02 18 00 00 05000000  0800 0200 0a4d0101  0800 0100 0a4d0101',
-      ),
-    )
-  })
+    it('ifa: an IPv4 address knows no duplicate address detection', () => {
+      const change = { address: addressBytes('10.77.1.1'), length: 24, link: 5, noDad: true }
+      expect(hex(encodeAddressAdd(1, change))).toBe(
+        packed(
+          '28000000 1400 0506 01000000 00000000  02 18 00 00 05000000  0800 0200 0a4d0101  0800 0100 0a4d0101',
+        ),
+      )
+    })
 
-  it('ifinfo: only what is named is changed', () => {
-    expect(hex(encodeLinkChange(2, 3, { mtu: 1500 }))).toBe(
-      packed('28000000 1000 0500 02000000 00000000  00000000 03000000 00000000 00000000  0800 0400 dc050000'),
-    )
-    expect(hex(encodeLinkChange(2, 3, { up: false }))).toBe(
-      packed('20000000 1000 0500 02000000 00000000  00000000 03000000 00000000 01000000'),
-    )
-  })
+    it('ifinfo: only what is named is changed', () => {
+      expect(hex(encodeLinkChange(2, 3, { mtu: 1500 }))).toBe(
+        packed(
+          '28000000 1000 0500 02000000 00000000  00000000 03000000 00000000 00000000  0800 0400 dc050000',
+        ),
+      )
+      expect(hex(encodeLinkChange(2, 3, { up: false }))).toBe(
+        packed('20000000 1000 0500 02000000 00000000  00000000 03000000 00000000 01000000'),
+      )
+    })
 
-  it('rtm: a default route has no destination; a route to be deleted leaves protocol and kind open', () => {
-    const route = { to: { address: addressBytes('0.0.0.0'), length: 0 }, via: addressBytes('10.0.0.1') }
-    expect(hex(encodeRouteAdd(1, route))).toBe(
-      packed('24000000 1800 0506 01000000 00000000  02 00 00 00 fe 04 00 01 00000000  0800 0500 0a000001'),
-    )
-    expect(hex(encodeRouteDelete(1, route))).toBe(
-      packed('24000000 1900 0500 01000000 00000000  02 00 00 00 fe 00 ff 00 00000000  0800 0500 0a000001'),
-    )
-  })
-})
+    it('rtm: a default route has no destination; a route to be deleted leaves protocol and kind open', () => {
+      const route = { to: { address: addressBytes('0.0.0.0'), length: 0 }, via: addressBytes('10.0.0.1') }
+      expect(hex(encodeRouteAdd(1, route))).toBe(
+        packed('24000000 1800 0506 01000000 00000000  02 00 00 00 fe 04 00 01 00000000  0800 0500 0a000001'),
+      )
+      expect(hex(encodeRouteDelete(1, route))).toBe(
+        packed('24000000 1900 0500 01000000 00000000  02 00 00 00 fe 00 ff 00 00000000  0800 0500 0a000001'),
+      )
+    })
+  },
+)
 
 /** A kernel that marks so many lists as interrupted, and answers each request with an empty one. */
 function interrupting(times: number): { links: LinkControl; asked: () => number } {
@@ -87,7 +92,7 @@ describe('host/netlink/links: a list that changed while the kernel wrote it', ()
 
 const reason = missing('shim', 'namespaces', 'tun', 'ip')
 
-describe.skipIf(reason !== '')(titled('host/netlink/links as ip(8) sees them', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('host/netlink/links as ip(8) sees them', reason), () => {
   const shim = loaded as Shim
   const names = [`pnx-links-${process.pid}`, `pnx-other-${process.pid}`] as const
   let links: LinkControl

@@ -19,7 +19,7 @@ const [NDA_DST, NDA_LLADDR] = [1, 2]
 const [NUD_NONE, NUD_STALE, NUD_NOARP, NUD_PERMANENT] = [0, 0x04, 0x40, 0x80]
 const NTF_EXT_LEARNED = 0x10
 /** Maximum entries per request. If the kernel refuses them all, its answers still fit in the socket buffer. */
-const ENTRIES_AT_ONCE = 64
+const ENTRIES_PER_BATCH = 64
 
 export interface NeighbourEntry {
   /** Index of the link. */
@@ -33,13 +33,13 @@ const keyOf = ({ link, address }: NeighbourEntry): string => `${link} ${addressT
 
 /** The entries of one family, by key. Null stands for an entry that is reserved already, or that a user has set. */
 function listNeighbours(control: LinkControl, family: number): Map<string, NeighbourEntry | null> {
-  const answers = control.request('list neighbours', sequence =>
+  const replies = control.request('list neighbours', sequence =>
     new NetlinkWriter(RTM_GETNEIGH, NLM_F_DUMP, sequence)
       .fixed(NDMSG_SIZE, (view, at) => view.setUint8(at, family))
       .finish(),
   )
   const entries = new Map<string, NeighbourEntry | null>()
-  for (const { body } of answers) {
+  for (const { body } of replies) {
     const attributes = parseAttributes(body, NDMSG_SIZE)
     const hardwareAddress = attributes.get(NDA_LLADDR)
     const entry = {
@@ -69,8 +69,8 @@ function encodeReservation(sequence: number, entry: NeighbourEntry, flags: numbe
 }
 
 function sendReservations(control: LinkControl, entries: readonly NeighbourEntry[], flags: number): void {
-  for (let at = 0; at < entries.length; at += ENTRIES_AT_ONCE) {
-    const some = entries.slice(at, at + ENTRIES_AT_ONCE)
+  for (let at = 0; at < entries.length; at += ENTRIES_PER_BATCH) {
+    const some = entries.slice(at, at + ENTRIES_PER_BATCH)
     const flagsAt = (i: number): number => flags | (i === some.length - 1 ? NLM_F_ACK : 0)
     control.request('reserve neighbour entries', sequence =>
       Buffer.concat(some.map((entry, i) => encodeReservation(sequence, entry, flagsAt(i)))),

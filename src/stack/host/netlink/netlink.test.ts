@@ -1,8 +1,10 @@
 import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { titled } from '../testing/requirements.ts'
+import { titleWithSkipReason } from '../testing/requirements.ts'
 import {
   attributeBytes,
+  attributeString,
+  attributeU32,
   LITTLE_ENDIAN,
   NetlinkWriter,
   NLM_F_ACK,
@@ -13,8 +15,6 @@ import {
   parseAcknowledgement,
   parseAttributes,
   parseMessages,
-  stringOf,
-  u32Of,
 } from './netlink.ts'
 
 /** An answer as the kernel writes it: header, errno, the request's header or all of it, attributes. */
@@ -41,7 +41,7 @@ const first = (bytes: Uint8Array) => parseMessages(bytes)[0]!
 
 describe('host/netlink/netlink messages', () => {
   it.runIf(LITTLE_ENDIAN)(
-    titled(
+    titleWithSkipReason(
       'netlink(7): header, attributes padded to four bytes, length without the padding',
       LITTLE_ENDIAN ? '' : 'big-endian',
     ),
@@ -61,7 +61,7 @@ describe('host/netlink/netlink messages', () => {
   )
 
   it.runIf(LITTLE_ENDIAN)(
-    titled('a nested attribute covers what is in it', LITTLE_ENDIAN ? '' : 'big-endian'),
+    titleWithSkipReason('a nested attribute covers what is in it', LITTLE_ENDIAN ? '' : 'big-endian'),
     () => {
       const bytes = new NetlinkWriter(1, 0, 0).nested(18, info => info.string(1, 'veth')).finish()
       expect(Buffer.from(bytes.subarray(16)).toString('hex')).toBe(
@@ -94,8 +94,8 @@ describe('host/netlink/netlink messages', () => {
       [16, 7],
       [20, 8],
     ])
-    expect(u32Of(parseAttributes(messages[1]!.body, 0).get(1), -1)).toBe(99)
-    expect(stringOf(parseAttributes(messages[0]!.body, 0).get(3))).toBe('eth0')
+    expect(attributeU32(parseAttributes(messages[1]!.body, 0).get(1), -1)).toBe(99)
+    expect(attributeString(parseAttributes(messages[0]!.body, 0).get(3))).toBe('eth0')
   })
 
   it('any bytes at all are split and read without an error', async () => {

@@ -40,7 +40,7 @@ const text = new TextDecoder()
 /** A zeroed buffer that the last writer has given back. To allocate one takes longer than to write a message. */
 let spare: Uint8Array<ArrayBuffer> | null = null
 /** Makes a finished writer throw, so that it cannot write into the next message. */
-const USED = new DataView(new ArrayBuffer(0))
+const FINISHED_VIEW = new DataView(new ArrayBuffer(0))
 
 function takeBuffer(): Uint8Array<ArrayBuffer> {
   const bytes = spare ?? new Uint8Array(FIRST_CAPACITY)
@@ -124,7 +124,7 @@ export class NetlinkWriter {
     this.#view.setUint32(0, this.#length, LITTLE_ENDIAN)
     const message = this.#bytes.slice(0, this.#length)
     spare = this.#bytes.fill(0, 0, this.#length)
-    this.#view = USED
+    this.#view = FINISHED_VIEW
     return message
   }
 }
@@ -184,12 +184,12 @@ export function attributeBytes(value: DataView): Uint8Array {
 }
 
 /** Text up to the zero byte, or '' for an attribute that is not there. */
-export function stringOf(value: DataView | undefined): string {
+export function attributeString(value: DataView | undefined): string {
   return value === undefined ? '' : text.decode(attributeBytes(value)).replace(/\0.*$/s, '')
 }
 
 /** A 32-bit number, or `missing` for an attribute that is not there or too short. */
-export function u32Of(value: DataView | undefined, missing: number): number {
+export function attributeU32(value: DataView | undefined, missing: number): number {
   return value === undefined || value.byteLength < 4 ? missing : value.getUint32(0, LITTLE_ENDIAN)
 }
 
@@ -217,5 +217,5 @@ export function parseAcknowledgement(message: NetlinkMessage): Acknowledgement {
       start += Math.max(0, align(request) - NLMSG_HEADER_SIZE)
     }
   }
-  return { errno, reason: stringOf(parseAttributes(body, start).get(NLMSGERR_ATTR_MSG)) }
+  return { errno, reason: attributeString(parseAttributes(body, start).get(NLMSGERR_ATTR_MSG)) }
 }

@@ -3,6 +3,7 @@ import { StackError } from '../../base/errors.ts'
 import type { LinkControl } from './links.ts'
 import {
   attributeBytes,
+  attributeU32,
   LITTLE_ENDIAN,
   NetlinkWriter,
   NLM_F_ACK,
@@ -10,7 +11,6 @@ import {
   NLM_F_DUMP,
   NLM_F_REPLACE,
   parseAttributes,
-  u32Of,
 } from './netlink.ts'
 
 const [RTM_NEWNEXTHOP, RTM_GETNEXTHOP, NHMSG_SIZE] = [104, 106, 8]
@@ -20,7 +20,7 @@ const NHA_RES_GROUP_UNBALANCED_TIMER = 3
 const MEMBER_BYTES = 8
 const RTNH_F_ONLINK = 4
 /** The protocols `unspec`, `boot` and `static`. The others belong to routing daemons. */
-const BY_HAND = [0, 3, 4]
+const MANUAL_PROTOCOLS = [0, 3, 4]
 
 export interface NextHop {
   readonly id: number
@@ -31,7 +31,7 @@ export interface NextHop {
 }
 
 /** The entries of a group, each a `struct nexthop_grp`. */
-function membersOf(group: DataView | undefined): DataView[] {
+function parseGroupMembers(group: DataView | undefined): DataView[] {
   if (group === undefined) return []
   const entryAt = (i: number) => new DataView(group.buffer, group.byteOffset + i * MEMBER_BYTES, MEMBER_BYTES)
   return Array.from({ length: group.byteLength / MEMBER_BYTES }, (_, i) => entryAt(i))
@@ -40,15 +40,15 @@ function membersOf(group: DataView | undefined): DataView[] {
 /** Lists the objects that no routing daemon has made. Linux before 5.3 has none. */
 export function listNextHops(control: LinkControl): NextHop[] {
   try {
-    const answers = control.request('list next hops', sequence =>
+    const replies = control.request('list next hops', sequence =>
       new NetlinkWriter(RTM_GETNEXTHOP, NLM_F_DUMP, sequence).fixed(NHMSG_SIZE, () => {}).finish(),
     )
-    const byHand = answers.filter(({ body }) => BY_HAND.includes(body.getUint8(2)))
+    const byHand = replies.filter(({ body }) => MANUAL_PROTOCOLS.includes(body.getUint8(2)))
     return byHand.map(({ body }) => {
       const attributes = parseAttributes(body, NHMSG_SIZE)
       return {
-        id: u32Of(attributes.get(NHA_ID), 0),
-        members: membersOf(attributes.get(NHA_GROUP)).map(member => u32Of(member, 0)),
+        id: attributeU32(attributes.get(NHA_ID), 0),
+        members: parseGroupMembers(attributes.get(NHA_GROUP)).map(member => attributeU32(member, 0)),
         message: Buffer.from(attributeBytes(body)).toString('base64'),
       }
     })
@@ -61,7 +61,7 @@ export function listNextHops(control: LinkControl): NextHop[] {
 function encodeRestore(
   sequence: number,
   hop: NextHop,
-  present: ReadonlySet<number>,
+  existingIds: ReadonlySet<number>,
   flags: number,
 ): Uint8Array {
   const body = new DataView(Uint8Array.from(Buffer.from(hop.message, 'base64')).buffer)
@@ -74,7 +74,7 @@ function encodeRestore(
   })
   for (const [type, value] of parseAttributes(body, NHMSG_SIZE)) {
     if (type === NHA_GROUP) {
-      const members = membersOf(value).filter(member => present.has(u32Of(member, 0)))
+      const members = parseGroupMembers(value).filter(member => existingIds.has(attributeU32(member, 0)))
       writer.bytes(type, Buffer.concat(members.map(attributeBytes)))
     } else if (type === NHA_ENCAP || type === NHA_RES_GROUP) {
       const parts = [...parseAttributes(value, 0)].filter(
@@ -88,9 +88,9 @@ function encodeRestore(
   return writer.finish()
 }
 
-/** Adds an object as the kernel listed it. @param present - a group gets only the members with these ids */
-export function restoreNextHop(control: LinkControl, hop: NextHop, present: ReadonlySet<number>): void {
+/** Adds an object as the kernel listed it. @param existingIds - a group gets only the members with these ids */
+export function restoreNextHop(control: LinkControl, hop: NextHop, existingIds: ReadonlySet<number>): void {
   control.requestWithGateway(`restore the next hop ${hop.id}`, (sequence, isOnLink) =>
-    encodeRestore(sequence, hop, present, isOnLink ? RTNH_F_ONLINK : 0),
+    encodeRestore(sequence, hop, existingIds, isOnLink ? RTNH_F_ONLINK : 0),
   )
 }

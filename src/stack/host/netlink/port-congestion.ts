@@ -4,7 +4,7 @@
  */
 import { addressBytes } from '../../base/address/address-bytes.ts'
 import { IPPROTO_TCP } from '../../base/wire.ts'
-import { HostRefusal } from '../host-error.ts'
+import { HostErrnoError } from '../host-error.ts'
 import type { LinkControl } from './links.ts'
 import { LITTLE_ENDIAN, NetlinkWriter, NLM_F_ACK, NLM_F_CREATE } from './netlink.ts'
 import { encodeTableRouteDelete, routeWithCongestion } from './route-congestion.ts'
@@ -20,7 +20,7 @@ export class PortCongestion {
   private readonly port: number
   private readonly congestion: string
   /** The route that the table has a copy of; undefined while the table is empty. */
-  private copied: string | undefined
+  private copiedRoute: string | undefined
   private hasRule = false
 
   constructor(address: string, port: number, congestion: string) {
@@ -34,7 +34,7 @@ export class PortCongestion {
     if (!this.hasRule) this.changeRule(control, RTM_NEWRULE)
     this.hasRule = true
     const message = control.routes(this.address)[0]?.message
-    if (message === this.copied) return
+    if (message === this.copiedRoute) return
     this.removeRoute(control)
     if (message === undefined) return
     const copy = routeWithCongestion(
@@ -45,7 +45,7 @@ export class PortCongestion {
     )
     const links = control.list().filter(({ up }) => up)
     control.restoreRoute(copy, new Set(links.map(({ index }) => index)))
-    this.copied = message
+    this.copiedRoute = message
   }
 
   /** Ends the effect. Connections that exist keep their control, and return to the address's own route. */
@@ -61,15 +61,15 @@ export class PortCongestion {
   }
 
   private removeRoute(control: LinkControl): void {
-    if (this.copied === undefined) return
-    this.copied = undefined
+    if (this.copiedRoute === undefined) return
+    this.copiedRoute = undefined
     try {
       control.request('remove the route of a test', sequence =>
         encodeTableRouteDelete(sequence, addressBytes(this.address), FIRST_TABLE + this.port),
       )
     } catch (error) {
       // The route has gone with its link.
-      if (!HostRefusal.is(error, 'ESRCH')) throw error
+      if (!HostErrnoError.is(error, 'ESRCH')) throw error
     }
   }
 

@@ -1,6 +1,6 @@
 /** Messages of rtnetlink for copies of routes that name a congestion control. */
 
-import { attributeBytes, NetlinkWriter, NLMSG_HEADER_SIZE, parseAttributes, u32Of } from './netlink.ts'
+import { attributeBytes, attributeU32, NetlinkWriter, NLMSG_HEADER_SIZE, parseAttributes } from './netlink.ts'
 import {
   encodeRoute,
   RT_SCOPE_NOWHERE,
@@ -56,5 +56,5 @@ export function encodeTableRouteDelete(sequence: number, to: Uint8Array, table: 
 /** @param message - from {@link RouteInfo} @returns the number of the route's table */
 export function routeTable(message: string): number {
   const route = viewOf(Buffer.from(message, 'base64'))
-  return u32Of(parseAttributes(route, RTMSG_SIZE).get(RTA_TABLE), route.getUint8(4))
+  return attributeU32(parseAttributes(route, RTMSG_SIZE).get(RTA_TABLE), route.getUint8(4))
 }

@@ -8,6 +8,8 @@ import { addressText, type IpPrefix } from '../../base/address/address-bytes.ts'
 import { IFF_MULTI_QUEUE, IFF_NO_PI, IFF_VNET_HDR } from '../tun.ts'
 import {
   attributeBytes,
+  attributeString,
+  attributeU32,
   LITTLE_ENDIAN,
   type NetlinkAttributes,
   type NetlinkMessage,
@@ -19,8 +21,6 @@ import {
   NLM_F_REPLACE,
   NLMSG_HEADER_SIZE,
   parseAttributes,
-  stringOf,
-  u32Of,
 } from './netlink.ts'
 
 export const RTM_NEWLINK = 16
@@ -76,7 +76,7 @@ const RTA_MULTIPATH = 9
 export const RTA_TABLE = 15
 const [RTA_VIA, RTA_ENCAP_TYPE, RTA_ENCAP, RTA_NH_ID] = [18, 21, 22, 30]
 /** Attributes that the kernel lists for a route with a next-hop object, but refuses beside the object's id. */
-const OF_NEXT_HOP = [RTA_OIF, RTA_GATEWAY, RTA_MULTIPATH, RTA_VIA, RTA_ENCAP_TYPE, RTA_ENCAP]
+const NEXT_HOP_ATTRIBUTES = [RTA_OIF, RTA_GATEWAY, RTA_MULTIPATH, RTA_VIA, RTA_ENCAP_TYPE, RTA_ENCAP]
 const RTM_F_FIB_MATCH = 0x2000
 const RTNH_SIZE = 8
 const RTNH_F_ONLINK = 4
@@ -206,7 +206,7 @@ export interface KernelLink {
   readonly qdisc?: string
 }
 
-function tunFlagsOf(attributes: NetlinkAttributes): number {
+function parseTunFlags(attributes: NetlinkAttributes): number {
   const byte = (type: number): number => attributes.get(type)?.getUint8(0) ?? 0
   return (
     byte(IFLA_TUN_TYPE) |
@@ -225,27 +225,27 @@ export function parseLink(message: NetlinkMessage): KernelLink | null {
   const flags = body.getUint32(8, LITTLE_ENDIAN)
   const mac = attributes.get(IFLA_ADDRESS)
   const details = info === undefined ? undefined : parseAttributes(info, 0)
-  const kind = stringOf(details?.get(IFLA_INFO_KIND))
+  const kind = attributeString(details?.get(IFLA_INFO_KIND))
   const tun = kind === 'tun' ? details?.get(IFLA_INFO_DATA) : undefined
   const ofTun = tun && parseAttributes(tun, 0)
-  const qdisc = stringOf(attributes.get(IFLA_QDISC))
+  const qdisc = attributeString(attributes.get(IFLA_QDISC))
   const queues = ofTun?.get(IFLA_TUN_NUM_QUEUES)
   return {
     index: body.getInt32(4, LITTLE_ENDIAN),
-    name: stringOf(attributes.get(IFLA_IFNAME)),
+    name: attributeString(attributes.get(IFLA_IFNAME)),
     type: body.getUint16(2, LITTLE_ENDIAN),
     up: (flags & IFF_UP) !== 0,
     running: (flags & IFF_RUNNING) !== 0,
-    mtu: u32Of(attributes.get(IFLA_MTU), 0),
-    transmitQueueLength: u32Of(attributes.get(IFLA_TXQLEN), 0),
-    alias: stringOf(attributes.get(IFLA_IFALIAS)),
+    mtu: attributeU32(attributes.get(IFLA_MTU), 0),
+    transmitQueueLength: attributeU32(attributes.get(IFLA_TXQLEN), 0),
+    alias: attributeString(attributes.get(IFLA_IFALIAS)),
     hardwareAddress: Uint8Array.from({ length: mac?.byteLength ?? 0 }, (_, i) => mac!.getUint8(i)),
     kind,
-    master: u32Of(attributes.get(IFLA_MASTER), 0),
-    peer: u32Of(attributes.get(IFLA_LINK), 0),
+    master: attributeU32(attributes.get(IFLA_MASTER), 0),
+    peer: attributeU32(attributes.get(IFLA_LINK), 0),
     ...(!['', 'noop', 'noqueue'].includes(qdisc) && { qdisc }),
-    ...(queues && { queues: u32Of(queues, 0) }),
-    ...(ofTun && { tunFlags: tunFlagsOf(ofTun) }),
+    ...(queues && { queues: attributeU32(queues, 0) }),
+    ...(ofTun && { tunFlags: parseTunFlags(ofTun) }),
     ...((flags & (IFF_UP | IFF_LOWER_UP)) === IFF_UP && { noCarrier: true }),
   }
 }
@@ -406,7 +406,7 @@ export const viewOf = (bytes: Uint8Array, at = 0): DataView =>
   new DataView(bytes.buffer, bytes.byteOffset + at, bytes.length - at)
 
 /** The next hops of a route with several, each a `struct rtnexthop` with its attributes; else none. */
-function hopsOf(route: DataView): DataView[] {
+function parseNextHops(route: DataView): DataView[] {
   const all = parseAttributes(route, RTMSG_SIZE).get(RTA_MULTIPATH)
   const hops: DataView[] = []
   for (let at = 0; all !== undefined && at + RTNH_SIZE <= all.byteLength; at += hops.at(-1)!.byteLength)
@@ -428,13 +428,13 @@ export function encodeRouteRestore(
   const writer = new NetlinkWriter(RTM_NEWROUTE, flags, sequence)
   // The other flags report a state, and the kernel refuses them.
   route.setUint32(8, route.getUint32(8, LITTLE_ENDIAN) & RTNH_F_ONLINK, LITTLE_ENDIAN)
-  const hops = hopsOf(route).filter(hop => links?.has(hop.getInt32(4, LITTLE_ENDIAN)) ?? true)
+  const hops = parseNextHops(route).filter(hop => links?.has(hop.getInt32(4, LITTLE_ENDIAN)) ?? true)
   for (const hop of hops) hop.setUint8(2, hop.getUint8(2) & RTNH_F_ONLINK)
   writer.fixed(RTMSG_SIZE, (view, at) =>
     new Uint8Array(view.buffer, view.byteOffset).set(attributeBytes(route).subarray(0, RTMSG_SIZE), at),
   )
   const attributes = new Map(parseAttributes(route, RTMSG_SIZE))
-  if (attributes.has(RTA_NH_ID)) for (const type of OF_NEXT_HOP) attributes.delete(type)
+  if (attributes.has(RTA_NH_ID)) for (const type of NEXT_HOP_ATTRIBUTES) attributes.delete(type)
   for (const [type, value] of attributes)
     writer.bytes(
       type,
@@ -447,7 +447,7 @@ export function encodeRouteRestore(
 export function withOnLink(request: Uint8Array): Uint8Array {
   const route = viewOf(request, NLMSG_HEADER_SIZE)
   route.setUint32(8, RTNH_F_ONLINK, LITTLE_ENDIAN)
-  for (const hop of hopsOf(route)) hop.setUint8(2, RTNH_F_ONLINK)
+  for (const hop of parseNextHops(route)) hop.setUint8(2, RTNH_F_ONLINK)
   return request
 }
 
@@ -514,20 +514,20 @@ export function parseRoute(
   const text = (address?: DataView): string | undefined => address && addressText(attributeBytes(address))
   const type = ROUTE_TYPES[body.getUint8(7)]
   const metrics = attributes.get(RTA_METRICS)
-  const mtu = metrics && u32Of(parseAttributes(metrics, 0).get(RTAX_MTU), 0)
+  const mtu = metrics && attributeU32(parseAttributes(metrics, 0).get(RTAX_MTU), 0)
   const route = {
     to: `${text(attributes.get(RTA_DST)) ?? (body.getUint8(0) === AF_INET ? '0.0.0.0' : '::')}/${body.getUint8(1)}`,
-    metric: u32Of(attributes.get(RTA_PRIORITY), 0),
+    metric: attributeU32(attributes.get(RTA_PRIORITY), 0),
     origin: ORIGINS[body.getUint8(5)] ?? `protocol ${body.getUint8(5)}`,
     ...(body.getUint8(5) === RTPROT_LAB && { isOfLab: true }),
     ...((body.getUint32(8, LITTLE_ENDIAN) & RTNH_F_ONLINK) !== 0 && { isOnLink: true }),
     ...(type && { type }),
     ...(mtu ? { mtu } : {}),
-    ...(attributes.has(RTA_NH_ID) && { nextHop: u32Of(attributes.get(RTA_NH_ID), 0) }),
+    ...(attributes.has(RTA_NH_ID) && { nextHop: attributeU32(attributes.get(RTA_NH_ID), 0) }),
     isMain: body.getUint8(4) === RT_TABLE_MAIN,
     message: Buffer.from(attributeBytes(body)).toString('base64'),
   }
-  const through = (index: number, flags: number, own: typeof attributes): RouteInfo => {
+  const routeVia = (index: number, flags: number, own: typeof attributes): RouteInfo => {
     const foreign = own.get(RTA_VIA)
     const via = foreign ? addressText(attributeBytes(foreign).subarray(2)) : text(own.get(RTA_GATEWAY))
     const device = devices.get(index)
@@ -538,10 +538,10 @@ export function parseRoute(
       usable: (flags & RTNH_F_LINKDOWN) === 0,
     }
   }
-  const hops = hopsOf(body)
+  const hops = parseNextHops(body)
   if (hops.length === 0)
-    return [through(u32Of(attributes.get(RTA_OIF), 0), body.getUint32(8, LITTLE_ENDIAN), attributes)]
+    return [routeVia(attributeU32(attributes.get(RTA_OIF), 0), body.getUint32(8, LITTLE_ENDIAN), attributes)]
   return hops.map(hop =>
-    through(hop.getInt32(4, LITTLE_ENDIAN), hop.getUint8(2), parseAttributes(hop, RTNH_SIZE)),
+    routeVia(hop.getInt32(4, LITTLE_ENDIAN), hop.getUint8(2), parseAttributes(hop, RTNH_SIZE)),
   )
 }

@@ -10,7 +10,12 @@ const REPLY = new Uint8Array(32 * 1024)
 export const openSocketDiag = (shim: Shim, path = ''): number => shim.netlinkOpen(path, NETLINK_SOCK_DIAG)
 
 /** Yields one message for each socket, valid until the next. @throws StackError */
-export function* askSockets(shim: Shim, fd: number, first: Uint8Array, action: string): Generator<DataView> {
+export function* querySockets(
+  shim: Shim,
+  fd: number,
+  first: Uint8Array,
+  action: string,
+): Generator<DataView> {
   for (let request = first; ; request = new Uint8Array()) {
     const length = orThrow(shim.netlinkTalk(fd, request, REPLY), action)
     for (const message of netlink.parseMessages(REPLY.subarray(0, length))) {
@@ -21,7 +26,7 @@ export function* askSockets(shim: Shim, fd: number, first: Uint8Array, action: s
   }
 }
 
-/** As {@link askSockets}, in the namespace with this path. @throws StackError */
+/** As {@link querySockets}, in the namespace with this path. @throws StackError */
 export function* listSockets(
   shim: Shim,
   path: string,
@@ -30,7 +35,7 @@ export function* listSockets(
 ): Generator<DataView> {
   const fd = orThrow(openSocketDiag(shim, path), action)
   try {
-    yield* askSockets(shim, fd, dump, action)
+    yield* querySockets(shim, fd, dump, action)
   } finally {
     shim.fdClose(fd)
   }

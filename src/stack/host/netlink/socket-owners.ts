@@ -2,14 +2,14 @@
 import { IPPROTO_TCP, IPPROTO_UDP } from '../../base/wire.ts'
 import type { Shim } from '../shim.ts'
 import { LITTLE_ENDIAN, NetlinkWriter, NLM_F_ACK, NLM_F_DUMP } from './netlink.ts'
-import { askSockets } from './socket-diag.ts'
+import { querySockets } from './socket-diag.ts'
 
 const SOCK_DIAG_BY_FAMILY = 20
 const [AF_INET, AF_INET6] = [2, 10]
 const REQUEST_BYTES = 56
 /** Offsets in `inet_diag_msg`. */
 const [PEER_PORT, USER, INODE] = [6, 64, 68]
-const DOING = 'find the owner of a socket'
+const ACTION = 'find the owner of a socket'
 
 export interface RawEnd {
   /** 4 or 16 bytes. A mapped address has 4. */
@@ -47,7 +47,7 @@ export function connectionOwner(shim: Shim, fd: number, local: RawEnd, remote: R
   const family = local.address.length === 4 ? AF_INET : AF_INET6
   let owner: number | null = null
   // Without such a connection, the kernel answers with a listener on the port. It lists a closed socket as root's.
-  for (const body of askSockets(shim, fd, request(NLM_F_ACK, family, IPPROTO_TCP, local, remote), DOING))
+  for (const body of querySockets(shim, fd, request(NLM_F_ACK, family, IPPROTO_TCP, local, remote), ACTION))
     if (body.getUint16(PEER_PORT) === remote.port && body.getUint32(INODE) !== 0)
       owner = body.getUint32(USER, LITTLE_ENDIAN)
   return owner
@@ -56,7 +56,7 @@ export function connectionOwner(shim: Shim, fd: number, local: RawEnd, remote: R
 /** @returns the user IDs of all UDP sockets with the port of `local`, on any address @throws StackError */
 export const udpPortOwners = (shim: Shim, fd: number, local: RawEnd): number[] =>
   [AF_INET, AF_INET6].flatMap(family =>
-    Array.from(askSockets(shim, fd, request(NLM_F_DUMP, family, IPPROTO_UDP, local), DOING), body =>
+    Array.from(querySockets(shim, fd, request(NLM_F_DUMP, family, IPPROTO_UDP, local), ACTION), body =>
       body.getUint32(USER, LITTLE_ENDIAN),
     ),
   )

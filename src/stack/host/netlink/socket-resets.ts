@@ -1,12 +1,12 @@
 /** Resets the kernel's TCP connections, as `ss --kill` does. @see sock_diag(7), tcp_abort in net/ipv4/tcp.c */
-import { type ConnectionChoice, connectionTest } from '../../base/address/connection-choice.ts'
+import { type ConnectionFilter, connectionMatcher } from '../../base/address/connection-filter.ts'
 import { StackError } from '../../base/errors.ts'
 import { IPPROTO_TCP } from '../../base/wire.ts'
-import { HostRefusal, orThrow } from '../host-error.ts'
+import { HostErrnoError, orThrow } from '../host-error.ts'
 import type { Shim } from '../shim.ts'
 import { LITTLE_ENDIAN, NetlinkWriter, NLM_F_ACK, NLM_F_DUMP } from './netlink.ts'
 import { AF_INET, AF_INET6 } from './rtnetlink.ts'
-import { askSockets, openSocketDiag } from './socket-diag.ts'
+import { openSocketDiag, querySockets } from './socket-diag.ts'
 
 const [SOCK_DIAG_BY_FAMILY, SOCK_DESTROY] = [20, 21]
 const [REQUEST_BYTES, ID_BYTES] = [56, 48]
@@ -14,7 +14,7 @@ const [REQUEST_BYTES, ID_BYTES] = [56, 48]
 const [STATE, ID, PEER, INODE] = [1, 4, 24, 68]
 const [ESTABLISHED, FIN_WAIT1, FIN_WAIT2, CLOSE_WAIT] = [1, 4, 5, 8]
 const STATES = (1 << ESTABLISHED) | (1 << FIN_WAIT1) | (1 << FIN_WAIT2) | (1 << CLOSE_WAIT)
-const DOING = "reset the kernel's TCP connections"
+const ACTION = "reset the kernel's TCP connections"
 
 const request = (type: number, flags: number, family: number, id: ArrayLike<number> = []): Uint8Array =>
   new NetlinkWriter(type, flags, 1)
@@ -28,31 +28,31 @@ const request = (type: number, flags: number, family: number, id: ArrayLike<numb
 
 function destroy(shim: Shim, fd: number, family: number, id: Uint8Array): void {
   try {
-    Array.from(askSockets(shim, fd, request(SOCK_DESTROY, NLM_F_ACK, family, id), DOING))
+    Array.from(querySockets(shim, fd, request(SOCK_DESTROY, NLM_F_ACK, family, id), ACTION))
   } catch (cause) {
     if (!(cause instanceof StackError)) throw cause
     if (cause.code === 'ERR_NOT_SUPPORTED')
-      throw new StackError('ERR_NOT_SUPPORTED', `cannot ${DOING}: it lacks CONFIG_INET_DIAG_DESTROY`, {
+      throw new StackError('ERR_NOT_SUPPORTED', `cannot ${ACTION}: it lacks CONFIG_INET_DIAG_DESTROY`, {
         hint: 'restart the node instead, or use --mode inproc',
         cause,
       })
     // The connection has ended since it was listed.
-    if (!HostRefusal.is(cause, 'ENOENT', 'ESTALE')) throw cause
+    if (!HostErrnoError.is(cause, 'ENOENT', 'ESTALE')) throw cause
   }
 }
 
 /** Their programs get ECONNABORTED, and their peers a reset. @param namespace - a path @throws StackError */
-export function resetKernelConnections(shim: Shim, namespace: string, choice: ConnectionChoice): void {
-  const isChosen = connectionTest(choice)
-  const fd = orThrow(openSocketDiag(shim, namespace), DOING)
+export function resetKernelConnections(shim: Shim, namespace: string, filter: ConnectionFilter): void {
+  const matches = connectionMatcher(filter)
+  const fd = orThrow(openSocketDiag(shim, namespace), ACTION)
   try {
     for (const family of [AF_INET, AF_INET6]) {
       const ids: Uint8Array[] = []
-      for (const body of askSockets(shim, fd, request(SOCK_DIAG_BY_FAMILY, NLM_F_DUMP, family), DOING)) {
+      for (const body of querySockets(shim, fd, request(SOCK_DIAG_BY_FAMILY, NLM_F_DUMP, family), ACTION)) {
         const bytes = (at: number, size: number) => new Uint8Array(body.buffer, body.byteOffset + at, size)
         // Of a socket that its program has closed, only a stub is left in this state.
         if (body.getUint8(STATE) === FIN_WAIT2 && body.getUint32(INODE) === 0) continue
-        if (isChosen(body.getUint16(ID), bytes(PEER, family === AF_INET ? 4 : 16)))
+        if (matches(body.getUint16(ID), bytes(PEER, family === AF_INET ? 4 : 16)))
           ids.push(bytes(ID, ID_BYTES).slice())
       }
       for (const id of ids) destroy(shim, fd, family, id)

@@ -26,12 +26,12 @@ const STATES: Readonly<Record<number, string>> = {
 /** Number of connections after which a list ends. */
 const LISTED_MAX = 4_096
 
-const bitsOf = (numbers: readonly number[]): number => numbers.reduce((bits, one) => bits | (1 << one), 0)
+const toBitmask = (numbers: readonly number[]): number => numbers.reduce((bits, one) => bits | (1 << one), 0)
 const REQUEST = new netlink.NetlinkWriter(TCPDIAG_GETSOCK, netlink.NLM_F_DUMP, 1)
   .fixed(REQUEST_BYTES, (view, at) => {
     // BBR answers the request for VEGASINFO.
-    view.setUint8(at + 3, bitsOf([INFO, VEGASINFO, CONG, SKMEMINFO]) >> 1)
-    view.setUint32(at + 52, bitsOf(Object.keys(STATES).map(Number)), LITTLE_ENDIAN)
+    view.setUint8(at + 3, toBitmask([INFO, VEGASINFO, CONG, SKMEMINFO]) >> 1)
+    view.setUint32(at + 52, toBitmask(Object.keys(STATES).map(Number)), LITTLE_ENDIAN)
   })
   .finish()
 
@@ -41,13 +41,13 @@ export function kernelConnections(shim: Shim, namespace: string): TcpSamples {
   for (const body of listSockets(shim, namespace, REQUEST, "list the kernel's TCP connections")) {
     if (samples.length === LISTED_MAX) return { samples, isPartial: true }
     const attributes = netlink.parseAttributes(body, MESSAGE_BYTES)
-    if (attributes.has(INFO)) samples.push(sampleOf(body, attributes))
+    if (attributes.has(INFO)) samples.push(parseSample(body, attributes))
   }
   return { samples, isPartial: false }
 }
 
 /** A mapped IPv4 address is written as its peer writes it. */
-function nameOf(body: DataView, portAt: number, addressAt: number): string {
+function formatEndpoint(body: DataView, portAt: number, addressAt: number): string {
   const bytes = new Uint8Array(
     body.buffer,
     body.byteOffset + addressAt,
@@ -58,17 +58,17 @@ function nameOf(body: DataView, portAt: number, addressAt: number): string {
   return `${address.includes(':') ? `[${address}]` : address}:${body.getUint16(portAt)}`
 }
 
-function sampleOf(body: DataView, attributes: netlink.NetlinkAttributes): TcpSample {
+function parseSample(body: DataView, attributes: netlink.NetlinkAttributes): TcpSample {
   return kernelSample({
-    ...{ local: nameOf(body, 4, 8), remote: nameOf(body, 6, 24) },
+    ...{ local: formatEndpoint(body, 4, 8), remote: formatEndpoint(body, 6, 24) },
     ...{ info: attributes.get(INFO)!, memory: attributes.get(SKMEMINFO), bbr: attributes.get(BBRINFO) },
-    congestion: netlink.stringOf(attributes.get(CONG)),
+    congestion: netlink.attributeString(attributes.get(CONG)),
     unread: body.getUint32(56, LITTLE_ENDIAN),
     queued: body.getUint32(60, LITTLE_ENDIAN),
   })
 }
 
-interface KernelSocketFacts extends Pick<TcpSample, 'local' | 'remote' | 'congestion' | 'unread'> {
+interface KernelSocketInfo extends Pick<TcpSample, 'local' | 'remote' | 'congestion' | 'unread'> {
   /** struct tcp_info, the array SK_MEMINFO, and struct tcp_bbr_info. */
   readonly info: DataView
   readonly memory: DataView | undefined
@@ -77,8 +77,8 @@ interface KernelSocketFacts extends Pick<TcpSample, 'local' | 'remote' | 'conges
   readonly queued: number
 }
 
-export function kernelSample(facts: KernelSocketFacts): TcpSample {
-  const { local, remote, congestion, unread, info, memory, bbr, queued } = facts
+export function kernelSample(socket: KernelSocketInfo): TcpSample {
+  const { local, remote, congestion, unread, info, memory, bbr, queued } = socket
   // An older kernel's structures end earlier.
   const u32 = (view: DataView | undefined, at: number): number =>
     view !== undefined && at < view.byteLength ? view.getUint32(at, LITTLE_ENDIAN) : 0

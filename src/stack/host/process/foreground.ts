@@ -8,9 +8,9 @@ import { processGroupOf, shellExitCode } from './processes.ts'
  * does not report that, so an idle `cat` runs in the group: if `cat` still echoes after the signal, only this process
  * got the signal. Create the witness before starting the program.
  */
-export class SignalWitness {
+export class GroupSignalDetector {
   private readonly cat = spawn('cat', [], { stdio: ['pipe', 'pipe', 'ignore'] })
-  private readonly hit = new Promise<NodeJS.Signals | null>(resolve => {
+  private readonly catSignal = new Promise<NodeJS.Signals | null>(resolve => {
     this.cat.on('error', () => resolve(null)).on('exit', (_, signal) => resolve(signal))
     this.cat.stdout?.on('data', () => resolve(null))
     this.cat.stdin?.on('error', () => {})
@@ -19,7 +19,7 @@ export class SignalWitness {
   /** The signal that this process just received, if its whole group did. Valid for one signal only. */
   groupSignal(): Promise<NodeJS.Signals | null> {
     this.cat.stdin?.write('\n')
-    return this.hit
+    return this.catSignal
   }
 
   /** Whether the signal that this process just received also reached `pid`. Valid for one signal only. */
@@ -45,20 +45,20 @@ export async function runInForeground(
   signalOf: () => NodeJS.Signals = () => 'SIGINT',
 ): Promise<number> {
   interrupt?.throwIfAborted()
-  const witness = new SignalWitness()
-  const over = new AbortController()
+  const detector = new GroupSignalDetector()
+  const finished = new AbortController()
   try {
     const child = start()
-    const pass = async (): Promise<void> => {
-      if (child.pid !== undefined && !(await witness.reached(child.pid))) child.kill(signalOf())
+    const forwardSignal = async (): Promise<void> => {
+      if (child.pid !== undefined && !(await detector.reached(child.pid))) child.kill(signalOf())
     }
-    interrupt?.addEventListener('abort', pass, { signal: over.signal })
+    interrupt?.addEventListener('abort', forwardSignal, { signal: finished.signal })
     return await new Promise((resolve, reject) => {
       child.on('error', reject).on('exit', (code, by) => resolve(shellExitCode(code, by)))
     })
   } finally {
-    over.abort()
-    witness.close()
+    finished.abort()
+    detector.close()
   }
 }
 

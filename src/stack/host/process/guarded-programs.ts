@@ -7,9 +7,9 @@ import { StackError } from '../../base/errors.ts'
 import { distFile } from '../package-path.ts'
 import { sharedNowUs } from '../shared-clock.ts'
 import { descendantsOf, sendSignal, shellExitCode, statFields, withholdDescriptors } from './processes.ts'
-import type { EndedBy, GuardedProgram, GuardMessage, GuardOrder } from './program-guard.ts'
+import type { EndedBy, GuardCommand, GuardedProgram, GuardMessage } from './program-guard.ts'
 
-export interface ProgramLeash {
+export interface ProgramControl {
   /** When aborted, the program is asked to exit. */
   readonly stop: AbortSignal
   /** When aborted, the program is killed immediately. */
@@ -30,8 +30,8 @@ export type ProgramEnd =
       readonly outputTrouble: string | null
     }
 
-interface Known {
-  readonly leash: ProgramLeash
+interface TrackedProgram {
+  readonly control: ProgramControl
   began: Extract<GuardMessage, { kind: 'began' }> | null
   /** The reason for which this process has killed the program. The guard may see the exit before the order. */
   killedBy?: EndedBy
@@ -53,13 +53,13 @@ export function isProgramGuard(pid: number): boolean {
 
 export class GuardedPrograms {
   /** Called when the rest of an output is discarded, while its program runs. */
-  onCut: (path: string, trouble: string) => void = () => {}
+  onTruncated: (path: string, trouble: string) => void = () => {}
   private readonly earlyMs: number
   private readonly streams: readonly number[] | null
-  private readonly known = new Map<number, Known>()
+  private readonly programs = new Map<number, TrackedProgram>()
   private guard: ChildProcess | null = null
-  private reporting: NodeJS.Timeout | null = null
-  private last = 0
+  private deadlineTimer: NodeJS.Timeout | null = null
+  private lastId = 0
 
   /**
    * @param earlyMs - programs are ended this many ms before their deadline; the guard gets an update every
@@ -75,20 +75,20 @@ export class GuardedPrograms {
   async ready(): Promise<void> {
     const guard = this.start()
     // The timer also keeps this process alive while it waits.
-    this.reporting ??= setInterval(() => this.sendTimes(), this.earlyMs / 2)
+    this.deadlineTimer ??= setInterval(() => this.sendDeadlines(), this.earlyMs / 2)
     await Promise.race([once(guard, 'message'), once(guard, 'exit')])
   }
 
   /** @returns once all of the program's processes have exited */
-  run(program: GuardedProgram, leash: ProgramLeash): Promise<ProgramEnd> {
-    const id = ++this.last
+  run(program: GuardedProgram, leash: ProgramControl): Promise<ProgramEnd> {
+    const id = ++this.lastId
     return new Promise((resolve, reject) => {
       const { kill, stop, interrupt } = leash
-      const over = new AbortController()
+      const finished = new AbortController()
       const end = (ended: ProgramEnd): void => {
-        over.abort()
-        this.known.delete(id)
-        this.rest()
+        finished.abort()
+        this.programs.delete(id)
+        this.stopTimerIfIdle()
         resolve(ended)
       }
       if (kill.aborted || stop.aborted) return resolve(KILLED)
@@ -97,14 +97,16 @@ export class GuardedPrograms {
       } catch (error) {
         return reject(error)
       }
-      this.reporting ??= setInterval(() => this.sendTimes(), this.earlyMs / 2)
-      this.known.set(id, { leash, began: null, end })
-      kill.addEventListener('abort', () => this.kill(id, 'kill'), { signal: over.signal })
-      stop.addEventListener('abort', () => this.order({ kind: 'stop', id }), { signal: over.signal })
-      interrupt?.addEventListener('abort', () => this.order({ kind: 'interrupt', id }), {
-        signal: over.signal,
+      this.deadlineTimer ??= setInterval(() => this.sendDeadlines(), this.earlyMs / 2)
+      this.programs.set(id, { control: leash, began: null, end })
+      kill.addEventListener('abort', () => this.kill(id, 'kill'), { signal: finished.signal })
+      stop.addEventListener('abort', () => this.sendCommand({ kind: 'stop', id }), {
+        signal: finished.signal,
       })
-      this.order({ kind: 'run', id, program, untilUs: this.untilUs(leash) })
+      interrupt?.addEventListener('abort', () => this.sendCommand({ kind: 'interrupt', id }), {
+        signal: finished.signal,
+      })
+      this.sendCommand({ kind: 'run', id, program, untilUs: this.deadlineUs(leash) })
     })
   }
 
@@ -113,13 +115,13 @@ export class GuardedPrograms {
    * output would otherwise be lost.
    */
   asked(path: string, reader: number, from: number): void {
-    this.order({ kind: 'asked', path, reader, from })
+    this.sendCommand({ kind: 'asked', path, reader, from })
   }
 
   /**
    * Computes the deadline. Reads the clock before `remainingMs`, so that a stall in between can only make it earlier.
    */
-  private untilUs({ remainingMs }: ProgramLeash): number {
+  private deadlineUs({ remainingMs }: ProgramControl): number {
     const now = sharedNowUs()
     return now + (remainingMs() - this.earlyMs) * 1_000
   }
@@ -146,77 +148,77 @@ export class GuardedPrograms {
     // The guard alone must not keep this process alive.
     guard.unref()
     guard.channel?.unref()
-    guard.on('message', update => this.onNotice(update as GuardMessage))
+    guard.on('message', update => this.onMessage(update as GuardMessage))
     guard.on('error', () => {})
-    guard.once('exit', () => this.lost(guard))
+    guard.once('exit', () => this.onGuardExit(guard))
     return guard
   }
 
-  private sendTimes(): void {
-    for (const [id, { leash }] of this.known)
+  private sendDeadlines(): void {
+    for (const [id, { control: leash }] of this.programs)
       if (leash.remainingMs() <= this.earlyMs) this.kill(id, 'late')
-      else this.order({ kind: 'until', id, untilUs: this.untilUs(leash) })
+      else this.sendCommand({ kind: 'until', id, untilUs: this.deadlineUs(leash) })
   }
 
   /** Kills a program directly as well as through the guard, which may itself be stalled. */
   private kill(id: number, by: EndedBy): void {
-    const known = this.known.get(id)
+    const known = this.programs.get(id)
     if (known !== undefined) known.killedBy ??= by
-    this.order({ kind: 'kill', id })
-    this.killFamily(this.known.get(id)?.began ?? null)
+    this.sendCommand({ kind: 'kill', id })
+    this.killTree(this.programs.get(id)?.began ?? null)
   }
 
-  private killFamily(began: Known['began']): void {
-    if (began === null) return
-    const { pid, adopter } = began
+  private killTree(started: TrackedProgram['began']): void {
+    if (started === null) return
+    const { pid, adopter } = started
     // A reaper kills its descendants itself. They would get away if it died first.
     if (adopter === pid) return void sendSignal(pid, 'SIGUSR2')
     for (const one of [-pid, ...descendantsOf(adopter ?? pid), ...(adopter === null ? [pid] : [])])
       sendSignal(one, 'SIGKILL')
   }
 
-  private order(order: GuardOrder): void {
-    if (this.guard?.connected === true) this.guard.send(order, () => {})
+  private sendCommand(command: GuardCommand): void {
+    if (this.guard?.connected === true) this.guard.send(command, () => {})
   }
 
-  private onNotice(update: GuardMessage): void {
+  private onMessage(update: GuardMessage): void {
     if (update.kind === 'ready') return
-    if (update.kind === 'cut') return this.onCut(update.path, update.trouble)
-    const known = this.known.get(update.id)
+    if (update.kind === 'cut') return this.onTruncated(update.path, update.trouble)
+    const known = this.programs.get(update.id)
     if (known === undefined) return
     if (update.kind === 'failed') return known.end(update)
     if (update.kind === 'ended') {
-      const isOurs = update.by === 'kill' || update.exitCode === shellExitCode(null, 'SIGKILL')
-      return known.end(isOurs ? { ...update, by: known.killedBy ?? update.by } : update)
+      const wasKilledByUs = update.by === 'kill' || update.exitCode === shellExitCode(null, 'SIGKILL')
+      return known.end(wasKilledByUs ? { ...update, by: known.killedBy ?? update.by } : update)
     }
     known.began = update
-    known.leash.onBegan?.(update.pid)
+    known.control.onBegan?.(update.pid)
   }
 
   /** Handles the guard's death: without it, nothing would enforce the programs' deadlines. */
-  private lost(guard: ChildProcess): void {
+  private onGuardExit(guard: ChildProcess): void {
     if (this.guard !== guard) return
     this.guard = null
-    for (const { began, end } of [...this.known.values()]) {
+    for (const { began, end } of [...this.programs.values()]) {
       // A foreground program has lost its adopter with the guard.
       const isReaped = began !== null && began.adopter === began.pid
-      this.killFamily(isReaped ? began : began && { ...began, adopter: null })
+      this.killTree(isReaped ? began : began && { ...began, adopter: null })
       if (isReaped) void untilEnded(began.pid).then(() => end(LOST))
       else end(LOST)
     }
   }
 
   /** Stops the timer if no program is running. */
-  private rest(): void {
-    if (this.known.size > 0 || this.reporting === null) return
-    clearInterval(this.reporting)
-    this.reporting = null
+  private stopTimerIfIdle(): void {
+    if (this.programs.size > 0 || this.deadlineTimer === null) return
+    clearInterval(this.deadlineTimer)
+    this.deadlineTimer = null
   }
 
   /** Ends all running programs. */
   close(): void {
     const { guard } = this
-    this.rest()
+    this.stopTimerIfIdle()
     // The guard ends its programs when the channel closes.
     if (guard?.connected === true) guard.disconnect()
   }

@@ -9,7 +9,7 @@ import { fileFrames, locationOfFrame } from '../../base/stack-trace.ts'
 import { LISTENER_KEY } from './stall-slots.ts'
 
 /** Longest wait for the main thread, in ms. It cannot be interrupted in a system call. */
-const ANSWER_MS = 2_000
+const REPLY_TIMEOUT_MS = 2_000
 /** A shell reports death by signal as this value plus the signal number. */
 const SIGNAL_EXIT = 128
 
@@ -24,19 +24,23 @@ const STACK = `{
 type Session = import('node:inspector/promises').Session
 
 /** @returns undefined if the main thread does not answer in time, or this Node has no inspector */
-async function ask<Answer>(question: (session: Session) => Promise<Answer>): Promise<Answer | undefined> {
+async function inspectMain<Answer>(
+  query: (session: Session) => Promise<Answer>,
+): Promise<Answer | undefined> {
   if (!process.features.inspector) return undefined
   const session = new (await import('node:inspector/promises')).Session()
   session.connectToMainThread()
   try {
-    return await Promise.race([question(session).catch(() => undefined), delay(ANSWER_MS, undefined)])
+    return await Promise.race([query(session).catch(() => undefined), delay(REPLY_TIMEOUT_MS, undefined)])
   } finally {
     session.disconnect()
   }
 }
 
 const evaluate = (expression: string): Promise<unknown> =>
-  ask(async session => (await session.post('Runtime.evaluate', { expression, silent: true })).result.value)
+  inspectMain(
+    async session => (await session.post('Runtime.evaluate', { expression, silent: true })).result.value,
+  )
 
 /** The innermost `FILE:LINE` of a user's code that the main thread runs; null if it runs none, or does not say. */
 export async function locationInUsersCode(ownFolder: string): Promise<string | null> {
@@ -58,7 +62,7 @@ export async function logInMain(line: string): Promise<boolean> {
 
 /** Returns true if a debugger has paused the main thread. V8 tells a new session so before its first reply. */
 export async function isAtBreakpoint(): Promise<boolean> {
-  const answer = await ask(async session => {
+  const result = await inspectMain(async session => {
     let isPaused = false
     session.on('Debugger.paused', () => {
       isPaused = true
@@ -66,7 +70,7 @@ export async function isAtBreakpoint(): Promise<boolean> {
     await session.post('Debugger.enable')
     return isPaused
   })
-  return answer === true
+  return result === true
 }
 
 /**

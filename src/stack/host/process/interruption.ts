@@ -12,7 +12,7 @@ export class Interruption extends DOMException {
   }
 
   /** Whether the command cannot write its output. That is never a regular end. */
-  get isOfOutput(): boolean {
+  get isOutputError(): boolean {
     return this.signal === null || this.signal === 'SIGPIPE'
   }
 

@@ -11,7 +11,7 @@ function realPathOf(path: string): string {
   }
 }
 
-interface Compiling {
+interface CompilableModule {
   _compile(this: NodeJS.Module, ...args: [source: string, file: string]): unknown
 }
 
@@ -23,9 +23,9 @@ export async function loadAsMain(
 ): Promise<void> {
   const path = realPathOf(file)
   process.argv.splice(1, Number.POSITIVE_INFINITY, path, ...args)
-  const modules = Module.prototype as unknown as Compiling
+  const modules = Module.prototype as unknown as CompilableModule
   const { _compile } = modules
-  const compile: Compiling['_compile'] = function (...given) {
+  const compile: CompilableModule['_compile'] = function (...given) {
     if (given[1] === path) Reflect.set(process, 'mainModule', this)
     return _compile.apply(this, given)
   }
@@ -40,12 +40,12 @@ export async function loadAsMain(
 /** Workers of `node:cluster` would be processes on the machine's network. @returns a function that allows them again */
 export function refuseWorkers(): () => void {
   const { fork } = cluster
-  const use = (next: typeof fork): void => {
+  const setFork = (next: typeof fork): void => {
     cluster.fork = next
     syncBuiltinESMExports()
   }
-  use(() => {
+  setFork(() => {
     throw new Error('services.app cannot run node:cluster; use "putnext run NODE -- node FILE" instead')
   })
-  return () => use(fork)
+  return () => setFork(fork)
 }

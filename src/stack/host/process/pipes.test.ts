@@ -2,12 +2,12 @@ import { readdirSync } from 'node:fs'
 import { text } from 'node:stream/consumers'
 import { describe, expect, it } from 'vitest'
 import { until } from '../../../../test/support/until.ts'
-import { missing, titled } from '../testing/requirements.ts'
+import { missing, titleWithSkipReason } from '../testing/requirements.ts'
 import { spawnPiped, whenClosed } from './pipes.ts'
 
 const reason = missing('shim')
 
-describe.skipIf(reason !== '')(titled('host/process/pipes', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('host/process/pipes', reason), () => {
   it('a program opens its standard streams by name', async () => {
     const script = 'cat /dev/stdin > /dev/stdout; echo two > /dev/stderr; exit 3'
     const program = spawnPiped('sh', ['-c', script], { hasInput: true })

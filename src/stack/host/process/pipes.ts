@@ -33,7 +33,7 @@ export function spawnPiped(file: string, args: readonly string[], options: Piped
     return { child, stdin: child.stdin, stdout: child.stdout!, stderr: child.stderr! }
   }
   const open = new Set<number>()
-  const keep = (fd: number, readable: boolean): Socket => {
+  const adoptFd = (fd: number, readable: boolean): Socket => {
     open.delete(fd)
     return new Socket({ fd, readable, writable: !readable })
   }
@@ -42,10 +42,10 @@ export function spawnPiped(file: string, args: readonly string[], options: Piped
     const [output, errors] = [makePipe(shim, open), makePipe(shim, open)]
     const streams = [input?.read ?? ('ignore' as const), output.write, errors.write]
     const child = spawn(file, args, { ...rest, stdio: hasChannel ? [...streams, 'pipe'] : streams })
-    const stdin = input === null ? null : keep(input.write, false)
+    const stdin = input === null ? null : adoptFd(input.write, false)
     // Destroy stdin when the program ends, as Node does, so that a writer does not wait for ever.
     for (const event of ['exit', 'error']) child.once(event, () => stdin?.destroy())
-    return { child, stdin, stdout: keep(output.read, true), stderr: keep(errors.read, true) }
+    return { child, stdin, stdout: adoptFd(output.read, true), stderr: adoptFd(errors.read, true) }
   } finally {
     for (const fd of open) shim.fdClose(fd)
   }

@@ -76,7 +76,7 @@ function readRecord(path: string): EndRecord {
   }
 }
 
-const runs = (pid: number): boolean => !['Z', 'X', undefined].includes(statFields(pid)?.[0])
+const isRunning = (pid: number): boolean => !['Z', 'X', undefined].includes(statFields(pid)?.[0])
 
 export interface WatchedProcess {
   /** Null if the process could not be started. */
@@ -111,14 +111,17 @@ export function spawnWatched(
     for (const file of files) closeSync(file)
   }
   waiter.on('error', () => {}).unref()
-  const hasGone = (): boolean => waiter.pid === undefined || !runs(waiter.pid)
+  const hasExited = (): boolean => waiter.pid === undefined || !isRunning(waiter.pid)
   // The shell needs about a millisecond. Blocking lets the caller record the process before it does anything else.
   const sleeper = new Int32Array(new SharedArrayBuffer(4))
   const deadline = performance.now() + START_MS
-  while (readRecord(log).started === null && !hasGone() && performance.now() < deadline)
+  while (readRecord(log).started === null && !hasExited() && performance.now() < deadline)
     Atomics.wait(sleeper, 0, 0, 1)
   const record = readRecord(log).started
-  return { record, ended: () => (hasGone() && !runs(record?.pid ?? 0) ? endText(readRecord(log).end) : null) }
+  return {
+    record,
+    ended: () => (hasExited() && !isRunning(record?.pid ?? 0) ? endText(readRecord(log).end) : null),
+  }
 }
 
 /** Makes the end of a watched process that of a node in it too. The arguments are their logs. */
@@ -151,6 +154,6 @@ export async function endOf(path: string): Promise<ProcessEnd | null> {
   const { started, waiter, end } = readRecord(path)
   if (started === null || end !== null) return end
   const deadline = performance.now() + RECORD_MS
-  while (!runs(started.pid) && runs(waiter) && performance.now() < deadline) await delay(POLL_MS)
+  while (!isRunning(started.pid) && isRunning(waiter) && performance.now() < deadline) await delay(POLL_MS)
   return readRecord(path).end
 }

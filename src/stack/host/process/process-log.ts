@@ -8,7 +8,7 @@ import { LineSplitter } from '../../base/text/lines.ts'
 /** Most bytes that wait for a slow reader. Further lines are lost. */
 const BACKLOG_BYTES = 16 * 1024 * 1024
 /** Longest wait of a thread for room in a full pipe, in ms. */
-const FULL_MS = 1_000
+const FULL_PIPE_WAIT_MS = 1_000
 /** Length at which text without a line feed becomes a line of JSON. */
 const LINE_MAX = 65_536
 /** Key of the {@link LogState} that threads inherit. */
@@ -36,7 +36,7 @@ export function logLine(level: LogLevel, name: string, text: string, isJson = tr
  * @param onLost - called if a write to the returned stdout fails. It carries a command's results, which are no log
  * @returns streams that write their text unchanged
  */
-export function keepLog(
+export function installProcessLog(
   isJson = inherited()?.isJson ?? false,
   onLost?: (failure: Error) => void,
 ): Pick<typeof process, 'stdout' | 'stderr'> {
@@ -45,12 +45,12 @@ export function keepLog(
   const { stdout, stderr } = process
   const [out, err] = [stdout, stderr].map((stream, at) => {
     const sink = stream instanceof Socket ? socketSink(stream) : descriptorSink(at + 1)
-    return counting(sink, state, stream === stderr)
+    return countingSink(sink, state, stream === stderr)
   }) as [LogSink, LogSink]
-  stdout.write = writeOf(isJson ? asJson(err, 'info', 'stdout') : out)
-  stderr.write = writeOf(isJson ? asJson(err, 'warn', 'stderr') : err)
+  stdout.write = makeWrite(isJson ? jsonSink(err, 'info', 'stdout') : out)
+  stderr.write = makeWrite(isJson ? jsonSink(err, 'warn', 'stderr') : err)
   const unchanged = (stream: object, sink: LogSink) =>
-    Object.create(stream, { write: { value: writeOf(sink) } })
+    Object.create(stream, { write: { value: makeWrite(sink) } })
   const results: LogSink = (bytes, done) =>
     out(bytes, failure => {
       if (failure !== null) onLost?.(failure)
@@ -61,9 +61,11 @@ export function keepLog(
 
 /** A log in a file, for a process that has several. */
 export const fileLog = (fd: number): ((text: string | Uint8Array) => void) =>
-  writeOf(counting(descriptorSink(fd), { isJson: false, lost: inherited()?.lost ?? sharedNumber() }, true))
+  makeWrite(
+    countingSink(descriptorSink(fd), { isJson: false, lost: inherited()?.lost ?? sharedNumber() }, true),
+  )
 
-const writeOf =
+const makeWrite =
   (sink: LogSink) =>
   (chunk: string | Uint8Array, ...rest: unknown[]): boolean => {
     const encoding = typeof rest[0] === 'string' ? (rest[0] as BufferEncoding) : 'utf8'
@@ -91,7 +93,7 @@ function descriptorSink(fd: number): LogSink {
   let isLost = false
   let failure: Error | null = null
   /** Writes as much as it can. @returns the remainder */
-  const unwritten = (bytes: Buffer, waitMs: number): Buffer => {
+  const tryWrite = (bytes: Buffer, waitMs: number): Buffer => {
     let at = 0
     for (let waitedMs = 0; at < bytes.length;)
       try {
@@ -104,9 +106,9 @@ function descriptorSink(fd: number): LogSink {
     return bytes.subarray(at)
   }
   return (bytes, done) => {
-    const waitMs = isLost ? 0 : FULL_MS
-    rest = unwritten(rest, waitMs)
-    const left = rest.length > 0 ? bytes : unwritten(bytes, waitMs)
+    const waitMs = isLost ? 0 : FULL_PIPE_WAIT_MS
+    rest = tryWrite(rest, waitMs)
+    const left = rest.length > 0 ? bytes : tryWrite(bytes, waitMs)
     isLost = left.length > 0 && left.length === bytes.length
     if (!isLost && left.length > 0) rest = left
     process.nextTick(done, isLost ? failure : null)
@@ -115,7 +117,7 @@ function descriptorSink(fd: number): LogSink {
 }
 
 /** @param reports - put the number of lost lines in front of the next line */
-function counting(sink: LogSink, { isJson, lost }: LogState, reports: boolean): LogSink {
+function countingSink(sink: LogSink, { isJson, lost }: LogState, reports: boolean): LogSink {
   let unreported = 0
   return (bytes, done) => {
     const missed = reports ? unreported : 0
@@ -132,13 +134,14 @@ function counting(sink: LogSink, { isJson, lost }: LogState, reports: boolean): 
 }
 
 /** Makes an event of each line, unless it is a JSON object already. */
-function asJson(sink: LogSink, level: LogLevel, name: string): LogSink {
+function jsonSink(sink: LogSink, level: LogLevel, name: string): LogSink {
   const decoder = new StringDecoder()
-  const eventOf = (line: string): string => (isJsonObject(line) ? `${line}\n` : logLine(level, name, line))
+  const formatEvent = (line: string): string =>
+    isJsonObject(line) ? `${line}\n` : logLine(level, name, line)
   const splitter = new LineSplitter(LINE_MAX)
   const write: LogSink = (bytes, done) => {
-    const lines = splitter.pieces(decoder.write(bytes))
-    sink(Buffer.from(lines.map(eventOf).join('')), done)
+    const lines = splitter.fragments(decoder.write(bytes))
+    sink(Buffer.from(lines.map(formatEvent).join('')), done)
     return true
   }
   process.on('exit', () => {

@@ -8,12 +8,12 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { OutputFiles, type OutputLimits } from '../file/output-files.ts'
 import { sharedNowUs } from '../shared-clock.ts'
 import {
-  killStrays,
-  type ProcessFamily,
+  killOrphans,
+  type ProcessTree,
   type ProgramStart,
   startInForeground,
   startPiped,
-} from './program-family.ts'
+} from './process-tree.ts'
 
 export interface GuardedProgram extends ProgramStart {
   /**
@@ -30,7 +30,7 @@ export interface GuardedProgram extends ProgramStart {
 }
 
 /** A message to the guard. Times use the clock shared by all processes on the machine. */
-export type GuardOrder =
+export type GuardCommand =
   | { readonly kind: 'run'; readonly id: number; readonly program: GuardedProgram; readonly untilUs: number }
   | { readonly kind: 'until'; readonly id: number; readonly untilUs: number }
   | { readonly kind: 'interrupt' | 'stop' | 'kill'; readonly id: number }
@@ -58,14 +58,14 @@ export type GuardMessage =
 
 const POLL_MS = 50
 /** Timeout in ms for a job's processes to exit. */
-const GONE_MS = 2_000
+const EXIT_TIMEOUT_MS = 2_000
 /** Timeout in ms for the rest of a job's output to be stored. */
-const STORED_MS = 10_000
+const STORE_TIMEOUT_MS = 10_000
 const NEVER = Number.POSITIVE_INFINITY
 
-interface Running {
+interface RunningProgram {
   readonly program: GuardedProgram
-  readonly family: ProcessFamily
+  readonly family: ProcessTree
   untilUs: number
   by: EndedBy
   /** When SIGKILL follows SIGTERM. */
@@ -73,17 +73,17 @@ interface Running {
   readonly timeoutAtUs: number
 }
 
-const running = new Map<number, Running>()
-const written = new Map<string, OutputFiles>()
+const running = new Map<number, RunningProgram>()
+const outputsByPath = new Map<string, OutputFiles>()
 const report = (update: GuardMessage): void => void process.send?.(update, () => {})
 
-function kill(one: Running, by: EndedBy): void {
+function kill(one: RunningProgram, by: EndedBy): void {
   if (one.by === 'itself' || by === 'late') one.by = by
   one.killAtUs = 0
   one.family.signal('SIGKILL')
 }
 
-function stop(one: Running, by: EndedBy): void {
+function stop(one: RunningProgram, by: EndedBy): void {
   if (one.killAtUs !== NEVER) return
   one.by = by
   one.killAtUs = sharedNowUs() + one.program.graceMs * 1_000
@@ -101,7 +101,7 @@ function poll(): void {
   }
 }
 
-function start(program: GuardedProgram): { family: ProcessFamily; outputs: Map<string, Promise<void>> } {
+function start(program: GuardedProgram): { family: ProcessTree; outputs: Map<string, Promise<void>> } {
   const outputs = new Map<string, Promise<void>>()
   if (program.output === null) return { family: startInForeground(program), outputs }
   const family = startPiped(program)
@@ -110,9 +110,9 @@ function start(program: GuardedProgram): { family: ProcessFamily; outputs: Map<s
     else {
       const path = `${program.output.directory}/${name}`
       const files = new OutputFiles(path, program.output.limits)
-      files.onTrouble = trouble => report({ kind: 'cut', path, trouble })
-      written.set(path, files)
-      outputs.set(path, files.takeAll(family[name]))
+      files.onTrouble = errorCode => report({ kind: 'cut', path, trouble: errorCode })
+      outputsByPath.set(path, files)
+      outputs.set(path, files.storeAll(family[name]))
     }
   }
   return { family, outputs }
@@ -126,24 +126,24 @@ async function run(id: number, program: GuardedProgram, untilUs: number): Promis
   const { child, adopter, exited } = family
   if (child.pid === undefined) await exited
   const timeoutAtUs = program.timeoutMs === 0 ? NEVER : sharedNowUs() + program.timeoutMs * 1_000
-  const one: Running = { program, family, untilUs, timeoutAtUs, by: 'itself', killAtUs: NEVER }
+  const one: RunningProgram = { program, family, untilUs, timeoutAtUs, by: 'itself', killAtUs: NEVER }
   running.set(id, one)
   report({ kind: 'began', id, pid: child.pid!, adopter })
-  const files = [...outputs.keys()].map(path => written.get(path)!)
+  const files = [...outputs.keys()].map(path => outputsByPath.get(path)!)
   try {
     const exitCode = await exited
     for (const each of files) each.end()
-    await endRest(one)
+    await killLeftovers(one)
     // The program has ended, so a later order must not change the cause.
     running.delete(id)
-    if (exitCode < 0) await endStrays()
+    if (exitCode < 0) await killAdoptedOrphans()
     const stored = Promise.all(outputs.values()).then(() => null)
-    const late = await Promise.race([stored, delay(STORED_MS, 'ETIMEDOUT', { ref: false })])
-    const outputTrouble = files.map(({ trouble }) => trouble).find(trouble => trouble !== null) ?? late
-    return { kind: 'ended', id, exitCode, by: one.by, outputTrouble }
+    const late = await Promise.race([stored, delay(STORE_TIMEOUT_MS, 'ETIMEDOUT', { ref: false })])
+    const outputError = files.map(({ trouble }) => trouble).find(errorCode => errorCode !== null) ?? late
+    return { kind: 'ended', id, exitCode, by: one.by, outputTrouble: outputError }
   } finally {
     running.delete(id)
-    for (const path of outputs.keys()) written.delete(path)
+    for (const path of outputs.keys()) outputsByPath.delete(path)
   }
 }
 
@@ -151,38 +151,38 @@ async function run(id: number, program: GuardedProgram, untilUs: number): Promis
  * Ends a program's leftover processes. For a job, the wait is bounded, because init may never reap orphans. For a
  * lease, the wait is unbounded, because the lease is held while any process remains.
  */
-async function endRest(one: Running): Promise<void> {
+async function killLeftovers(one: RunningProgram): Promise<void> {
   const { family, program } = one
   if (!family.poll()) return
   if (program.output === null) stop(one, one.by)
   else family.signal('SIGKILL')
-  const end = program.output === null ? NEVER : performance.now() + GONE_MS
+  const end = program.output === null ? NEVER : performance.now() + EXIT_TIMEOUT_MS
   while (family.poll() && performance.now() < end) await delay(POLL_MS / 10)
 }
 
-async function endStrays(): Promise<void> {
+async function killAdoptedOrphans(): Promise<void> {
   const reapers = (): number[] => [...running.values()].map(({ family }) => family.child.pid!)
-  const end = performance.now() + GONE_MS
-  while (killStrays(reapers()) && performance.now() < end) await delay(POLL_MS / 10)
+  const end = performance.now() + EXIT_TIMEOUT_MS
+  while (killOrphans(reapers()) && performance.now() < end) await delay(POLL_MS / 10)
 }
 
-function obey(order: GuardOrder): void {
-  if (order.kind === 'run') {
-    const { id } = order
+function handleCommand(command: GuardCommand): void {
+  if (command.kind === 'run') {
+    const { id } = command
     // An error of our own, as for a pipe, names its cause only in the message.
-    const failed = ({ code = 'EIO', message }: NodeJS.ErrnoException): GuardMessage => ({
+    const failureMessage = ({ code = 'EIO', message }: NodeJS.ErrnoException): GuardMessage => ({
       kind: 'failed',
       id,
       errno: code === 'ERR_HOST' ? message : code,
     })
-    return void run(id, order.program, order.untilUs).catch(failed).then(report).then(exitIfDone)
+    return void run(id, command.program, command.untilUs).catch(failureMessage).then(report).then(exitIfDone)
   }
-  if (order.kind === 'asked') return written.get(order.path)?.asked(order.reader, order.from)
-  const one = running.get(order.id)
+  if (command.kind === 'asked') return outputsByPath.get(command.path)?.asked(command.reader, command.from)
+  const one = running.get(command.id)
   if (one === undefined) return
-  if (order.kind === 'until') one.untilUs = order.untilUs
-  else if (order.kind === 'interrupt') one.family.interrupt()
-  else if (order.kind === 'stop') stop(one, 'stop')
+  if (command.kind === 'until') one.untilUs = command.untilUs
+  else if (command.kind === 'interrupt') one.family.interrupt()
+  else if (command.kind === 'stop') stop(one, 'stop')
   else kill(one, 'kill')
 }
 
@@ -190,7 +190,7 @@ function exitIfDone(): void {
   if (!process.connected && running.size === 0) process.exit()
 }
 
-process.on('message', obey)
+process.on('message', handleCommand)
 // The owner has exited or crashed.
 process.on('disconnect', () => {
   for (const one of running.values())

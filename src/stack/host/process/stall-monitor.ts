@@ -12,7 +12,7 @@ import { distFile, PACKAGE_ROOT } from '../package-path.ts'
 import { SLOT } from './stall-slots.ts'
 
 /** Interval of the main thread's heartbeat, and of the monitor's checks, in ms. */
-export const BEAT_MS = 1_000
+export const HEARTBEAT_MS = 1_000
 
 export interface MonitorData {
   readonly shared: Int32Array
@@ -29,14 +29,14 @@ export interface MonitorData {
  */
 function countSignals(shared: Int32Array): () => NodeJS.Signals[] {
   // Without a terminal that could be gone, SIGHUP does not ask a node to end.
-  const ending: NodeJS.Signals[] = [
+  const terminating: NodeJS.Signals[] = [
     'SIGINT',
     'SIGTERM',
     ...([0, 1, 2].some(isatty) ? ['SIGHUP' as const] : []),
   ]
   const count = (): void => void Atomics.add(shared, SLOT.handledSignals, 1)
   return () =>
-    ending.filter(name => {
+    terminating.filter(name => {
       const listeners = process.listeners(name)
       const isHandled = listeners.some(one => one !== count)
       if (!isHandled) process.off(name, count)
@@ -65,14 +65,14 @@ export async function startStallMonitor(shared: Int32Array): Promise<void> {
     const taken = Atomics.load(shared, SLOT.signalLists)
     thread.postMessage(signals)
     // Until the monitor listens, a signal would reach only this thread, which may stall at any moment.
-    if (taken > 0) Atomics.wait(shared, SLOT.signalLists, taken, BEAT_MS)
+    if (taken > 0) Atomics.wait(shared, SLOT.signalLists, taken, HEARTBEAT_MS)
   }
   const onListener = (name: string | symbol): void => {
     // `newListener` comes before the listener is added.
     if (String(name).startsWith('SIG')) queueMicrotask(notifyMonitor)
   }
   ;(process as NodeJS.EventEmitter).on('newListener', onListener).on('removeListener', onListener)
-  setInterval(() => Atomics.add(shared, SLOT.beats, 1), BEAT_MS).unref()
+  setInterval(() => Atomics.add(shared, SLOT.beats, 1), HEARTBEAT_MS).unref()
   await once(thread, 'message')
   thread.on('error', (error: Error) =>
     process.stderr.write(`the stall monitor has failed: ${error.message}\n`),

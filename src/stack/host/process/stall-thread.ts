@@ -9,7 +9,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { parentPort, workerData } from 'node:worker_threads'
 import { endBySignal, isAtBreakpoint, locationInUsersCode, logInMain, runningNode } from './interrupt-main.ts'
 import { type LogLevel, logLine } from './process-log.ts'
-import { BEAT_MS, type MonitorData } from './stall-monitor.ts'
+import { HEARTBEAT_MS, type MonitorData } from './stall-monitor.ts'
 import { SLOT } from './stall-slots.ts'
 
 /** Checks without a heartbeat that make a stall. They are counted, so that the time of a SIGSTOP is not. */
@@ -21,10 +21,10 @@ const STDERR = 2
 const { shared, signals, ownFolder } = workerData as MonitorData
 const read = (slot: number): number => Atomics.load(shared, slot)
 
-let listened: readonly NodeJS.Signals[] = []
+let listenedSignals: readonly NodeJS.Signals[] = []
 let receivedSignals = 0
 let lastSignal: NodeJS.Signals = 'SIGTERM'
-let missedBeats = 0
+let missedHeartbeats = 0
 /** The reports that were already logged for the current stall. */
 let reported: 'nothing' | 'place' | 'second-signal' = 'nothing'
 
@@ -34,9 +34,9 @@ function onSignal(name: NodeJS.Signals): void {
 }
 
 function listenFor(names: readonly NodeJS.Signals[]): void {
-  for (const name of listened) if (!names.includes(name)) process.off(name, onSignal)
-  for (const name of names) if (!listened.includes(name)) process.on(name, onSignal)
-  listened = names
+  for (const name of listenedSignals) if (!names.includes(name)) process.off(name, onSignal)
+  for (const name of names) if (!listenedSignals.includes(name)) process.on(name, onSignal)
+  listenedSignals = names
   Atomics.add(shared, SLOT.signalLists, 1)
   Atomics.notify(shared, SLOT.signalLists)
 }
@@ -58,12 +58,12 @@ async function reportLocation(location: string): Promise<void> {
 }
 
 async function checkStall(): Promise<void> {
-  const [beats, signalsBefore] = [read(SLOT.beats), receivedSignals]
+  const [heartbeats, signalsBefore] = [read(SLOT.beats), receivedSignals]
   const isSignalled = (): boolean => signalsBefore > read(SLOT.handledSignals)
   if (!isSignalled() && (reported === 'place' || read(SLOT.reports) === 0)) return
   if (isSignalled()) await delay(GRACE_MS)
   const location = await locationInUsersCode(ownFolder)
-  if (read(SLOT.beats) !== beats) return
+  if (read(SLOT.beats) !== heartbeats) return
   if (location !== null && reported !== 'place') await reportLocation(location)
   if (!isSignalled()) return
   // Putnext's own work and system calls come to an end, and the signal is handled then.
@@ -78,13 +78,13 @@ async function checkStall(): Promise<void> {
 
 const isOrphan = (): boolean => read(SLOT.parent) !== 0 && read(SLOT.parent) !== process.ppid
 
-async function watchBeats(): Promise<never> {
-  for (let beats = read(SLOT.beats); ; beats = read(SLOT.beats)) {
-    await delay(BEAT_MS)
-    if (read(SLOT.beats) === beats && isOrphan()) await endBySignal('SIGTERM')
-    if (read(SLOT.beats) === beats && ++missedBeats >= STALL_CHECKS) await checkStall()
-    if (read(SLOT.beats) === beats) continue
-    missedBeats = 0
+async function watchHeartbeats(): Promise<never> {
+  for (let heartbeats = read(SLOT.beats); ; heartbeats = read(SLOT.beats)) {
+    await delay(HEARTBEAT_MS)
+    if (read(SLOT.beats) === heartbeats && isOrphan()) await endBySignal('SIGTERM')
+    if (read(SLOT.beats) === heartbeats && ++missedHeartbeats >= STALL_CHECKS) await checkStall()
+    if (read(SLOT.beats) === heartbeats) continue
+    missedHeartbeats = 0
     if (reported !== 'nothing') await log('info', 'node.resumed', 'the process answers again')
     reported = 'nothing'
   }
@@ -97,4 +97,4 @@ const { startListeningIfSignal, stopListeningIfSignal } = createRequire(__filena
   .on('removeListener', stopListeningIfSignal)
 listenFor(signals)
 parentPort!.on('message', listenFor).postMessage('listening')
-void watchBeats()
+void watchHeartbeats()

@@ -23,27 +23,27 @@ function programHandles(error: unknown, isRejection: boolean): boolean {
   return true
 }
 
-/** Number of listeners of {@link Uncaught} that are at work. */
-let listening = 0
+/** Number of listeners of {@link UncaughtListener} that are at work. */
+let activeListeners = 0
 
 /** True if Putnext, and not a user's program, decides on the uncaught errors of this thread. */
-export const isListening = (): boolean => listening > 0
+export const isListening = (): boolean => activeListeners > 0
 
 /**
  * Takes some uncaught errors away from a process that belongs to a user's program. All others go their usual way.
- * It cannot be undone, and it yields to an {@link Uncaught}.
+ * It cannot be undone, and it yields to an {@link UncaughtListener}.
  * @param isKnown - whether the error has been handled
  */
 export function claimUncaught(isKnown: (error: unknown) => boolean): void {
-  process.addUncaughtExceptionCaptureCallback(error => listening === 0 && isKnown(error))
+  process.addUncaughtExceptionCaptureCallback(error => activeListeners === 0 && isKnown(error))
 }
 
-/** Listens for uncaught errors and rejections in this process, until {@link forget}. */
-export class Uncaught {
+/** Listens for uncaught errors and rejections in this process, until {@link detach}. */
+export class UncaughtListener {
   /**
    * Receives errors for which `isKnown` is false. If null, such an error ends the process as if there were no listener.
    */
-  others: ((error: unknown) => void) | null = null
+  onUnknown: ((error: unknown) => void) | null = null
   private readonly isKnown: (error: unknown, isRejection: boolean) => boolean
   private readonly onError = (error: unknown): void => this.onUncaught(error, false)
   private readonly onRejection = (error: unknown): void => this.onUncaught(error, true)
@@ -51,21 +51,21 @@ export class Uncaught {
   /** @param isKnown - whether the error has been handled */
   constructor(isKnown: (error: unknown, isRejection: boolean) => boolean) {
     this.isKnown = isKnown
-    listening++
+    activeListeners++
     process.on('uncaughtException', this.onError)
     process.on('unhandledRejection', this.onRejection)
   }
 
-  forget(): void {
-    if (process.listeners('uncaughtException').includes(this.onError)) listening--
+  detach(): void {
+    if (process.listeners('uncaughtException').includes(this.onError)) activeListeners--
     process.off('uncaughtException', this.onError)
     process.off('unhandledRejection', this.onRejection)
   }
 
   private onUncaught(error: unknown, isRejection: boolean): void {
     if (programHandles(error, isRejection) || this.isKnown(error, isRejection)) return
-    if (this.others !== null) return this.others(error)
-    this.forget()
+    if (this.onUnknown !== null) return this.onUnknown(error)
+    this.detach()
     setImmediate(() => {
       throw error
     })

@@ -12,14 +12,14 @@ export const GUARD_VARIABLE = 'PUTNEXT_GUARD_OF'
 
 const PROGRAM = 'node/guard/main.js'
 /** Pause before a guard that was killed is replaced, in ms. */
-const AGAIN_MS = 1_000
+const RESPAWN_MS = 1_000
 
 export class WaitingGuard {
   private readonly name: string
   private readonly inbox: number
   private readonly onError: (error: Error) => void
   private child: ChildProcess | null = null
-  private again: NodeJS.Timeout | undefined
+  private respawnTimer: NodeJS.Timeout | undefined
 
   /**
    * @param name - a node's name, shown in process lists
@@ -34,7 +34,7 @@ export class WaitingGuard {
   /** Starts the shell, unless it is running. */
   start(): void {
     if (this.child !== null) return
-    clearTimeout(this.again)
+    clearTimeout(this.respawnTimer)
     const args = [
       '-c',
       'read -r _; exec "$@"',
@@ -58,7 +58,7 @@ export class WaitingGuard {
       child.on('exit', () => {
         if (this.child !== child) return
         this.child = null
-        this.again = setTimeout(() => this.start(), AGAIN_MS).unref()
+        this.respawnTimer = setTimeout(() => this.start(), RESPAWN_MS).unref()
       })
       child.unref()
       ;(child.stdin as Socket).unref()
@@ -72,7 +72,7 @@ export class WaitingGuard {
    * Runs the program although this process lives. It is not replaced.
    * @param onEnd - gets false if the program did not start, failed or was killed
    */
-  answerNow(onEnd: (isDone: boolean) => void): void {
+  runNow(onEnd: (isDone: boolean) => void): void {
     this.start()
     const { child } = this
     this.child = null
@@ -82,10 +82,10 @@ export class WaitingGuard {
   }
 
   /** Kills the guard. Resolves once it has exited. */
-  async dismiss(): Promise<void> {
+  async stop(): Promise<void> {
     const { child } = this
     this.child = null
-    clearTimeout(this.again)
+    clearTimeout(this.respawnTimer)
     if (child === null || !child.kill('SIGKILL')) return
     child.ref()
     await new Promise(resolve => child.once('exit', resolve))

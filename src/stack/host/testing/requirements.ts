@@ -63,7 +63,7 @@ export function missingProgram(...names: readonly string[]): string {
 }
 
 /** A suite's name with the reason why it is skipped. */
-export function titled(title: string, reason: string): string {
+export function titleWithSkipReason(title: string, reason: string): string {
   return reason === '' ? title : `${title} [skipped: ${reason}]`
 }
 

@@ -4,10 +4,10 @@ import { icmpMessage, ipv4Packet, udpDatagram } from '../../../../test/support/i
 import { TestLink } from '../../../../test/support/inet/test-link.ts'
 import { formatV4Word } from '../../base/address/address.ts'
 import { makeTestRuntime, type TestRuntime } from '../../checks/testing/runtime.ts'
-import { sourcesOf } from '../ip/addresses/groups.ts'
+import { mergedSources } from '../ip/addresses/groups.ts'
 import { InetStack } from '../stack.ts'
 import { KernelAbove } from './kernel-above.ts'
-import { kernelViewOf } from './kernel-view.ts'
+import { buildKernelView } from './kernel-view.ts'
 
 const [OWN, PEER, GROUP] = [
   [10, 9, 0, 1],
@@ -135,7 +135,7 @@ describe('a kernel above the stack', () => {
       )
       expect(sent).toEqual({ up: [], out: [] })
       return above.ip.groups.all.map(
-        joined => sourcesOf(joined)?.map(words => formatV4Word(words[3])) ?? 'all',
+        joined => mergedSources(joined)?.map(words => formatV4Word(words[3])) ?? 'all',
       )
     }
     const [TO_INCLUDE, TO_EXCLUDE, ALLOW, BLOCK] = [3, 4, 5, 6]
@@ -150,7 +150,7 @@ describe('a kernel above the stack', () => {
     expect(bring(eth0, udp(PEER, GROUP)).up).toEqual([])
   })
 
-  const routes = () => Object.fromEntries(kernelViewOf(above.ip, above.link, [4, 6]).routes)
+  const routes = () => Object.fromEntries(buildKernelView(above.ip, above.link, [4, 6]).routes)
   const from = (source: string, mtu: number | null = null) => ({ source, mtu })
 
   it('sends from the address of the link, and needs further routes only for links that differ', () => {

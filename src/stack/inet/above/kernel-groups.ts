@@ -10,9 +10,9 @@ import { messageFrom } from '../../streams/mblk/pullup.ts'
 import type { GroupChoice, GroupMember } from '../../transport/groups.ts'
 import { groupsOf } from '../ip/addresses/group-choice.ts'
 import type { IpInterface } from '../ip/addresses/interfaces.ts'
-import { atFront } from '../ip/front.ts'
 import type { Ip } from '../ip/ip.ts'
 import { transmitUnfiltered } from '../ip/output/transmit.ts'
+import { pullUpOrDrop } from '../ip/pullup.ts'
 import { DEST_INTERFACE } from '../ip/routing/destinations.ts'
 import * as record from '../wire/group-records.ts'
 import { ICMP6_MLD_DONE, ICMP6_MLD_REPORT, ICMP6_MLD2_REPORT } from '../wire/icmp.ts'
@@ -34,12 +34,12 @@ const addressAt = (bytes: ReadonlyBytes, at: number, family: number): AddressWor
 type Sources = readonly AddressWords[] | null
 
 /** The wanted sources after a record (RFC 3376 §4.2.12). Null is all, and the kernel drops those that it excludes. */
-function sourcesAfter(before: Sources, type: number, listed: readonly AddressWords[]): Sources {
+function applyRecord(before: Sources, type: number, listed: readonly AddressWords[]): Sources {
   if (type === record.MODE_IS_EXCLUDE || type === record.CHANGE_TO_EXCLUDE) return null
   if (type === record.CHANGE_TO_INCLUDE) return listed
   if (before === null) return type === record.MODE_IS_INCLUDE ? listed : null
-  const others = before.filter(one => !listed.some(other => sameWords(one, other)))
-  return type === record.BLOCK_OLD_SOURCES ? others : [...others, ...listed]
+  const unlisted = before.filter(one => !listed.some(other => sameWords(one, other)))
+  return type === record.BLOCK_OLD_SOURCES ? unlisted : [...unlisted, ...listed]
 }
 
 export class KernelGroups {
@@ -55,13 +55,13 @@ export class KernelGroups {
     this.table = groupsOf(ip)
   }
 
-  /** @param given - a packet to a group; consumed if the result is true */
-  takesReport(given: Mblk, family: number, headerBytes: number, size: number): boolean {
-    const protocol = (family === 4 ? ipv4Protocol : ipv6NextHeader)(given.bytes, given.rptr)
-    const options = given.rptr + headerBytes
-    const isMld = protocol === NH_HOP_BY_HOP && size > headerBytes && given.bytes[options] === IPPROTO_ICMPV6
+  /** @param packet - a packet to a group; consumed if the result is true */
+  consumeReport(packet: Mblk, family: number, headerBytes: number, size: number): boolean {
+    const protocol = (family === 4 ? ipv4Protocol : ipv6NextHeader)(packet.bytes, packet.rptr)
+    const options = packet.rptr + headerBytes
+    const isMld = protocol === NH_HOP_BY_HOP && size > headerBytes && packet.bytes[options] === IPPROTO_ICMPV6
     if (family === 4 ? protocol !== IPPROTO_IGMP : !isMld) return false
-    const mp = atFront(this.ip, given, size)
+    const mp = pullUpOrDrop(this.ip, packet, size)
     if (mp === null) return true
     const { bytes, rptr } = mp
     const at = rptr + headerBytes + (family === 4 ? 0 : 8 + 8 * bytes[rptr + headerBytes + 1]!)
@@ -71,14 +71,14 @@ export class KernelGroups {
   }
 
   /** Asks a kernel whose programs are older than the node. */
-  ask(family: 4 | 6): void {
+  sendQuery(family: 4 | 6): void {
     const query = generalQuery(family)
     const mp = messageFrom(this.ip.arena, query, 0, query.length, 'stack')
     if (mp !== null) transmitUnfiltered(this.ip, this.link, mp, family, query.length, this.link.mtu)
   }
 
   /** Moves each group to the link that leads to it now. */
-  followLinks(): void {
+  syncLinks(): void {
     for (const member of this.members.values()) {
       const link = this.linkFor(member.group)
       if (link === member.link) continue
@@ -117,7 +117,7 @@ export class KernelGroups {
     if (!isMulticast({ family: family as 4 | 6, words: group })) return
     const key = group.join()
     const known = this.members.get(key)
-    const wanted = sourcesAfter(known === undefined ? [] : known.sources, type, listed)
+    const wanted = applyRecord(known === undefined ? [] : known.sources, type, listed)
     const sources = wanted !== null && wanted.length > SOURCES_MAX ? null : wanted
     if (sources?.length === 0) {
       if (this.members.delete(key)) this.table.leave(known!)

@@ -28,12 +28,12 @@ import {
   KIND_MULTICAST,
 } from '../ip/addresses/addresses.ts'
 import type { IpInterface } from '../ip/addresses/interfaces.ts'
-import { atFront } from '../ip/front.ts'
 import { drop } from '../ip/input/deliver.ts'
 import { findDestination, offloadCanPass } from '../ip/input/forward.ts'
 import { isWhole } from '../ip/input/input4.ts'
 import type { Ip } from '../ip/ip.ts'
 import { largestPacket, transmitUnfiltered } from '../ip/output/transmit.ts'
+import { pullUpOrDrop } from '../ip/pullup.ts'
 import { DEST_HOP, DEST_INTERFACE, DEST_KIND, DEST_MTU, nextHopOf, SENT } from '../ip/routing/destinations.ts'
 import type { Tcp } from '../tcp/tcp.ts'
 import type { Udp } from '../udp/state.ts'
@@ -43,7 +43,7 @@ import { checkIpv6, ipv6DestinationWord, ipv6NextHeader } from '../wire/ipv6.ts'
 import type { KernelGroups } from './kernel-groups.ts'
 
 /** The longest header of IPv4, and TCP's up to its flags. */
-const FRONT_BYTES = v4.IPV4_HEADER_SIZE_MAX + TCP_FLAGS + 1
+const PULLUP_BYTES = v4.IPV4_HEADER_SIZE_MAX + TCP_FLAGS + 1
 
 export class KernelOutput {
   private readonly ip: Ip
@@ -58,11 +58,11 @@ export class KernelOutput {
     this.udp = udp
   }
 
-  /** @param given - consumed */
-  take(given: Mblk): void {
+  /** @param packet - consumed */
+  output(packet: Mblk): void {
     const { ip } = this
-    const size = messageBytes(given)
-    const mp = atFront(ip, given, Math.min(size, FRONT_BYTES))
+    const size = messageBytes(packet)
+    const mp = pullUpOrDrop(ip, packet, Math.min(size, PULLUP_BYTES))
     if (mp === null) return
     const { bytes, rptr, wptr } = mp
     const family = bytes[rptr]! >> 4
@@ -76,26 +76,26 @@ export class KernelOutput {
     ip.armReassembly()
     if (datagram === null) return
     const total = messageBytes(datagram)
-    const whole = atFront(ip, datagram, Math.min(total, FRONT_BYTES))
-    if (whole !== null) this.send(whole, family, total, true)
+    const pulledUp = pullUpOrDrop(ip, datagram, Math.min(total, PULLUP_BYTES))
+    if (pulledUp !== null) this.send(pulledUp, family, total, true)
   }
 
-  private send(mp: Mblk, family: number, size: number, mayCut: boolean): void {
+  private send(mp: Mblk, family: number, size: number, canFragment: boolean): void {
     const { ip } = this
     const { table } = ip.destinations
     const headerBytes = family === 4 ? v4.ipv4HeaderBytes(mp.bytes, mp.rptr) : IPV6_HEADER_SIZE
     if (mp.offload !== 0 && !offloadCanPass(mp, family, headerBytes, size))
       return drop(ip, mp, 'offload-mismatch')
-    const isCut = mayCut && (mp.offload & OFFLOAD_GSO) === 0
+    const isCut = canFragment && (mp.offload & OFFLOAD_GSO) === 0
     const at = findDestination(ip, mp, family)
     const kind = table[at + DEST_KIND]
     if (kind === KIND_LOOPBACK || kind === KIND_INVALID) return drop(ip, mp, 'martian-destination')
     if (kind === KIND_BROADCAST || kind === KIND_MULTICAST || kind === KIND_JOINED_GROUP)
-      return this.sendToMany(mp, family, headerBytes, size, at, isCut)
+      return this.sendNonUnicast(mp, family, headerBytes, size, at, isCut)
     const shared = ip.destinations.sharedAt(at)
     const route = shared === null ? null : ip.multipath!.forKernel(shared, mp)
     const out = route === null ? (ip.numbered[table[at + DEST_INTERFACE]!] ?? null) : route.interface
-    if (out === null || !out.up || out.leadsUp)
+    if (out === null || !out.up || out.isKernelLink)
       return this.refuse(mp, 'request-unreachable', ERROR_NET_UNREACHABLE, 0)
     // The stack has seen the same ICMP errors as the kernel, so it cuts a datagram for the same path.
     const mtu = isCut ? table[at + DEST_MTU]! : out.mtuOf(family)
@@ -104,13 +104,13 @@ export class KernelOutput {
     table[at + DEST_HOP]! |= SENT
     mp.nextHop = route === null ? nextHopOf(table, at) : route.nextHop
     const isError = this.countRefusal(mp, family, headerBytes, size)
-    if (isError && !this.isInRate(mp, family)) return drop(ip, mp, 'icmp-error-rate-limited')
+    if (isError && !this.isWithinIcmpRate(mp, family)) return drop(ip, mp, 'icmp-error-rate-limited')
     if (ip.filter === null || (isError ? ip.filter.error(mp, size, out) : ip.filter.output(mp, size, out)))
       transmitUnfiltered(ip, out, mp, family, size, mtu)
   }
 
   /** The kernel's own limit is off, so that a node has one limit for its ICMP errors, in every mode. */
-  private isInRate({ bytes, rptr }: Mblk, family: number): boolean {
+  private isWithinIcmpRate({ bytes, rptr }: Mblk, family: number): boolean {
     const destination =
       family === 4
         ? v4.ipv4Destination(bytes, rptr)
@@ -150,7 +150,7 @@ export class KernelOutput {
   }
 
   /** @param at - the destination's entry in the route cache */
-  private sendToMany(
+  private sendNonUnicast(
     mp: Mblk,
     family: number,
     headerBytes: number,
@@ -162,7 +162,7 @@ export class KernelOutput {
     const { table } = ip.destinations
     const kind = table[at + DEST_KIND]
     const routed = ip.numbered[table[at + DEST_INTERFACE]!] ?? null
-    if (kind !== KIND_BROADCAST && this.groups.takesReport(mp, family, headerBytes, size)) return
+    if (kind !== KIND_BROADCAST && this.groups.consumeReport(mp, family, headerBytes, size)) return
     const out = (family === 4 ? this.linkOfSource(mp) : null) ?? routed ?? ip.destinations.firstInterface()
     if (out === null || !out.up) return drop(ip, mp, 'request-unreachable')
     const mtu = out.mtuOf(family)
@@ -181,7 +181,7 @@ export class KernelOutput {
     if (addresses.kindOf(0, 0, MAPPED_WORD, to) === KIND_BROADCAST && addresses.subnetOf(to) !== null)
       return null
     const link = addresses.ownerOf4(v4.ipv4Source(bytes, rptr))
-    return link === null || link.leadsUp ? null : link
+    return link === null || link.isKernelLink ? null : link
   }
 
   /** Gives the stack's sockets a copy, as if from the link. @param mp - borrowed */

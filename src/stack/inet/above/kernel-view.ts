@@ -16,7 +16,7 @@ import type { IpInterface } from '../ip/addresses/interfaces.ts'
 import type { Ip } from '../ip/ip.ts'
 
 /** How the kernel sends to a prefix. */
-export interface KernelWay {
+export interface KernelRouteAttributes {
   readonly source: string
   /** Null if the MTU of the kernel's device applies. */
   readonly mtu: number | null
@@ -26,26 +26,26 @@ export interface KernelView {
   /** Each address, with the broadcast address of its subnet or ''. */
   readonly addresses: ReadonlyMap<string, string>
   /** By prefix. */
-  readonly routes: ReadonlyMap<string, KernelWay>
+  readonly routes: ReadonlyMap<string, KernelRouteAttributes>
 }
 
-function broadcastOf({ interface: link, prefix: { address, length } }: OwnAddress): string {
+function broadcastAddress({ interface: link, prefix: { address, length } }: OwnAddress): string {
   if (address.family === 6 || length > 30 || link.isTunnel) return ''
   return formatV4Word(address.words[3] | ~maskWord(length))
 }
 
 /** @param up - the link that leads to the kernel */
-export function kernelViewOf(ip: Ip, up: IpInterface, families: readonly Family[]): KernelView {
+export function buildKernelView(ip: Ip, up: IpInterface, families: readonly Family[]): KernelView {
   // An address that is link-local in IPv6 means nothing on the kernel's device, which is another link.
   const shared = ip.addresses.all.filter(
     ({ interface: link, prefix: { address } }) =>
       !link.loopback && families.includes(address.family) && (address.family === 4 || !isLinkLocal(address)),
   )
-  const ofFamily = (family: Family): OwnAddress[] =>
+  const addressesByFamily = (family: Family): OwnAddress[] =>
     shared.filter(own => own.prefix.address.family === family)
   return {
-    addresses: new Map(shared.map(own => [formatAddress(own.prefix.address), broadcastOf(own)])),
-    routes: new Map(families.flatMap(family => routesOf(ip, up, family, ofFamily(family)))),
+    addresses: new Map(shared.map(own => [formatAddress(own.prefix.address), broadcastAddress(own)])),
+    routes: new Map(families.flatMap(family => buildRoutes(ip, up, family, addressesByFamily(family)))),
   }
 }
 
@@ -53,7 +53,7 @@ const covers = (outer: Prefix, inner: Prefix): boolean =>
   outer.length <= inner.length && prefixContains(outer, inner.address)
 
 /** The link to each prefix that may need a way of its own, the shortest prefix first. */
-function exitsOf(ip: Ip, up: IpInterface, family: Family): [Prefix, IpInterface][] {
+function egressLinks(ip: Ip, up: IpInterface, family: Family): [Prefix, IpInterface][] {
   const links = ip.interfaces.filter((link): link is IpInterface => link !== null && !link.loopback)
   const all = parsePrefix(family === 4 ? '0.0.0.0/0' : '::/0')!
   // The best route to a prefix comes first in the table.
@@ -77,15 +77,15 @@ function exitsOf(ip: Ip, up: IpInterface, family: Family): [Prefix, IpInterface]
 }
 
 /** The kernel sends from the same address as the stack would. It needs a route only where that or the MTU changes. */
-function routesOf(
+function buildRoutes(
   ip: Ip,
   up: IpInterface,
   family: Family,
   all: readonly OwnAddress[],
-): [string, KernelWay][] {
+): [string, KernelRouteAttributes][] {
   if (all.length === 0) return []
   const own = all.filter(({ role }) => role === 'own')
-  const wayTo = (prefix: Prefix, link: IpInterface): KernelWay => {
+  const attributesFor = (prefix: Prefix, link: IpInterface): KernelRouteAttributes => {
     const ofLink = own.filter(one => one.interface === link)
     const onSubnet = ofLink.find(one => covers(one.prefix, prefix))
     const lender = link.source?.except.some(one => covers(one, prefix)) ? undefined : link.source?.link
@@ -94,11 +94,11 @@ function routesOf(
     const mtu = Math.max(link.mtuOf(family), family === 6 ? IPV6_MTU_MIN : 0)
     return { source: formatAddress(address), mtu: mtu < up.mtu ? mtu : null }
   }
-  const routes: [Prefix, KernelWay][] = []
-  for (const [prefix, link] of exitsOf(ip, up, family)) {
-    const way = wayTo(prefix, link)
+  const routes: [Prefix, KernelRouteAttributes][] = []
+  for (const [prefix, link] of egressLinks(ip, up, family)) {
+    const attributes = attributesFor(prefix, link)
     const wider = routes.findLast(([one]) => covers(one, prefix))?.[1]
-    if (wider?.source !== way.source || wider.mtu !== way.mtu) routes.push([prefix, way])
+    if (wider?.source !== attributes.source || wider.mtu !== attributes.mtu) routes.push([prefix, attributes])
   }
-  return routes.map(([prefix, way]) => [formatPrefix(prefix), way])
+  return routes.map(([prefix, attributes]) => [formatPrefix(prefix), attributes])
 }

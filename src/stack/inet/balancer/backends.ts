@@ -8,7 +8,7 @@ import type { Gateways } from '../ip/routing/gateways.ts'
 export const BACKENDS_MAX = HOPS_MAX
 
 /** Placeholder backend, always dead, for the connections of backends that were removed. */
-export const GONE = BACKENDS_MAX
+export const REMOVED_BACKEND = BACKENDS_MAX
 
 /** In {@link Backends.links}: the backend is this node. */
 export const THIS_NODE = -1
@@ -28,34 +28,34 @@ export class Backends {
   /** 1 if the backend is known to be dead, so its connections are lost. */
   readonly dead = new Uint8Array(BACKENDS_MAX + 1)
   /** 1 if the backend has not answered recently, although other backends have. */
-  readonly doubted = new Uint8Array(BACKENDS_MAX)
+  readonly suspect = new Uint8Array(BACKENDS_MAX)
   /** Per backend, the number of connections that went unanswered and were moved to another. */
   readonly unanswered = new Float64Array(BACKENDS_MAX)
-  private readonly taken = new Uint8Array(BACKENDS_MAX)
+  private readonly inUse = new Uint8Array(BACKENDS_MAX)
   private readonly gateways: Gateways
 
   constructor(gateways: Gateways) {
     this.gateways = gateways
-    this.dead[GONE] = 1
+    this.dead[REMOVED_BACKEND] = 1
   }
 
   /** @returns the new backend's number @throws StackError `ERR_NO_BUFFERS` */
   add(address: IpAddress, port: number): number {
-    const number = this.taken.indexOf(0)
+    const number = this.inUse.indexOf(0)
     if (number < 0) throw new StackError('ERR_NO_BUFFERS', `a balancer has at most ${BACKENDS_MAX} backends`)
-    this.taken[number] = 1
+    this.inUse[number] = 1
     this.addresses.set(address.words, 4 * number)
     this.ports[number] = port
     this.hops[number] = this.gateways.hold(address)
     this.dead[number] = 0
-    this.doubted[number] = 0
+    this.suspect[number] = 0
     this.versions[number] = 0
     this.unanswered[number] = 0
     return number
   }
 
   remove(number: number): void {
-    this.taken[number] = 0
+    this.inUse[number] = 0
     this.gateways.release(this.hops[number]!)
   }
 }

@@ -24,19 +24,30 @@ import type { Stream } from '../../streams/stream.ts'
 import type { Quote } from '../icmp/quote.ts'
 import type { IpInterface } from '../ip/addresses/interfaces.ts'
 import { holdAddress, type LinkOfAddress, linkOf, releaseAddress } from '../ip/addresses/virtual-address.ts'
-import { atFront } from '../ip/front.ts'
 import type { FrontEnd } from '../ip/front-end.ts'
 import type { Ip } from '../ip/ip.ts'
 import { offloadFits } from '../ip/output/checksum-offload.ts'
 import { PacketAddresses } from '../ip/packet-addresses.ts'
+import { pullUpOrDrop } from '../ip/pullup.ts'
 import { isLinkScoped } from '../ip/routing/destinations.ts'
 import { ACKNOWLEDGMENT } from '../wire/tcp.ts'
 import { BACKENDS_MAX, Backends } from './backends.ts'
 import { type BalancerCounters, makeBalancerCounters } from './counters.ts'
-import { ACKED, BACKEND, CLOSING, DATAGRAMS, Flows, OPENING, PARTNER, SEEN, SINCE, STATE } from './flows.ts'
-import { mix, NOBODY } from './maglev.ts'
-import { HOP_LIMIT, Openings, TTL } from './openings.ts'
-import { Passage } from './passage.ts'
+import {
+  ACKED,
+  BACKEND,
+  CLOSING,
+  DATAGRAMS,
+  Flows,
+  LAST_SEEN,
+  OPENING,
+  OPENING_SINCE,
+  PARTNER,
+  STATE,
+} from './flows.ts'
+import { BalancerForwarder } from './forwarder.ts'
+import { mix, NO_BACKEND } from './maglev.ts'
+import { HOP_LIMIT, PendingSyns, TTL } from './pending-syns.ts'
 import { Resets } from './resets.ts'
 import { adoptFlows, type SharedFlow, sharedFlows, takeChangedPages } from './sharing.ts'
 import { VirtualService, type VirtualServiceOptions } from './virtual-service.ts'
@@ -57,14 +68,14 @@ const PORT_TRIES = 64
 export class Balancer implements FrontEnd {
   readonly flows: Flows
   readonly backends: Backends
-  private readonly own: BalancerCounters
+  private readonly mutableCounters: BalancerCounters
   private services: readonly VirtualService[] = []
   private readonly ip: Ip
-  private readonly passage: Passage
-  private readonly openings: Openings
+  private readonly forwarder: BalancerForwarder
+  private readonly pendingSyns: PendingSyns
   private readonly resets: Resets
   /** Scratch addresses for a packet other than the current one. */
-  private readonly other = new PacketAddresses()
+  private readonly scratch = new PacketAddresses()
   /** Indexed by an address's last byte: whether this stack answers for any virtual address with that last byte. */
   private readonly held = new Uint8Array(256)
   /** Version of the addresses that {@link held} is from. */
@@ -72,20 +83,20 @@ export class Balancer implements FrontEnd {
 
   /** @param flows - capacity of the flow table, a power of two */
   constructor(ip: Ip, flows: number = FLOWS_DEFAULT) {
-    this.own = makeBalancerCounters(ip.runtime.drops)
+    this.mutableCounters = makeBalancerCounters(ip.runtime.drops)
     this.ip = ip
     this.flows = new Flows(flows, BACKENDS_MAX + 1, ip.random.int32())
-    this.flows.onEvicted = () => this.own.evicted++
+    this.flows.onEvicted = () => this.mutableCounters.evicted++
     this.backends = new Backends(ip.routes.gateways)
-    this.passage = new Passage(ip, this.flows, this.backends, this.own)
-    this.openings = new Openings(ip, this.flows, this.backends, backend => {
-      for (const service of this.services) service.reportSilent(backend)
+    this.forwarder = new BalancerForwarder(ip, this.flows, this.backends, this.mutableCounters)
+    this.pendingSyns = new PendingSyns(ip, this.flows, this.backends, backend => {
+      for (const service of this.services) service.reportUnresponsive(backend)
     })
-    this.resets = new Resets(ip, this.flows, this.backends, this.own)
+    this.resets = new Resets(ip, this.flows, this.backends, this.mutableCounters)
   }
 
   get counters(): Readonly<BalancerCounters> {
-    return this.own
+    return this.mutableCounters
   }
 
   get all(): readonly VirtualService[] {
@@ -100,7 +111,7 @@ export class Balancer implements FrontEnd {
 
   /** Expires a batch of finished connections. Call it periodically. */
   tick(): void {
-    this.flows.expire(this.now, FLOWS_PER_TICK, this.resets.expired)
+    this.flows.expire(this.now, FLOWS_PER_TICK, this.resets.onExpired)
   }
 
   /** Resets the connections of removed backends in quick succession. Resolves when the last reset has been sent. */
@@ -110,7 +121,7 @@ export class Balancer implements FrontEnd {
 
   /** Stops the balancer's own retransmissions and resets. */
   close(): void {
-    this.openings.close()
+    this.pendingSyns.close()
     this.resets.close()
   }
 
@@ -142,7 +153,7 @@ export class Balancer implements FrontEnd {
   add(options: VirtualServiceOptions): VirtualService {
     const protocol = options.protocol === 'tcp' ? IPPROTO_TCP : IPPROTO_UDP
     const service = new VirtualService(options, protocol, this.backends, this.flows, isLoss => {
-      this.openings.checkNow()
+      this.pendingSyns.checkNow()
       if (isLoss) this.resets.begin(false)
     })
     const { address, ports } = options
@@ -188,7 +199,7 @@ export class Balancer implements FrontEnd {
     return linkOf(this.ip, text)
   }
 
-  private noteHeld(): void {
+  private refreshHeld(): void {
     this.heldVersion = this.ip.destinations.version
     this.held.fill(0)
     for (const { prefix, role } of this.ip.addresses.all)
@@ -201,8 +212,8 @@ export class Balancer implements FrontEnd {
   }
 
   takeKnown(mp: Mblk, family: number, protocol: number, headerBytes: number, size: number): boolean {
-    const { flows, ip, passage } = this
-    if (this.heldVersion !== ip.destinations.version) this.noteHeld()
+    const { flows, ip, forwarder: passage } = this
+    if (this.heldVersion !== ip.destinations.version) this.refreshHeld()
     if (this.held[ip.packet.destination3 & 0xff] === 0) return false
     const isTcp = protocol === IPPROTO_TCP
     if (!isTcp && protocol !== IPPROTO_UDP) return false
@@ -215,7 +226,7 @@ export class Balancer implements FrontEnd {
     const { words } = flows
     const backend = words[flow + BACKEND]!
     if (backend >= 0 && this.backends.dead[backend] === 1) return false
-    words[flow + SEEN] = this.now
+    words[flow + LAST_SEEN] = this.now
     if (isTcp) words[flow + ACKED] = i32(mp.bytes, at + ACKNOWLEDGMENT)
     const rest =
       words[flow + PARTNER]! < 0
@@ -233,69 +244,75 @@ export class Balancer implements FrontEnd {
     size: number,
   ): Mblk | null {
     if (protocol !== IPPROTO_TCP && protocol !== IPPROTO_UDP) return mp
-    const front = headerBytes + (protocol === IPPROTO_TCP ? TCP_HEADER_SIZE : UDP_HEADER_SIZE)
-    if (size < front) return mp
-    if (mp.wptr - mp.rptr < front) {
-      const whole = atFront(this.ip, mp, front)
-      if (whole === null) return null
-      mp = whole
+    const pullupBytes = headerBytes + (protocol === IPPROTO_TCP ? TCP_HEADER_SIZE : UDP_HEADER_SIZE)
+    if (size < pullupBytes) return mp
+    if (mp.wptr - mp.rptr < pullupBytes) {
+      const pulledUp = pullUpOrDrop(this.ip, mp, pullupBytes)
+      if (pulledUp === null) return null
+      mp = pulledUp
     }
     const at = mp.rptr + headerBytes
     const ports = i32(mp.bytes, at)
     const control = protocol === IPPROTO_TCP ? mp.bytes[at + TCP_FLAGS]! : 0
     const acked = protocol === IPPROTO_TCP ? i32(mp.bytes, at + ACKNOWLEDGMENT) : 0
     const hops = mp.bytes[mp.rptr + (family === 4 ? TTL : HOP_LIMIT)]!
-    if ((control & RST) !== 0 && this.openings.isRefusal(ports)) {
+    if ((control & RST) !== 0 && this.pendingSyns.isRefusal(ports)) {
       freemsg(mp)
       return null
     }
-    const flow = this.flowOf(ports, protocol, control, acked, hops)
+    const flow = this.findOrCreateFlow(ports, protocol, control, acked, hops)
     if (flow < 0) return mp
-    if (protocol === IPPROTO_TCP && isFirst(control)) this.openings.hold(from, mp, size, flow)
+    if (protocol === IPPROTO_TCP && isInitialSyn(control)) this.pendingSyns.hold(from, mp, size, flow)
     const partner = this.flows.words[flow + PARTNER]!
     const wasCut = size > from.mtu && (mp.offload & OFFLOAD_GSO) === 0
     return partner < 0
-      ? this.passage.sendDirect(this.flows.words[flow + BACKEND]!, mp, family, headerBytes, size, wasCut)
-      : this.passage.sendTranslated(flow, mp, family, protocol, headerBytes, size, wasCut)
+      ? this.forwarder.sendDirect(this.flows.words[flow + BACKEND]!, mp, family, headerBytes, size, wasCut)
+      : this.forwarder.sendTranslated(flow, mp, family, protocol, headerBytes, size, wasCut)
   }
 
   /** Finds or creates the current packet's flow. Returns -1 if the packet is for this stack. */
-  private flowOf(ports: number, protocol: number, control: number, acked: number, hops: number): number {
+  private findOrCreateFlow(
+    ports: number,
+    protocol: number,
+    control: number,
+    acked: number,
+    hops: number,
+  ): number {
     const { flows } = this
     const { packet } = this.ip
     const { now } = this
     const flow = flows.find(packet, ports, protocol)
-    if (flow < 0) return this.begin(ports, protocol, control, now, NOBODY)
+    if (flow < 0) return this.createFlow(ports, protocol, control, now, NO_BACKEND)
     const { words } = flows
     const backend = words[flow + BACKEND]!
     if (backend >= 0 && (this.backends.dead[backend] === 1 || (control & SYN) !== 0)) {
-      const isNew = protocol === IPPROTO_UDP || isFirst(control)
+      const isNew = protocol === IPPROTO_UDP || isInitialSyn(control)
       const state = words[flow + STATE]!
-      const isLate = ((now - words[flow + SINCE]!) | 0) >= ANSWER_MS
+      const isLate = ((now - words[flow + OPENING_SINCE]!) | 0) >= ANSWER_MS
       // A SYN with a lower TTL also counts as unanswered: a backend without the virtual address may have forwarded it
       // back.
-      const isDoubted = this.backends.doubted[backend] === 1 || this.openings.isSending
+      const isDoubted = this.backends.suspect[backend] === 1 || this.pendingSyns.isResending
       const isUnanswered =
-        state === OPENING && (isLate || isDoubted || (isNew && hops < this.openings.hopsOf(flow)))
+        state === OPENING && (isLate || isDoubted || (isNew && hops < this.pendingSyns.arrivalTtl(flow)))
       if (this.backends.dead[backend] === 1) {
         flows.remove(flow)
-        if (isNew) return this.begin(ports, protocol, control, now, backend)
-        if (state !== CLOSING) this.own.broken++
+        if (isNew) return this.createFlow(ports, protocol, control, now, backend)
+        if (state !== CLOSING) this.mutableCounters.broken++
         return -1
       }
       if (isNew && (isUnanswered || state === CLOSING)) {
         flows.remove(flow)
-        if (!isUnanswered) return this.begin(ports, protocol, control, now, NOBODY)
-        this.own.unanswered++
+        if (!isUnanswered) return this.createFlow(ports, protocol, control, now, NO_BACKEND)
+        this.mutableCounters.unanswered++
         this.backends.unanswered[backend]!++
-        return this.begin(ports, protocol, control, now, backend)
+        return this.createFlow(ports, protocol, control, now, backend)
       }
     }
-    flows.saw(flow, control, acked, now)
+    flows.onPacket(flow, control, acked, now)
     return flow
   }
 
-  private serviceOf(
+  private findService(
     { destination0, destination1, destination2, destination3 }: PacketAddresses,
     port: number,
     protocol: number,
@@ -312,36 +329,36 @@ export class Balancer implements FrontEnd {
    * Handles an unknown connection: a new one, or one that another balancer had.
    * @param failed - the backend to avoid, or `NOBODY`
    */
-  private begin(ports: number, protocol: number, control: number, now: number, failed: number): number {
+  private createFlow(ports: number, protocol: number, control: number, now: number, failed: number): number {
     const { packet } = this.ip
     const { source0, source1, source2, source3 } = packet
-    const service = this.serviceOf(packet, ports & 0xffff, protocol)
+    const service = this.findService(packet, ports & 0xffff, protocol)
     if (service === null || (control & RST) !== 0 || isLinkScoped(source0, source1, source2, source3))
       return -1
     let backend = service.choose(source0, source1, source2, source3, ports)
-    if (backend === failed && failed !== NOBODY)
+    if (backend === failed && failed !== NO_BACKEND)
       backend = service.chooseOther(source0, source1, source2, source3, ports, failed)
-    if (backend === NOBODY) {
-      this.own.refused++
+    if (backend === NO_BACKEND) {
+      this.mutableCounters.refused++
       return -1
     }
     const state = protocol === IPPROTO_UDP ? DATAGRAMS : OPENING
     if (!service.translates) {
-      this.own.connections++
+      this.mutableCounters.connections++
       return this.flows.add(packet, ports, protocol, state, backend, now)
     }
     const port = this.findPort(packet, ports, protocol, backend)
     if (port === 0) {
-      this.own['ports-exhausted']++
+      this.mutableCounters['ports-exhausted']++
       return -1
     }
-    this.own.connections++
+    this.mutableCounters.connections++
     return this.addTranslated(packet, ports, protocol, state, backend, port, now)
   }
 
   /** Fills {@link other} with the addresses of a backend's reply packets. @returns their ports */
-  private wayBack(packet: PacketAddresses, ports: number, backend: number, port: number): number {
-    const { other } = this
+  private loadReplyAddresses(packet: PacketAddresses, ports: number, backend: number, port: number): number {
+    const { scratch: other } = this
     const { addresses } = this.backends
     other.source0 = addresses[4 * backend]!
     other.source1 = addresses[4 * backend + 1]!
@@ -362,8 +379,8 @@ export class Balancer implements FrontEnd {
     const first = mix(mix(packet.source3 ^ packet.source1) ^ packet.source2 ^ ports) & 0x7fffffff
     for (let i = 0; i < PORT_TRIES; i++) {
       const port = PORT_FIRST + ((first + i * 7_919) % PORT_COUNT)
-      const back = this.wayBack(packet, ports, backend, port)
-      if (this.flows.find(this.other, back, protocol) < 0) return port
+      const back = this.loadReplyAddresses(packet, ports, backend, port)
+      if (this.flows.find(this.scratch, back, protocol) < 0) return port
     }
     return 0
   }
@@ -380,8 +397,8 @@ export class Balancer implements FrontEnd {
   ): number {
     const { flows } = this
     const flow = flows.add(packet, ports, protocol, state, backend, now)
-    const back = this.wayBack(packet, ports, backend, port)
-    flows.join(flow, flows.add(this.other, back, protocol, state, ~backend, now))
+    const back = this.loadReplyAddresses(packet, ports, backend, port)
+    flows.join(flow, flows.add(this.scratch, back, protocol, state, ~backend, now))
     return flow
   }
 
@@ -397,7 +414,7 @@ export class Balancer implements FrontEnd {
     size: number,
     quote: Quote,
   ): Mblk | null {
-    const { flows, other } = this
+    const { flows, scratch: other } = this
     other.source0 = quote.remote0
     other.source1 = quote.remote1
     other.source2 = quote.remote2
@@ -409,19 +426,20 @@ export class Balancer implements FrontEnd {
     const ports = (quote.remotePort << 16) | quote.localPort
     const flow = flows.find(other, ports, quote.protocol)
     const partner = flow < 0 ? -1 : flows.words[flow + PARTNER]!
-    if (partner >= 0) return this.passage.passError(partner, mp, family, headerBytes, size, quote.headerBytes)
-    const backend = flow < 0 ? this.chosenFor(other, ports, quote.protocol) : flows.words[flow + BACKEND]!
-    if (backend === NOBODY || this.backends.dead[backend] === 1) return mp
-    this.own['errors-passed']++
-    return this.passage.sendDirect(backend, mp, family, headerBytes, size, false)
+    if (partner >= 0)
+      return this.forwarder.forwardError(partner, mp, family, headerBytes, size, quote.headerBytes)
+    const backend = flow < 0 ? this.backendFor(other, ports, quote.protocol) : flows.words[flow + BACKEND]!
+    if (backend === NO_BACKEND || this.backends.dead[backend] === 1) return mp
+    this.mutableCounters['errors-passed']++
+    return this.forwarder.sendDirect(backend, mp, family, headerBytes, size, false)
   }
 
-  private chosenFor(packet: PacketAddresses, ports: number, protocol: number): number {
-    const service = this.serviceOf(packet, ports & 0xffff, protocol)
-    if (service === null || service.translates) return NOBODY
+  private backendFor(packet: PacketAddresses, ports: number, protocol: number): number {
+    const service = this.findService(packet, ports & 0xffff, protocol)
+    if (service === null || service.translates) return NO_BACKEND
     return service.choose(packet.source0, packet.source1, packet.source2, packet.source3, ports)
   }
 }
 
 /** Whether a segment asks for a new connection. */
-const isFirst = (control: number): boolean => (control & (SYN | ACK | RST | FIN)) === SYN
+const isInitialSyn = (control: number): boolean => (control & (SYN | ACK | RST | FIN)) === SYN

@@ -2,7 +2,7 @@
 
 import { declareCounters, limit, PROTOCOL, TALLY } from '../../base/counter-classes.ts'
 import type { Counters } from '../../base/counters.ts'
-import type { UnaskedDrops } from '../../streams/health/drops.ts'
+import type { UnintendedDrops } from '../../streams/health/drops.ts'
 
 const COUNTERS = declareCounters({
   /** New connections assigned to a backend. */
@@ -30,5 +30,5 @@ const COUNTERS = declareCounters({
 
 export type BalancerCounters = Counters<(typeof COUNTERS.names)[number]>
 
-export const makeBalancerCounters = (drops: UnaskedDrops): BalancerCounters =>
+export const makeBalancerCounters = (drops: UnintendedDrops): BalancerCounters =>
   drops.counters(COUNTERS, 'balancer')

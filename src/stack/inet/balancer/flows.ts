@@ -22,13 +22,13 @@ export const STATE = 10
 /** Backend number, or its bitwise complement for the flow from the backend. */
 export const BACKEND = 11
 /** Time of the last packet. */
-export const SEEN = 12
+export const LAST_SEEN = 12
 /** Offset of the flow of the other direction; -1 if there is none. */
 export const PARTNER = 13
 /** While opening: the time at which the first packet was sent to this backend. */
-export const SINCE = 14
-/** Once open, reuses the word of `SINCE`: the sender's last acknowledgement number, or 0 if unknown. */
-export const ACKED = SINCE
+export const OPENING_SINCE = 14
+/** Once open, reuses the word of `OPENING_SINCE`: the sender's last acknowledgement number, or 0 if unknown. */
+export const ACKED = OPENING_SINCE
 /** Ports after translation: source in the high 16 bits, destination in the low 16. */
 export const NEW_PORTS = 15
 
@@ -134,7 +134,7 @@ export class Flows {
     backend: number,
     now: number,
   ): number {
-    if (this.free < 0) this.makeRoom(now)
+    if (this.free < 0) this.evict(now)
     const { next, words } = this
     const at = this.free
     this.free = next[at >> FLOW_SHIFT]!
@@ -150,8 +150,8 @@ export class Flows {
     words[at + PROTOCOL] = protocol
     words[at + STATE] = state
     words[at + BACKEND] = backend
-    words[at + SEEN] = now
-    words[at + SINCE] = state === OPENING ? now : 0
+    words[at + LAST_SEEN] = now
+    words[at + OPENING_SINCE] = state === OPENING ? now : 0
     words[at + PARTNER] = -1
     this.finished[at >> FLOW_SHIFT] = 0
     const bucket = this.bucket(packet.source0, packet.source1, packet.source2, packet.source3, ports)
@@ -159,20 +159,20 @@ export class Flows {
     this.buckets[bucket] = at
     this.count++
     if (backend >= 0) this.perBackend[backend]!++
-    this.changed(at)
+    this.markChanged(at)
     return at
   }
 
   /**
    * Pairs two flows as the two directions of a connection. Each flow's new ports are the other flow's ports, swapped.
    */
-  join(at: number, back: number): void {
+  join(at: number, reverse: number): void {
     const { words } = this
-    const [ports, backPorts] = [words[at + PORTS]!, words[back + PORTS]!]
-    words[at + PARTNER] = back
-    words[back + PARTNER] = at
+    const [ports, backPorts] = [words[at + PORTS]!, words[reverse + PORTS]!]
+    words[at + PARTNER] = reverse
+    words[reverse + PARTNER] = at
     words[at + NEW_PORTS] = (backPorts << 16) | (backPorts >>> 16)
-    words[back + NEW_PORTS] = (ports << 16) | (ports >>> 16)
+    words[reverse + NEW_PORTS] = (ports << 16) | (ports >>> 16)
   }
 
   /** Removes a flow, and that of the other direction. */
@@ -198,10 +198,10 @@ export class Flows {
     next[at >> FLOW_SHIFT] = this.free
     this.free = at
     this.count--
-    this.changed(at)
+    this.markChanged(at)
   }
 
-  private changed(at: number): void {
+  private markChanged(at: number): void {
     this.changedPages[Math.floor((at >> FLOW_SHIFT) / PAGE_FLOWS)] = 1
   }
 
@@ -216,9 +216,9 @@ export class Flows {
    * @param control - TCP flags; 0 for a datagram
    * @param acked - the packet's acknowledgement number
    */
-  saw(at: number, control: number, acked: number, now: number): void {
+  onPacket(at: number, control: number, acked: number, now: number): void {
     const { words } = this
-    words[at + SEEN] = now
+    words[at + LAST_SEEN] = now
     const state = words[at + STATE]!
     if (state === DATAGRAMS) return
     if ((control & RST) !== 0) this.close(at)
@@ -261,43 +261,43 @@ export class Flows {
     const { words } = this
     const backend = words[at + BACKEND]!
     if (state === CLOSING && words[at + STATE] !== CLOSING && backend >= 0) this.perBackend[backend]!--
-    if (state === OPEN && backend >= 0) this.openedAt[backend] = words[at + SEEN]!
+    if (state === OPEN && backend >= 0) this.openedAt[backend] = words[at + LAST_SEEN]!
     if (words[at + STATE] === OPENING) words[at + ACKED] = 0
-    if (words[at + STATE] !== state) this.changed(at)
+    if (words[at + STATE] !== state) this.markChanged(at)
     words[at + STATE] = state
   }
 
   /** Milliseconds since the last packet in either direction. */
-  private idleFor(at: number, now: number): number {
+  private idleTimeMs(at: number, now: number): number {
     const { words } = this
     const partner = words[at + PARTNER]!
     // Unsigned, because one direction may be idle for weeks while the other keeps the flow.
-    const own = (now - words[at + SEEN]!) >>> 0
-    return partner < 0 ? own : Math.min(own, (now - words[partner + SEEN]!) >>> 0)
+    const own = (now - words[at + LAST_SEEN]!) >>> 0
+    return partner < 0 ? own : Math.min(own, (now - words[partner + LAST_SEEN]!) >>> 0)
   }
 
   /**
    * Time in ms by which a flow has exceeded its idle timeout. At 0 or more, the flow stays only while the table has
    * room.
    */
-  overdue(at: number, now: number): number {
-    return this.idleFor(at, now) - IDLE_MS[this.words[at + STATE]!]!
+  overdueMs(at: number, now: number): number {
+    return this.idleTimeMs(at, now) - IDLE_MS[this.words[at + STATE]!]!
   }
 
   private isExpired(at: number, now: number): boolean {
-    if (this.overdue(at, now) < 0) return false
+    if (this.overdueMs(at, now) < 0) return false
     const backend = this.words[at + BACKEND]!
-    return !this.isAlive(at) || this.idleFor(at, now) >= this.idleMs[backend < 0 ? ~backend : backend]!
+    return !this.isAlive(at) || this.idleTimeMs(at, now) >= this.idleMs[backend < 0 ? ~backend : backend]!
   }
 
-  private makeRoom(now: number): void {
+  private evict(now: number): void {
     const { capacity } = this
     let most = Number.NEGATIVE_INFINITY
     let victim = 0
     for (let i = 0; i < CANDIDATES; i++) {
       const at = this.hand << FLOW_SHIFT
       this.hand = (this.hand + 1) & (capacity - 1)
-      const overdue = this.overdue(at, now)
+      const overdue = this.overdueMs(at, now)
       if (overdue <= most) continue
       most = overdue
       victim = at
@@ -327,14 +327,14 @@ export class Flows {
   /**
    * Removes expired flows from the next part of the table.
    * @param flows - number of flows to scan
-   * @param onCut - called before the removal of a translated connection that has not ended
+   * @param onExpired - called before the removal of a translated connection that has not ended
    */
-  expire(now: number, flows: number, onCut?: (at: number) => void): void {
+  expire(now: number, flows: number, onExpired?: (at: number) => void): void {
     for (let i = 0; i < flows; i++) {
       const at = this.sweep << FLOW_SHIFT
       this.sweep = (this.sweep + 1) & (this.capacity - 1)
       if (this.words[at + STATE] === 0 || !this.isExpired(at, now)) continue
-      if (this.words[at + PARTNER]! >= 0 && this.isAlive(at)) onCut?.(at)
+      if (this.words[at + PARTNER]! >= 0 && this.isAlive(at)) onExpired?.(at)
       this.remove(at)
     }
   }

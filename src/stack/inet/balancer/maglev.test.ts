@@ -1,6 +1,6 @@
 // @module-tag long
 import { describe, expect, it } from 'vitest'
-import { MaglevTable, mix, NOBODY, slotOf, TABLE_SIZE, type TableMember } from './maglev.ts'
+import { MaglevTable, mix, NO_BACKEND, slotOf, TABLE_SIZE, type TableMember } from './maglev.ts'
 
 type Change = (index: number) => Partial<TableMember>
 
@@ -18,7 +18,7 @@ function dealt(members: readonly TableMember[]): Uint16Array {
 
 function counts(slots: Uint16Array, count: number): number[] {
   const found = new Array<number>(count).fill(0)
-  for (const slot of slots) if (slot !== NOBODY) found[slot]!++
+  for (const slot of slots) if (slot !== NO_BACKEND) found[slot]!++
   return found
 }
 
@@ -84,8 +84,8 @@ describe('inet/balancer: the table', () => {
   })
 
   it('has nobody while none is well, and leaves out who has no weight', () => {
-    expect(dealt([]).every(slot => slot === NOBODY)).toBe(true)
-    expect(dealt(farm(3, () => ({ share: 0 }))).every(slot => slot === NOBODY)).toBe(true)
+    expect(dealt([]).every(slot => slot === NO_BACKEND)).toBe(true)
+    expect(dealt(farm(3, () => ({ share: 0 }))).every(slot => slot === NO_BACKEND)).toBe(true)
     expect(counts(dealt(farm(3, i => ({ weight: i }))), 3)[0]).toBe(0)
   })
 })

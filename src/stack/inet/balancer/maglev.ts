@@ -16,12 +16,12 @@ export const TABLE_SIZE = 65_537
 /** Maximum backends per service. */
 export const MEMBERS_MAX = 512
 /** An unassigned slot. */
-export const NOBODY = 0xffff
+export const NO_BACKEND = 0xffff
 
 export interface TableMember {
   /** A name that is the same on every balancer. */
   readonly name: string
-  /** The number stored in this member's slots. Less than {@link NOBODY}. */
+  /** The number stored in this member's slots. Less than {@link NO_BACKEND}. */
   readonly number: number
   /** Relative weight. Greater than 0. */
   readonly weight: number
@@ -30,66 +30,66 @@ export interface TableMember {
 }
 
 /** A member's probe sequence for free slots. */
-interface Hand {
+interface Permutation {
   readonly offset: number
   readonly skip: number
 }
 
 export class MaglevTable {
   /** The backend of each slot. */
-  readonly slots = new Uint16Array(TABLE_SIZE).fill(NOBODY)
-  private hands: readonly Hand[] = []
+  readonly slots = new Uint16Array(TABLE_SIZE).fill(NO_BACKEND)
+  private permutations: readonly Permutation[] = []
   /** For each slot: the member that got it in the first pass, and its rank among that member's slots. */
-  private readonly owners = new Uint16Array(TABLE_SIZE).fill(NOBODY)
+  private readonly owners = new Uint16Array(TABLE_SIZE).fill(NO_BACKEND)
   private readonly ranks = new Int32Array(TABLE_SIZE)
   private readonly free = new Uint8Array(TABLE_SIZE)
-  private dealt = ''
+  private populatedKey = ''
 
   /** @param members - in any order; all slots stay unassigned if none takes a share */
   set(members: readonly TableMember[]): void {
     const sorted = members.toSorted((a, b) => (a.name < b.name ? -1 : a.name > b.name ? 1 : 0))
     const deal = JSON.stringify(sorted.map(({ name, weight }) => [name, weight]))
-    this.hands = sorted.map(handOf)
-    if (deal !== this.dealt) {
-      this.dealt = deal
+    this.permutations = sorted.map(makePermutation)
+    if (deal !== this.populatedKey) {
+      this.populatedKey = deal
       this.free.fill(1)
-      this.owners.fill(NOBODY)
-      this.deal(
+      this.owners.fill(NO_BACKEND)
+      this.populate(
         this.owners,
         sorted.map(({ weight }) => weight),
         TABLE_SIZE,
       )
     }
-    this.settle(sorted)
+    this.applyShares(sorted)
   }
 
-  private settle(members: readonly TableMember[]): void {
+  private applyShares(members: readonly TableMember[]): void {
     const { free, owners, ranks, slots } = this
     const counts = new Int32Array(members.length)
-    for (const owner of owners) if (owner !== NOBODY) counts[owner]!++
-    const kept = members.map(({ share }, index) => Math.round(share * counts[index]!))
-    const holders = new Uint16Array(TABLE_SIZE).fill(NOBODY)
+    for (const owner of owners) if (owner !== NO_BACKEND) counts[owner]!++
+    const retained = members.map(({ share }, index) => Math.round(share * counts[index]!))
+    const holders = new Uint16Array(TABLE_SIZE).fill(NO_BACKEND)
     let left = 0
     for (let slot = 0; slot < TABLE_SIZE; slot++) {
       const owner = owners[slot]!
-      const keeps = owner !== NOBODY && ranks[slot]! < kept[owner]!
+      const keeps = owner !== NO_BACKEND && ranks[slot]! < retained[owner]!
       free[slot] = keeps ? 0 : 1
       if (keeps) holders[slot] = owner
       else left++
     }
     const now = members.map(({ weight, share }) => weight * share)
-    this.deal(holders, now, left)
+    this.populate(holders, now, left)
     for (let slot = 0; slot < TABLE_SIZE; slot++) {
       const holder = holders[slot]!
-      slots[slot] = holder === NOBODY ? NOBODY : members[holder]!.number
+      slots[slot] = holder === NO_BACKEND ? NO_BACKEND : members[holder]!.number
     }
   }
 
   /** Assigns the free slots by weighted round-robin. @param left - number of free slots */
-  private deal(into: Uint16Array, weights: readonly number[], left: number): void {
+  private populate(into: Uint16Array, weights: readonly number[], left: number): void {
     const most = Math.max(0, ...weights)
     if (most === 0 || left === 0) return
-    const { free, hands, ranks } = this
+    const { free, permutations: hands, ranks } = this
     const next = Int32Array.from(hands, ({ offset }) => offset)
     const skips = Int32Array.from(hands, ({ skip }) => skip)
     const taken = new Int32Array(hands.length)
@@ -118,7 +118,7 @@ function findFree(free: Uint8Array, slot: number, skip: number): number {
   return slot
 }
 
-function handOf(member: TableMember): Hand {
+function makePermutation(member: TableMember): Permutation {
   return {
     offset: hashName(member.name, 0x811c9dc5) % TABLE_SIZE,
     skip: (hashName(member.name, 0x9e3779b1) % (TABLE_SIZE - 1)) + 1,

@@ -32,7 +32,7 @@ import { DEST_INTERFACE, DEST_MTU, nextHopOf } from '../ip/routing/destinations.
 import { addressSum4, emitIpv4 } from '../wire/ipv4.ts'
 import { addressSum6, emitIpv6, putIpv6Destination, putIpv6Source } from '../wire/ipv6.ts'
 import { emitTcp } from '../wire/tcp.ts'
-import { type Backends, GONE } from './backends.ts'
+import { type Backends, REMOVED_BACKEND } from './backends.ts'
 import type { BalancerCounters } from './counters.ts'
 import {
   ACKED,
@@ -62,30 +62,30 @@ export class Resets {
   private readonly ip: Ip
   private readonly flows: Flows
   private readonly backends: Backends
-  private readonly own: BalancerCounters
+  private readonly counters: BalancerCounters
   private round = ROUNDS
   /** Also probe clients from which this balancer has received nothing. */
-  private asksAll = false
+  private probesAll = false
   /** The next flow to scan. */
   private next = 0
   /** Connections of lost backends that the current scan has found. */
   private lost = 0
   /** Resolves {@link finish}; null unless the balancer is stopping. */
   private onFinished: (() => void) | null = null
-  private readonly timer = new Timer(() => this.go())
+  private readonly timer = new Timer(() => this.scan())
 
   constructor(ip: Ip, flows: Flows, backends: Backends, counters: BalancerCounters) {
     this.ip = ip
     this.flows = flows
     this.backends = backends
-    this.own = counters
+    this.counters = counters
   }
 
   /**
-   * Starts a scan for connections that lost their backend. @param asksAll - also probe for connections that have ended
+   * Starts a scan for connections that lost their backend. @param probesAll - also probe for connections that have ended
    */
-  begin(asksAll: boolean): void {
-    if (asksAll) this.asksAll = true
+  begin(probesAll: boolean): void {
+    if (probesAll) this.probesAll = true
     this.round = 0
     this.next = 0
     this.lost = 0
@@ -102,7 +102,7 @@ export class Resets {
   }
 
   /** Resets both ends of a translated connection, which cannot go on without its flows. */
-  readonly expired = (flow: number): void => {
+  readonly onExpired = (flow: number): void => {
     this.sendReset(flow, RST)
     this.sendReset(this.flows.words[flow + PARTNER]!, RST)
   }
@@ -112,7 +112,7 @@ export class Resets {
     timers.arm(this.timer, after(clock.now(), milliseconds(ms)))
   }
 
-  private go(): void {
+  private scan(): void {
     if (this.round === ROUNDS) return this.close()
     const { backends, flows } = this
     const { words } = flows
@@ -126,26 +126,26 @@ export class Resets {
       if ((state !== OPEN && state !== CLOSING) || backend < 0) continue
       // Skip expired flows: with direct return every finished connection looks half-closed, and would delay the other
       // resets.
-      if (state === CLOSING && words[at + PARTNER]! < 0 && flows.overdue(at, now) >= 0) continue
+      if (state === CLOSING && words[at + PARTNER]! < 0 && flows.overdueMs(at, now) >= 0) continue
       const isLost = backends.dead[backend] === 1
       const isKnown = words[at + ACKED] !== 0
-      if (!isLost && (!this.asksAll || isKnown || state === CLOSING)) continue
+      if (!isLost && (!this.probesAll || isKnown || state === CLOSING)) continue
       left--
-      if (isLost && state === OPEN) this.own.broken++
+      if (isLost && state === OPEN) this.counters.broken++
       if (isLost) {
         this.lost++
         flows.close(at)
       }
       this.sendReset(at, !isKnown || this.round === ROUNDS - 1 ? SYN | ACK : RST)
       // A removed backend is still alive, and would keep its end for ever.
-      if (backend === GONE && words[at + PARTNER]! >= 0) this.sendReset(words[at + PARTNER]!, RST)
+      if (backend === REMOVED_BACKEND && words[at + PARTNER]! >= 0) this.sendReset(words[at + PARTNER]!, RST)
     }
     if (this.next < words.length) return this.arm(PAUSE_MS)
     this.next = 0
     this.round++
     if (this.onFinished !== null) return this.lost === 0 ? this.close() : this.arm(LAST_ROUND_MS)
     if (this.round < ROUNDS) this.arm(ROUND_MS)
-    else this.asksAll = false
+    else this.probesAll = false
   }
 
   /** Sends an empty segment to a flow's sender, as if from the other end. */
@@ -154,8 +154,8 @@ export class Resets {
     const { words } = this.flows
     const [to, from] = [flow + REMOTE, flow + LOCAL]
     const { table } = ip.destinations
-    const way = ip.destinations.find(words[to]!, words[to + 1]!, words[to + 2]!, words[to + 3]!, 0)
-    const out = ip.interfaces[table[way + DEST_INTERFACE]!] ?? null
+    const route = ip.destinations.find(words[to]!, words[to + 1]!, words[to + 2]!, words[to + 3]!, 0)
+    const out = ip.interfaces[table[route + DEST_INTERFACE]!] ?? null
     if (out === null || !out.up) return
     const mp = allocb(ip.arena, TCP_HEADER_SIZE, HEADROOM_BYTES)
     if (mp === null) {
@@ -183,8 +183,8 @@ export class Resets {
       sum += addressSum6(bytes, mp.rptr)
     }
     putU16(bytes, tcp + TCP_CSUM_OFFSET, ~fold(sumMessage(mp, headerBytes, TCP_HEADER_SIZE, fold(sum))))
-    mp.nextHop = nextHopOf(table, way)
-    transmit(ip, out, mp, family, size, table[way + DEST_MTU]!)
+    mp.nextHop = nextHopOf(table, route)
+    transmit(ip, out, mp, family, size, table[route + DEST_MTU]!)
   }
 
   close(): void {

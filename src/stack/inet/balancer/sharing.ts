@@ -26,7 +26,7 @@ import {
 import type { VirtualService } from './virtual-service.ts'
 
 /** The part of a balancer that sharing needs. */
-interface Sharer {
+interface FlowSharingHost {
   readonly flows: Flows
   readonly now: number
   find(address: ArrayLike<number>, port: number, protocol: number): VirtualService | null
@@ -59,7 +59,7 @@ export interface SharedFlow {
 }
 
 /** @returns the pages that changed since the previous call */
-export function takeChangedPages({ flows }: Sharer): number[] {
+export function takeChangedPages({ flows }: FlowSharingHost): number[] {
   const { changedPages } = flows
   const changed: number[] = []
   for (let page = 0; page < changedPages.length; page++) if (changedPages[page] === 1) changed.push(page)
@@ -71,7 +71,7 @@ export function takeChangedPages({ flows }: Sharer): number[] {
  * @param isPlaced - list the open flows that are on the backend that the Maglev table picks, instead of the flows that
  * the table does not predict
  */
-export function sharedFlows(balancer: Sharer, page: number, isPlaced: boolean): SharedFlow[] {
+export function sharedFlows(balancer: FlowSharingHost, page: number, isPlaced: boolean): SharedFlow[] {
   const { words } = balancer.flows
   const shared: SharedFlow[] = []
   const end = Math.min(words.length, (page + 1) * PAGE_FLOWS * FLOW_WORDS)
@@ -108,7 +108,7 @@ export function sharedFlows(balancer: Sharer, page: number, isPlaced: boolean): 
 }
 
 /** Adopts another balancer's connections, if their backends exist here. @returns the number adopted */
-export function adoptFlows(balancer: Sharer, shared: readonly SharedFlow[]): number {
+export function adoptFlows(balancer: FlowSharingHost, shared: readonly SharedFlow[]): number {
   const { flows, now } = balancer
   const packet = new PacketAddresses()
   let count = 0

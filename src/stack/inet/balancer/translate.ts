@@ -16,7 +16,7 @@ import {
 import { OFFLOAD_CSUM_NEEDED } from '../../streams/mblk/mblk.ts'
 
 /** Overwrites one word. @returns the resulting change to the checksum sum */
-function exchange(bytes: Uint8Array, at: number, word: number): number {
+function rewriteWord(bytes: Uint8Array, at: number, word: number): number {
   const old = ~i32(bytes, at)
   putI32(bytes, at, word)
   return (old >>> 16) + (old & 0xffff) + (word >>> 16) + (word & 0xffff)
@@ -27,7 +27,7 @@ function exchange(bytes: Uint8Array, at: number, word: number): number {
  * word.
  * @returns the resulting change to the checksum sum
  */
-export function exchangeAddresses(
+export function rewriteAddresses(
   bytes: Uint8Array,
   at: number,
   family: number,
@@ -38,29 +38,29 @@ export function exchangeAddresses(
 ): number {
   if (family !== 4)
     return fold(
-      exchangeFour(bytes, at + IPV6_SOURCE, sources, source) +
-        exchangeFour(bytes, at + IPV6_SOURCE + 16, destinations, destination),
+      rewriteFourWords(bytes, at + IPV6_SOURCE, sources, source) +
+        rewriteFourWords(bytes, at + IPV6_SOURCE + 16, destinations, destination),
     )
-  const from = exchange(bytes, at + IPV4_SOURCE, sources[source + 3]!)
-  const change = fold(from + exchange(bytes, at + IPV4_SOURCE + 4, destinations[destination + 3]!))
+  const from = rewriteWord(bytes, at + IPV4_SOURCE, sources[source + 3]!)
+  const change = fold(from + rewriteWord(bytes, at + IPV4_SOURCE + 4, destinations[destination + 3]!))
   const field = at + IPV4_CHECKSUM
   putU16(bytes, field, ~fold((~u16(bytes, field) & 0xffff) + change))
   return change
 }
 
-const exchangeFour = (bytes: Uint8Array, at: number, words: Int32Array, word: number): number =>
-  exchange(bytes, at, words[word]!) +
-  exchange(bytes, at + 4, words[word + 1]!) +
-  exchange(bytes, at + 8, words[word + 2]!) +
-  exchange(bytes, at + 12, words[word + 3]!)
+const rewriteFourWords = (bytes: Uint8Array, at: number, words: Int32Array, word: number): number =>
+  rewriteWord(bytes, at, words[word]!) +
+  rewriteWord(bytes, at + 4, words[word + 1]!) +
+  rewriteWord(bytes, at + 8, words[word + 2]!) +
+  rewriteWord(bytes, at + 12, words[word + 3]!)
 
 /**
  * Overwrites the ports (source in the high 16 bits) and updates the transport checksum.
  * @param at - offset of the TCP or UDP header, contiguous through its checksum
  * @param offload - the message's offload flags
- * @param addresses - the result of {@link exchangeAddresses}
+ * @param addresses - the result of {@link rewriteAddresses}
  */
-export function exchangePorts(
+export function rewritePorts(
   bytes: Uint8Array,
   at: number,
   protocol: number,
@@ -68,7 +68,7 @@ export function exchangePorts(
   ports: number,
   addresses: number,
 ): void {
-  const change = exchange(bytes, at, ports)
+  const change = rewriteWord(bytes, at, ports)
   const field = at + (protocol === IPPROTO_UDP ? UDP_CSUM_OFFSET : TCP_CSUM_OFFSET)
   const checksum = u16(bytes, field)
   if ((offload & OFFLOAD_CSUM_NEEDED) !== 0) return putU16(bytes, field, fold(checksum + addresses))

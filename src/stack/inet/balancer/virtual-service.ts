@@ -1,7 +1,7 @@
 /** One virtual address with some ports of one protocol, and the backends that serve them. */
 import { type AddressWords, formatAddress, type IpAddress, parseAddress } from '../../base/address/address.ts'
 import { StackError } from '../../base/errors.ts'
-import { type Backends, GONE } from './backends.ts'
+import { type Backends, REMOVED_BACKEND } from './backends.ts'
 import type { Flows } from './flows.ts'
 import { MaglevTable, MEMBERS_MAX, slotOf, TABLE_SIZE, type TableMember } from './maglev.ts'
 
@@ -47,7 +47,8 @@ export interface MemberView {
 }
 
 /** A name that is the same on every balancer. */
-const nameOf = ({ address, port }: Pick<ServiceBackend, 'address' | 'port'>): string => `${address} ${port}`
+const backendKey = ({ address, port }: Pick<ServiceBackend, 'address' | 'port'>): string =>
+  `${address} ${port}`
 
 export class VirtualService {
   readonly address: IpAddress
@@ -108,18 +109,18 @@ export class VirtualService {
       throw new StackError('ERR_NO_BUFFERS', `a balanced service has at most ${MEMBERS_MAX} backends`)
     const { backends, numbers } = this
     const addresses = members.map(({ address }) => this.readMember(address))
-    const wanted = new Set(members.map(nameOf))
+    const wanted = new Set(members.map(backendKey))
     let isLoss = false
     for (const [name, number] of numbers) {
       if (wanted.has(name)) continue
-      this.flows.move(number, GONE)
+      this.flows.move(number, REMOVED_BACKEND)
       isLoss = true
       backends.remove(number)
       numbers.delete(name)
       delete this.names[number]
     }
-    const placed = members.map((member, index): TableMember => {
-      const name = nameOf(member)
+    const tableMembers = members.map((member, index): TableMember => {
+      const name = backendKey(member)
       let number = numbers.get(name)
       if (number === undefined) {
         number = backends.add(addresses[index]!, member.port)
@@ -130,18 +131,18 @@ export class VirtualService {
       this.names[number] = name
       if (member.isDead && backends.dead[number] === 0) isLoss = true
       backends.dead[number] = member.isDead ? 1 : 0
-      backends.doubted[number] = member.isDoubted ? 1 : 0
+      backends.suspect[number] = member.isDoubted ? 1 : 0
       return { name, number, weight: member.weight, share: member.share }
     })
     this.members = members
-    this.table.set(placed)
+    this.table.set(tableMembers)
     this.flows.changedPages.fill(1)
     this.onChange(isLoss)
   }
 
   /** Calls `onSilent` if the unresponsive backend belongs to this service. */
-  reportSilent(backend: number): void {
-    const member = this.members.find(each => this.numbers.get(nameOf(each)) === backend)
+  reportUnresponsive(backend: number): void {
+    const member = this.members.find(each => this.numbers.get(backendKey(each)) === backend)
     if (member !== undefined) this.onSilent(member.address, member.port)
   }
 
@@ -182,7 +183,7 @@ export class VirtualService {
     const counts = new Int32Array(this.backends.ports.length)
     for (const backend of this.table.slots) if (backend < counts.length) counts[backend]!++
     return this.members.map(member => {
-      const number = this.numbers.get(nameOf(member))!
+      const number = this.numbers.get(backendKey(member))!
       return {
         address: member.address,
         port: member.port,

@@ -19,12 +19,12 @@ export class ConnectionBuffers {
   unsentBytes = 0
   /** Bytes that the program has written and the protocol has not freed. */
   pendingBytes = 0
-  private readonly taken: Mblk[] = []
-  private readonly kept: Mblk[] = []
+  private readonly heldOutgoing: Mblk[] = []
+  private readonly heldIncoming: Mblk[] = []
 
   /** Whether the protocol holds all the messages that it may, in either direction. */
   get isAtLimit(): boolean {
-    return this.taken.length >= HELD_MAX || this.kept.length >= HELD_MAX
+    return this.heldOutgoing.length >= HELD_MAX || this.heldIncoming.length >= HELD_MAX
   }
 
   /** @param mp - consumed */
@@ -55,7 +55,7 @@ export class ConnectionBuffers {
   }
 
   take(maxBytes: number): Mblk | null {
-    const { taken } = this
+    const { heldOutgoing: taken } = this
     let message: Mblk | null = null
     let left = taken.length < HELD_MAX ? Math.floor(maxBytes) : 0
     for (let count = 0; count < JOINED_MAX && left > 0 && this.unsent !== null; count++) {
@@ -73,22 +73,22 @@ export class ConnectionBuffers {
   }
 
   keep(data: BorrowedMblk): Mblk | null {
-    const copy = this.kept.length < HELD_MAX && !data.dblk.arena.isLow ? dupmsg(data) : null
-    if (copy !== null) this.kept.push(lend(copy))
+    const copy = this.heldIncoming.length < HELD_MAX && !data.dblk.arena.isLow ? dupmsg(data) : null
+    if (copy !== null) this.heldIncoming.push(lend(copy))
     return copy
   }
 
   /** @returns false if the protocol does not hold the message */
   free(held: Mblk): boolean {
-    if (remove(this.taken, held)) this.pendingBytes -= messageBytes(held)
-    else if (!remove(this.kept, held)) return false
+    if (remove(this.heldOutgoing, held)) this.pendingBytes -= messageBytes(held)
+    else if (!remove(this.heldIncoming, held)) return false
     freeLent(held)
     return true
   }
 
   clear(): void {
     while (this.unsent !== null) freeLent(this.shift())
-    for (const list of [this.taken, this.kept]) for (const mp of list.splice(0)) freeLent(mp)
+    for (const list of [this.heldOutgoing, this.heldIncoming]) for (const mp of list.splice(0)) freeLent(mp)
     this.unsentBytes = this.pendingBytes = 0
   }
 }

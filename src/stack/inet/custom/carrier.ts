@@ -1,7 +1,14 @@
 /** The stream of IP or UDP below a user's protocol. Input comes from the run queue, never from within a send. */
 
-import { destinationOf, formatAddress, type IpAddress } from '../../base/address/address.ts'
-import { ASKED, declareCounters, PROTOCOL, plainCounters, SPLIT, TALLY } from '../../base/counter-classes.ts'
+import { formatAddress, type IpAddress, resolveDestination } from '../../base/address/address.ts'
+import {
+  declareCounters,
+  PROTOCOL,
+  plainCounters,
+  REQUESTED,
+  SPLIT,
+  TALLY,
+} from '../../base/counter-classes.ts'
 import type { Counters } from '../../base/counters.ts'
 import { StackError } from '../../base/errors.ts'
 import {
@@ -23,8 +30,8 @@ import { canputnext, getq } from '../../streams/queue.ts'
 import type { Runtime } from '../../streams/runtime.ts'
 import { Stream } from '../../streams/stream.ts'
 import { type ProtocolHost, protocolHosts } from '../../transport/custom.ts'
-import { nameText, type SocketName, socketNameOf } from '../../transport/names.ts'
-import { errorMeaning } from '../../transport/path-errors.ts'
+import { formatSocketName, type SocketName, socketNameOf } from '../../transport/names.ts'
+import { describePathError } from '../../transport/path-errors.ts'
 import * as unit from '../../transport/unitdata.ts'
 import { FAMILY, LOCAL, LOCAL_PORT, REMOTE, REMOTE_PORT } from '../../transport/unitdata.ts'
 import { freeLent } from './checks.ts'
@@ -38,7 +45,7 @@ export const COUNTERS = declareCounters({
   'send-dropped': SPLIT,
   'errors-in': TALLY,
   malformed: PROTOCOL,
-  'not-admitted': ASKED,
+  'not-admitted': REQUESTED,
   // The payload of datagrams, or that of connections without retransmissions.
   'bytes-in': TALLY,
   'bytes-out': TALLY,
@@ -80,7 +87,7 @@ export class WordPath {
   }
 
   [INSPECT](): string {
-    return `ProtocolPath { ${nameText(this.local)} to ${nameText(this.remote)} }`
+    return `ProtocolPath { ${formatSocketName(this.local)} to ${formatSocketName(this.remote)} }`
   }
 }
 
@@ -107,18 +114,18 @@ export class ProtocolCarrier {
   constructor(
     runtime: Runtime,
     name: string,
-    over: ProtocolClaim,
+    claim: ProtocolClaim,
     user: CarrierUser,
     counters = plainCounters(COUNTERS),
   ) {
     this.runtime = runtime
     this.host = protocolHosts.get(runtime)!
     this.counters = counters
-    this.protocol = 'ip' in over ? over.ip : 0
-    if ('ip' in over)
-      this.stream = Stream.open(runtime, 'ip', { name, options: { protocols: [over.ip], quotes: true } })
+    this.protocol = 'ip' in claim ? claim.ip : 0
+    if ('ip' in claim)
+      this.stream = Stream.open(runtime, 'ip', { name, options: { protocols: [claim.ip], quotes: true } })
     else {
-      this.stream = Stream.open(runtime, 'udp', { name, options: { bind: { port: over.udp } } })
+      this.stream = Stream.open(runtime, 'udp', { name, options: { bind: { port: claim.udp } } })
       const endpoint = this.stream.driverState as { port: number; wantsErrors: boolean }
       endpoint.wantsErrors = true
       this.port = endpoint.port
@@ -177,7 +184,7 @@ export class ProtocolCarrier {
 
   /** @param localPort - as in `NewFlow` @throws StackError `ERR_NETWORK_UNREACHABLE` */
   pathTo(address: IpAddress, port: number, local: IpAddress | null = null, localPort = 0): WordPath {
-    const remote = this.host.withZone(destinationOf(address, local))
+    const remote = this.host.withZone(resolveDestination(address, local))
     const source = this.host.sourceFor(remote, { protocol: IPPROTO_UDP, localPort, remotePort: port })
     if (source === null || (local ?? source).family !== remote.family)
       throw new StackError('ERR_NETWORK_UNREACHABLE', `no route to ${formatAddress(remote)}`)
@@ -205,6 +212,6 @@ export class ProtocolCarrier {
 }
 
 export function pathError(code: number): StackError {
-  const { error, text } = errorMeaning(code)
+  const { error, text } = describePathError(code)
   return new StackError(error, text)
 }

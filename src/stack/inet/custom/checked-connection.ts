@@ -7,16 +7,16 @@ import type { BorrowedMblk } from '../../streams/mblk/mblk.ts'
 import { INSPECT } from '../../streams/mblk/print.ts'
 import type { Runtime } from '../../streams/runtime.ts'
 import { type CloseReason, closeError } from '../../transport/close-reason.ts'
-import { nameText, type SocketName } from '../../transport/names.ts'
+import { formatSocketName, type SocketName } from '../../transport/names.ts'
 import type { ConnectionSettings } from '../../transport/settings.ts'
 import type { StateName } from '../../transport/states.ts'
 import { checkCallback, checkPayload, checkSize } from './checks.ts'
 import type { ProtocolRunner } from './guards.ts'
 import type { ProtocolTimer, TransportConnection } from './types.ts'
 
-const NOT_HELD =
+const NOT_HELD_TEXT =
   'the message is not from take or keep, or was freed. The stack frees the data of input itself'
-const AFTER_END = 'the data comes after deliverEnd, so it would be lost. Deliver all data before its end'
+const AFTER_END_TEXT = 'the data comes after deliverEnd, so it would be lost. Deliver all data before its end'
 
 /** The unchecked calls, and the state that the checks need. */
 interface ConnectionCore extends TransportConnection {
@@ -93,7 +93,7 @@ export class CheckedConnection implements TransportConnection {
     this.#accepts(this.keep, data) ? this.#core.keep(data) : null
 
   readonly free = (held: BorrowedMblk | null): void => {
-    if (held !== null && !this.#core.free(held)) this.#refuse(this.free, NOT_HELD)
+    if (held !== null && !this.#core.free(held)) this.#refuse(this.free, NOT_HELD_TEXT)
   }
 
   readonly deliver = (data: BorrowedMblk): boolean =>
@@ -126,7 +126,7 @@ export class CheckedConnection implements TransportConnection {
 
   [INSPECT](): string {
     const { local, remote, stateName } = this.#core
-    return `TransportConnection { ${nameText(local)} to ${nameText(remote)}, ${stateName} }`
+    return `TransportConnection { ${formatSocketName(local)} to ${formatSocketName(remote)}, ${stateName} }`
   }
 
   /** @returns false if the call must do nothing */
@@ -137,7 +137,7 @@ export class CheckedConnection implements TransportConnection {
     try {
       const size = checkPayload(call, data)
       if (call === this.send) checkSize(call, size, core.fragmentedMax)
-      else if (call === this.deliver && size > 0 && core.peerEnded) throw misuse(call, null, AFTER_END)
+      else if (call === this.deliver && size > 0 && core.peerEnded) throw misuse(call, null, AFTER_END_TEXT)
       return true
     } catch (error) {
       core.runner.refuse(error)

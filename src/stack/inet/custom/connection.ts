@@ -14,10 +14,10 @@ import { canputnext, holdq, qenable, releaseq } from '../../streams/queue.ts'
 import type { Runtime } from '../../streams/runtime.ts'
 import { HEAD_HIWAT } from '../../streams/stream-head.ts'
 import { type CloseReason, closeError } from '../../transport/close-reason.ts'
-import type { OwingConnections } from '../../transport/custom.ts'
+import type { UndeliveredScope } from '../../transport/custom.ts'
 import type { ConnectionEnd } from '../../transport/ends.ts'
 import type { SocketName } from '../../transport/names.ts'
-import { ERROR_TOO_BIG, errorMeaning } from '../../transport/path-errors.ts'
+import { describePathError, ERROR_TOO_BIG } from '../../transport/path-errors.ts'
 import * as tpi from '../../transport/primitives.ts'
 import { CONNECTION_SETTINGS, type ConnectionSettings, TCP_SETTINGS } from '../../transport/settings.ts'
 import type { StateName } from '../../transport/states.ts'
@@ -44,7 +44,7 @@ export interface CustomConnectionOwner {
   readonly options: unknown
   readonly framing: TransportFraming
   /** Connections that give way to new ones in a full table, oldest first. */
-  readonly expendable: Set<CustomConnection>
+  readonly evictable: Set<CustomConnection>
   settings(given: unknown, before: ConnectionSettings): ConnectionSettings
   retryLater(q: AnyQueue): void
   arrived(connection: CustomConnection): void
@@ -80,9 +80,9 @@ export class CustomConnection implements ConnectionEnd {
   /** Null before the program has accepted the connection, and after it has closed it. */
   private q: AnyQueue | null = null
   private isOpen = false
-  private isShut = false
+  private isShutDown = false
   private isOrphan = false
-  private isGone = false
+  private isDiscarded = false
   private isResetting = false
   private hasWarned = false
   private probes = 0
@@ -102,9 +102,9 @@ export class CustomConnection implements ConnectionEnd {
     this.local = { ...path.local, port: from }
     this.remote = { ...path.remote, port: to }
     this.header = new DataView(new ArrayBuffer(owner.framing.headerRoom))
-    this.runner = protocolRunner(this.runtime, 'transport', owner.definition, error => this.failed(error))
+    this.runner = protocolRunner(this.runtime, 'transport', owner.definition, error => this.onFault(error))
     this.timers = new TimerGroup(this.runtime)
-    this.deadline = this.timer(() => this.expired())
+    this.deadline = this.timer(() => this.onDeadline())
     this.wake = this.timer(() => this.serveWrite())
   }
 
@@ -136,29 +136,29 @@ export class CustomConnection implements ConnectionEnd {
     this.counters['packets-in']++
     this.softError = 0
     if (this.settings.keepAlive) this.restartKeepAlive()
-    if (!this.isGone) this.runner.call(this.handlers!, 'input', header, data)
+    if (!this.isDiscarded) this.runner.call(this.handlers!, 'input', header, data)
   }
 
   /** As in TCP, an ICMP error ends only a handshake (RFC 5927 §5.2). */
-  pathFailed(code: number): void {
+  onPathError(code: number): void {
     this.counters['errors-in']++
-    const isNews = code !== ERROR_TOO_BIG && this.softError === 0
+    const isFirstError = code !== ERROR_TOO_BIG && this.softError === 0
     if (code !== ERROR_TOO_BIG) this.softError = code
     if (this.handlers!.pathError) this.runner.call(this.handlers!, 'pathError', pathError(code))
-    if (!this.isOpen && errorMeaning(code).hard) this.end('unreachable')
-    else if (isNews && this.settings.troubleReports && this.q !== null && canputnext(this.q))
+    if (!this.isOpen && describePathError(code).hard) this.end('unreachable')
+    else if (isFirstError && this.settings.troubleReports && this.q !== null && canputnext(this.q))
       this.report(tpi.TROUBLE_IND)
   }
 
   /** The end of the data counts as one byte until the connection ends: only then is it known to have arrived. */
-  owed(by: OwingConnections): number {
+  owed(by: UndeliveredScope): number {
     const { pendingBytes } = this.buffers
     if (by === 'closed') return this.isOrphan ? pendingBytes : 0
-    if (this.isShut && this.reason === null) return pendingBytes + 1
+    if (this.isShutDown && this.reason === null) return pendingBytes + 1
     return by === 'all' ? pendingBytes : 0
   }
 
-  private failed(error: StackError): void {
+  private onFault(error: StackError): void {
     if (this.isResetting) return
     if (this.reason === null) this.error ??= error
     this.abort()
@@ -176,7 +176,7 @@ export class CustomConnection implements ConnectionEnd {
     else this.deadline.cancel()
   }
 
-  private expired(): void {
+  private onDeadline(): void {
     const { keepProbes, keepIntervalMs } = this.settings
     if (!this.isInUse || this.probes++ >= (keepProbes || TCP_SETTINGS.keepProbes))
       return this.abort('timed-out')
@@ -200,11 +200,11 @@ export class CustomConnection implements ConnectionEnd {
   }
 
   get writeEnded(): boolean {
-    return this.isShut && this.buffers.unsentBytes === 0
+    return this.isShutDown && this.buffers.unsentBytes === 0
   }
 
   send(data: BorrowedMblk | null): boolean {
-    if (this.isGone) return false
+    if (this.isDiscarded) return false
     const isSent = this.carrier.send(
       this.path,
       this.owner.framing.write(this.path, this.local.port, this.remote.port, this.header, data),
@@ -226,9 +226,9 @@ export class CustomConnection implements ConnectionEnd {
   }
 
   keep(data: BorrowedMblk): BorrowedMblk | null {
-    const kept = this.buffers.keep(data)
-    if (kept === null) this.warnAtLimit()
-    return kept
+    const held = this.buffers.keep(data)
+    if (held === null) this.warnAtLimit()
+    return held
   }
 
   /** A transport that forgets `free` would otherwise stall without a message. */
@@ -295,7 +295,7 @@ export class CustomConnection implements ConnectionEnd {
     this.buffers.clear()
     if (reason === 'done') {
       this.deadline.set(LINGER_MS)
-      this.owner.expendable.add(this)
+      this.owner.evictable.add(this)
     } else this.discard()
     if (this.q !== null) releaseq(this.q.other)
     this.report(tpi.DISCON_IND)
@@ -306,8 +306,8 @@ export class CustomConnection implements ConnectionEnd {
   }
 
   private discard(): void {
-    if (this.isGone) return
-    this.isGone = true
+    if (this.isDiscarded) return
+    this.isDiscarded = true
     this.timers.close()
     this.owner.forget(this)
   }
@@ -336,8 +336,8 @@ export class CustomConnection implements ConnectionEnd {
   get stateName(): StateName {
     if (this.reason !== null) return 'CLOSED'
     if (!this.isOpen) return 'SYN-SENT'
-    if (this.peerEnded) return this.isShut ? 'LAST-ACK' : 'CLOSE-WAIT'
-    return this.isShut ? 'FIN-WAIT-1' : 'ESTABLISHED'
+    if (this.peerEnded) return this.isShutDown ? 'LAST-ACK' : 'CLOSE-WAIT'
+    return this.isShutDown ? 'FIN-WAIT-1' : 'ESTABLISHED'
   }
 
   get messageRoom(): number {
@@ -357,8 +357,8 @@ export class CustomConnection implements ConnectionEnd {
   write(mp: Mblk): void {
     const { buffers } = this
     const down = this.q!.other
-    if (tpi.primitiveOf(mp) === tpi.ORDREL_REQ) this.isShut = true
-    if (mp.type === M_DATA && !this.isShut && this.reason === null) buffers.write(mp)
+    if (tpi.primitiveOf(mp) === tpi.ORDREL_REQ) this.isShutDown = true
+    if (mp.type === M_DATA && !this.isShutDown && this.reason === null) buffers.write(mp)
     else freemsg(mp)
     if (buffers.unsentBytes >= this.messageRoom || buffers.unsentBlocks >= SEND_BLOCKS) holdq(down)
     qenable(down)
@@ -367,7 +367,7 @@ export class CustomConnection implements ConnectionEnd {
   shutdownNow(): boolean {
     const down = this.q!.other
     if (down.stream.top.other.next !== down) return false
-    this.isShut = true
+    this.isShutDown = true
     qenable(down)
     return true
   }
@@ -390,7 +390,7 @@ export class CustomConnection implements ConnectionEnd {
     this.losesData ||= this.q!.stream.top.first?.type === M_DATA
     if (this.losesData) this.flush()
     this.q = null
-    this.isOrphan = this.isShut = true
+    this.isOrphan = this.isShutDown = true
     if (this.reason !== null) return
     if (this.losesData || (!this.isOpen && this.buffers.pendingBytes === 0)) return this.abort()
     this.deadline.set(TIMEOUT_MS)

@@ -2,7 +2,7 @@
 import { fold, sumBytes } from '../../base/checksum.ts'
 import { countByName } from '../../base/counters.ts'
 import { StackError } from '../../base/errors.ts'
-import { isBytes, locationIn, withLocation } from '../../base/user-code.ts'
+import { errorLocation, isBytes, withLocation } from '../../base/user-code.ts'
 import { IPPROTO_UDP } from '../../base/wire.ts'
 import { type Call, misuse, shown } from '../../checks/calls/misuse.ts'
 import { dupmsg } from '../../streams/mblk/alloc.ts'
@@ -32,7 +32,7 @@ import type {
 
 /** A node opens its links after its protocols. A link that takes longer than this is probably misspelt. */
 const LINK_WAIT_MS = 10_000
-const NEED_A_LINK = ['ERR_NOT_FOUND', 'ERR_NETWORK_UNREACHABLE', 'ERR_ADDR_NOT_AVAILABLE']
+const MISSING_LINK_CODES = ['ERR_NOT_FOUND', 'ERR_NETWORK_UNREACHABLE', 'ERR_ADDR_NOT_AVAILABLE']
 
 type Payload = BorrowedMblk | Uint8Array
 
@@ -107,7 +107,8 @@ export class DatagramVersion {
     let linkWait: ReturnType<TimerGroup['add']> | undefined
     const port: ProtocolPort = {
       runtime: carrier.runtime,
-      pathTo: (address, how = {}) => this.pathTo(address, typeof how === 'object' ? how : { port: how }),
+      pathTo: (address, pathOptions = {}) =>
+        this.pathTo(address, typeof pathOptions === 'object' ? pathOptions : { port: pathOptions }),
       send: (path, data) => this.send(port.send, path, data),
       payloadMax(path) {
         checkPath(port.payloadMax, path)
@@ -154,9 +155,9 @@ export class DatagramVersion {
 
   private pathTo(address: string, options: ProtocolPathOptions): ProtocolPath {
     try {
-      return this.paths.to(address, options, port => this.bind(port))
+      return this.paths.pathTo(address, options, port => this.bind(port))
     } catch (cause) {
-      const needsLink = cause instanceof StackError && NEED_A_LINK.includes(cause.code)
+      const needsLink = cause instanceof StackError && MISSING_LINK_CODES.includes(cause.code)
       const links = this.ip.interfaces.flatMap(link => (link === null || link.loopback ? [] : link))
       const down = links.find(({ up, name }) => !up && (options.link ?? name) === name)
       if (!needsLink || (links.length > 0 && down === undefined)) throw cause
@@ -167,10 +168,10 @@ export class DatagramVersion {
     }
   }
 
-  private bind(wanted: number): number {
+  private bind(requested: number): number {
     if (this.isClosed)
       throw new StackError('ERR_STREAM_CLOSED', `pathTo: ${this.runner.definition.name} has stopped`)
-    const port = this.ports.bind(wanted)
+    const port = this.ports.bind(requested)
     this.boundPorts.add(port)
     return port
   }
@@ -222,7 +223,7 @@ export class DatagramVersion {
       this.carrier.runtime.event(
         'warn',
         'protocol.no-link',
-        withLocation(problem, locationIn(definition, null)),
+        withLocation(problem, errorLocation(definition, null)),
       )
     }
   }

@@ -37,7 +37,7 @@ export class DatagramProtocol implements InstalledProtocol {
   private readonly watcher: () => void
   /** The links as the protocol knows them, as JSON. */
   private links = ''
-  private shown: object = {}
+  private shownOptions: object = {}
   private running: DatagramVersion | null = null
   /** The version that has failed, until another one runs. */
   private failed: DatagramVersion | null = null
@@ -54,8 +54,8 @@ export class DatagramProtocol implements InstalledProtocol {
     stream.push(this.module())
     this.timers = new TimerGroup(runtime)
     // IP is in the middle of a change when it tells of one.
-    const later = this.timers.add(() => this.followLinks())
-    this.watcher = () => void (later.armed || later.set(0))
+    const syncTimer = this.timers.add(() => this.syncLinks())
+    this.watcher = () => void (syncTimer.armed || syncTimer.set(0))
     this.ip.destinations.watchers.push(this.watcher)
   }
 
@@ -65,25 +65,25 @@ export class DatagramProtocol implements InstalledProtocol {
       this.halt(version),
     )
     const former = this.running
-    version.addresses.succeed(former?.addresses)
+    version.addresses.inheritFrom(former?.addresses)
     try {
       const handlers = definition.start(version.port, options.value as undefined)
       checkHandlers(version.runner, 'start', handlers, '{ input }')
       refuseUnusedHandlers(KINDS.protocol, definition, handlers)
       version.handlers = handlers
     } catch (error) {
-      version.addresses.giveBack()
+      version.addresses.returnInherited()
       version.close()
-      this.ports.keepOnly(former?.boundPorts)
+      this.ports.closeExcept(former?.boundPorts)
       throw protocolFault(runtime, version.runner, error, false)
     }
     this.stopVersion()
-    this.ports.keepOnly(version.boundPorts)
+    this.ports.closeExcept(version.boundPorts)
     this.running = version
     this.failed = null
     this.definition = definition
     if (this.endpoint !== null) this.endpoint.groups = version.memberships.all
-    this.shown = options.shown
+    this.shownOptions = options.shown
     this.links = ''
     this.watcher()
   }
@@ -91,15 +91,16 @@ export class DatagramProtocol implements InstalledProtocol {
   input(from: WordPath, data: Mblk, isUnicast: boolean): void {
     const { running } = this
     if (running === null) return this.failed?.port.count('dropped-module-fault')
-    if (!isUnicast && running.memberships.isElsewhere(from.words)) return running.port.count('not-joined')
+    if (!isUnicast && running.memberships.isJoinedOnOtherLink(from.words))
+      return running.port.count('not-joined')
     this.carrier.counters['bytes-in'] += messageBytes(data)
-    running.runner.call(running.handlers, 'input', this.paths.arrived(from, isUnicast), data)
+    running.runner.call(running.handlers, 'input', this.paths.incomingPath(from, isUnicast), data)
   }
 
   error(from: WordPath, code: number, quote: Mblk | null): void {
     const handlers = this.running?.handlers
     if (!handlers?.pathError) return
-    const path = this.paths.arrived(from, true)
+    const path = this.paths.incomingPath(from, true)
     this.running!.runner.run('pathError', () => handlers.pathError!(path, pathError(code), quote))
   }
 
@@ -108,7 +109,7 @@ export class DatagramProtocol implements InstalledProtocol {
     this.stopVersion()
     this.timers.close()
     if (watchers.includes(this.watcher)) watchers.splice(watchers.indexOf(this.watcher), 1)
-    this.ports.keepOnly()
+    this.ports.closeExcept()
     this.carrier.close()
   }
 
@@ -122,7 +123,7 @@ export class DatagramProtocol implements InstalledProtocol {
     this.running = null
     this.failed = version
     version.close()
-    this.ports.keepOnly()
+    this.ports.closeExcept()
     // `stop` may free what the stack does not know of. An error of it would only hide the first one.
     Promise.try(() => version.handlers.stop?.()).catch(() => {})
   }
@@ -143,10 +144,10 @@ export class DatagramProtocol implements InstalledProtocol {
     running?.close()
   }
 
-  private followLinks(): void {
+  private syncLinks(): void {
     const { running, links } = this
     if (running === null) return
-    running.runner.run('join', running.memberships.followLinks, running.memberships)
+    running.runner.run('join', running.memberships.syncLinks, running.memberships)
     if (this.running === null || !running.handlers.linksChanged) return
     this.links = JSON.stringify(linkAddresses(this.ip))
     if (this.links !== links) running.runner.call(running.handlers, 'linksChanged')
@@ -172,7 +173,7 @@ export class DatagramProtocol implements InstalledProtocol {
     const groups = running?.memberships.all.map(({ text, link }) => (link === 0 ? `${text} (no link)` : text))
     const held = running?.addresses.all
     return {
-      ...this.shown,
+      ...this.shownOptions,
       ...(this.failed ? { stopped: 'it has failed' } : {}),
       ...running?.runner.check('describe', running.handlers.describe?.()),
       ...(groups?.length ? { groups } : {}),

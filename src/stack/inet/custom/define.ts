@@ -3,9 +3,9 @@
 import { StackError } from '../../base/errors.ts'
 import { readOptions } from '../../base/module-options.ts'
 import { sharedTable } from '../../base/shared-table.ts'
-import { isInSiteFile, locationIn, noteSite, thrownMessage, withLocation } from '../../base/user-code.ts'
+import { errorLocation, isInSiteFile, recordSite, thrownMessage, withLocation } from '../../base/user-code.ts'
 import { IPPROTO_UDP, NH_DESTINATION, NH_FRAGMENT, NH_NONE, NH_ROUTING } from '../../base/wire.ts'
-import { endReplaced } from '../../checks/code-failure.ts'
+import { clearReplacedFailures } from '../../checks/code-failure.ts'
 import { madeFrom } from '../../checks/declaration.ts'
 import { checkDefinition, refusal } from '../../checks/definition.ts'
 import { KINDS, type Kind, type KindName } from '../../checks/kinds.ts'
@@ -92,7 +92,7 @@ export function defineProtocol(
   definition: ProtocolDefinition | SocketProtocolDefinition,
 ): Installable<'protocol', object> {
   check(KINDS.protocol, definition)
-  noteSite(definition, defineProtocol)
+  recordSite(definition, defineProtocol)
   if (hasSockets(definition)) {
     checkSockets(definition)
     return installable('protocol', definition, runtime => new SocketProtocol(runtime, definition))
@@ -132,7 +132,7 @@ export function defineTransport<Options = void>(given: TransportDefinition<Optio
     )
   if (!Array.isArray(definition.settings ?? []))
     throw new StackError('ERR_BAD_ARGUMENT', `${name}: settings is a list of names, such as ['cork']`)
-  noteSite(definition, defineTransport)
+  recordSite(definition, defineTransport)
   return installable('transport', definition, runtime => new TransportMultiplexor(runtime, definition))
 }
 
@@ -140,11 +140,15 @@ function check(kind: Kind, definition: Definition): void {
   checkDefinition(kind, definition)
   const { name } = definition
   if (name === 'tcp') throw refusal(kind, name, 'it needs a name of its own')
-  const over = fields(`${name}: over`, definition.over, ['ip', 'udp'])
-  if (Object.keys(over).length !== 1) throw refusal(kind, name, 'over is { ip: NUMBER } or { udp: PORT }')
-  if ('udp' in over) integer(name, 'over.udp', over['udp'], 1, 65_535)
-  else if (EXTENSION_HEADERS.includes(integer(name, 'over.ip', over['ip'], 1, 254)))
-    throw refusal(kind, name, `${over['ip']} is an extension header of IPv6; 253 and 254 are for experiments`)
+  const claim = fields(`${name}: over`, definition.over, ['ip', 'udp'])
+  if (Object.keys(claim).length !== 1) throw refusal(kind, name, 'over is { ip: NUMBER } or { udp: PORT }')
+  if ('udp' in claim) integer(name, 'over.udp', claim['udp'], 1, 65_535)
+  else if (EXTENSION_HEADERS.includes(integer(name, 'over.ip', claim['ip'], 1, 254)))
+    throw refusal(
+      kind,
+      name,
+      `${claim['ip']} is an extension header of IPv6; 253 and 254 are for experiments`,
+    )
 }
 
 const hasSockets = (definition: Definition): definition is SocketProtocolDefinition =>
@@ -176,13 +180,14 @@ function installable<Name extends 'protocol' | 'transport', D extends Definition
     ...driver,
     kind,
     definition,
-    checkOptions: (given: unknown) => void optionsOf(definition, given),
-    install: (runtime: Runtime, how = {}) => install(runtime, kind, definition, claim, how),
+    checkOptions: (given: unknown) => void parseOptions(definition, given),
+    install: (runtime: Runtime, installOptions = {}) =>
+      install(runtime, kind, definition, claim, installOptions),
   })
 }
 
 /** @throws StackError `ERR_BAD_CONFIG` */
-function optionsOf(definition: Definition, given: unknown): ProtocolOptions {
+function parseOptions(definition: Definition, given: unknown): ProtocolOptions {
   try {
     return readOptions(`protocols.${definition.name}`, given, reader => ({
       value: refusePromise('protocol', definition, 'options', definition.options?.(reader)),
@@ -191,7 +196,7 @@ function optionsOf(definition: Definition, given: unknown): ProtocolOptions {
   } catch (cause) {
     const isRefusal = (cause as StackError | null)?.code === 'ERR_BAD_CONFIG'
     const text = `${isRefusal ? '' : `protocols.${definition.name}: `}${thrownMessage(cause)}`
-    const location = locationIn(definition, isInSiteFile(definition, cause) ? cause : null)
+    const location = errorLocation(definition, isInSiteFile(definition, cause) ? cause : null)
     throw new StackError('ERR_BAD_CONFIG', withLocation(text, location), { cause })
   }
 }
@@ -219,10 +224,10 @@ function install(
   kind: KindName,
   definition: Definition,
   claim: (runtime: Runtime) => InstalledProtocol,
-  how: unknown,
+  installOptions: unknown,
 ): void {
   const { name, over } = definition
-  const asked = fields('install', how, ['options'])
+  const checked = fields('install', installOptions, ['options'])
   const host = protocolHosts.get(runtime)
   if (host === undefined) throw new StackError('ERR_NOT_SUPPORTED', `${name} needs a running stack with IP`)
   const { installed } = host
@@ -232,11 +237,11 @@ function install(
   checkInstall(runtime, definition)
   const replaced = replacedProtocol(host, kind, definition)
   if (replaced === 'unused') return reportUnused(runtime, host.replace, definition)
-  const options = optionsOf(definition, asked['options'])
+  const options = parseOptions(definition, checked['options'])
   if (former !== undefined) {
     former.use(definition, options)
     owners.set(former, owner)
-    return endReplaced(runtime, kind, definition, true)
+    return clearReplacedFailures(runtime, kind, definition, true)
   }
   let protocol: InstalledProtocol | undefined
   try {
@@ -251,7 +256,7 @@ function install(
     const taken = 'ip' in over ? `IP protocol ${over.ip}` : `UDP port ${over.udp}`
     throw new StackError(
       'ERR_ADDR_IN_USE',
-      withLocation(`${name}: ${taken} is taken`, locationIn(definition, null)),
+      withLocation(`${name}: ${taken} is taken`, errorLocation(definition, null)),
       {
         cause,
         hint: 'change its "over"',

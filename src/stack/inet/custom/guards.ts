@@ -3,9 +3,9 @@
 import { StackError } from '../../base/errors.ts'
 import type { Instant } from '../../base/time.ts'
 import { Timer } from '../../base/timers.ts'
-import { locationIn, resultError, thrownMessage, withLocation } from '../../base/user-code.ts'
+import { errorLocation, resultError, thrownMessage, withLocation } from '../../base/user-code.ts'
 import { misuse, shown } from '../../checks/calls/misuse.ts'
-import { recordFailure, traceOf } from '../../checks/code-failure.ts'
+import { formatTrace, recordFailure } from '../../checks/code-failure.ts'
 import { HookRunner } from '../../checks/runner.ts'
 import type { Runtime } from '../../streams/runtime.ts'
 import type { ProtocolDefinition, ProtocolTimer } from './types.ts'
@@ -26,15 +26,15 @@ export function protocolFault(
   isRunning = true,
 ): StackError {
   const { name: module, over } = definition
-  const [reason, place] = [thrownMessage(cause), locationIn(definition, cause)]
-  const fault = { kind, module, stream: 'ip' in over ? 'ip' : 'udp', reason, place }
+  const [reason, location] = [thrownMessage(cause), errorLocation(definition, cause)]
+  const fault = { kind, module, stream: 'ip' in over ? 'ip' : 'udp', reason, place: location }
   recordFailure(
     runtime,
     { ...fault, source: isRunning ? definition : null },
-    `${module} threw: ${traceOf(cause)}`,
+    `${module} threw: ${formatTrace(cause)}`,
     cause,
   )
-  return new StackError('ERR_MODULE_FAULT', withLocation(`${module} failed: ${reason}`, place), { cause })
+  return new StackError('ERR_MODULE_FAULT', withLocation(`${module} failed: ${reason}`, location), { cause })
 }
 
 /** @param onFault - gets the error for the program, once the failure is recorded */

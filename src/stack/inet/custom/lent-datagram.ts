@@ -2,7 +2,7 @@
 import { hasZone, LINK_LOCAL_WORD } from '../../base/address/zone.ts'
 import { addSum } from '../../base/checksum.ts'
 import { StackError } from '../../base/errors.ts'
-import { mustBeWhole } from '../../checks/calls/arguments.ts'
+import { mustBeInteger } from '../../checks/calls/arguments.ts'
 import { misuse } from '../../checks/calls/misuse.ts'
 import { lend } from '../../checks/lend.ts'
 import { dupmsg } from '../../streams/mblk/alloc.ts'
@@ -11,7 +11,7 @@ import { adjmsg, dropEmptyHead, messageBytes } from '../../streams/mblk/message.
 import { sumMessage } from '../../streams/mblk/sum.ts'
 import { type SocketName, socketNameOf } from '../../transport/names.ts'
 import { FAMILY, LOCAL, LOCAL_PORT, REMOTE, REMOTE_PORT } from '../../transport/unitdata.ts'
-import { PORTS_BYTES } from '../udp/own-format.ts'
+import { PORTS_BYTES } from '../udp/custom-format.ts'
 import { pseudoHeaderSum } from '../wire/udp.ts'
 import { freeLent } from './checks.ts'
 import { LentHeader } from './lent-header.ts'
@@ -130,7 +130,7 @@ export class LentDatagram implements SocketDatagram {
     const control = this.current()
     const { bytes } = this
     const { packet } = this.header
-    mustBeWhole(this.checksum, 'the number of covered bytes', coveredBytes, bytes, this.total)
+    mustBeInteger(this.checksum, 'the number of covered bytes', coveredBytes, bytes, this.total)
     if (coveredBytes !== this.summedTo)
       this.payloadSum = sumMessage(control.cont!, bytes, coveredBytes - bytes)
     this.summedTo = coveredBytes
@@ -148,7 +148,7 @@ export class LentDatagram implements SocketDatagram {
   trim(size: number): void {
     const data = this.current().cont!
     if (!this.isIncoming) throw misuse(this.trim, null, 'only a received datagram can be trimmed')
-    mustBeWhole(this.trim, 'the size', size, this.bytes, this.total)
+    mustBeInteger(this.trim, 'the size', size, this.bytes, this.total)
     if (size === this.total) return
     adjmsg(data, size - this.total)
     this.total = size

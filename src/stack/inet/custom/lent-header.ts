@@ -22,7 +22,7 @@ export class LentHeader extends DataView<ArrayBuffer> {
 
 type Getter = (this: LentHeader, offset: number, isLittleEndian?: boolean) => unknown
 
-function expired(name: string, getter: Getter): StackError {
+function expiredError(name: string, getter: Getter): StackError {
   const text = `header.${name}: a header is valid only until the handler returns; keep the values that you need`
   const error = new StackError('ERR_MODULE_FAULT', text)
   Error.captureStackTrace(error, getter)
@@ -33,7 +33,7 @@ for (const name of Object.getOwnPropertyNames(DataView.prototype).filter(key => 
   const read: Getter = Reflect.get(DataView.prototype, name)
   const bytes = Number(/\d+/.exec(name)) / 8
   const value: Getter = function (offset, isLittleEndian) {
-    if (!this.isLent) throw expired(name, value)
+    if (!this.isLent) throw expiredError(name, value)
     if (offset + bytes > this.size)
       throw new RangeError(`header.${name}(${offset}): the header has ${this.size} bytes`)
     return read.call(this, offset, isLittleEndian)

@@ -1,12 +1,12 @@
 /** A listener of a user's transport. */
 import { type IpAddress, isUnspecified, sameAddress } from '../../base/address/address.ts'
 import type { AnyQueue } from '../../streams/module.ts'
-import { Arrivals } from '../../transport/arrivals.ts'
+import { AcceptQueue } from '../../transport/accept-queue.ts'
 import type { ListeningEnd } from '../../transport/ends.ts'
 import type { KernelPorts } from '../../transport/kernel-ports.ts'
 import { type SocketName, socketNameOf } from '../../transport/names.ts'
 import type { ConnectionSettings } from '../../transport/settings.ts'
-import type { ListenOrder } from '../../transport/socket-requests.ts'
+import type { ListenParams } from '../../transport/socket-requests.ts'
 import type { CustomConnection, CustomConnectionOwner } from './connection.ts'
 
 type ListenerOwner = CustomConnectionOwner & {
@@ -14,15 +14,15 @@ type ListenerOwner = CustomConnectionOwner & {
   readonly kernelPorts: KernelPorts | null
 }
 
-export class CustomListening extends Arrivals<CustomConnection> implements ListeningEnd {
+export class CustomListening extends AcceptQueue<CustomConnection> implements ListeningEnd {
   readonly isOpen = true
   readonly error = null
   readonly local: SocketName
-  readonly order: ListenOrder
+  readonly order: ListenParams
   settings: ConnectionSettings
   private readonly owner: ListenerOwner
 
-  constructor(q: AnyQueue, owner: ListenerOwner, order: ListenOrder) {
+  constructor(q: AnyQueue, owner: ListenerOwner, order: ListenParams) {
     super(q, () => owner.retryLater(q))
     this.owner = owner
     this.order = order

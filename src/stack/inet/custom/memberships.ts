@@ -45,7 +45,7 @@ export class Memberships {
     if (this.all.length >= MEMBERSHIPS_MAX)
       throw new StackError('ERR_NO_BUFFERS', `join: the protocol is in ${MEMBERSHIPS_MAX} groups already`)
     this.all.push({ link: 0, group, sources: null, linkName, text: `${text} on ${linkName}` })
-    this.followLinks()
+    this.syncLinks()
   }
 
   leave(text: string, linkName: string): void {
@@ -58,7 +58,7 @@ export class Memberships {
   }
 
   /** Joins on the links that have appeared. @throws StackError `ERR_NO_BUFFERS` at the stack's limit of groups */
-  followLinks(): void {
+  syncLinks(): void {
     for (const member of this.all) {
       if (member.link !== 0) continue
       member.link = this.ip.interfaces.find(each => each?.name === member.linkName)?.index ?? 0
@@ -67,7 +67,7 @@ export class Memberships {
   }
 
   /** True for a datagram to a group that the protocol has joined, but only on other links. @param w - of its path */
-  isElsewhere(w: Int32Array): boolean {
+  isJoinedOnOtherLink(w: Int32Array): boolean {
     let isJoined = false
     for (let i = 0; i < this.all.length; i++) {
       const { group, link } = this.all[i]!

@@ -16,7 +16,7 @@ import type { AnyDriver, AnyQueue } from '../../streams/module.ts'
 import { qenable } from '../../streams/queue.ts'
 import type { Runtime } from '../../streams/runtime.ts'
 import { addressArgument } from '../../transport/arguments.ts'
-import type { InstalledProtocol, OwingConnections, ProtocolOptions } from '../../transport/custom.ts'
+import type { InstalledProtocol, ProtocolOptions, UndeliveredScope } from '../../transport/custom.ts'
 import { chooseEphemeral } from '../../transport/ephemeral-ports.ts'
 import {
   kernelPorts as allKernelPorts,
@@ -58,7 +58,7 @@ class PathTable extends TupleTable {
     const at = this.allocate()
     this.words.set(connection.path.words.subarray(REMOTE, LOCAL + 4), at)
     this.words[at + REC_PORTS] = portsOf(connection.path)
-    this.enter(at)
+    this.insert(at)
     this.connections.set(at, connection)
     return connection
   }
@@ -79,7 +79,7 @@ export class TransportMultiplexor implements InstalledProtocol, CustomConnection
   readonly framing: TransportFraming
   readonly counters: ProtocolCarrier['counters']
   readonly listeners = new Set<CustomListening>()
-  readonly expendable = new Set<CustomConnection>()
+  readonly evictable = new Set<CustomConnection>()
   readonly address = addressArgument
   private readonly runtime: Runtime
   private readonly carrier: ProtocolCarrier
@@ -115,7 +115,7 @@ export class TransportMultiplexor implements InstalledProtocol, CustomConnection
     this.runner = protocolRunner(this.runtime, 'transport', definition)
   }
 
-  owed(by: OwingConnections): number {
+  owed(by: UndeliveredScope): number {
     return [...this.table.connections.values()].reduce((sum, each) => sum + each.owed(by), 0)
   }
 
@@ -158,7 +158,7 @@ export class TransportMultiplexor implements InstalledProtocol, CustomConnection
 
   error(path: WordPath, code: number): void {
     const connection = this.table.get(path)
-    if (connection?.reason === null) connection.pathFailed(code)
+    if (connection?.reason === null) connection.onPathError(code)
   }
 
   private read(path: WordPath, data: Mblk): LentHeader | null {
@@ -180,7 +180,7 @@ export class TransportMultiplexor implements InstalledProtocol, CustomConnection
   private admit(listener: CustomListening, path: WordPath, from: number, header: DataView, data: Mblk): void {
     if (listener.isFull || !this.makeRoom()) return void this.counters['not-admitted']++
     const connection = new CustomConnection(this, this.carrier, path.copy(), listener.local.port, from)
-    this.expendable.add(this.table.add(connection))
+    this.evictable.add(this.table.add(connection))
     connection.start(listener.settings, null)
     connection.input(header, data)
     connection.serveWrite()
@@ -192,14 +192,14 @@ export class TransportMultiplexor implements InstalledProtocol, CustomConnection
   }
 
   private makeRoom(): boolean {
-    if (this.table.size >= CONNECTIONS_MAX) this.expendable.values().next().value?.abort()
+    if (this.table.size >= CONNECTIONS_MAX) this.evictable.values().next().value?.abort()
     return this.table.size < CONNECTIONS_MAX
   }
 
   // ---- calls of connections
 
   arrived(connection: CustomConnection): void {
-    this.expendable.delete(connection)
+    this.evictable.delete(connection)
     const listener = this.listenerAt(connection.path, connection.local.port)
     // The backlog was checked when the handshake began; a burst may exceed it, within the table's bound.
     if (listener === undefined) connection.abort()
@@ -208,7 +208,7 @@ export class TransportMultiplexor implements InstalledProtocol, CustomConnection
 
   forget(connection: CustomConnection): void {
     this.table.delete(connection.path)
-    this.expendable.delete(connection)
+    this.evictable.delete(connection)
     if (connection.carrier !== this.carrier) connection.carrier.close()
   }
 
@@ -238,7 +238,7 @@ export class TransportMultiplexor implements InstalledProtocol, CustomConnection
       // A filter admits the peer to a client's port, so no listener may be there.
       return this.table.get(path) !== undefined || this.listenerAt(path, port) !== undefined
     }
-    const port = carrier.port || this.freePort(localPort, isTaken)
+    const port = carrier.port || this.findFreePort(localPort, isTaken)
     const { kernelPorts } = this
     if (kernelPorts !== null && localPort !== 0) checkWithKernel(kernelPorts, source ?? UNSPECIFIED_V6, port)
     path.words[LOCAL_PORT] = port
@@ -254,23 +254,23 @@ export class TransportMultiplexor implements InstalledProtocol, CustomConnection
     const address = isUnspecified(order.address) ? order.address : this.ownAddress(order.address)
     if (this.listeners.size >= LISTENERS_MAX)
       throw new StackError('ERR_NO_BUFFERS', `${this.definition.name} has ${LISTENERS_MAX} listeners`)
-    let made!: CustomListening
-    this.freePort(order.port, port => {
-      made = new CustomListening(q, this, { ...order, address, port })
+    let listening!: CustomListening
+    this.findFreePort(order.port, port => {
+      listening = new CustomListening(q, this, { ...order, address, port })
       return [...this.listeners].some(
-        other => other.covers(address, port) || made.covers(other.order.address, other.order.port),
+        other => other.covers(address, port) || listening.covers(other.order.address, other.order.port),
       )
     })
     const { kernelPorts } = this
     if (kernelPorts !== null)
-      takeFromKernel(kernelPorts, 'listen', made, {
+      takeFromKernel(kernelPorts, 'listen', listening, {
         protocol: 'tcp',
         address,
         ipv6Only: order.ipv6Only,
-        port: made.order.port,
+        port: listening.order.port,
       })
-    this.listeners.add(made)
-    return made
+    this.listeners.add(listening)
+    return listening
   }
 
   /** Null unless this transport replaces TCP below a kernel. */
@@ -285,8 +285,8 @@ export class TransportMultiplexor implements InstalledProtocol, CustomConnection
     return from.take()!.attach(q)
   }
 
-  private freePort(wanted: number, isTaken: (port: number) => boolean): number {
-    const port = wanted || chooseEphemeral(this.runtime.identity, this.carrier.host.ports, isTaken)
+  private findFreePort(requested: number, isTaken: (port: number) => boolean): number {
+    const port = requested || chooseEphemeral(this.runtime.identity, this.carrier.host.ports, isTaken)
     if (port === 0)
       throw new StackError('ERR_ADDR_IN_USE', `every ephemeral port of ${this.definition.name} is in use`)
     if (isTaken(port))

@@ -1,5 +1,5 @@
 /** The paths of a protocol without connections: those on which datagrams arrived, and those that it asks for. */
-import { destinationOf, formatAddress, type IpAddress, isMulticast } from '../../base/address/address.ts'
+import { formatAddress, type IpAddress, isMulticast, resolveDestination } from '../../base/address/address.ts'
 import { LINK_LOCAL_WORD } from '../../base/address/zone.ts'
 import { StackError } from '../../base/errors.ts'
 import { addressArgument, fields, flag, integer } from '../../transport/arguments.ts'
@@ -55,7 +55,7 @@ export class DatagramPaths {
   /** The local UDP port; 0 directly over IP. */
   private readonly port: number
   /** The paths that handlers have got, by hash. They never change, so a protocol may keep them. */
-  private readonly known = new Array<DatagramPath | undefined>(PATHS_MAX)
+  private readonly cache = new Array<DatagramPath | undefined>(PATHS_MAX)
 
   constructor(ip: Ip, protocol: number, port: number) {
     this.ip = ip
@@ -64,10 +64,10 @@ export class DatagramPaths {
   }
 
   /** @param from - overwritten by the next datagram, so an answer on it would go to another peer */
-  arrived(from: WordPath, isUnicast: boolean): DatagramPath {
+  incomingPath(from: WordPath, isUnicast: boolean): DatagramPath {
     const at = from.hash() & (PATHS_MAX - 1)
     const link = this.ip.interfaces[from.words[INTERFACE]!]?.name ?? null
-    const known = this.known[at]
+    const known = this.cache[at]
     if (known?.equals(from) && known.link === link && known.isUnicast === isUnicast) return known
     const path = new DatagramPath()
     path.words.set(from.words)
@@ -75,7 +75,7 @@ export class DatagramPaths {
     path.isUnicast = isUnicast
     // An answer is routed, and has the default hop limit and traffic class. A group's address is no source for it.
     path.out.words.set(from.words.subarray(0, isUnicast ? INTERFACE : LOCAL))
-    this.known[at] = path
+    this.cache[at] = path
     return path
   }
 
@@ -83,13 +83,13 @@ export class DatagramPaths {
    * @param bind - binds a source port, and returns its number
    * @throws StackError `ERR_NETWORK_UNREACHABLE`, `ERR_NOT_FOUND`, `ERR_ADDR_NOT_AVAILABLE`, `ERR_BAD_ARGUMENT`
    */
-  to(address: string, options: ProtocolPathOptions, bind: (port: number) => number): DatagramPath {
+  pathTo(address: string, options: ProtocolPathOptions, bind: (port: number) => number): DatagramPath {
     const { ip } = this
     const given = fields('pathTo', options, OPTIONS)
     const port = integer('pathTo', 'port', given['port'] ?? this.port, 0, 65_535)
     let link = options.link === undefined ? null : findInterface(ip, options.link)
     const source = options.source === undefined ? null : this.ownAddress(options.source, link)
-    const remote = this.zoned(destinationOf(addressArgument('pathTo', address), source), link)
+    const remote = this.withZone(resolveDestination(addressArgument('pathTo', address), source), link)
     if (source !== null && source.family !== remote.family)
       throw new StackError('ERR_BAD_ADDRESS', `pathTo: ${options.source} and ${address} are of two families`)
     const isGroup = isMulticast(remote)
@@ -165,14 +165,14 @@ export class DatagramPaths {
     )
   }
 
-  private zoned(address: IpAddress, link: IpInterface | null): IpAddress {
+  private withZone(address: IpAddress, link: IpInterface | null): IpAddress {
     const [w0, w1, w2, w3] = address.words
     if (link === null || w0 !== LINK_LOCAL_WORD || w1 !== 0) return withZone(this.ip, address)
     return { family: 6, words: [w0, link.zone, w2, w3] }
   }
 
   private ownAddress(text: string, link: IpInterface | null): IpAddress {
-    const address = this.zoned(addressArgument('pathTo', text), link)
+    const address = this.withZone(addressArgument('pathTo', text), link)
     if (isOwnAddress(this.ip, address)) return address
     throw new StackError(
       'ERR_ADDR_NOT_AVAILABLE',

@@ -34,11 +34,16 @@ export const REJECTIONS: Readonly<Record<ProtocolRejection, number>> = {
 
 /** The second word of an address as it is on the wire, without a zone. */
 const secondWord = (words: Int32Array, at: number): number => (hasZone(words[at]!) ? 0 : words[at + 1]!)
-const halves = (word: number): number => (word >>> 16) + (word & 0xffff)
+const sumHalves = (word: number): number => (word >>> 16) + (word & 0xffff)
 
 function addressSum(words: Int32Array, at: number): number {
-  if (words[FAMILY] === 4) return halves(words[at + 3]!)
-  return halves(words[at]!) + halves(secondWord(words, at)) + halves(words[at + 2]!) + halves(words[at + 3]!)
+  if (words[FAMILY] === 4) return sumHalves(words[at + 3]!)
+  return (
+    sumHalves(words[at]!) +
+    sumHalves(secondWord(words, at)) +
+    sumHalves(words[at + 2]!) +
+    sumHalves(words[at + 3]!)
+  )
 }
 
 /** The folded sum of the pseudo-header (RFC 768, RFC 8200 §8.1). @param words - of a path */

@@ -14,8 +14,8 @@ import { ERROR_MODULE_FAULT, ERROR_NO_BUFFERS } from '../../transport/path-error
 import { groupsOf } from '../ip/addresses/group-choice.ts'
 import { linkAddresses } from '../ip/control.ts'
 import type { Ip } from '../ip/ip.ts'
+import { type HeaderCode, PORTS_BYTES, SocketFormat } from '../udp/custom-format.ts'
 import { datagramMultiplexor, type UdpControl, type UdpLinkOptions } from '../udp/module.ts'
-import { type HeaderCode, PORTS_BYTES, SocketFormat } from '../udp/own-format.ts'
 import { checkCallback } from './checks.ts'
 import { checkHandlers, type ProtocolRunner, protocolFault, protocolRunner, TimerGroup } from './guards.ts'
 import { LentDatagram } from './lent-datagram.ts'
@@ -28,7 +28,7 @@ const REASONS_MAX = 32
 const REASON = /^(?!.*-(in|out)$)[a-z][a-z0-9-]{0,31}$/
 
 /** The calls that only a protocol without `sockets` has, by what to use instead. */
-const INSTEAD = {
+const ALTERNATIVES = {
   'send on a socket': ['pathTo', 'send', 'payloadMax'],
   'use datagram.checksum()': ['checksum', 'verifyChecksum'],
   'the stack answers for closed ports': ['reject'],
@@ -37,17 +37,17 @@ const INSTEAD = {
   'let a service add the route': ['addRoute', 'removeRoute'],
 }
 const REFUSED_CALLS: object = Object.fromEntries(
-  Object.entries(INSTEAD).flatMap(([instead, calls]) =>
+  Object.entries(ALTERNATIVES).flatMap(([alternative, calls]) =>
     calls.map(call => {
       const refuse = (): never => {
-        throw new StackError('ERR_NOT_SUPPORTED', `a protocol with "sockets" has no ${call}; ${instead}`)
+        throw new StackError('ERR_NOT_SUPPORTED', `a protocol with "sockets" has no ${call}; ${alternative}`)
       }
       return [call, refuse]
     }),
   ),
 )
 
-interface Running {
+interface RunningVersion {
   readonly handlers: SocketProtocolHandlers
   readonly timers: TimerGroup
   readonly runner: ProtocolRunner
@@ -65,7 +65,7 @@ export class SocketProtocol implements InstalledProtocol, HeaderCode {
   /** One for each handler on the call stack, since a handler may send on a socket. */
   private readonly datagrams: LentDatagram[] = []
   private depth = 0
-  private running: Running | null = null
+  private running: RunningVersion | null = null
 
   /** @throws StackError `ERR_ADDR_IN_USE` */
   constructor(runtime: Runtime, definition: SocketProtocolDefinition) {
@@ -86,7 +86,7 @@ export class SocketProtocol implements InstalledProtocol, HeaderCode {
     this.format = new SocketFormat(ip, udp, over.ip, sockets.headerBytes, this)
     udp.format = this.format
     udp.ports = host.ports
-    udp.hasPortsOfUdp = replacesUdp
+    udp.sharesUdpPorts = replacesUdp
     this.counters = udp.counters
     const sources = { ...host, links: () => linkAddresses(ip) }
     this.control.link(this.below, { sources, groups: groupsOf(ip) } satisfies UdpLinkOptions)
@@ -123,7 +123,7 @@ export class SocketProtocol implements InstalledProtocol, HeaderCode {
     }
   }
 
-  private lendOut(mp: Mblk, isIncoming: boolean): LentDatagram {
+  private lendDatagram(mp: Mblk, isIncoming: boolean): LentDatagram {
     const { over, sockets } = this.definition
     const datagram = (this.datagrams[this.depth++] ??= new LentDatagram(
       over.ip,
@@ -135,7 +135,7 @@ export class SocketProtocol implements InstalledProtocol, HeaderCode {
 
   write(mp: Mblk): number {
     const { handlers, runner } = this.running!
-    const datagram = this.lendOut(mp, false)
+    const datagram = this.lendDatagram(mp, false)
     try {
       refusePromise('protocol', runner.definition, 'write', handlers.write(datagram.header, datagram))
       datagram.store()
@@ -152,7 +152,7 @@ export class SocketProtocol implements InstalledProtocol, HeaderCode {
 
   read(mp: Mblk): boolean {
     const { handlers, runner } = this.running!
-    const datagram = this.lendOut(mp, true)
+    const datagram = this.lendDatagram(mp, true)
     try {
       const result = handlers.read(datagram.header, datagram)
       if (result === true) return true

@@ -11,9 +11,9 @@ const DYNAMIC: PortRange = { first: 49_152, last: 65_535 }
 export class SourcePorts {
   private readonly claimed: ProtocolCarrier
   private readonly user: CarrierUser
-  private readonly others = new Map<number, ProtocolCarrier>()
+  private readonly extraCarriers = new Map<number, ProtocolCarrier>()
   /** The port that was chosen for the number 0; 0 if there is none. */
-  private chosen = 0
+  private ephemeralPort = 0
 
   constructor(claimed: ProtocolCarrier, user: CarrierUser) {
     this.claimed = claimed
@@ -22,24 +22,24 @@ export class SourcePorts {
 
   /** @returns undefined for a port that is no longer bound */
   carrierOf(port: number): ProtocolCarrier | undefined {
-    return port === this.claimed.port ? this.claimed : this.others.get(port)
+    return port === this.claimed.port ? this.claimed : this.extraCarriers.get(port)
   }
 
-  /** Binds a port, unless it is bound. @param wanted - 0 for a free one @throws StackError `ERR_ADDR_IN_USE` */
-  bind(wanted: number): number {
+  /** Binds a port, unless it is bound. @param requested - 0 for a free one @throws StackError `ERR_ADDR_IN_USE` */
+  bind(requested: number): number {
     if (this.claimed.port === 0)
       throw new StackError('ERR_BAD_ARGUMENT', 'pathTo: only a protocol over UDP has a sourcePort')
-    const port = wanted || this.chosen
+    const port = requested || this.ephemeralPort
     if (this.carrierOf(port) !== undefined) return port
-    if (this.others.size >= PORTS_MAX)
+    if (this.extraCarriers.size >= PORTS_MAX)
       throw new StackError(
         'ERR_NO_BUFFERS',
         `pathTo: ${PORTS_MAX} source ports are in use; let paths share one`,
       )
     if (port !== 0 && this.open(port)) return port
     if (port === 0)
-      this.chosen = chooseEphemeral(this.claimed.runtime.identity, DYNAMIC, one => !this.open(one))
-    if (port === 0 && this.chosen !== 0) return this.chosen
+      this.ephemeralPort = chooseEphemeral(this.claimed.runtime.identity, DYNAMIC, one => !this.open(one))
+    if (port === 0 && this.ephemeralPort !== 0) return this.ephemeralPort
     const problem =
       port === 0 ? 'no source port is free' : `the source port ${port} is in use; 0 takes a free one`
     throw new StackError('ERR_ADDR_IN_USE', `pathTo: ${problem}`)
@@ -57,7 +57,7 @@ export class SourcePorts {
         counters,
       )
       ;(carrier.stream.driverState as { broadcast: boolean }).broadcast = true
-      this.others.set(port, carrier)
+      this.extraCarriers.set(port, carrier)
       return true
     } catch (error) {
       if (error instanceof StackError && error.code === 'ERR_ADDR_IN_USE') return false
@@ -65,12 +65,12 @@ export class SourcePorts {
     }
   }
 
-  keepOnly(kept: ReadonlySet<number> = new Set()): void {
-    for (const [port, carrier] of this.others) {
-      if (kept.has(port)) continue
+  closeExcept(retained: ReadonlySet<number> = new Set()): void {
+    for (const [port, carrier] of this.extraCarriers) {
+      if (retained.has(port)) continue
       carrier.close()
-      this.others.delete(port)
-      if (port === this.chosen) this.chosen = 0
+      this.extraCarriers.delete(port)
+      if (port === this.ephemeralPort) this.ephemeralPort = 0
     }
   }
 }

@@ -21,16 +21,17 @@ import type { Ether } from './ether.ts'
 /** @param mp - consumed: the message after the Ethernet header @param toUs - the frame was unicast to us */
 export function arpInput(ether: Ether, mp: Mblk, toUs: boolean): void {
   if (messageBytes(mp) < ARP_SIZE) return ether.drop(mp, 'arp-malformed')
-  const whole = pullupmsg(mp, ARP_SIZE)
-  if (whole === null) {
+  const pulledUp = pullupmsg(mp, ARP_SIZE)
+  if (pulledUp === null) {
     ether.counters['no-buffers']++
     return
   }
-  const { bytes, rptr } = whole
-  if (!isArp(bytes, rptr, whole.wptr - rptr) || !isFromHost(whole)) return ether.drop(whole, 'arp-malformed')
-  if (ether.ip.runtime.watcher !== null) show(ether, whole)
-  handle(ether, whole, toUs)
-  freemsg(whole)
+  const { bytes, rptr } = pulledUp
+  if (!isArp(bytes, rptr, pulledUp.wptr - rptr) || !isFromHost(pulledUp))
+    return ether.drop(pulledUp, 'arp-malformed')
+  if (ether.ip.runtime.watcher !== null) notifyWatcher(ether, pulledUp)
+  handle(ether, pulledUp, toUs)
+  freemsg(pulledUp)
 }
 
 function isFromHost({ bytes, rptr }: Mblk): boolean {
@@ -39,11 +40,11 @@ function isFromHost({ bytes, rptr }: Mblk): boolean {
   return !isGroupMac(arpSenderHigh(bytes, rptr))
 }
 
-function show(ether: Ether, mp: Mblk): void {
+function notifyWatcher(ether: Ether, mp: Mblk): void {
   const sender = arpSender(mp.bytes, mp.rptr)
   const target = arpTarget(mp.bytes, mp.rptr)
   const isClaim = sender === 0 || sender === target
-  if (!isClaim || ether.caresFor(0, 0, MAPPED_WORD, target)) ether.showOwn(mp, false)
+  if (!isClaim || ether.isOwnOrNeighbour(0, 0, MAPPED_WORD, target)) ether.tapControl(mp, false)
 }
 
 function handle(ether: Ether, { bytes, rptr }: Mblk, toUs: boolean): void {
@@ -55,12 +56,13 @@ function handle(ether: Ether, { bytes, rptr }: Mblk, toUs: boolean): void {
   ether.counters[operation === ARP_REQUEST ? 'arp-requests-in' : 'arp-replies-in']++
   const { claims } = ether
   const mine = claims.find(0, 0, MAPPED_WORD, sender)
-  if (mine !== null) return claims.contested(mine, high, low, ether.now)
-  const asked = claims.find(0, 0, MAPPED_WORD, target)
+  if (mine !== null) return claims.onConflict(mine, high, low, ether.now)
+  const targetClaim = claims.find(0, 0, MAPPED_WORD, target)
   // RFC 5227 §2.1.1: if two hosts probe for the same address, both give it up.
-  if (sender === 0 && asked?.phase === 'probing') return claims.contested(asked, high, low, ether.now)
-  if (sender !== 0) learn(ether, sender, high, low, operation === ARP_REPLY && toUs, asked !== null)
-  if (operation === ARP_REQUEST && asked !== null) sendArpReply(ether, target, sender, high, low)
+  if (sender === 0 && targetClaim?.phase === 'probing')
+    return claims.onConflict(targetClaim, high, low, ether.now)
+  if (sender !== 0) learn(ether, sender, high, low, operation === ARP_REPLY && toUs, targetClaim !== null)
+  if (operation === ARP_REQUEST && targetClaim !== null) sendArpReply(ether, target, sender, high, low)
 }
 
 /** RFC 826: a known sender is updated; an unknown one is added if its message is addressed to us. */
@@ -69,11 +71,11 @@ function learn(
   sender: number,
   high: number,
   low: number,
-  answered: boolean,
+  isReply: boolean,
   toUs: boolean,
 ): void {
   const { neighbours, now } = ether
-  const entry = answered ? neighbours.find(0, 0, MAPPED_WORD, sender) : -1
-  if (entry >= 0) neighbours.advertised(entry, high, low, true, true, now)
-  else neighbours.noteReachable(0, 0, MAPPED_WORD, sender, high, low, toUs && !answered, now)
+  const entry = isReply ? neighbours.find(0, 0, MAPPED_WORD, sender) : -1
+  if (entry >= 0) neighbours.onAdvertisement(entry, high, low, true, true, now)
+  else neighbours.noteReachable(0, 0, MAPPED_WORD, sender, high, low, toUs && !isReply, now)
 }

@@ -11,12 +11,12 @@ import type { FrameLink } from './frame-link.ts'
  * @param to - the destination's hardware address
  */
 export function sendArpRequest(link: FrameLink, sender: number, target: number, to: MacAddress): void {
-  const mp = link.block(ARP_SIZE)
+  const mp = link.allocBlock(ARP_SIZE)
   if (mp === null) return
   emitArp(mp.dblk.bytes, mp.rptr, ARP_REQUEST, link.mac.high, link.mac.low, sender, 0, 0, target)
   mp.wptr += ARP_SIZE
   link.counters['arp-requests-out']++
-  link.sendOwn(mp, to.high, to.low, ETHERTYPE_ARP)
+  link.sendControl(mp, to.high, to.low, ETHERTYPE_ARP)
 }
 
 /**
@@ -30,10 +30,10 @@ export function sendArpReply(
   high: number,
   low: number,
 ): void {
-  const mp = link.block(ARP_SIZE)
+  const mp = link.allocBlock(ARP_SIZE)
   if (mp === null) return
   emitArp(mp.dblk.bytes, mp.rptr, ARP_REPLY, link.mac.high, link.mac.low, sender, high, low, target)
   mp.wptr += ARP_SIZE
   link.counters['arp-replies-out']++
-  link.sendOwn(mp, high, low, ETHERTYPE_ARP)
+  link.sendControl(mp, high, low, ETHERTYPE_ARP)
 }

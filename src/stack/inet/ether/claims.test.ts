@@ -69,7 +69,7 @@ describe('ether/claims', () => {
       expect(log).toEqual([`probe ${text}`, `announce ${text}`])
       pass(SECOND)
       expect(log[2]).toBe(`probe ${text}`)
-      claims.contested(claims.all[0]!, 0x0200, 9, now)
+      claims.onConflict(claims.all[0]!, 0x0200, 9, now)
       expect(log.at(-1)).toBe(`lost ${text}`)
     },
   )
@@ -77,7 +77,7 @@ describe('ether/claims', () => {
   it('RFC 5227 §2.1.1: somebody else had the address first', () => {
     claims.add(OURS4, now)
     pass(SECOND)
-    claims.contested(claims.all[0]!, 0x0200, 9, now)
+    claims.onConflict(claims.all[0]!, 0x0200, 9, now)
     pass(20 * SECOND)
     expect(log).toEqual(['probe 10.0.0.2', 'lost 10.0.0.2'])
   })
@@ -86,10 +86,10 @@ describe('ether/claims', () => {
     claims.add(OURS4, now)
     pass(20 * SECOND)
     log = []
-    for (let i = 0; i < 5; i++) claims.contested(claims.all[0]!, 0x0200, 9, now)
+    for (let i = 0; i < 5; i++) claims.onConflict(claims.all[0]!, 0x0200, 9, now)
     expect(log).toEqual(['announce 10.0.0.2', 'defended 10.0.0.2'])
     pass(10 * SECOND)
-    claims.contested(claims.all[0]!, 0x0200, 9, now)
+    claims.onConflict(claims.all[0]!, 0x0200, 9, now)
     expect(log).toHaveLength(4)
   })
 })

@@ -84,9 +84,9 @@ export class Claims {
     return this.list
   }
 
-  add(address: IpAddress, now: number, manner: ClaimMode = 'usual'): void {
-    const first = this.firstStep(manner, now)
-    this.list.push({ address, manner, sentAt: -1, defended: -1, ...first })
+  add(address: IpAddress, now: number, mode: ClaimMode = 'usual'): void {
+    const first = this.firstStep(mode, now)
+    this.list.push({ address, manner: mode, sentAt: -1, defended: -1, ...first })
     if (first.due >= 0) this.host.schedule(first.due)
   }
 
@@ -110,8 +110,8 @@ export class Claims {
   }
 
   remove({ words }: IpAddress): void {
-    const gone = this.find(...words)
-    this.list = this.list.filter(claim => claim !== gone)
+    const removed = this.find(...words)
+    this.list = this.list.filter(claim => claim !== removed)
   }
 
   clear(): void {
@@ -132,7 +132,7 @@ export class Claims {
    * Another host uses an address of ours, or wants to.
    * @param macHigh - that host's hardware address
    */
-  contested(claim: AddressClaim, macHigh: number, macLow: number, now: number): void {
+  onConflict(claim: AddressClaim, macHigh: number, macLow: number, now: number): void {
     if (claim.phase === 'probing') return this.host.lost(claim.address, macHigh, macLow)
     // RFC 5227 §2.4 c: keep a configured address, but limit defences so that two claimants do not flood the link.
     if (!isDefenceDue(claim, now)) return
@@ -147,7 +147,7 @@ export class Claims {
 
   /** Sends what is due. @returns when to call again, or -1 */
   expire(now: number): number {
-    for (const claim of this.list) if (claim.due >= 0 && claim.due <= now) this.act(claim, now)
+    for (const claim of this.list) if (claim.due >= 0 && claim.due <= now) this.advance(claim, now)
     return this.pollAt()
   }
 
@@ -158,10 +158,10 @@ export class Claims {
     return earliest
   }
 
-  private act(claim: AddressClaim, now: number): void {
+  private advance(claim: AddressClaim, now: number): void {
     if (claim.phase === 'held') return this.refresh(claim, now)
     claim.sentAt = now
-    if (claim.eager !== null) return this.hurry(claim, now)
+    if (claim.eager !== null) return this.advanceEager(claim, now)
     const isV4 = claim.address.family === 4
     if (claim.phase === 'probing' && claim.sent === (isV4 ? PROBES4 : PROBES6)) {
       claim.phase = 'announcing'
@@ -187,11 +187,11 @@ export class Claims {
   }
 
   /** The early probe and announcement. The usual probing follows, so a host that has the address is still detected. */
-  private hurry(claim: AddressClaim, now: number): void {
-    const asks = claim.eager === 'asks'
-    claim.eager = asks ? 'tells' : null
-    claim.due = now + (asks ? EAGER_WAIT : this.random.below(PROBE_WAIT))
-    if (asks) this.host.probe(claim.address)
+  private advanceEager(claim: AddressClaim, now: number): void {
+    const isProbing = claim.eager === 'asks'
+    claim.eager = isProbing ? 'tells' : null
+    claim.due = now + (isProbing ? EAGER_WAIT : this.random.below(PROBE_WAIT))
+    if (isProbing) this.host.probe(claim.address)
     else this.host.announce(claim.address)
   }
 

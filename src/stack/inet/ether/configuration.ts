@@ -11,7 +11,7 @@ import {
   type Prefix,
 } from '../../base/address/address.ts'
 import type { MacAddress } from '../../base/address/mac.ts'
-import type { Advertised } from '../ip/addresses/interfaces.ts'
+import type { AdvertisedSettings } from '../ip/addresses/interfaces.ts'
 import type { DhcpReply } from '../wire/dhcp.ts'
 import { interfaceIdentifier } from './interface-identifier.ts'
 import type { NameServers } from './link-configurer.ts'
@@ -38,7 +38,7 @@ export interface LinkConfiguration {
   readonly addresses: readonly Prefix[]
   readonly routes: readonly LearnedRoute[]
   readonly names: NameServers
-  readonly advertised: Advertised
+  readonly advertised: AdvertisedSettings
 }
 
 interface LinkIdentity {
@@ -56,9 +56,9 @@ export function deriveConfiguration(
   now: number,
 ): LinkConfiguration {
   const addresses = lease === null ? [] : [{ address: fromV4Word(lease.address), length: lease.prefixLength }]
-  const routes = lease === null ? [] : routesOf(lease)
+  const routes = lease === null ? [] : leaseRoutes(lease)
   const names = { servers: lease?.dns.map(formatV4Word) ?? [], search: [...(lease?.search ?? [])] }
-  const sources: Advertised['sources'][number][] = []
+  const sources: AdvertisedSettings['sources'][number][] = []
   const parameters = { mtu: 0, 'hop-limit': 0 }
   const hasSubnet = (kind: 'address' | 'on-link', [w0, w1]: AddressWords): boolean =>
     all.some(
@@ -68,7 +68,7 @@ export function deriveConfiguration(
         each.words[1] === w1 &&
         (!('length' in each) || each.length === 64),
     )
-  const ownIn = ([w0, w1]: AddressWords): AddressWords => [w0, w1, ...interfaceIdentifier(link.mac)]
+  const slaacAddress = ([w0, w1]: AddressWords): AddressWords => [w0, w1, ...interfaceIdentifier(link.mac)]
   const isStale = (each: (typeof all)[number]): boolean => each.attachment < attachment
   for (const each of [...all.filter(each => !isStale(each)), ...all.filter(isStale)]) {
     switch (each.kind) {
@@ -84,7 +84,7 @@ export function deriveConfiguration(
         if (
           each.length !== 64 ||
           !hasSubnet('address', each.words) ||
-          link.lost.has(formatV6Words(...ownIn(each.words)))
+          link.lost.has(formatV6Words(...slaacAddress(each.words)))
         )
           routes.push({
             prefix: { address: v6(each.words), length: each.length },
@@ -93,7 +93,7 @@ export function deriveConfiguration(
           })
         break
       case 'address': {
-        const words = ownIn(each.words)
+        const words = slaacAddress(each.words)
         addresses.push({ address: v6(words), length: hasSubnet('on-link', words) ? 64 : 128 })
         sources.push({
           words,
@@ -117,17 +117,17 @@ export function deriveConfiguration(
     addresses,
     routes,
     names,
-    advertised: { mtu4: mtuOf(lease), mtu6: parameters.mtu, hopLimit: parameters['hop-limit'], sources },
+    advertised: { mtu4: leaseMtu(lease), mtu6: parameters.mtu, hopLimit: parameters['hop-limit'], sources },
   }
 }
 
 const v6 = (words: AddressWords): IpAddress => ({ family: 6, words })
 
-const mtuOf = (lease: DhcpReply | null): number =>
+const leaseMtu = (lease: DhcpReply | null): number =>
   lease?.mtu !== undefined && lease.mtu >= LEASE_MTU_MIN ? lease.mtu : 0
 
 /** Shorter prefixes come first, so that the default route is included if not all routes fit. */
-const routesOf = ({ routes }: DhcpReply): LearnedRoute[] =>
+const leaseRoutes = ({ routes }: DhcpReply): LearnedRoute[] =>
   routes
     .toSorted((a, b) => a.length - b.length)
     .slice(0, LEASE_ROUTES_MAX)

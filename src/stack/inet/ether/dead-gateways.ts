@@ -42,13 +42,13 @@ export class DeadGateways {
   }
 
   /** Handles a neighbour that did not answer. @returns whether it is a gateway that routes now avoid */
-  failed(address: AddressWords, now: number): boolean {
+  onUnreachable(address: AddressWords, now: number): boolean {
     const { ip, link } = this.ether
     if (link === null) return false
     const { gateways } = ip.routes
     const wasDead = ip.routes.isDead(link, gateways.find(address))
     if (!ip.routes.markDead(link, gateways.find(address))) {
-      if (!wasDead) this.noteIrreplaceable(link, address)
+      if (!wasDead) this.markIrreplaceable(link, address)
       return false
     }
     ip.destinations.invalidate()
@@ -60,7 +60,7 @@ export class DeadGateways {
     return true
   }
 
-  private noteIrreplaceable(link: IpInterface, address: AddressWords): void {
+  private markIrreplaceable(link: IpInterface, address: AddressWords): void {
     const { routes } = this.ether.ip
     const isUsed = (each: AddressWords): boolean => routes.usesGateway(link, routes.gateways.find(each))
     this.irreplaceable = this.irreplaceable.filter(isUsed)
@@ -72,7 +72,7 @@ export class DeadGateways {
   /**
    * Probes a dead gateway that has sent something. Only an answer to a probe proves that it receives our packets too.
    */
-  noteReachable(address: AddressWords, now: number): void {
+  onUnsolicited(address: AddressWords, now: number): void {
     const gateway = this.dead.find(each => sameWords(each.address, address))
     if (gateway === undefined) return
     gateway.probeAt = now
@@ -81,17 +81,17 @@ export class DeadGateways {
 
   /** The fault may have been the cable, so all dead gateways are probed. */
   linkUp(now: number): void {
-    for (const { address } of this.dead) this.noteReachable(address, now)
+    for (const { address } of this.dead) this.onUnsolicited(address, now)
   }
 
-  answered(address: AddressWords): void {
+  onConfirmed(address: AddressWords): void {
     const { ip, link } = this.ether
-    const others = this.without(address)
-    const wasDead = others.length < this.dead.length
+    const remaining = this.without(address)
+    const wasDead = remaining.length < this.dead.length
     if (link === null || !(wasDead || this.irreplaceable.some(each => sameWords(each, address)))) return
     this.irreplaceable = this.irreplaceable.filter(each => !sameWords(each, address))
     if (wasDead) {
-      this.dead = others
+      this.dead = remaining
       ip.routes.markAlive(link, ip.routes.gateways.find(address))
       ip.destinations.invalidate()
     }

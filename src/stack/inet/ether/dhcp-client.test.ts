@@ -66,7 +66,7 @@ function answer(type: number, more: Partial<DhcpReply> = {}): void {
     search: [],
     ...more,
   }
-  client.received(reply, now)
+  client.onReply(reply, now)
 }
 
 function pass(seconds: number): void {
@@ -153,7 +153,7 @@ describe('ether/dhcp-client', () => {
 
   it('RFC 2131 §3.1.5: an address that somebody has is declined, and another one asked for ten seconds later', () => {
     bind()
-    client.declined(now)
+    client.decline(now)
     expect(log).toEqual(['unbound: another host has it', 'decline 10.0.0.50'])
     client.linkUp(now)
     pass(9)
@@ -211,7 +211,7 @@ describe('ether/dhcp-client and refusals', () => {
   it('RFC 5227 §2.1.1: after ten conflicts, it tries one address a minute', () => {
     for (let i = 0; i < 10; i++) {
       bind()
-      client.declined(now)
+      client.decline(now)
       pass(10)
     }
     pass(49)

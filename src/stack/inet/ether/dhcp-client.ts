@@ -56,27 +56,27 @@ export class DhcpClient {
   private readonly host: DhcpHost
   private readonly random: Random
   private xid = 0
-  private begunAt = 0
-  private tries = 0
+  private startedAt = 0
+  private attempts = 0
   /** Refusals since the last lease, and conflicts since the last renewal. */
-  private refusals = 0
+  private naks = 0
   private conflicts = 0
   /** The server whose answer to the latest request counts; 0 for any. */
-  private chosen = 0
+  private selectedServer = 0
   /** Whether another server has refused the latest request. */
   private isDisputed = false
   /** Whether a DISCOVER was sent, and no offer has been taken since. */
   private awaitsOffer = false
   /** Servers that did not grant their own offer, and such a server's new offer, which is taken if no other comes. */
   private unreliable: number[] = []
-  private spareOffer: DhcpReply | null = null
+  private fallbackOffer: DhcpReply | null = null
   /** Earliest time to which an event may bring the next message forward. */
   private notBefore = 0
   /** Time of the next action; -1 for never. */
   private due = -1
   private rebindAt = 0
   /** When the lease in use ends; 0 for never. */
-  endsAt = 0
+  expiresAt = 0
 
   constructor(host: DhcpHost, random: Random) {
     this.host = host
@@ -92,9 +92,9 @@ export class DhcpClient {
   resume(lease: DhcpReply, endsAt: number, now: number): void {
     this.begin('rebooting', now)
     this.lease = this.held = lease
-    this.endsAt = lease.leaseSeconds === FOR_EVER ? 0 : endsAt
+    this.expiresAt = lease.leaseSeconds === FOR_EVER ? 0 : endsAt
     this.host.changed('')
-    this.ask(now)
+    this.sendRequest(now)
   }
 
   /** The link may be on another network now, so the lease must be confirmed (RFC 2131 §3.7). */
@@ -119,99 +119,99 @@ export class DhcpClient {
     this.lease = null
     this.awaitsOffer = this.isDisputed = false
     this.xid = this.random.int32()
-    this.begunAt = now
+    this.startedAt = now
   }
 
   private enter(state: DhcpState): void {
     this.state = state
-    this.tries = 0
-    this.spareOffer = null
+    this.attempts = 0
+    this.fallbackOffer = null
   }
 
   private discover(now: number): void {
     this.awaitsOffer = true
-    this.wait(now, this.retryDelay(this.tries++))
+    this.wait(now, this.retryDelay(this.attempts++))
     // A server that has forgotten the lease may still give the same address.
     this.send(DHCP_DISCOVER, now, { requested: this.held?.address ?? 0 })
   }
 
   /** Call it last: a server within the process may answer at once. */
   private send(type: number, now: number, more: Partial<DhcpRequest>, to = 0): void {
-    const seconds = Math.min(0xffff, Math.floor((now - this.begunAt) / SECOND))
+    const seconds = Math.min(0xffff, Math.floor((now - this.startedAt) / SECOND))
     this.notBefore = Math.max(this.notBefore, now + RETRY_MIN)
     this.host.send({ type, xid: this.xid, seconds, client: 0, requested: 0, server: 0, ...more }, to)
   }
 
   /** Exponential backoff with ±1 s of jitter, so that hosts do not synchronize. */
-  private retryDelay(earlierTries: number): number {
-    return backoff(RETRY_FIRST, RETRY_MAX, earlierTries) - SECOND + this.random.below(2 * SECOND)
+  private retryDelay(priorAttempts: number): number {
+    return backoff(RETRY_FIRST, RETRY_MAX, priorAttempts) - SECOND + this.random.below(2 * SECOND)
   }
 
   private wait(now: number, delay: number): void {
-    const ends = this.held !== null && this.endsAt !== 0
-    this.due = ends ? Math.min(now + delay, this.endsAt) : now + delay
+    const ends = this.held !== null && this.expiresAt !== 0
+    this.due = ends ? Math.min(now + delay, this.expiresAt) : now + delay
     this.host.schedule(this.due)
   }
 
-  received(reply: DhcpReply, now: number): void {
+  onReply(reply: DhcpReply, now: number): void {
     if (reply.xid !== this.xid || this.state === 'idle' || this.state === 'bound') return
-    if (reply.type === DHCP_OFFER) return this.offered(reply, now)
-    const { chosen, lease } = this
+    if (reply.type === DHCP_OFFER) return this.onOffer(reply, now)
+    const { selectedServer: chosen, lease } = this
     if (lease === null) return
-    if (reply.type === DHCP_NAK) this.refused(reply.server, lease, now)
-    else if (reply.type === DHCP_ACK && isLease(reply) && (chosen === 0 || reply.server === chosen))
-      this.granted(completed(reply, lease), now)
+    if (reply.type === DHCP_NAK) this.onNak(reply.server, lease, now)
+    else if (reply.type === DHCP_ACK && isUsableLease(reply) && (chosen === 0 || reply.server === chosen))
+      this.onAck(mergeWithPrevious(reply, lease), now)
   }
 
-  private offered(offer: DhcpReply, now: number): void {
-    if (this.state !== 'selecting' || !this.awaitsOffer || !isLease(offer)) return
-    if (!this.unreliable.includes(offer.server)) return this.take(offer, now)
+  private onOffer(offer: DhcpReply, now: number): void {
+    if (this.state !== 'selecting' || !this.awaitsOffer || !isUsableLease(offer)) return
+    if (!this.unreliable.includes(offer.server)) return this.acceptOffer(offer, now)
     // Otherwise a quick server that grants nothing would hide a slower one for ever.
-    this.spareOffer = offer
+    this.fallbackOffer = offer
   }
 
-  private take(offer: DhcpReply, now: number): void {
+  private acceptOffer(offer: DhcpReply, now: number): void {
     this.enter('requesting')
     this.awaitsOffer = false
     this.lease = offer
-    this.ask(now)
+    this.sendRequest(now)
   }
 
   /**
    * Unlike in RFC 2131 §3.2, another server's DHCPNAK counts only if the lease's own server stays silent. Otherwise a
    * second server could keep the node from any lease. After a move, the new lease thus comes up to 4 s later.
    */
-  private refused(server: number, lease: DhcpReply, now: number): void {
+  private onNak(server: number, lease: DhcpReply, now: number): void {
     if (server === 0 || server === lease.server) {
       this.host.refused(server, lease.address, true)
-      if (this.state === 'requesting') this.distrust(lease.server)
+      if (this.state === 'requesting') this.markUnreliable(lease.server)
       this.begin('selecting', now)
-      if (lease.address === this.held?.address) this.giveUp('the server refused to renew the lease')
-      return this.wait(now, this.retryDelay(this.refusals++))
+      if (lease.address === this.held?.address) this.dropLease('the server refused to renew the lease')
+      return this.wait(now, this.retryDelay(this.naks++))
     }
     if (this.isDisputed) return
     this.isDisputed = true
     this.host.refused(server, lease.address, false)
     // If any server was asked, this may be another network. The lease's own server has until the next retry to answer.
-    if (this.chosen === 0) this.wait(now, Math.min(this.due - now, RETRY_FIRST))
+    if (this.selectedServer === 0) this.wait(now, Math.min(this.due - now, RETRY_FIRST))
   }
 
-  private distrust(server: number): void {
+  private markUnreliable(server: number): void {
     this.unreliable = [...this.unreliable.filter(each => each !== server), server].slice(-UNRELIABLE_MAX)
   }
 
-  private granted(lease: DhcpReply, now: number): void {
+  private onAck(lease: DhcpReply, now: number): void {
     if (this.state === 'renewing') this.conflicts = 0
     this.enter('bound')
     this.lease = this.held = lease
     this.isDisputed = false
-    this.refusals = 0
+    this.naks = 0
     this.unreliable = []
     const { leaseSeconds, rebindingSeconds, renewalSeconds } = lease
     this.due = -1
-    this.endsAt = 0
+    this.expiresAt = 0
     if (leaseSeconds !== FOR_EVER) {
-      this.endsAt = now + leaseSeconds * SECOND
+      this.expiresAt = now + leaseSeconds * SECOND
       const within = (seconds: number, share: number): number =>
         (seconds > 0 && seconds < leaseSeconds ? seconds : leaseSeconds * share) * SECOND
       this.rebindAt = now + within(rebindingSeconds, 0.875)
@@ -220,17 +220,17 @@ export class DhcpClient {
     this.host.changed('the server changed the lease')
   }
 
-  private giveUp(why: string): void {
+  private dropLease(reason: string): void {
     this.held = null
-    this.host.changed(why)
+    this.host.changed(reason)
   }
 
   /** Another host has the address that the server gave. */
-  declined(now: number): void {
+  decline(now: number): void {
     if (this.held === null) return
     const { address, server } = this.held
     const pause = ++this.conflicts < CONFLICTS_MAX ? DECLINED_WAIT : RETRY_MAX
-    this.giveUp('another host has it')
+    this.dropLease('another host has it')
     this.begin('selecting', now)
     this.notBefore = now + pause
     this.wait(now, pause)
@@ -238,32 +238,32 @@ export class DhcpClient {
   }
 
   /** Sends the request for the current state and schedules its retransmission. */
-  private ask(now: number): void {
+  private sendRequest(now: number): void {
     const { state } = this
     if (state !== 'requesting') this.lease = this.held
     const { address, server } = this.lease!
-    this.chosen = state === 'requesting' || state === 'renewing' ? server : 0
+    this.selectedServer = state === 'requesting' || state === 'renewing' ? server : 0
     this.isDisputed = false
     if (state === 'requesting' || state === 'rebooting') {
-      this.wait(now, this.retryDelay(state === 'requesting' ? this.tries : 0))
-      this.tries++
-      return this.send(DHCP_REQUEST, now, { requested: address, server: this.chosen })
+      this.wait(now, this.retryDelay(state === 'requesting' ? this.attempts : 0))
+      this.attempts++
+      return this.send(DHCP_REQUEST, now, { requested: address, server: this.selectedServer })
     }
-    const end = state === 'renewing' ? this.rebindAt : this.endsAt
+    const end = state === 'renewing' ? this.rebindAt : this.expiresAt
     this.wait(now, Math.min(end - now, Math.max(RENEW_RETRY_MIN, (end - now) / 2)))
-    this.send(DHCP_REQUEST, now, { client: address }, this.chosen)
+    this.send(DHCP_REQUEST, now, { client: address }, this.selectedServer)
   }
 
   /** Runs due actions. @returns when to call again, or -1 */
   expire(now: number): number {
-    if (this.due >= 0 && this.due <= now) this.act(now)
+    if (this.due >= 0 && this.due <= now) this.onTimeout(now)
     return this.due
   }
 
-  private act(now: number): void {
-    const hasEnded = this.endsAt !== 0 && now >= this.endsAt
-    if (this.held !== null && (hasEnded || (this.isDisputed && this.chosen === 0))) {
-      this.giveUp(
+  private onTimeout(now: number): void {
+    const hasEnded = this.expiresAt !== 0 && now >= this.expiresAt
+    if (this.held !== null && (hasEnded || (this.isDisputed && this.selectedServer === 0))) {
+      this.dropLease(
         hasEnded ? 'the lease has ended, and no server answers' : 'a server of this network refused it',
       )
       this.enter('selecting')
@@ -274,25 +274,25 @@ export class DhcpClient {
         this.due = -1
         return
       case 'selecting':
-        return this.spareOffer === null ? this.discover(now) : this.take(this.spareOffer, now)
+        return this.fallbackOffer === null ? this.discover(now) : this.acceptOffer(this.fallbackOffer, now)
       case 'requesting':
       case 'rebooting':
-        if (this.tries < (this.state === 'requesting' ? REQUESTS_MAX : REBOOT_REQUESTS_MAX))
-          return this.ask(now)
-        if (this.state === 'requesting') this.distrust(this.chosen)
+        if (this.attempts < (this.state === 'requesting' ? REQUESTS_MAX : REBOOT_REQUESTS_MAX))
+          return this.sendRequest(now)
+        if (this.state === 'requesting') this.markUnreliable(this.selectedServer)
         this.enter('selecting')
         return this.discover(now)
       default:
         // RFC 2131 §4.4.5: renew with the leasing server, then rebind with any server.
         if (this.state === 'bound') this.begin('renewing', now)
         if (now >= this.rebindAt) this.state = 'rebinding'
-        return this.ask(now)
+        return this.sendRequest(now)
     }
   }
 }
 
 /** Whether a host can use the offer. */
-function isLease({ address, leaseSeconds, prefixLength, server }: DhcpReply): boolean {
+function isUsableLease({ address, leaseSeconds, prefixLength, server }: DhcpReply): boolean {
   const isHost = !isThisNetworkV4(address) && !isLoopbackV4(address) && !isMulticastV4(address)
   return isHost && address !== -1 && prefixLength > 0 && leaseSeconds > 0 && server !== 0
 }
@@ -301,7 +301,7 @@ function isLease({ address, leaseSeconds, prefixLength, server }: DhcpReply): bo
  * An answer without a subnet mask does not describe the network: it only extends what was said of that address before.
  * An answer with a mask is complete, so that a server can withdraw an option.
  */
-function completed(reply: DhcpReply, before: DhcpReply): DhcpReply {
+function mergeWithPrevious(reply: DhcpReply, before: DhcpReply): DhcpReply {
   if (reply.hasNoMask !== true || reply.address !== before.address) return reply
   const list = <K extends 'routes' | 'dns' | 'search'>(key: K): DhcpReply[K] =>
     (reply[key].length > 0 ? reply : before)[key]

@@ -57,9 +57,9 @@ export class Dhcp implements DhcpHost, AddressSource {
 
   start(): void {
     const now = this.ether.ip.now()
-    const kept = this.store?.read() ?? null
-    if (kept === null) this.client.start(now)
-    else this.client.resume(kept.lease, now + kept.leftMs * 1_000, now)
+    const stored = this.store?.read() ?? null
+    if (stored === null) this.client.start(now)
+    else this.client.resume(stored.lease, now + stored.leftMs * 1_000, now)
   }
 
   get state(): DhcpState {
@@ -92,17 +92,17 @@ export class Dhcp implements DhcpHost, AddressSource {
   }
 
   lost(): void {
-    this.client.declined(this.ether.ip.now())
+    this.client.decline(this.ether.ip.now())
   }
 
-  changed(why: string): void {
+  changed(reason: string): void {
     if (this.held === null) this.store?.write(null)
-    this.ether.learned?.update(why)
+    this.ether.learned?.update(reason)
   }
 
-  refused(server: number, address: number, isHeeded: boolean): void {
+  refused(server: number, address: number, isAccepted: boolean): void {
     const subject = server === 0 ? 'a DHCP server' : `the DHCP server ${formatV4Word(server)}`
-    const next = isHeeded
+    const next = isAccepted
       ? "if this goes on, see that server's log"
       : 'the node waits for the server that gave it'
     this.log('warn', 'ether.dhcp-refused', `${subject} refuses the address ${formatV4Word(address)}; ${next}`)
@@ -118,8 +118,8 @@ export class Dhcp implements DhcpHost, AddressSource {
   }
 
   private logChanges(before: DhcpReply, lease: DhcpReply): void {
-    const old = settingsOf(before)
-    const changes = Object.entries(settingsOf(lease))
+    const old = describeLease(before)
+    const changes = Object.entries(describeLease(lease))
       .filter(([name, value]) => value !== old[name])
       .map(([name, value]) => `${name} ${value || 'none'} (was ${old[name] || 'none'})`)
     if (changes.length > 0)
@@ -133,7 +133,7 @@ export class Dhcp implements DhcpHost, AddressSource {
 
   /** Describes the DHCP state for display. */
   describe(): Record<string, unknown> {
-    const { endsAt, state } = this.client
+    const { expiresAt: endsAt, state } = this.client
     const { lease } = this
     if (lease === null) return { state }
     return {
@@ -151,17 +151,17 @@ export class Dhcp implements DhcpHost, AddressSource {
   /** @param mp - consumed: a packet for which {@link isDhcpReply} is true */
   input(mp: Mblk): void {
     const { ether } = this
-    const whole = pullupmsg(mp, -1)
-    if (whole === null) {
+    const pulledUp = pullupmsg(mp, -1)
+    if (pulledUp === null) {
       ether.counters['no-buffers']++
       return
     }
-    const reply = this.read(whole)
-    if (reply === null) return ether.drop(whole, 'dhcp-ignored')
-    freemsg(whole)
+    const reply = this.read(pulledUp)
+    if (reply === null) return ether.drop(pulledUp, 'dhcp-ignored')
+    freemsg(pulledUp)
     ether.counters['dhcp-in']++
     const before = this.held
-    this.client.received(reply, ether.ip.now())
+    this.client.onReply(reply, ether.ip.now())
     const { held } = this
     if (held === null || held === before) return
     this.store?.write(held)
@@ -189,13 +189,13 @@ export class Dhcp implements DhcpHost, AddressSource {
   send(request: DhcpRequest, to: number): void {
     const { ether, hostName } = this
     if (request.type === DHCP_DISCOVER) this.logUnconfirmed()
-    const mp = ether.block(MESSAGE_BYTES)
+    const mp = ether.allocBlock(MESSAGE_BYTES)
     if (mp === null) return
     const { bytes } = mp.dblk
     bytes.fill(0, mp.rptr, mp.rptr + MESSAGE_BYTES)
     // Limit the reply to one MTU, because fragmented replies are not processed.
-    const answerBytes = (ether.link?.mtu ?? 0) - IPV4_HEADER_SIZE - UDP_HEADER_SIZE
-    const size = UDP_HEADER_SIZE + emitDhcp(bytes, mp.rptr, request, ether.mac, hostName, answerBytes)
+    const maxReplyBytes = (ether.link?.mtu ?? 0) - IPV4_HEADER_SIZE - UDP_HEADER_SIZE
+    const size = UDP_HEADER_SIZE + emitDhcp(bytes, mp.rptr, request, ether.mac, hostName, maxReplyBytes)
     const destination = to === 0 ? LIMITED_BROADCAST : to
     mp.wptr = mp.rptr + size - UDP_HEADER_SIZE
     // The link's blocks always have enough headroom.
@@ -205,11 +205,11 @@ export class Dhcp implements DhcpHost, AddressSource {
     // RFC 768: 0 would mean that there is no sum.
     putU16(bytes, mp.rptr + UDP_CSUM_OFFSET, ~fold(sumMessage(mp, 0, size, pseudo)) & 0xffff || 0xffff)
     mp.rptr -= IPV4_HEADER_SIZE
-    const whole = IPV4_HEADER_SIZE + size
-    emitIpv4(bytes, mp.rptr, 0, whole, 0, IPV4_DF, HOP_LIMIT, IPPROTO_UDP, request.client, destination)
+    const totalBytes = IPV4_HEADER_SIZE + size
+    emitIpv4(bytes, mp.rptr, 0, totalBytes, 0, IPV4_DF, HOP_LIMIT, IPPROTO_UDP, request.client, destination)
     ether.counters['dhcp-out']++
-    if (to === 0) return ether.sendOwn(mp, MAC_BROADCAST.high, MAC_BROADCAST.low, ETHERTYPE_IPV4)
-    ether.showOwn(mp, true)
+    if (to === 0) return ether.sendControl(mp, MAC_BROADCAST.high, MAC_BROADCAST.low, ETHERTYPE_IPV4)
+    ether.tapControl(mp, true)
     const { destinations } = ether.ip
     mp.nextHop = nextHopOf(destinations.table, destinations.find4(to))
     packetOutput(ether, mp)
@@ -217,7 +217,7 @@ export class Dhcp implements DhcpHost, AddressSource {
 }
 
 /** What a lease says apart from its address, in the words of the log. */
-const settingsOf = ({ routes, dns, search, mtu }: DhcpReply): Record<string, string> => ({
+const describeLease = ({ routes, dns, search, mtu }: DhcpReply): Record<string, string> => ({
   router: routes.flatMap(({ length, gateway }) => (length === 0 ? formatV4Word(gateway) : [])).join(' '),
   'name servers': dns.map(formatV4Word).join(' '),
   'search domains': search.join(' '),

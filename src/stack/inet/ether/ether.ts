@@ -22,7 +22,7 @@ import type { Mblk } from '../../streams/mblk/mblk.ts'
 import type { Queue } from '../../streams/queue.ts'
 import { ERROR_HOST_UNREACHABLE } from '../../transport/path-errors.ts'
 import { sendIcmpError } from '../icmp/send-error.ts'
-import { sourcesOf } from '../ip/addresses/groups.ts'
+import { mergedSources } from '../ip/addresses/groups.ts'
 import type { AddressAnnouncer, IpInterface } from '../ip/addresses/interfaces.ts'
 import { addAddress, clearPathMtu, removeAddress } from '../ip/control.ts'
 import type { Ip } from '../ip/ip.ts'
@@ -32,8 +32,8 @@ import { type ClaimHost, type ClaimMode, Claims } from './claims.ts'
 import { DeadGateways } from './dead-gateways.ts'
 import { FrameLink } from './frame-link.ts'
 import { LinkGroups } from './groups.ts'
-import { linkLocalOf } from './interface-identifier.ts'
-import type { AddressSource, Learned, NameServers } from './link-configurer.ts'
+import { deriveLinkLocal } from './interface-identifier.ts'
+import type { AddressSource, LearnedConfiguration, NameServers } from './link-configurer.ts'
 import { LostAddresses } from './lost-addresses.ts'
 import { markReleased } from './marks.ts'
 import { sendAdvertisement, sendSolicitation } from './ndp-send.ts'
@@ -67,7 +67,7 @@ export class Ether extends FrameLink implements NeighbourHost, ClaimHost, Addres
   /** The DHCP client. Null unless DHCP is enabled. */
   dhcp: AddressSource | null = null
   /** Null unless the link has one of these two. */
-  learned: Learned | null = null
+  learned: LearnedConfiguration | null = null
   /** Called for each answer of a neighbour, and for each new hardware address. */
   onNeighbour: ((entry: number, isConfirmed: boolean) => void) | null = null
   closed = false
@@ -76,9 +76,9 @@ export class Ether extends FrameLink implements NeighbourHost, ClaimHost, Addres
   private isLinkUpDue = false
   private linkUpNotBefore = 0
   /** Whether the link has a table of permanent neighbours, which implies that they have its addresses too. */
-  private isKnown = false
+  private hasStaticNeighbours = false
   /** True while such a link takes the addresses that it starts with. */
-  private startsKnown = false
+  private isAddingInitialAddresses = false
   private readonly isEager: boolean
   private readonly timer: Timer
 
@@ -118,8 +118,9 @@ export class Ether extends FrameLink implements NeighbourHost, ClaimHost, Addres
 
   /** @param neighbours - null if the link has no such table */
   setPermanent(neighbours: readonly PermanentNeighbour[] | null): void {
-    if (neighbours !== null || this.isKnown) this.neighbours.setPermanent(neighbours ?? [], this.ip.now())
-    this.isKnown = neighbours !== null
+    if (neighbours !== null || this.hasStaticNeighbours)
+      this.neighbours.setPermanent(neighbours ?? [], this.ip.now())
+    this.hasStaticNeighbours = neighbours !== null
   }
 
   /** Called when the stream has been linked below IP as interface `link`. */
@@ -128,13 +129,13 @@ export class Ether extends FrameLink implements NeighbourHost, ClaimHost, Addres
     this.link = link
     link.announcer = this
     const own = this.ip.addresses.all.filter(each => each.interface === link)
-    this.startsKnown = this.isKnown
+    this.isAddingInitialAddresses = this.hasStaticNeighbours
     for (const { prefix, role } of own)
       if (role !== 'silent') this.addressAdded(prefix.address, role === 'virtual')
     if (!own.some(({ prefix }) => prefix.address.words[0] === LINK_LOCAL_WORD)) this.addLinkLocal(link)
-    this.startsKnown = false
+    this.isAddingInitialAddresses = false
     for (const joined of this.ip.groups.all)
-      if (joined.link === link.index) this.groupChanged(joined.words, sourcesOf(joined))
+      if (joined.link === link.index) this.groupChanged(joined.words, mergedSources(joined))
     this.slaac?.start(this.ip.now())
     this.dhcp?.start()
   }
@@ -152,7 +153,7 @@ export class Ether extends FrameLink implements NeighbourHost, ClaimHost, Addres
     this.isLinkUpDue = false
     this.linkUpNotBefore = now + LINK_UP_INTERVAL
     if (this.link === null) return
-    this.neighbours.forgetResolved()
+    this.neighbours.flushResolved()
     for (const core of [this.deadGateways, this.lostAddresses, this.claims, this.groups, this.dhcp])
       core?.linkUp(now)
     this.slaac?.start(now)
@@ -161,7 +162,7 @@ export class Ether extends FrameLink implements NeighbourHost, ClaimHost, Addres
 
   /** RFC 4291 §2.1: every IPv6 link needs a link-local address, and neighbour discovery relies on it. */
   private addLinkLocal(link: IpInterface): void {
-    const text = linkLocalOf(this.mac)
+    const text = deriveLinkLocal(this.mac)
     if (this.tryToAdd(link, `${text}/64`, 'ether.no-link-local')) this.linkLocal = text
   }
 
@@ -195,7 +196,7 @@ export class Ether extends FrameLink implements NeighbourHost, ClaimHost, Addres
     return this.learned?.names ?? { servers: [], search: [] }
   }
 
-  showOwn(mp: Mblk, isSent: boolean): void {
+  tapControl(mp: Mblk, isSent: boolean): void {
     if (this.link !== null) this.ip.runtime.watcher?.packet(this.link.name, mp, isSent)
   }
 
@@ -203,7 +204,7 @@ export class Ether extends FrameLink implements NeighbourHost, ClaimHost, Addres
    * True for an address of the link's own or of a known neighbour. A watcher is not shown the claims to others: a
    * hundred nodes receive 140,000 of them when they start.
    */
-  caresFor(w0: number, w1: number, w2: number, w3: number): boolean {
+  isOwnOrNeighbour(w0: number, w1: number, w2: number, w3: number): boolean {
     return this.claims.find(w0, w1, w2, w3) !== null || this.neighbours.find(w0, w1, w2, w3) >= 0
   }
 
@@ -211,23 +212,23 @@ export class Ether extends FrameLink implements NeighbourHost, ClaimHost, Addres
 
   addressAdded(address: IpAddress, isTaken: boolean): void {
     this.lostAddresses.remove(formatAddress(address))
-    this.claims.add(address, this.ip.now(), isTaken ? 'shared' : this.manner())
-    this.groups.followAddresses(this.startsKnown)
+    this.claims.add(address, this.ip.now(), isTaken ? 'shared' : this.claimMode())
+    this.groups.syncAddresses(this.isAddingInitialAddresses)
   }
 
-  private manner(): ClaimMode {
-    if (this.startsKnown) return this.isEager ? 'taken' : 'known'
+  private claimMode(): ClaimMode {
+    if (this.isAddingInitialAddresses) return this.isEager ? 'taken' : 'known'
     return this.isEager ? 'eager' : 'usual'
   }
 
   addressRemoved(address: IpAddress): void {
     this.claims.remove(address)
-    this.groups.followAddresses()
+    this.groups.syncAddresses()
     if (formatAddress(address) === this.linkLocal) this.linkLocal = null
   }
 
   anycastChanged(): void {
-    this.groups.followAddresses()
+    this.groups.syncAddresses()
   }
 
   groupChanged(group: AddressWords, sources: readonly AddressWords[] | null): void {
@@ -290,7 +291,7 @@ export class Ether extends FrameLink implements NeighbourHost, ClaimHost, Addres
   }
 
   answered(entry: number): void {
-    this.deadGateways.answered(this.neighbours.address(entry))
+    this.deadGateways.onConfirmed(this.neighbours.address(entry))
     this.onNeighbour?.(entry, true)
   }
 
@@ -298,15 +299,15 @@ export class Ether extends FrameLink implements NeighbourHost, ClaimHost, Addres
     this.onNeighbour?.(entry, false)
   }
 
-  noteReachable(address: AddressWords): void {
-    this.deadGateways.noteReachable(address, this.now)
+  onUnsolicited(address: AddressWords): void {
+    this.deadGateways.onUnsolicited(address, this.now)
   }
 
   unresolved(entry: number): void {
     this.counters['neighbours-unanswered']++
     this.overflows.delete(entry)
     markReleased(this, entry, 'unresolved')
-    const isAvoided = this.deadGateways.failed(this.neighbours.address(entry), this.ip.now())
+    const isAvoided = this.deadGateways.onUnreachable(this.neighbours.address(entry), this.ip.now())
     for (let mp = this.waiting.takeAll(entry); mp !== null;) {
       const { next } = mp
       mp.next = null
@@ -339,7 +340,7 @@ export class Ether extends FrameLink implements NeighbourHost, ClaimHost, Addres
     this.counters['addresses-lost']++
     const text = formatAddress(address)
     const isLeased = address.family === 4 && this.learned?.has(text) === true
-    if (!isLeased) this.lostAddresses.add(text, this.restorer(link, address), ip.now())
+    if (!isLeased) this.lostAddresses.add(text, this.makeRestore(link, address), ip.now())
     removeAddress(ip, link.name, text)
     ip.runtime.event(
       'error',
@@ -351,7 +352,7 @@ export class Ether extends FrameLink implements NeighbourHost, ClaimHost, Addres
   }
 
   /** @returns a function that gives the link one of its present addresses again */
-  private restorer(link: IpInterface, address: IpAddress): () => void {
+  private makeRestore(link: IpInterface, address: IpAddress): () => void {
     const { ip, learned } = this
     const text = formatAddress(address)
     if (learned?.has(text)) return () => learned.retry(text)
@@ -367,13 +368,13 @@ export class Ether extends FrameLink implements NeighbourHost, ClaimHost, Addres
     const isVirtual = this.ip.addresses.all.some(
       each => each.role === 'virtual' && sameAddress(each.prefix.address, address),
     )
-    const what = isVirtual
+    const description = isVirtual
       ? 'a virtual address that this node has; that is usual while it moves, and wrong only if it goes on'
       : 'an address of this node; give one of them another address'
     this.ip.runtime.event(
       'warn',
       'ether.conflict',
-      `${this.link?.name}: ${formatMac(macHigh, macLow)} claims ${formatAddress(address)}, ${what}`,
+      `${this.link?.name}: ${formatMac(macHigh, macLow)} claims ${formatAddress(address)}, ${description}`,
     )
   }
 }

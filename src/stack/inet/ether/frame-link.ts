@@ -23,7 +23,7 @@ export abstract class FrameLink {
   }
 
   /** Allocates a block for an outgoing message. @returns null, and counts the failure, if no block is free */
-  block(size: number): UniqueMblk | null {
+  allocBlock(size: number): UniqueMblk | null {
     const mp = allocb(this.out.stream.runtime.arena, size, HEADROOM_BYTES)
     if (mp === null) this.counters['no-buffers']++
     return mp
@@ -46,13 +46,13 @@ export abstract class FrameLink {
   }
 
   /** As {@link send}, for a message of the link itself, which has not passed IP. */
-  sendOwn(mp: Mblk, high: number, low: number, type: number): void {
-    this.showOwn(mp, true)
+  sendControl(mp: Mblk, high: number, low: number, type: number): void {
+    this.tapControl(mp, true)
     this.send(mp, high, low, type)
   }
 
   /** Shows a watcher a message that IP does not see. @param mp - borrowed, without the Ethernet header */
-  abstract showOwn(mp: Mblk, isSent: boolean): void
+  abstract tapControl(mp: Mblk, isSent: boolean): void
 
   /** Counts the drop reason and frees the message. @param mp - consumed */
   drop(mp: Mblk, reason: EtherCounter): void {

@@ -46,21 +46,22 @@ export function isFromNeighbourToUs({ claims, ip, link }: Ether, { bytes, rptr }
 
 /** @param mp - consumed: a packet for which {@link isIgmp} is true; also passed up if a program handles IGMP itself */
 export function igmpInput(ether: Ether, up: AnyQueue, mp: Mblk): void {
-  const whole = pullupmsg(mp, -1)
-  if (whole === null) {
+  const pulledUp = pullupmsg(mp, -1)
+  if (pulledUp === null) {
     ether.counters['no-buffers']++
     return
   }
-  const { bytes, rptr } = whole
-  const size = messageBytes(whole)
+  const { bytes, rptr } = pulledUp
+  const size = messageBytes(pulledUp)
   const headerBytes = ipv4HeaderBytes(bytes, rptr)
   const length = ipv4TotalLength(bytes, rptr) - headerBytes
   const isGood =
-    checkIpv4(bytes, rptr, size, size) === null && fold(sumMessage(whole, headerBytes, length, 0)) === 0xffff
+    checkIpv4(bytes, rptr, size, size) === null &&
+    fold(sumMessage(pulledUp, headerBytes, length, 0)) === 0xffff
   const query = isGood ? readIgmpQuery(bytes, rptr + headerBytes, length) : null
-  if (query !== null) ether.groups.igmp.asked(query, ether.now)
-  if (ether.ip.bound[IPPROTO_IGMP] !== null) return putnext(up, whole)
-  done(ether, whole, query)
+  if (query !== null) ether.groups.igmp.onQuery(query, ether.now)
+  if (ether.ip.bound[IPPROTO_IGMP] !== null) return putnext(up, pulledUp)
+  finishInput(ether, pulledUp, query)
 }
 
 /**
@@ -78,24 +79,24 @@ export function isMld({ bytes, rptr, wptr }: Mblk): boolean {
 
 /** @param mp - consumed: a packet for which {@link isMld} is true */
 export function mldInput(ether: Ether, mp: Mblk): void {
-  const whole = pullupmsg(mp, -1)
-  if (whole === null) {
+  const pulledUp = pullupmsg(mp, -1)
+  if (pulledUp === null) {
     ether.counters['no-buffers']++
     return
   }
-  const { bytes, rptr } = whole
+  const { bytes, rptr } = pulledUp
   const headerBytes = IPV6_HEADER_SIZE + ROUTER_ALERT_HEADER_SIZE
   const length = ipv6PayloadLength(bytes, rptr) - ROUTER_ALERT_HEADER_SIZE
   // RFC 3810 §6.2: accept queries only from on-link senders.
   const isGood =
     length >= MLD_SIZE &&
-    headerBytes + length <= messageBytes(whole) &&
+    headerBytes + length <= messageBytes(pulledUp) &&
     ipv6HopLimit(bytes, rptr) === 1 &&
     ipv6SourceWord(bytes, rptr, 0) === LINK_LOCAL_WORD &&
-    hasChecksum(whole, headerBytes, length)
+    hasChecksum(pulledUp, headerBytes, length)
   const query = isGood ? readMldQuery(bytes, rptr + headerBytes, length) : null
-  if (query !== null) ether.groups.mld.asked(query, ether.now)
-  done(ether, whole, query)
+  if (query !== null) ether.groups.mld.onQuery(query, ether.now)
+  finishInput(ether, pulledUp, query)
 }
 
 function hasChecksum(mp: Mblk, headerBytes: number, length: number): boolean {
@@ -104,7 +105,7 @@ function hasChecksum(mp: Mblk, headerBytes: number, length: number): boolean {
   return fold(sumMessage(mp, headerBytes, length, pseudo)) === 0xffff
 }
 
-function done(ether: Ether, mp: Mblk, query: GroupQuery | null): void {
+function finishInput(ether: Ether, mp: Mblk, query: GroupQuery | null): void {
   ether.counters[query === null ? 'group-messages-ignored' : 'group-queries-in']++
   freemsg(mp)
 }

@@ -61,21 +61,21 @@ describe('ether/group-reports', () => {
     pass(SECOND)
     const delays = new Set<number>()
     for (let i = 0; i < 8; i++) {
-      reports.asked({ version: 3, group: null, maxResponse: 10 * SECOND }, now)
+      reports.onQuery({ version: 3, group: null, maxResponse: 10 * SECOND }, now)
       delays.add(reports.pollAt() - now)
       expect(Math.max(...delays)).toBeLessThan(10 * SECOND)
       expect(pass(10 * SECOND)).toEqual(['v3 answer: ff02::a all, ff02::b all'])
     }
     expect(delays.size).toBe(8)
-    reports.asked({ version: 3, group: B, maxResponse: SECOND }, now)
-    reports.asked({ version: 3, group: parseAddress('ff02::c')!.words, maxResponse: SECOND }, now)
+    reports.onQuery({ version: 3, group: B, maxResponse: SECOND }, now)
+    reports.onQuery({ version: 3, group: parseAddress('ff02::c')!.words, maxResponse: SECOND }, now)
     expect(pass(SECOND)).toEqual(['v3 answer: ff02::b all'])
   })
 
   it('a group that was left is no answer', () => {
     reports.change(A, null, now)
     pass(SECOND)
-    reports.asked({ version: 3, group: null, maxResponse: SECOND }, now)
+    reports.onQuery({ version: 3, group: null, maxResponse: SECOND }, now)
     reports.change(A, [], now)
     expect(pass(2 * SECOND)).toEqual(Array(2).fill('v3 change: ff02::a []'))
   })
@@ -83,7 +83,7 @@ describe('ether/group-reports', () => {
   it.each([1, 2] as const)('RFC 3376 §7.2.1: who asks in version %i hears that, for 260 seconds', version => {
     reports.change(A, null, now)
     pass(SECOND)
-    reports.asked({ version, group: null, maxResponse: 10 * SECOND }, now)
+    reports.onQuery({ version, group: null, maxResponse: 10 * SECOND }, now)
     expect(pass(10 * SECOND)).toEqual([`v${version} answer: ff02::a all`])
     reports.change(B, null, now)
     expect(pass(10 * SECOND)).toEqual(Array(2).fill(`v${version} change: ff02::b all`))

@@ -42,9 +42,9 @@ export class GroupReports {
   private readonly random: Random
   private entries: Entry[] = []
   /** When to answer a general query; -1 for never. */
-  private answerAt = -1
+  private generalReportAt = -1
   /** Until when a querier of version 1 or 2 counts as present. */
-  private readonly oldUntil: [number, number] = [-1, -1]
+  private readonly olderQuerierUntil: [number, number] = [-1, -1]
 
   constructor(host: GroupReportHost, random: Random) {
     this.host = host
@@ -53,7 +53,7 @@ export class GroupReports {
 
   /** The version that all queriers on the link understand. */
   versionAt(now: number): 1 | 2 | 3 {
-    return now < this.oldUntil[0] ? 1 : now < this.oldUntil[1] ? 2 : 3
+    return now < this.olderQuerierUntil[0] ? 1 : now < this.olderQuerierUntil[1] ? 2 : 3
   }
 
   /** @param sources - as {@link GroupRecord.sources} */
@@ -70,7 +70,7 @@ export class GroupReports {
   }
 
   /** Joins a group for all sources, and reports it only in answer to a query. */
-  joinQuietly(group: AddressWords): void {
+  joinWithoutReport(group: AddressWords): void {
     if (this.find(group) === undefined)
       this.entries.push({ group, sources: null, changes: 0, changeAt: -1, answerAt: -1 })
   }
@@ -87,8 +87,8 @@ export class GroupReports {
   /** Forgets everything, without sending any report. */
   clear(): void {
     this.entries = []
-    this.answerAt = -1
-    this.oldUntil.fill(-1)
+    this.generalReportAt = -1
+    this.olderQuerierUntil.fill(-1)
   }
 
   private find(group: AddressWords): Entry | undefined {
@@ -107,18 +107,18 @@ export class GroupReports {
     this.host.report(version, [entry], true)
   }
 
-  asked({ version, group, maxResponse }: GroupQuery, now: number): void {
+  onQuery({ version, group, maxResponse }: GroupQuery, now: number): void {
     const before = this.versionAt(now)
-    if (version < 3) this.oldUntil[version - 1] = now + OLD_QUERIER
+    if (version < 3) this.olderQuerierUntil[version - 1] = now + OLD_QUERIER
     // RFC 3376 §7.2.1: pending answers in the previous version are useless.
-    if (this.versionAt(now) !== before) this.forgetAnswers()
+    if (this.versionAt(now) !== before) this.cancelResponses()
     const answerBy = (planned: number): number => {
       const at = now + this.random.below(Math.max(1, maxResponse))
       return planned >= 0 && planned <= at ? planned : at
     }
     if (group === null && this.versionAt(now) === 3) {
-      this.answerAt = answerBy(this.answerAt)
-      return this.host.schedule(this.answerAt)
+      this.generalReportAt = answerBy(this.generalReportAt)
+      return this.host.schedule(this.generalReportAt)
     }
     for (const entry of group === null ? this.entries : [this.find(group)]) {
       if (entry === undefined) continue
@@ -127,8 +127,8 @@ export class GroupReports {
     }
   }
 
-  private forgetAnswers(): void {
-    this.answerAt = -1
+  private cancelResponses(): void {
+    this.generalReportAt = -1
     for (const entry of this.entries) entry.answerAt = -1
   }
 
@@ -136,11 +136,11 @@ export class GroupReports {
   expire(now: number): number {
     for (const entry of this.entries)
       if (entry.changeAt >= 0 && entry.changeAt <= now) this.sendReport(entry, now)
-    const isAll = this.answerAt >= 0 && this.answerAt <= now
+    const isAll = this.generalReportAt >= 0 && this.generalReportAt <= now
     const isDue = ({ answerAt, sources }: Entry): boolean =>
       sources?.length !== 0 && (isAll || (answerAt >= 0 && answerAt <= now))
     const due = this.entries.filter(isDue)
-    if (isAll) this.answerAt = -1
+    if (isAll) this.generalReportAt = -1
     for (const entry of this.entries) if (isAll || entry.answerAt <= now) entry.answerAt = -1
     if (due.length > 0) this.host.report(this.versionAt(now), due, false)
     return this.pollAt()
@@ -148,7 +148,7 @@ export class GroupReports {
 
   /** The earliest deadline, or -1. */
   pollAt(): number {
-    let earliest = this.answerAt
+    let earliest = this.generalReportAt
     for (const { answerAt, changeAt } of this.entries)
       for (const at of [answerAt, changeAt]) if (at >= 0 && (earliest < 0 || at < earliest)) earliest = at
     return earliest

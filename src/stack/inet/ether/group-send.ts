@@ -53,7 +53,7 @@ const MLD_ROUTERS: AddressWords = [0xff020000 | 0, 0, 0, 2]
 const MLD2_ROUTERS: AddressWords = [0xff020000 | 0, 0, 0, 0x16]
 
 /** Sends records, packing as many into each message as fit. */
-function inParts(
+function sendBatched(
   records: readonly GroupRecord[],
   bytesOf: (record: GroupRecord) => number,
   send: (part: readonly GroupRecord[], bytes: number) => void,
@@ -80,8 +80,8 @@ export function sendIgmp(
   isChange: boolean,
 ): void {
   if (version === 3)
-    return inParts(records, igmpRecordBytes, (part, bytes) => {
-      const mp = ether.block(IGMP_SIZE + bytes)
+    return sendBatched(records, igmpRecordBytes, (part, bytes) => {
+      const mp = ether.allocBlock(IGMP_SIZE + bytes)
       if (mp === null) return
       mp.wptr += emitIgmp3Report(mp.dblk.bytes, mp.rptr, part, isChange)
       sendOver4(ether, mp, IGMP3_ROUTERS)
@@ -89,7 +89,7 @@ export function sendIgmp(
   for (const { group, sources } of records) {
     const hasLeft = sources?.length === 0
     // IGMPv1 has no leave message.
-    const mp = hasLeft && version === 1 ? null : ether.block(IGMP_SIZE)
+    const mp = hasLeft && version === 1 ? null : ether.allocBlock(IGMP_SIZE)
     if (mp === null) continue
     const type = hasLeft ? IGMP2_LEAVE : version === 1 ? IGMP1_REPORT : IGMP2_REPORT
     emitIgmp(mp.dblk.bytes, mp.rptr, type, group[3])
@@ -124,14 +124,14 @@ export function sendMld(
   isChange: boolean,
 ): void {
   if (version === 3)
-    return inParts(records, mldRecordBytes, (part, bytes) => {
-      const mp = ether.block(bytes + MLD_SIZE)
+    return sendBatched(records, mldRecordBytes, (part, bytes) => {
+      const mp = ether.allocBlock(bytes + MLD_SIZE)
       if (mp === null) return
       mp.wptr += emitMld2Report(mp.dblk.bytes, mp.rptr, part, isChange)
       sendOver6(ether, mp, MLD2_ROUTERS)
     })
   for (const { group, sources } of records) {
-    const mp = ether.block(MLD_SIZE)
+    const mp = ether.allocBlock(MLD_SIZE)
     if (mp === null) continue
     const hasLeft = sources?.length === 0
     emitMld(mp.dblk.bytes, mp.rptr, hasLeft ? ICMP6_MLD_DONE : ICMP6_MLD_REPORT, group)

@@ -61,9 +61,9 @@ export class LinkGroups {
 
   /**
    * Joins the solicited-node groups of the link's addresses, a router's anycast ones too (RFC 4861 §7.2.1).
-   * @param isQuiet - report the new groups only in answer to a query
+   * @param skipsReport - report the new groups only in answer to a query
    */
-  followAddresses(isQuiet = false): void {
+  syncAddresses(skipsReport = false): void {
     const { claims, ip, link } = this.ether
     const addresses = claims.all.flatMap(({ address }) => (address.family === 6 ? [address.words] : []))
     for (const own of ip.forwarding ? ip.addresses.all : [])
@@ -75,7 +75,7 @@ export class LinkGroups {
     for (const [key, group] of before) if (!wanted.has(key)) this.change(group, [])
     for (const [key, group] of wanted) {
       if (before.has(key)) continue
-      if (isQuiet) this.mld.joinQuietly(group)
+      if (skipsReport) this.mld.joinWithoutReport(group)
       else this.change(group, null)
     }
   }

@@ -41,7 +41,7 @@ const HEADERS_BYTES = ETHERNET_HEADER_SIZE + IPV6_HEADER_SIZE
 
 /** @param up - read queue of the module; @param mp - consumed: a frame */
 export function frameInput(ether: Ether, up: AnyQueue, mp: Mblk): void {
-  const frame = mp.wptr - mp.rptr >= HEADERS_BYTES ? mp : contiguous(ether, mp)
+  const frame = mp.wptr - mp.rptr >= HEADERS_BYTES ? mp : pullUpHeaders(ether, mp)
   if (frame === null) return
   const { bytes, rptr } = frame
   const high = sourceHigh(bytes, rptr)
@@ -80,15 +80,15 @@ function taggedInput(ether: Ether, up: AnyQueue, mp: Mblk): void {
 }
 
 /** Makes the headers contiguous, or the whole frame if it is shorter. @returns null if the frame was dropped */
-function contiguous(ether: Ether, mp: Mblk): Mblk | null {
+function pullUpHeaders(ether: Ether, mp: Mblk): Mblk | null {
   const size = messageBytes(mp)
   if (size < ETHERNET_HEADER_SIZE) {
     ether.drop(mp, 'frame-truncated')
     return null
   }
-  const whole = pullupmsg(mp, Math.min(size, HEADERS_BYTES))
-  if (whole === null) ether.counters['no-buffers']++
-  return whole
+  const pulledUp = pullupmsg(mp, Math.min(size, HEADERS_BYTES))
+  if (pulledUp === null) ether.counters['no-buffers']++
+  return pulledUp
 }
 
 function unknownType(type: number): EtherCounter {
@@ -99,7 +99,7 @@ function packet4(ether: Ether, up: AnyQueue, mp: Mblk, isToGroup: boolean): void
   const { bytes, rptr } = mp
   if (mp.wptr - rptr < IPV4_HEADER_SIZE || bytes[rptr]! >> 4 !== 4) return ether.drop(mp, 'frame-version')
   if (ether.dhcp !== null && isDhcpReply(mp)) {
-    ether.showOwn(mp, false)
+    ether.tapControl(mp, false)
     return ether.dhcp.input(mp)
   }
   if (isIgmp(mp) && (isToGroup || isFromNeighbourToUs(ether, mp))) return igmpInput(ether, up, mp)

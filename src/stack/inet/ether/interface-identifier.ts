@@ -7,6 +7,6 @@ export function interfaceIdentifier({ high, low }: MacAddress): readonly [number
   return [((high ^ 0x0200) << 16) | ((low >>> 16) & 0xff00) | 0xff, 0xfe000000 | (low & 0xffffff)]
 }
 
-export function linkLocalOf(mac: MacAddress): string {
+export function deriveLinkLocal(mac: MacAddress): string {
   return formatV6Words(LINK_LOCAL_WORD, 0, ...interfaceIdentifier(mac))
 }

@@ -16,9 +16,9 @@ import type { IpRoute } from '../ip/routing/routes.ts'
 import type { DhcpReply } from '../wire/dhcp.ts'
 import { deriveConfiguration, LEASE_ROUTES_MAX, type LearnedRoute } from './configuration.ts'
 import type { Ether } from './ether.ts'
-import type { Learned, NameServers } from './link-configurer.ts'
+import type { LearnedConfiguration, NameServers } from './link-configurer.ts'
 
-export class LearnedLink implements Learned {
+export class LearnedLink implements LearnedConfiguration {
   names: NameServers = { servers: [], search: [] }
   private readonly ether: Ether
   /** The addresses that were added here. One that was lost as a duplicate stays listed, and so is not added again. */
@@ -50,7 +50,7 @@ export class LearnedLink implements Learned {
     this.applied = ''
   }
 
-  update(why?: string): void {
+  update(reason?: string): void {
     const { dhcp, ip, link, lostAddresses: lost, mac, slaac } = this.ether
     if (link === null) return
     const lease = dhcp?.held ?? null
@@ -67,7 +67,7 @@ export class LearnedLink implements Learned {
     if (key !== this.network) noteNetworkChange(ip.runtime)
     this.network = key
     link.advertise(wanted.advertised)
-    this.setAddresses(link, wanted.addresses, lease, why)
+    this.setAddresses(link, wanted.addresses, lease, reason)
     this.setRoutes(link, wanted.routes)
     if (lease !== null && lease.routes.length > LEASE_ROUTES_MAX)
       this.faults.add(
@@ -104,7 +104,11 @@ export class LearnedLink implements Learned {
       if (added.has(text) || !this.attempt(() => addAddress(ip, link.name, `${text}/${prefix.length}`)))
         continue
       added.set(text, prefix)
-      this.log('info', 'ether.address', prefix.address.family === 4 ? `${text} ${originOf(lease!)}` : text)
+      this.log(
+        'info',
+        'ether.address',
+        prefix.address.family === 4 ? `${text} ${formatOrigin(lease!)}` : text,
+      )
     }
   }
 
@@ -153,5 +157,5 @@ export class LearnedLink implements Learned {
 const keyOf = ({ prefix, gateway, metric }: LearnedRoute): string =>
   [network(prefix).address.words, prefix.length, gateway?.words, metric].join()
 
-const originOf = ({ server, leaseSeconds }: DhcpReply): string =>
+const formatOrigin = ({ server, leaseSeconds }: DhcpReply): string =>
   `from ${formatV4Word(server)}, ${leaseSeconds === 0xffffffff ? 'for ever' : `for ${leaseSeconds} s`}`

@@ -9,7 +9,7 @@ export interface NameServers {
 }
 
 /** The part of a link's configuration that comes from its network. */
-export interface Learned {
+export interface LearnedConfiguration {
   readonly names: NameServers
   /** Derives the configuration again, and applies the difference. @param why - the reason, if a lease has changed */
   update(why?: string): void

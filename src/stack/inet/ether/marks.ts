@@ -13,7 +13,7 @@ interface ResolvingLink {
   readonly waiting: WaitingPackets
 }
 
-function wordsOf({ mac, neighbours }: ResolvingLink, entry: number) {
+function describeNeighbour({ mac, neighbours }: ResolvingLink, entry: number) {
   const words = neighbours.address(entry)
   const family = isMapped(words[0], words[1], words[2]) ? 4 : 6
   const key = formatAddress(fromWords(family, ...words))
@@ -24,17 +24,17 @@ function wordsOf({ mac, neighbours }: ResolvingLink, entry: number) {
 export function markHeld(link: ResolvingLink, entry: number): void {
   const { watcher } = link.ip.runtime
   if (watcher === null) return
-  const { key, name, protocol } = wordsOf(link, entry)
+  const { key, name, protocol } = describeNeighbour(link, entry)
   watcher.mark({ kind: 'link', text: `holds a packet back until ${protocol} finds ${key}`, key, name })
 }
 
-export function markReleased(link: ResolvingLink, entry: number, how: 'resolved' | 'unresolved'): void {
+export function markReleased(link: ResolvingLink, entry: number, outcome: 'resolved' | 'unresolved'): void {
   const { watcher } = link.ip.runtime
   if (watcher === null || link.waiting.peek(entry) === null) return
-  const { key, name, protocol } = wordsOf(link, entry)
+  const { key, name, protocol } = describeNeighbour(link, entry)
   const mark = { kind: 'link', key, because: [name] } as const
   watcher.mark(
-    how === 'resolved'
+    outcome === 'resolved'
       ? { ...mark, text: `has the hardware address of ${key}, and sends the packets that waited` }
       : { ...mark, text: `gives up: ${key} does not answer ${protocol}`, misses: key },
   )

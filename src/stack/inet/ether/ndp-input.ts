@@ -46,37 +46,37 @@ export function isNdp(mp: Mblk): boolean {
 
 /** @param mp - consumed: a packet for which {@link isNdp} is true @param high - with `low`, the source MAC address */
 export function ndpInput(ether: Ether, mp: Mblk, high: number, low: number): void {
-  const whole = pullupmsg(mp, -1)
-  if (whole === null) {
+  const pulledUp = pullupmsg(mp, -1)
+  if (pulledUp === null) {
     ether.counters['no-buffers']++
     return
   }
-  const { bytes, rptr } = whole
+  const { bytes, rptr } = pulledUp
   const type = icmpType(bytes, rptr + IPV6_HEADER_SIZE)
-  const end = checkNdp(whole, type === ROUTER_ADVERTISEMENT ? ADVERTISEMENT_SIZE : NDP_SIZE)
-  if (end < 0) return ether.drop(whole, 'ndp-malformed')
-  if (ether.ip.runtime.watcher !== null) show(ether, whole, type)
-  if (type === ROUTER_ADVERTISEMENT) routerAdvertised(ether, whole, end)
+  const end = checkNdp(pulledUp, type === ROUTER_ADVERTISEMENT ? ADVERTISEMENT_SIZE : NDP_SIZE)
+  if (end < 0) return ether.drop(pulledUp, 'ndp-malformed')
+  if (ether.ip.runtime.watcher !== null) notifyWatcher(ether, pulledUp, type)
+  if (type === ROUTER_ADVERTISEMENT) onRouterAdvertisement(ether, pulledUp, end)
   else if (ndpTargetWord(bytes, rptr + IPV6_HEADER_SIZE, 0) >>> 24 === 0xff) ether.counters['ndp-malformed']++
-  else if (type === NDP_SOLICITATION) solicited(ether, whole, end, high, low)
-  else advertised(ether, whole, end, high, low)
-  freemsg(whole)
+  else if (type === NDP_SOLICITATION) onSolicitation(ether, pulledUp, end, high, low)
+  else onAdvertisement(ether, pulledUp, end, high, low)
+  freemsg(pulledUp)
 }
 
-function show(ether: Ether, mp: Mblk, type: number): void {
+function notifyWatcher(ether: Ether, mp: Mblk, type: number): void {
   const { bytes, rptr } = mp
   const target = (word: 0 | 1 | 2 | 3): number => ndpTargetWord(bytes, rptr + IPV6_HEADER_SIZE, word)
   const isToGroup = ipv6DestinationWord(bytes, rptr, 0) >>> 24 === 0xff
   if (
     type === ROUTER_ADVERTISEMENT ||
     !isToGroup ||
-    ether.caresFor(target(0), target(1), target(2), target(3))
+    ether.isOwnOrNeighbour(target(0), target(1), target(2), target(3))
   )
-    ether.showOwn(mp, false)
+    ether.tapControl(mp, false)
 }
 
 /** Handles a router advertisement (RFC 4861 §6.1.2 and §6.3.4). */
-function routerAdvertised(ether: Ether, mp: Mblk, end: number): void {
+function onRouterAdvertisement(ether: Ether, mp: Mblk, end: number): void {
   const { bytes, rptr } = mp
   const router = sourceOf(mp)
   const advertisement = readAdvertisement(bytes, rptr + IPV6_HEADER_SIZE, end)
@@ -88,21 +88,21 @@ function routerAdvertised(ether: Ether, mp: Mblk, end: number): void {
   if (ether.slaac === null) return
   // The frame's source need not be the address at which the router receives, so only the option counts.
   const { mac } = advertisement
-  if (mac === null) ether.noteReachable(router)
+  if (mac === null) ether.onUnsolicited(router)
   else ether.neighbours.noteReachable(...router, mac.high, mac.low, true, ether.now)
-  if (ether.link !== null) ether.slaac.advertised(router, advertisement, ether.ip.now())
+  if (ether.link !== null) ether.slaac.onAdvertisement(router, advertisement, ether.ip.now())
 }
 
 /**
  * Validates a message (RFC 4861 §6.1, §7.1).
- * @param least - minimum message size in bytes
+ * @param minBytes - minimum message size in bytes
  * @returns its end offset, or -1 if it is invalid
  */
-function checkNdp(mp: Mblk, least: number): number {
+function checkNdp(mp: Mblk, minBytes: number): number {
   const { bytes, rptr } = mp
   const length = ipv6PayloadLength(bytes, rptr)
   const at = rptr + IPV6_HEADER_SIZE
-  if (length < least || IPV6_HEADER_SIZE + length > messageBytes(mp)) return -1
+  if (length < minBytes || IPV6_HEADER_SIZE + length > messageBytes(mp)) return -1
   if (ipv6HopLimit(bytes, rptr) !== NDP_HOP_LIMIT || icmpCode(bytes, at) !== 0) return -1
   if ((mp.offload & OFFLOAD_CSUM_VALID) === 0) {
     const pseudo = fold(addressSum6(bytes, rptr) + IPPROTO_ICMPV6 + length)
@@ -130,7 +130,7 @@ export const isToOwnAddress = ({ claims }: Ether, mp: Mblk): boolean =>
   claims.find(...destinationOf(mp)) !== null
 
 /** A neighbour asks for a hardware address, or whether an address is free. */
-function solicited(ether: Ether, mp: Mblk, end: number, high: number, low: number): void {
+function onSolicitation(ether: Ether, mp: Mblk, end: number, high: number, low: number): void {
   const { bytes, rptr } = mp
   const at = rptr + IPV6_HEADER_SIZE
   const macAt = findNdpMac(bytes, at, end, NDP_SOURCE_MAC)
@@ -154,7 +154,7 @@ function solicited(ether: Ether, mp: Mblk, end: number, high: number, low: numbe
   if (isProbe) {
     if (claim === null) return
     // RFC 4862 §5.4.3: if two hosts probe the same address, both give it up; a host that holds it answers.
-    if (claim.phase === 'probing') return ether.claims.contested(claim, high, low, ether.now)
+    if (claim.phase === 'probing') return ether.claims.onConflict(claim, high, low, ether.now)
     sendAdvertisement(ether, claim.address.words, null, isRouter, true)
     return ether.claims.refused(claim, high, low, ether.now)
   }
@@ -177,7 +177,7 @@ function targetOf({ bytes, rptr }: Mblk): AddressWords {
 }
 
 /** A neighbour advertises its hardware address. */
-function advertised(ether: Ether, mp: Mblk, end: number, high: number, low: number): void {
+function onAdvertisement(ether: Ether, mp: Mblk, end: number, high: number, low: number): void {
   const { bytes, rptr } = mp
   const at = rptr + IPV6_HEADER_SIZE
   const flags = ndpFlags(bytes, at)
@@ -189,7 +189,7 @@ function advertised(ether: Ether, mp: Mblk, end: number, high: number, low: numb
   }
   ether.counters['ndp-advertisements-in']++
   const claim = ether.claims.find(...targetOf(mp))
-  if (claim !== null) return ether.claims.contested(claim, high, low, ether.now)
+  if (claim !== null) return ether.claims.onConflict(claim, high, low, ether.now)
   const { neighbours } = ether
   const entry = neighbours.find(
     ndpTargetWord(bytes, at, 0),
@@ -200,11 +200,11 @@ function advertised(ether: Ether, mp: Mblk, end: number, high: number, low: numb
   if (entry < 0) return
   neighbours.setRouter(entry, (flags & NDP_ROUTER) !== 0)
   // RFC 4861 §7.2.5: a router that has become a host is no longer a default router.
-  if (!neighbours.isRouter(entry)) ether.slaac?.resigned(neighbours.address(entry), ether.ip.now())
+  if (!neighbours.isRouter(entry)) ether.slaac?.removeRouter(neighbours.address(entry), ether.ip.now())
   const macHigh = macAt === 0 ? neighbours.macHigh(entry) : u16(bytes, macAt)
   const macLow = macAt === 0 ? neighbours.macLow(entry) : i32(bytes, macAt + 2)
   // RFC 4861 §7.2.5: an advertisement without a MAC address cannot complete an incomplete entry.
   if (macAt === 0 && neighbours.isIncomplete(entry)) return
   const isSolicited = (flags & NDP_SOLICITED) !== 0
-  neighbours.advertised(entry, macHigh, macLow, isSolicited, (flags & NDP_OVERRIDE) !== 0, ether.now)
+  neighbours.onAdvertisement(entry, macHigh, macLow, isSolicited, (flags & NDP_OVERRIDE) !== 0, ether.now)
 }

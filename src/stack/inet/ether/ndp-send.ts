@@ -84,7 +84,7 @@ function send(
   option: number,
 ): void {
   const length = NDP_SIZE + (option === 0 ? 0 : NDP_OPTION_SIZE)
-  const mp = link.block(length)
+  const mp = link.allocBlock(length)
   if (mp === null) return
   emitNdp(mp.dblk.bytes, mp.rptr, type, flags, target, option, link.mac.high, link.mac.low)
   mp.wptr += length
@@ -94,7 +94,7 @@ function send(
 /** RFC 4861 §6.3.7: asks all routers to advertise themselves. @param source - our address, null if there is none */
 export function sendRouterSolicitation(link: FrameLink, source: AddressWords | null): void {
   const length = ROUTER_SOLICITATION_SIZE + (source === null ? 0 : NDP_OPTION_SIZE)
-  const mp = link.block(length)
+  const mp = link.allocBlock(length)
   if (mp === null) return
   emitIcmp(mp.dblk.bytes, mp.rptr, ROUTER_SOLICITATION, 0, 0)
   if (source !== null)
@@ -122,5 +122,5 @@ function sendIcmp6(
   putIpv6Destination(bytes, at, ...destination)
   const pseudo = fold(addressSum6(bytes, at) + IPPROTO_ICMPV6 + length)
   setIcmpChecksum(bytes, at + IPV6_HEADER_SIZE, ~fold(sumMessage(mp, IPV6_HEADER_SIZE, length, pseudo)))
-  link.sendOwn(mp, mac.high, mac.low, ETHERTYPE_IPV6)
+  link.sendControl(mp, mac.high, mac.low, ETHERTYPE_IPV6)
 }

@@ -26,7 +26,7 @@ beforeEach(() => {
       unresolved: report('unresolved'),
       evicted: report('evicted'),
       answered: () => {},
-      noteReachable: () => {},
+      onUnsolicited: () => {},
       schedule: () => {},
     },
     new Prng(1),
@@ -37,7 +37,7 @@ beforeEach(() => {
 const find = (word = PEER): number => table.find(0, 0, MAPPED_WORD, word)
 const ask = (word = PEER): number => {
   const entry = table.add(0, 0, MAPPED_WORD, word, now)
-  table.ask(entry)
+  table.resolve(entry)
   return entry
 }
 const use = (entry: number): boolean => {
@@ -58,7 +58,7 @@ function pass(us: number): void {
 
 function reachable(word = PEER): number {
   const entry = ask(word)
-  table.advertised(entry, ...MAC, true, true, now)
+  table.onAdvertisement(entry, ...MAC, true, true, now)
   log = []
   return entry
 }
@@ -78,7 +78,7 @@ describe('ether/neighbours', () => {
 
   it('RFC 4861 §7.2.5: an answer makes a neighbour reachable, and lets go what waits', () => {
     const entry = ask()
-    table.advertised(entry, ...MAC, true, false, now)
+    table.onAdvertisement(entry, ...MAC, true, false, now)
     expect(log.at(-1)).toBe(`resolved ${entry}`)
     expect([state(entry), table.macHigh(entry), table.macLow(entry)]).toEqual(['reachable', ...MAC])
     expect(use(entry)).toBe(true)
@@ -104,7 +104,7 @@ describe('ether/neighbours', () => {
     pass(46 * SECOND)
     use(entry)
     pass(6 * SECOND)
-    table.advertised(entry, ...MAC, true, true, now)
+    table.onAdvertisement(entry, ...MAC, true, true, now)
     expect(state(entry)).toBe('reachable')
     pass(10 * SECOND)
     expect(log).toEqual([`ask ${entry}`, `ask ${entry}`].slice(0, log.length))
@@ -113,9 +113,9 @@ describe('ether/neighbours', () => {
 
   it('RFC 4861 §7.2.5: another address without the override flag only makes a neighbour doubtful', () => {
     const entry = reachable()
-    table.advertised(entry, 0x0200, 9, true, false, now)
+    table.onAdvertisement(entry, 0x0200, 9, true, false, now)
     expect([state(entry), table.macLow(entry)]).toEqual(['stale', 7])
-    table.advertised(entry, 0x0200, 9, false, true, now)
+    table.onAdvertisement(entry, 0x0200, 9, false, true, now)
     expect([state(entry), table.macLow(entry)]).toEqual(['stale', 9])
   })
 
@@ -139,7 +139,7 @@ describe('ether/neighbours', () => {
     const entry = reachable()
     pass(300 * SECOND)
     use(entry)
-    table.advertised(entry, ...MAC, true, true, now)
+    table.onAdvertisement(entry, ...MAC, true, true, now)
     pass(599 * SECOND)
     expect(find()).toBe(entry)
     pass(2 * SECOND)

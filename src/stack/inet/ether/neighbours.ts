@@ -78,7 +78,7 @@ export interface NeighbourHost {
   /** The entry has a new hardware address. */
   moved?(entry: number): void
   /** A neighbour announced its MAC address unsolicited. */
-  noteReachable(address: AddressWords): void
+  onUnsolicited(address: AddressWords): void
   /** No answer came: packets that wait for the entry cannot be sent. The entry itself is gone. */
   unresolved(entry: number): void
   /** The entry was evicted. Its queued packets must be dropped. */
@@ -92,13 +92,13 @@ export class Neighbours {
   private readonly words = new Int32Array(NEIGHBOURS_MAX << SHIFT)
   /** Each entry's next deadline. */
   private readonly due = new Float64Array(NEIGHBOURS_MAX)
-  private readonly used = new Float64Array(NEIGHBOURS_MAX)
+  private readonly usedAt = new Float64Array(NEIGHBOURS_MAX)
   /** Until when a neighbour counts as reachable. */
-  private readonly confirmed = new Float64Array(NEIGHBOURS_MAX)
+  private readonly reachableUntil = new Float64Array(NEIGHBOURS_MAX)
   /** When a neighbour last answered. */
-  private readonly answeredAt = new Float64Array(NEIGHBOURS_MAX)
+  private readonly confirmedAt = new Float64Array(NEIGHBOURS_MAX)
   /** The earliest time for the next request. */
-  private readonly quietUntil = new Float64Array(NEIGHBOURS_MAX)
+  private readonly nextSolicitAt = new Float64Array(NEIGHBOURS_MAX)
   /** The same for entries that were removed before that time, by address, in the order of their removal. */
   private readonly removed = new Map<string, number>()
   private readonly buckets = new Int32Array(BUCKETS).fill(-1)
@@ -181,10 +181,10 @@ export class Neighbours {
    */
   use(entry: number, hasFallback = false): boolean {
     const now = this.recent[0]!
-    this.used[entry] = now
+    this.usedAt[entry] = now
     const state = this.words[(entry << SHIFT) + STATE]!
     if (state === STATE_PERMANENT) return true
-    const until = hasFallback ? this.answeredAt[entry]! + GATEWAY_REACHABLE_US : this.confirmed[entry]!
+    const until = hasFallback ? this.confirmedAt[entry]! + GATEWAY_REACHABLE_US : this.reachableUntil[entry]!
     if (state === STATE_REACHABLE && now < until) return true
     if (state === STATE_INCOMPLETE) return false
     if (state === STATE_PROBE || (state === STATE_DELAY && !hasFallback)) return true
@@ -202,7 +202,7 @@ export class Neighbours {
       if (this.isPermanent(entry) && !staying.has(entry)) this.remove(entry)
     for (const { address, mac } of given) {
       const found = this.find(...address)
-      const entry = found < 0 ? this.make(...address, now) : found
+      const entry = found < 0 ? this.allocate(...address, now) : found
       const at = entry << SHIFT
       const state = this.state(entry)
       if (
@@ -224,27 +224,27 @@ export class Neighbours {
   /** Starts probing a neighbour's reachability, unless a probe is in progress. */
   probe(address: AddressWords, now: number): void {
     const entry = this.find(...address)
-    if (entry < 0) this.ask(this.add(...address, now))
+    if (entry < 0) this.resolve(this.add(...address, now))
     else if (this.state(entry) !== STATE_INCOMPLETE && this.state(entry) !== STATE_PROBE)
       this.enter(entry, STATE_DELAY, now)
   }
 
-  /** Adds an address that {@link find} did not find. Call {@link ask} next. @returns its entry */
+  /** Adds an address that {@link find} did not find. Call {@link resolve} next. @returns its entry */
   add(w0: number, w1: number, w2: number, w3: number, now: number): number {
-    const entry = this.make(w0, w1, w2, w3, now)
-    if (now >= this.quietUntil[entry]!) this.countRequest(entry, now)
-    this.enter(entry, STATE_INCOMPLETE, this.quietUntil[entry]!)
+    const entry = this.allocate(w0, w1, w2, w3, now)
+    if (now >= this.nextSolicitAt[entry]!) this.countRequest(entry, now)
+    this.enter(entry, STATE_INCOMPLETE, this.nextSolicitAt[entry]!)
     return entry
   }
 
   /** Asks for the hardware address of a new entry, unless it is too soon. Then the timer asks. */
-  ask(entry: number): void {
+  resolve(entry: number): void {
     if (this.words[(entry << SHIFT) + SOLICITS]! > 0) this.host.solicit(entry, false)
   }
 
   private countRequest(entry: number, now: number): void {
     this.words[(entry << SHIFT) + SOLICITS]!++
-    this.due[entry] = this.quietUntil[entry] = now + RETRANS_US
+    this.due[entry] = this.nextSolicitAt[entry] = now + RETRANS_US
   }
 
   /**
@@ -262,10 +262,10 @@ export class Neighbours {
     add: boolean,
     now: number,
   ): void {
-    this.host.noteReachable([w0, w1, w2, w3])
+    this.host.onUnsolicited([w0, w1, w2, w3])
     let entry = this.find(w0, w1, w2, w3)
     if (entry < 0 && !add) return
-    if (entry < 0) entry = this.make(w0, w1, w2, w3, now)
+    if (entry < 0) entry = this.allocate(w0, w1, w2, w3, now)
     const state = this.state(entry)
     if (state !== STATE_INCOMPLETE && state !== STATE_NONE && this.hasMac(entry, high, low)) return
     this.setMac(entry, high, low)
@@ -278,7 +278,7 @@ export class Neighbours {
    * @param solicited - the advertisement answers our request, so the neighbour is reachable
    * @param override - the advertised MAC address replaces a cached one
    */
-  advertised(
+  onAdvertisement(
     entry: number,
     high: number,
     low: number,
@@ -303,14 +303,14 @@ export class Neighbours {
   /** Marks a neighbour as reachable after it answered. */
   confirm(entry: number, now: number): void {
     // RFC 4861 §6.3.2: randomize, so that hosts do not synchronize.
-    this.confirmed[entry] = now + REACHABLE_US / 2 + this.random.below(REACHABLE_US)
-    this.answeredAt[entry] = now
+    this.reachableUntil[entry] = now + REACHABLE_US / 2 + this.random.below(REACHABLE_US)
+    this.confirmedAt[entry] = now
     this.enter(entry, STATE_REACHABLE, now + FORGET_US)
     this.host.answered(entry)
   }
 
   /** Forgets the learned hardware addresses, because the link may be on another network now. Packets that wait stay queued. */
-  forgetResolved(): void {
+  flushResolved(): void {
     for (let entry = 0; entry < this.end; entry++)
       if (this.hasDeadline(entry) && !this.isIncomplete(entry)) this.remove(entry)
   }
@@ -322,7 +322,7 @@ export class Neighbours {
   /** Runs due actions. @returns when to call again, or -1 */
   expire(now: number): number {
     for (let entry = 0; entry < this.end; entry++)
-      if (this.hasDeadline(entry) && this.due[entry]! <= now) this.act(entry, now)
+      if (this.hasDeadline(entry) && this.due[entry]! <= now) this.onTimeout(entry, now)
     return this.pollAt()
   }
 
@@ -336,17 +336,17 @@ export class Neighbours {
     return earliest
   }
 
-  private act(entry: number, now: number): void {
+  private onTimeout(entry: number, now: number): void {
     const at = entry << SHIFT
     const state = this.words[at + STATE]!
     if (state === STATE_REACHABLE || state === STATE_STALE) {
-      const until = this.used[entry]! + FORGET_US
+      const until = this.usedAt[entry]! + FORGET_US
       if (until > now) this.due[entry] = until
       else this.remove(entry)
       return
     }
-    if (now < this.quietUntil[entry]!) {
-      this.due[entry] = this.quietUntil[entry]!
+    if (now < this.nextSolicitAt[entry]!) {
+      this.due[entry] = this.nextSolicitAt[entry]!
       return
     }
     if (state === STATE_DELAY) this.words[at + SOLICITS] = 0
@@ -376,7 +376,7 @@ export class Neighbours {
     this.host.schedule(due)
   }
 
-  private make(w0: number, w1: number, w2: number, w3: number, now: number): number {
+  private allocate(w0: number, w1: number, w2: number, w3: number, now: number): number {
     if (this.size === NEIGHBOURS_MAX) this.evict()
     const isNew = this.free < 0
     const entry = isNew ? this.end++ : this.free
@@ -392,13 +392,13 @@ export class Neighbours {
     const bucket = this.bucket(w0, w1, w2, w3)
     words[at + NEXT] = this.buckets[bucket]!
     this.buckets[bucket] = entry
-    this.used[entry] = now
-    this.quietUntil[entry] = this.removed.size === 0 ? 0 : this.takeQuiet(entry, now)
+    this.usedAt[entry] = now
+    this.nextSolicitAt[entry] = this.removed.size === 0 ? 0 : this.takeHoldoff(entry, now)
     return entry
   }
 
   /** Until when a former entry for the same address forbids a request. Forgets the times that have passed. */
-  private takeQuiet(entry: number, now: number): number {
+  private takeHoldoff(entry: number, now: number): number {
     const { removed } = this
     const key = this.address(entry).join()
     const until = removed.get(key) ?? 0
@@ -415,21 +415,21 @@ export class Neighbours {
    */
   private evict(): void {
     let victim = 0
-    for (let entry = 1; entry < this.end; entry++) if (this.goesBefore(entry, victim)) victim = entry
+    for (let entry = 1; entry < this.end; entry++) if (this.isEvictedBefore(entry, victim)) victim = entry
     this.remove(victim)
     this.host.evicted(victim)
   }
 
-  private goesBefore(a: number, b: number): boolean {
+  private isEvictedBefore(a: number, b: number): boolean {
     if (this.isPermanent(a) !== this.isPermanent(b)) return this.isPermanent(b)
     const unanswered = this.state(a) === STATE_INCOMPLETE
     if (unanswered !== (this.state(b) === STATE_INCOMPLETE)) return unanswered
-    return this.used[a]! < this.used[b]!
+    return this.usedAt[a]! < this.usedAt[b]!
   }
 
   private remove(entry: number): void {
-    if (this.recent[0]! < this.quietUntil[entry]!)
-      this.removed.set(this.address(entry).join(), this.quietUntil[entry]!)
+    if (this.recent[0]! < this.nextSolicitAt[entry]!)
+      this.removed.set(this.address(entry).join(), this.nextSolicitAt[entry]!)
     const { buckets, words } = this
     const at = entry << SHIFT
     const bucket = this.bucket(words[at]!, words[at + 1]!, words[at + 2]!, words[at + 3]!)
@@ -450,7 +450,7 @@ export class Neighbours {
     for (let entry = 0; entry < this.end; entry++) {
       const state = this.state(entry)
       if (state === STATE_NONE) continue
-      const expired = state === STATE_REACHABLE && now >= this.confirmed[entry]!
+      const expired = state === STATE_REACHABLE && now >= this.reachableUntil[entry]!
       yield {
         address: this.address(entry),
         macHigh: this.macHigh(entry),

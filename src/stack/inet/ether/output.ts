@@ -60,15 +60,15 @@ function outputByRoute(ether: Ether, mp: Mblk, version: 4 | 6): void {
 /** Handles a packet whose IP header spans several blocks. */
 function outputChain(ether: Ether, mp: Mblk): void {
   if (messageBytes(mp) < IPV4_HEADER_SIZE) return ether.drop(mp, 'packet-malformed')
-  const whole = pullupmsg(mp, Math.min(messageBytes(mp), IPV6_HEADER_SIZE))
-  if (whole === null) {
+  const pulledUp = pullupmsg(mp, Math.min(messageBytes(mp), IPV6_HEADER_SIZE))
+  if (pulledUp === null) {
     ether.counters['no-buffers']++
     return
   }
-  const version = whole.bytes[whole.rptr]! >> 4
-  if (version === 4) output4(ether, whole)
-  else if (version === 6 && whole.wptr - whole.rptr >= IPV6_HEADER_SIZE) output6(ether, whole)
-  else ether.drop(whole, 'packet-malformed')
+  const version = pulledUp.bytes[pulledUp.rptr]! >> 4
+  if (version === 4) output4(ether, pulledUp)
+  else if (version === 6 && pulledUp.wptr - pulledUp.rptr >= IPV6_HEADER_SIZE) output6(ether, pulledUp)
+  else ether.drop(pulledUp, 'packet-malformed')
 }
 
 function output4(ether: Ether, mp: Mblk): void {
@@ -112,5 +112,5 @@ function sendTo(ether: Ether, mp: Mblk, w0: number, w1: number, w2: number, w3: 
   ether.counters['waiting-dropped'] += dropped
   if (dropped > 0) ether.overflows.set(entry, dropped + (ether.overflows.get(entry) ?? 0))
   // Solicit last, because this module may be removed while the solicitation is sent.
-  if (isNew) neighbours.ask(entry)
+  if (isNew) neighbours.resolve(entry)
 }

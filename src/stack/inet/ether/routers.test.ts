@@ -101,7 +101,7 @@ describe('ether/routers', () => {
       search: [],
     }
     const before = node.view(6).addresses
-    node.ether.slaac!.advertised(
+    node.ether.slaac!.onAdvertisement(
       [0xfe800000 | 0, 0, 0, 1],
       { ...nothing, preference: 0, prefixes },
       node.ip.now(),

@@ -86,14 +86,14 @@ export class Routers {
   private readonly host: RouterHost
   private readonly random: Random
   /** The latest statement on each subject. */
-  private readonly known = new Map<string, RouterStatement>()
+  private readonly bySubject = new Map<string, RouterStatement>()
   /** Counts the returns of the carrier. */
   private attachment = 0
-  private heardIn = 0
-  private solicited = 0
-  private askedAt = -Infinity
+  private lastRaAttachment = 0
+  private solicitations = 0
+  private solicitedAt = -Infinity
   /** Times of the next solicitation, the next end of a lifetime, and the end of stale statements. */
-  private askAt = Infinity
+  private solicitAt = Infinity
   private changeAt = Infinity
   private staleUntil = Infinity
 
@@ -103,66 +103,66 @@ export class Routers {
   }
 
   get statements(): RouterStatements {
-    return { all: [...this.known.values()], attachment: this.heardIn }
+    return { all: [...this.bySubject.values()], attachment: this.lastRaAttachment }
   }
 
   /** Solicits routers: at the start, and whenever the carrier is back (RFC 4861 §6.3.7). */
   start(now: number): void {
     this.attachment++
-    this.solicited = 0
-    const at = Math.max(now + this.random.below(SOLICITATION_DELAY), this.askedAt + SOLICITATION_INTERVAL)
-    this.askAt = Math.min(this.askAt, at)
-    this.host.schedule(this.askAt)
+    this.solicitations = 0
+    const at = Math.max(now + this.random.below(SOLICITATION_DELAY), this.solicitedAt + SOLICITATION_INTERVAL)
+    this.solicitAt = Math.min(this.solicitAt, at)
+    this.host.schedule(this.solicitAt)
   }
 
   /** Discards all state without notifying the host. */
   clear(): void {
-    this.known.clear()
-    this.askAt = this.changeAt = this.staleUntil = Infinity
+    this.bySubject.clear()
+    this.solicitAt = this.changeAt = this.staleUntil = Infinity
   }
 
   /** @param router - the sender, a link-local address */
-  advertised(router: AddressWords, advertisement: Advertisement, now: number): void {
+  onAdvertisement(router: AddressWords, advertisement: Advertisement, now: number): void {
     const { lifetimeSeconds: seconds, preference, routes, mtu, hopLimit } = advertisement
     const prefixes = advertisement.prefixes.filter(isUsable).map(withoutHostBits)
     const mac = JSON.stringify(advertisement.mac)
     // RFC 4861 §6.3.7: solicit at least once, so that all routers answer.
-    if (this.solicited > 0 && seconds > 0) this.askAt = Infinity
-    if (this.heardIn !== this.attachment) this.staleUntil = now + STALE_WAIT
-    this.heardIn = this.attachment
-    this.recognize(router, mac, prefixes)
+    if (this.solicitations > 0 && seconds > 0) this.solicitAt = Infinity
+    if (this.lastRaAttachment !== this.attachment) this.staleUntil = now + STALE_WAIT
+    this.lastRaAttachment = this.attachment
+    this.detectSameNetwork(router, mac, prefixes)
     // RFC 4191 §3.1: a route option for ::/0 overrides the router lifetime and preference in the header.
     const own: AdvertisedRoute = { words: [0, 0, 0, 0], length: 0, preference, seconds }
     for (const route of (routes.some(({ length }) => length === 0) ? routes : [own, ...routes]).filter(
       isUsable,
     )) {
       const kind = route.length === 0 ? 'router' : 'route'
-      this.note(
+      this.record(
         [route.words, route.length, router],
         { ...route, kind, router, mac },
         route.seconds * SECOND,
         now,
       )
     }
-    for (const prefix of prefixes) this.notePrefix(router, prefix, now)
+    for (const prefix of prefixes) this.recordPrefix(router, prefix, now)
     for (const [kind, names] of [
       ['server', advertisement.servers],
       ['search', advertisement.search],
     ] as const)
-      for (const { name, seconds } of names) this.note(name, { kind, name }, seconds * SECOND, now)
+      for (const { name, seconds } of names) this.record(name, { kind, name }, seconds * SECOND, now)
     const lifetime = (seconds || PARAMETER_SECONDS) * SECOND
-    if (mtu >= IPV6_MTU_MIN) this.note('', { kind: 'mtu', value: mtu }, lifetime, now)
-    if (hopLimit > 0) this.note('', { kind: 'hop-limit', value: hopLimit }, lifetime, now)
-    this.revise(now)
+    if (mtu >= IPV6_MTU_MIN) this.record('', { kind: 'mtu', value: mtu }, lifetime, now)
+    if (hopLimit > 0) this.record('', { kind: 'hop-limit', value: hopLimit }, lifetime, now)
+    this.prune(now)
   }
 
   /** Removes the routes of a router that no longer forwards. */
-  resigned(router: AddressWords, now: number): void {
-    if (this.drop(each => 'router' in each && sameWords(each.router, router))) this.revise(now)
+  removeRouter(router: AddressWords, now: number): void {
+    if (this.drop(each => 'router' in each && sameWords(each.router, router))) this.prune(now)
   }
 
   /** Confirms all that was learned on a network, if this advertisement shows that the link is on it again. */
-  private recognize(router: AddressWords, mac: string, prefixes: readonly AdvertisedPrefix[]): void {
+  private detectSameNetwork(router: AddressWords, mac: string, prefixes: readonly AdvertisedPrefix[]): void {
     const { all } = this.statements
     // Routers of different networks may share both addresses, so these count only where there is no prefix.
     const isRepeated = (each: RouterStatement): boolean =>
@@ -174,47 +174,52 @@ export class Routers {
   }
 
   /** The flags are independent, and one that is clear withdraws nothing (RFC 4861 §6.3.4, RFC 4862 §5.5.3). */
-  private notePrefix(router: AddressWords, prefix: AdvertisedPrefix, now: number): void {
+  private recordPrefix(router: AddressWords, prefix: AdvertisedPrefix, now: number): void {
     const { words, length, validSeconds, preferredSeconds } = prefix
     const valid = validSeconds * SECOND
-    if (prefix.onLink) this.note([words, length], { kind: 'on-link', words, length }, valid, now)
+    if (prefix.onLink) this.record([words, length], { kind: 'on-link', words, length }, valid, now)
     if (!prefix.autonomous || length !== PREFIX_LENGTH || preferredSeconds > validSeconds) return
-    const before = this.known.get(`address ${words}`)
+    const before = this.bySubject.get(`address ${words}`)
     // RFC 4862 §5.5.3 e: a forged advertisement must not end an address within two hours.
     const least = Math.min(TWO_HOURS, (before?.until ?? now) - now)
-    const others = before?.kind === 'address' ? before.routers : []
-    const routers = others.some(each => sameWords(each, router))
-      ? others
-      : [...others, router].slice(-ROUTERS_MAX)
+    const previousRouters = before?.kind === 'address' ? before.routers : []
+    const routers = previousRouters.some(each => sameWords(each, router))
+      ? previousRouters
+      : [...previousRouters, router].slice(-ROUTERS_MAX)
     const preferredUntil = now + preferredSeconds * SECOND
-    this.note(words, { kind: 'address', words, preferredUntil, routers }, Math.max(valid, least), now)
+    this.record(words, { kind: 'address', words, preferredUntil, routers }, Math.max(valid, least), now)
   }
 
   /** Replaces the statement on a subject. @param lifetime - in µs; 0 withdraws it */
-  private note(subject: string | readonly unknown[], content: Content, lifetime: number, now: number): void {
-    const { known, attachment } = this
+  private record(
+    subject: string | readonly unknown[],
+    content: Content,
+    lifetime: number,
+    now: number,
+  ): void {
+    const { bySubject: known, attachment } = this
     const { kind } = content
     const key = `${kind} ${subject}`
     if (lifetime === 0) return void known.delete(key)
     known.set(key, { ...content, until: now + lifetime, attachment })
-    const rivals = [...known.values()].filter(each => each.kind === kind)
-    if (rivals.length <= LIMITS[kind]) return
+    const sameKind = [...known.values()].filter(each => each.kind === kind)
+    if (sameKind.length <= LIMITS[kind]) return
     const spare =
-      rivals.find(each => each.attachment !== attachment) ??
-      ('name' in content ? rivals.reduce((a, b) => (b.until < a.until ? b : a)) : known.get(key))
+      sameKind.find(each => each.attachment !== attachment) ??
+      ('name' in content ? sameKind.reduce((a, b) => (b.until < a.until ? b : a)) : known.get(key))
     this.drop(each => each === spare)
   }
 
   private drop(matches: (statement: RouterStatement) => boolean): boolean {
-    const { size } = this.known
-    for (const [key, each] of this.known) if (matches(each)) this.known.delete(key)
-    return this.known.size < size
+    const { size } = this.bySubject
+    for (const [key, each] of this.bySubject) if (matches(each)) this.bySubject.delete(key)
+    return this.bySubject.size < size
   }
 
   /** Drops what has ended, and notifies the host. */
-  private revise(now: number): void {
+  private prune(now: number): void {
     const endOf = ({ attachment, until }: RouterStatement): number =>
-      attachment < this.heardIn ? Math.min(until, this.staleUntil) : until
+      attachment < this.lastRaAttachment ? Math.min(until, this.staleUntil) : until
     this.drop(each => endOf(each) <= now)
     const ends = this.statements.all.flatMap(each =>
       each.kind === 'address' ? [endOf(each), each.preferredUntil] : endOf(each),
@@ -226,13 +231,13 @@ export class Routers {
 
   /** Runs due actions. @returns when to call again, or -1 */
   expire(now: number): number {
-    if (this.askAt <= now) {
-      this.askedAt = now
-      this.askAt = now + backoff(SOLICITATION_INTERVAL, SOLICITATION_INTERVAL_MAX, this.solicited++)
+    if (this.solicitAt <= now) {
+      this.solicitedAt = now
+      this.solicitAt = now + backoff(SOLICITATION_INTERVAL, SOLICITATION_INTERVAL_MAX, this.solicitations++)
       this.host.solicitRouters()
     }
-    if (this.changeAt <= now) this.revise(now)
-    const at = Math.min(this.askAt, this.changeAt)
+    if (this.changeAt <= now) this.prune(now)
+    const at = Math.min(this.solicitAt, this.changeAt)
     return at < Infinity ? at : -1
   }
 }

@@ -56,12 +56,12 @@ export class FollowerEther extends Ether {
   override groupChanged(): void {}
 
   override solicit(entry: number): void {
-    if (this.link !== null) this.outbox.askWhoHas(this.link, this.neighbours.address(entry))
+    if (this.link !== null) this.outbox.sendWhoHas(this.link, this.neighbours.address(entry))
   }
 }
 
 /** The module "ether" for the first processor, which tells the others what it learns. */
-export function firstModule(ip: Ip, outbox: ShareOutbox): ModuleInfo<Ether> {
+export function primaryModule(ip: Ip, outbox: ShareOutbox): ModuleInfo<Ether> {
   const info = makeEtherModule(ip)
   return builtIn<ModuleInfo<Ether>>({
     ...info,
@@ -88,16 +88,16 @@ export function followerModule(ip: Ip, outbox: ShareOutbox): ModuleInfo<Ether> {
     read: {
       put(q, mp) {
         const ether = q.state
-        if (mp.type !== M_DATA || ether.link === null || !isForFirst(ether, mp)) return put(q, mp)
+        if (mp.type !== M_DATA || ether.link === null || !isForPrimary(ether, mp)) return put(q, mp)
         ether.counters['frames-in']++
-        outbox.giveToFirst(FRAME, ether.link, mp)
+        outbox.sendToPrimary(FRAME, ether.link, mp)
       },
     },
   })
 }
 
 /** False for a frame that carries an ordinary IP packet to this node, or that is for another host. */
-function isForFirst({ mac }: Ether, mp: Mblk): boolean {
+function isForPrimary({ mac }: Ether, mp: Mblk): boolean {
   const { bytes, rptr } = mp
   const size = mp.wptr - rptr - ETHERNET_HEADER_SIZE
   if (size < 0 || isGroupMac(destinationHigh(bytes, rptr))) return true
@@ -124,7 +124,7 @@ export function answerWhoHas(ether: Ether, address: AddressWords): void {
 export function learnNeighbour({ neighbours, now }: Ether, words: Int32Array, at: number): void {
   const entry = neighbours.find(...readNeighbour(words, at))
   if (entry < 0) return
-  neighbours.advertised(
+  neighbours.onAdvertisement(
     entry,
     words[at + MAC_HIGH]!,
     words[at + MAC_LOW]!,

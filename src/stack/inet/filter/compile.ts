@@ -17,7 +17,7 @@ import {
   type SetReference,
 } from './rules/rule-set.ts'
 import type { RuleVerdict } from './rules/set-element.ts'
-import { largestOf, wordsOf } from './rules/value-types.ts'
+import { maxValue, wordCount } from './rules/value-types.ts'
 import { splitWords } from './rules/values.ts'
 
 /** The ways of a packet through a node, each a sequence of hooks. */
@@ -201,8 +201,8 @@ export class FilterProgram {
       if (word === F_CT_STATE || word === F_CT_DIRECTION) this.isStateful = true
     }
     step.key = Int32Array.from(
-      key.flatMap(({ word, type, mask = largestOf(type) }) =>
-        splitWords(mask, wordsOf(type)).flatMap((bits, i) => [word + i, bits]),
+      key.flatMap(({ word, type, mask = maxValue(type) }) =>
+        splitWords(mask, wordCount(type)).flatMap((bits, i) => [word + i, bits]),
       ),
     )
     const named = typeof set === 'string' ? table.sets.get(set)! : null

@@ -30,7 +30,7 @@ const UPPER_WORDS = 18
 const UPPER_END = 24
 /** Neighbours in the queue of entries that may be replaced. It is a ring, and entry 0 is its head. */
 const OLDER = 24
-const YOUNGER = 25
+const NEWER = 25
 const NOT_QUEUED = -1
 /** Even, so that the lowest bit of an entry is free for a side or a direction. */
 const ENTRY_WORDS = 26
@@ -107,8 +107,8 @@ export class TrackingTable {
     const lower = side === 1 ? destination : source
     const higher = side === 1 ? source : destination
     const ordered = side === 1 ? (ports << 16) | (ports >>> 16) : ports
-    const whole = kind | (packet.family << 24) | ((side === 1) === isReply ? 0 : sideBit)
-    const slot = this.slotOf(lower, higher, ordered, whole, isV6 ? this.load6(packet, side) : 0)
+    const kindWord = kind | (packet.family << 24) | ((side === 1) === isReply ? 0 : sideBit)
+    const slot = this.slotOf(lower, higher, ordered, kindWord, isV6 ? this.load6(packet, side) : 0)
     this.side = side
     let depth = 0
     for (let entry = this.heads[slot]!; entry !== 0; entry = words[entry + NEXT]!, depth++)
@@ -116,13 +116,13 @@ export class TrackingTable {
         words[entry + PORTS] === ordered &&
         words[entry + LOWER] === lower &&
         words[entry + HIGHER] === higher &&
-        words[entry + KIND] === whole &&
+        words[entry + KIND] === kindWord &&
         (!isV6 || this.isSame6(entry))
       ) {
         if (depth > 0) this.moveToFront(entry)
         return entry
       }
-    key[KIND] = whole
+    key[KIND] = kindWord
     key[PORTS] = ordered
     key[LOWER] = lower
     key[HIGHER] = higher
@@ -182,7 +182,7 @@ export class TrackingTable {
   }
 
   /** False if no processor has the key that the last {@link find} missed. */
-  get mayBeElsewhere(): boolean {
+  get mayBeOnOtherProcessor(): boolean {
     return this.countShared(this.key, 0, 0) > 0
   }
 
@@ -261,34 +261,34 @@ export class TrackingTable {
   }
 
   /** Sets whether an entry is safe from replacement. */
-  assure(entry: number, isAssured: boolean): void {
+  setAssured(entry: number, isAssured: boolean): void {
     if (isAssured) this.dequeue(entry)
-    else if (this.words[entry + YOUNGER] === NOT_QUEUED) this.enqueue(entry)
+    else if (this.words[entry + NEWER] === NOT_QUEUED) this.enqueue(entry)
   }
 
   private enqueue(entry: number): void {
     const { words } = this
     const youngest = words[OLDER]!
     words[entry + OLDER] = youngest
-    words[entry + YOUNGER] = 0
-    words[youngest + YOUNGER] = entry
+    words[entry + NEWER] = 0
+    words[youngest + NEWER] = entry
     words[OLDER] = entry
   }
 
   private dequeue(entry: number): void {
     const { words } = this
     const older = words[entry + OLDER]!
-    const younger = words[entry + YOUNGER]!
+    const younger = words[entry + NEWER]!
     if (younger === NOT_QUEUED) return
-    words[older + YOUNGER] = younger
+    words[older + NEWER] = younger
     words[younger + OLDER] = older
-    words[entry + YOUNGER] = NOT_QUEUED
+    words[entry + NEWER] = NOT_QUEUED
   }
 
   private evict(): boolean {
     const { words } = this
-    let oldest = words[YOUNGER]!
-    for (let spared = 0; oldest !== 0 && (words[oldest + STATE]! & IN_USE) !== 0; oldest = words[YOUNGER]!) {
+    let oldest = words[NEWER]!
+    for (let spared = 0; oldest !== 0 && (words[oldest + STATE]! & IN_USE) !== 0; oldest = words[NEWER]!) {
       // A stream is assured only here, so that its packets need not check.
       const isStream = words[oldest + EXPIRES]! >= words[oldest + STREAM_FROM]!
       if (!isStream && spared++ === SPARED_MAX) break

@@ -1,8 +1,8 @@
 /** The counters of a filter. */
 
-import { ASKED, declareCounters, limit, PROTOCOL, SPLIT, TALLY } from '../../base/counter-classes.ts'
+import { declareCounters, limit, PROTOCOL, REQUESTED, SPLIT, TALLY } from '../../base/counter-classes.ts'
 import type { Counters } from '../../base/counters.ts'
-import type { UnaskedDrops } from '../../streams/health/drops.ts'
+import type { UnintendedDrops } from '../../streams/health/drops.ts'
 
 const TABLE_FULL = limit(
   'cap',
@@ -13,13 +13,13 @@ const TABLE_FULL = limit(
 
 const COUNTERS = declareCounters({
   accepted: TALLY,
-  'dropped-by-rule': ASKED,
-  'dropped-by-policy': ASKED,
-  rejected: ASKED,
+  'dropped-by-rule': REQUESTED,
+  'dropped-by-policy': REQUESTED,
+  rejected: REQUESTED,
   // Dropped without a look at the rules.
   malformed: PROTOCOL,
   'fragment-overlaps-header': PROTOCOL,
-  'fragment-of-dropped': ASKED,
+  'fragment-of-dropped': REQUESTED,
   'fragment-without-first': SPLIT,
   // Those of `fragment-without-first` that had to make room for others.
   'fragment-waiting-full': limit(
@@ -36,7 +36,7 @@ const COUNTERS = declareCounters({
   // Packets that neither belong to a connection nor start one.
   'state-invalid': TALLY,
   // Packets that could not add an element to a full set.
-  'set-full': ASKED,
+  'set-full': REQUESTED,
   // Log lines, and replies of `reject`, that a rate limit omitted.
   'log-suppressed': TALLY,
   'answers-suppressed': PROTOCOL,
@@ -44,4 +44,5 @@ const COUNTERS = declareCounters({
 
 export type FilterCounters = Counters<(typeof COUNTERS.names)[number]>
 
-export const makeFilterCounters = (drops: UnaskedDrops): FilterCounters => drops.counters(COUNTERS, 'filter')
+export const makeFilterCounters = (drops: UnintendedDrops): FilterCounters =>
+  drops.counters(COUNTERS, 'filter')

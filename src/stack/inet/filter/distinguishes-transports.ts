@@ -1,7 +1,7 @@
 /** Finds out whether rules may treat TCP otherwise than a transport whose protocol and ports are not known. */
 import { IPPROTO_ICMP, IPPROTO_ICMPV6 } from '../../base/wire.ts'
 import * as field from './fields.ts'
-import { type FilterHook, type RuleSet, type RuleStatement, targetsOf } from './rules/rule-set.ts'
+import { type FilterHook, jumpTargets, type RuleSet, type RuleStatement } from './rules/rule-set.ts'
 
 const HEADER_WORDS = [field.F_SOURCE_PORT, field.F_DESTINATION_PORT, field.F_TCP_FLAGS]
 const PROTOCOL_WORDS = [field.F_PROTOCOL, field.F_NEXT_HEADER]
@@ -28,7 +28,7 @@ export function distinguishesTransports(rules: RuleSet, hooks: readonly FilterHo
     const bases = [...table.chains.values()].filter(({ base }) => base !== null && hooks.includes(base.hook))
     const reached = new Set(table.isDormant ? [] : bases)
     for (const chain of reached)
-      for (const target of targetsOf(table, chain)) reached.add(table.chains.get(target)!)
+      for (const target of jumpTargets(table, chain)) reached.add(table.chains.get(target)!)
     return [...reached].some(chain => chain.rules.some(rule => rule.statements.some(namesTransport)))
   })
 }

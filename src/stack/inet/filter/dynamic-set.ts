@@ -3,7 +3,7 @@ import type { Random } from '../../base/prng.ts'
 import { SipHash } from '../../base/siphash.ts'
 import { SIGN } from './fields.ts'
 import type { SetElement } from './rules/set-element.ts'
-import { type RuleValueType, wordsOf } from './rules/value-types.ts'
+import { type RuleValueType, wordCount } from './rules/value-types.ts'
 import { joinWords, splitWords, valueText } from './rules/values.ts'
 
 /** Capacity of a dynamic set that names none, as in nft. */
@@ -49,7 +49,7 @@ export class DynamicSet {
   /** @param timeoutMs - timeout of elements that have none of their own; 0 for never */
   constructor(types: readonly RuleValueType[], size: number, timeoutMs: number) {
     this.types = types
-    this.width = types.reduce((sum, type) => sum + wordsOf(type), 0)
+    this.width = types.reduce((sum, type) => sum + wordCount(type), 0)
     this.size = size
     this.timeoutMs = timeoutMs
   }
@@ -154,7 +154,7 @@ export class DynamicSet {
         word => word ^ SIGN,
       )
       const text = this.types
-        .map(type => valueText(joinWords(words.splice(0, wordsOf(type))), type))
+        .map(type => valueText(joinWords(words.splice(0, wordCount(type))), type))
         .join(' . ')
       const expiresMs = Math.min(timeoutMs, (expires - nowUs) / 1_000)
       found.push({ ranges: [], text, ...(timeoutMs === 0 ? {} : { timeoutMs, expiresMs }) })
@@ -163,7 +163,7 @@ export class DynamicSet {
   }
 
   private keyOf({ ranges }: SetElement): Int32Array {
-    const words = ranges.flatMap(([value], i) => splitWords(value, wordsOf(this.types[i]!)))
+    const words = ranges.flatMap(([value], i) => splitWords(value, wordCount(this.types[i]!)))
     return Int32Array.from(words, word => word ^ SIGN)
   }
 

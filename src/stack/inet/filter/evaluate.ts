@@ -31,7 +31,7 @@ import type { Rejection, RuleStatement } from './rules/rule-set.ts'
 export const CACHED_COUNTERS = 4
 
 /** A rule that matched, or with `rule` null the policy of a chain. */
-export interface TakenRule {
+export interface MatchedRule {
   readonly chain: CompiledChain
   readonly rule: CompiledRule | null
 }
@@ -47,7 +47,7 @@ export class Evaluation {
   isByPolicy = false
   rejection: Rejection = 'reset'
   /** Collects the rules that match, while a trace runs. */
-  taken: TakenRule[] | null = null
+  matchedRules: MatchedRule[] | null = null
   private countedLength = 0
   private readonly key = new Int32Array(KEY_WORDS_MAX)
   private program: FilterProgram | null = null
@@ -87,7 +87,7 @@ export class Evaluation {
       this.isByPolicy = verdict === RETURN
       if (verdict !== RETURN) continue
       verdict = hooked.policy
-      this.taken?.push({ chain: hooked.compiled, rule: null })
+      this.matchedRules?.push({ chain: hooked.compiled, rule: null })
     }
     fields[F_HOP_LIMIT] = hopLimit
     for (let k = 0; k < 4; k++) fields[F_OUT_LINK + k] = outLink[k]!
@@ -129,9 +129,9 @@ export class Evaluation {
         if (found < 0) return CONTINUE
         if (step.verdicts[found]!.kind !== CONTINUE) last = step.verdicts[found]!
       } else if (step.kind <= GOTO) last = step
-      else if (!this.act(step)) return CONTINUE
+      else if (!this.execute(step)) return CONTINUE
     }
-    this.taken?.push({ chain, rule })
+    this.matchedRules?.push({ chain, rule })
     return last === null ? CONTINUE : this.verdict(last)
   }
 
@@ -155,7 +155,7 @@ export class Evaluation {
   }
 
   /** Runs a statement that has an effect. @returns whether the rule goes on */
-  private act(step: FilterStep): boolean {
+  private execute(step: FilterStep): boolean {
     const bytes = this.fields[F_LENGTH]!
     switch (step.kind) {
       case COUNT: {

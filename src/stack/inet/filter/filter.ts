@@ -29,7 +29,6 @@ import {
 } from '../../transport/rpc-transport.ts'
 import { MSG_FILTERED, MSG_STATE_SHIFT } from '../ip/filter-hooks.ts'
 import { type FilterOffer, sharings } from '../ip/sharing.ts'
-import { mayAnswer } from './answer.ts'
 import { ACCEPT, DROP, FilterProgram, PATH_INPUT, REJECT } from './compile.ts'
 import { TrackingTable } from './connection-table.ts'
 import { type FilterCounters, makeFilterCounters } from './counters.ts'
@@ -46,18 +45,19 @@ import {
   linkNameWords,
 } from './fields.ts'
 import { FIRST_DROPPED, FIRST_PASSED_ON, FIRST_UNSEEN, FragmentVerdicts } from './fragments.ts'
-import { FIRST_FRAGMENT, FilteredPacket, LATER_FRAGMENT, READ_BYTES_MAX, WHOLE } from './packet.ts'
+import { FIRST_FRAGMENT, FilteredPacket, LATER_FRAGMENT, READ_BYTES_MAX, UNFRAGMENTED } from './packet.ts'
 import { fieldsText, loadFields } from './packet-fields.ts'
 import { RateLimiter } from './rate-limiter.ts'
+import { canSendReject } from './reject-reply.ts'
 import { type ListedChain, listedChains, ruleSetText } from './rules/print.ts'
 import { type RuleChange, readCommands } from './rules/read-commands.ts'
 import type { RuleSet, RuleStatement } from './rules/rule-set.ts'
-import { type RuleTally, tallyOf } from './rules/tally.ts'
-import { FilterRound, openSets, shareLimits } from './siblings.ts'
+import { type RuleTally, tallyRules } from './rules/tally.ts'
+import { FilterSteering, openSets, shareLimits } from './siblings.ts'
 import { type FilterTraceLine, FilterTraces } from './traces.ts'
 import { Tracker } from './tracker.ts'
 import { transportGap } from './transport-gap.ts'
-import { type LinkBelow, rulesForUnseen, summaryOf } from './unseen-traffic.ts'
+import { type LinkBelow, rulesForUnseen, summarize } from './unseen-traffic.ts'
 import { VerdictCache } from './verdict-cache.ts'
 
 /** Result of {@link RuleFilter.judge} for a fragment that has to wait for another of its datagram. */
@@ -65,7 +65,7 @@ export const HOLD = -1
 
 // Local constants, as in `packet.ts`.
 const ACCEPTED = ACCEPT
-const NO_FRAGMENT = WHOLE
+const NO_FRAGMENT = UNFRAGMENTED
 const CONNECTIONS_DEFAULT = 65_536
 const CONNECTIONS_MIN = 16
 const CONNECTIONS_MAX = 4_194_304
@@ -73,14 +73,14 @@ const CONNECTIONS_MAX = 4_194_304
 const SWEEP_ENTRIES = 8_192
 const LOG_LINES = { rate: 10, seconds: 1, burst: 50 }
 /** The limit that Linux has for ICMP errors. Resets count too. */
-const ANSWERS = { rate: 1_000, seconds: 1, burst: 50 }
+const REJECT_RATE = { rate: 1_000, seconds: 1, burst: 50 }
 
 /** Value of `ct direction` for a packet without a connection. It is neither direction. */
 const NO_DIRECTION = 0xff
 /** Bits of a packet's way that hold the path. The others hold both links. */
 const PATH_BITS = 3
-export const pathOf = (way: number): number => way & PATH_BITS
-export const inLinkOf = (way: number): number => (way >> 2) & 511
+export const pathOf = (pathKey: number): number => pathKey & PATH_BITS
+export const inLinkOf = (pathKey: number): number => (pathKey >> 2) & 511
 
 /** A link as rules see it. */
 export interface FilteredLink {
@@ -125,9 +125,9 @@ export class RuleFilter {
   private readonly fragments: FragmentVerdicts
   private readonly gathered = new Uint8Array(READ_BYTES_MAX)
   private readonly logLimit = new RateLimiter(LOG_LINES)
-  private readonly answerLimit = new RateLimiter(ANSWERS)
+  private readonly rejectLimit = new RateLimiter(REJECT_RATE)
   private readonly timer = new Timer(() => this.tick())
-  private round: FilterRound | null = null
+  private steering: FilterSteering | null = null
   private rules: RuleSet = new Map()
   private program = new FilterProgram(this.rules)
   private dynamicSets: readonly DynamicSet[] = []
@@ -181,7 +181,7 @@ export class RuleFilter {
     this.rules = rules
     for (const change of deferred) change(this.runtime.clock.now())
     this.forgetVerdicts()
-    this.fragments.forgetCounters()
+    this.fragments.clearCounters()
     this.tick()
     const gap = this.gap()
     if (gap !== null) this.runtime.event('warn', 'filter.transport', gap.text)
@@ -191,7 +191,7 @@ export class RuleFilter {
   refuseUnseen(program: FilterProgram = this.program): void {
     const found = [...rulesForUnseen(program, this.links()).values()]
     if (found.length === 0) return
-    const { text, advice } = summaryOf(found)
+    const { text, advice } = summarize(found)
     throw new StackError('ERR_BAD_CONFIG', text, { hint: advice })
   }
 
@@ -215,7 +215,7 @@ export class RuleFilter {
 
   tally(): FilterTally {
     const { connections, counters } = this
-    return { ...tallyOf(this.rules), connections, counters }
+    return { ...tallyRules(this.rules), connections, counters }
   }
 
   private get connections(): FilterListing['connections'] {
@@ -230,7 +230,7 @@ export class RuleFilter {
   /** Lets each packet be judged by the processor that tracks its connection, if the node has several. */
   joinSiblings(offer: FilterOffer): void {
     const sharing = sharings.get(this.runtime)
-    if (sharing !== undefined) this.round = new FilterRound(sharing, this.name, this.tracker, offer)
+    if (sharing !== undefined) this.steering = new FilterSteering(sharing, this.name, this.tracker, offer)
   }
 
   forgetVerdicts(): void {
@@ -240,7 +240,7 @@ export class RuleFilter {
   close(): void {
     packetFilters.get(this.runtime)?.delete(this)
     this.runtime.drops.release(this.counters)
-    this.round?.close()
+    this.steering?.close()
     this.runtime.timers.cancel(this.timer)
     this.fragments.expire(Number.POSITIVE_INFINITY)
   }
@@ -267,38 +267,44 @@ export class RuleFilter {
     to: FilteredLink,
     notUnicast: boolean,
   ): number {
-    const way = path | (from.id << 2) | (to.id << 11)
-    if (this.program.hasUntracked || !this.verdicts.acceptsPlain(mp, offset, size, way))
-      return this.read(mp, offset, size) ? this.decide(mp, way, from, to, notUnicast) : DROP
+    const pathKey = path | (from.id << 2) | (to.id << 11)
+    if (this.program.hasUntracked || !this.verdicts.acceptsPlain(mp, offset, size, pathKey))
+      return this.read(mp, offset, size) ? this.decide(mp, pathKey, from, to, notUnicast) : DROP
     this.packet.fragment = NO_FRAGMENT
     return ACCEPTED
   }
 
-  private decide(mp: Mblk, way: number, from: FilteredLink, to: FilteredLink, notUnicast: boolean): number {
+  private decide(
+    mp: Mblk,
+    pathKey: number,
+    from: FilteredLink,
+    to: FilteredLink,
+    notUnicast: boolean,
+  ): number {
     const { packet, program, tracker } = this
-    const path = way & PATH_BITS
-    if (packet.fragment === LATER_FRAGMENT) return this.judgeFragment(mp, way)
-    if (this.round !== null) {
+    const path = pathKey & PATH_BITS
+    if (packet.fragment === LATER_FRAGMENT) return this.filterFragment(mp, pathKey)
+    if (this.steering !== null) {
       if (path === PATH_INPUT && mp.flag === MSG_FILTERED) return ACCEPT
-      if (program.isStateful && !from.isLoopback && this.round.seeksConnection(packet, mp, path, way))
-        return this.notePassedOn(way)
+      if (program.isStateful && !from.isLoopback && this.steering.steerIfUntracked(packet, mp, path, pathKey))
+        return this.recordSteered(pathKey)
     }
-    const size = packet.fragment === WHOLE ? packet.size : this.datagramSize(way)
+    const size = packet.fragment === UNFRAGMENTED ? packet.size : this.datagramSize(pathKey)
     if (size === HOLD) return HOLD
     const early = program.untracked[path]!
     if (early.length > 0) {
       this.load(from, notUnicast, size)
       const verdict = this.evaluation.run(program, early, path, packet.family, to.name)
-      if (verdict !== ACCEPT) return this.conclude(verdict, way, false)
+      if (verdict !== ACCEPT) return this.conclude(verdict, pathKey, false)
     }
     let state = tracker.track(packet)
     // Linux looks a packet on the loopback up only once. A second time, the entry that it has removed is missing.
     if (tracker.isAborted && to.isLoopback) mp.flag = state << MSG_STATE_SHIFT
     else if (state === CT_INVALID && from.isLoopback && mp.flag >> MSG_STATE_SHIFT !== 0)
       state = tracker.adopt(mp.flag >> MSG_STATE_SHIFT)
-    if (packet.fragment === WHOLE && this.verdicts.accepts(packet, way, state)) return ACCEPT
+    if (packet.fragment === UNFRAGMENTED && this.verdicts.accepts(packet, pathKey, state)) return ACCEPT
     if (early.length === 0) this.load(from, notUnicast, size)
-    return this.evaluate(state, way, to)
+    return this.evaluate(state, pathKey, to)
   }
 
   /** Keeps the fragment that was just judged. @param mp - consumed @param resume - offers it to the filter again */
@@ -327,37 +333,37 @@ export class RuleFilter {
     const length = Math.min(size, READ_BYTES_MAX)
     readMessage(mp, offset, this.gathered, 0, length, 'stack')
     if (this.packet.read(this.gathered, 0, length, false)) return true
-    this.packet.fragment = WHOLE
+    this.packet.fragment = UNFRAGMENTED
     this.counters.malformed++
     return false
   }
 
   /** Sends the other fragments after a packet that another processor has got. @returns `DROP`, for the copy here */
-  private notePassedOn(way: number): number {
-    if (this.packet.fragment === WHOLE) return DROP
-    this.fragments.note(this.packet, way, this.tracker.nowSeconds, FIRST_PASSED_ON)
+  private recordSteered(pathKey: number): number {
+    if (this.packet.fragment === UNFRAGMENTED) return DROP
+    this.fragments.record(this.packet, pathKey, this.tracker.nowSeconds, FIRST_PASSED_ON)
     this.fragments.release()
     return DROP
   }
 
   /** Linux reassembles for rules that ask for a state. @returns the length that a first fragment stands for, or `HOLD` */
-  private datagramSize(way: number): number {
+  private datagramSize(pathKey: number): number {
     const { packet, program, fragments, tracker } = this
     if (!program.isStateful) return packet.size
     if (program.readsLength) {
-      const end = fragments.takeEnd(packet, way, tracker.nowSeconds)
+      const end = fragments.takeEnd(packet, pathKey, tracker.nowSeconds)
       return end === 0 ? HOLD : packet.sizeUpTo(Math.max(end, packet.fragmentEnd))
     }
-    this.evaluation.onCount = fragments.recordCounters(packet, way, tracker.nowSeconds)
+    this.evaluation.onCount = fragments.recordCounters(packet, pathKey, tracker.nowSeconds)
     return packet.sizeUpTo(packet.fragmentEnd)
   }
 
-  private judgeFragment(mp: BorrowedMblk, way: number): number {
+  private filterFragment(mp: BorrowedMblk, pathKey: number): number {
     const { packet, program, fragments, tracker } = this
-    const first = fragments.find(packet, way, tracker.nowSeconds)
-    if (first === FIRST_PASSED_ON && this.round!.passesOn(mp, way)) return DROP
+    const first = fragments.find(packet, pathKey, tracker.nowSeconds)
+    if (first === FIRST_PASSED_ON && this.steering!.steerToNext(mp, pathKey)) return DROP
     if (program.isStateful && program.readsLength) {
-      const end = fragments.judgedEnd(packet, way, tracker.nowSeconds)
+      const end = fragments.filteredEnd(packet, pathKey, tracker.nowSeconds)
       if (end === 0) return HOLD
       if (packet.fragmentEnd > end) {
         this.counters.malformed++
@@ -381,34 +387,40 @@ export class RuleFilter {
     for (let i = 0; i < 4; i++) fields[F_IN_LINK + i] = from.name[i]!
     fields[F_CT_STATE] = CT_INVALID
     fields[F_CT_DIRECTION] = NO_DIRECTION
-    evaluation.taken = this.traces.running.length > 0 ? [] : null
+    evaluation.matchedRules = this.traces.running.length > 0 ? [] : null
   }
 
   /** Runs the rules over a packet whose fields are loaded and whose connection is looked up. */
-  private evaluate(tracked: number, way: number, to: FilteredLink): number {
+  private evaluate(tracked: number, pathKey: number, to: FilteredLink): number {
     const { packet, tracker, evaluation, program } = this
     const { fields } = evaluation
-    const path = way & PATH_BITS
+    const path = pathKey & PATH_BITS
     const state = this.isOwnError ? CT_RELATED : tracked
     fields[F_CT_STATE] = state
     if (state === CT_INVALID) this.counters['state-invalid']++
     else if (state !== CT_UNTRACKED) fields[F_CT_DIRECTION] = tracker.direction
     const verdict = evaluation.run(program, program.tracked[path]!, path, packet.family, to.name)
-    if (verdict === ACCEPT && tracker.entry !== 0 && !evaluation.isVolatile && evaluation.taken === null)
-      this.verdicts.store(packet, way, tracked, evaluation.counted)
+    if (
+      verdict === ACCEPT &&
+      tracker.entry !== 0 &&
+      !evaluation.isVolatile &&
+      evaluation.matchedRules === null
+    )
+      this.verdicts.store(packet, pathKey, tracked, evaluation.counted)
     const isNew = verdict === ACCEPT && state === CT_NEW && tracker.entry === 0 && !tracker.isAborted
     // Rules that ask for no state need no connection either.
     const isFull = isNew && !tracker.confirm(packet) && program.isStateful
-    return this.conclude(isFull ? DROP : verdict, way, isFull)
+    return this.conclude(isFull ? DROP : verdict, pathKey, isFull)
   }
 
   /** Counts, traces and remembers the verdict of the rules. @param isFull - the connection table caused it */
-  private conclude(verdict: number, way: number, isFull: boolean): number {
+  private conclude(verdict: number, pathKey: number, isFull: boolean): number {
     const { packet, evaluation, counters } = this
-    if (evaluation.taken !== null) this.traces.report(evaluation, verdict, isFull, this.runtime.recent)
+    if (evaluation.matchedRules !== null) this.traces.report(evaluation, verdict, isFull, this.runtime.recent)
     evaluation.onCount = null
-    const noted = verdict === ACCEPT ? packet.fragmentOffset : FIRST_DROPPED
-    if (packet.fragment !== WHOLE) this.fragments.note(packet, way, this.tracker.nowSeconds, noted)
+    const fragmentVerdict = verdict === ACCEPT ? packet.fragmentOffset : FIRST_DROPPED
+    if (packet.fragment !== UNFRAGMENTED)
+      this.fragments.record(packet, pathKey, this.tracker.nowSeconds, fragmentVerdict)
     if (verdict === REJECT) return this.reject()
     if (verdict === ACCEPT) counters.accepted++
     else if (isFull) counters['connection-table-full']++
@@ -420,8 +432,8 @@ export class RuleFilter {
   private reject(): number {
     this.counters.rejected++
     if (
-      mayAnswer(this.packet, this.evaluation.fields, this.evaluation.rejection) &&
-      this.answerLimit.matches(this.runtime.recent, 0)
+      canSendReject(this.packet, this.evaluation.fields, this.evaluation.rejection) &&
+      this.rejectLimit.matches(this.runtime.recent, 0)
     )
       return REJECT
     this.counters['answers-suppressed']++

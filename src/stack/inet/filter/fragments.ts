@@ -65,23 +65,23 @@ export class FragmentVerdicts {
     this.counters = counters
   }
 
-  /** @param way - the path and the links, so that a verdict holds only for fragments that come the same way */
-  find(packet: FilteredPacket, way: number, nowSeconds: number): number {
-    const at = this.slotOf(packet, way)
-    return this.isKnown(at, nowSeconds) ? this.slots[at + VERDICT]! : FIRST_UNSEEN
+  /** @param pathKey - the path and the links, so that a verdict holds only for fragments that come the same way */
+  find(packet: FilteredPacket, pathKey: number, nowSeconds: number): number {
+    const at = this.slotOf(packet, pathKey)
+    return this.isCached(at, nowSeconds) ? this.slots[at + VERDICT]! : FIRST_UNSEEN
   }
 
-  note(packet: FilteredPacket, way: number, nowSeconds: number, verdict: number): void {
+  record(packet: FilteredPacket, pathKey: number, nowSeconds: number, verdict: number): void {
     const { slots } = this
-    const at = this.claim(packet, way, nowSeconds)
+    const at = this.claim(packet, pathKey, nowSeconds)
     slots[at + EXPIRES] = nowSeconds + VERDICT_SECONDS
     // A second first fragment with shorter headers must not expose those of the earlier one.
     slots[at + VERDICT] = verdict < 0 ? verdict : Math.max(slots[at + VERDICT]!, verdict)
   }
 
   /** For a first fragment. @returns the offset at which its datagram ends; 0 if it has to wait for the last */
-  takeEnd(packet: FilteredPacket, way: number, nowSeconds: number): number {
-    const at = this.claim(packet, way, nowSeconds)
+  takeEnd(packet: FilteredPacket, pathKey: number, nowSeconds: number): number {
+    const at = this.claim(packet, pathKey, nowSeconds)
     // An end that was taken before is that of an earlier datagram with the same identification.
     const end = packet.isLastFragment ? packet.fragmentEnd : Math.max(0, this.slots[at + END]!)
     this.slots[at + END] = -end
@@ -89,16 +89,16 @@ export class FragmentVerdicts {
   }
 
   /** For a later fragment. @returns the end with which the first was judged; 0 until then */
-  judgedEnd(packet: FilteredPacket, way: number, nowSeconds: number): number {
-    const at = this.claim(packet, way, nowSeconds)
+  filteredEnd(packet: FilteredPacket, pathKey: number, nowSeconds: number): number {
+    const at = this.claim(packet, pathKey, nowSeconds)
     this.isEndNew = packet.isLastFragment && this.slots[at + END] === 0
     if (this.isEndNew) this.slots[at + END] = packet.fragmentEnd
     return Math.max(0, -this.slots[at + END]!)
   }
 
   /** Begins the list of the counters of a first fragment. @returns the function that adds one */
-  recordCounters(packet: FilteredPacket, way: number, nowSeconds: number): (counter: number) => void {
-    this.slots[this.claim(packet, way, nowSeconds) + COUNTERS] = 0
+  recordCounters(packet: FilteredPacket, pathKey: number, nowSeconds: number): (counter: number) => void {
+    this.slots[this.claim(packet, pathKey, nowSeconds) + COUNTERS] = 0
     if (this.counted.length === 0) this.counted = new Int32Array(SLOTS * COUNTERS_MAX)
     return this.addCounter
   }
@@ -111,7 +111,7 @@ export class FragmentVerdicts {
   }
 
   /** Call it when the counters get new numbers. */
-  forgetCounters(): void {
+  clearCounters(): void {
     for (let at = COUNTERS; at < this.slots.length; at += SLOT_WORDS) this.slots[at] = 0
   }
 
@@ -133,7 +133,7 @@ export class FragmentVerdicts {
     this.release()
   }
 
-  /** Offers again the fragments that waited for the datagram of the last {@link note}. */
+  /** Offers again the fragments that waited for the datagram of the last {@link record}. */
   release(): void {
     const ready = this.byTag.get(this.tag)
     if (ready === undefined) return
@@ -154,10 +154,10 @@ export class FragmentVerdicts {
   }
 
   /** @returns the position of the datagram's slot, which is emptied if it held another */
-  private claim(packet: FilteredPacket, way: number, nowSeconds: number): number {
+  private claim(packet: FilteredPacket, pathKey: number, nowSeconds: number): number {
     const { slots } = this
-    const at = this.slotOf(packet, way)
-    if (this.isKnown(at, nowSeconds)) return at
+    const at = this.slotOf(packet, pathKey)
+    if (this.isCached(at, nowSeconds)) return at
     slots[at + TAG] = this.tag
     slots[at + TAG + 1] = this.hasher.high
     slots[at + EXPIRES] = nowSeconds + WAITING_SECONDS
@@ -166,7 +166,7 @@ export class FragmentVerdicts {
     return at
   }
 
-  private isKnown(at: number, nowSeconds: number): boolean {
+  private isCached(at: number, nowSeconds: number): boolean {
     const { slots } = this
     return (
       slots[at + TAG] === this.tag &&
@@ -189,13 +189,13 @@ export class FragmentVerdicts {
     freemsg(fragment.mp)
   }
 
-  private slotOf(packet: FilteredPacket, way: number): number {
+  private slotOf(packet: FilteredPacket, pathKey: number): number {
     const { key, hasher } = this
     const isV6 = packet.family === 6
     key[0] = packet.source
     key[1] = packet.destination
     key[2] = packet.fragmentId
-    key[3] = way
+    key[3] = pathKey
     // RFC 8200 §4.5: in IPv6, the protocol is no part of a datagram's identity.
     key[4] = isV6 ? -1 : packet.protocol
     for (let i = 0; i < 3 && isV6; i++) {

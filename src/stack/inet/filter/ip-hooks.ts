@@ -11,12 +11,12 @@ import type { Ip } from '../ip/ip.ts'
 import { packetInput } from '../ip/module.ts'
 import { transmitUnfiltered } from '../ip/output/transmit.ts'
 import { DEST_INTERFACE, DEST_MTU, DEST_SOURCE, nextHopOf } from '../ip/routing/destinations.ts'
-import { answerRoute } from '../ip/routing/own-route.ts'
-import { makeAnswer } from './answer.ts'
+import { replyRoute } from '../ip/routing/own-route.ts'
 import { ACCEPT, PATH_FORWARD, PATH_INPUT, PATH_OUTPUT, REJECT } from './compile.ts'
 import { CT_RELATED, F_DESTINATION, F_SOURCE } from './fields.ts'
 import { type FilteredLink, filteredLink, HOLD, inLinkOf, NO_LINK, RuleFilter } from './filter.ts'
 import { splitDatagrams } from './packet-bounds.ts'
+import { makeRejectReply } from './reject-reply.ts'
 
 export class IpFilter implements FilterHooks {
   readonly filter: RuleFilter
@@ -33,8 +33,8 @@ export class IpFilter implements FilterHooks {
     this.filter = new RuleFilter(ip.runtime, connections)
     this.filter.links = () =>
       ip.interfaces.flatMap(link => (link === null ? [] : [[link.name, link.out] as const]))
-    this.filter.joinSiblings((mp, way) => {
-      const from = ip.interfaces[inLinkOf(way)] ?? null
+    this.filter.joinSiblings((mp, pathKey) => {
+      const from = ip.interfaces[inLinkOf(pathKey)] ?? null
       const input = mp.bytes[mp.rptr]! >> 4 === 4 ? input4 : input6
       if (from !== null) input(ip, from, mp)
       return from !== null
@@ -105,13 +105,13 @@ export class IpFilter implements FilterHooks {
   }
 
   private refuse(mp: Mblk, verdict: number, link: IpInterface, isRouter: boolean): false {
-    if (verdict === REJECT) this.answer(mp, link, isRouter)
+    if (verdict === REJECT) this.sendReject(mp, link, isRouter)
     freemsg(mp)
     return false
   }
 
   /** Sends the answer of `reject`. A router sends ICMP from its own address; a reset must come from the peer's. */
-  private answer(mp: Mblk, link: IpInterface, isRouter: boolean): void {
+  private sendReject(mp: Mblk, link: IpInterface, isRouter: boolean): void {
     const { ip } = this
     const { packet, evaluation } = this.filter
     const { fields, rejection } = evaluation
@@ -120,17 +120,23 @@ export class IpFilter implements FilterHooks {
     const second = first === LINK_LOCAL_WORD && !link.loopback ? link.zone : fields[F_SOURCE + 1]!
     const third = packet.family === 4 ? MAPPED_WORD : fields[F_SOURCE + 2]!
     const way = ip.destinations.find(first, second, third, packet.source, 0)
-    const route = answerRoute(ip, way, mp)
+    const route = replyRoute(ip, way, mp)
     const out = route?.interface ?? ip.numbered[table[way + DEST_INTERFACE]!] ?? null
     if (out === null || !out.up) return
     const source = route === null ? null : ip.multipath!.sourceOn(route)
-    const answer =
+    const reply =
       isRouter && rejection !== 'reset'
-        ? makeAnswer(ip.arena, packet, rejection, source ?? table, source === null ? way + DEST_SOURCE : 0)
-        : makeAnswer(ip.arena, packet, rejection, fields, F_DESTINATION)
-    if (answer === null) return
-    if (out.loopback) answer.flag = CT_RELATED << MSG_STATE_SHIFT
-    answer.nextHop = route?.nextHop ?? nextHopOf(table, way)
-    transmitUnfiltered(ip, out, answer, packet.family, answer.wptr - answer.rptr, table[way + DEST_MTU]!)
+        ? makeRejectReply(
+            ip.arena,
+            packet,
+            rejection,
+            source ?? table,
+            source === null ? way + DEST_SOURCE : 0,
+          )
+        : makeRejectReply(ip.arena, packet, rejection, fields, F_DESTINATION)
+    if (reply === null) return
+    if (out.loopback) reply.flag = CT_RELATED << MSG_STATE_SHIFT
+    reply.nextHop = route?.nextHop ?? nextHopOf(table, way)
+    transmitUnfiltered(ip, out, reply, packet.family, reply.wptr - reply.rptr, table[way + DEST_MTU]!)
   }
 }

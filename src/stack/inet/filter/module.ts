@@ -6,7 +6,7 @@
 import { StackError } from '../../base/errors.ts'
 import { isTagType, TAG_BYTES } from '../../base/vlan.ts'
 import { ETHERNET_HEADER_SIZE, ETHERTYPE_IPV4, ETHERTYPE_IPV6 } from '../../base/wire.ts'
-import { hasNoPackets, needsLink } from '../../checks/hosted-driver.ts'
+import { hasNoPackets, needsLinkError } from '../../checks/hosted-driver.ts'
 import { instanceName } from '../../checks/instance.ts'
 import { builtIn } from '../../streams/built-in.ts'
 import { SHORTAGES } from '../../streams/health/drops.ts'
@@ -19,11 +19,11 @@ import { M_DATA } from '../../streams/mblk/types.ts'
 import type { ModuleInfo } from '../../streams/module.ts'
 import { putnext, qreply } from '../../streams/putnext.ts'
 import { canputnext, type Queue } from '../../streams/queue.ts'
-import { makeAnswer } from './answer.ts'
 import { ACCEPT, PATH_INPUT, PATH_OUTPUT, REJECT } from './compile.ts'
 import { F_DESTINATION } from './fields.ts'
 import { type FilteredLink, filteredLink, HOLD, NO_LINK, pathOf, RuleFilter } from './filter.ts'
 import { packetBytes, shortAt, splitDatagrams } from './packet-bounds.ts'
+import { makeRejectReply } from './reject-reply.ts'
 
 const MAC_BYTES = 6
 const VLAN_TAGS_MAX = 4
@@ -36,15 +36,15 @@ export class LinkFilter {
   readonly link: FilteredLink
   /** Whether messages are Ethernet frames, as the link last reported. */
   hasFrames = false
-  readonly judgeUp: (mp: Mblk) => void
-  readonly judgeDown: (mp: Mblk) => void
+  readonly filterUp: (mp: Mblk) => void
+  readonly filterDown: (mp: Mblk) => void
 
   /** @param q - the read queue */
   constructor(filter: RuleFilter, q: Queue<LinkFilter>) {
     this.filter = filter
     this.link = filteredLink(1, q.stream.name)
-    this.judgeUp = mp => judge(q, mp, PATH_INPUT)
-    this.judgeDown = mp => judge(q.other, mp, PATH_OUTPUT)
+    this.filterUp = mp => filterPacket(q, mp, PATH_INPUT)
+    this.filterDown = mp => filterPacket(q.other, mp, PATH_OUTPUT)
   }
 
   /** Checks new settings. @returns a function that lets them take effect */
@@ -72,23 +72,25 @@ export const filterModule: ModuleInfo<LinkFilter> = builtIn({
   hiwat: 65_536,
   lowat: 16_384,
   open: (q, options) => {
-    if (hasNoPackets(q.stream)) throw needsLink('filter is for links', q.stream.driver.name)
+    if (hasNoPackets(q.stream)) throw needsLinkError('filter is for links', q.stream.driver.name)
     const { rules = '', connections } = readOptions(options, ['rules', 'connections'])
     const filter = new RuleFilter(q.stream.runtime, connections, instanceName(q))
     filter.links = () => [[q.stream.name, q.other]]
     filter.change(rules, 'rules')
-    filter.joinSiblings((mp, way) => offer(pathOf(way) === PATH_INPUT ? q : q.other, mp, pathOf(way)))
+    filter.joinSiblings((mp, pathKey) =>
+      offer(pathOf(pathKey) === PATH_INPUT ? q : q.other, mp, pathOf(pathKey)),
+    )
     return new LinkFilter(filter, q)
   },
   close: q => q.state.filter.close(),
   read: { put: readPut },
-  write: { put: (q, mp) => (mp.type === M_DATA ? judge(q, mp, PATH_OUTPUT) : putnext(q, mp)) },
+  write: { put: (q, mp) => (mp.type === M_DATA ? filterPacket(q, mp, PATH_OUTPUT) : putnext(q, mp)) },
   configure: (q, options) => q.state.prepare(options)(),
   counters: ({ filter }) => filter.counters,
 })
 
 function readPut(q: Queue<LinkFilter>, mp: Mblk): void {
-  if (mp.type === M_DATA) return judge(q, mp, PATH_INPUT)
+  if (mp.type === M_DATA) return filterPacket(q, mp, PATH_INPUT)
   const info = controlCode(mp) === CTL_LINK_INFO ? readLinkInfo(mp) : null
   if (info !== null) q.state.hasFrames = (info.capabilities & LINK_FRAMES) !== 0
   putnext(q, mp)
@@ -110,7 +112,7 @@ function ipOffset(mp: BorrowedMblk, size: number): number {
 }
 
 /** @param mp - consumed */
-function judge(q: Queue<LinkFilter>, mp: Mblk, path: number): void {
+function filterPacket(q: Queue<LinkFilter>, mp: Mblk, path: number): void {
   const { filter, link, hasFrames } = q.state
   if (!filter.isActive) return putnext(q, mp)
   const size = mp.cont === null ? mp.wptr - mp.rptr : messageBytes(mp)
@@ -118,7 +120,7 @@ function judge(q: Queue<LinkFilter>, mp: Mblk, path: number): void {
   if (offset === NOT_IP) return putnext(q, mp)
   const isUp = path === PATH_INPUT
   if ((mp.offload & OFFLOAD_GSO_UDP) !== 0)
-    return splitDatagrams(filter.counters, mp, offset, isUp ? q.state.judgeUp : q.state.judgeDown)
+    return splitDatagrams(filter.counters, mp, offset, isUp ? q.state.filterUp : q.state.filterDown)
   const isForMany = hasFrames && offset > 0 && (byteAt(mp, 0) & 1) === 1
   const length = packetBytes(mp, offset, size)
   const verdict = filter.judge(
@@ -135,25 +137,25 @@ function judge(q: Queue<LinkFilter>, mp: Mblk, path: number): void {
     filter.releaseFragments()
     return putnext(q, mp)
   }
-  if (verdict === REJECT && canputnext(q.other)) answer(q, mp, offset)
+  if (verdict === REJECT && canputnext(q.other)) sendReject(q, mp, offset)
   freemsg(mp)
   filter.releaseFragments()
 }
 
 function offer(q: Queue<LinkFilter>, mp: Mblk, path: number): boolean {
   if (!canputnext(q)) return false
-  judge(q, mp, path)
+  filterPacket(q, mp, path)
   return true
 }
 
 function hold(q: Queue<LinkFilter>, mp: Mblk, path: number): void {
-  q.state.filter.hold(mp, held => judge(q, held, path))
+  q.state.filter.hold(mp, held => filterPacket(q, held, path))
 }
 
 /** Sends the answer of `reject` back the way that the packet came. */
-function answer(q: Queue<LinkFilter>, mp: BorrowedMblk, offset: number): void {
+function sendReject(q: Queue<LinkFilter>, mp: BorrowedMblk, offset: number): void {
   const { packet, evaluation } = q.state.filter
-  const reply = makeAnswer(mp.dblk.arena, packet, evaluation.rejection, evaluation.fields, F_DESTINATION)
+  const reply = makeRejectReply(mp.dblk.arena, packet, evaluation.rejection, evaluation.fields, F_DESTINATION)
   if (reply === null) return void q.stream.runtime.drops.at(SHORTAGES, 'filter')['no-buffers']++
   reply.rptr -= offset
   // The frame's header, with its two addresses exchanged.

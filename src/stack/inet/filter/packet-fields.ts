@@ -61,14 +61,14 @@ import { joinWords, valueText } from './rules/values.ts'
 
 /**
  * Fills in all fields except the links and those of connection tracking.
- * @param isWhole - leave out the fragment header: Linux reassembles for rules that ask for a connection's state
+ * @param isReassembled - leave out the fragment header: Linux reassembles for rules that ask for a connection's state
  * @param size - length of the packet, or of the datagram that it stands for
  */
 export function loadFields(
   fields: Int32Array,
   packet: FilteredPacket,
   notUnicast: boolean,
-  isWhole: boolean,
+  isReassembled: boolean,
   size: number,
 ): void {
   const { bytes, at, ports, protocol } = packet
@@ -95,7 +95,8 @@ export function loadFields(
   fields[F_HOP_LIMIT] = isV4 ? ipv4TimeToLive(bytes, at) : ipv6HopLimit(bytes, at)
   fields[F_DSCP] = isV4 ? ipv4TypeOfService(bytes, at) >> 2 : (u16(bytes, at) >> 6) & 0x3f
   const next = isV4 ? protocol : ipv6NextHeader(bytes, at)
-  fields[F_NEXT_HEADER] = next === NH_FRAGMENT && isWhole && !isV4 ? bytes[at + IPV6_HEADER_SIZE]! : next
+  fields[F_NEXT_HEADER] =
+    next === NH_FRAGMENT && isReassembled && !isV4 ? bytes[at + IPV6_HEADER_SIZE]! : next
 }
 
 /** One line, as `in eth0 tcp 10.0.0.1:40000 > 10.0.0.2:22 syn, 60 bytes, new`. */
@@ -118,7 +119,7 @@ export function fieldsText(fields: Int32Array): string {
     [IPPROTO_ICMP]: ` ${named(F_ICMP_TYPE, ICMP_TYPE)}`,
     [IPPROTO_ICMPV6]: ` ${named(F_ICMP_TYPE, ICMP6_TYPE)}`,
   }
-  const way = `${link('in', F_IN_LINK)}${link('out', F_OUT_LINK)}`
+  const links = `${link('in', F_IN_LINK)}${link('out', F_OUT_LINK)}`
   const ends = `${end(F_SOURCE, F_SOURCE_PORT)} > ${end(F_DESTINATION, F_DESTINATION_PORT)}${details[protocol] ?? ''}`
-  return `${way}${named(F_PROTOCOL, PROTOCOL)} ${ends}, ${fields[F_LENGTH]} bytes, ${named(F_CT_STATE, CT_STATE)}`
+  return `${links}${named(F_PROTOCOL, PROTOCOL)} ${ends}, ${fields[F_LENGTH]} bytes, ${named(F_CT_STATE, CT_STATE)}`
 }

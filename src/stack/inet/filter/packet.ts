@@ -34,7 +34,7 @@ import { HEADERS_BYTES_MAX, HEADERS_MAX } from '../ip/input/extension-headers.ts
 
 // V8 folds local constants into the code of the data path, but loads imported ones each time.
 
-export const WHOLE = 0
+export const UNFRAGMENTED = 0
 export const FIRST_FRAGMENT = 1
 export const LATER_FRAGMENT = 2
 
@@ -60,7 +60,7 @@ export class FilteredPacket {
   destination = 0
   /** First word of the transport header, which holds the ports if the protocol has them. */
   ports = 0
-  fragment = WHOLE
+  fragment = UNFRAGMENTED
   fragmentId = 0
   /** Offset in bytes: at which a later fragment begins, or at which the headers of a first one end. */
   fragmentOffset = 0
@@ -70,17 +70,17 @@ export class FilteredPacket {
   isLastFragment = false
 
   /** The memory that most packets are in, and a view of it that reads a word in one step. */
-  private readonly usual: ReadonlyBytes
+  private readonly arenaBytes: ReadonlyBytes
   private readonly view: DataView
 
-  constructor(usual: Uint8Array = new Uint8Array(0)) {
-    this.usual = usual
-    this.view = new DataView(usual.buffer, usual.byteOffset, usual.length)
+  constructor(arenaBytes: Uint8Array = new Uint8Array(0)) {
+    this.arenaBytes = arenaBytes
+    this.view = new DataView(arenaBytes.buffer, arenaBytes.byteOffset, arenaBytes.length)
   }
 
   /** The word at a position in {@link bytes}. */
   word(at: number): number {
-    return this.bytes === this.usual ? this.view.getInt32(at) : i32(this.bytes, at)
+    return this.bytes === this.arenaBytes ? this.view.getInt32(at) : i32(this.bytes, at)
   }
 
   get isIcmp(): boolean {
@@ -110,7 +110,7 @@ export class FilteredPacket {
     this.bytes = bytes
     this.at = at
     this.end = end
-    this.fragment = WHOLE
+    this.fragment = UNFRAGMENTED
     const first = bytes[at]!
     if (first >> 4 === 4) {
       if ((first & 15) < 5) return false
@@ -121,7 +121,7 @@ export class FilteredPacket {
       this.destination = this.word(at + IPV4_DESTINATION)
       const field = u16(bytes, at + IPV4_FRAGMENT) & (IPV4_MF | IPV4_OFFSET_MASK)
       if (field !== 0)
-        this.noteFragment(
+        this.recordFragment(
           (field & IPV4_OFFSET_MASK) << 3,
           (field & IPV4_MF) === 0,
           u16(bytes, at + IPV4_IDENTIFICATION),
@@ -141,7 +141,7 @@ export class FilteredPacket {
   }
 
   /** @param data - position at which the data of the fragment begins */
-  private noteFragment(offset: number, isLast: boolean, id: number, data: number): void {
+  private recordFragment(offset: number, isLast: boolean, id: number, data: number): void {
     this.fragmentBytes = this.size - (data - this.at)
     this.fragmentEnd = offset + this.fragmentBytes
     this.isLastFragment = isLast
@@ -162,11 +162,11 @@ export class FilteredPacket {
       if (count > HEADERS_MAX || header + FRAGMENT_HEADER_SIZE > end) return false
       let length = (bytes[header + 1]! + 1) << 3
       if (next === NH_FRAGMENT) {
-        if (this.fragment !== WHOLE) return false
+        if (this.fragment !== UNFRAGMENTED) return false
         length = FRAGMENT_HEADER_SIZE
         const field = u16(bytes, header + FRAGMENT_OFFSET)
         const id = this.word(header + FRAGMENT_IDENTIFICATION)
-        this.noteFragment(field & FRAGMENT_OFFSET_MASK, (field & FRAGMENT_MORE) === 0, id, header + length)
+        this.recordFragment(field & FRAGMENT_OFFSET_MASK, (field & FRAGMENT_MORE) === 0, id, header + length)
       }
       next = bytes[header]!
       header += length

@@ -1,7 +1,7 @@
 /** The elements of a constant set or map, searched by halving. */
 import { SIGN } from './fields.ts'
 import type { SetElement } from './rules/set-element.ts'
-import { type RuleValueType, wordsOf } from './rules/value-types.ts'
+import { type RuleValueType, wordCount } from './rules/value-types.ts'
 import { isBox, sortedRanges, splitWords } from './rules/values.ts'
 
 /** Whether `count` words of a key from `from` on are less than (-1), equal to or greater than (1) those at `at`. */
@@ -29,7 +29,7 @@ export class RangeTable {
   readonly endsUs: Float64Array | null
 
   constructor(elements: readonly SetElement[], types: readonly RuleValueType[]) {
-    this.partWords = Int32Array.from(types, wordsOf)
+    this.partWords = Int32Array.from(types, wordCount)
     this.width = this.partWords.reduce((sum, words) => sum + words, 0)
     const ranges: ReturnType<typeof sortedRanges> = []
     for (const range of sortedRanges(elements, types)) {

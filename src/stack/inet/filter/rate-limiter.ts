@@ -20,7 +20,7 @@ export class RateLimiter {
   /** Time in which one packet or byte is earned, in µs. */
   private readonly costUs: number
   private readonly burst: number
-  private own: Float64Array = Float64Array.of(Number.NEGATIVE_INFINITY, 0)
+  private bucket: Float64Array = Float64Array.of(Number.NEGATIVE_INFINITY, 0)
 
   constructor({ rate, seconds, burst, isOver = false, isBytes = false, text = '' }: RateLimiterOptions) {
     this.text = text
@@ -31,7 +31,7 @@ export class RateLimiter {
   }
 
   get isShared(): boolean {
-    return this.own.buffer instanceof SharedArrayBuffer
+    return this.bucket.buffer instanceof SharedArrayBuffer
   }
 
   /**
@@ -39,8 +39,8 @@ export class RateLimiter {
    * pay only one token.
    */
   share(bucket: Float64Array): void {
-    bucket.set(this.own)
-    this.own = bucket
+    bucket.set(this.bucket)
+    this.bucket = bucket
   }
 
   /**
@@ -48,7 +48,7 @@ export class RateLimiter {
    * @param buckets - two numbers from `at` on: when the bucket was last full, and the tokens taken since then.
    * -Infinity and 0 for a new bucket
    */
-  matches(now: Float64Array, bytes: number, buckets: Float64Array = this.own, at = 0): boolean {
+  matches(now: Float64Array, bytes: number, buckets: Float64Array = this.bucket, at = 0): boolean {
     let earned = (now[0]! - buckets[at]!) / this.costUs
     if (earned >= buckets[at + 1]!) {
       buckets[at] = now[0]!

@@ -6,7 +6,7 @@
 import { F_VOLATILE, SIGN } from './fields.ts'
 import { elementsOf, type FilterRule, type FilterTable } from './rules/rule-set.ts'
 import type { ValueRange } from './rules/set-element.ts'
-import { wordsOf } from './rules/value-types.ts'
+import { wordCount } from './rules/value-types.ts'
 import { splitWords } from './rules/values.ts'
 
 /** Rules that one index covers. Its memory grows with the square of this number. */
@@ -28,7 +28,7 @@ function project([low, high]: ValueRange, count: number): WordRange[] {
 }
 
 /** The values that a rule needs in each word before its first statement that has an effect. */
-function needsOf(table: FilterTable, { statements }: FilterRule): Map<number, readonly WordRange[]> {
+function ruleConstraints(table: FilterTable, { statements }: FilterRule): Map<number, readonly WordRange[]> {
   const needs = new Map<number, readonly WordRange[]>()
   for (const one of statements) {
     if (one.kind !== 'match' && one.kind !== 'vmap') break
@@ -45,8 +45,8 @@ function needsOf(table: FilterTable, { statements }: FilterRule): Map<number, re
       if (one.key.length === 1 && type.bits <= 8 && (not || mask !== undefined)) {
         needs.set(word, bytesThatMatch(ranges, Number(mask ?? 0xff), not))
       } else if (!not && mask === undefined) {
-        const projected = ranges.map(range => project(range, wordsOf(type)))
-        for (let k = 0; k < wordsOf(type); k++) {
+        const projected = ranges.map(range => project(range, wordCount(type)))
+        for (let k = 0; k < wordCount(type); k++) {
           const own = projected.map(words => words[k]!)
           if (!own.some(([low, high]) => low === 0 && high === WORD_MAX)) needs.set(word + k, own)
         }
@@ -80,7 +80,7 @@ interface IndexColumn {
 }
 
 /** One word of the fields, with the values that each rule needs there. */
-interface WordNeeds {
+interface WordConstraints {
   readonly word: number
   readonly needs: readonly (readonly WordRange[] | undefined)[]
   /** The row of each interval by its first value, ascending. */
@@ -89,47 +89,47 @@ interface WordNeeds {
   readonly shares: readonly number[]
 }
 
-function wordNeeds(word: number, needs: WordNeeds['needs']): WordNeeds {
+function wordConstraints(word: number, constraints: WordConstraints['needs']): WordConstraints {
   const edges = new Set([0])
-  for (const ranges of needs) for (const [low, high] of ranges ?? []) edges.add(low).add(high + 1)
+  for (const ranges of constraints) for (const [low, high] of ranges ?? []) edges.add(low).add(high + 1)
   edges.delete(WORD_MAX + 1)
   const rowOf = new Map([...Uint32Array.from(edges).sort()].map((value, row) => [value, row]))
   // Packets are assumed to resemble the rules: an interval weighs more for each range that begins there.
   const below = new Int32Array(rowOf.size + 1).fill(1, 1)
-  for (const ranges of needs) for (const [low] of ranges ?? []) below[rowOf.get(low)! + 1]! += 2
+  for (const ranges of constraints) for (const [low] of ranges ?? []) below[rowOf.get(low)! + 1]! += 2
   for (let row = 1; row < below.length; row++) below[row]! += below[row - 1]!
   const total = below[rowOf.size]!
   const weightOf = ([low, high]: WordRange): number =>
     below[rowOf.get(high + 1) ?? rowOf.size]! - below[rowOf.get(low)!]!
-  const shares = needs.map(ranges =>
+  const shares = constraints.map(ranges =>
     Math.min(1, (ranges?.reduce((sum, range) => sum + weightOf(range), 0) ?? total) / total),
   )
-  return { word, needs, rowOf, shares }
+  return { word, needs: constraints, rowOf, shares }
 }
 
 /** Chooses the words that exclude the most rules which the words before have left. */
-function chooseWords(needs: readonly Map<number, readonly WordRange[]>[]): WordNeeds[] {
-  const tested = new Set(needs.flatMap(need => [...need.keys()]))
+function chooseWords(constraints: readonly Map<number, readonly WordRange[]>[]): WordConstraints[] {
+  const tested = new Set(constraints.flatMap(constraint => [...constraint.keys()]))
   const words = [...tested].map(word =>
-    wordNeeds(
+    wordConstraints(
       word,
-      needs.map(need => need.get(word)),
+      constraints.map(constraint => constraint.get(word)),
     ),
   )
-  const chosen: WordNeeds[] = []
-  for (let chances = needs.map(() => 1); ;) {
+  const selected: WordConstraints[] = []
+  for (let probabilities = constraints.map(() => 1); ;) {
     const gains = words.map(({ shares }) =>
-      chances.reduce((sum, chance, i) => sum + chance * (1 - shares[i]!), 0),
+      probabilities.reduce((sum, probability, i) => sum + probability * (1 - shares[i]!), 0),
     )
     const most = Math.max(...gains)
-    if (most < SPARED_RULES_MIN) return chosen
+    if (most < SPARED_RULES_MIN) return selected
     const best = words.splice(gains.indexOf(most), 1)[0]!
-    chosen.push(best)
-    chances = chances.map((chance, i) => chance * best.shares[i]!)
+    selected.push(best)
+    probabilities = probabilities.map((probability, i) => probability * best.shares[i]!)
   }
 }
 
-function fillRows(rows: Int32Array, { needs, rowOf }: WordNeeds, rowWords: number): void {
+function fillRows(rows: Int32Array, { needs, rowOf }: WordConstraints, rowWords: number): void {
   // Flip a rule's bit where its ranges begin and end, then accumulate the rows.
   for (const [rule, ranges = [[0, WORD_MAX] as const]] of needs.entries()) {
     let covered = 0
@@ -153,12 +153,12 @@ export class RuleIndex {
   /** @param rules - at most {@link INDEX_RULES} */
   constructor(table: FilterTable, rules: readonly FilterRule[]) {
     const rowWords = Math.ceil(rules.length / 32)
-    const chosen = chooseWords(rules.map(rule => needsOf(table, rule)))
+    const selected = chooseWords(rules.map(rule => ruleConstraints(table, rule)))
     this.candidates = new Int32Array(rowWords)
-    this.rows = new Int32Array(chosen.reduce((sum, { rowOf }) => sum + rowOf.size, 1) * rowWords)
+    this.rows = new Int32Array(selected.reduce((sum, { rowOf }) => sum + rowOf.size, 1) * rowWords)
     for (let rule = 0; rule < rules.length; rule++) this.rows[rule >> 5]! |= 1 << rule
     let end = rowWords
-    this.columns = chosen.map(one => {
+    this.columns = selected.map(one => {
       const first = end
       end += one.rowOf.size * rowWords
       fillRows(this.rows.subarray(first, end), one, rowWords)

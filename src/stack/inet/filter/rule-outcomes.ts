@@ -24,7 +24,7 @@ export const isLookup = (one: RuleStatement): one is SetLookup => one.kind === '
 export const forAnyProtocol = (text: string): string => text.replace(/\b(?:tcp|udp) (?=[sd]port)/g, 'th ')
 
 /** @returns true if an element holds all packets of the class, false if none, and null if some */
-function holds({ key }: SetLookup, { ranges }: SetElement, known: KnownFields): boolean | null {
+function covers({ key }: SetLookup, { ranges }: SetElement, known: KnownFields): boolean | null {
   const parts = key.map(({ word, mask }, i): boolean | null => {
     const [low, high] = known.get(word)?.map(BigInt) ?? []
     const [from, to] = ranges[i]!
@@ -38,13 +38,13 @@ function holds({ key }: SetLookup, { ranges }: SetElement, known: KnownFields): 
 /** The elements that hold some packets of the class. `isCertain`: one of them holds all. */
 export function lookUp(table: FilterTable, one: SetLookup, known: KnownFields) {
   const isDynamic = typeof one.set === 'string' && table.sets.get(one.set)!.dynamic !== null
-  const elements = elementsOf(table, one.set).filter(element => holds(one, element, known) !== false)
-  const isCertain = !isDynamic && elements.some(element => holds(one, element, known) === true)
+  const elements = elementsOf(table, one.set).filter(element => covers(one, element, known) !== false)
+  const isCertain = !isDynamic && elements.some(element => covers(one, element, known) === true)
   return { elements, isCertain, isNever: !isDynamic && elements.length === 0 }
 }
 
 /** The known parts of a combined key choose its elements, so their values belong to the condition. */
-function conditionOf({ text, key }: SetLookup, known: KnownFields): string {
+function formatCondition({ text, key }: SetLookup, known: KnownFields): string {
   const values = key.length > 1 ? key.map(({ word }) => known.get(word) ?? '') : []
   // A match that another implies has no text.
   return `${forAnyProtocol(text) || key[0]!.word} ${values.join(' ')}`
@@ -56,7 +56,7 @@ const isLookedUp = ({ chains }: FilterTable, set: string): boolean =>
   )
 
 /** @returns no outcome if the rule matches none of the packets, or has no effect on verdicts */
-export function outcomesOf(
+export function ruleOutcomes(
   table: FilterTable,
   { statements }: FilterRule,
   known: KnownFields,
@@ -79,12 +79,12 @@ export function outcomesOf(
       const verdicts = new Map(elements.map(({ verdict }) => [verdictText(verdict!), verdict!]))
       const mapped = [...verdicts].map(([text, verdict]) => ({
         verdict,
-        conditions: isCertain ? conditions : [...conditions, `${conditionOf(one, known)}: ${text}`],
+        conditions: isCertain ? conditions : [...conditions, `${formatCondition(one, known)}: ${text}`],
       }))
       return [...additions, ...mapped]
     }
     if (one.not ? isCertain : isNever) return additions
-    if (!isCertain && !isNever) conditions.push(conditionOf(one, known))
+    if (!isCertain && !isNever) conditions.push(formatCondition(one, known))
   }
   return additions
 }

@@ -10,7 +10,7 @@ import type { RuleSet } from './rules/rule-set.ts'
 import { isIcmpError, type Tracker } from './tracker.ts'
 
 /** A connection is tracked where its first packet arrived. Packets that arrive elsewhere go round to find it. */
-export class FilterRound {
+export class FilterSteering {
   private readonly sharing: Sharing
   private readonly tracker: Tracker
   private readonly isOnLink: boolean
@@ -27,15 +27,15 @@ export class FilterRound {
   }
 
   /** @returns whether the packet was copied to the next processor */
-  seeksConnection(packet: FilteredPacket, mp: BorrowedMblk, path: number, way: number): boolean {
+  steerIfUntracked(packet: FilteredPacket, mp: BorrowedMblk, path: number, pathKey: number): boolean {
     // IP has taken the other packets of this node to their socket's processor, which tracks both directions.
     const mayBeAstray =
       this.isOnLink || path === PATH_FORWARD || (path === PATH_INPUT && packet.isIcmp && isIcmpError(packet))
-    return mayBeAstray && this.tracker.mayBeElsewhere(packet) && this.passesOn(mp, way)
+    return mayBeAstray && this.tracker.mayBeOnOtherProcessor(packet) && this.steerToNext(mp, pathKey)
   }
 
-  passesOn(mp: BorrowedMblk, way: number): boolean {
-    return this.sharing.passesToFilter(this.filter, way, mp)
+  steerToNext(mp: BorrowedMblk, pathKey: number): boolean {
+    return this.sharing.steerToFilter(this.filter, pathKey, mp)
   }
 
   close(): void {
@@ -48,8 +48,8 @@ export class FilterRound {
 export function openSets(rules: RuleSet, { identity, siblings }: Runtime, filter: string): DynamicSet[] {
   return [...rules].flatMap(([table, { sets }]) =>
     [...sets.values()].flatMap(({ name, size, dynamic }) => {
-      const place = `filter ${filter} ${table} set ${name} ${size}`
-      dynamic?.open(identity, bytes => siblings?.memory(place, bytes) ?? new ArrayBuffer(bytes))
+      const key = `filter ${filter} ${table} set ${name} ${size}`
+      dynamic?.open(identity, bytes => siblings?.memory(key, bytes) ?? new ArrayBuffer(bytes))
       return dynamic ?? []
     }),
   )
@@ -58,8 +58,8 @@ export function openSets(rules: RuleSet, { identity, siblings }: Runtime, filter
 /** Shares each `limit` that is not in a set. @param filter - a name that only this filter has */
 export function shareLimits(rules: RuleSet, siblings: SiblingStacks, filter: string): void {
   for (const [table, { limits, chains }] of rules) {
-    const share = (limiter: RateLimiter, place: string): void => {
-      if (!limiter.isShared) limiter.share(siblings.number(`filter ${filter} ${table} ${place}`).value)
+    const share = (limiter: RateLimiter, key: string): void => {
+      if (!limiter.isShared) limiter.share(siblings.number(`filter ${filter} ${table} ${key}`).value)
     }
     for (const [name, limiter] of limits) share(limiter, `limit ${name}`)
     for (const { handle, statements } of [...chains.values()].flatMap(chain => chain.rules))

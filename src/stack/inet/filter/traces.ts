@@ -67,7 +67,7 @@ export class FilterTraces {
         trace.skipped++
         continue
       }
-      const rules = evaluation.taken!.map(({ chain: { table, chain }, rule }) => ({
+      const rules = evaluation.matchedRules!.map(({ chain: { table, chain }, rule }) => ({
         table: `${table.family} ${table.name}`,
         chain: chain.name,
         handle: rule?.rule.handle ?? null,

@@ -31,7 +31,7 @@ import {
 import { isIcmp4Error } from '../wire/icmp.ts'
 import { ENTRY, type TrackingTable } from './connection-table.ts'
 import { CT_ESTABLISHED, CT_INVALID, CT_NEW, CT_RELATED, CT_UNTRACKED } from './fields.ts'
-import { FilteredPacket, LATER_FRAGMENT, WHOLE } from './packet.ts'
+import { FilteredPacket, LATER_FRAGMENT, UNFRAGMENTED } from './packet.ts'
 
 // Local constants, as in `packet.ts`.
 const { ACKED, EXPIRES, IN_USE, STATE, STREAM_FROM } = ENTRY
@@ -91,7 +91,7 @@ for (const flags of [SYN, SYN | URG, SYN | ACK, RST, RST | ACK, FIN | ACK, FIN |
   VALID_FLAGS[flags] = 1
 
 /** The type of the request that an ICMP message is or answers; -1 for other messages. */
-function requestOf(family: number, type: number): number {
+function icmpRequestType(family: number, type: number): number {
   if (family === 6) return type === 128 || type === 129 ? 128 : type === 139 || type === 140 ? 139 : -1
   if (type === 8 || type === 0) return 8
   return type >= 13 && type <= 18 ? (type - 1) | 1 : -1
@@ -138,16 +138,17 @@ export class Tracker {
     if (packet.isIcmp) return this.trackIcmp(packet)
     if (packet.protocol !== IPPROTO_UDP) return this.trackDatagram(packet, OTHER_SECONDS, OTHER_SECONDS)
     const length = u16(packet.bytes, packet.transport + UDP_LENGTH)
-    const isTooLong = packet.fragment === WHOLE && length > packet.size - (packet.transport - packet.at)
+    const isTooLong =
+      packet.fragment === UNFRAGMENTED && length > packet.size - (packet.transport - packet.at)
     if (length < UDP_HEADER_SIZE || isTooLong) return CT_INVALID
     return this.trackDatagram(packet, SHORT_SECONDS, UDP_STREAM_SECONDS)
   }
 
   /** True if this processor does not track the packet's connection, and another one may. */
-  mayBeElsewhere(packet: FilteredPacket): boolean {
+  mayBeOnOtherProcessor(packet: FilteredPacket): boolean {
     const isError = packet.isIcmp && isIcmpError(packet)
     if (isError && !this.readQuote(packet)) return false
-    return this.findAny(isError ? this.quote : packet) === 0 && this.table.mayBeElsewhere
+    return this.findAny(isError ? this.quote : packet) === 0 && this.table.mayBeOnOtherProcessor
   }
 
   /** Gives the last packet the state with which it entered the loopback. Its connection has no entry. */
@@ -211,7 +212,7 @@ export class Tracker {
     const { protocol, ports } = packet
     if (!packet.isIcmp) return this.find(packet, protocol, this.hasPorts(protocol) ? ports : 0, 0, false)
     const type = ports >>> 24
-    const request = requestOf(packet.family, type)
+    const request = icmpRequestType(packet.family, type)
     if (request < 0) return 0
     const id = u16(packet.bytes, packet.transport + 4)
     const kind = protocol | (request << 8) | (ports & 0xff0000)
@@ -245,7 +246,7 @@ export class Tracker {
     }
     if (packet.family === 6 && isUntracked6(type)) return CT_UNTRACKED
     const state = this.trackDatagram(packet, SHORT_SECONDS, SHORT_SECONDS)
-    return this.entry !== 0 || type === requestOf(packet.family, type) ? state : CT_INVALID
+    return this.entry !== 0 || type === icmpRequestType(packet.family, type) ? state : CT_INVALID
   }
 
   /** @returns whether an ICMP error quotes a packet, and goes to the sender of that packet */
@@ -332,14 +333,14 @@ export class Tracker {
       if ((flags & FIN) !== 0) state |= FIN_SEEN << direction
     }
     state = (state & ~PHASE) | phase | (direction === 1 ? REPLIED : 0)
-    table.assure(entry, phase === OPEN && (state & BOTH_FINS) !== BOTH_FINS)
+    table.setAssured(entry, phase === OPEN && (state & BOTH_FINS) !== BOTH_FINS)
     words[entry + STATE] = state
-    words[entry + EXPIRES] = this.nowSeconds + secondsOf(state)
+    words[entry + EXPIRES] = this.nowSeconds + timeoutSeconds(state)
     return result
   }
 }
 
-function secondsOf(state: number): number {
+function timeoutSeconds(state: number): number {
   const phase = state & PHASE
   if (phase === CLOSED) return RESET_SECONDS
   if ((state & BOTH_FINS) === BOTH_FINS) return TIME_WAIT_SECONDS

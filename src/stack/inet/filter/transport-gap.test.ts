@@ -1,7 +1,7 @@
 // @module-tag long
 import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
-import { UnaskedDrops } from '../../streams/health/drops.ts'
+import { UnintendedDrops } from '../../streams/health/drops.ts'
 import type { ChosenTransport } from '../../transport/rpc-transport.ts'
 import { ACCEPT, FilterProgram, PATH_INPUT } from './compile.ts'
 import { makeFilterCounters } from './counters.ts'
@@ -184,7 +184,7 @@ it('overlooks no packet that the real filter drops as TCP and accepts as the tra
     const program = programOf(rules, setting)
     const evaluation = new Evaluation(
       new Float64Array(1),
-      makeFilterCounters(new UnaskedDrops(() => 0)),
+      makeFilterCounters(new UnintendedDrops(() => 0)),
       () => {},
     )
     const accepts = (protocol: number, source: number, destination: number): boolean => {

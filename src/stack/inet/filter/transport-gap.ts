@@ -21,8 +21,8 @@ import {
   isLookup,
   type KnownFields,
   lookUp,
-  outcomesOf,
   type RuleOutcome,
+  ruleOutcomes,
 } from './rule-outcomes.ts'
 import { ruleText } from './rules/print.ts'
 import type { FilterChain, FilterRule, FilterTable, RuleStatement } from './rules/rule-set.ts'
@@ -47,16 +47,16 @@ interface Flow {
 }
 
 /** @param isOnLink - forwarded packets pass this filter's hooks for input and output */
-function* flowsOf({ served, called, forwards }: TransportUse, isOnLink: boolean): Generator<Flow> {
+function* listFlows({ served, called, forwards }: TransportUse, isOnLink: boolean): Generator<Flow> {
   const ranges = (ports: Iterable<number>): Flow['ports'][] =>
     [...ports].map(port => (port === 0 ? [EPHEMERAL_FIRST, EPHEMERAL_LAST] : [port, port]))
   const forwarded = forwards ? [FORWARDED_PORTS] : []
-  const ways = [
+  const directions = [
     [[...ranges(served), ...(isOnLink ? forwarded : [])], PATH_INPUT, PATH_OUTPUT],
     [[...ranges(called), ...(isOnLink ? forwarded : [])], PATH_OUTPUT, PATH_INPUT],
     [isOnLink ? [] : forwarded, PATH_FORWARD, PATH_FORWARD],
   ] as const
-  for (const [all, there, back] of ways)
+  for (const [all, there, back] of directions)
     for (const ports of all)
       for (const family of [4, 6] as const) {
         yield { path: there, ports, isReply: false, isFirst: true, family }
@@ -65,8 +65,8 @@ function* flowsOf({ served, called, forwards }: TransportUse, isOnLink: boolean)
       }
 }
 
-function fieldsOf({ ports, isReply, isFirst, family }: Flow, over: ChosenTransport['over']): KnownFields {
-  const protocol = 'ip' in over ? over.ip : IPPROTO_UDP
+function flowFields({ ports, isReply, isFirst, family }: Flow, claim: ChosenTransport['over']): KnownFields {
+  const protocol = 'ip' in claim ? claim.ip : IPPROTO_UDP
   const values = [
     [field.F_NF_PROTOCOL, family === 4 ? field.NF_IPV4 : field.NF_IPV6],
     [field.F_ETHER_TYPE, family === 4 ? ETHERTYPE_IPV4 : ETHERTYPE_IPV6],
@@ -77,24 +77,24 @@ function fieldsOf({ ports, isReply, isFirst, family }: Flow, over: ChosenTranspo
     [field.F_CT_DIRECTION, Number(isReply)],
   ] as const
   const known = new Map<number, Flow['ports']>(values.map(([word, value]) => [word, [value, value]]))
-  return known.set(PORT_WORDS[isReply ? 0 : 1]!, 'udp' in over ? [over.udp, over.udp] : ports)
+  return known.set(PORT_WORDS[isReply ? 0 : 1]!, 'udp' in claim ? [claim.udp, claim.udp] : ports)
 }
 
-const reads = (one: RuleStatement, words: readonly number[]): boolean =>
+const readsFields = (one: RuleStatement, words: readonly number[]): boolean =>
   isLookup(one) && one.key.some(({ word }) => words.includes(word))
-const names = ({ statements }: FilterRule, words: readonly number[]): boolean =>
-  statements.some(one => reads(one, words) && !(one.kind === 'match' && one.not))
+const matchesFields = ({ statements }: FilterRule, words: readonly number[]): boolean =>
+  statements.some(one => readsFields(one, words) && !(one.kind === 'match' && one.not))
 const isFinal = ({ verdict }: RuleOutcome): boolean => verdict.kind === 'accept' || verdict.kind === 'drop'
 
-interface PlacedChain {
+interface ChainVisit {
   readonly table: FilterTable
   readonly chain: FilterChain
   /** The rule that leads here, unless it is a base chain. A chain is read again for each such rule. */
-  readonly via?: ReadRule | undefined
+  readonly via?: AnalyzedRule | undefined
 }
 
 /** A rule, as it acts on TCP and on the transport. */
-interface ReadRule extends PlacedChain {
+interface AnalyzedRule extends ChainVisit {
   readonly rule: FilterRule
   readonly tcp: readonly RuleOutcome[]
   readonly own: readonly RuleOutcome[]
@@ -102,8 +102,8 @@ interface ReadRule extends PlacedChain {
 }
 
 /** Where neighbouring rules do to the transport exactly what others do to TCP, each pair counts as one rule for both. */
-function joinTwins(rules: readonly ReadRule[]): ReadRule[] {
-  const runs: ReadRule[][] = []
+function mergeEquivalentRules(rules: readonly AnalyzedRule[]): AnalyzedRule[] {
+  const runs: AnalyzedRule[][] = []
   for (const read of rules)
     if (runs.at(-1)?.[0]?.isAlike === read.isAlike) runs.at(-1)!.push(read)
     else runs.push([read])
@@ -115,58 +115,66 @@ function joinTwins(rules: readonly ReadRule[]): ReadRule[] {
 }
 
 /** One way in which TCP gets a verdict. */
-interface TcpWay {
+interface TcpPath {
   readonly isAccepted: boolean
   readonly conditions: readonly string[]
   /** The last rule on the way that acts otherwise on the transport. */
-  readonly onlyTcp: ReadRule | undefined
+  readonly onlyTcp: AnalyzedRule | undefined
   /** The jumps that lead to the verdict, and its rule. */
-  readonly rules: readonly ReadRule[]
+  readonly rules: readonly AnalyzedRule[]
   /** The number of rules that the walk had seen. */
   readonly position: number
 }
 
 /** `meant`: a rule that names the transport accepts it. `back`: it may leave the chain without a verdict. */
-type Fate = 'dropped' | 'meant' | 'back' | ReadRule
+type Disposition = 'dropped' | 'meant' | 'back' | AnalyzedRule
 
 class FlowCheck {
   private readonly flow: Flow
   private readonly transport: ChosenTransport
   private readonly tcp: KnownFields
-  private readonly own: KnownFields
+  private readonly transportFields: KnownFields
   private readonly port: number[]
-  private readonly chains = new Map<ReadRule | undefined, Map<FilterChain, ReadRule[]>>()
+  private readonly chains = new Map<AnalyzedRule | undefined, Map<FilterChain, AnalyzedRule[]>>()
   /** The order in which TCP's packets first reach the rules. */
-  private readonly positions = new Map<ReadRule, number>()
+  private readonly positions = new Map<AnalyzedRule, number>()
   /** The last rule by which only TCP may leave a chain. */
-  private exit: ReadRule | undefined
-  /** The first rule that has sent only the transport elsewhere, in the current run of {@link fateIn}. */
-  private detour: ReadRule | undefined
+  private exit: AnalyzedRule | undefined
+  /** The first rule that has sent only the transport elsewhere, in the current run of {@link dispositionIn}. */
+  private divertingRule: AnalyzedRule | undefined
 
   constructor(flow: Flow, transport: ChosenTransport) {
     this.flow = flow
     this.transport = transport
-    this.tcp = fieldsOf(flow, { ip: IPPROTO_TCP })
-    this.own = fieldsOf(flow, transport.over)
+    this.tcp = flowFields(flow, { ip: IPPROTO_TCP })
+    this.transportFields = flowFields(flow, transport.over)
     this.port = [PORT_WORDS[flow.isReply ? 0 : 1]!]
   }
 
-  *gaps(bases: readonly PlacedChain[]): Generator<FilterGap> {
+  *gaps(bases: readonly ChainVisit[]): Generator<FilterGap> {
     for (const base of bases)
-      for (const way of this.waysFrom(base)) {
-        if (way.isAccepted && way.onlyTcp === undefined) continue
-        let detour: ReadRule | undefined
+      for (const tcpPath of this.pathsFrom(base)) {
+        if (tcpPath.isAccepted && tcpPath.onlyTcp === undefined) continue
+        let divertingRule: AnalyzedRule | undefined
         const fates = bases.map(one => {
-          this.detour = undefined
-          const fate = this.fateIn(one, way.conditions, one === base && !way.isAccepted ? way : null)
-          if (one === base) detour = this.detour
-          return fate === 'back' && one.chain.policy === 'drop' ? 'dropped' : fate
+          this.divertingRule = undefined
+          const disposition = this.dispositionIn(
+            one,
+            tcpPath.conditions,
+            one === base && !tcpPath.isAccepted ? tcpPath : null,
+          )
+          if (one === base) divertingRule = this.divertingRule
+          return disposition === 'back' && one.chain.policy === 'drop' ? 'dropped' : disposition
         })
-        const fate = fates[bases.indexOf(base)]!
-        if (way.isAccepted) {
-          if (fate === 'dropped') yield { isBypass: false, text: this.text(way.onlyTcp!, false) }
-        } else if (fate !== 'meant' && !fates.includes('dropped')) {
-          const cause = way.onlyTcp ?? (typeof fate === 'object' && !fate.isAlike ? fate : (detour ?? fate))
+        const disposition = fates[bases.indexOf(base)]!
+        if (tcpPath.isAccepted) {
+          if (disposition === 'dropped') yield { isBypass: false, text: this.text(tcpPath.onlyTcp!, false) }
+        } else if (disposition !== 'meant' && !fates.includes('dropped')) {
+          const cause =
+            tcpPath.onlyTcp ??
+            (typeof disposition === 'object' && !disposition.isAlike
+              ? disposition
+              : (divertingRule ?? disposition))
           if (typeof cause === 'object') yield { isBypass: true, text: this.text(cause, true) }
         }
       }
@@ -183,13 +191,13 @@ class FlowCheck {
 
   /** A rule that bans a source needs no verdict of its own. `cause`: the last rule on the way that is not for both. */
   private *additionsIn(
-    placedChain: PlacedChain,
+    visit: ChainVisit,
     side: 'tcp' | 'own',
     before: readonly string[] = [],
-    earlier?: ReadRule,
-  ): Generator<RuleOutcome & { readonly cause: ReadRule | undefined }> {
-    const { table } = placedChain
-    for (const read of this.rulesOf(placedChain))
+    earlier?: AnalyzedRule,
+  ): Generator<RuleOutcome & { readonly cause: AnalyzedRule | undefined }> {
+    const { table } = visit
+    for (const read of this.analyzeRules(visit))
       for (const outcome of read[side]) {
         const { verdict } = outcome
         const conditions = [...before, ...outcome.conditions]
@@ -206,40 +214,40 @@ class FlowCheck {
       }
   }
 
-  private rulesOf({ table, chain, via }: PlacedChain): ReadRule[] {
-    const read = (rule: FilterRule): ReadRule => {
+  private analyzeRules({ table, chain, via }: ChainVisit): AnalyzedRule[] {
+    const read = (rule: FilterRule): AnalyzedRule => {
       // A rule that names only the client's port is about another service.
-      const isForOthers = names(rule, PORT_WORDS) && !names(rule, this.port)
-      const [tcp = [], own = []] = isForOthers
+      const isForOtherPorts = matchesFields(rule, PORT_WORDS) && !matchesFields(rule, this.port)
+      const [tcp = [], own = []] = isForOtherPorts
         ? []
-        : [this.tcp, this.own].map(known => outcomesOf(table, rule, known))
+        : [this.tcp, this.transportFields].map(known => ruleOutcomes(table, rule, known))
       return { table, chain, via, rule, tcp, own, isAlike: JSON.stringify(tcp) === JSON.stringify(own) }
     }
     const chains = this.chains.getOrInsertComputed(via, () => new Map())
     return chains.getOrInsertComputed(chain, () =>
-      joinTwins(chain.rules.map(read).filter(one => one.tcp.length + one.own.length > 0)),
+      mergeEquivalentRules(chain.rules.map(read).filter(one => one.tcp.length + one.own.length > 0)),
     )
   }
 
   /** @param before - the way to this chain, unless it is a base chain */
-  private *waysFrom(
-    placedChain: PlacedChain,
-    before?: Pick<TcpWay, 'conditions' | 'onlyTcp' | 'rules'>,
-  ): Generator<TcpWay> {
-    const { table, chain } = placedChain
+  private *pathsFrom(
+    visit: ChainVisit,
+    before?: Pick<TcpPath, 'conditions' | 'onlyTcp' | 'rules'>,
+  ): Generator<TcpPath> {
+    const { table, chain } = visit
     const { positions } = this
     let mayHaveLeft = false
-    for (const read of this.rulesOf(placedChain)) {
+    for (const read of this.analyzeRules(visit)) {
       if (this.exit === undefined && !positions.has(read)) positions.set(read, positions.size)
       for (const outcome of read.tcp) {
         const { verdict } = outcome
         const conditions = [...(before?.conditions ?? []), ...outcome.conditions]
         const rules = [...(before?.rules ?? []), read]
-        const way = { conditions, rules, onlyTcp: read.isAlike ? (before?.onlyTcp ?? this.exit) : read }
+        const tcpPath = { conditions, rules, onlyTcp: read.isAlike ? (before?.onlyTcp ?? this.exit) : read }
         if ('chain' in verdict)
-          yield* this.waysFrom({ table, chain: table.chains.get(verdict.chain)!, via: read }, way)
+          yield* this.pathsFrom({ table, chain: table.chains.get(verdict.chain)!, via: read }, tcpPath)
         else if (isFinal(outcome))
-          yield { ...way, isAccepted: verdict.kind === 'accept', position: positions.size }
+          yield { ...tcpPath, isAccepted: verdict.kind === 'accept', position: positions.size }
         const leaves = verdict.kind === 'return' || verdict.kind === 'goto'
         mayHaveLeft ||= leaves
         // TCP then skips rules that the transport meets.
@@ -251,60 +259,68 @@ class FlowCheck {
       yield { isAccepted: false, conditions: [], rules: [], onlyTcp: this.exit, position: positions.size }
   }
 
-  /** @param way - the way on which TCP is dropped in this base chain, if it is this one */
-  private fateIn(placedChain: PlacedChain, conditions: readonly string[], way: TcpWay | null): Fate {
+  /** @param tcpPath - the way on which TCP is dropped in this base chain, if it is this one */
+  private dispositionIn(
+    visit: ChainVisit,
+    conditions: readonly string[],
+    tcpPath: TcpPath | null,
+  ): Disposition {
     let mayLeave = false
-    for (const read of this.rulesOf(placedChain)) {
+    for (const read of this.analyzeRules(visit)) {
       // TCP has got past this rule, and the transport does so too.
       const isPassed =
-        way !== null &&
+        tcpPath !== null &&
         read.isAlike &&
-        this.detour === undefined &&
-        (this.positions.get(read) ?? Infinity) < way.position
+        this.divertingRule === undefined &&
+        (this.positions.get(read) ?? Infinity) < tcpPath.position
       for (const { verdict, conditions: own } of read.own) {
         if (!read.isAlike && !isFinal({ verdict, conditions }) && verdict.kind !== 'continue')
-          this.detour ??= read
+          this.divertingRule ??= read
         const isCertain = own.every(one => conditions.includes(one))
         const target = 'chain' in verdict && {
-          table: placedChain.table,
-          chain: placedChain.table.chains.get(verdict.chain)!,
+          table: visit.table,
+          chain: visit.table.chains.get(verdict.chain)!,
           via: read,
         }
-        let fate: Fate | null = target ? this.fateIn(target, [...conditions, ...own], way) : null
-        if (verdict.kind === 'drop') fate = 'dropped'
-        else if (verdict.kind === 'accept') fate = isPassed ? null : this.isMeant(read, way) ? 'meant' : read
-        else if (verdict.kind === 'return') fate = 'back'
+        let disposition: Disposition | null = target
+          ? this.dispositionIn(target, [...conditions, ...own], tcpPath)
+          : null
+        if (verdict.kind === 'drop') disposition = 'dropped'
+        else if (verdict.kind === 'accept')
+          disposition = isPassed ? null : this.isIntended(read, tcpPath) ? 'meant' : read
+        else if (verdict.kind === 'return') disposition = 'back'
         if (
-          fate === null ||
-          (fate === 'back' &&
+          disposition === null ||
+          (disposition === 'back' &&
             (verdict.kind === 'jump' ||
-              (isPassed && !isCertain && way.rules.some(one => one.via === read.via))))
+              (isPassed && !isCertain && tcpPath.rules.some(one => one.via === read.via))))
         )
           continue
-        if (typeof fate === 'object' || (fate === 'meant' && way === null)) return fate
-        if (isCertain) return mayLeave ? 'back' : fate
-        mayLeave ||= fate === 'back'
+        if (typeof disposition === 'object' || (disposition === 'meant' && tcpPath === null))
+          return disposition
+        if (isCertain) return mayLeave ? 'back' : disposition
+        mayLeave ||= disposition === 'back'
       }
     }
     return 'back'
   }
 
   /** A rule that names the transport, and the port if TCP's rule does, is the user's decision about it. */
-  private isMeant({ table, rule, tcp }: ReadRule, way: TcpWay | null): boolean {
+  private isIntended({ table, rule, tcp }: AnalyzedRule, tcpPath: TcpPath | null): boolean {
     if (tcp.length > 0) return false
     if ('ip' in this.transport.over) {
-      const needsPort = way?.onlyTcp !== undefined && names(way.onlyTcp.rule, this.port)
-      return names(rule, PROTOCOL_WORDS) && (!needsPort || names(rule, this.port))
+      const needsPort = tcpPath?.onlyTcp !== undefined && matchesFields(tcpPath.onlyTcp.rule, this.port)
+      return matchesFields(rule, PROTOCOL_WORDS) && (!needsPort || matchesFields(rule, this.port))
     }
     return rule.statements.filter(isLookup).some(one => {
       const at = one.key.findIndex(({ word }) => this.port.includes(word))
-      const elements = at < 0 ? [] : lookUp(table, one, this.own).elements
+      const elements = at < 0 ? [] : lookUp(table, one, this.transportFields).elements
       return elements.some(({ ranges }) => ranges[at]![0] === ranges[at]![1])
     })
   }
 
   /** @param cause - a rule for TCP, or one that accepts only other protocols */
-  private text(cause: ReadRule, isBypass: boolean): string {
+  private text(cause: AnalyzedRule, isBypass: boolean): string {
     const { name, over } = this.transport
     const { table, chain, rule } = cause
     const [low, high] = this.flow.ports
@@ -316,11 +332,13 @@ class FlowCheck {
       return `${traffic}, which "${ruleText(rule)}" lets pass although TCP is dropped. ${add}\n  ${own}`
     }
     // Other rules of the chain may make exceptions, which the transport needs too.
-    const forTcp = this.rulesOf(cause).filter(one => one.tcp.length > 0 && !one.isAlike)
+    const forTcp = this.analyzeRules(cause).filter(one => one.tcp.length > 0 && !one.isAlike)
     const at = forTcp.indexOf(cause)
-    const twins = forTcp.slice(Math.max(0, at + 1 - RULES_MAX), at + 1).flatMap(one => this.twinsOf(one))
+    const equivalents = forTcp
+      .slice(Math.max(0, at + 1 - RULES_MAX), at + 1)
+      .flatMap(one => this.equivalentRules(one))
     const problem = isBypass ? 'would get around the rule' : 'is dropped, since it does not match the rule'
-    const lines = [`${traffic}, which ${problem} "${ruleText(rule)}". ${add}`, ...twins]
+    const lines = [`${traffic}, which ${problem} "${ruleText(rule)}". ${add}`, ...equivalents]
     if (isBypass) lines.push('(To admit the transport there on purpose, end the last rule with "accept".)')
     if ('udp' in over) lines.push(`(A rule for UDP port ${over.udp} applies to all ports of ${name}.)`)
     return lines.join('\n  ')
@@ -336,14 +354,14 @@ class FlowCheck {
   }
 
   /** A TCP rule, written for the transport. A match that has no equivalent is left out, which only a drop can afford. */
-  private twinsOf({ rule, tcp }: ReadRule): string[] {
+  private equivalentRules({ rule, tcp }: AnalyzedRule): string[] {
     const lost = [...PROTOCOL_WORDS, field.F_TCP_FLAGS, ...('udp' in this.transport.over ? this.port : [])]
-    const isLost = (one: RuleStatement): boolean => reads(one, lost)
+    const isLost = (one: RuleStatement): boolean => readsFields(one, lost)
     const isWider = rule.statements.some(one => isLookup(one) && isLost(one) && one.key.length > 1)
     const words = rule.statements.map(one => {
       if (one.kind === 'reject' && one.rejection === 'reset') return 'reject'
       if (!isLost(one)) return forAnyProtocol(one.text)
-      return reads(one, [field.F_TCP_FLAGS]) && this.flow.isFirst ? 'ct state new' : ''
+      return readsFields(one, [field.F_TCP_FLAGS]) && this.flow.isFirst ? 'ct state new' : ''
     })
     const start = [this.match(), ...words].filter(word => word !== '').join(' ')
     const verdicts = tcp.filter(one => one.addition === undefined).map(({ verdict }) => verdictText(verdict))
@@ -355,9 +373,9 @@ class FlowCheck {
 }
 
 /** Whether a table may treat a client's later packets otherwise than its first. */
-const distinguishesLaterPackets = ({ table }: PlacedChain): boolean =>
+const distinguishesLaterPackets = ({ table }: ChainVisit): boolean =>
   [...table.chains.values()].some(({ rules }) =>
-    rules.some(rule => rule.statements.some(one => reads(one, [field.F_CT_STATE, field.F_TCP_FLAGS]))),
+    rules.some(rule => rule.statements.some(one => readsFields(one, [field.F_CT_STATE, field.F_TCP_FLAGS]))),
   )
 
 /** @returns the first place where the transport gets around a rule, or else the first where only TCP gets through */
@@ -368,7 +386,7 @@ export function transportGap(
   isOnLink: boolean,
 ): FilterGap | null {
   let blocked: FilterGap | null = null
-  for (const flow of program.isEmpty ? [] : flowsOf(use, isOnLink)) {
+  for (const flow of program.isEmpty ? [] : listFlows(use, isOnLink)) {
     const hooked = [...program.untracked[flow.path]!, ...program.tracked[flow.path]!]
     const bases = hooked
       .filter(({ family }) => family === 0 || family === flow.family)

@@ -5,7 +5,7 @@ import { ETHERTYPE_IPV4, ETHERTYPE_IPV6, IPPROTO_ICMPV6, IPPROTO_IGMP, IPPROTO_U
 import type { AnyQueue } from '../../streams/module.ts'
 import { type FilterProgram, PATH_INPUT, PATH_OUTPUT } from './compile.ts'
 import * as field from './fields.ts'
-import { isLookup, type KnownFields, outcomesOf } from './rule-outcomes.ts'
+import { isLookup, type KnownFields, ruleOutcomes } from './rule-outcomes.ts'
 import { ruleText } from './rules/print.ts'
 import type { FilterChain, FilterRule, FilterTable, RuleStatement } from './rules/rule-set.ts'
 import { joinWords } from './rules/values.ts'
@@ -37,7 +37,7 @@ const ON_MACHINE =
 const PEER_PORTS_MAX = 8
 const PROTOCOL_WORDS = [field.F_PROTOCOL, field.F_NEXT_HEADER]
 const FROM_LINK_LOCAL: Field = [field.F_SOURCE, 0xfe80n << 112n, (0xfe80n << 112n) + (1n << 64n) - 1n]
-const GO_ON: RuleStatement = { kind: 'verdict', verdict: { kind: 'continue' }, text: '' }
+const CONTINUE_STATEMENT: RuleStatement = { kind: 'verdict', verdict: { kind: 'continue' }, text: '' }
 
 const protocol = (number: number, isV4: boolean): Field[] => [
   [field.F_NF_PROTOCOL, isV4 ? field.NF_IPV4 : field.NF_IPV6],
@@ -45,7 +45,7 @@ const protocol = (number: number, isV4: boolean): Field[] => [
   [field.F_PROTOCOL, number],
 ]
 
-function* trafficOf(hasDhcp: boolean): Generator<Traffic> {
+function* etherTraffic(hasDhcp: boolean): Generator<Traffic> {
   for (const path of [PATH_INPUT, PATH_OUTPUT]) {
     const isIn = path === PATH_INPUT
     const icmp6 = (name: string, types: number[], ...more: Field[]): Traffic[] =>
@@ -81,10 +81,10 @@ function* trafficOf(hasDhcp: boolean): Generator<Traffic> {
 function* tunnelTraffic({ own, peers }: OwnTraffic & { kind: 'tunnel' }): Generator<Traffic> {
   for (const path of [PATH_INPUT, PATH_OUTPUT]) {
     const words = [field.F_SOURCE_PORT, field.F_DESTINATION_PORT]
-    const [near, far] = path === PATH_INPUT ? words.reverse() : words
+    const [near, remote] = path === PATH_INPUT ? words.reverse() : words
     const ports: Field[] = [
       [near!, own],
-      ...peers.slice(0, PEER_PORTS_MAX).map((port): Field => [far!, port]),
+      ...peers.slice(0, PEER_PORTS_MAX).map((port): Field => [remote!, port]),
     ]
     for (const port of ports)
       for (const isV4 of [true, false])
@@ -118,7 +118,11 @@ function walk(
       statements.some(
         one => isLookup(one) && one.text !== '' && one.key.some(({ word }) => words.includes(word)),
       )
-    const outcomes = outcomesOf(table, { ...rule, statements: [...statements, GO_ON] }, traffic.known)
+    const outcomes = ruleOutcomes(
+      table,
+      { ...rule, statements: [...statements, CONTINUE_STATEMENT] },
+      traffic.known,
+    )
     const isObserved = statements.some(({ kind }) => kind === 'log' || kind === 'counter')
     for (const { verdict, conditions } of outcomes) {
       const isCertain = conditions.length === 0
@@ -138,7 +142,7 @@ function walk(
 /** Most rules that one message names. */
 const NAMED_RULES_MAX = 8
 
-export function summaryOf(found: readonly UnseenRule[]): UnseenRule {
+export function summarize(found: readonly UnseenRule[]): UnseenRule {
   const more = found.length - NAMED_RULES_MAX
   const lines = found.slice(0, NAMED_RULES_MAX).map(({ text }) => text)
   return {
@@ -173,7 +177,7 @@ export function rulesForUnseen(
     while (below !== null && below.info.ownTraffic === undefined) below = below.next
     const own = below?.info.ownTraffic?.(below.state)
     if (own?.kind === 'ethernet')
-      for (const traffic of trafficOf(own.hasDhcp)) check(traffic, link, link, BELOW_ETHER)
+      for (const traffic of etherTraffic(own.hasDhcp)) check(traffic, link, link, BELOW_ETHER)
     if (own?.kind !== 'tunnel') continue
     // A rule for the tunnel's own link is about the packets inside. The empty name stands for a link of the machine.
     for (const via of ['', ...links.map(([name]) => name).filter(name => name !== link)])

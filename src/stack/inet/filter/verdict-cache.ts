@@ -40,7 +40,7 @@ const NEW = CT_NEW
 
 /** Words of a verdict, each once for both directions. The last two hold the numbers of four counters. */
 const GENERATION = VERDICT
-const CIRCUMSTANCES = VERDICT + 2
+const CONTEXT = VERDICT + 2
 const COUNTED = VERDICT + 4
 const MORE_COUNTED = VERDICT + 6
 /** Places of the TCP flags and of `ct state` in the circumstances, above the packet's way. */
@@ -48,7 +48,7 @@ const FLAGS_SHIFT = 20
 const STATE_SHIFT = 28
 
 /** In the word at `IPV4_FRAGMENT`: the bits that are 0 in a whole datagram, and the protocol. */
-const WHOLE_PROTOCOL = ((IPV4_MF | IPV4_OFFSET_MASK) << 16) | 0xff
+const FRAGMENT_PROTOCOL_MASK = ((IPV4_MF | IPV4_OFFSET_MASK) << 16) | 0xff
 
 /** Covers every position in the table. After this mask, V8 knows that sums cannot overflow. */
 const POSITION = 0x3fff_ffff
@@ -90,23 +90,23 @@ export class VerdictCache {
   }
 
   /** Caches the acceptance of the packet that was tracked last. @param counted - numbers of its counters */
-  store(packet: FilteredPacket, way: number, state: number, counted: Int32Array): void {
+  store(packet: FilteredPacket, pathKey: number, state: number, counted: Int32Array): void {
     const { words, tracker } = this
     // Rules with `th` read ports in any protocol, even if one entry covers all of them.
     if (!packet.isIcmp && !tracker.hasPorts(packet.protocol)) return
     const own = tracker.entry + tracker.direction
     words[own + GENERATION] = this.generation
-    words[own + CIRCUMSTANCES] = this.circumstances(way, tracker.flags, state)
+    words[own + CONTEXT] = this.contextKey(pathKey, tracker.flags, state)
     words[own + COUNTED] = counted[0]! | (counted[1]! << 16)
     words[own + MORE_COUNTED] = counted[2]! | (counted[3]! << 16)
     this.hint(packet)
   }
 
   /** Returns true, and counts the packet, if the last tracked packet has a verdict. */
-  accepts(packet: FilteredPacket, way: number, state: number): boolean {
+  accepts(packet: FilteredPacket, pathKey: number, state: number): boolean {
     const { entry, direction, flags } = this.tracker
     // Entry 0 never gets a verdict, so a packet without a connection finds none.
-    if (!this.has(entry + direction, this.circumstances(way, flags, state))) return false
+    if (!this.has(entry + direction, this.contextKey(pathKey, flags, state))) return false
     this.count(entry + direction, packet.size)
     this.hint(packet)
     return true
@@ -119,7 +119,7 @@ export class VerdictCache {
    * @returns false for any other packet, and then has changed nothing
    */
   // biome-ignore lint/complexity/noExcessiveLinesPerFunction: the path of every packet
-  acceptsPlain(mp: BorrowedMblk, offset: number, size: number, way: number): boolean {
+  acceptsPlain(mp: BorrowedMblk, offset: number, size: number, pathKey: number): boolean {
     const { view, words } = this
     // Each `| 0` spares a check for overflow.
     const at = (mp.rptr + offset) | 0
@@ -131,7 +131,7 @@ export class VerdictCache {
     let sourceAt = (at + IPV4_SOURCE) | 0
     let destinationAt = (at + IPV4_DESTINATION) | 0
     if (first === 0x45) {
-      const protocol = view.getInt32((at + IPV4_FRAGMENT) | 0) & WHOLE_PROTOCOL
+      const protocol = view.getInt32((at + IPV4_FRAGMENT) | 0) & FRAGMENT_PROTOCOL_MASK
       if (protocol > 0xff) return false
       kind = protocol | (4 << 24)
     } else {
@@ -190,7 +190,7 @@ export class VerdictCache {
       seconds = (state & REPLIED) !== 0 ? UDP_STREAM_SECONDS : SHORT_SECONDS
       if ((state & REPLIED) === 0) tracked = NEW
     }
-    if (!this.has(own, this.circumstances(way, control, tracked))) return false
+    if (!this.has(own, this.contextKey(pathKey, control, tracked))) return false
     words[entry + EXPIRES] = (nowSeconds + seconds) | 0
     if (isTcp) words[own + ACKED] = view.getInt32((transport + TCP_ACKNOWLEDGMENT) | 0)
     else if (tracked === ESTABLISHED) words[entry + STATE] = state | IN_USE
@@ -199,14 +199,14 @@ export class VerdictCache {
   }
 
   /** All that a verdict depends on, besides its connection. */
-  private circumstances(way: number, flags: number, state: number): number {
-    return way | ((flags & this.flagMask) << FLAGS_SHIFT) | (state << STATE_SHIFT)
+  private contextKey(pathKey: number, flags: number, state: number): number {
+    return pathKey | ((flags & this.flagMask) << FLAGS_SHIFT) | (state << STATE_SHIFT)
   }
 
   /** @param own - an entry plus a direction */
-  private has(own: number, circumstances: number): boolean {
+  private has(own: number, contextKey: number): boolean {
     const { words } = this
-    return words[own + GENERATION] === this.generation && words[own + CIRCUMSTANCES] === circumstances
+    return words[own + GENERATION] === this.generation && words[own + CONTEXT] === contextKey
   }
 
   private count(own: number, bytes: number): void {

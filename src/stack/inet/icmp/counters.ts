@@ -1,5 +1,5 @@
 /** The counters of the ICMP driver. */
-import { ASKED, declareCounters, NO_MEMORY, PROTOCOL, TALLY } from '../../base/counter-classes.ts'
+import { declareCounters, NO_MEMORY, PROTOCOL, REQUESTED, TALLY } from '../../base/counter-classes.ts'
 
 export const ICMP_COUNTERS = declareCounters({
   'requests-out': TALLY,
@@ -8,8 +8,8 @@ export const ICMP_COUNTERS = declareCounters({
   'reply-unclaimed': PROTOCOL,
   'error-unclaimed': PROTOCOL,
   'endpoint-full': PROTOCOL,
-  'request-malformed': ASKED,
+  'request-malformed': REQUESTED,
   'indication-malformed': PROTOCOL,
   'no-buffers': NO_MEMORY,
-  'not-linked': ASKED,
+  'not-linked': REQUESTED,
 })

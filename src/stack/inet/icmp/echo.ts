@@ -29,10 +29,10 @@ import {
   DEST_SOURCE,
   isLinkScoped,
   nextHopOf,
+  nextIpId,
   SENT,
-  takeId,
 } from '../ip/routing/destinations.ts'
-import { answerRoute } from '../ip/routing/own-route.ts'
+import { replyRoute } from '../ip/routing/own-route.ts'
 import {
   ICMP4_ECHO_REPLY,
   ICMP6_ECHO_REPLY,
@@ -93,12 +93,12 @@ function answer4(ip: Ip, mp: Mblk, headerBytes: number, size: number): void {
   const at = pathTo(ip, 0, 0, MAPPED_WORD, destination, 0)
   if (at < 0) return drop(ip, mp, 'icmp-unanswerable')
   const { table } = ip.destinations
-  const route = answerRoute(ip, at, mp)
+  const route = replyRoute(ip, at, mp)
   const out = route?.interface ?? ip.numbered[table[at + DEST_INTERFACE]!]!
   const mtu = table[at + DEST_MTU]!
   mp.rptr += headerBytes - IPV4_HEADER_SIZE
   const total = size - headerBytes + IPV4_HEADER_SIZE
-  const nextId = takeId(table, at)
+  const nextId = nextIpId(table, at)
   // Fragments get an unpredictable identification, as in `output.ts`.
   const id = total <= mtu ? nextId : ip.random.int32() & 0xffff
   // Nobody repeats a reply, so it has no DF: a router in front of a narrower link must cut it, and not drop it.
@@ -119,7 +119,7 @@ function answer6(ip: Ip, from: IpInterface, mp: Mblk, headerBytes: number, size:
   const at = pathTo(ip, source0, source1, source2, source3, scope)
   if (at < 0) return drop(ip, mp, 'icmp-unanswerable')
   const { table } = ip.destinations
-  const route = answerRoute(ip, at, mp)
+  const route = replyRoute(ip, at, mp)
   const out = route?.interface ?? ip.numbered[table[at + DEST_INTERFACE]!]!
   const mtu = table[at + DEST_MTU]!
   table[at + DEST_HOP]! |= SENT
@@ -132,7 +132,7 @@ function answer6(ip: Ip, from: IpInterface, mp: Mblk, headerBytes: number, size:
     destination2 = table[at + DEST_SOURCE + 2]!
     destination3 = table[at + DEST_SOURCE + 3]!
   }
-  const askedSum = isAnycast ? fold(addressSum6(bytes, rptr)) : 0
+  const requestSum = isAnycast ? fold(addressSum6(bytes, rptr)) : 0
   mp.rptr += headerBytes - IPV6_HEADER_SIZE
   const length = size - headerBytes
   emitIpv6(bytes, mp.rptr, trafficClass, length, IPPROTO_ICMPV6, ip.hopLimit6(out))
@@ -142,7 +142,7 @@ function answer6(ip: Ip, from: IpInterface, mp: Mblk, headerBytes: number, size:
   if (isAnycast) {
     const icmp = mp.rptr + IPV6_HEADER_SIZE
     const sum = fold(addressSum6(bytes, mp.rptr))
-    setIcmpChecksum(bytes, icmp, updateChecksum(icmpChecksum(bytes, icmp), askedSum, sum))
+    setIcmpChecksum(bytes, icmp, updateChecksum(icmpChecksum(bytes, icmp), requestSum, sum))
   }
   ip.counters['echo-replies-out']++
   mp.nextHop = route?.nextHop ?? nextHopOf(table, at)

@@ -103,11 +103,11 @@ function open(icmp: IcmpState, q: Queue<Endpoint>, options: unknown): Endpoint {
     throw new StackError('ERR_BAD_CONFIG', 'icmp: identifier has to be 0 to 65,535')
   if (icmp.endpoints.size >= ECHO_ENDPOINTS_MAX)
     throw new StackError('ERR_NO_BUFFERS', 'icmp: too many endpoints')
-  const chosen = identifier === undefined ? freeIdentifier(icmp) : (identifier as number)
-  if (icmp.endpoints.has(chosen))
-    throw new StackError('ERR_ADDR_IN_USE', `icmp: another endpoint has the identifier ${chosen}`)
-  icmp.endpoints.set(chosen, q)
-  return { identifier: chosen }
+  const assigned = identifier === undefined ? freeIdentifier(icmp) : (identifier as number)
+  if (icmp.endpoints.has(assigned))
+    throw new StackError('ERR_ADDR_IN_USE', `icmp: another endpoint has the identifier ${assigned}`)
+  icmp.endpoints.set(assigned, q)
+  return { identifier: assigned }
 }
 
 /** Picks an unused identifier at random, so that an attacker who cannot see our packets cannot forge replies. */
@@ -206,12 +206,12 @@ function lowerReadPut(icmp: IcmpState, q: AnyQueue, mp: Mblk): void {
   if (mp.type === M_FLUSH) return headFlush(q, mp)
   if (!isUnitdata(mp)) return drop(icmp, mp, 'indication-malformed')
   const kind = icmp.runtime.arena.words[(mp.rptr >> 2) + KIND]
-  if (kind === UNITDATA_IND) return isOfItsFamily(mp) ? reply(icmp, mp) : refuse(icmp, mp)
+  if (kind === UNITDATA_IND) return matchesFamily(mp) ? reply(icmp, mp) : refuse(icmp, mp)
   if (kind === ERROR_IND) return error(icmp, mp)
   return drop(icmp, mp, 'indication-malformed')
 }
 
-function isOfItsFamily(mp: Mblk): boolean {
+function matchesFamily(mp: Mblk): boolean {
   const { words } = mp.dblk.arena
   const at = mp.rptr >> 2
   return (words[at + FAMILY] === 4) === (words[at + PROTOCOL] === IPPROTO_ICMP)

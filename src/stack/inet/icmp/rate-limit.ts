@@ -46,7 +46,7 @@ export class RateLimit {
   private readonly seed: number
   /** Token count and last refill time per bucket. The stack-wide bucket follows those of the groups. */
   private readonly tokens = new Float64Array(TOO_BIG + 1)
-  private readonly looked = new Float64Array(TOO_BIG + 1)
+  private readonly refilledAt = new Float64Array(TOO_BIG + 1)
 
   constructor(limits: RateLimitOptions, random: Random) {
     this.limits = limits
@@ -79,8 +79,8 @@ export class RateLimit {
     const { perSecond, burst, perDestinationPerSecond, perDestinationBurst } = this.limits
     const hash = Math.imul(destination ^ this.seed, 0x9e3779b1)
     const group = (hash ^ (hash >>> 15)) & (BUCKETS - 1)
-    this.poll(group, perDestinationPerSecond, perDestinationBurst, now)
-    this.poll(BUCKETS, perSecond, burst, now)
+    this.refillBucket(group, perDestinationPerSecond, perDestinationBurst, now)
+    this.refillBucket(BUCKETS, perSecond, burst, now)
     if (this.tokens[group]! < 1 || this.tokens[BUCKETS]! < 1) return false
     this.tokens[group]!--
     // Randomize the cost of each error: a measurable shared limit reveals which ports are open (CVE-2020-25705).
@@ -90,15 +90,15 @@ export class RateLimit {
 
   /** Whether an error "too big" may leave although {@link allow} has refused it, and if so counts it. @internal */
   allowTooBig(now: Instant): boolean {
-    this.poll(TOO_BIG, TOO_BIG_PER_SECOND, TOO_BIG_BURST, now)
+    this.refillBucket(TOO_BIG, TOO_BIG_PER_SECOND, TOO_BIG_BURST, now)
     if (!this.isDefault || this.tokens[TOO_BIG]! < 1) return false
     this.tokens[TOO_BIG]!--
     return true
   }
 
-  private poll(bucket: number, perSecond: number, burst: number, now: Instant): void {
-    const gained = ((now - this.looked[bucket]!) * perSecond) / SECOND_US
+  private refillBucket(bucket: number, perSecond: number, burst: number, now: Instant): void {
+    const gained = ((now - this.refilledAt[bucket]!) * perSecond) / SECOND_US
     this.tokens[bucket] = Math.min(burst, this.tokens[bucket]! + gained)
-    this.looked[bucket] = now
+    this.refilledAt[bucket] = now
   }
 }

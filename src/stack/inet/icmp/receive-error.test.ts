@@ -13,13 +13,13 @@ import {
 import { seconds } from '../../base/time.ts'
 import type { Stream } from '../../streams/stream.ts'
 import {
+  describePathError,
   ERROR_FILTERED,
   ERROR_HOST_UNREACHABLE,
   ERROR_NET_UNREACHABLE,
   ERROR_PORT_UNREACHABLE,
   ERROR_PROHIBITED,
   ERROR_TOO_BIG,
-  errorMeaning,
 } from '../../transport/path-errors.ts'
 import {
   ERROR_CODE,
@@ -388,7 +388,7 @@ describe('icmp/receive-error', () => {
         if (family === 4 || error !== 3) expect([family, error, back]).toEqual([family, error, error])
       }
     }
-    expect(errorMeaning(ERROR_PORT_UNREACHABLE).error).toBe('ERR_CONN_REFUSED')
-    expect(errorMeaning(999).error).toBe('ERR_PROTOCOL')
+    expect(describePathError(ERROR_PORT_UNREACHABLE).error).toBe('ERR_CONN_REFUSED')
+    expect(describePathError(999).error).toBe('ERR_PROTOCOL')
   })
 })

@@ -43,9 +43,9 @@ import {
 import { KIND_FOREIGN, KIND_LOCAL, KIND_LOOPBACK } from '../ip/addresses/addresses.ts'
 import type { IpInterface } from '../ip/addresses/interfaces.ts'
 import type { IpCounter } from '../ip/counters.ts'
-import { atFront } from '../ip/front.ts'
 import { drop } from '../ip/input/deliver.ts'
 import type { Ip } from '../ip/ip.ts'
+import { pullUpOrDrop } from '../ip/pullup.ts'
 import { DEST_KIND } from '../ip/routing/destinations.ts'
 import { lowerPathMtu } from '../ip/routing/lower-path-mtu.ts'
 import { plateauBelow } from '../ip/routing/path-mtu.ts'
@@ -95,34 +95,34 @@ export function errorInput(
     family === 4
       ? IPV4_HEADER_SIZE_MAX + QUOTED_TRANSPORT_BYTES
       : IPV6_HEADER_SIZE + FRAGMENT_HEADER_SIZE + QUOTED_TRANSPORT_BYTES
-  let front = atFront(ip, mp, Math.min(size, headerBytes + ICMP_HEADER_SIZE + quoteBytes))
-  if (front === null) return
-  const fault = family === 4 ? readQuote4(front, headerBytes) : readQuote6(front, headerBytes)
-  if (fault !== null) return drop(ip, front, fault)
+  let pulledUp = pullUpOrDrop(ip, mp, Math.min(size, headerBytes + ICMP_HEADER_SIZE + quoteBytes))
+  if (pulledUp === null) return
+  const fault = family === 4 ? readQuote4(pulledUp, headerBytes) : readQuote6(pulledUp, headerBytes)
+  if (fault !== null) return drop(ip, pulledUp, fault)
   quote.local1 = from.zonedWord(quote.local0, quote.local1)
   quote.remote1 = from.zonedWord(quote.remote0, quote.remote1)
   if (ip.frontEnd !== null) {
-    const ours = ip.frontEnd.takeError(from, front, family, headerBytes, size, quote)
-    if (ours === null) return
-    front = ours
+    const unconsumed = ip.frontEnd.takeError(from, pulledUp, family, headerBytes, size, quote)
+    if (unconsumed === null) return
+    pulledUp = unconsumed
   }
-  if (!isFromUs(ip, from)) return drop(ip, front, 'icmp-quote-not-ours')
+  if (!isFromUs(ip, from)) return drop(ip, pulledUp, 'icmp-quote-not-ours')
   ip.counters['icmp-errors-in']++
   let mtu = 0
   if (error === ERROR_TOO_BIG) {
-    mtu = claimedMtu(front, family, headerBytes)
+    mtu = claimedMtu(pulledUp, family, headerBytes)
     const fault = mtuFault(ip, mtu)
-    if (fault !== null) return drop(ip, front, fault)
+    if (fault !== null) return drop(ip, pulledUp, fault)
     // RFC 5927 §7.2: let TCP validate the error, since only TCP can check that it sent the quoted segment.
     if (quote.protocol !== IPPROTO_TCP)
       lowerPathMtu(ip, quote.family, quote.remote0, quote.remote1, quote.remote2, quote.remote3, mtu)
   }
   const control = quote.hasSender ? errorIndication(ip, from, error, mtu) : null
-  if (control === null) return freemsg(front)
+  if (control === null) return freemsg(pulledUp)
   const upper = ip.bound[quote.protocol]!
   if ((upper.state as { quotes: boolean }).quotes)
-    control.cont = quotedPayload(front, family, headerBytes, size)
-  else freemsg(front)
+    control.cont = quotedPayload(pulledUp, family, headerBytes, size)
+  else freemsg(pulledUp)
   putnext(upper, control)
 }
 

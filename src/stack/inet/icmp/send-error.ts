@@ -43,9 +43,9 @@ import {
   DEST_MTU,
   DEST_SOURCE,
   nextHopOf,
-  takeId,
+  nextIpId,
 } from '../ip/routing/destinations.ts'
-import { answerRoute } from '../ip/routing/own-route.ts'
+import { replyRoute } from '../ip/routing/own-route.ts'
 import { emitIcmp, icmpType, isIcmp4Error, isIcmp6Error, setIcmpChecksum } from '../wire/icmp.ts'
 import {
   emitIpv4,
@@ -114,7 +114,7 @@ export function sendIcmpError(ip: Ip, mp: Mblk, error: number, detail: number, z
   const family = mp.bytes[mp.rptr]! >> 4
   const wire = icmpOfError(family, error)
   if (wire === 0) return freemsg(mp)
-  const allowed = family === 4 ? mayAnswer4(ip, mp) : mayAnswer6(ip, mp, error, zone)
+  const allowed = family === 4 ? maySendError4(ip, mp) : maySendError6(ip, mp, error, zone)
   if (!allowed) {
     ip.counters['icmp-error-suppressed']++
     return freemsg(mp)
@@ -137,13 +137,13 @@ export function sendIcmpError(ip: Ip, mp: Mblk, error: number, detail: number, z
  */
 export function sendErrorUp(ip: Ip, up: IpInterface, mp: Mblk, error: number, detail: number): void {
   const family = mp.bytes[mp.rptr]! >> 4
-  if (!(family === 4 ? mayAnswer4(ip, mp) : mayAnswer6(ip, mp, error, 0))) return freemsg(mp)
+  if (!(family === 4 ? maySendError4(ip, mp) : maySendError6(ip, mp, error, 0))) return freemsg(mp)
   path.out = up
   sendQuote(ip, mp, family, icmpOfError(family, error), detail)
 }
 
 /** Whether an IPv4 packet may cause an ICMP error (RFC 1122 §3.2.2). If so, fills in {@link path}. */
-function mayAnswer4(ip: Ip, mp: Mblk): boolean {
+function maySendError4(ip: Ip, mp: Mblk): boolean {
   const { bytes, rptr } = mp
   if ((ipv4FragmentField(bytes, rptr) & IPV4_OFFSET_MASK) !== 0) return false
   if (ipv4Protocol(bytes, rptr) === IPPROTO_ICMP) {
@@ -162,9 +162,9 @@ function mayAnswer4(ip: Ip, mp: Mblk): boolean {
 }
 
 /** Whether an IPv6 packet may cause an ICMP error (RFC 4443 §2.4 e). */
-function mayAnswer6(ip: Ip, mp: Mblk, error: number, zone: number): boolean {
+function maySendError6(ip: Ip, mp: Mblk, error: number, zone: number): boolean {
   const { bytes, rptr } = mp
-  if (concernsError6(mp)) return false
+  if (mayBeError6(mp)) return false
   path.from0 = ipv6DestinationWord(bytes, rptr, 0)
   path.from1 = ipv6DestinationWord(bytes, rptr, 1)
   path.from2 = ipv6DestinationWord(bytes, rptr, 2)
@@ -179,7 +179,7 @@ function mayAnswer6(ip: Ip, mp: Mblk, error: number, zone: number): boolean {
 }
 
 /** Whether the packet is, or may be, an ICMPv6 error. A later fragment is none, because errors fit every link. */
-function concernsError6(mp: Mblk): boolean {
+function mayBeError6(mp: Mblk): boolean {
   const { bytes, rptr, wptr } = mp
   if (!skipHeaders(bytes, rptr, wptr, walk))
     return walk.nextHeader !== NH_FRAGMENT || rptr + walk.offset + FRAGMENT_HEADER_SIZE > wptr
@@ -196,18 +196,20 @@ function concernsError6(mp: Mblk): boolean {
 function findPath(ip: Ip, mp: Mblk, multicastToo: boolean): boolean {
   const { destinations, numbered } = ip
   const { table } = destinations
-  const asked = table[destinations.find(path.from0, path.from1, path.from2, path.from3, 0) + DEST_KIND]
-  if (asked === KIND_BROADCAST) return false
-  if ((asked === KIND_JOINED_GROUP || asked === KIND_MULTICAST) && !multicastToo) return false
+  const destinationKind =
+    table[destinations.find(path.from0, path.from1, path.from2, path.from3, 0) + DEST_KIND]
+  if (destinationKind === KIND_BROADCAST) return false
+  if ((destinationKind === KIND_JOINED_GROUP || destinationKind === KIND_MULTICAST) && !multicastToo)
+    return false
   const at = destinations.find(path.to0, path.to1, path.to2, path.to3, 0)
   const kind = table[at + DEST_KIND]
   if (kind !== KIND_UNICAST && kind !== KIND_LOCAL && kind !== KIND_LOOPBACK) return false
-  const route = answerRoute(ip, at, mp)
+  const route = replyRoute(ip, at, mp)
   path.out = route?.interface ?? numbered[table[at + DEST_INTERFACE]!] ?? null
   path.entry = at
   path.mtu = table[at + DEST_MTU]!
   path.nextHop = route?.nextHop ?? nextHopOf(table, at)
-  if (asked !== KIND_LOCAL && asked !== KIND_LOOPBACK) {
+  if (destinationKind !== KIND_LOCAL && destinationKind !== KIND_LOOPBACK) {
     const source = route === null ? null : ip.multipath!.sourceOn(route)
     path.from0 = source?.[0] ?? table[at + DEST_SOURCE]!
     path.from1 = source?.[1] ?? table[at + DEST_SOURCE + 1]!
@@ -249,7 +251,7 @@ function sendQuote(ip: Ip, mp: Mblk, family: number, wire: number, rest: number)
       head.rptr,
       ERROR4_TYPE_OF_SERVICE,
       total,
-      takeId(ip.destinations.table, path.entry),
+      nextIpId(ip.destinations.table, path.entry),
       0,
       ip.hopLimit,
       IPPROTO_ICMP,
@@ -267,7 +269,11 @@ function sendQuote(ip: Ip, mp: Mblk, family: number, wire: number, rest: number)
   setIcmpChecksum(bytes, head.rptr + headerBytes, ~fold(sumMessage(head, headerBytes, length, fold(pseudo))))
   ip.counters['icmp-errors-out']++
   head.nextHop = path.nextHop
-  if (ip.filter !== null && !path.out!.leadsUp && !ip.filter.error(head, headerBytes + length, path.out!))
+  if (
+    ip.filter !== null &&
+    !path.out!.isKernelLink &&
+    !ip.filter.error(head, headerBytes + length, path.out!)
+  )
     return
   transmitUnfiltered(ip, path.out!, head, family, headerBytes + length, path.mtu)
 }

@@ -5,7 +5,7 @@ import type { IpInterface } from './addresses/interfaces.ts'
 /** `flag`: the stack's copy of a broadcast or multicast datagram of the kernel, which has made its own. */
 export const MSG_FROM_ABOVE = 0x40
 
-export interface Above {
+export interface KernelAboveHooks {
   /** The link that leads to the kernel. */
   readonly link: IpInterface
   /**

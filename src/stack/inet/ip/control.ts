@@ -31,7 +31,7 @@ import {
   IpInterface,
 } from './addresses/interfaces.ts'
 import { HOP_LIMIT_DEFAULT, Ip, type IpOptions } from './ip.ts'
-import { emitPiece } from './output/transmit.ts'
+import { emitSplit } from './output/transmit.ts'
 import { DEST_INTERFACE, DEST_KIND, DEST_MTU } from './routing/destinations.ts'
 import { writeSource } from './routing/own-route.ts'
 import {
@@ -48,7 +48,7 @@ const IPV4_MTU_MIN = 576
 
 /** Creates an IP instance without links. `makeIpDriver` wraps it as a driver. */
 export function createIp(runtime: Runtime, options: IpOptions = {}): Ip {
-  return new Ip(runtime, emitPiece, sendIcmpError, options)
+  return new Ip(runtime, emitSplit, sendIcmpError, options)
 }
 
 /**
@@ -89,24 +89,24 @@ export function attachInterface(ip: Ip, out: AnyQueue, options: unknown): IpInte
 }
 
 /** Removes an interface, with its addresses and routes, before its stream is unlinked. */
-export function detachInterface(ip: Ip, gone: IpInterface): void {
-  gone.up = false
-  gone.announcer?.detached()
-  unlinkZone(gone.zone)
-  ip.addresses.removeAll(gone)
-  ip.groups.removeLink(gone.index)
-  ip.routes.remove(route => route.interface === gone)
-  ip.interfaces[gone.index] = null
-  if (ip.loopback === gone) ip.loopback = null
-  if (ip.above?.link === gone) ip.above = null
+export function detachInterface(ip: Ip, link: IpInterface): void {
+  link.up = false
+  link.announcer?.detached()
+  unlinkZone(link.zone)
+  ip.addresses.removeAll(link)
+  ip.groups.removeLink(link.index)
+  ip.routes.remove(route => route.interface === link)
+  ip.interfaces[link.index] = null
+  if (ip.loopback === link) ip.loopback = null
+  if (ip.above?.link === link) ip.above = null
   ip.destinations.invalidate()
 }
 
 /** Marks a link that failed or disappeared as down. It stays linked, but unusable, until it is unlinked. */
-export function linkChanged(ip: Ip, link: IpInterface, what: string): void {
+export function markLinkDown(ip: Ip, link: IpInterface, reason: string): void {
   link.up = false
   ip.destinations.invalidate()
-  ip.runtime.event('warn', 'ip.link', `${link.name} ${what}`)
+  ip.runtime.event('warn', 'ip.link', `${link.name} ${reason}`)
 }
 
 function assignAddress(ip: Ip, owner: IpInterface, prefix: Prefix, role: AddressRole = 'own'): void {
@@ -236,8 +236,8 @@ export function withZone(ip: Ip, address: IpAddress): IpAddress {
     return address
   }
   const { destinations, numbered } = ip
-  const way = numbered[destinations.table[destinations.find(w0, w1, w2, w3, 0) + DEST_INTERFACE]!]
-  const link = ip.addresses.ownerOf(w0, w1, w2, w3) ?? way ?? null
+  const egress = numbered[destinations.table[destinations.find(w0, w1, w2, w3, 0) + DEST_INTERFACE]!]
+  const link = ip.addresses.ownerOf(w0, w1, w2, w3) ?? egress ?? null
   return link === null ? address : { family: 6, words: [w0, link.zone, w2, w3] }
 }
 
@@ -286,9 +286,9 @@ export function clearPathMtu(ip: Ip): void {
  * so that the next packet is routed afresh. Keeps any learnt path MTU.
  * @param w0 - the address, four int32 words
  */
-export function doubtPath(ip: Ip, w0: number, w1: number, w2: number, w3: number): void {
+export function negativeAdvice(ip: Ip, w0: number, w1: number, w2: number, w3: number): void {
   ip.counters['paths-doubted']++
-  ip.destinations.forget(w0, w1, w2, w3)
+  ip.destinations.evict(w0, w1, w2, w3)
 }
 
 /** Describes IP's whole state as a JSON value. */
@@ -367,13 +367,13 @@ export function hasRoute(ip: Ip, remote: IpAddress): boolean {
 }
 
 /** The flow of {@link sourceFor}. */
-const asked = new Int32Array(LOCAL + 4)
+const flowWords = new Int32Array(LOCAL + 4)
 
 /** The source address that packets to `remote` get; null if no route leads there, or no address can be the source. */
 export function sourceFor(ip: Ip, remote: IpAddress, flow?: NewFlow): IpAddress | null {
   const at = ip.destinations.find(...remote.words, 0)
   if (ip.destinations.table[at + DEST_INTERFACE] === 0) return null
-  const words = asked
+  const words = flowWords
   words.set(remote.words, REMOTE)
   words[PROTOCOL] = flow?.protocol ?? 0
   words[LOCAL_PORT] = flow?.localPort ?? 0

@@ -1,6 +1,6 @@
 /** All counters of IP and ICMP: traffic and drop reasons. */
 
-import { ASKED, declareCounters, NO_MEMORY, PROTOCOL, SPLIT, TALLY } from '../../base/counter-classes.ts'
+import { declareCounters, NO_MEMORY, PROTOCOL, REQUESTED, SPLIT, TALLY } from '../../base/counter-classes.ts'
 import type { Counters } from '../../base/counters.ts'
 
 export const IP_COUNTERS = declareCounters({
@@ -81,13 +81,13 @@ export const IP_COUNTERS = declareCounters({
   // Forwarding
   'forward-hop-limit': PROTOCOL,
   'forward-no-route': PROTOCOL,
-  'forward-blackhole': ASKED,
+  'forward-blackhole': REQUESTED,
   'forward-too-big': PROTOCOL,
   'forward-not-allowed': PROTOCOL,
   // Requests from above
-  'request-malformed': ASKED,
+  'request-malformed': REQUESTED,
   'request-unreachable': PROTOCOL,
-  'request-refused': ASKED,
+  'request-refused': REQUESTED,
   'request-too-big': PROTOCOL,
   'reject-header-lost': PROTOCOL,
 })

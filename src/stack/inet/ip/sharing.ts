@@ -17,19 +17,19 @@ export interface Sharing {
   /** The filters of this processor, by a number that is the same on all. */
   readonly filters: Map<number, FilterOffer>
   /** Copies a packet to the same filter on the next processor. @returns false if it has been to all of them */
-  passesToFilter(filter: number, way: number, mp: BorrowedMblk): boolean
+  steerToFilter(filter: number, way: number, mp: BorrowedMblk): boolean
   /**
    * Offers a packet that has just come from a link, before any check.
    * @param mp - consumed if the result is true: the packet went to the first processor
    */
-  givesToFirst(from: IpInterface, mp: Mblk): boolean
+  steerToPrimary(from: IpInterface, mp: Mblk): boolean
   /**
    * Offers a complete datagram for one of our addresses, which are in `ip.packet`.
    * @param mp - consumed if the result is true: nothing here wants it, so it went to the next processor
    * @param offset - of the transport header from the IP header
    * @param nextHeaderAt - offset of the field that names the protocol; only for IPv6
    */
-  passesOn(
+  steerToNext(
     from: IpInterface,
     mp: Mblk,
     protocol: number,

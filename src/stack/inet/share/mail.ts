@@ -46,14 +46,14 @@ export class Mail {
   /** By reader. */
   readonly to: readonly (RecordRing | null)[]
   readonly from: readonly RecordRing[]
-  private readonly bells: Int32Array
+  private readonly doorbells: Int32Array
 
   constructor({ rings, bells }: MailMemory, index: number) {
     this.index = index
     this.count = rings.length
     this.to = rings[index]!.map(memory => memory && new RecordRing(memory))
     this.from = rings.flatMap(row => (row[index] ? [new RecordRing(row[index])] : []))
-    this.bells = new Int32Array(bells)
+    this.doorbells = new Int32Array(bells)
   }
 
   get isWaiting(): boolean {
@@ -65,25 +65,25 @@ export class Mail {
   /** Shows a processor what was written for it, and wakes it if it sleeps. */
   send(to: number): void {
     this.to[to]!.publish()
-    this.ring(to)
+    this.ringDoorbell(to)
   }
 
   /** Ends a processor's {@link sleep}. */
-  ring(of: number): void {
-    const { bells } = this
-    const at = BELL_WORDS * of
+  ringDoorbell(processor: number): void {
+    const { doorbells: bells } = this
+    const at = BELL_WORDS * processor
     if (Atomics.load(bells, at) === ASLEEP && Atomics.exchange(bells, at, AWAKE) === ASLEEP)
       Atomics.notify(bells, at)
   }
 
   /** Calls `wake` from the event loop once a record waits. It does not keep the thread alive. */
   sleep(wake: () => void): void {
-    const { bells } = this
+    const { doorbells: bells } = this
     const at = BELL_WORDS * this.index
     Atomics.store(bells, at, ASLEEP)
     const { value } = waitAsync(bells, at, ASLEEP)
     void Promise.resolve(value).then(wake)
     // A record that was published before the bell was set did not ring it.
-    if (this.isWaiting) this.ring(this.index)
+    if (this.isWaiting) this.ringDoorbell(this.index)
   }
 }

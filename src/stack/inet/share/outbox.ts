@@ -1,8 +1,8 @@
 /** Writes records for the other processors. A record that finds its ring full is lost, as on a link, and counted. */
 import type { AddressWords } from '../../base/address/address.ts'
-import { ASKED, declareCounters, NO_MEMORY, OVERRUN, TALLY } from '../../base/counter-classes.ts'
+import { declareCounters, NO_MEMORY, OVERRUN, REQUESTED, TALLY } from '../../base/counter-classes.ts'
 import type { Counters } from '../../base/counters.ts'
-import type { UnaskedDrops } from '../../streams/health/drops.ts'
+import type { UnintendedDrops } from '../../streams/health/drops.ts'
 import { freemsg } from '../../streams/mblk/alloc.ts'
 import type { BorrowedMblk, Mblk } from '../../streams/mblk/mblk.ts'
 import { messageBytes } from '../../streams/mblk/message.ts'
@@ -32,7 +32,7 @@ const SHARE_COUNTERS = declareCounters({
   // Lost because 2 MiB of packets were already waiting.
   'ring-full': OVERRUN,
   'no-buffers': NO_MEMORY,
-  'link-gone': ASKED,
+  'link-gone': REQUESTED,
 })
 export type ShareCounters = Counters<(typeof SHARE_COUNTERS.names)[number]>
 
@@ -40,7 +40,7 @@ export class ShareOutbox {
   readonly mail: Mail
   readonly counters: ShareCounters
 
-  constructor(mail: Mail, drops: UnaskedDrops) {
+  constructor(mail: Mail, drops: UnintendedDrops) {
     this.counters = drops.counters(SHARE_COUNTERS, 'threads')
     this.mail = mail
   }
@@ -61,13 +61,13 @@ export class ShareOutbox {
   }
 
   /** @param mp - consumed */
-  giveToFirst(kind: number, link: IpInterface, mp: Mblk): void {
+  sendToPrimary(kind: number, link: IpInterface, mp: Mblk): void {
     this.counters['given-to-first']++
     if (this.begin(0, kind, link, mp) >= 0) this.mail.send(0)
     freemsg(mp)
   }
 
-  askWhoHas(link: IpInterface, address: AddressWords): void {
+  sendWhoHas(link: IpInterface, address: AddressWords): void {
     const at = this.begin(0, WHO_HAS, link, null)
     if (at < 0) return
     writeNeighbour(this.mail.to[0]!.words, at, address)

@@ -18,7 +18,7 @@ export const WHO_HAS = 4
 /** From the first processor: the hardware address of a neighbour. */
 export const IS_AT = 5
 /** To the next processor: a packet or frame for a filter that may know its connection. It names no link. */
-export const UNJUDGED = 6
+export const UNFILTERED = 6
 
 /** Words of every record: its kind, and the number and zone of its link. */
 export const KIND = 1
@@ -31,15 +31,15 @@ const CSUM_OFFSET = 6
 const GSO_SIZE = 7
 const NEXT_HOP = 8
 const MARK = 14
-/** Words of a {@link DATAGRAM}: how many processors it has passed, and the arguments of `Sharing.passesOn`. */
+/** Words of a {@link DATAGRAM}: how many processors it has passed, and the arguments of `Sharing.steerToNext`. */
 export const HOPS = 9
 export const PROTOCOL = 10
 export const OFFSET = 11
 export const NEXT_HEADER_AT = 12
 export const NOT_UNICAST = 13
-/** Words of {@link UNJUDGED}, besides {@link HOPS}: the arguments of `Sharing.passesToFilter`. */
+/** Words of {@link UNFILTERED}, besides {@link HOPS}: the arguments of `Sharing.steerToFilter`. */
 export const FILTER = 10
-export const WAY = 11
+export const PATH_KEY = 11
 /** Words of {@link IS_AT}. Confirmed means that the neighbour has just answered. */
 export const MAC_HIGH = 9
 export const MAC_LOW = 10

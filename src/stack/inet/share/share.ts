@@ -30,7 +30,7 @@ import { Stream } from '../../streams/stream.ts'
 import { portClaimsOf } from '../../transport/port-claims.ts'
 import { Ether } from '../ether/ether.ts'
 import { frameInput } from '../ether/input.ts'
-import { answerWhoHas, firstModule, followerModule, learnNeighbour } from '../ether/shared-neighbours.ts'
+import { answerWhoHas, followerModule, learnNeighbour, primaryModule } from '../ether/shared-neighbours.ts'
 import { errorOfIcmp4, errorOfIcmp6 } from '../icmp/errors.ts'
 import { MSG_FROM_ABOVE } from '../ip/above.ts'
 import type { IpInterface } from '../ip/addresses/interfaces.ts'
@@ -48,8 +48,8 @@ import { Mail, type MailMemory } from './mail.ts'
 import { type ShareCounters, ShareOutbox } from './outbox.ts'
 import * as record from './records.ts'
 import { LENGTH, type RecordRing } from './ring.ts'
+import { SocketLookup } from './socket-lookup.ts'
 import { StackTables } from './tables.ts'
-import { Wanted } from './wanted.ts'
 
 export class StackShare implements Sharing {
   /** The addresses, routes and groups that the processors have in common. */
@@ -60,7 +60,7 @@ export class StackShare implements Sharing {
   private readonly ip: Ip
   private readonly mail: Mail
   private readonly outbox: ShareOutbox
-  private readonly wanted: Wanted
+  private readonly socketLookup: SocketLookup
   private readonly stream: Stream
   /** Number of processors that the datagram in hand has passed. */
   private hops = 0
@@ -68,14 +68,14 @@ export class StackShare implements Sharing {
   private readonly offered = { hops: 0, filter: 0 }
   private isAsleep = false
   /** Packets that this run has taken from the ring in hand, as `readCost` counts them. */
-  private taken = 0
+  private packetsRead = 0
 
   /** Call it before the stack has links. */
   constructor(ip: Ip, tcp: Tcp, udp: Udp, memory: MailMemory, index: number) {
     this.ip = ip
     this.mail = new Mail(memory, index)
     this.outbox = new ShareOutbox(this.mail, ip.runtime.drops)
-    this.wanted = new Wanted(tcp, udp)
+    this.socketLookup = new SocketLookup(tcp, udp)
     this.tables = new StackTables(ip)
     udp.portShare = { index, count: this.mail.count }
     tcp.portShare = {
@@ -87,7 +87,7 @@ export class StackShare implements Sharing {
     ip.sharing = this
     sharings.set(ip.runtime, this)
     ip.runtime.registry.unregister('ether')
-    ip.runtime.registry.register((index === 0 ? firstModule : followerModule)(ip, this.outbox))
+    ip.runtime.registry.register((index === 0 ? primaryModule : followerModule)(ip, this.outbox))
     this.stream = Stream.open(ip.runtime, this.driver(), { name: 'share' })
     this.wake()
   }
@@ -107,18 +107,19 @@ export class StackShare implements Sharing {
     this.ip.sharing = null
     sharings.delete(this.ip.runtime)
     this.stream.close()
-    this.mail.ring(this.mail.index)
+    this.mail.ringDoorbell(this.mail.index)
   }
 
   // ---- what leaves
 
-  givesToFirst(from: IpInterface, mp: Mblk): boolean {
-    if (this.mail.index === 0 || (isPlain(mp) && !(from.leadsUp && this.ip.filter !== null))) return false
-    this.outbox.giveToFirst(record.PACKET, from, mp)
+  steerToPrimary(from: IpInterface, mp: Mblk): boolean {
+    if (this.mail.index === 0 || (isPlain(mp) && !(from.isKernelLink && this.ip.filter !== null)))
+      return false
+    this.outbox.sendToPrimary(record.PACKET, from, mp)
     return true
   }
 
-  passesOn(
+  steerToNext(
     from: IpInterface,
     mp: Mblk,
     protocol: number,
@@ -140,7 +141,7 @@ export class StackShare implements Sharing {
     if (isForAll && hops === 0 && ip.filter?.input(mp, messageBytes(mp), from, notUnicast) === false)
       return true
     if (isForAll) mp.flag = MSG_FILTERED
-    if (isForAll ? hops + 1 === mail.count : this.isWanted(from, mp, protocol, offset, notUnicast))
+    if (isForAll ? hops + 1 === mail.count : this.hasLocalSocket(from, mp, protocol, offset, notUnicast))
       return false
     this.pass((mail.index + 1) % mail.count, hops + 1, from, mp, protocol, offset, nextHeaderAt, notUnicast)
     if (!isForAll) freemsg(mp)
@@ -170,33 +171,33 @@ export class StackShare implements Sharing {
     this.mail.send(to)
   }
 
-  passesToFilter(filter: number, way: number, mp: BorrowedMblk): boolean {
+  steerToFilter(filter: number, pathKey: number, mp: BorrowedMblk): boolean {
     const { mail, offered } = this
     const hops = filter === offered.filter ? offered.hops : 0
     if (hops === mail.count) return false
     this.counters['passed-on']++
     const to = (mail.index + 1) % mail.count
-    const at = this.outbox.begin(to, record.UNJUDGED, null, mp)
+    const at = this.outbox.begin(to, record.UNFILTERED, null, mp)
     if (at < 0) return true
     const { words } = mail.to[to]!
     words[at + record.HOPS] = hops + 1
     words[at + record.FILTER] = filter
-    words[at + record.WAY] = way
+    words[at + record.PATH_KEY] = pathKey
     if (mp.nextHop > 0) record.writeGateway(words, at, this.ip.routes.gateways, mp.nextHop)
     mail.send(to)
     return true
   }
 
-  private isWanted(
+  private hasLocalSocket(
     from: IpInterface,
     mp: Mblk,
     protocol: number,
     offset: number,
     notUnicast: boolean,
   ): boolean {
-    const { ip, wanted } = this
-    if (protocol === IPPROTO_TCP) return notUnicast || wanted.byTcp(ip.packet, mp, offset)
-    if (protocol === IPPROTO_UDP) return wanted.byUdp(ip.packet, mp, offset, from.index, notUnicast)
+    const { ip, socketLookup: wanted } = this
+    if (protocol === IPPROTO_TCP) return notUnicast || wanted.matchesTcp(ip.packet, mp, offset)
+    if (protocol === IPPROTO_UDP) return wanted.matchesUdp(ip.packet, mp, offset, from.index, notUnicast)
     if (!isIcmp(mp, protocol, offset)) return ip.bound[protocol] !== null
     // Only the first processor pings. Any one answers a request.
     const reply = protocol === IPPROTO_ICMP ? ICMP4_ECHO_REPLY : ICMP6_ECHO_REPLY
@@ -232,8 +233,12 @@ export class StackShare implements Sharing {
     const { mail } = this
     for (let i = 0; i < mail.from.length; i++) {
       const ring = mail.from[i]!
-      this.taken = 0
-      for (let at = ring.peek(); this.taken < READ_PACKETS && at >= 0; this.taken++, at = ring.peek())
+      this.packetsRead = 0
+      for (
+        let at = ring.peek();
+        this.packetsRead < READ_PACKETS && at >= 0;
+        this.packetsRead++, at = ring.peek()
+      )
         try {
           this.receive(ring, at)
         } finally {
@@ -253,7 +258,7 @@ export class StackShare implements Sharing {
     const link = ip.interfaces[words[at + record.LINK]!] ?? null
     const ether = link?.announcer instanceof Ether ? link.announcer : null
     const needsEther = kind !== record.PACKET && kind !== record.DATAGRAM
-    if (kind === record.UNJUDGED) return this.offer(ring, at)
+    if (kind === record.UNFILTERED) return this.offer(ring, at)
     if (link === null || link.zone !== words[at + record.ZONE] || (needsEther && ether === null)) {
       counters['link-gone']++
       return
@@ -272,7 +277,7 @@ export class StackShare implements Sharing {
   private take(ring: RecordRing, at: number): Mblk | null {
     const mp = record.readPacket(ring, at, this.ip.arena)
     this.counters[mp === null ? 'no-buffers' : 'received']++
-    if (mp !== null) this.taken += readCost(mp, ring.words[at + record.KIND] === record.FRAME) - 1
+    if (mp !== null) this.packetsRead += readCost(mp, ring.words[at + record.KIND] === record.FRAME) - 1
     return mp
   }
 
@@ -281,12 +286,12 @@ export class StackShare implements Sharing {
     const mp = this.take(ring, at)
     if (mp === null) return
     if (mp.nextHop > 0) mp.nextHop = record.readGateway(ring.words, at, this.ip.routes.gateways)
-    const way = ring.words[at + record.WAY]!
+    const pathKey = ring.words[at + record.PATH_KEY]!
     offered.filter = ring.words[at + record.FILTER]!
     offered.hops = ring.words[at + record.HOPS]!
     const offer = this.filters.get(offered.filter)
-    if (offer === undefined && this.passesToFilter(offered.filter, way, mp)) freemsg(mp)
-    else if (!offer?.(mp, way)) {
+    if (offer === undefined && this.steerToFilter(offered.filter, pathKey, mp)) freemsg(mp)
+    else if (!offer?.(mp, pathKey)) {
       this.counters['no-buffers']++
       freemsg(mp)
     }

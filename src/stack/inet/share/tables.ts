@@ -11,8 +11,8 @@ import type { NameServers } from '../ether/link-configurer.ts'
 import { FollowerEther } from '../ether/shared-neighbours.ts'
 import type { AddressRole, OwnAddress } from '../ip/addresses/addresses.ts'
 import { groupsOf } from '../ip/addresses/group-choice.ts'
-import { sourcesOf } from '../ip/addresses/groups.ts'
-import type { Advertised } from '../ip/addresses/interfaces.ts'
+import { mergedSources } from '../ip/addresses/groups.ts'
+import type { AdvertisedSettings } from '../ip/addresses/interfaces.ts'
 import type { Ip } from '../ip/ip.ts'
 import type { IpRoute } from '../ip/routing/routes.ts'
 
@@ -39,7 +39,7 @@ export interface OwnedTables {
   readonly links: readonly {
     readonly name: string
     readonly mtu: number
-    readonly advertised: Advertised
+    readonly advertised: AdvertisedSettings
     readonly names: NameServers | null
   }[]
 }
@@ -99,18 +99,18 @@ export class StackTables {
     const links = new Map(interfaces.flatMap(link => (link === null ? [] : [[link.name, link] as const])))
     const before = this.owned()
     const had = keysOf([...before.addresses, ...before.routes])
-    const stays = keysOf([...first.addresses, ...first.routes])
+    const retained = keysOf([...first.addresses, ...first.routes])
     const isNew = (row: AddressRow | RouteRow): boolean => links.has(row.link) && !had.has(keyOf(row))
     for (const own of addresses.all)
-      if (!stays.has(keyOf(addressRow(own)))) addresses.remove(own.interface, own.prefix.address)
-    routes.remove(route => !stays.has(keyOf(routeRow(route))))
+      if (!retained.has(keyOf(addressRow(own)))) addresses.remove(own.interface, own.prefix.address)
+    routes.remove(route => !retained.has(keyOf(routeRow(route))))
     for (const { link, prefix, role } of first.addresses.filter(isNew))
       addresses.add(links.get(link)!, prefix, role)
     for (const { link, ...route } of first.routes.filter(isNew))
       routes.add({ ...route, interface: links.get(link)! })
     for (const { name, mtu, advertised, names } of first.links) {
       const link = links.get(name)
-      link?.learn(mtu, link.capabilities, link.up)
+      link?.applyLinkInfo(mtu, link.capabilities, link.up)
       link?.advertise(advertised)
       if (names !== null && link?.announcer instanceof FollowerEther) link.announcer.names = names
     }
@@ -123,7 +123,7 @@ export class StackTables {
     return this.ip.groups.all.map(joined => ({
       link: joined.link,
       group: joined.words,
-      sources: sourcesOf(joined),
+      sources: mergedSources(joined),
     }))
   }
 

@@ -21,7 +21,7 @@ describe('switch/mac-table', () => {
     const table = new MacTable(new Float64Array(1), 1)
     table.learn(HIGH, 7, 3)
     table.learn(HIGH, 8, 4)
-    table.forget(3)
+    table.flushPort(3)
     expect([table.find(HIGH, 7), table.find(HIGH, 8)]).toEqual([0, 4])
   })
 

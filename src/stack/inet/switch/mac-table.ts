@@ -28,7 +28,7 @@ export class MacTable {
   constructor(recent: Float64Array, seed: number) {
     this.recent = recent
     this.seed = seed
-    this.forget(0)
+    this.flushPort(0)
   }
 
   private bucketOf(high: number, low: number): number {
@@ -61,7 +61,7 @@ export class MacTable {
   private add(high: number, low: number): number {
     if (this.free === 0 && this.recent[0]! >= this.lastSeenUs[0]!) {
       this.lastSeenUs[0] = this.recent[0]! + SWEEP_US
-      this.forget(0)
+      this.flushPort(0)
     }
     const entry = this.free
     if (entry === 0) return 0
@@ -85,7 +85,7 @@ export class MacTable {
   }
 
   /** Removes a port's addresses and all expired ones. @param port - 0 to remove only expired addresses */
-  forget(port: number): void {
+  flushPort(port: number): void {
     this.buckets.fill(0)
     this.free = 0
     for (let entry = MAC_TABLE_SIZE; entry > 0; entry--) {

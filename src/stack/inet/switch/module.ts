@@ -146,7 +146,7 @@ export function switchDriver(runtime: Runtime): DriverInfo<Switch> {
     close: () => {},
     read: { put: putnext },
     write: { put: upperPut },
-    lower: lowerOf(state),
+    lower: makeLower(state),
     counters: () => state.counters,
     describe: () => state.describe(),
   })
@@ -167,7 +167,7 @@ function answerRequest(q: Queue<Switch>, mp: Mblk): void {
   })
 }
 
-function lowerOf(state: Switch): LowerInfo<Port> {
+function makeLower(state: Switch): LowerInfo<Port> {
   return {
     hiwat: 64 * 1024,
     lowat: 16 * 1024,
@@ -176,9 +176,9 @@ function lowerOf(state: Switch): LowerInfo<Port> {
     link: (_upper: AnyQueue, q: Queue<Port>, options?: unknown) => addPort(state, q.other, options),
     unlink: q => {
       state.ports[q.state.number] = null
-      state.table.forget(q.state.number)
+      state.table.flushPort(q.state.number)
     },
-    changed: q => askLink(state, q),
+    changed: q => queryLink(state, q),
   }
 }
 
@@ -202,12 +202,12 @@ function lowerPut(state: Switch, q: Queue<Port>, mp: Mblk): void {
     case M_FLUSH:
       return headFlush(q, mp)
     case M_CTL:
-      learnLink(state, q.state, mp)
+      applyLinkInfo(state, q.state, mp)
       return freemsg(mp)
     case M_ERROR:
       setUp(state, q.state, false)
       // A failed module has been removed, so the link itself may still work.
-      if (readError(mp).code === 'ERR_MODULE_FAULT') askLink(state, q)
+      if (readError(mp).code === 'ERR_MODULE_FAULT') queryLink(state, q)
       return freemsg(mp)
     case M_HANGUP:
       setUp(state, q.state, false)
@@ -217,12 +217,12 @@ function lowerPut(state: Switch, q: Queue<Port>, mp: Mblk): void {
   }
 }
 
-function askLink(state: Switch, q: Queue<Port>): void {
+function queryLink(state: Switch, q: Queue<Port>): void {
   const query = makeLinkQuery(state.runtime.arena)
   if (query !== null) putnext(q.other, query)
 }
 
-function learnLink(state: Switch, port: Port, mp: Mblk): void {
+function applyLinkInfo(state: Switch, port: Port, mp: Mblk): void {
   const info = controlCode(mp) === CTL_LINK_INFO ? readLinkInfo(mp) : null
   if (info === null) return
   port.mtu = info.mtu
@@ -236,7 +236,7 @@ function learnLink(state: Switch, port: Port, mp: Mblk): void {
 function setUp(state: Switch, port: Port, up: boolean): void {
   if (port.up === up) return
   port.up = up
-  if (!up) state.table.forget(port.number)
+  if (!up) state.table.flushPort(port.number)
   state.runtime.event('info', 'switch.port', `${port.name} is ${up ? 'up' : 'down'}`)
 }
 
@@ -250,7 +250,7 @@ function frameInput(state: Switch, from: Port, mp: Mblk): void {
   const { counters, table } = state
   counters['frames-in']++
   from.framesIn++
-  const frame = mp.wptr - mp.rptr >= ETHERNET_HEADER_SIZE ? mp : contiguous(state, mp)
+  const frame = mp.wptr - mp.rptr >= ETHERNET_HEADER_SIZE ? mp : pullUpHeader(state, mp)
   if (frame === null) return
   const { bytes, rptr } = frame
   const high = sourceHigh(bytes, rptr)
@@ -272,14 +272,14 @@ function frameInput(state: Switch, from: Port, mp: Mblk): void {
 }
 
 /** @returns null if the frame was dropped */
-function contiguous(state: Switch, mp: Mblk): Mblk | null {
+function pullUpHeader(state: Switch, mp: Mblk): Mblk | null {
   if (messageBytes(mp) < ETHERNET_HEADER_SIZE) {
     drop(state, mp, 'frame-truncated')
     return null
   }
-  const whole = pullupmsg(mp, ETHERNET_HEADER_SIZE)
-  if (whole === null) state.counters['no-buffers']++
-  return whole
+  const pulledUp = pullupmsg(mp, ETHERNET_HEADER_SIZE)
+  if (pulledUp === null) state.counters['no-buffers']++
+  return pulledUp
 }
 
 function send(state: Switch, to: Port, mp: Mblk): void {

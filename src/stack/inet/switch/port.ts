@@ -53,7 +53,7 @@ export class Port {
 export type PortDrop = 'port-full' | 'port-mtu' | 'no-buffers'
 
 /** The `LINK_*` capabilities needed to send the message unchanged. */
-function needed({ offload }: Mblk): number {
+function requiredCapabilities({ offload }: Mblk): number {
   const gso = offload & OFFLOAD_GSO
   const cut =
     gso === 0 ? 0 : gso === OFFLOAD_GSO_UDP ? LINK_USO : gso === OFFLOAD_GSO_TCP4 ? LINK_TSO4 : LINK_TSO6
@@ -81,15 +81,15 @@ export function sendFrame(port: Port, mp: Mblk): PortDrop | null {
   }
   port.framesOut++
   port.runtime.watcher?.frame(port.name, mp)
-  if ((needed(mp) & ~port.capabilities) === 0) {
+  if ((requiredCapabilities(mp) & ~port.capabilities) === 0) {
     putnext(port.out, mp)
     return null
   }
-  return sendInParts(port, mp, size) ? null : 'no-buffers'
+  return sendSegmented(port, mp, size) ? null : 'no-buffers'
 }
 
 /** Finishes checksums, and cuts super-segments, for a link that does neither. */
-function sendInParts(port: Port, mp: Mblk, size: number): boolean {
+function sendSegmented(port: Port, mp: Mblk, size: number): boolean {
   if ((mp.offload & OFFLOAD_GSO) === 0) {
     const finished = finishChecksum(mp, size)
     if (finished !== null) putnext(port.out, finished)

@@ -18,7 +18,7 @@ export function changeSettings(transport: TcpTransport, tcb: Tcb, given: unknown
   tcb.settings = settings
   if (tcb.state === CLOSED) return
   const { tcp } = transport
-  transport.touch()
+  transport.updateClock()
   // tcp(7): setting TCP_NODELAY flushes pending output, even if it was already set.
   if ((given as Partial<ConnectionSettings>).noDelay === true) uncorkOnce(tcp, tcb)
   if (settings === before) return

@@ -5,7 +5,7 @@
 
 import type { Mblk } from '../../streams/mblk/mblk.ts'
 import type { CloseReason } from '../../transport/close-reason.ts'
-import type { StraightPath } from '../ip/straight-path.ts'
+import type { IpFastPath } from '../ip/fast-path.ts'
 import type { Listener } from './open/listener.ts'
 import type { Paths } from './paths.ts'
 import type { Tcb } from './tcb.ts'
@@ -24,8 +24,8 @@ export interface TcpHost {
    * @param mp - consumed
    */
   transmit(mp: Mblk): void
-  /** The path for a connection's next segment, if it needs no {@link transmit}. See {@link StraightPath.takes}. */
-  straightFor?(tcb: Tcb, largestBytes: number): StraightPath | null
+  /** The path for a connection's next segment, if it needs no {@link transmit}. See {@link IpFastPath.takes}. */
+  straightFor?(tcb: Tcb, largestBytes: number): IpFastPath | null
   /** Whether the link can accept more segments. If not, the host must call {@link Tcp.resume} when it can. */
   hasRoom(): boolean
   /** Requests one call to {@link Tcp.flush}, after the programs have run. */
@@ -49,14 +49,14 @@ export interface TcpHost {
    * something.
    * @param code - code of an ICMP error (`transport/path-errors.ts`); 0: repeated retransmissions (R1)
    */
-  trouble(tcb: Tcb, code: number): void
+  onSoftError(tcb: Tcb, code: number): void
   /** The peer announced urgent data (RFC 6093). Meant for programs that asked to be notified. */
   urgent(tcb: Tcb): void
   /** A connection waits in `listener`'s accept queue. */
   acceptable(listener: Listener): void
   /** Bytes taken with `takeData` that the program has not read yet. They still count against the window. */
   unread(tcb: Tcb): number
-  /** Memory held by unread data that was taken with `takeUp`. It counts against the budget. */
+  /** Memory held by unread data that was taken with `takeDataCharged`. It counts against the budget. */
   unreadHeld(tcb: Tcb): number
 
   readonly paths: Paths

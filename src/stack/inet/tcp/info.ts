@@ -3,7 +3,7 @@
 import { stateName } from '../../transport/states.ts'
 import { CA_NAMES, type TcpInfo } from '../../transport/tcp-info.ts'
 import { DUP_THRESHOLD } from './recover/rack.ts'
-import { backedOff } from './recover/rtt.ts'
+import { backedOffRto } from './recover/rtt.ts'
 import { pacingRate } from './send/pacing.ts'
 import { F_APP_LIMITED, F_ECN, F_REORDERING, F_SACK, F_TIMESTAMPS, type Tcb } from './tcb.ts'
 import type { Tcp } from './tcp.ts'
@@ -24,7 +24,7 @@ export function tcpInfo(tcp: Tcp, tcb: Tcb): TcpInfo {
     sndScale: tcb.sndScale,
     rcvScale: tcb.rcvScale,
     appLimited: (flags & F_APP_LIMITED) !== 0,
-    rtoMs: backedOff(tcp, tcb),
+    rtoMs: backedOffRto(tcp, tcb),
     srttUs: tcb.srtt,
     rttvarUs: tcb.rttvar,
     minRttUs: tcb.minRtt,

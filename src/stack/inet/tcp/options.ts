@@ -65,13 +65,13 @@ export function readOptions(
     readTimestamps(seg, view, start + 2)
     at += TIMESTAMPS_ALIGNED_BYTES
   }
-  if (at < end) readOthers(counters, seg, bytes, at, end)
+  if (at < end) readOptionsSlow(counters, seg, bytes, at, end)
   if (seg.mss === 0 || seg.mss >= mssMin) return
   counters['mss-clamped']++
   seg.mss = mssMin
 }
 
-function readOthers(
+function readOptionsSlow(
   counters: TcpCounters,
   seg: Segment,
   bytes: ReadonlyBytes,

@@ -15,7 +15,7 @@ export interface Paths extends SourceChoice {
   /** Reports a smaller path MTU to IP, from an ICMP error that matches a segment in flight (RFC 1191, RFC 8201). */
   lowerPathMtu(family: number, w0: number, w1: number, w2: number, w3: number, mtu: number): void
   /** Asks IP to reroute an address after repeated segment loss (RFC 1122 §3.3.1.4, RFC 9293 §3.8.3 (b)). */
-  doubtPath(w0: number, w1: number, w2: number, w3: number): void
+  negativeAdvice(w0: number, w1: number, w2: number, w3: number): void
 }
 
 /** RFC 9293 §3.7.1: the size that every IPv4 host accepts, used until the path MTU is known. */
@@ -29,5 +29,5 @@ export const NO_PATHS: Paths = {
   pathMtu: () => PATH_MTU_UNKNOWN,
   linkMtu: () => PATH_MTU_UNKNOWN,
   lowerPathMtu() {},
-  doubtPath() {},
+  negativeAdvice() {},
 }

@@ -9,11 +9,11 @@ import { SACKS_MAX, type TcpSample, type TcpSamples } from '../../base/tcp-sampl
 import { IPPROTO_TCP, IPV6_HEADER_SIZE } from '../../base/wire.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
 import type { Runtime } from '../../streams/runtime.ts'
-import { nameText } from '../../transport/names.ts'
+import { formatSocketName } from '../../transport/names.ts'
 import type { TcpSettings } from '../../transport/settings.ts'
 import { CLOSED, stateName } from '../../transport/states.ts'
 import { ipv4Destination, ipv4HeaderBytes, ipv4Source } from '../wire/ipv4.ts'
-import { memoryInUse, SHORT } from './memory.ts'
+import { memoryInUse, PRESSURE_PERCENT } from './memory.ts'
 import { localName, remoteName } from './names.ts'
 import { SACKED } from './recover/scoreboard.ts'
 import { pacingRate } from './send/pacing.ts'
@@ -32,7 +32,7 @@ const BUCKETS = 4_096
 const FIRST_STREAMS = 32
 
 /** A connection's last sample, with the values from which its totals go on. */
-interface Sampled {
+interface LastSample {
   readonly sample: TcpSample
   readonly sndUna: number
   readonly rcvNxt: number
@@ -43,8 +43,8 @@ export class TcpSampler {
   private readonly tcp: Tcp
   private readonly clock: Runtime['clock']
   /** In the order in which they last made progress. */
-  private readonly followed = new Set<Tcb>()
-  private readonly sampled = new WeakMap<Tcb, Sampled>()
+  private readonly tracked = new Set<Tcb>()
+  private readonly lastSamples = new WeakMap<Tcb, LastSample>()
   private bucket = 0
   private packetsLeft = PACKETS
 
@@ -54,24 +54,24 @@ export class TcpSampler {
   }
 
   /** @returns null if the runtime has no TCP */
-  static of(runtime: Runtime): TcpSampler | null {
+  static forRuntime(runtime: Runtime): TcpSampler | null {
     const state = runtime.streams.ends(FIRST_STREAMS).find(({ name }) => name === 'tcp')?.driverState
     return state instanceof TcpControl ? new TcpSampler(state.transport.tcp, runtime.clock) : null
   }
 
   /** Finds the busy connections among many, and brief ones. @param mp - borrowed: a received packet of any kind */
-  notice(mp: Mblk): void {
+  onPacket(mp: Mblk): void {
     if (this.packetsLeft === 0) return
     this.packetsLeft--
-    const tcb = connectionOf(this.tcp.connections, mp)
+    const tcb = findConnection(this.tcp.connections, mp)
     if (tcb === null) return
-    if (!this.sampled.has(tcb)) this.sample(tcb)
-    this.followed.add(tcb)
-    if (this.followed.size > FOLLOWED_MAX) this.followed.delete(this.followed.values().next().value!)
+    if (!this.lastSamples.has(tcb)) this.sample(tcb)
+    this.tracked.add(tcb)
+    if (this.tracked.size > FOLLOWED_MAX) this.tracked.delete(this.tracked.values().next().value!)
   }
 
   read(): TcpSamples {
-    const { followed } = this
+    const { tracked: followed } = this
     const table = this.tcp.connections
     const closed = [...followed].filter(({ state }) => state === CLOSED)
     for (const tcb of closed) followed.delete(tcb)
@@ -89,7 +89,7 @@ export class TcpSampler {
   /** Samples the connection of a stream. @param end - the state of its driver @returns null for another transport */
   sampleEnd(end: unknown): (TcpSample & { readonly isMemoryShort: boolean }) | null {
     if (!(end instanceof ConnectionStream) || end.tcb === null) return null
-    return { ...this.sample(end.tcb), isMemoryShort: memoryInUse(this.tcp) >= SHORT }
+    return { ...this.sample(end.tcb), isMemoryShort: memoryInUse(this.tcp) >= PRESSURE_PERCENT }
   }
 
   get settings(): Readonly<TcpSettings> {
@@ -98,19 +98,19 @@ export class TcpSampler {
 
   private sample(tcb: Tcb): TcpSample {
     const { sndUna, rcvNxt, flight } = tcb
-    const before = this.sampled.get(tcb)
-    const sample = sampleOf(this.tcp, tcb, before, this.clock.now())
+    const before = this.lastSamples.get(tcb)
+    const sample = makeSample(this.tcp, tcb, before, this.clock.now())
     if (wasEstablished(tcb))
-      this.sampled.set(tcb, { sample, sndUna, rcvNxt, retransmits: flight?.retransmits ?? 0 })
-    if ((sndUna !== before?.sndUna || rcvNxt !== before.rcvNxt) && this.followed.delete(tcb))
-      this.followed.add(tcb)
+      this.lastSamples.set(tcb, { sample, sndUna, rcvNxt, retransmits: flight?.retransmits ?? 0 })
+    if ((sndUna !== before?.sndUna || rcvNxt !== before.rcvNxt) && this.tracked.delete(tcb))
+      this.tracked.add(tcb)
     return sample
   }
 }
 
 const wasEstablished = ({ cwnd }: Tcb): boolean => cwnd > 0
 
-function connectionOf(table: ConnectionTable, { bytes, rptr: at, wptr }: Mblk): Tcb | null {
+function findConnection(table: ConnectionTable, { bytes, rptr: at, wptr }: Mblk): Tcb | null {
   const isV4 = bytes[at]! >> 4 === 4
   const tcpAt = at + (isV4 ? ipv4HeaderBytes(bytes, at) : IPV6_HEADER_SIZE)
   if (tcpAt + 20 > wptr || bytes[at + (isV4 ? 9 : 6)] !== IPPROTO_TCP) return null
@@ -140,7 +140,7 @@ function connectionOf(table: ConnectionTable, { bytes, rptr: at, wptr }: Mblk): 
   )
 }
 
-function sampleOf(tcp: Tcp, tcb: Tcb, before: Sampled | undefined, nowUs: number): TcpSample {
+function makeSample(tcp: Tcp, tcb: Tcb, before: LastSample | undefined, nowUs: number): TcpSample {
   const { flight, sndUna, rcvNxt, user } = tcb
   const last = before?.sample
   const acked = wasEstablished(tcb)
@@ -154,8 +154,8 @@ function sampleOf(tcp: Tcp, tcb: Tcb, before: Sampled | undefined, nowUs: number
   // Not `unread()`, which asks for a back-enable and so would change a simulation.
   const isRead = user instanceof ConnectionStream && !user.silent && !user.stream.isResting
   return {
-    local: last?.local ?? nameText(localName(tcb)),
-    remote: last?.remote ?? nameText(remoteName(tcb)),
+    local: last?.local ?? formatSocketName(localName(tcb)),
+    remote: last?.remote ?? formatSocketName(remoteName(tcb)),
     owner: 'stack',
     state: stateName(tcb.state),
     congestion: tcb.settings.congestion,
@@ -176,14 +176,14 @@ function sampleOf(tcp: Tcp, tcb: Tcb, before: Sampled | undefined, nowUs: number
     retransmits: (last?.retransmits ?? 0) + (resent < known ? resent : resent - known),
     backoff: tcb.backoff,
     sacked,
-    ...(sacked > 0 && { sacks: sacksOf(tcb, acked) }),
+    ...(sacked > 0 && { sacks: sackedRanges(tcb, acked) }),
     unsent: Math.max(0, (flight?.queue.bytes ?? 0) - inFlight),
     unread: (tcb.intake?.bytes ?? 0) + (isRead ? (user.q.next?.forward.count ?? 0) : 0),
     isBufferFull: (tcb.flags & F_WANTS_ROOM) !== 0,
   }
 }
 
-function sacksOf({ flight, sndUna }: Tcb, acked: number): [number, number][] {
+function sackedRanges({ flight, sndUna }: Tcb, acked: number): [number, number][] {
   const { board } = flight!
   const sacks: [number, number][] = []
   for (let index = 0; index < board.count && sacks.length < SACKS_MAX; index++) {

@@ -53,7 +53,7 @@
 
 import type { CountersOf } from '../../base/counter-classes.ts'
 import type { Random } from '../../base/prng.ts'
-import type { UnaskedDrops } from '../../streams/health/drops.ts'
+import type { UnintendedDrops } from '../../streams/health/drops.ts'
 import type { Arena } from '../../streams/mblk/arena.ts'
 import { controlTable } from '../../transport/congestion/controls.ts'
 import type { KernelPorts } from '../../transport/kernel-ports.ts'
@@ -106,7 +106,7 @@ export class Tcp {
   /** Connections that were reported for lacking the ECN that their control needs. */
   readonly withoutEcn = new WeakSet<Tcb>()
   /** Connections that stopped requesting ECN, because their SYN timed out. */
-  readonly gaveUpEcn = new WeakSet<Tcb>()
+  readonly ecnFallbacks = new WeakSet<Tcb>()
   readonly ecnPeers = new EcnPeers()
   /** When a control's fault may be logged again, on `clockUs`. */
   faultEventUs = 0
@@ -142,7 +142,7 @@ export class Tcp {
   clockMs = 0
   originMs = 0
   /** 1 if `nowMs` was rounded down, otherwise 0. Added to deadlines so that none fires early (RFC 6298 §2.4). */
-  begunMs = 0
+  roundUpMs = 0
   /** Steps of 4 microseconds, for `SequenceKeys.isn`: int32 that wraps after 4.77 hours (`nowUs` wraps too soon). */
   isnClock = 0
   /** Pool of flight records. */
@@ -164,7 +164,7 @@ export class Tcp {
    * For simulated hosts. As on Linux, unread data resets a closed connection without waiting for its output, and
    * `synRetries` alone ends an attempt to connect.
    */
-  isAsLinux = false
+  mimicsLinux = false
   /** For simulated hosts, whose links have no ARP: true if the request for this neighbour would get no answer. */
   isNeighbourLost: ((address: string) => boolean) | null = null
   clientPorts: ClientPorts | null = null
@@ -182,7 +182,7 @@ export class Tcp {
 
   /** @param secret - {@link SECRET_WORDS} int32 from a CSPRNG */
   constructor(
-    { arena, drops }: { readonly arena: Arena; readonly drops: UnaskedDrops },
+    { arena, drops }: { readonly arena: Arena; readonly drops: UnintendedDrops },
     random: Random,
     host: TcpHost,
     secret: Int32Array,
@@ -215,7 +215,7 @@ export class Tcp {
     this.clockMs = ms - this.originMs
     this.nowMs = ms | 0
     // The remainder of a fraction would be a slow call.
-    this.begunMs = ms * 1_000 === us ? 0 : 1
+    this.roundUpMs = ms * 1_000 === us ? 0 : 1
     this.isnClock = (us / 4) | 0
   }
 

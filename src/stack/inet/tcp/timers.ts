@@ -11,7 +11,7 @@ import { windowOpened } from './receive/receive.ts'
 import { capAges } from './recover/old-marks.ts'
 import { reorderTimerFired, retransmitTimerFired } from './recover/retransmit-timer.ts'
 import { sendProbe } from './recover/tail-loss.ts'
-import { isUserTimeoutOver } from './recover/user-timeout.ts'
+import { hasUserTimeoutExpired } from './recover/user-timeout.ts'
 import { emitSegment, emitTcbReset } from './send/emit.ts'
 import { releaseFlight } from './send/flight-pool.ts'
 import { onPersist } from './send/persist.ts'
@@ -31,20 +31,20 @@ import {
 import type { Tcp } from './tcp.ts'
 
 /** The stack whose timers are currently expiring. {@link expire} is not reentrant. */
-let turning: Tcp | null = null
+let expiringTcp: Tcp | null = null
 
 /** Runs everything that is due at `tcp.nowMs`: connections, half-open connections, TIME-WAIT. */
 export function expire(tcp: Tcp): void {
-  turning = tcp
+  expiringTcp = tcp
   tcp.wheel.expire(tcp.nowMs, onWheel)
   tcp.halfOpen.expire(tcp.nowMs, onHalfOpen)
   tcp.timeWait.expire(tcp.nowMs)
   expireIntakes(tcp, windowOpened)
-  turning = null
+  expiringTcp = null
 }
 
 function onWheel(tcb: Tcb): void {
-  const tcp = turning!
+  const tcp = expiringTcp!
   try {
     fire(tcp, tcb)
   } catch (error) {
@@ -52,7 +52,7 @@ function onWheel(tcb: Tcb): void {
   }
 }
 
-const onHalfOpen = (index: number): void => halfOpenTimer(turning!, index)
+const onHalfOpen = (index: number): void => halfOpenTimer(expiringTcp!, index)
 
 /** When {@link expire} is to be called next, int32 ms on the clock of `Tcp.nowMs`; null: nothing waits. May be early, never late. */
 export function pollAt(tcp: Tcp): number | null {
@@ -102,7 +102,7 @@ function fireShared(tcp: Tcp, tcb: Tcb, bit: number): void {
   if (bit === T_IDLE) {
     // Release the idle flight record. The path's measurements stay in the control block (RFC 7661).
     if (flight !== null && flight.board.count === 0 && flight.queue.bytes === 0) releaseFlight(tcp, tcb)
-  } else if (isUserTimeoutOver(tcp, tcb, bit)) {
+  } else if (hasUserTimeoutExpired(tcp, tcb, bit)) {
     if (tcb.state >= ESTABLISHED) emitTcbReset(tcp, tcb)
     finish(tcp, tcb, 'timed-out')
   } else if (bit === T_PERSIST) onPersist(tcp, tcb)
@@ -127,13 +127,13 @@ function onKeepAlive(tcp: Tcp, tcb: Tcb): void {
   const idle = settings.keepIdleMs || tcp.settings.keepIdleMs
   const interval = settings.keepIntervalMs || tcp.settings.keepIntervalMs
   const { flight } = tcb
-  const quietMs = tcp.clockMs - tcb.lastInAt
+  const idleMs = tcp.clockMs - tcb.lastInAt
   // MUST-26: send no keep-alive while data is outstanding, which has its own timer.
-  if ((flight !== null && (flight.board.count > 0 || flight.queue.bytes > 0)) || quietMs < idle) {
+  if ((flight !== null && (flight.board.count > 0 || flight.queue.bytes > 0)) || idleMs < idle) {
     tcb.probes = 0
-    return setTimer(tcp, tcb, T_KEEP, (tcp.nowMs + Math.max(1, quietMs < idle ? idle - quietMs : idle)) | 0)
+    return setTimer(tcp, tcb, T_KEEP, (tcp.nowMs + Math.max(1, idleMs < idle ? idle - idleMs : idle)) | 0)
   }
-  if (keepAliveGivesUp(tcp, tcb, quietMs)) {
+  if (hasKeepAliveExpired(tcp, tcb, idleMs)) {
     emitTcbReset(tcp, tcb)
     return finish(tcp, tcb, 'timed-out')
   }
@@ -143,7 +143,7 @@ function onKeepAlive(tcp: Tcp, tcb: Tcb): void {
   emitSegment(tcp, tcb, (tcb.sndNxt - 1) | 0, ACK, null, 0)
   // RFC 5482: honour the user timeout exactly, but give the first probe time to be answered.
   const { userTimeoutMs } = settings
-  const wait = userTimeoutMs > quietMs ? Math.max(userTimeoutMs - quietMs, tcb.rtoMs) : interval
+  const wait = userTimeoutMs > idleMs ? Math.max(userTimeoutMs - idleMs, tcb.rtoMs) : interval
   setTimer(tcp, tcb, T_KEEP, (tcp.nowMs + Math.min(wait, interval)) | 0)
 }
 
@@ -151,8 +151,8 @@ function onKeepAlive(tcp: Tcp, tcb: Tcb): void {
  * Whether keep-alive gives up. One unanswered probe is not enough (MUST-29), unless the user timeout has expired (RFC
  * 5482).
  */
-function keepAliveGivesUp(tcp: Tcp, tcb: Tcb, quietMs: number): boolean {
+function hasKeepAliveExpired(tcp: Tcp, tcb: Tcb, idleMs: number): boolean {
   const { userTimeoutMs, keepProbes } = tcb.settings
-  if (userTimeoutMs > 0) return quietMs >= userTimeoutMs && tcb.probes > 0
+  if (userTimeoutMs > 0) return idleMs >= userTimeoutMs && tcb.probes > 0
   return tcb.probes >= (keepProbes || tcp.settings.keepProbes)
 }

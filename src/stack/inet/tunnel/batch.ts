@@ -14,7 +14,7 @@ export const PAYLOAD_BYTES_MIN = 256
 const BLOCKS_MAX = JOINED_BLOCKS_MAX - 2
 
 /** Whether a UDP GSO packet gets through a link's modules and its driver in one piece. */
-export function takesBatches(out: IpInterface): boolean {
+export function supportsUdpGso(out: IpInterface): boolean {
   if ((out.capabilities & LINK_USO) === 0) return false
   for (let q = out.out.next; q !== null; q = q.next) if (q.splits) return false
   return true
@@ -25,7 +25,7 @@ export class DatagramBatch {
   private request: Mblk | null = null
   private tail: Mblk | null = null
   /** Bytes of payload in each datagram. */
-  private each = 0
+  private segmentBytes = 0
   private count = 0
   private blocks = 0
 
@@ -41,7 +41,7 @@ export class DatagramBatch {
     this.count = this.blocks = 0
     if (request === null) return before
     this.count = 1
-    this.each = messageBytes(request.cont!) - UDP_HEADER_SIZE
+    this.segmentBytes = messageBytes(request.cont!) - UDP_HEADER_SIZE
     this.findTail()
     return before
   }
@@ -52,7 +52,7 @@ export class DatagramBatch {
    * @param payload - consumed if the result is true
    */
   add(payload: Mblk, sourcePort: number, ecn: number): boolean {
-    const { request, each, count } = this
+    const { request, segmentBytes: each, count } = this
     if (request === null || count === UDP_SEGMENTS_OUT_MAX) return false
     if (messageBytes(payload) !== each || (count + 1) * each > unit.UDP_PAYLOAD_MAX_V4) return false
     if (this.blocks + blockCount(payload) > BLOCKS_MAX) return false
@@ -73,8 +73,8 @@ export class DatagramBatch {
   }
 
   private finish(data: Mblk): void {
-    putU16(data.dblk.bytes, data.rptr + UDP_LENGTH, UDP_HEADER_SIZE + this.count * this.each)
+    putU16(data.dblk.bytes, data.rptr + UDP_LENGTH, UDP_HEADER_SIZE + this.count * this.segmentBytes)
     data.offload |= OFFLOAD_GSO_UDP
-    data.gsoSize = this.each
+    data.gsoSize = this.segmentBytes
   }
 }

@@ -85,10 +85,10 @@ export class SharedClaim {
   check({ remote, key }: OuterSettings): void {
     const peer = this.find(...remote.words)
     if (peer === null) return
-    const isAlike = peer.key.at === key.at && peer.key.bytes === key.bytes
-    const conflict = isAlike ? peer.users.get(key.value | 0) : [...peer.users.values()][0]
+    const hasSameKeyField = peer.key.at === key.at && peer.key.bytes === key.bytes
+    const conflict = hasSameKeyField ? peer.users.get(key.value | 0) : [...peer.users.values()][0]
     if (conflict !== undefined) {
-      const which = isAlike && key.bytes > 0 ? ` with the key ${key.value}` : ''
+      const which = hasSameKeyField && key.bytes > 0 ? ` with the key ${key.value}` : ''
       const text = `${conflict.user.stream.name} takes the packets from ${formatAddress(remote)} to ${this.text}${which} already`
       const hint = 'tunnels to one address need different keys, of the same place and size'
       throw new StackError('ERR_ADDR_IN_USE', text, { hint })
@@ -105,8 +105,8 @@ export class SharedClaim {
 
   remove({ remote, key }: OuterSettings): void {
     this.find(...remote.words)!.users.delete(key.value | 0)
-    const others = this.peers.get(remote.words[3])!.filter(({ users }) => users.size > 0)
-    if (others.length > 0) this.peers.set(remote.words[3], others)
+    const remaining = this.peers.get(remote.words[3])!.filter(({ users }) => users.size > 0)
+    if (remaining.length > 0) this.peers.set(remote.words[3], remaining)
     else this.peers.delete(remote.words[3])
   }
 

@@ -104,7 +104,7 @@ function repeatsHeader(mp: Mblk, offset: number): boolean {
 }
 
 /** True if a packet's own addresses follow in two more IP headers, at equal distances. */
-function isWrappedInItself(mp: Mblk): boolean {
+function isSelfEncapsulated(mp: Mblk): boolean {
   for (let round = IPV4_HEADER_SIZE; round <= ROUND_BYTES_MAX; round++)
     if (repeatsHeader(mp, round) && repeatsHeader(mp, 2 * round)) return true
   return false
@@ -118,7 +118,7 @@ export class LoopGuard {
   private readonly ip: Ip
   private untilSearch = SEARCH_EVERY
   /** The links on which a packet was wrapped in itself. */
-  private readonly wrapping = new Set<IpInterface>()
+  private readonly selfEncapsulating = new Set<IpInterface>()
   /** Whether the packets of a driver loop if they leave by a link. All holds until the routes change. */
   private readonly verdicts = new Map<Stream, Map<IpInterface, boolean>>()
   private readonly hops: OuterHop[] = []
@@ -127,16 +127,16 @@ export class LoopGuard {
     this.ip = ip
   }
 
-  forget(): void {
+  clear(): void {
     this.verdicts.clear()
-    this.wrapping.clear()
+    this.selfEncapsulating.clear()
     this.hops.length = 0
   }
 
   send(out: IpInterface, mp: Mblk): void {
     const { sender } = this
     const from = sender ?? this.runningDriver()
-    const isKnown = from !== null && (this.verdicts.get(from)?.get(out) ?? this.judge(from, out, mp))
+    const isKnown = from !== null && (this.verdicts.get(from)?.get(out) ?? this.detectLoop(from, out, mp))
     if (isKnown || this.search(out, mp)) {
       this.ip.counters['tunnel-loop']++
       return freemsg(mp)
@@ -158,18 +158,18 @@ export class LoopGuard {
     const { stream } = out.out
     const { isTunnel } = stream.bottom.info as AnyDriver
     if (!(isTunnel ? this.narrowed : hostedDrivers).has(stream)) return false
-    if (this.wrapping.has(out)) return isWrappedInItself(mp)
+    if (this.selfEncapsulating.has(out)) return isSelfEncapsulated(mp)
     if (--this.untilSearch > 0) return false
     // The intervals vary, so that other traffic cannot take all turns.
     this.untilSearch = SEARCH_EVERY - (out.packetsOut % 5)
-    if (!isWrappedInItself(mp)) return false
-    this.wrapping.add(out)
+    if (!isSelfEncapsulated(mp)) return false
+    this.selfEncapsulating.add(out)
     const loop = routedLoop(this.ip, { from: stream, to: destinationOf(mp), out }, [])
     this.ip.runtime.event('warn', 'tunnel.loop', `${stream.name}: ${loop}`)
     return true
   }
 
-  private judge(from: Stream, out: IpInterface, mp: Mblk): boolean {
+  private detectLoop(from: Stream, out: IpInterface, mp: Mblk): boolean {
     const hop = { from, to: destinationOf(mp), out }
     const loop = routedLoop(this.ip, hop, this.hops)
     this.hops.push(hop)

@@ -31,7 +31,7 @@ import type { Ip } from '../ip/ip.ts'
 import { DEST_INTERFACE, DEST_MTU, MTU_EXPIRES } from '../ip/routing/destinations.ts'
 import type { Udp } from '../udp/state.ts'
 import { emitUdp } from '../wire/udp.ts'
-import { DatagramBatch, PAYLOAD_BYTES_MIN, takesBatches } from './batch.ts'
+import { DatagramBatch, PAYLOAD_BYTES_MIN, supportsUdpGso } from './batch.ts'
 import { claimText } from './claims.ts'
 import { TunnelSource } from './source.ts'
 
@@ -58,7 +58,7 @@ const FLUSHER: ModuleInfo<TunnelPath> = {
 export interface PathOwner {
   readonly ip: Ip
   /** Says which routes lead a path into its own link; null if none do. */
-  loopOf(path: TunnelPath): string | null
+  describeLoop(path: TunnelPath): string | null
   /** The tunnels whose path MTU routers have lowered. */
   readonly narrowed: Set<Stream>
   remove(path: TunnelPath): void
@@ -78,14 +78,14 @@ export class TunnelPath implements OuterPath {
   private readonly batch = new DatagramBatch()
   private readonly flusher: Queue<TunnelPath>
   /** Looks at the route from the top of a turn, because a report of the link changes the routes again. */
-  private readonly timer = new Timer(() => this.follow())
+  private readonly timer = new Timer(() => this.refreshRoute())
   /** The version of the routes for which {@link loop} holds. */
   private version = 0
   private loop: string | null = null
   private out: IpInterface | null = null
   private mtu = 0
   /** Number of times that routers have lowered the path MTU since it was the link's. */
-  private falls = 0
+  private mtuReductions = 0
   /** The end of the wait for a first route; null once the path has worked, or that time has passed. */
   private waitsUntil: Instant | null
   private problem: string | null = null
@@ -121,7 +121,7 @@ export class TunnelPath implements OuterPath {
   /** Notes a packet that has arrived for the tunnel. @param local - where its destination begins in IP's words */
   arrived(local: number): void {
     const { words } = this.owner.ip
-    if (this.source.heardAt(words[local]!, words[local + 1]!, words[local + 2]!, words[local + 3]!))
+    if (this.source.recordArrival(words[local]!, words[local + 1]!, words[local + 2]!, words[local + 3]!))
       this.checkSoon()
   }
 
@@ -130,18 +130,18 @@ export class TunnelPath implements OuterPath {
     const { timers, clock } = this.owner.ip.runtime
     if (!this.timer.armed || this.timer.at > clock.now()) return false
     timers.cancel(this.timer)
-    this.follow()
+    this.refreshRoute()
     return true
   }
 
   private findLoop(): string | null {
     const { version } = this.owner.ip.destinations
-    if (version !== this.version) this.loop = this.owner.loopOf(this)
+    if (version !== this.version) this.loop = this.owner.describeLoop(this)
     this.version = version
     return this.loop
   }
 
-  private follow(): void {
+  private refreshRoute(): void {
     const { ip } = this.owner
     const { remote, local, port } = this.settings
     // A stack that closes takes its routes away before the node closes its links.
@@ -159,7 +159,7 @@ export class TunnelPath implements OuterPath {
     const [out, expires] = [ip.interfaces[table[at + DEST_INTERFACE]!] ?? null, table[at + MTU_EXPIRES]!]
     this.out = out
     const mtu = Math.min(table[at + DEST_MTU]!, PACKET_BYTES_MAX)
-    this.falls = expires === 0 ? 0 : this.falls + (mtu < this.mtu ? 1 : 0)
+    this.mtuReductions = expires === 0 ? 0 : this.mtuReductions + (mtu < this.mtu ? 1 : 0)
     this.mtu = mtu
     if (expires === 0) this.owner.narrowed.delete(this.user.stream)
     else this.owner.narrowed.add(this.user.stream)
@@ -175,7 +175,7 @@ export class TunnelPath implements OuterPath {
       const source =
         local === null ? `no address to send to ${to} from` : `no address ${formatAddress(local)}`
       this.report('tunnel.no-route', `this node has ${source}`)
-    } else if (this.falls >= FALLS_MAX)
+    } else if (this.mtuReductions >= FALLS_MAX)
       this.report(
         'tunnel.loop',
         `the path MTU to ${to} over ${out.name} has fallen repeatedly, as it does when packets loop: ` +
@@ -268,7 +268,7 @@ export class TunnelPath implements OuterPath {
   private get mayBatch(): boolean {
     const { filter, runtime } = this.owner.ip
     if (this.udp === null || this.ownUdp !== undefined || this.module !== null) return false
-    return runtime.processorUsage !== null && filter === null && this.out !== null && takesBatches(this.out)
+    return runtime.processorUsage !== null && filter === null && this.out !== null && supportsUdpGso(this.out)
   }
 
   /**

@@ -28,15 +28,15 @@ export class TunnelSource {
   update(): boolean {
     const { ip, address, guessedFrom } = this
     const { local, remote } = this.settings
-    const isOurs = address !== null && this.isOurs(...address.words)
-    if (local !== null) return isOurs
+    const isLocal = address !== null && this.isLocal(...address.words)
+    if (local !== null) return isLocal
     const route = ip.routes.find(remote.family, remote.words, null)
     // A node that starts may have its backup route first, or a route before the address of its link.
     const isOutdated =
       guessedFrom !== null &&
       route !== null &&
       (route.interface === guessedFrom.interface || rank(route, guessedFrom) < 0)
-    if (isOurs && !isOutdated) return true
+    if (isLocal && !isOutdated) return true
     this.address = (route && this.sourceOn(route)) ?? sourceFor(ip, remote)
     this.guessedFrom = route
     return this.address !== null
@@ -46,11 +46,11 @@ export class TunnelSource {
    * Notes the destination of a packet from the other end, which expects the answers from there.
    * @returns whether the address has changed
    */
-  heardAt(w0: number, w1: number, w2: number, w3: number): boolean {
+  recordArrival(w0: number, w1: number, w2: number, w3: number): boolean {
     const known = this.address?.words
     const isSame =
       known !== undefined && known[3] === w3 && known[2] === w2 && known[1] === w1 && known[0] === w0
-    if (!isSame && (this.settings.local !== null || !this.isOurs(w0, w1, w2, w3))) return false
+    if (!isSame && (this.settings.local !== null || !this.isLocal(w0, w1, w2, w3))) return false
     if (!isSame) this.address = fromWords(this.settings.remote.family, w0, w1, w2, w3)
     this.guessedFrom = null
     return !isSame
@@ -63,7 +63,7 @@ export class TunnelSource {
     return own === undefined || isLinkLocalV6(own.words[0]) ? null : own
   }
 
-  private isOurs(w0: number, w1: number, w2: number, w3: number): boolean {
+  private isLocal(w0: number, w1: number, w2: number, w3: number): boolean {
     const kind = this.ip.addresses.kindOf(w0, w1, w2, w3)
     return kind === KIND_LOCAL || kind === KIND_LOOPBACK
   }

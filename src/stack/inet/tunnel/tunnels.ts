@@ -40,7 +40,7 @@ class Tunnels implements TunnelPaths, PathOwner, OutputGuard {
     const checkSoon = (): void => {
       for (const path of this.paths.values()) path.checkSoon()
     }
-    ip.destinations.watchers.push(checkSoon, () => this.guard.forget())
+    ip.destinations.watchers.push(checkSoon, () => this.guard.clear())
     ip.destinations.onLowerMtu = checkSoon
   }
 
@@ -95,7 +95,7 @@ class Tunnels implements TunnelPaths, PathOwner, OutputGuard {
     this.claims.delete(claimText(settings))
   }
 
-  loopOf(start: TunnelPath): string | null {
+  describeLoop(start: TunnelPath): string | null {
     const hopsOf = ({ user, settings }: TunnelPath): OuterHop[] => {
       const route = routeTo(this.ip, settings.remote)
       return route === undefined ? [] : [{ from: user.stream, to: settings.remote, out: route.interface }]

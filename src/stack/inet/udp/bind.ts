@@ -1,14 +1,14 @@
 /** Binding and connecting UDP endpoints. */
 
 import {
-  destinationOf,
   formatAddress,
   type IpAddress,
   isMulticast,
   isUnspecified,
-  rezoned,
+  resolveDestination,
   UNSPECIFIED_V4,
   UNSPECIFIED_V6,
+  withZoneOf,
 } from '../../base/address/address.ts'
 import { StackError } from '../../base/errors.ts'
 import { IPPROTO_UDP } from '../../base/wire.ts'
@@ -52,8 +52,8 @@ export function bind(udp: Udp, e: UdpState, address: IpAddress | null, port: num
   if (udp.demux.bound.size >= ENDPOINTS_MAX)
     throw new StackError('ERR_NO_BUFFERS', `bind: ${ENDPOINTS_MAX} endpoints are bound`)
   // Drop a group's zone: the membership, not the binding, selects the link.
-  e.setLocal(isMulticast(local) ? rezoned(local, null) : local)
-  const conflict = port === 0 ? null : udp.demux.conflictOf(e, port)
+  e.setLocal(isMulticast(local) ? withZoneOf(local, null) : local)
+  const conflict = port === 0 ? null : udp.demux.findConflict(e, port)
   if (conflict !== null) {
     clearLocal(e)
     const subject = `${e.q.stream.name} wants it, and ${conflict.holder?.() ?? conflict.q.stream.name} has it`
@@ -72,18 +72,18 @@ export function bind(udp: Udp, e: UdpState, address: IpAddress | null, port: num
     throw error
   }
   // Sharing a port by chance would take datagrams from an unrelated endpoint.
-  const taken = (tried: number): boolean =>
-    !isInShare(udp.portShare, tried) ||
-    (e.reusePort ? udp.demux.has(tried) : udp.demux.conflicts(e, tried)) ||
-    !claimEphemeral(udp, e, tried) ||
-    kernel?.take(e, bindingOfEndpoint(e, tried, true)) === false
-  e.port = port === 0 ? chooseEphemeral(udp.runtime.identity, udp.ports, taken) : port
+  const isInUse = (candidate: number): boolean =>
+    !isInShare(udp.portShare, candidate) ||
+    (e.reusePort ? udp.demux.has(candidate) : udp.demux.conflicts(e, candidate)) ||
+    !claimEphemeral(udp, e, candidate) ||
+    kernel?.take(e, bindingOfEndpoint(e, candidate, true)) === false
+  e.port = port === 0 ? chooseEphemeral(udp.runtime.identity, udp.ports, isInUse) : port
   if (e.port === 0) {
     clearLocal(e)
     throw new StackError('ERR_ADDR_IN_USE', 'bind: every ephemeral port is in use')
   }
-  e.isBoundToMany = isToMany
-  e.losesPort = udp.isAsLinux && port === 0
+  e.isBoundNonUnicast = isToMany
+  e.rebindsOnDisconnect = udp.mimicsLinux && port === 0
   udp.demux.add(e)
 }
 
@@ -122,8 +122,8 @@ export function bindEphemeral(udp: Udp, e: UdpState): boolean {
  * @throws StackError `ERR_BAD_ADDRESS`, `ERR_NETWORK_UNREACHABLE`, `ERR_ACCESS`, and the errors of {@link bind}
  */
 export function connect(udp: Udp, e: UdpState, given: IpAddress, port: number): void {
-  const own = e.localByConnect || e.isBoundToMany ? null : e.localAddress
-  const remote = destinationOf(given, own)
+  const own = e.localByConnect || e.isBoundNonUnicast ? null : e.localAddress
+  const remote = resolveDestination(given, own)
   const v4 = remote.family === 4
   if (!v4 && e.family === 4)
     throw new StackError(
@@ -163,7 +163,7 @@ export function disconnect(udp: Udp, e: UdpState): void {
     e.setLocal(anyAddress(e))
     e.localByConnect = false
   }
-  if (!e.losesPort) return udp.demux.add(e)
+  if (!e.rebindsOnDisconnect) return udp.demux.add(e)
   e.port = 0
   bind(udp, e, e.localAddress, 0)
 }

@@ -8,7 +8,7 @@ import type { Udp } from './state.ts'
 const claimed = new WeakMap<UdpState, { readonly owner: PortOwner; end: (() => void) | null }>()
 
 /** Remembers whose endpoint is being opened, since it may bind later. */
-export function noteOwner(udp: Udp, e: UdpState): void {
+export function recordOwner(udp: Udp, e: UdpState): void {
   const claims = portClaimsOf(udp.runtime)
   if (claims !== null) claimed.set(e, { owner: claims.opener, end: null })
 }
@@ -43,7 +43,7 @@ export function claimEphemeral(udp: Udp, e: UdpState, port: number): boolean {
 }
 
 export const kernelPortsOf = (udp: Udp): KernelPorts | null =>
-  (udp.hasPortsOfUdp && kernelPorts.get(udp.runtime)) || null
+  (udp.sharesUdpPorts && kernelPorts.get(udp.runtime)) || null
 
 export function unclaim(udp: Udp, e: UdpState): void {
   kernelPortsOf(udp)?.release(e)

@@ -27,9 +27,9 @@ const GROUP_FIELDS = ['group', 'interface', 'source']
 export function request(udp: Udp, e: UdpState, command: string, argument: unknown): unknown {
   switch (command) {
     case 'udp.bind':
-      return bindAsAsked(udp, e, fields(command, argument, ['address', 'port']))
+      return handleBind(udp, e, fields(command, argument, ['address', 'port']))
     case 'udp.connect':
-      return connectAsAsked(udp, e, fields(command, argument, ['address', 'port']))
+      return handleConnect(udp, e, fields(command, argument, ['address', 'port']))
     case 'udp.disconnect':
       disconnect(udp, e)
       return e.names
@@ -70,49 +70,49 @@ function countDropped(udp: Udp, e: UdpState, argument: Fields): void {
 /** Settings and bindings of a new endpoint. */
 export function applyOptions(udp: Udp, e: UdpState, options: Fields): void {
   set(udp, e, options)
-  if (options['bind'] !== undefined) bindAsAsked(udp, e, fields('bind', options['bind'], ['address', 'port']))
+  if (options['bind'] !== undefined) handleBind(udp, e, fields('bind', options['bind'], ['address', 'port']))
   if (options['connect'] !== undefined)
-    connectAsAsked(udp, e, fields('connect', options['connect'], ['address', 'port']))
+    handleConnect(udp, e, fields('connect', options['connect'], ['address', 'port']))
 }
 
-function bindAsAsked(udp: Udp, e: UdpState, argument: Fields): EndpointNames {
+function handleBind(udp: Udp, e: UdpState, argument: Fields): EndpointNames {
   const { address } = argument
   const port = argument['port'] === undefined ? 0 : integer('bind', 'port', argument['port'], 0, 65_535)
   bind(
     udp,
     e,
-    address === undefined || address === '' ? null : zoned(udp, addressArgument('bind', address)),
+    address === undefined || address === '' ? null : withZone(udp, addressArgument('bind', address)),
     port,
   )
   return e.names
 }
 
-function connectAsAsked(udp: Udp, e: UdpState, argument: Fields): EndpointNames {
+function handleConnect(udp: Udp, e: UdpState, argument: Fields): EndpointNames {
   const port = integer('connect', 'port', argument['port'], 1, 65_535)
-  connect(udp, e, zoned(udp, addressArgument('connect', argument['address'])), port)
+  connect(udp, e, withZone(udp, addressArgument('connect', argument['address'])), port)
   return e.names
 }
 
-const zoned = ({ sources }: Udp, address: IpAddress): IpAddress => sources?.withZone?.(address) ?? address
+const withZone = ({ sources }: Udp, address: IpAddress): IpAddress => sources?.withZone?.(address) ?? address
 
 /** All or nothing: everything is checked before anything changes. */
 function set(udp: Udp, e: UdpState, argument: Fields): void {
-  const given = (name: string): boolean => argument[name] !== undefined
-  const ttl = given('ttl') ? integer('set', 'ttl', argument['ttl'], 0, 255) : e.ttl
-  const trafficClass = given('trafficClass')
+  const isSet = (name: string): boolean => argument[name] !== undefined
+  const ttl = isSet('ttl') ? integer('set', 'ttl', argument['ttl'], 0, 255) : e.ttl
+  const trafficClass = isSet('trafficClass')
     ? integer('set', 'trafficClass', argument['trafficClass'], 0, 255)
     : e.trafficClass
   const broadcast = flag(argument, 'broadcast', e.broadcast)
-  const multicastTtl = given('multicastTtl')
+  const multicastTtl = isSet('multicastTtl')
     ? integer('set', 'multicastTtl', argument['multicastTtl'], 0, 255)
     : e.multicastTtl
   const multicastLoopback = flag(argument, 'multicastLoopback', e.multicastLoopback)
   const dontFragment = flag(argument, 'dontFragment', e.dontFragment)
   const superDatagrams = flag(argument, 'superDatagrams', e.superDatagrams)
-  if (given('multicastInterface')) setGroupLink(udp, e, argument['multicastInterface'])
-  if (given('receiveBytes')) {
-    const asked = argument['receiveBytes']
-    e.setReceiveBytes(integer('set', 'receiveBytes', asked, RECEIVE_BYTES_MIN, RECEIVE_BYTES_MAX))
+  if (isSet('multicastInterface')) setGroupLink(udp, e, argument['multicastInterface'])
+  if (isSet('receiveBytes')) {
+    const requestedBytes = argument['receiveBytes']
+    e.setReceiveBytes(integer('set', 'receiveBytes', requestedBytes, RECEIVE_BYTES_MIN, RECEIVE_BYTES_MAX))
   }
   e.ttl = ttl
   e.trafficClass = trafficClass

@@ -1,11 +1,11 @@
 /** All UDP counters: traffic and drop reasons. */
 
 import {
-  ASKED,
   declareCounters,
   limit,
   NO_MEMORY,
   PROTOCOL,
+  REQUESTED,
   SPLIT,
   TALLY,
 } from '../../base/counter-classes.ts'
@@ -39,14 +39,14 @@ export const UDP_COUNTERS = declareCounters({
   'bytes-out': TALLY,
   'super-datagrams-out': TALLY,
   'send-waited': TALLY,
-  'request-malformed': ASKED,
-  'request-no-destination': ASKED,
-  'request-port-zero': ASKED,
-  'request-family': ASKED,
-  'request-too-long': ASKED,
-  'request-segments': ASKED,
-  'request-no-port': ASKED,
-  'request-no-ip': ASKED,
+  'request-malformed': REQUESTED,
+  'request-no-destination': REQUESTED,
+  'request-port-zero': REQUESTED,
+  'request-family': REQUESTED,
+  'request-too-long': REQUESTED,
+  'request-segments': REQUESTED,
+  'request-no-port': REQUESTED,
+  'request-no-ip': REQUESTED,
 })
 
 /** The drops of a sender that Linux would not have made. */

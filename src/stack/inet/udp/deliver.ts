@@ -49,7 +49,7 @@ export function deliver(udp: Udp, e: UdpState, mp: Mblk, count: number): void {
     return
   }
   const waiting = q.next!.forward.zero.messages
-  if (waiting >= KEEPING_UP_MESSAGES && !mayWait(udp, e, mp, waiting)) return
+  if (waiting >= KEEPING_UP_MESSAGES && !canQueue(udp, e, mp, waiting)) return
   udp.counters['datagrams-in'] += count
   e.counters['in-datagrams'] += count
   putnext(q, mp)
@@ -68,7 +68,7 @@ export function shareDatagram(udp: Udp, mp: Mblk): Mblk | null {
 }
 
 /** Whether a datagram may be queued for a program that is behind. @param mp - freed if the result is false */
-function mayWait(udp: Udp, e: UdpState, mp: Mblk, waiting: number): boolean {
+function canQueue(udp: Udp, e: UdpState, mp: Mblk, waiting: number): boolean {
   const { arena } = mp.dblk
   if (arena.isLow) {
     e.counters['arena-pressure']++

@@ -169,7 +169,7 @@ describe('inet/udp/demux', () => {
 function search(list: readonly UdpState[], block: Int32Array): UdpState | null {
   const v4 = block[FAMILY] === 4
   const score = (e: UdpState): number => {
-    if (e.port !== block[LOCAL_PORT] || !e.takes(block, 0, v4)) return 0
+    if (e.port !== block[LOCAL_PORT] || !e.acceptsAddress(block, 0, v4)) return 0
     if (e.connected) return e.isFromPeer(block, 0, v4) ? 100 : 0
     return (e.isLocal(block, 0) ? 4 : 0) + (v4 && e.family === 4 ? 2 : 1)
   }

@@ -3,10 +3,16 @@
  * Linux, ties go to IPv4-only before dual-stack, then to the most recently bound. Endpoints with `reusePort` share
  * their senders. Lookups do not allocate.
  */
-import { ACCEPT_EXACT, ACCEPT_NONE, chooseSharer, flowHash, inTheWay } from '../../transport/reuse-port.ts'
+import {
+  ACCEPT_EXACT,
+  ACCEPT_NONE,
+  bindsConflict,
+  flowHash,
+  selectReusePort,
+} from '../../transport/reuse-port.ts'
 import { FAMILY, LOCAL_PORT, REMOTE, REMOTE_PORT } from '../../transport/unitdata.ts'
 import type { UdpState } from './endpoint.ts'
-import { isWanted } from './group-match.ts'
+import { acceptsGroupDatagram } from './group-match.ts'
 
 /** Maximum endpoints per stack. */
 export const ENDPOINTS_MAX = 65_536
@@ -33,7 +39,7 @@ export class Demux {
   /** Every endpoint that has a port. */
   readonly bound = new Set<UdpState>()
   /** On a gateway: the endpoint for every port, and the choice between it and the one that was found. */
-  everyPort: UdpState | null = null
+  catchAll: UdpState | null = null
   divert: ((found: UdpState | null, words: Int32Array, at: number) => UdpState | null) | null = null
 
   /** @param seed - random, so that an attacker cannot aim at one bucket */
@@ -53,16 +59,16 @@ export class Demux {
     const v4 = words[at + FAMILY] === 4
     let best: UdpState | null = null
     let bestScore = 0
-    for (let e = this.firstOpen(words[at + LOCAL_PORT]!); e !== null; e = e.nextOnPort) {
-      const score = scoreOf(e, words, at, v4)
+    for (let e = this.firstUnconnected(words[at + LOCAL_PORT]!); e !== null; e = e.nextOnPort) {
+      const score = computeScore(e, words, at, v4)
       if (score <= bestScore) continue
       best = e
       bestScore = score
     }
     if (best?.reusePort === true)
-      best = chooseSharer(
+      best = selectReusePort(
         best,
-        scoreOf,
+        computeScore,
         words,
         at,
         v4,
@@ -89,26 +95,29 @@ export class Demux {
   /**
    * Finds the next endpoint that accepts a broadcast or multicast datagram. A connected one accepts only its peer's.
    * @param after - the previous result, or null to start
-   * @param isAsLinux - see {@link isWanted}
+   * @param isAsLinux - see {@link acceptsGroupDatagram}
    */
-  nextOfMany(words: Int32Array, at: number, after: UdpState | null, isAsLinux = false): UdpState | null {
+  nextNonUnicast(words: Int32Array, at: number, after: UdpState | null, isAsLinux = false): UdpState | null {
     const v4 = words[at + FAMILY] === 4
     const port = words[at + LOCAL_PORT]!
     const entry = this.pages[port >>> 8]![port & 0xff]!
     if (entry === null) return null
     let e = after === null ? entry.open : after.nextOnPort
     if (after?.connected !== true) {
-      while (e !== null && !(e.takes(words, at, v4) && isWanted(e, words, at, v4, isAsLinux)))
+      while (
+        e !== null &&
+        !(e.acceptsAddress(words, at, v4) && acceptsGroupDatagram(e, words, at, v4, isAsLinux))
+      )
         e = e.nextOnPort
       if (e !== null) return e
       e = entry.connected
     }
-    while (e !== null && !(e.isFromPeer(words, at, v4) && isWanted(e, words, at, v4, isAsLinux)))
+    while (e !== null && !(e.isFromPeer(words, at, v4) && acceptsGroupDatagram(e, words, at, v4, isAsLinux)))
       e = e.nextOnPort
     return e
   }
 
-  private firstOpen(port: number): UdpState | null {
+  private firstUnconnected(port: number): UdpState | null {
     const entry = this.pages[port >>> 8]![port & 0xff]!
     return entry === null ? null : entry.open
   }
@@ -133,17 +142,17 @@ export class Demux {
 
   /** Whether `e`, bound to `port`, would conflict with another endpoint. */
   conflicts(e: UdpState, port: number): boolean {
-    return this.conflictOf(e, port) !== null
+    return this.findConflict(e, port) !== null
   }
 
-  conflictOf(e: UdpState, port: number): UdpState | null {
+  findConflict(e: UdpState, port: number): UdpState | null {
     const entry = this.pages[port >>> 8]![port & 0xff]!
     if (entry === null) return null
     for (let other = entry.open; other !== null; other = other.nextOnPort) {
-      if (inTheWay(e, other)) return other
+      if (bindsConflict(e, other)) return other
     }
     for (let other = entry.connected; other !== null; other = other.nextOnPort) {
-      if (inTheWay(e, other)) return other
+      if (bindsConflict(e, other)) return other
     }
     return null
   }
@@ -158,7 +167,7 @@ export class Demux {
       e.nextOnPort = entry.connected
       entry.connected = e
       if (++this.connectedCount > this.buckets.length) this.grow()
-      this.enter(e)
+      this.hashConnected(e)
     } else {
       e.nextOnPort = entry.open
       entry.open = e
@@ -173,7 +182,7 @@ export class Demux {
     const entry = page[e.port & 0xff]!
     if (e.connected) {
       entry.connected = without(entry.connected, e)
-      this.leave(e)
+      this.unhashConnected(e)
       this.connectedCount--
     } else {
       entry.open = without(entry.open, e)
@@ -182,13 +191,13 @@ export class Demux {
     if (entry.open === null && entry.connected === null) page[e.port & 0xff] = null
   }
 
-  private enter(e: UdpState): void {
+  private hashConnected(e: UdpState): void {
     const bucket = this.hashOf(e)
     e.nextConnected = this.buckets[bucket]!
     this.buckets[bucket] = e
   }
 
-  private leave(e: UdpState): void {
+  private unhashConnected(e: UdpState): void {
     const bucket = this.hashOf(e)
     let before: UdpState | null = null
     for (let each = this.buckets[bucket]!; each !== e; each = each!.nextConnected!) before = each
@@ -203,7 +212,7 @@ export class Demux {
     for (let e of old) {
       while (e !== null) {
         const next: UdpState | null = e.nextConnected
-        this.enter(e)
+        this.hashConnected(e)
         e = next
       }
     }
@@ -211,7 +220,7 @@ export class Demux {
 }
 
 /** Scores how well an endpoint matches a datagram's local address. 0 means no match. */
-function scoreOf(e: UdpState, words: Int32Array, at: number, v4: boolean): number {
+function computeScore(e: UdpState, words: Int32Array, at: number, v4: boolean): number {
   const accept = v4 ? e.accept4 : e.accept6
   if (accept === ACCEPT_NONE) return 0
   if (accept === ACCEPT_EXACT && !e.isLocal(words, at)) return 0

@@ -1,7 +1,7 @@
 /** UDP's state for one endpoint: its local address, its peer, its settings and its counters. */
 
 import { fromWords, type IpAddress, isMapped } from '../../base/address/address.ts'
-import { ASKED, declareCounters, plainCounters, SPLIT, TALLY } from '../../base/counter-classes.ts'
+import { declareCounters, plainCounters, REQUESTED, SPLIT, TALLY } from '../../base/counter-classes.ts'
 import type { Counters } from '../../base/counters.ts'
 import type { AnyQueue } from '../../streams/module.ts'
 import { HEAD_HIWAT } from '../../streams/stream-head.ts'
@@ -18,7 +18,7 @@ const ENDPOINT_COUNTERS = declareCounters({
   'out-super-datagrams': TALLY,
   'receive-full': SPLIT,
   'arena-pressure': SPLIT,
-  'send-refused': ASKED,
+  'send-refused': REQUESTED,
   'errors-indicated': TALLY,
 })
 
@@ -53,9 +53,9 @@ export class UdpState implements DatagramEnd {
   /** The local address was chosen by `connect`, and is cleared on disconnect. */
   localByConnect = false
   /** The local address is a group or a broadcast address. It selects datagrams, but is never their source. */
-  isBoundToMany = false
+  isBoundNonUnicast = false
   /** A disconnect gives the endpoint another port, as Linux does if it chose the first. */
-  losesPort = false
+  rebindsOnDisconnect = false
 
   /** The peer's port. 0 if not connected. */
   remotePort = 0
@@ -163,7 +163,7 @@ export class UdpState implements DatagramEnd {
   }
 
   /** Whether the endpoint accepts the local address in a control block of the family that `v4` selects. */
-  takes(words: Int32Array, at: number, v4: boolean): boolean {
+  acceptsAddress(words: Int32Array, at: number, v4: boolean): boolean {
     const accept = v4 ? this.accept4 : this.accept6
     return accept === ACCEPT_ANY || (accept === ACCEPT_EXACT && this.isLocal(words, at))
   }
@@ -177,7 +177,7 @@ export class UdpState implements DatagramEnd {
       words[at + REMOTE + 2] === this.remote2 &&
       words[at + REMOTE + 1] === this.remote1 &&
       words[at + REMOTE] === this.remote0 &&
-      this.takes(words, at, v4)
+      this.acceptsAddress(words, at, v4)
     )
   }
 

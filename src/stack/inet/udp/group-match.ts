@@ -19,7 +19,7 @@ export function isToGroup(words: Int32Array, at: number): boolean {
  * @param isAsLinux - it wants every group of its own family that the host is in (IP_MULTICAST_ALL of ip(7)), and no
  * other that it has not joined
  */
-export function isWanted(
+export function acceptsGroupDatagram(
   e: UdpState,
   words: Int32Array,
   at: number,
@@ -28,7 +28,7 @@ export function isWanted(
 ): boolean {
   const w0 = words[at + LOCAL]!
   const w3 = words[at + LOCAL + 3]!
-  if (v4 ? !isMulticastV4(w3) : isOfEveryHost(w0, words[at + LOCAL + 2]!, w3)) return true
+  if (v4 ? !isMulticastV4(w3) : isImplicitGroup(w0, words[at + LOCAL + 2]!, w3)) return true
   if (v4 && w3 === ALL_HOSTS && !isAsLinux) return true
   const { groups } = e
   for (let i = 0; i < groups.length; i++) {
@@ -41,13 +41,14 @@ export function isWanted(
 }
 
 /** Whether the host is in the group. IP also passes up other groups on the loopback, and ignores lists of sources. */
-export function isWantedByAny(endpoints: Iterable<UdpState>, words: Int32Array, at: number): boolean {
-  for (const e of endpoints) if (isWanted(e, words, at, words[at + FAMILY] === 4, false)) return true
+export function hasGroupMember(endpoints: Iterable<UdpState>, words: Int32Array, at: number): boolean {
+  for (const e of endpoints)
+    if (acceptsGroupDatagram(e, words, at, words[at + FAMILY] === 4, false)) return true
   return false
 }
 
 /** Whether a group is one that every host is in: all-nodes or a solicited-node group (RFC 4291 §2.8). */
-function isOfEveryHost(w0: number, w2: number, w3: number): boolean {
+function isImplicitGroup(w0: number, w2: number, w3: number): boolean {
   return hasZone(w0) && ((w2 === 0 && w3 === 1) || (w2 === 1 && w3 >>> 24 === 0xff))
 }
 

@@ -17,7 +17,7 @@ export const SOURCES_MAX = 64
 const LINUX_LIMITS = [20, 10] as const
 
 /** The checked arguments of a request. */
-interface Asked {
+interface MembershipRequest {
   readonly groups: GroupChoice
   readonly group: IpAddress
   readonly at: string | undefined
@@ -26,7 +26,7 @@ interface Asked {
 }
 
 /** @throws StackError `ERR_BAD_ADDRESS`, `ERR_BAD_ARGUMENT`, `ERR_NETWORK_DOWN` */
-function read(udp: Udp, e: UdpState, command: string, argument: Fields): Asked {
+function read(udp: Udp, e: UdpState, command: string, argument: Fields): MembershipRequest {
   const given = addressArgument(command, argument['group'])
   if (!isMulticast(given))
     throw new StackError('ERR_BAD_ADDRESS', `${command}: ${argument['group']} is not a group`)
@@ -46,7 +46,7 @@ function read(udp: Udp, e: UdpState, command: string, argument: Fields): Asked {
 }
 
 /** The group's address as on the wire, without the zone that selected the link. */
-const wordsOf = ({ family, words }: IpAddress): AddressWords =>
+const wireWords = ({ family, words }: IpAddress): AddressWords =>
   family === 6 && hasZone(words[0]) ? [words[0], 0, words[2], words[3]] : words
 
 /**
@@ -57,9 +57,9 @@ const wordsOf = ({ family, words }: IpAddress): AddressWords =>
 export function join(udp: Udp, e: UdpState, argument: Fields): void {
   const { at, group, groups, source } = read(udp, e, 'join', argument)
   const link = groups.linkFor(group, at)
-  const words = wordsOf(group)
+  const words = wireWords(group)
   const [groupsMax, sourcesMax] =
-    udp.isAsLinux && group.family === 4 ? LINUX_LIMITS : [MEMBERSHIPS_MAX, SOURCES_MAX]
+    udp.mimicsLinux && group.family === 4 ? LINUX_LIMITS : [MEMBERSHIPS_MAX, SOURCES_MAX]
   const member = e.groups.find(each => each.link === link && sameWords(each.group, words))
   if (member === undefined) {
     if (e.groups.length >= groupsMax)
@@ -89,7 +89,7 @@ export function join(udp: Udp, e: UdpState, argument: Fields): void {
  */
 export function leave(udp: Udp, e: UdpState, argument: Fields): void {
   const { at, group, groups, source } = read(udp, e, 'leave', argument)
-  const words = wordsOf(group)
+  const words = wireWords(group)
   const link = at === undefined && words[1] === group.words[1] ? 0 : linkOrNone(groups, group, at)
   const member = e.groups.find(each => (link === 0 || each.link === link) && sameWords(each.group, words))
   if (member === undefined)

@@ -32,7 +32,7 @@ import { checkUdp, pseudoHeaderSum, udpChecksum, udpLength } from '../wire/udp.t
 import type { UdpCounter } from './counters.ts'
 import { deliver, shareDatagram } from './deliver.ts'
 import type { UdpState } from './endpoint.ts'
-import { isWantedByAny } from './group-match.ts'
+import { hasGroupMember } from './group-match.ts'
 import type { Udp } from './state.ts'
 import { deliverSuper, isSuperDatagram } from './super-datagram.ts'
 
@@ -66,7 +66,7 @@ export function datagramIn(udp: Udp, mp: Mblk): void {
   const ports = viewOf(bytes).getInt32(rptr)
   words[at + REMOTE_PORT] = ports >>> 16
   words[at + LOCAL_PORT] = ports & 0xffff
-  if ((words[at + FLAGS]! & UD_NOT_UNICAST) !== 0) return toMany(udp, mp, length)
+  if ((words[at + FLAGS]! & UD_NOT_UNICAST) !== 0) return deliverNonUnicast(udp, mp, length)
   const e = udp.demux.find(words, at)
   if (e === null) return refuse(udp, mp)
   if (!e.isForTunnels) udp.counters['bytes-in'] += length - UDP_HEADER_SIZE
@@ -122,17 +122,17 @@ export function stripHeader(mp: Mblk, payload: number): number {
  * Delivers a broadcast or multicast datagram to every matching endpoint. Splits a super-datagram for those that need
  * it.
  */
-export function toMany(udp: Udp, mp: Mblk, length: number): void {
+export function deliverNonUnicast(udp: Udp, mp: Mblk, length: number): void {
   const { words } = mp.dblk.arena
   const at = mp.rptr >> 2
-  const isAsLinux = udp.isAsLinux && isWantedByAny(udp.endpoints, words, at)
-  let e = udp.demux.nextOfMany(words, at, null, isAsLinux)
+  const isAsLinux = udp.mimicsLinux && hasGroupMember(udp.endpoints, words, at)
+  let e = udp.demux.nextNonUnicast(words, at, null, isAsLinux)
   // RFC 1122 §3.2.2: send no ICMP error for a broadcast or multicast datagram.
   if (e === null) return drop(udp, mp, 'no-listener-not-unicast')
   const segmentBytes = stripHeader(mp, length - UDP_HEADER_SIZE)
   if (segmentBytes !== 0) udp.counters['super-datagrams-in']++
   while (e !== null) {
-    const next: UdpState | null = udp.demux.nextOfMany(words, at, e, isAsLinux)
+    const next: UdpState | null = udp.demux.nextNonUnicast(words, at, e, isAsLinux)
     const own = next === null ? mp : shareDatagram(udp, mp)
     if (own !== null && segmentBytes === 0) deliver(udp, e, own, 1)
     else if (own !== null) deliverSuper(udp, e, own, segmentBytes)

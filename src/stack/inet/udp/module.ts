@@ -21,8 +21,8 @@ import type { GroupChoice } from '../../transport/groups.ts'
 import { splitAboveUdp } from '../../transport/split-unitdata.ts'
 import { readOpen } from '../../transport/udp-options.ts'
 import { ERROR_IND, isUnitdata, KIND, UNITDATA_IND } from '../../transport/unitdata.ts'
-import type { StraightPath } from '../ip/straight-path.ts'
-import { noteOwner, unclaim } from './claims.ts'
+import type { IpFastPath } from '../ip/fast-path.ts'
+import { recordOwner, unclaim } from './claims.ts'
 import { applyOptions, request } from './control.ts'
 import { SEND_LIMITS, type UdpCounters } from './counters.ts'
 import { type EndpointCounters, UdpState } from './endpoint.ts'
@@ -54,7 +54,7 @@ type UdpStream = UdpState | UdpControl
 
 /** Options of the link below the control stream. */
 export interface UdpLinkOptions {
-  readonly straight?: StraightPath
+  readonly straight?: IpFastPath
   readonly sources?: SourceChoice
   /** If unset, endpoints cannot join multicast groups. */
   readonly groups?: GroupChoice
@@ -112,7 +112,7 @@ export function datagramMultiplexor(name: string, isSocket = true): DriverInfo<U
       hiwat: SEND_HIWAT,
       lowat: SEND_LOWAT,
       read: { put: (q, mp) => lowerPut(udp!, q, mp) },
-      write: { put: putnext, service: () => serveLine(udp!) },
+      write: { put: putnext, service: () => serveWaitQueue(udp!) },
       link(upper, q, options) {
         linkIp(udp!, upper, q, options as UdpLinkOptions | undefined)
         return udp!
@@ -138,7 +138,7 @@ function openEndpoint(udp: Udp, q: Queue<UdpStream>, options: unknown): UdpState
   const given = readOpen(options)
   const e = new UdpState(q, given.family, given.reuseAddress === true, given.ipv6Only === true)
   e.reusePort = given.reusePort === true
-  noteOwner(udp, e)
+  recordOwner(udp, e)
   try {
     applyOptions(udp, e, given as never)
   } catch (error) {
@@ -151,7 +151,7 @@ function openEndpoint(udp: Udp, q: Queue<UdpStream>, options: unknown): UdpState
 }
 
 /** The queued datagrams of a closing endpoint count as sent, so IP gets them although it is full. */
-function sendLeft(udp: Udp, e: UdpState): void {
+function flushOnClose(udp: Udp, e: UdpState): void {
   const q = WR(e.q)
   for (let mp = getq(q); mp !== null; mp = getq(q)) {
     if (udp.lower === null || udp.lower.next!.forward.count < LEFT_BYTES_MAX) datagramOut(udp, e, mp)
@@ -163,11 +163,11 @@ function sendLeft(udp: Udp, e: UdpState): void {
 }
 
 function closeEndpoint(udp: Udp, e: UdpState): void {
-  sendLeft(udp, e)
+  flushOnClose(udp, e)
   leaveAll(udp, e)
   unclaim(udp, e)
   udp.demux.remove(e)
-  udp.leaveLine(e)
+  udp.removeWaiter(e)
   udp.endpoints.delete(e)
 }
 
@@ -179,7 +179,7 @@ function endpointPut(udp: Udp, q: Queue<UdpStream>, e: UdpState, mp: Mblk): void
       if (q.first === null && (udp.lower === null || canputnext(udp.lower))) return datagramOut(udp, e, mp)
       udp.counters['send-waited']++
       putq(q, mp)
-      return udp.joinLine(e)
+      return udp.enqueueWaiter(e)
     case M_FLUSH:
       return driverFlush(q, mp)
     case M_IOCTL:
@@ -204,14 +204,14 @@ function drain(udp: Udp, e: UdpState): boolean {
     if (mp === null) return true
     datagramOut(udp, e, mp)
   }
-  if (q.first !== null) udp.joinLine(e)
+  if (q.first !== null) udp.enqueueWaiter(e)
   return q.first === null
 }
 
 /** Serves the waiting endpoints round-robin while IP has room. */
-function serveLine(udp: Udp): void {
+function serveWaitQueue(udp: Udp): void {
   while (udp.lower !== null && canputnext(udp.lower)) {
-    const e = udp.nextInLine()
+    const e = udp.dequeueWaiter()
     if (e === null) return
     drain(udp, e)
   }
@@ -241,7 +241,7 @@ function linkIp(udp: Udp, upper: AnyQueue, q: AnyQueue, options: UdpLinkOptions 
     throw new StackError('ERR_PLUMBING', 'udp: link the stream of ip below the control stream')
   if (udp.lower !== null) throw new StackError('ERR_BUSY', 'udp: a stream of ip is linked already')
   udp.lower = WR(q)
-  udp.straight = options?.straight ?? null
+  udp.fastPath = options?.straight ?? null
   udp.sources = options?.sources ?? null
   udp.groups = options?.groups ?? null
 }
@@ -252,7 +252,7 @@ function unlinkIp(udp: Udp): void {
   udp.sources = null
   udp.groups = null
   for (const e of udp.endpoints) e.groups = []
-  for (let e = udp.nextInLine(); e !== null; e = udp.nextInLine()) flushq(WR(e.q), FLUSHALL)
+  for (let e = udp.dequeueWaiter(); e !== null; e = udp.dequeueWaiter()) flushq(WR(e.q), FLUSHALL)
 }
 
 function lowerPut(udp: Udp, q: AnyQueue, mp: Mblk): void {

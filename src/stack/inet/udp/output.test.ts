@@ -16,11 +16,11 @@ import { allocb, dupmsg, freemsg } from '../../streams/mblk/alloc.ts'
 import { type Mblk, OFFLOAD_CSUM_NEEDED, OFFLOAD_GSO_UDP } from '../../streams/mblk/mblk.ts'
 import { M_PCPROTO, M_PROTO } from '../../streams/mblk/types.ts'
 import {
+  describePathError,
   ERROR_BROADCAST,
   ERROR_MALFORMED,
   ERROR_NET_UNREACHABLE,
   ERROR_TOO_BIG,
-  errorMeaning,
 } from '../../transport/path-errors.ts'
 import {
   ERROR_CODE,
@@ -260,7 +260,7 @@ describe('inet/udp/output', () => {
     t.control.unlink(t.link)
     s.putmsg(request(t, PEER, 9, 'x'))
     const mp = s.getmsg()!
-    expect(errorMeaning(field(mp, ERROR_CODE)).error).toBe('ERR_NETWORK_UNREACHABLE')
+    expect(describePathError(field(mp, ERROR_CODE)).error).toBe('ERR_NETWORK_UNREACHABLE')
     freemsg(mp)
     t.finish()
   })

@@ -12,7 +12,7 @@ import {
   MAPPED_WORD,
 } from '../../base/address/address.ts'
 import { hasZone, LINK_LOCAL_WORD } from '../../base/address/zone.ts'
-import { partsOf } from '../../base/quotient.ts'
+import { ceilDiv } from '../../base/quotient.ts'
 import { IPPROTO_UDP, IPV4_HEADER_SIZE, UDP_CSUM_OFFSET, UDP_HEADER_SIZE } from '../../base/wire.ts'
 import { allocHeader, freeb, freemsg } from '../../streams/mblk/alloc.ts'
 import { type Mblk, OFFLOAD_CSUM_NEEDED, OFFLOAD_GSO_UDP } from '../../streams/mblk/mblk.ts'
@@ -49,8 +49,8 @@ import {
   UD_BROADCAST,
   UD_DONT_FRAGMENT,
   UD_GROUP,
+  UD_GROUP_LOCAL,
   UD_GROUP_NO_LOOP,
-  UD_GROUP_STAYS,
   UD_REFUSED_HERE,
   UDP_PAYLOAD_MAX_V4,
   UDP_PAYLOAD_MAX_V6,
@@ -69,15 +69,15 @@ import { SEGMENTS_OUT_MAX } from './super-datagram.ts'
  * @param mp - consumed
  */
 export function datagramOut(udp: Udp, e: UdpState, mp: Mblk): void {
-  if (!sendsStraight(udp, e, mp)) requestOut(udp, e, mp)
+  if (!trySendFastPath(udp, e, mp)) requestOut(udp, e, mp)
 }
 
 /** Sends one IPv4 datagram by the straight path. @param mp - consumed if the result is true, otherwise untouched */
-function sendsStraight(udp: Udp, e: UdpState, mp: Mblk): boolean {
-  const { straight, lower } = udp
+function trySendFastPath(udp: Udp, e: UdpState, mp: Mblk): boolean {
+  const { fastPath: straight, lower } = udp
   const data = mp.cont
   if (straight === null || lower === null || data === null || !isRequest(mp)) return false
-  if (e.port === 0 || e.accept4 === ACCEPT_NONE || e.isBoundToMany) return false
+  if (e.port === 0 || e.accept4 === ACCEPT_NONE || e.isBoundNonUnicast) return false
   const { words } = mp.dblk.arena
   const at = mp.rptr >> 2
   if ((words[at + SEGMENT_SIZE_FIELD]! | words[at + INTERFACE]!) !== 0) return false
@@ -118,7 +118,7 @@ function writeHeader(udp: Udp, e: UdpState, data: Mblk, port: number, size: numb
   data.gsoSize = segment
   // The program may answer in the block that it has received.
   data.markBits = 0
-  const count = segment === 0 ? 1 : partsOf(size, segment)
+  const count = segment === 0 ? 1 : ceilDiv(size, segment)
   udp.counters['datagrams-out'] += count
   udp.counters['bytes-out'] += size
   e.counters['out-datagrams'] += count
@@ -185,13 +185,13 @@ function setAddresses(udp: Udp, e: UdpState, mp: Mblk): boolean {
     refuse(udp, e, mp, 'request-port-zero', ERROR_MALFORMED)
     return false
   }
-  if (words[at + REMOTE + 3] === 0) toThisHost(e, words, at, family)
+  if (words[at + REMOTE + 3] === 0) resolveUnspecified(e, words, at, family)
   // If the endpoint is bound to a link-local address, a destination without a zone is on that link.
   if (words[at + REMOTE] === LINK_LOCAL_WORD && words[at + REMOTE + 1] === 0 && e.local0 === LINK_LOCAL_WORD)
     words[at + REMOTE + 1] = e.local1
   words[at + LOCAL_PORT] = e.port
   // An endpoint bound to a group or a broadcast address lets IP choose the source address.
-  if (accept === ACCEPT_EXACT && !e.isBoundToMany) {
+  if (accept === ACCEPT_EXACT && !e.isBoundNonUnicast) {
     words[at + LOCAL] = e.local0
     words[at + LOCAL + 1] = e.local1
     words[at + LOCAL + 2] = e.local2
@@ -201,9 +201,10 @@ function setAddresses(udp: Udp, e: UdpState, mp: Mblk): boolean {
 }
 
 /** Replaces an unspecified destination with this host, like `destinationOf` but without allocating. */
-function toThisHost(e: UdpState, words: Int32Array, at: number, family: number): void {
+function resolveUnspecified(e: UdpState, words: Int32Array, at: number, family: number): void {
   if (family === 4)
-    words[at + REMOTE + 3] = e.accept4 === ACCEPT_EXACT && !e.isBoundToMany ? e.local3 : LOOPBACK_V4.words[3]
+    words[at + REMOTE + 3] =
+      e.accept4 === ACCEPT_EXACT && !e.isBoundNonUnicast ? e.local3 : LOOPBACK_V4.words[3]
   else if (isUnspecifiedV6(words[at + REMOTE]!, words[at + REMOTE + 1]!, words[at + REMOTE + 2]!, 0))
     words[at + REMOTE + 3] = 1
 }
@@ -300,8 +301,8 @@ function groupFlags(e: UdpState, words: Int32Array, at: number): number {
       words[at + LOCAL + 3] = e.multicastSource
     }
   }
-  const stays = words[at + HOP_LIMIT] === 0 ? UD_GROUP_STAYS : 0
-  return UD_GROUP | stays | (e.multicastLoopback ? 0 : UD_GROUP_NO_LOOP)
+  const noTransmitFlag = words[at + HOP_LIMIT] === 0 ? UD_GROUP_LOCAL : 0
+  return UD_GROUP | noTransmitFlag | (e.multicastLoopback ? 0 : UD_GROUP_NO_LOOP)
 }
 
 /** Sends a request back as an ERROR_IND. @param mp - consumed: a control block with or without data */

@@ -9,7 +9,7 @@ import type { GroupChoice } from '../../transport/groups.ts'
 import type { LinkAddresses } from '../../transport/link-addresses.ts'
 import type { NewFlow } from '../../transport/new-flow.ts'
 import { ALL_PORTS } from '../../transport/port-share.ts'
-import type { StraightPath } from '../ip/straight-path.ts'
+import type { IpFastPath } from '../ip/fast-path.ts'
 import { UDP_COUNTERS, type UdpCounters } from './counters.ts'
 import { Demux } from './demux.ts'
 import type { UdpState } from './endpoint.ts'
@@ -31,7 +31,7 @@ export interface SourceChoice {
   links?(): readonly LinkAddresses[]
 }
 
-/** A user's header in place of UDP's (`own-format.ts`). */
+/** A user's header in place of UDP's (`custom-format.ts`). */
 export interface DatagramFormat {
   /** @param mp - consumed: an UNITDATA_IND from IP */
   input(mp: Mblk): void
@@ -48,12 +48,12 @@ export class Udp {
   ports: PortRange = { first: EPHEMERAL_FIRST, last: EPHEMERAL_LAST }
   portShare = ALL_PORTS
   /** False for the sockets of a user's protocol that has ports of its own. */
-  hasPortsOfUdp = true
+  sharesUdpPorts = true
   /** For simulated hosts: Linux's rules for groups, and for the port after a disconnect. */
-  isAsLinux = false
+  mimicsLinux = false
   /** Write queue of the lower side, `putnext(lower, mp)` goes to IP; null while nothing is linked. */
   lower: AnyQueue | null = null
-  straight: StraightPath | null = null
+  fastPath: IpFastPath | null = null
   format: DatagramFormat | null = null
   sources: SourceChoice | null = null
   groups: GroupChoice | null = null
@@ -70,7 +70,7 @@ export class Udp {
   }
 
   /** Appends an endpoint to the wait queue. */
-  joinLine(e: UdpState): void {
+  enqueueWaiter(e: UdpState): void {
     if (e.waiting) return
     e.waiting = true
     e.nextWaiting = null
@@ -80,7 +80,7 @@ export class Udp {
   }
 
   /** Dequeues the first waiting endpoint. */
-  nextInLine(): UdpState | null {
+  dequeueWaiter(): UdpState | null {
     const e = this.firstWaiting
     if (e === null) return null
     this.firstWaiting = e.nextWaiting
@@ -91,7 +91,7 @@ export class Udp {
   }
 
   /** Removes an endpoint from the wait queue. */
-  leaveLine(e: UdpState): void {
+  removeWaiter(e: UdpState): void {
     if (!e.waiting) return
     let before: UdpState | null = null
     for (let each = this.firstWaiting; each !== e; each = each!.nextWaiting) before = each

@@ -2,7 +2,7 @@
  * Super-datagrams: many equal-sized datagrams, the last possibly shorter, that a device delivers as one (UDP
  * segmentation offload). An endpoint either receives them whole, or they are split without copying.
  */
-import { partsOf } from '../../base/quotient.ts'
+import { ceilDiv } from '../../base/quotient.ts'
 import { UDP_SEGMENTS_OUT_MAX } from '../../base/wire.ts'
 import { dupmsg, freemsg } from '../../streams/mblk/alloc.ts'
 import { type Mblk, OFFLOAD_CSUM_NEEDED, OFFLOAD_GSO, OFFLOAD_GSO_UDP } from '../../streams/mblk/mblk.ts'
@@ -63,7 +63,7 @@ export function deliverSuper(udp: Udp, e: UdpState, mp: Mblk, segmentBytes: numb
     deliver(udp, e, part, partBytes / segmentBytes)
   }
   setSegmentBytes(mp, segmentBytes, left)
-  deliver(udp, e, mp, partsOf(left, segmentBytes))
+  deliver(udp, e, mp, ceilDiv(left, segmentBytes))
 }
 
 function setSegmentBytes(mp: Mblk, segmentBytes: number, size: number): void {

@@ -71,7 +71,7 @@ export interface DhcpReply {
 /**
  * Writes a message.
  * @param bytes - must be zeroed from `at` on
- * @param answerBytes - size of the largest reply that the client can receive
+ * @param maxReplyBytes - size of the largest reply that the client can receive
  * @returns the message size
  */
 export function emitDhcp(
@@ -80,7 +80,7 @@ export function emitDhcp(
   request: DhcpRequest,
   mac: MacAddress,
   hostName: string,
-  answerBytes = MESSAGE_BYTES_MIN,
+  maxReplyBytes = MESSAGE_BYTES_MIN,
 ): number {
   bytes[at] = BOOT_REQUEST
   bytes[at + 1] = ETHERNET
@@ -99,7 +99,7 @@ export function emitDhcp(
   if (request.requested !== 0) option(OPTION.requested, ...word(request.requested))
   if (request.server !== 0) option(OPTION.server, ...word(request.server))
   if (request.type !== DHCP_DECLINE) {
-    option(OPTION.messageSize, ...word(Math.max(answerBytes, MESSAGE_BYTES_MIN)).slice(2))
+    option(OPTION.messageSize, ...word(Math.max(maxReplyBytes, MESSAGE_BYTES_MIN)).slice(2))
     // RFC 3442: request classless routes before the two options that they replace.
     option(
       OPTION.wanted,
@@ -154,7 +154,7 @@ export function readDhcp(bytes: ReadonlyBytes, at: number, end: number, mac: Mac
     leaseSeconds: word(OPTION.lease) >>> 0,
     renewalSeconds: word(OPTION.renewal) >>> 0,
     rebindingSeconds: word(OPTION.rebinding) >>> 0,
-    routes: readClasslessRoutes(options.get(OPTION.classlessRoutes)) ?? readOlderRoutes(options),
+    routes: readClasslessRoutes(options.get(OPTION.classlessRoutes)) ?? readLegacyRoutes(options),
     dns: hosts(options.get(OPTION.dns)),
     search: readSearch(options.get(OPTION.search), options.get(OPTION.domain)),
     ...(mtu?.length === 2 ? { mtu: u16(mtu, 0) } : {}),
@@ -205,7 +205,7 @@ function readClasslessRoutes(option: Uint8Array = new Uint8Array()): DhcpRoute[]
 }
 
 /** Parses default routers, preferred first (RFC 2132 §3.5), and host and classful routes (§5.8). */
-function readOlderRoutes(options: DhcpOptions): DhcpRoute[] {
+function readLegacyRoutes(options: DhcpOptions): DhcpRoute[] {
   const routes = hosts(options.get(OPTION.router)).map(gateway => ({ destination: 0, length: 0, gateway }))
   const pairs = words(options.get(OPTION.staticRoutes))
   for (let i = 0; i + 1 < pairs.length; i += 2) {

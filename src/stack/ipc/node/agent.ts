@@ -3,7 +3,7 @@
 import { threadId } from 'node:worker_threads'
 import { linkNames } from '../../base/address/zone.ts'
 import { StackError } from '../../base/errors.ts'
-import { errorSummary } from '../../base/sent-error.ts'
+import { errorSummary } from '../../base/serialized-error.ts'
 import { UdpEndpoint } from '../../socket/endpoint.ts'
 import { TcpConnection } from '../../socket/tcp/connection.ts'
 import { SHORTAGES } from '../../streams/health/drops.ts'
@@ -16,26 +16,26 @@ import { rpcTransports } from '../../transport/rpc-transport.ts'
 import { CONNECTION_SETTINGS } from '../../transport/settings.ts'
 import type { TcpConnectOptions } from '../../transport/tcp-options.ts'
 import type { EndpointOptions } from '../../transport/udp-options.ts'
-import { CallerTeller } from '../callers.ts'
+import { CallerReporter } from '../callers.ts'
 import type { Channel, ChannelEnd, ChannelUser } from '../channel.ts'
 import { CreditBudget } from '../credit.ts'
 import type { MappedNodeSide } from '../mapped-node.ts'
-import { type FoundAddresses, isNameQuestion, type NameQuestion, QUESTIONS_MAX } from '../name-questions.ts'
+import { isNameQuery, type NameQuery, QUERIES_MAX, type ResolvedAddresses } from '../name-queries.ts'
 import {
   CONNECT,
   ENDPOINT,
-  FIND,
-  FOUND,
   HELLO,
   type Hello,
   isShareName,
   LISTEN,
+  LOOKUP,
+  LOOKUP_RESULT,
   NAMES,
   nextStreamNumber,
-  OVER,
   type PortListenOptions,
   PROTOCOL_VERSION,
   REFUSED,
+  STREAM_CLOSED,
   STREAM_NUMBERS,
   takeText,
   textMessage,
@@ -45,10 +45,10 @@ import { IpcConnection } from './connection.ts'
 import { IpcEndpoint } from './endpoint.ts'
 import { IpcHold, IpcListener } from './listener.ts'
 import { bindPort, type SharedListeners } from './shared-listener.ts'
-import type { IpcStream, LingerHome, StreamAgent } from './stream.ts'
+import type { IpcStream, LingerOwner, StreamAgent } from './stream.ts'
 
 /** The owner of an agent. */
-export interface AgentHome extends LingerHome {
+export interface AgentOwner extends LingerOwner {
   readonly runtime: Runtime
   readonly name: string
   readonly version: string
@@ -56,7 +56,7 @@ export interface AgentHome extends LingerHome {
   readonly streamsMax: number
   readonly listeners: SharedListeners
   /** Resolves a name in the same way as the node's own sockets do. */
-  readonly findName: ((name: string, family: 0 | 4 | 6) => Promise<FoundAddresses>) | undefined
+  readonly findName: ((name: string, family: 0 | 4 | 6) => Promise<ResolvedAddresses>) | undefined
   /** @throws StackError if the client is refused */
   judge(agent: IpcAgent, hello: Hello): void
   /** Chooses a processor for an instance of a program. @returns the path of its port; null for this one */
@@ -81,8 +81,8 @@ let agents = 0
 export class IpcAgent implements ChannelUser, StreamAgent {
   readonly pid: number
   channel: Channel | null = null
-  readonly home: AgentHome
-  readonly callers: CallerTeller
+  readonly parent: AgentOwner
+  readonly callers: CallerReporter
   private readonly streams = new Map<number, IpcStream>()
   private readonly waiting = new Set<IpcStream>()
   /** Name of the program, if the client is one of its instances on this processor. */
@@ -90,9 +90,9 @@ export class IpcAgent implements ChannelUser, StreamAgent {
   private owner: PortOwner = { name: `client ${threadId} ${++agents}`, isAttached: true, isAlone: true }
   /** Number of times that the client has listened on any port. */
   private anyPorts = 0
-  private greeted = false
+  private helloReceived = false
   /** Number of the client's name queries in progress. */
-  private questions = 0
+  private pendingQueries = 0
   /** The latest stream numbers that the node and the client have used. */
   private ownId = 0
   private lastId = 0
@@ -101,17 +101,17 @@ export class IpcAgent implements ChannelUser, StreamAgent {
   private held = 0
   readonly credits = new CreditBudget(CREDITS_BYTES)
   /** The client is not reading its text replies, so requests that get one are paused. */
-  private isUnheard = false
+  private isReplyBlocked = false
   departure: 'died' | 'cut' | 'ended' | null = null
 
-  constructor(home: AgentHome, pid: number) {
-    this.home = home
+  constructor(parent: AgentOwner, pid: number) {
+    this.parent = parent
     this.pid = pid
-    this.callers = new CallerTeller(home.runtime)
+    this.callers = new CallerReporter(parent.runtime)
   }
 
-  get isGreeted(): boolean {
-    return this.greeted
+  get hasHello(): boolean {
+    return this.helloReceived
   }
 
   get streamCount(): number {
@@ -128,7 +128,7 @@ export class IpcAgent implements ChannelUser, StreamAgent {
   }
 
   get hasRoom(): boolean {
-    return this.channel !== null && this.streams.size < this.home.streamsMax
+    return this.channel !== null && this.streams.size < this.parent.streamsMax
   }
 
   add(id: number, stream: IpcStream): void {
@@ -142,7 +142,7 @@ export class IpcAgent implements ChannelUser, StreamAgent {
     if (this.streams.get(id) !== stream) return
     this.streams.delete(id)
     // Listeners may have been blocked by the stream limit.
-    if (this.streams.size === this.home.streamsMax - 1)
+    if (this.streams.size === this.parent.streamsMax - 1)
       for (const each of this.streams.values()) if (each instanceof IpcListener) each.pump()
   }
 
@@ -154,11 +154,11 @@ export class IpcAgent implements ChannelUser, StreamAgent {
 
   /** Sends a JSON frame. If there is no memory for it, disconnects the client, which would otherwise wait forever. */
   sendText(stream: number, kind: number, detail: number, value: unknown): void {
-    const mp = textMessage(this.home.runtime.arena, value)
+    const mp = textMessage(this.parent.runtime.arena, value)
     if (mp === null) return this.end('overrun')
     this.send(stream, kind, detail, mp)
-    if (this.isUnheard || this.channel?.isTextFull !== true) return
-    this.isUnheard = true
+    if (this.isReplyBlocked || this.channel?.isTextFull !== true) return
+    this.isReplyBlocked = true
     this.applyPause()
   }
 
@@ -168,9 +168,9 @@ export class IpcAgent implements ChannelUser, StreamAgent {
     return true
   }
 
-  count(what: 'no-views' | 'no-buffers'): void {
-    if (this.channel !== null) this.channel.counters[what]++
-    if (what === 'no-buffers') this.home.runtime.drops.at(SHORTAGES, 'ipc')['no-buffers']++
+  count(counter: 'no-views' | 'no-buffers'): void {
+    if (this.channel !== null) this.channel.counters[counter]++
+    if (counter === 'no-buffers') this.parent.runtime.drops.at(SHORTAGES, 'ipc')['no-buffers']++
   }
 
   holds(cost: number): void {
@@ -180,7 +180,7 @@ export class IpcAgent implements ChannelUser, StreamAgent {
   }
 
   private applyPause(): void {
-    this.channel?.pause(this.held > HELD_MAX || this.isUnheard)
+    this.channel?.pause(this.held > HELD_MAX || this.isReplyBlocked)
   }
 
   // ---- events from the channel
@@ -200,9 +200,10 @@ export class IpcAgent implements ChannelUser, StreamAgent {
   private open(id: number, kind: number, detail: number, mp: Mblk | null): boolean {
     const isOpening = kind === CONNECT || kind === LISTEN || kind === ENDPOINT
     const text = isOpening || id === 0 ? takeText(mp) : drop(mp)
-    if (id === 0 && kind === FIND) return this.greeted && isNameQuestion(text) && this.find(detail, text)
-    if (id === 0) return kind === HELLO && this.greet(text as Hello)
-    if (!this.greeted) return false
+    if (id === 0 && kind === LOOKUP)
+      return this.helloReceived && isNameQuery(text) && this.resolveName(detail, text)
+    if (id === 0) return kind === HELLO && this.onHello(text as Hello)
+    if (!this.helloReceived) return false
     // A frame sent before the client learned that the stream had ended.
     if (!isOpening) return id > 0 && (this.hasWrapped || id <= (id % 2 === 0 ? this.ownId : this.lastId))
     const wraps = this.lastId - id > STREAM_NUMBERS / 2
@@ -213,22 +214,22 @@ export class IpcAgent implements ChannelUser, StreamAgent {
       this.openStream(id, kind, text)
     } catch (error) {
       if (!(error instanceof StackError)) throw error
-      this.sendText(id, OVER, 0, { reason: 'aborted', error: errorSummary(error) })
+      this.sendText(id, STREAM_CLOSED, 0, { reason: 'aborted', error: errorSummary(error) })
     }
     return true
   }
 
-  private find(number: number, { name, family }: NameQuestion): boolean {
-    const { findName } = this.home
+  private resolveName(number: number, { name, family }: NameQuery): boolean {
+    const { findName } = this.parent
     if (findName === undefined) return false
-    const answer = (found: FoundAddresses): void => this.sendText(0, FOUND, number, found)
-    if (this.questions >= QUESTIONS_MAX) answer(null)
+    const answer = (found: ResolvedAddresses): void => this.sendText(0, LOOKUP_RESULT, number, found)
+    if (this.pendingQueries >= QUERIES_MAX) answer(null)
     else {
-      this.questions++
+      this.pendingQueries++
       void findName(name, family)
         .catch(() => null)
         .then(found => {
-          this.questions--
+          this.pendingQueries--
           if (this.channel !== null) answer(found)
         })
     }
@@ -236,7 +237,7 @@ export class IpcAgent implements ChannelUser, StreamAgent {
   }
 
   private openStream(id: number, kind: number, options: unknown): void {
-    const { runtime, streamsMax } = this.home
+    const { runtime, streamsMax } = this.parent
     if (this.streams.size >= streamsMax)
       throw new StackError('ERR_NO_BUFFERS', `a client has ${streamsMax} connections at the most`)
     if (kind === CONNECT) {
@@ -255,7 +256,7 @@ export class IpcAgent implements ChannelUser, StreamAgent {
   }
 
   private listen(id: number, { joins, onlyHolds, ...options }: PortListenOptions): void {
-    const { runtime, listeners } = this.home
+    const { runtime, listeners } = this.parent
     // As in `node:cluster`, the instances' n-th listeners on any port have the same one.
     const nth = !this.owner.isAlone && options.port === 0 ? ` ${++this.anyPorts}` : ''
     const owner = { ...this.owner, name: this.owner.name + nth, joins: joins === true }
@@ -276,17 +277,17 @@ export class IpcAgent implements ChannelUser, StreamAgent {
   }
 
   /** @returns the path of another processor's port, if the client belongs there */
-  private takeShare({ share, exclusive }: Hello): string | null {
+  private assignShare({ share, exclusive }: Hello): string | null {
     if (!isShareName(share)) return null
-    const path = this.home.place?.(share) ?? null
+    const path = this.parent.place?.(share) ?? null
     if (path !== null) return path
     this.share = share
     if (exclusive !== true) this.owner = { name: `share ${JSON.stringify(share)}`, isAttached: true }
     return null
   }
 
-  private greet(hello: Hello): boolean {
-    if (this.greeted || typeof hello !== 'object' || hello === null) return false
+  private onHello(hello: Hello): boolean {
+    if (this.helloReceived || typeof hello !== 'object' || hello === null) return false
     let side: MappedNodeSide | null = null
     let movesTo: string | null
     try {
@@ -295,40 +296,40 @@ export class IpcAgent implements ChannelUser, StreamAgent {
           'ERR_PROTOCOL',
           `the node speaks version ${PROTOCOL_VERSION} of the port's protocol`,
         )
-      this.home.judge(this, hello)
-      movesTo = this.takeShare(hello)
-      if (hello.mapped === true && movesTo === null) side = this.home.map(this)
+      this.parent.judge(this, hello)
+      movesTo = this.assignShare(hello)
+      if (hello.mapped === true && movesTo === null) side = this.parent.map(this)
     } catch (error) {
       this.sendText(0, REFUSED, 0, errorSummary(error))
       this.end('closed')
       return true
     }
-    this.greeted = true
-    const { name, version: nodeVersion } = this.home
+    this.helloReceived = true
+    const { name, version: nodeVersion } = this.parent
     this.sendText(0, WELCOME, 0, {
       version: PROTOCOL_VERSION,
       name,
       nodeVersion,
       pid: process.pid,
       settings: CONNECTION_SETTINGS,
-      controls: [...congestionControlsOf(this.home.runtime).keys()],
-      controlOptions: [...congestionControlsOf(this.home.runtime).values()].map(
+      controls: [...congestionControlsOf(this.parent.runtime).keys()],
+      controlOptions: [...congestionControlsOf(this.parent.runtime).values()].map(
         ({ options = {} }) => options,
       ),
-      mapped: side?.text ?? null,
-      findsNames: this.home.findName !== undefined,
-      rpcTransport: rpcTransports.get(this.home.runtime),
+      mapped: side?.layout ?? null,
+      findsNames: this.parent.findName !== undefined,
+      rpcTransport: rpcTransports.get(this.parent.runtime),
       ...this.callers.news(),
       ...(movesTo === null ? {} : { movesTo }),
     })
-    if (side !== null && this.channel !== null) this.home.upgrade(this, side)
+    if (side !== null && this.channel !== null) this.parent.upgrade(this, side)
     else side?.close()
     return true
   }
 
   drained(): void {
-    if (this.isUnheard) {
-      this.isUnheard = false
+    if (this.isReplyBlocked) {
+      this.isReplyBlocked = false
       this.applyPause()
     }
     const list = [...this.waiting]
@@ -336,21 +337,21 @@ export class IpcAgent implements ChannelUser, StreamAgent {
     for (const stream of list) stream.drained()
   }
 
-  down(why: ChannelEnd): void {
-    this.end(why)
+  down(reason: ChannelEnd): void {
+    this.end(reason)
   }
 
   // ---- the end
 
-  end(why: ChannelEnd | 'closed'): void {
+  end(reason: ChannelEnd | 'closed'): void {
     const { channel } = this
     if (channel === null) return
     this.channel = null
     channel.close()
-    this.departure = why !== 'gone' ? 'ended' : channel.isCut ? 'cut' : 'died'
+    this.departure = reason !== 'gone' ? 'ended' : channel.isCut ? 'cut' : 'died'
     for (const stream of [...this.streams.values()]) stream.abandon()
     this.waiting.clear()
-    this.home.gone(this, why)
+    this.parent.gone(this, reason)
   }
 }
 

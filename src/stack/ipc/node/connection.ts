@@ -5,7 +5,7 @@
  */
 
 import { StackError } from '../../base/errors.ts'
-import { errorSummary } from '../../base/sent-error.ts'
+import { errorSummary } from '../../base/serialized-error.ts'
 import type { TcpConnection } from '../../socket/tcp/connection.ts'
 import { freemsg } from '../../streams/mblk/alloc.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
@@ -18,7 +18,6 @@ import { CreditGranter } from '../credit.ts'
 import { SEAL_REQUEST, sealForProgram } from '../node-trust.ts'
 import {
   ABORT,
-  ANSWER,
   BODY_BYTES_MAX,
   BROKEN,
   CLOSE,
@@ -28,18 +27,19 @@ import {
   costOf,
   DATA,
   END,
+  ERROR_REPLY,
   FIRST_CREDIT_BYTES,
-  OVER,
-  REFUSAL,
+  REPLY,
   REQUEST,
   SET,
   SHUTDOWN,
+  STREAM_CLOSED,
   TROUBLE,
   takeText,
   URGENT,
   URGENT_DATA,
 } from '../protocol.ts'
-import { ANY_MEMORY, bodyCost, Cutter } from '../send-data.ts'
+import { ANY_MEMORY, BodySplitter, bodyCost } from '../send-data.ts'
 import { isNodeRefusal } from './refused-settings.ts'
 import type { IpcStream, StreamAgent } from './stream.ts'
 
@@ -47,7 +47,7 @@ import type { IpcStream, StreamAgent } from './stream.ts'
 const IN_FLIGHT_MAX = CREDIT_BYTES + costOf(BODY_BYTES_MAX)
 
 /** One cutter serves all: each message is sent before the next is cut. */
-const cutter = new Cutter(ANY_MEMORY)
+const splitter = new BodySplitter(ANY_MEMORY)
 
 interface Request {
   readonly command: string
@@ -61,17 +61,17 @@ export class IpcConnection implements IpcStream {
   /** Remaining credit for data sent to the client. */
   private credit = FIRST_CREDIT_BYTES
   /** Cost of the client's data that TCP has not accepted yet. */
-  private underWay = 0
+  private inFlight = 0
   private readonly granter: CreditGranter
   /** Bytes that went to the client. */
   private sent = 0
   /** Data that waits for room in TCP, interleaved in order with SHUTDOWN, URGENT_DATA and CLOSE markers. */
   private readonly waiting: (Mblk | number)[] = []
   /** The client has closed the connection and gets no more frames. */
-  private left = false
+  private isClientClosed = false
   /** The client has shut down its sending side. */
-  private ended = false
-  private over = false
+  private isWriteShutdown = false
+  private isClosed = false
   private hasReportedBroken = false
 
   constructor(agent: StreamAgent, id: number, connection: TcpConnection) {
@@ -79,20 +79,20 @@ export class IpcConnection implements IpcStream {
     this.id = id
     this.connection = connection
     this.granter = new CreditGranter(agent.credits)
-    connection.onConnect = () => this.say(CONNECTED, 0)
-    connection.onEnd = () => this.say(END, 0)
-    connection.onWritable = () => this.work()
-    connection.onUrgent = () => this.say(URGENT, (this.sent + connection.urgentAhead) | 0)
-    connection.onTrouble = (_error, code) => this.say(TROUBLE, code)
+    connection.onConnect = () => this.sendFrame(CONNECTED, 0)
+    connection.onEnd = () => this.sendFrame(END, 0)
+    connection.onWritable = () => this.drainQueue()
+    connection.onUrgent = () => this.sendFrame(URGENT, (this.sent + connection.urgentAhead) | 0)
+    connection.onTrouble = (_error, code) => this.sendFrame(TROUBLE, code)
     connection.onClosed = (reason, error) => {
-      this.say(OVER, 0, { reason, error: error === null ? null : errorSummary(error) })
+      this.sendFrame(STREAM_CLOSED, 0, { reason, error: error === null ? null : errorSummary(error) })
       this.end()
     }
     connection.onReadable = () => this.pump()
   }
 
-  private say(kind: number, detail: number, text?: unknown): void {
-    if (this.left) return
+  private sendFrame(kind: number, detail: number, text?: unknown): void {
+    if (this.isClientClosed) return
     if (text === undefined) this.agent.send(this.id, kind, detail, null)
     else this.agent.sendText(this.id, kind, detail, text)
   }
@@ -102,33 +102,33 @@ export class IpcConnection implements IpcStream {
   /** Sends the stream's queued data to the client, as credit and the channel allow. */
   private pump(): void {
     const { connection, agent } = this
-    while (this.credit > 0 && !this.left && !this.over) {
+    while (this.credit > 0 && !this.isClientClosed && !this.isClosed) {
       if (connection.stream.topNow.first === null || agent.isFull(this)) return
       const mp = connection.getmsg()
       if (mp === null) return
       this.sent = (this.sent + messageBytes(mp)) | 0
-      if (!this.send(mp)) return this.giveUp()
+      if (!this.send(mp)) return this.abortOnLoss()
     }
   }
 
   /** @param mp - consumed @returns false if the message can be neither split nor sent */
   private send(mp: Mblk): boolean {
-    for (let rest: Mblk | null = mp; rest !== null; rest = cutter.rest) {
-      if (cutter.cut(rest) === 'no-view') {
-        freemsg(cutter.rest!)
+    for (let rest: Mblk | null = mp; rest !== null; rest = splitter.rest) {
+      if (splitter.splitOff(rest) === 'no-view') {
+        freemsg(splitter.rest!)
         return false
       }
-      this.credit -= bodyCost(cutter.body!)
-      this.agent.send(this.id, DATA, 0, cutter.body)
+      this.credit -= bodyCost(splitter.body!)
+      this.agent.send(this.id, DATA, 0, splitter.body)
     }
     return true
   }
 
   /** Aborts the connection, because a byte stream must not lose data. */
-  private giveUp(): void {
+  private abortOnLoss(): void {
     this.agent.count('no-views')
     const error = errorSummary(new StackError('ERR_NO_BUFFERS', 'too many views of blocks are alive'))
-    this.say(OVER, 0, { reason: 'aborted', error })
+    this.sendFrame(STREAM_CLOSED, 0, { reason: 'aborted', error })
     this.abort()
   }
 
@@ -151,11 +151,11 @@ export class IpcConnection implements IpcStream {
       case URGENT_DATA:
       case CLOSE:
         // RFC 2525 §2.17: the client did not read all that it was sent.
-        if (kind === CLOSE && detail === 1) this.losesData()
-        this.inPlace(kind)
+        if (kind === CLOSE && detail === 1) this.markDataLost()
+        this.queueMarker(kind)
         return true
       case ABORT:
-        this.left = true
+        this.isClientClosed = true
         this.abort()
         return true
       case SET:
@@ -170,7 +170,7 @@ export class IpcConnection implements IpcStream {
   }
 
   /** Marks the connection to be reset after its remaining data is sent. */
-  private losesData(): void {
+  private markDataLost(): void {
     const end = this.connection.stream.driverState as ConnectionEnd
     end.losesData = true
   }
@@ -179,26 +179,26 @@ export class IpcConnection implements IpcStream {
    * Queues a marker after the data. Drops a marker repeated without data in between, since credit does not limit
    * markers.
    */
-  private inPlace(kind: number): void {
+  private queueMarker(kind: number): void {
     const { waiting } = this
     const last = waiting[waiting.length - 1]
-    if (this.left) return
-    if (kind === CLOSE) this.left = true
-    if (kind === SHUTDOWN) this.ended = true
+    if (this.isClientClosed) return
+    if (kind === CLOSE) this.isClientClosed = true
+    if (kind === SHUTDOWN) this.isWriteShutdown = true
     const isNew = typeof last !== 'number' || (last === URGENT_DATA && kind === SHUTDOWN)
-    if (waiting.length === 0) this.obey(kind)
+    if (waiting.length === 0) this.handleCommand(kind)
     else if (isNew || kind === CLOSE) waiting.push(kind)
   }
 
   private data(mp: Mblk): boolean {
     const cost = costOf(messageBytes(mp))
-    this.underWay += cost
-    if (this.underWay > IN_FLIGHT_MAX || this.left) {
+    this.inFlight += cost
+    if (this.inFlight > IN_FLIGHT_MAX || this.isClientClosed) {
       freemsg(mp)
       return false
     }
     mp.type = M_DATA
-    if (this.waiting.length === 0 && this.put(mp)) this.took(cost)
+    if (this.waiting.length === 0 && this.put(mp)) this.onConsumed(cost)
     else {
       this.waiting.push(mp)
       this.agent.holds(cost)
@@ -224,34 +224,34 @@ export class IpcConnection implements IpcStream {
     const { reason, error } = this.connection.stream.driverState as ConnectionEnd
     if (error === null || this.hasReportedBroken) return
     this.hasReportedBroken = true
-    this.say(BROKEN, 0, { reason, error: errorSummary(error) })
+    this.sendFrame(BROKEN, 0, { reason, error: errorSummary(error) })
   }
 
-  private took(cost: number): void {
-    this.underWay -= cost
-    if (this.left || this.over) return
-    const given = this.granter.took(cost, true)
-    if (given > 0) this.say(CREDIT, given)
+  private onConsumed(cost: number): void {
+    this.inFlight -= cost
+    if (this.isClientClosed || this.isClosed) return
+    const given = this.granter.consume(cost, true)
+    if (given > 0) this.sendFrame(CREDIT, given)
   }
 
   /** Passes queued data and commands to TCP once it has room. */
-  private work(): void {
+  private drainQueue(): void {
     while (this.waiting.length > 0) {
       const next = this.waiting[0]!
-      if (typeof next === 'number') this.obey(next)
+      if (typeof next === 'number') this.handleCommand(next)
       else {
         const cost = costOf(messageBytes(next))
         if (!this.put(next)) return
         this.agent.holds(-cost)
-        this.took(cost)
+        this.onConsumed(cost)
       }
       this.waiting.shift()
     }
   }
 
-  private obey(kind: number): void {
+  private handleCommand(kind: number): void {
     const { connection } = this
-    if (this.over) return
+    if (this.isClosed) return
     if (kind === CLOSE) {
       connection.close()
       this.end()
@@ -278,20 +278,20 @@ export class IpcConnection implements IpcStream {
     } catch (error) {
       // Our client validates the settings with the same code, but cannot know what a user's code refuses.
       if (!isNodeRefusal(error, settings)) return
-      this.say(OVER, 0, { reason: 'aborted', error: errorSummary(error as StackError) })
+      this.sendFrame(STREAM_CLOSED, 0, { reason: 'aborted', error: errorSummary(error as StackError) })
       this.abort()
     }
   }
 
   private request(number: number, request: Request): void {
     const { command, argument } = request ?? {}
-    const answered =
+    const pending =
       command === SEAL_REQUEST
         ? sealForProgram(this.connection, argument)
         : this.connection.stream.ioctl(typeof command === 'string' ? command : '', argument)
-    answered.then(
-      answer => this.say(ANSWER, number, answer),
-      error => this.say(REFUSAL, number, errorSummary(error)),
+    pending.then(
+      result => this.sendFrame(REPLY, number, result),
+      error => this.sendFrame(ERROR_REPLY, number, errorSummary(error)),
     )
   }
 
@@ -303,16 +303,19 @@ export class IpcConnection implements IpcStream {
    * unless the client had already shut it down or closed it.
    */
   abandon(): void {
-    if (this.over) return
+    if (this.isClosed) return
     const { departure } = this.agent
     // Both directions are full. The peer may be blocked writing and never read, so it would miss a reset queued after
     // the data.
-    if (!this.ended && !this.left && this.waiting.length > 0 && this.credit <= 0) return this.abort()
-    if (!this.ended && !(departure === 'died' && this.granter.leavesSome(this.underWay))) this.losesData()
-    if (this.ended || departure !== 'ended') this.inPlace(CLOSE)
-    if (this.over) return
-    if (this.left && this.waiting.length > 0 && this.agent.home.linger(this, this.waitingCost)) return
-    this.left = true
+    if (!this.isWriteShutdown && !this.isClientClosed && this.waiting.length > 0 && this.credit <= 0)
+      return this.abort()
+    if (!this.isWriteShutdown && !(departure === 'died' && this.granter.senderHasCredit(this.inFlight)))
+      this.markDataLost()
+    if (this.isWriteShutdown || departure !== 'ended') this.queueMarker(CLOSE)
+    if (this.isClosed) return
+    if (this.isClientClosed && this.waiting.length > 0 && this.agent.parent.linger(this, this.waitingCost))
+      return
+    this.isClientClosed = true
     this.abort()
   }
 
@@ -324,14 +327,14 @@ export class IpcConnection implements IpcStream {
 
   /** Aborts the connection immediately with a reset. */
   abort(): void {
-    if (this.over) return
+    if (this.isClosed) return
     this.connection.abort()
     this.end()
   }
 
   private end(): void {
-    if (this.over) return
-    this.over = true
+    if (this.isClosed) return
+    this.isClosed = true
     for (const each of this.waiting) {
       if (typeof each === 'number') continue
       this.agent.holds(-costOf(messageBytes(each)))
@@ -340,7 +343,7 @@ export class IpcConnection implements IpcStream {
     this.waiting.length = 0
     this.granter.close()
     this.agent.forget(this.id, this)
-    this.agent.home.lingered(this)
+    this.agent.parent.onLingerEnd(this)
     this.connection.close()
   }
 }

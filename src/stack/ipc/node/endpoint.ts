@@ -4,27 +4,27 @@
  */
 
 import { StackError } from '../../base/errors.ts'
-import { errorSummary } from '../../base/sent-error.ts'
+import { errorSummary } from '../../base/serialized-error.ts'
 import type { UdpEndpoint } from '../../socket/endpoint.ts'
 import { freemsg } from '../../streams/mblk/alloc.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
 import { messageBytes } from '../../streams/mblk/message.ts'
 import { putnext } from '../../streams/putnext.ts'
 import { UD_DONT_FRAGMENT } from '../../transport/unitdata.ts'
-import { cleanRequest, isDatagram, ownUnitdata, strip } from '../datagram-body.ts'
+import { isDatagram, sanitizeRequest, strip, toUnsharedUnitdata } from '../datagram-body.ts'
 import {
   ABORT,
-  ANSWER,
   CLOSE,
   CREDIT,
   costOf,
   DATAGRAM,
   DATAGRAM_CREDIT_BYTES,
   DATAGRAM_CREDIT_STEP_BYTES,
+  ERROR_REPLY,
   NAMES,
-  OVER,
-  REFUSAL,
+  REPLY,
   REQUEST,
+  STREAM_CLOSED,
   takeText,
 } from '../protocol.ts'
 import type { IpcStream, StreamAgent } from './stream.ts'
@@ -47,19 +47,19 @@ export class IpcEndpoint implements IpcStream {
    * Cost of the client's datagrams that UDP has not accepted yet, or whose acceptance is not yet reported to the
    * client.
    */
-  private underWay = 0
-  private taken = 0
+  private inFlight = 0
+  private consumed = 0
   private readonly waiting: Mblk[] = []
   /** Whether the client has been sent the endpoint's local address. */
-  private named: boolean
-  private over = false
+  private hasSentNames: boolean
+  private isClosed = false
 
   constructor(agent: StreamAgent, id: number, endpoint: UdpEndpoint) {
     this.agent = agent
     this.id = id
     this.endpoint = endpoint
-    this.named = endpoint.names.local !== null
-    endpoint.onWritable = () => this.work()
+    this.hasSentNames = endpoint.names.local !== null
+    endpoint.onWritable = () => this.drainQueue()
     endpoint.stream.onDown = () => this.down()
     endpoint.stream.onReadable = () => this.pump()
   }
@@ -68,7 +68,7 @@ export class IpcEndpoint implements IpcStream {
 
   private pump(): void {
     const { endpoint, agent, id } = this
-    while (this.credit > 0 && !this.over) {
+    while (this.credit > 0 && !this.isClosed) {
       if (endpoint.stream.top.first === null || agent.isFull(this)) return
       const mp = endpoint.getmsg()
       if (mp === null) return
@@ -84,9 +84,9 @@ export class IpcEndpoint implements IpcStream {
 
   /** Called when the stream fails or the stack is removed. */
   private down(): void {
-    if (this.over) return
+    if (this.isClosed) return
     const error = this.endpoint.stream.poll().error ?? new StackError('ERR_HANGUP', 'the stack is gone')
-    this.agent.sendText(this.id, OVER, 0, { error: errorSummary(error) })
+    this.agent.sendText(this.id, STREAM_CLOSED, 0, { error: errorSummary(error) })
     this.end()
   }
 
@@ -115,15 +115,15 @@ export class IpcEndpoint implements IpcStream {
 
   private data(mp: Mblk): boolean {
     const cost = costOf(messageBytes(mp))
-    this.underWay += cost
-    if (!isDatagram(mp) || this.underWay > IN_FLIGHT_MAX) {
+    this.inFlight += cost
+    if (!isDatagram(mp) || this.inFlight > IN_FLIGHT_MAX) {
       freemsg(mp)
       return false
     }
-    const request = ownUnitdata(this.endpoint.stream.runtime.arena, mp)
+    const request = toUnsharedUnitdata(this.endpoint.stream.runtime.arena, mp)
     if (request === null) this.agent.count('no-buffers')
-    else cleanRequest(request, UD_DONT_FRAGMENT)
-    if (request === null || (this.waiting.length === 0 && this.put(request))) this.took(cost)
+    else sanitizeRequest(request, UD_DONT_FRAGMENT)
+    if (request === null || (this.waiting.length === 0 && this.put(request))) this.onConsumed(cost)
     else {
       this.waiting.push(request)
       this.agent.holds(cost)
@@ -138,49 +138,49 @@ export class IpcEndpoint implements IpcStream {
     } catch {
       // The endpoint is down: the client was notified, or will be.
     }
-    if (!this.named) this.reportNames()
+    if (!this.hasSentNames) this.reportNames()
     return true
   }
 
-  private took(cost: number): void {
-    this.underWay -= cost
-    this.taken += cost
-    if (this.taken < DATAGRAM_CREDIT_STEP_BYTES || this.over) return
-    this.agent.send(this.id, CREDIT, this.taken, null)
-    this.taken = 0
+  private onConsumed(cost: number): void {
+    this.inFlight -= cost
+    this.consumed += cost
+    if (this.consumed < DATAGRAM_CREDIT_STEP_BYTES || this.isClosed) return
+    this.agent.send(this.id, CREDIT, this.consumed, null)
+    this.consumed = 0
   }
 
   /** Passes queued datagrams to UDP once it has room. */
-  private work(): void {
+  private drainQueue(): void {
     while (this.waiting.length > 0) {
       const next = this.waiting[0]!
       const cost = costOf(messageBytes(next))
       if (!this.put(next)) return
       this.waiting.shift()
       this.agent.holds(-cost)
-      this.took(cost)
+      this.onConsumed(cost)
     }
   }
 
   private request(number: number, request: Request): void {
     const { command, argument } = request ?? {}
     this.endpoint.stream.ioctl(typeof command === 'string' ? command : '', argument).then(
-      answer => {
-        if (this.over) return
+      result => {
+        if (this.isClosed) return
         // Deliver errors for earlier datagrams before the reply to this request.
         this.pump()
         this.reportNames()
-        this.agent.sendText(this.id, ANSWER, number, answer)
+        this.agent.sendText(this.id, REPLY, number, result)
       },
       error => {
-        if (!this.over) this.agent.sendText(this.id, REFUSAL, number, errorSummary(error))
+        if (!this.isClosed) this.agent.sendText(this.id, ERROR_REPLY, number, errorSummary(error))
       },
     )
   }
 
   private reportNames(): void {
     const { names } = this.endpoint
-    this.named = names.local !== null
+    this.hasSentNames = names.local !== null
     this.agent.sendText(this.id, NAMES, 0, names)
   }
 
@@ -191,8 +191,8 @@ export class IpcEndpoint implements IpcStream {
   }
 
   private end(): void {
-    if (this.over) return
-    this.over = true
+    if (this.isClosed) return
+    this.isClosed = true
     const { stream } = this.endpoint
     for (const mp of this.waiting) {
       this.agent.holds(-costOf(messageBytes(mp)))

@@ -1,10 +1,10 @@
 /** A listener whose program is in another process. It accepts connections ahead of the program, up to a limit. */
 
-import { errorSummary } from '../../base/sent-error.ts'
+import { errorSummary } from '../../base/serialized-error.ts'
 import type { TcpConnection } from '../../socket/tcp/connection.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
 import type { ConnectionSettings } from '../../transport/settings.ts'
-import { ABORT, ACCEPT_AHEAD, ACCEPTED, CLOSE, INCOMING, OVER, SET, takeText } from '../protocol.ts'
+import { ABORT, ACCEPT_AHEAD, ACCEPTED, CLOSE, INCOMING, SET, STREAM_CLOSED, takeText } from '../protocol.ts'
 import { IpcConnection } from './connection.ts'
 import { isNodeRefusal } from './refused-settings.ts'
 import type { ListenerMember, SharedListener } from './shared-listener.ts'
@@ -16,7 +16,7 @@ export class IpcListener implements IpcStream, ListenerMember {
   private readonly shared: SharedListener
   private readonly accepts: boolean
   /** Number of connections that may still be sent to the program before it must accept one. */
-  private ahead = ACCEPT_AHEAD
+  private acceptCredit = ACCEPT_AHEAD
 
   /** @param accepts - false to keep the listener open without receiving connections */
   constructor(agent: StreamAgent, id: number, shared: SharedListener, accepts: boolean) {
@@ -28,7 +28,7 @@ export class IpcListener implements IpcStream, ListenerMember {
   }
 
   get hasRoom(): boolean {
-    return this.accepts && this.ahead > 0 && this.agent.hasRoom
+    return this.accepts && this.acceptCredit > 0 && this.agent.hasRoom
   }
 
   pump(): void {
@@ -37,7 +37,7 @@ export class IpcListener implements IpcStream, ListenerMember {
 
   take(connection: TcpConnection): void {
     const { agent } = this
-    this.ahead--
+    this.acceptCredit--
     const id = agent.number()
     const { local, remote, settings } = connection
     // Announce the connection before any of its data.
@@ -51,7 +51,7 @@ export class IpcListener implements IpcStream, ListenerMember {
   }
 
   down(error: Error): void {
-    this.agent.sendText(this.id, OVER, 0, { reason: 'aborted', error: errorSummary(error) })
+    this.agent.sendText(this.id, STREAM_CLOSED, 0, { reason: 'aborted', error: errorSummary(error) })
     this.end()
   }
 
@@ -68,8 +68,8 @@ export class IpcListener implements IpcStream, ListenerMember {
         }
         return true
       case ACCEPTED:
-        if (detail <= 0 || this.ahead + detail > ACCEPT_AHEAD) return false
-        this.ahead += detail
+        if (detail <= 0 || this.acceptCredit + detail > ACCEPT_AHEAD) return false
+        this.acceptCredit += detail
         this.pump()
         return true
       case CLOSE:

@@ -11,23 +11,23 @@
  *   disconnected (`ended-overrun`).
  */
 
-import { ASKED, declareCounters, plainCounters, TALLY } from '../../base/counter-classes.ts'
+import { declareCounters, plainCounters, REQUESTED, TALLY } from '../../base/counter-classes.ts'
 import type { Counters } from '../../base/counters.ts'
 import { StackError } from '../../base/errors.ts'
 import { errnoName } from '../../host/host-error.ts'
 import { type Shim, shimHint, tryShim } from '../../host/shim.ts'
-import { closeToOthers, makeSocketFile, removeSocketFile } from '../../host/socket-file.ts'
+import { makeSocketFile, removeSocketFile, restrictToOwner } from '../../host/socket-file.ts'
 import type { Runtime } from '../../streams/runtime.ts'
 import type { Stream } from '../../streams/stream.ts'
 import type { Channel, ChannelEnd } from '../channel.ts'
-import { openChannelStream, seat } from '../channel-stream.ts'
+import { openChannelStream, setStreamService } from '../channel-stream.ts'
 import { MappedChannel } from '../mapped-channel.ts'
 import { MappedNodeSide } from '../mapped-node.ts'
 import { SocketChannel } from '../socket-channel.ts'
-import { type AgentHome, IpcAgent } from './agent.ts'
-import { BACKLOG, IpcDoor } from './door.ts'
+import { BACKLOG, IpcAcceptor } from './acceptor.ts'
+import { type AgentOwner, IpcAgent } from './agent.ts'
 import { SharedListeners } from './shared-listener.ts'
-import type { Lingering } from './stream.ts'
+import type { LingeringConnection } from './stream.ts'
 
 const CLIENTS_MAX = 256
 const STREAMS_MAX = 4_096
@@ -42,17 +42,17 @@ const IDLE_POLLS = 25
 
 const COUNTERS = declareCounters({
   accepted: TALLY,
-  'refused-user': ASKED,
-  'refused-clients': ASKED,
-  'refused-hello': ASKED,
-  'refused-memory': ASKED,
-  'refused-descriptors': ASKED,
+  'refused-user': REQUESTED,
+  'refused-clients': REQUESTED,
+  'refused-hello': REQUESTED,
+  'refused-memory': REQUESTED,
+  'refused-descriptors': REQUESTED,
   'ended-closed': TALLY,
   'ended-gone': TALLY,
-  'ended-malformed': ASKED,
-  'ended-overrun': ASKED,
-  'lingers-refused': ASKED,
-  'lingers-ended': ASKED,
+  'ended-malformed': REQUESTED,
+  'ended-overrun': REQUESTED,
+  'lingers-refused': REQUESTED,
+  'lingers-ended': REQUESTED,
 })
 
 export interface IpcPortOptions {
@@ -66,7 +66,7 @@ export interface IpcPortOptions {
 }
 
 /** Spreads the instances of a program over the processors of a node. */
-export interface SharePlaces {
+export interface InstancePlacement {
   /** @returns the path of another processor's port for a new instance; null for this one */
   place(share: string): string | null
   /** An instance on this processor has gone. */
@@ -86,9 +86,9 @@ export interface IpcNode {
   /** Called while the loop polls for packets. Each returns whether other work has arrived. */
   readonly pollers: Set<() => boolean>
   /** Resolves names for programs. Without it they can use only addresses. */
-  readonly findName?: AgentHome['findName']
+  readonly findName?: AgentOwner['findName']
   /** Only a node with several processors has it. */
-  readonly shares?: SharePlaces | undefined
+  readonly shares?: InstancePlacement | undefined
 }
 
 interface Client {
@@ -100,7 +100,7 @@ interface Client {
   poll: (() => boolean) | null
 }
 
-export class IpcPort implements AgentHome {
+export class IpcPort implements AgentOwner {
   readonly path: string
   readonly counters: Counters<(typeof COUNTERS.names)[number]> = plainCounters(COUNTERS)
   readonly runtime: Runtime
@@ -108,7 +108,7 @@ export class IpcPort implements AgentHome {
   readonly version: string
   readonly streamsMax: number
   readonly listeners: SharedListeners = new SharedListeners()
-  readonly findName: AgentHome['findName']
+  readonly findName: AgentOwner['findName']
   private readonly clientsMax: number
   private readonly shim: Shim
   private readonly arenaId: number
@@ -116,15 +116,15 @@ export class IpcPort implements AgentHome {
   /** Descriptor of the arena's memory; null if it is not shared. */
   private readonly memory: number | null
   private readonly stream: Stream
-  private readonly door: IpcDoor
+  private readonly acceptor: IpcAcceptor
   private readonly clients = new Map<IpcAgent, Client>()
   /** Lingering connections, oldest first. */
-  private readonly lingering = new Map<Lingering, { readonly cost: number; ticks: number }>()
+  private readonly lingering = new Map<LingeringConnection, { readonly cost: number; ticks: number }>()
   private lingeringCost = 0
   private lingerTimer: NodeJS.Timeout | null = null
-  private isShut = false
-  /** Total frames received from all clients at the last {@link listenOn} call. */
-  private framesHeard = -1
+  private hasStoppedAccepting = false
+  /** Total frames received from all clients at the last {@link pollDrain} call. */
+  private framesReceived = -1
   private idlePolls = 0
   private closed = false
 
@@ -141,14 +141,18 @@ export class IpcPort implements AgentHome {
     this.clientsMax = options.clients ?? CLIENTS_MAX
     this.streamsMax = options.connections ?? STREAMS_MAX
     const context = { runtime: node.runtime, shim, arenaId: node.arenaId }
-    this.door = new IpcDoor(
+    this.acceptor = new IpcAcceptor(
       context,
       fd,
-      visitor => this.take(visitor),
+      visitor => this.onAccept(visitor),
       () => this.counters['refused-descriptors']++,
     )
     this.stream = openChannelStream(node.runtime, 'ipc').stream
-    seat(this.stream, { serve: () => {}, counters: this.counters, describe: () => this.describe() })
+    setStreamService(this.stream, {
+      serve: () => {},
+      counters: this.counters,
+      describe: () => this.describe(),
+    })
   }
 
   /**
@@ -169,13 +173,13 @@ export class IpcPort implements AgentHome {
       )
     const fd = await makeSocketFile(path, () => shim.unixListen(path, BACKLOG))
     if (fd < 0) throw new StackError('ERR_ACCESS', `cannot listen on ${path} (${errnoName(-fd)})`)
-    closeToOthers(path)
+    restrictToOwner(path)
     return new IpcPort(node, shim, fd, options)
   }
 
   // ---- clients
 
-  private take(fd: number): void {
+  private onAccept(fd: number): void {
     const peer = new Int32Array(2)
     const own = process.geteuid?.() ?? -1
     const known = this.shim.unixPeer(fd, peer) === 0
@@ -195,17 +199,17 @@ export class IpcPort implements AgentHome {
       return
     }
     agent.channel = bell
-    this.seat(stream, agent, bell)
+    this.bindService(stream, agent, bell)
     const late = setTimeout(() => {
-      if (!agent.isGreeted) agent.end('malformed')
+      if (!agent.hasHello) agent.end('malformed')
     }, HELLO_MS)
     late.unref()
     this.clients.set(agent, { agent, stream, bell, late, poll: null })
     this.counters.accepted++
   }
 
-  private seat(stream: Stream, agent: IpcAgent, channel: Channel): void {
-    seat(stream, {
+  private bindService(stream: Stream, agent: IpcAgent, channel: Channel): void {
+    setStreamService(stream, {
       serve: () => channel.serve(),
       counters: channel.counters,
       describe: () => ({ pid: agent.pid, streams: agent.streamCount, waitingBytes: channel.waitingBytes }),
@@ -248,35 +252,39 @@ export class IpcPort implements AgentHome {
     const context = { words: runtime.arena.words, now: () => shim.now(), run: () => this.node.run() }
     const q = client.stream.bottom.other
     const channel = new MappedChannel(context, client.bell, q, side.makeRings(), side, agent)
-    side.onReturn = () => channel.returns()
+    side.onReturn = () => channel.scheduleReturns()
     agent.channel = channel
     client.poll = () => channel.poll()
     this.node.pollers.add(client.poll)
-    this.seat(client.stream, agent, channel)
+    this.bindService(client.stream, agent, channel)
   }
 
-  gone(agent: IpcAgent, why: ChannelEnd | 'closed'): void {
+  gone(agent: IpcAgent, reason: ChannelEnd | 'closed'): void {
     const client = this.clients.get(agent)
     if (client === undefined) return
     this.clients.delete(agent)
     clearTimeout(client.late)
     if (agent.share !== null) this.node.shares?.ended(agent.share)
     if (client.poll !== null) this.node.pollers.delete(client.poll)
-    this.counters[`ended-${why}`]++
-    if (why === 'malformed' || why === 'overrun')
-      this.runtime.event('warn', 'ipc.client-ended', `the client of process ${agent.pid} was ended: ${why}`)
+    this.counters[`ended-${reason}`]++
+    if (reason === 'malformed' || reason === 'overrun')
+      this.runtime.event(
+        'warn',
+        'ipc.client-ended',
+        `the client of process ${agent.pid} was ended: ${reason}`,
+      )
     // Close the client's stream later, because this call may come from inside that stream.
     setImmediate(() => client.stream.close())
   }
 
-  linger(connection: Lingering, cost: number): boolean {
+  linger(connection: LingeringConnection, cost: number): boolean {
     if (this.closed || this.lingeringCost + cost > LINGER_COST_MAX || this.runtime.arena.isLow) {
       this.counters['lingers-refused']++
       return false
     }
     this.lingering.set(connection, { cost, ticks: 0 })
     this.lingeringCost += cost
-    this.lingerTimer ??= setInterval(() => this.hurryLingering(), LINGER_TICK_MS).unref()
+    this.lingerTimer ??= setInterval(() => this.reapLingering(), LINGER_TICK_MS).unref()
     return true
   }
 
@@ -284,7 +292,7 @@ export class IpcPort implements AgentHome {
    * Aborts lingering connections that take too long, or whose memory is needed. Lingering is only a courtesy to the
    * peer.
    */
-  private hurryLingering(): void {
+  private reapLingering(): void {
     let isLow = this.runtime.arena.isLow
     for (const [connection, each] of [...this.lingering]) {
       if (++each.ticks <= LINGER_TICKS && !isLow) continue
@@ -294,7 +302,7 @@ export class IpcPort implements AgentHome {
     }
   }
 
-  lingered(connection: Lingering): void {
+  onLingerEnd(connection: LingeringConnection): void {
     const each = this.lingering.get(connection)
     if (each === undefined) return
     this.lingering.delete(connection)
@@ -316,30 +324,30 @@ export class IpcPort implements AgentHome {
    * @returns the work left: programs' unsent data, data they have not read, and the remaining time to wait for frames
    * in flight
    */
-  listenOn(): number {
+  pollDrain(): number {
     let left = this.lingeringCost
     let frames = 0
     for (const { channel } of this.clients.keys()) {
       left += channel?.waitingBytes ?? 0
       frames += channel?.counters['frames-in'] ?? 0
     }
-    if (frames !== this.framesHeard) this.idlePolls = 0
-    this.framesHeard = frames
+    if (frames !== this.framesReceived) this.idlePolls = 0
+    this.framesReceived = frames
     return left + (this.clients.size === 0 ? 0 : Math.max(0, IDLE_POLLS - this.idlePolls++))
   }
 
   /** Stops accepting programs and removes the socket file. */
-  shut(): void {
-    if (this.isShut) return
-    this.isShut = true
+  stopAccepting(): void {
+    if (this.hasStoppedAccepting) return
+    this.hasStoppedAccepting = true
     removeSocketFile(this.path)
-    this.door.close()
+    this.acceptor.close()
   }
 
   /** Ends every client. */
   close(): void {
     if (this.closed) return
-    this.shut()
+    this.stopAccepting()
     this.closed = true
     for (const agent of [...this.clients.keys()]) agent.end('closed')
     for (const connection of [...this.lingering.keys()]) connection.abort()

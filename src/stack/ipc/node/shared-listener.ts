@@ -18,7 +18,7 @@ export interface ListenerMember {
 }
 
 /** A port that a program keeps without accepting on it. */
-interface KeptPort {
+interface ReservedPort {
   readonly local: SocketName
   release(): void
 }
@@ -29,7 +29,7 @@ export class SharedListener {
   private readonly members: ListenerMember[] = []
   private readonly onClose: () => void
   /** Index of the member that is asked first for the next connection. */
-  private turn = 0
+  private nextIndex = 0
 
   constructor(listener: TcpListener, onClose: () => void) {
     this.listener = listener
@@ -56,7 +56,7 @@ export class SharedListener {
   distribute(): void {
     const { members } = this
     for (let full = 0; full < members.length;) {
-      const at = (this.turn + full) % members.length
+      const at = (this.nextIndex + full) % members.length
       if (!members[at]!.hasRoom) {
         full++
         continue
@@ -69,7 +69,7 @@ export class SharedListener {
         continue
       }
       if (connection === null) return
-      this.turn = at + 1
+      this.nextIndex = at + 1
       full = 0
       members[at]!.take(connection)
     }
@@ -103,7 +103,7 @@ export class SharedListeners {
    * @returns null if the node has one processor, or the owner joins a listener of this one
    * @throws StackError as `TcpListener.open`
    */
-  hold(runtime: Runtime, options: PortListenOptions, owner: PortOwner): KeptPort | null {
+  hold(runtime: Runtime, options: PortListenOptions, owner: PortOwner): ReservedPort | null {
     const claims = portClaimsOf(runtime)
     if (claims === null || (owner.joins && this.byName.has(keyOf(options)))) return null
     // A listener checks the options, and chooses the port.
@@ -126,7 +126,7 @@ export class SharedListeners {
 }
 
 /** @param options - with `onlyBinds` @throws StackError as `TcpListener.open` */
-export function bindPort(runtime: Runtime, options: PortListenOptions, owner: PortOwner): KeptPort {
+export function bindPort(runtime: Runtime, options: PortListenOptions, owner: PortOwner): ReservedPort {
   const listener = listen(runtime, options, owner)
   return { local: listener.local, release: () => listener.close() }
 }

@@ -1,6 +1,6 @@
 /** Interfaces between a client's streams in the node and that client's agent. */
 import type { Mblk } from '../../streams/mblk/mblk.ts'
-import type { CallerTeller } from '../callers.ts'
+import type { CallerReporter } from '../callers.ts'
 import type { CreditBudget } from '../credit.ts'
 
 /** A stream that a client has in the node. */
@@ -17,21 +17,21 @@ export interface IpcStream {
 }
 
 /** A connection that its client closed gracefully and that still has unsent data. */
-export interface Lingering {
+export interface LingeringConnection {
   abort(): void
 }
 
 /** Keeps the connections of departed clients until they finish. */
-export interface LingerHome {
+export interface LingerOwner {
   /** @returns false if there is no room, in which case the connection must be reset */
-  linger(connection: Lingering, cost: number): boolean
+  linger(connection: LingeringConnection, cost: number): boolean
   /** Called when the connection has ended. Does nothing if it was not lingering. */
-  lingered(connection: Lingering): void
+  onLingerEnd(connection: LingeringConnection): void
 }
 
 /** An agent, as its streams see it. */
 export interface StreamAgent {
-  readonly home: LingerHome
+  readonly parent: LingerOwner
   /**
    * How the client left: `died` on its own, `cut` in the middle of a frame, or `ended` by this node. Null while it is
    * attached.
@@ -39,7 +39,7 @@ export interface StreamAgent {
   readonly departure: 'died' | 'cut' | 'ended' | null
   /** The credit budget shared by the client's connections. */
   readonly credits: CreditBudget
-  readonly callers: CallerTeller
+  readonly callers: CallerReporter
   /** Whether the client may have one more stream. */
   readonly hasRoom: boolean
   /** Allocates a number for a stream that the node opens. */

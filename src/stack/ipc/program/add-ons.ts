@@ -28,7 +28,7 @@ export function warnOfAddOns(): void {
     if (OWN_SHIM.test(basename(file))) return
     // An add-on may leave its sockets to a library that it loads.
     const added = [...loadedLibraries()].filter(each => !before.has(each))
-    if (added.some(each => importsOf(each).some(name => SOCKET_CALLS.has(name))))
+    if (added.some(each => importedSymbols(each).some(name => SOCKET_CALLS.has(name))))
       warn(`the native add-on ${file} can open sockets by itself. These are the kernel's, not the node's`)
   }
 }
@@ -42,7 +42,7 @@ function loadedLibraries(): ReadonlySet<string> {
 }
 
 /** @returns the symbols that a library imports; empty if it cannot be read */
-function importsOf(path: string): readonly string[] {
+function importedSymbols(path: string): readonly string[] {
   let file: number | null = null
   try {
     file = openSync(path, 'r')
@@ -61,7 +61,7 @@ function readImports(file: number): readonly string[] {
   }
   const split = (table: Buffer, size: number): Buffer[] =>
     Array.from({ length: Math.floor(table.length / size) }, (_, i) => table.subarray(i * size))
-  const contentOf = (section: Buffer): Buffer =>
+  const readSection = (section: Buffer): Buffer =>
     read(section.readBigUInt64LE(SECTION.at), Number(section.readBigUInt64LE(SECTION.size)))
 
   const header = read(0n, HEADER.bytes)
@@ -70,8 +70,8 @@ function readImports(file: number): readonly string[] {
   const sections = split(read(header.readBigUInt64LE(HEADER.sectionsAt), size), SECTION.bytes)
   const symbols = sections.find(section => section.readUInt32LE(SECTION.type) === SHT_DYNSYM)
   if (symbols === undefined) return []
-  const names = contentOf(sections[symbols.readUInt32LE(SECTION.link)]!)
-  return split(contentOf(symbols), SYMBOL.bytes)
+  const names = readSection(sections[symbols.readUInt32LE(SECTION.link)]!)
+  return split(readSection(symbols), SYMBOL.bytes)
     .filter(symbol => symbol.readUInt16LE(SYMBOL.section) === 0)
     .map(symbol => names.toString('latin1', symbol.readUInt32LE(0), names.indexOf(0, symbol.readUInt32LE(0))))
 }

@@ -78,7 +78,7 @@ function ranksOf({ address, source }: AddressCandidate): readonly number[] {
 /** Sorts destinations. Ties keep their order (rule 10). */
 export function sortDestinations<T extends AddressCandidate>(destinations: readonly T[]): T[] {
   return destinations.toSorted((a, b) => {
-    const others = ranksOf(b)
-    return ranksOf(a).reduce((order, rank, rule) => order || others[rule]! - rank, 0)
+    const otherRanks = ranksOf(b)
+    return ranksOf(a).reduce((order, rank, rule) => order || otherRanks[rule]! - rank, 0)
   })
 }

@@ -37,7 +37,7 @@ export function onChildProcess(onChild: (child: ChildProcess) => void): void {
     const env = complete(Object.fromEntries(options.envPairs.map(splitPair)))
     options.envPairs = Object.entries(env).map(([name, value]) => `${name}=${value}`)
     const advice =
-      hasWarned || !env['PUTNEXT_PORT'] || !Array.isArray(options.args) ? null : adviceOn(options.args)
+      hasWarned || !env['PUTNEXT_PORT'] || !Array.isArray(options.args) ? null : commandWarning(options.args)
     if (advice !== null) warn(advice)
     hasWarned ||= advice !== null
     return env['PUTNEXT_PORT'] === own['PUTNEXT_PORT']
@@ -71,7 +71,7 @@ export function onChildProcess(onChild: (child: ChildProcess) => void): void {
   syncBuiltinESMExports()
 }
 
-const adviceOn = (words: readonly string[]): string | null =>
+const commandWarning = (words: readonly string[]): string | null =>
   hasPermissionModel(words) ? PERMISSION_REFUSAL : dropsPreload(words)
 
 const isOnNode = (env: Environment): boolean =>

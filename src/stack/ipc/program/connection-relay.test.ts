@@ -3,9 +3,9 @@ import { once } from 'node:events'
 import { type AddressInfo, connect, createServer, Socket } from 'node:net'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { until } from '../../../../test/support/until.ts'
-import { missing, titled } from '../../host/testing/requirements.ts'
+import { missing, titleWithSkipReason } from '../../host/testing/requirements.ts'
 import { ConnectionRelay } from './connection-relay.ts'
-import type { News } from './messages.ts'
+import type { RelayNotice } from './messages.ts'
 
 async function joined() {
   const server = createServer({ allowHalfOpen: true })
@@ -17,10 +17,10 @@ async function joined() {
   })
   const [[far]] = await Promise.all([once(server, 'connection'), once(peer, 'connect')])
   server.close()
-  const news: News[] = []
+  const news: RelayNotice[] = []
   const relay = new ConnectionRelay(one => void news.push(one))
   relay.accept(1, far)
-  const { id, fd } = news.splice(0).at(-1) as Extract<News, { kind: 'accepted' }>
+  const { id, fd } = news.splice(0).at(-1) as Extract<RelayNotice, { kind: 'accepted' }>
   const program = new Socket({ fd, readable: true, writable: true, allowHalfOpen: true })
   onTestFinished(() => {
     relay.close(id)
@@ -40,7 +40,7 @@ async function rest(socket: Socket): Promise<string> {
 
 const reason = missing('shim')
 
-describe.skipIf(reason !== '')(titled("ipc/program: a program's connection", reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason("ipc/program: a program's connection", reason), () => {
   it.each(['peer', 'program'])('passes data, and the end of the %s by itself', async first => {
     const { peer, program } = await joined()
     const [one, other] = first === 'peer' ? [peer, program] : [program, peer]

@@ -4,15 +4,15 @@
  */
 import kernelNet from 'node:net'
 import { setImmediate as nextTurn } from 'node:timers/promises'
-import { askDoor, asTcp, doorPath, isThisHost } from '../../host/host-door.ts'
 import { orThrow } from '../../host/host-error.ts'
+import { asTcp, hostProxyPath, isThisHost, queryHostProxy } from '../../host/host-proxy.ts'
 import { loadShim } from '../../host/shim.ts'
 import { onOrderlyEnd } from '../../socket/missed-reset.ts'
 import { Socket } from '../../socket/net/socket.ts'
 import type { IpcClient } from '../interface.ts'
-import { codeOf, errnoError, post } from './answers.ts'
 import type { AddressAndPort, Connect } from './messages.ts'
-import { NearEnd } from './near-end.ts'
+import { RelayEnd } from './relay-end.ts'
+import { codeOf, errnoError, post } from './replies.ts'
 
 const HALF_OPEN = { allowHalfOpen: true }
 
@@ -23,9 +23,9 @@ export class ConnectionRelay {
    * Near ends of failed connections. They stay open until the program has received the error, or it would see a clean
    * close.
    */
-  private readonly failed = new Map<number, NearEnd>()
+  private readonly failed = new Map<number, RelayEnd>()
   /** Connections whose program end was passed to another process. */
-  private readonly given = new WeakSet<kernelNet.Socket>()
+  private readonly transferred = new WeakSet<kernelNet.Socket>()
   /** Id of the last accepted connection. Accepted ids count down; ids of outgoing connections count up. */
   private lastAccepted = 0
   /** Each connection's position in the order of announcements to the program, from 0. */
@@ -44,7 +44,7 @@ export class ConnectionRelay {
   connect(client: IpcClient | null, order: Connect): void {
     const { id, to } = order
     if (client === null) return this.post({ kind: 'broken', id, code: 'ENETDOWN' })
-    this.reach(client, order).then(
+    this.dial(client, order).then(
       socket => {
         const fd = this.join(id, socket)
         this.post({ kind: 'connected', id, fd, local: localOf(socket), remote: remoteOf(socket, to) })
@@ -56,7 +56,7 @@ export class ConnectionRelay {
     )
   }
 
-  private async reach(client: IpcClient, order: Connect): Promise<kernelNet.Socket> {
+  private async dial(client: IpcClient, order: Connect): Promise<kernelNet.Socket> {
     const onNode = (where: Connect): Promise<kernelNet.Socket> =>
       this.open(new Socket(client, HALF_OPEN), where)
     try {
@@ -65,7 +65,7 @@ export class ConnectionRelay {
       if (codeOf(refusal as Error) !== 'ECONNREFUSED' || !isThisHost(order.to.address)) throw refusal
       // Fall back to the kernel's loopback, where a non-Node helper such as a browser or database may listen.
       const helper = await this.open(new kernelNet.Socket(HALF_OPEN), order).catch(() =>
-        this.throughDoor(order),
+        this.connectViaProxy(order),
       )
       if (helper === null) throw refusal
       // `localhost` has two addresses. Try the other one on the node too, so that a server on the node always wins over
@@ -81,13 +81,13 @@ export class ConnectionRelay {
   }
 
   /** Connects to the machine's loopback, if the kernel's is that of a closed network. */
-  private async throughDoor({ id, to }: Connect): Promise<kernelNet.Socket | null> {
-    const path = doorPath()
+  private async connectViaProxy({ id, to }: Connect): Promise<kernelNet.Socket | null> {
+    const path = hostProxyPath()
     if (path === undefined || !this.all.has(id)) return null
     const socket = new kernelNet.Socket(HALF_OPEN)
     this.all.set(id, socket)
-    const answer = await askDoor(socket, path, { kind: 'connect', to }).catch(() => null)
-    if (answer?.local !== undefined) return asTcp(socket, answer.local)
+    const response = await queryHostProxy(socket, path, { kind: 'connect', to }).catch(() => null)
+    if (response?.local !== undefined) return asTcp(socket, response.local)
     socket.destroy()
     return null
   }
@@ -114,10 +114,10 @@ export class ConnectionRelay {
   private join(id: number, socket: kernelNet.Socket): number {
     const ends = new Int32Array(2)
     orThrow(this.shim.unixPair(ends), 'making a connection within this process')
-    const own = new NearEnd(ends[0]!)
+    const own = new RelayEnd(ends[0]!)
     this.announced.set(socket, this.announcedCount++)
     socket.on('error', error => {
-      if (this.given.has(socket)) return void own.destroy()
+      if (this.transferred.has(socket)) return void own.destroy()
       this.failed.set(id, own)
       this.post({ kind: 'broken', id, code: codeOf(error), isConnection: true })
     })
@@ -126,7 +126,7 @@ export class ConnectionRelay {
     own.on('error', () => {
       // Both directions are full, so the peer may be blocked writing and never read.
       if (socket.writableNeedDrain && socket.readableLength > 0) return void socket.resetAndDestroy()
-      for (const part of own.rest) socket.write(part)
+      for (const part of own.unread) socket.write(part)
       socket.destroySoon()
     })
     own.on('close', () => {
@@ -149,7 +149,7 @@ export class ConnectionRelay {
   give(id: number): void {
     const socket = this.all.get(id)
     if (socket === undefined) return
-    this.given.add(socket)
+    this.transferred.add(socket)
     socket.setNoDelay(true)
   }
 
@@ -176,7 +176,7 @@ export class ConnectionRelay {
   async finish(taken: number): Promise<void> {
     const known = [...this.all.values()].filter(socket => (this.announced.get(socket) ?? taken) < taken)
     const open = known.filter(
-      socket => !socket.writableFinished && !socket.destroyed && !this.given.has(socket),
+      socket => !socket.writableFinished && !socket.destroyed && !this.transferred.has(socket),
     )
     await Promise.all(
       open.map(socket => new Promise(resolve => socket.once('finish', resolve).once('close', resolve))),

@@ -4,12 +4,11 @@ import type { SocketOptions } from '../../socket/dgram/types.ts'
 import { DatagramSocket } from '../../socket/index.ts'
 import { BARRIER_REQUEST, DROPPED_REQUEST } from '../../transport/datagram-end.ts'
 import type { IpcClient } from '../interface.ts'
-import { codeOf, errnoError, nodeDown, post, postDatagram } from './answers.ts'
 import {
   type AddressAndPort,
+  type ConnectedNames,
   type DatagramState,
   GROUP_OPTIONS,
-  type JoinedNames,
   QUEUED,
   QUEUED_MAX,
   queuedCost,
@@ -22,16 +21,17 @@ import {
   type UdpOption,
   UNSENT,
 } from './messages.ts'
+import { codeOf, errnoError, nodeDownError, post, postDatagram } from './replies.ts'
 import { scratchAllocator } from './scratch.ts'
 import { SendBacklog } from './send-backlog.ts'
 
 /** Calls that wait for a reply from the node. All others complete synchronously. */
-const ANSWERED_BY_NODE: ReadonlySet<UdpOption> = new Set([...GROUP_OPTIONS, 'setMulticastInterface'])
+const ASYNC_OPTIONS: ReadonlySet<UdpOption> = new Set([...GROUP_OPTIONS, 'setMulticastInterface'])
 
 const scratch = scratchAllocator()
 
 class ProgramSocket extends DatagramSocket {
-  private onAnswer: (error: Error | null) => void = () => {}
+  private onReply: (error: Error | null) => void = () => {}
   readonly backlog: SendBacklog
   private readonly queue: Int32Array
   /** Number of received datagrams that were dropped, and that the node has not been told of. */
@@ -56,34 +56,34 @@ class ProgramSocket extends DatagramSocket {
   }
 
   /** Whether datagrams that the program has sent are still in this thread. */
-  get isBehind(): boolean {
+  get hasBacklog(): boolean {
     return this.isOpen && (!this.backlog.isEmpty || this.stream.bottom.other.first !== null)
   }
 
   /** Resolves when the node has the datagrams sent so far. */
   async flush(): Promise<void> {
-    await this.backlog.passed()
+    await this.backlog.flushed()
     // The socket itself reports a broken stream.
-    if (this.isBehind) await this.stream.ioctl(BARRIER_REQUEST).catch(() => {})
+    if (this.hasBacklog) await this.stream.ioctl(BARRIER_REQUEST).catch(() => {})
   }
 
   /** Applies a setting. Resolves when the node has confirmed it. */
   change({ name, args }: Setting): Promise<void> {
     return new Promise((resolve, reject) => {
-      this.onAnswer = error => (error === null ? resolve() : reject(error))
+      this.onReply = error => (error === null ? resolve() : reject(error))
       ;(this as unknown as Record<UdpOption, (...args: unknown[]) => void>)[name](...args)
-      if (!ANSWERED_BY_NODE.has(name)) resolve()
+      if (!ASYNC_OPTIONS.has(name)) resolve()
     })
   }
 
-  join(to: AddressAndPort): Promise<void> {
+  connectTo(to: AddressAndPort): Promise<void> {
     return new Promise((resolve, reject) => {
       this.connect(to.port, to.address, (error?: Error) => (error ? reject(error) : resolve()))
     })
   }
 
   /** @throws the node's refusal */
-  async passChecked(order: Send): Promise<void> {
+  async sendChecked(order: Send): Promise<void> {
     const error = await new Promise<Error | null>(resolve => this.backlog.send(order, resolve))
     if (error !== null) throw errnoError(codeOf(error))
   }
@@ -106,13 +106,13 @@ class ProgramSocket extends DatagramSocket {
     return scratch(bytes)
   }
 
-  protected override answeredLate(error: Error | null): void {
-    this.onAnswer(error)
+  protected override onLateReply(error: Error | null): void {
+    this.onReply(error)
   }
 }
 
 /** One socket of the program. */
-interface Bound {
+interface BoundSocket {
   state: DatagramState
   /** The socket on the node. Null while the node is down. */
   socket: ProgramSocket | null
@@ -121,7 +121,7 @@ interface Bound {
 }
 
 export class DatagramRelay {
-  private readonly all = new Map<number, Bound>()
+  private readonly all = new Map<number, BoundSocket>()
   /** The sockets that the program has closed, and that stay open until their datagrams have left: the port of each. */
   private readonly closing = new Map<Promise<void>, number>()
 
@@ -135,7 +135,7 @@ export class DatagramRelay {
 
   /** @returns the port */
   async bind(client: IpcClient, id: number, state: DatagramState, queue: Int32Array): Promise<number> {
-    const bound: Bound = { state, socket: null, queue }
+    const bound: BoundSocket = { state, socket: null, queue }
     for (const [closed, port] of [...this.closing]) if (port === state.at.port) await closed
     bound.socket = await open(client, id, bound)
     const { port } = bound.socket.address()
@@ -151,7 +151,7 @@ export class DatagramRelay {
 
   async sendChecked(order: Send): Promise<void> {
     const socket = this.socketFor(order)
-    await socket?.passChecked(order).catch(error => {
+    await socket?.sendChecked(order).catch(error => {
       if (this.socketOf(order.id) === socket) throw error
     })
   }
@@ -169,8 +169,8 @@ export class DatagramRelay {
   /** @throws ENETDOWN if the node ends while datagrams wait */
   async room(id: number): Promise<void> {
     const socket = this.socketOf(id)
-    await socket?.backlog.passed()
-    if (socket?.isOpen === false && this.all.has(id)) throw nodeDown()
+    await socket?.backlog.flushed()
+    if (socket?.isOpen === false && this.all.has(id)) throw nodeDownError()
   }
 
   /** Called when the program exits. Resolves when the node has all its datagrams. */
@@ -185,20 +185,20 @@ export class DatagramRelay {
   }
 
   /** @throws EBADF, ENETDOWN */
-  private use(id: number): [Bound, ProgramSocket] {
+  private requireSocket(id: number): [BoundSocket, ProgramSocket] {
     const bound = this.all.get(id)
     const socket = this.socketOf(id)
     if (bound === undefined) throw errnoError('EBADF')
-    if (socket === null) throw nodeDown()
+    if (socket === null) throw nodeDownError()
     return [bound, socket]
   }
 
   /** @returns the local name */
-  async join(id: number, peer: AddressAndPort | null): Promise<JoinedNames> {
+  async join(id: number, peer: AddressAndPort | null): Promise<ConnectedNames> {
     await this.socketOf(id)?.flush()
-    const [bound, socket] = this.use(id)
+    const [bound, socket] = this.requireSocket(id)
     if (peer === null) socket.disconnect()
-    else await socket.join(peer)
+    else await socket.connectTo(peer)
     bound.state = { ...bound.state, peer }
     const { address, port } = peer === null ? bound.state.at : socket.address()
     return { local: { address, port }, remote: peer && { ...peer, address: socket.remoteAddress().address } }
@@ -206,13 +206,13 @@ export class DatagramRelay {
 
   async set(id: number, setting: Setting): Promise<void> {
     await this.socketOf(id)?.flush()
-    const [bound, socket] = this.use(id)
+    const [bound, socket] = this.requireSocket(id)
     await socket.change(setting)
-    bound.state = { ...bound.state, settings: remember(bound.state.settings, setting) }
+    bound.state = { ...bound.state, settings: recordSetting(bound.state.settings, setting) }
   }
 
   async share(id: number): Promise<DatagramState> {
-    const [bound, socket] = this.use(id)
+    const [bound, socket] = this.requireSocket(id)
     await socket.share()
     bound.state = { ...bound.state, flags: bound.state.flags | UDP_REUSEADDR }
     return bound.state
@@ -223,7 +223,7 @@ export class DatagramRelay {
     this.all.delete(id)
     if (bound === undefined || bound.socket === null) return
     const { socket, state } = bound
-    if (!socket.isBehind) return socket.end()
+    if (!socket.hasBacklog) return socket.end()
     socket.removeAllListeners('message')
     const closed = socket.flush().then(() => {
       socket.end()
@@ -233,7 +233,7 @@ export class DatagramRelay {
   }
 
   /** Called when the node has ended, along with its sockets. */
-  lost(): void {
+  onNodeDown(): void {
     for (const bound of this.all.values()) bound.socket = null
   }
 
@@ -246,7 +246,7 @@ export class DatagramRelay {
   }
 }
 
-async function open(client: IpcClient, id: number, bound: Bound): Promise<ProgramSocket> {
+async function open(client: IpcClient, id: number, bound: BoundSocket): Promise<ProgramSocket> {
   const { at, family, flags, peer, settings } = bound.state
   const { queue } = bound
   const options: SocketOptions = {
@@ -272,7 +272,7 @@ async function open(client: IpcClient, id: number, bound: Bound): Promise<Progra
       socket.once('error', reject).bind(at.port, at.address, resolve),
     )
     for (const setting of settings) await socket.change(setting)
-    if (peer !== null) await socket.join(peer)
+    if (peer !== null) await socket.connectTo(peer)
     return socket
   } catch (error) {
     socket.end()
@@ -281,9 +281,9 @@ async function open(client: IpcClient, id: number, bound: Bound): Promise<Progra
 }
 
 /** Adds a setting to the list, keeping only the last value of each option and the groups that are still joined. */
-function remember(settings: readonly Setting[], setting: Setting): Setting[] {
+function recordSetting(settings: readonly Setting[], setting: Setting): Setting[] {
   const keyOf = ({ name, args }: Setting): string =>
     name.startsWith('set') ? name : name.replace('drop', 'add') + JSON.stringify(args)
-  const others = settings.filter(each => keyOf(each) !== keyOf(setting))
-  return setting.name.startsWith('drop') ? others : [...others, setting]
+  const remaining = settings.filter(each => keyOf(each) !== keyOf(setting))
+  return setting.name.startsWith('drop') ? remaining : [...remaining, setting]
 }

@@ -25,8 +25,8 @@ export function withPreload(options: unknown): string {
 export function dropsPreload(words: readonly string[]): string | null {
   if (!SHELLS_AND_ENV.test(basename(String(words[0])))) return null
   const line = words.join(' ')
-  const isKept = KEEPS_OPTIONS.test(line) || ANY_PRELOAD.test(line)
-  if (!CLEARS_OPTIONS.test(line) && (!SETS_OPTIONS.test(line) || isKept)) return null
+  const isPreserved = KEEPS_OPTIONS.test(line) || ANY_PRELOAD.test(line)
+  if (!CLEARS_OPTIONS.test(line) && (!SETS_OPTIONS.test(line) || isPreserved)) return null
   return 'a command replaces NODE_OPTIONS, so Node programs in it use the kernel\'s sockets, not the node\'s. Write NODE_OPTIONS="$NODE_OPTIONS ..." there'
 }
 

@@ -7,12 +7,12 @@ import type { EventEmitter } from 'node:events'
 import { Server, Socket } from 'node:net'
 import type { AddressAndPort } from './messages.ts'
 import { fillName, hiddenField, type NameOut, type NodeUdpHandle } from './node-handles.ts'
-import type { Ends, SharedServer, TcpPart } from './tcp.ts'
-import type { SharedSocket, UdpPart } from './udp.ts'
+import type { Ends, ProgramTcp, SharedServer } from './tcp.ts'
+import type { ProgramUdp, SharedSocket } from './udp.ts'
 
 export interface Sockets {
-  readonly tcp: TcpPart
-  readonly udp: UdpPart
+  readonly tcp: ProgramTcp
+  readonly udp: ProgramUdp
 }
 
 /** Node's internal fields of a process that has an IPC channel. */
@@ -42,7 +42,7 @@ type Message =
     }
   | { readonly cmd: 'NODE_HANDLE' | 'NODE_HANDLE_ACK' }
 
-const QUIETLY = { swallowErrors: true }
+const SWALLOW_ERRORS = { swallowErrors: true }
 /** Addresses of connections received from another process, kept so that they can be passed on. */
 const received = new WeakMap<object, Ends>()
 
@@ -76,7 +76,8 @@ function sendHandles(peer: Peer, { tcp, udp }: Sockets): void {
       const unread = bound
         .done()
         .map(({ data, from }) => ({ base64: Buffer.from(data).toString('base64'), from }))
-      if (unread.length > 0 && peer.channel) send({ cmd: 'NODE_PUTNEXT_UNREAD', unread }, null, QUIETLY)
+      if (unread.length > 0 && peer.channel)
+        send({ cmd: 'NODE_PUTNEXT_UNREAD', unread }, null, SWALLOW_ERRORS)
     }
     const type = sent === handle ? 'dgram.Native' : 'dgram.Socket'
     const envelope = { type, dgramType: (sent as { type?: string }).type, msg }
@@ -93,7 +94,7 @@ function sendHandles(peer: Peer, { tcp, udp }: Sockets): void {
     const shared = describe(message, sent as object, handle)
     if (shared === null) {
       const ends = tcp.handOver(handle) ?? received.get(handle)
-      if (ends !== undefined) send({ cmd: 'NODE_PUTNEXT_ENDS', ends }, null, QUIETLY)
+      if (ends !== undefined) send({ cmd: 'NODE_PUTNEXT_ENDS', ends }, null, SWALLOW_ERRORS)
       return send(message, sent, options, callback)
     }
     const hasRoom = send(shared, null, options, callback)
@@ -112,16 +113,16 @@ function receiveHandles(peer: Peer, { tcp, udp }: Sockets): void {
   let nextEnds: Ends | null = null
   let lastSocket: NodeUdpHandle | null = null
   /** Lets Node acknowledge the handle and wrap it in the program's object. */
-  const handOn = (envelope: Envelope, handle: object): void =>
+  const dispatchHandle = (envelope: Envelope, handle: object): void =>
     void peer.emit('internalMessage', { ...envelope, cmd: 'NODE_HANDLE' }, handle)
 
   peer.prependListener('internalMessage', (message: Message, handle?: object) => {
     switch (message.cmd) {
       case 'NODE_PUTNEXT_SERVER':
-        return handOn(message.envelope, tcp.adopt(message.server))
+        return dispatchHandle(message.envelope, tcp.adopt(message.server))
       case 'NODE_PUTNEXT_SOCKET':
         lastSocket = udp.adopt(message.socket)
-        return handOn(message.envelope, lastSocket)
+        return dispatchHandle(message.envelope, lastSocket)
       case 'NODE_PUTNEXT_UNREAD':
         return udp.receive(
           lastSocket!,

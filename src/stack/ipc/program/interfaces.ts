@@ -9,19 +9,21 @@ import type { LinkAddresses } from '../../transport/link-addresses.ts'
 import type { RelayLink } from './link.ts'
 
 export function interceptInterfaces(link: RelayLink): void {
-  os.networkInterfaces = () => interfacesOf(link.ask({ kind: 'links' }).value ?? [])
+  os.networkInterfaces = () => toNetworkInterfaces(link.ask({ kind: 'links' }).value ?? [])
   syncBuiltinESMExports()
 }
 
-export const interfacesOf = (links: readonly LinkAddresses[]): Record<string, NetworkInterfaceInfo[]> =>
+export const toNetworkInterfaces = (
+  links: readonly LinkAddresses[],
+): Record<string, NetworkInterfaceInfo[]> =>
   Object.fromEntries(
     links
       .filter(({ addresses }) => addresses.length > 0)
-      .map(each => [each.name, each.addresses.map(cidr => infoOf(each, cidr))]),
+      .map(each => [each.name, each.addresses.map(cidr => toInterfaceInfo(each, cidr))]),
   )
 
 /** Describes an address in the format of node:os. */
-function infoOf({ index, isLoopback, mac }: LinkAddresses, cidr: string): NetworkInterfaceInfo {
+function toInterfaceInfo({ index, isLoopback, mac }: LinkAddresses, cidr: string): NetworkInterfaceInfo {
   const { address: parsed, length } = parsePrefix(cidr)!
   const address = cidr.slice(0, cidr.indexOf('/'))
   const rest = { mac: mac ?? '00:00:00:00:00:00', internal: isLoopback, cidr }

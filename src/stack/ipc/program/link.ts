@@ -5,17 +5,17 @@ import { distFile } from '../../host/package-path.ts'
 import { MailReader, MailWriter, newMailMemory, soon } from './mail.ts'
 import {
   type Answer,
-  type Answers,
-  type News,
+  type RelayCommand,
   type RelayData,
-  type RelayOrder,
-  type RelayQuestion,
+  type RelayNotice,
+  type RelayQuery,
+  type RelayReplies,
   type RelayRequest,
   withOwnData,
 } from './messages.ts'
 
 /** Longest wait for an answer, in ms. The first one includes the start of the relay. */
-const ANSWER_MS = 25_000
+const REPLY_TIMEOUT_MS = 25_000
 /** Longest wait at exit for the program's writes to be sent, in ms. */
 const END_MS = 30_000
 
@@ -24,20 +24,20 @@ const RelayThread = Worker
 
 interface Relay {
   readonly worker: Worker
-  readonly mail: MailWriter<RelayOrder | RelayRequest>
+  readonly mail: MailWriter<RelayCommand | RelayRequest>
   readonly answers: MessagePort
   readonly answerCount: Int32Array
 }
 
 export class RelayLink {
   private readonly settings: Pick<RelayData, 'path' | 'control' | 'lateMs' | 'share'>
-  private readonly listeners: ((update: News) => void)[] = []
-  /** Callbacks of {@link askLater}, by the question's number. */
-  private readonly waiting = new Map<number, (answer: Answer<never>) => void>()
+  private readonly listeners: ((update: RelayNotice) => void)[] = []
+  /** Callbacks of {@link request}, by the question's number. */
+  private readonly pending = new Map<number, (answer: Answer<never>) => void>()
   private relay: Relay | null = null
   private lastId = 0
   /** Number of connections that the relay has announced. */
-  private taken = 0
+  private announcedCount = 0
   /** Number of sockets and requests that must keep the program running but have no descriptor to do so. */
   private holds = 0
 
@@ -48,10 +48,16 @@ export class RelayLink {
 
   private start(): Relay {
     if (this.relay !== null) return this.relay
-    const answerCount = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT))
+    const replyCount = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT))
     const { port1, port2 } = new MessageChannel()
-    const [orders, news] = [newMailMemory(), newMailMemory()]
-    const workerData: RelayData = { ...this.settings, answers: port2, answerCount, orders, news }
+    const [orders, notice] = [newMailMemory(), newMailMemory()]
+    const workerData: RelayData = {
+      ...this.settings,
+      answers: port2,
+      answerCount: replyCount,
+      orders,
+      news: notice,
+    }
     const worker = new RelayThread(distFile('ipc/program/relay.js'), {
       workerData,
       transferList: [port2],
@@ -61,32 +67,32 @@ export class RelayLink {
       name: 'putnext',
     })
     // Each item of a batch gets a callback of its own, so that promises settle between datagrams, as on the kernel.
-    const receive = (each: News): void => this.receiveNotice(each)
-    const reader = new MailReader<News>(
-      news,
+    const receive = (each: RelayNotice): void => this.receiveNotice(each)
+    const reader = new MailReader<RelayNotice>(
+      notice,
       each => soon(receive, each),
       (id, data, from) => soon(receive, { kind: 'datagram', id, data, from: from! }),
     )
     worker.on('message', message => reader.receive(message))
     // Unref after adding the listener, which would otherwise keep the program running.
     worker.unref()
-    this.relay = { worker, mail: new MailWriter(orders, worker), answers: port1, answerCount }
+    this.relay = { worker, mail: new MailWriter(orders, worker), answers: port1, answerCount: replyCount }
     return this.relay
   }
 
-  private receiveNotice(update: News): void {
-    if (update.kind === 'connected' || update.kind === 'accepted') this.taken++
+  private receiveNotice(update: RelayNotice): void {
+    if (update.kind === 'connected' || update.kind === 'accepted') this.announcedCount++
     if (update.kind !== 'answer') {
       for (const listener of this.listeners) listener(update)
       return
     }
-    const done = this.waiting.get(update.number)!
-    this.waiting.delete(update.number)
+    const done = this.pending.get(update.number)!
+    this.pending.delete(update.number)
     this.release()
     done(update as Answer<never>)
   }
 
-  onNotice(listener: (update: News) => void): void {
+  onNotice(listener: (update: RelayNotice) => void): void {
     this.listeners.push(listener)
   }
 
@@ -94,39 +100,36 @@ export class RelayLink {
     return ++this.lastId
   }
 
-  post(order: RelayOrder | RelayRequest): void {
+  post(order: RelayCommand | RelayRequest): void {
     const { mail } = this.start()
     if (order.kind !== 'send') mail.post(order)
     else if (!mail.write(order.id, order.data, order.to)) mail.post(withOwnData(order))
   }
 
   /** Blocks until the answer arrives, because Node expects a synchronous result. */
-  ask<Q extends RelayQuestion>(question: Q, patienceMs = ANSWER_MS): Answer<Answers[Q['kind']]> {
+  ask<Q extends RelayQuery>(query: Q, timeoutMs = REPLY_TIMEOUT_MS): Answer<RelayReplies[Q['kind']]> {
     const { answers, answerCount } = this.start()
     const number = this.newId()
-    this.post({ kind: 'question', number, question, blocks: true })
-    for (const end = performance.now() + patienceMs; ;) {
+    this.post({ kind: 'question', number, question: query, blocks: true })
+    for (const end = performance.now() + timeoutMs; ;) {
       const count = Atomics.load(answerCount, 0)
-      const answer = receiveMessageOnPort(answers)?.message
+      const reply = receiveMessageOnPort(answers)?.message
       // Skip late answers to earlier questions.
-      if (answer?.number === number) return answer
-      if (
-        answer === undefined &&
-        Atomics.wait(answerCount, 0, count, end - performance.now()) === 'timed-out'
-      )
+      if (reply?.number === number) return reply
+      if (reply === undefined && Atomics.wait(answerCount, 0, count, end - performance.now()) === 'timed-out')
         return { status: -ERRNO.ETIMEDOUT, value: null }
     }
   }
 
-  askLater<Q extends RelayQuestion>(question: Q): Promise<Answer<Answers[Q['kind']]>> {
+  request<Q extends RelayQuery>(query: Q): Promise<Answer<RelayReplies[Q['kind']]>> {
     const number = this.newId()
     this.hold()
-    this.post({ kind: 'question', number, question, blocks: false })
-    return new Promise(resolve => this.waiting.set(number, resolve))
+    this.post({ kind: 'question', number, question: query, blocks: false })
+    return new Promise(resolve => this.pending.set(number, resolve))
   }
 
   end(): void {
-    if (this.relay !== null) this.ask({ kind: 'end', taken: this.taken }, END_MS)
+    if (this.relay !== null) this.ask({ kind: 'end', taken: this.announcedCount }, END_MS)
   }
 
   hold(): void {

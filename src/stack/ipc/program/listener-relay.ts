@@ -3,9 +3,9 @@ import { OPEN_LISTENER, Server } from '../../socket/net/server.ts'
 import { TcpListener } from '../../socket/tcp/listener.ts'
 import type { TcpListenOptions } from '../../transport/tcp-options.ts'
 import type { IpcClient } from '../interface.ts'
-import { codeOf } from './answers.ts'
 import type { ConnectionRelay } from './connection-relay.ts'
 import type { AddressAndPort, Listen } from './messages.ts'
+import { codeOf } from './replies.ts'
 
 class ProgramServer extends Server {
   readonly #client: IpcClient
@@ -64,7 +64,7 @@ export class ListenerRelay {
   }
 
   /** Called when the node has ended, along with its listeners. */
-  lost(): void {
+  onNodeDown(): void {
     for (const listening of this.all.values()) listening.server = null
   }
 

@@ -28,7 +28,7 @@ const WATCH_MS = 3
 
 /** The originals, saved because a program's tests may replace the timers. */
 export const soon = setImmediate
-const later = setTimeout
+const realSetTimeout = setTimeout
 
 /** A record's words, which its data and address follow. `POSTED` counts the messages that were posted before it. */
 const RECORD_BYTES = 0
@@ -67,7 +67,7 @@ class MailEnd {
 
 export class MailWriter<T> extends MailEnd {
   private readonly port: { postMessage(message: Posted<T>): void }
-  private owesWakeUp = false
+  private isWakeUpPending = false
 
   constructor(memory: SharedArrayBuffer, port: { postMessage(message: Posted<T>): void }) {
     super(memory)
@@ -75,8 +75,8 @@ export class MailWriter<T> extends MailEnd {
   }
 
   private readonly wakeReader = (): void => {
-    if (!this.owesWakeUp) return
-    this.owesWakeUp = false
+    if (!this.isWakeUpPending) return
+    this.isWakeUpPending = false
     if (Atomics.exchange(this.shared, STATE, WOKEN) !== WOKEN) this.port.postMessage(null)
   }
 
@@ -111,8 +111,8 @@ export class MailWriter<T> extends MailEnd {
     this.address = address
     Atomics.add(shared, WRITTEN, skipped + size)
     const state = Atomics.load(shared, STATE)
-    if (state === WATCHING && !this.owesWakeUp) soon(this.wakeReader)
-    this.owesWakeUp ||= state !== WOKEN
+    if (state === WATCHING && !this.isWakeUpPending) soon(this.wakeReader)
+    this.isWakeUpPending ||= state !== WOKEN
     if (state === ASLEEP) this.wakeReader()
     return true
   }
@@ -157,7 +157,7 @@ export class MailReader<T> extends MailEnd {
   private checkLater(): void {
     this.isWatching = true
     this.watchedFrom = Atomics.load(this.shared, WRITTEN)
-    later(() => this.check(), WATCH_MS).unref()
+    realSetTimeout(() => this.check(), WATCH_MS).unref()
   }
 
   /** A busy writer is left to finish its turn. A batch that is read in two halves needs two wake-ups at each later step. */

@@ -99,7 +99,7 @@ export interface NameServerPath extends AddressAndPort {
 }
 
 /** A one-way message from the program's thread. Each socket has a unique id. */
-export type RelayOrder =
+export type RelayCommand =
   | Connect
   | Send
   | { readonly kind: 'noDelay'; readonly id: number; readonly isOn: boolean }
@@ -111,7 +111,7 @@ export type RelayOrder =
   | { readonly kind: 'renewNames' }
 
 /** A request from the program's thread that gets an answer. */
-export type RelayQuestion =
+export type RelayQuery =
   | Listen
   /** Answered when the node has accepted or refused the datagram. */
   | Send
@@ -134,7 +134,7 @@ export type RelayQuestion =
   | { readonly kind: 'end'; readonly taken: number }
   | { readonly kind: 'links' | 'names' }
 
-export interface Answers {
+export interface RelayReplies {
   /** The bound port. */
   readonly listen: number
   readonly send: unknown
@@ -144,7 +144,7 @@ export interface Answers {
   readonly bind: number
   readonly set: unknown
   /** The local address. A connected socket has one even if it was bound to the wildcard. */
-  readonly join: JoinedNames
+  readonly join: ConnectedNames
   readonly share: DatagramState
   /** Null if the name servers do not answer. */
   readonly find: readonly string[] | null
@@ -158,9 +158,9 @@ export interface Answers {
 export interface RelayRequest {
   readonly kind: 'question'
   readonly number: number
-  readonly question: RelayQuestion
+  readonly question: RelayQuery
   /**
-   * If true, the program's thread blocks until the answer is in `RelayData.answers`. Otherwise it arrives as `News`.
+   * If true, the program's thread blocks until the answer is in `RelayData.answers`. Otherwise it arrives as `RelayNotice`.
    */
   readonly blocks: boolean
 }
@@ -183,7 +183,7 @@ export const NO_NAMES: LookupConfig = { hosts: {}, dns: { servers: [], search: [
 /**
  * A message from the relay. `code` is an errno name such as `ECONNREFUSED`; `fd` is the program's end of a connection.
  */
-export type News =
+export type RelayNotice =
   | {
       readonly kind: 'connected'
       readonly id: number
@@ -228,7 +228,7 @@ export interface RelayData {
 }
 
 /** The addresses of a UDP socket after `connect` or `disconnect`. The node has replaced a peer of 0.0.0.0 or ::. */
-export interface JoinedNames {
+export interface ConnectedNames {
   readonly local: AddressAndPort
   readonly remote: AddressAndPort | null
 }

@@ -18,11 +18,11 @@ const REQUESTERS_MAX = 64
 /** Lifetime of a waiting resolver socket in ms. Longer than a resolver's timeout. */
 const REQUESTER_MS = 30_000
 /** Attempts to find a port that is free for both UDP and TCP. */
-const PORT_TRIES = 16
+const PORT_ATTEMPTS = 16
 /** Offset of the flags byte in a DNS message (RFC 1035 §4.1.1). */
 const FLAGS = 2
-const IS_ANSWER = 0x80
-const IS_CUT = 0x02
+const FLAG_QR = 0x80
+const FLAG_TC = 0x02
 const HEADER_BYTES = 12
 
 export class NameRelay {
@@ -45,7 +45,7 @@ export class NameRelay {
   }
 
   private async open(server: NameServerPath): Promise<number> {
-    for (let tries = 1; ; tries++) {
+    for (let attempts = 1; ; attempts++) {
       const datagrams = kernelDgram.createSocket('udp4')
       const port = await new Promise<number>((resolve, reject) => {
         datagrams.once('error', reject).bind(0, LOOPBACK, () => resolve(datagrams.address().port))
@@ -60,7 +60,7 @@ export class NameRelay {
         return port
       }
       datagrams.close()
-      if (tries === PORT_TRIES) throw error
+      if (attempts === PORT_ATTEMPTS) throw error
     }
   }
 
@@ -77,7 +77,7 @@ export class NameRelay {
         requester.close()
       }
       const late = setTimeout(end, REQUESTER_MS)
-      requester.on('message', answer => own.send(answer, port, LOOPBACK))
+      requester.on('message', response => own.send(response, port, LOOPBACK))
       requester.on('error', end)
       if (server.localAddress !== undefined) requester.bind(0, server.localAddress)
       requester.connect(server.port, server.address)
@@ -90,13 +90,13 @@ export class NameRelay {
       return requester
     }
     own.on('error', () => {})
-    own.on('message', (question, { port }) => {
-      if (question.length < HEADER_BYTES) return
+    own.on('message', (query, { port }) => {
+      if (query.length < HEADER_BYTES) return
       // To refuse, send a truncated answer: the resolver then retries over TCP and sees the failure there.
-      const refuse = (): void => own.send(cutAnswer(question), port, LOOPBACK)
+      const refuse = (): void => own.send(truncatedResponse(query), port, LOOPBACK)
       if (this.client === null) return refuse()
       const requester = requesterAt(this.client, port)
-      const send = (): void => requester.send(question)
+      const send = (): void => requester.send(query)
       requester.once('error', refuse)
       if (isConnected(requester)) send()
       else requester.once('connect', send)
@@ -122,8 +122,8 @@ function isConnected(socket: DatagramSocket): boolean {
 }
 
 /** Builds an empty answer with the truncated flag set. */
-function cutAnswer(question: Uint8Array): Uint8Array {
-  const answer = Uint8Array.from(question)
-  answer[FLAGS]! |= IS_ANSWER | IS_CUT
-  return answer
+function truncatedResponse(query: Uint8Array): Uint8Array {
+  const response = Uint8Array.from(query)
+  response[FLAGS]! |= FLAG_QR | FLAG_TC
+  return response
 }

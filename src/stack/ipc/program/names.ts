@@ -10,8 +10,8 @@ import { createRequire } from 'node:module'
 import { isIP, Socket } from 'node:net'
 import { parseAddress } from '../../base/address/address.ts'
 import { addressesOfHost, reverseName } from '../../base/address/hosts.ts'
-import { askDoor, doorPath } from '../../host/host-door.ts'
-import { QUESTIONS_MAX } from '../name-questions.ts'
+import { hostProxyPath, queryHostProxy } from '../../host/host-proxy.ts'
+import { QUERIES_MAX } from '../name-queries.ts'
 import type { RelayLink } from './link.ts'
 import { type LookupConfig, type NameServerPath, NO_NAMES } from './messages.ts'
 import {
@@ -19,7 +19,7 @@ import {
   type Cares,
   canonicalAddress,
   type ResolverHandle,
-  type ServerWords,
+  type ServerTuple,
 } from './node-handles.ts'
 
 const DNS_PORT = 53
@@ -36,9 +36,9 @@ const ORDER_4_FIRST = 1
 const ORDER_6_FIRST = 2
 const HOSTS_FILE = '/etc/hosts'
 /** Errors from a server that does not know the name. */
-const UNKNOWN = ['ENOTFOUND', 'ENODATA']
+const NOT_FOUND_CODES = ['ENOTFOUND', 'ENODATA']
 
-type Found = readonly string[] | string
+type LookupResult = readonly string[] | string
 
 export function interceptDns(link: RelayLink): void {
   const cares = bindingOf('cares_wrap')
@@ -82,7 +82,7 @@ class NodeNames {
   }
 
   /** The first name of an address in the hosts tables. */
-  knownAt(address: string): string | undefined {
+  hostsName(address: string): string | undefined {
     const { hosts } = this.config()
     const isMatch = (each: string): boolean => canonicalAddress(each) === canonicalAddress(address)
     const own = Object.keys(hosts).find(name => hosts[name]!.some(isMatch))
@@ -91,7 +91,7 @@ class NodeNames {
 }
 
 interface Servers {
-  of(resolver: ResolverHandle): readonly ServerWords[]
+  of(resolver: ResolverHandle): readonly ServerTuple[]
   /** Prepares the resolver for a query. @returns 0, or why it must not ask */
   prepare(resolver: ResolverHandle): number
 }
@@ -112,13 +112,13 @@ function relayPorts(link: RelayLink): (server: NameServerPath) => number {
 function interceptServers(own: ResolverHandle, names: NodeNames, link: RelayLink): Servers {
   const { getServers, setServers, setLocalAddress } = own
   /** Servers that the program chose itself. */
-  const chosen = new WeakMap<ResolverHandle, readonly ServerWords[]>()
+  const customServers = new WeakMap<ResolverHandle, readonly ServerTuple[]>()
   const localAddresses = new WeakMap<ResolverHandle, readonly string[]>()
   const applied = new WeakMap<ResolverHandle, string>()
   const portTo = relayPorts(link)
 
-  const serversOf = (resolver: ResolverHandle): readonly ServerWords[] =>
-    chosen.get(resolver) ??
+  const serversOf = (resolver: ResolverHandle): readonly ServerTuple[] =>
+    customServers.get(resolver) ??
     names.config().dns.servers.map(server => [isIP(server) as 4 | 6, server, DNS_PORT])
   /** Points the resolver at the current servers. @returns 0, or why it cannot */
   const apply = (resolver: ResolverHandle): number => {
@@ -146,13 +146,13 @@ function interceptServers(own: ResolverHandle, names: NodeNames, link: RelayLink
   }
 
   Object.assign(own, {
-    setServers(this: ResolverHandle, servers: readonly ServerWords[]) {
-      const before = chosen.get(this)
-      chosen.set(this, servers)
+    setServers(this: ResolverHandle, servers: readonly ServerTuple[]) {
+      const before = customServers.get(this)
+      customServers.set(this, servers)
       if (servers.length === 0) applied.delete(this)
       const status = servers.length === 0 ? setServers.call(this, servers) : apply(this)
-      if (status !== 0 && before === undefined) chosen.delete(this)
-      else if (status !== 0) chosen.set(this, before!)
+      if (status !== 0 && before === undefined) customServers.delete(this)
+      else if (status !== 0) customServers.set(this, before!)
       return status
     },
     setLocalAddress(this: ResolverHandle, first: string, second?: string) {
@@ -163,7 +163,7 @@ function interceptServers(own: ResolverHandle, names: NodeNames, link: RelayLink
     },
     getServers(this: ResolverHandle) {
       const servers = serversOf(this)
-      if (servers.length === 0 && !chosen.has(this)) return getServers.call(this)
+      if (servers.length === 0 && !customServers.has(this)) return getServers.call(this)
       return servers.map(([, address, port]) => [address, port])
     },
   })
@@ -182,7 +182,7 @@ function interceptQueries(own: ResolverHandle, names: NodeNames, servers: Server
   for (const method of Object.getOwnPropertyNames(own).filter(each => /^query|^getHost/.test(each))) {
     const query = (own as unknown as Record<string, ResolverHandle['queryA']>)[method]!
     const family = { queryA: 4, queryAaaa: 6 }[method]
-    const ask: ResolverHandle['queryA'] = function (this: ResolverHandle, request, name) {
+    const sendQuery: ResolverHandle['queryA'] = function (this: ResolverHandle, request, name) {
       names.refresh()
       const found =
         family === undefined || servers.of(this).length === 0 ? [] : names.known(name.toLowerCase(), family)
@@ -191,11 +191,11 @@ function interceptQueries(own: ResolverHandle, names: NodeNames, servers: Server
       process.nextTick(() => request.oncomplete(null, [...found], ttls))
       return 0
     }
-    Object.assign(own, { [method]: ask })
+    Object.assign(own, { [method]: sendQuery })
   }
 }
 
-const askPointer = (cares: Cares, name: string): Promise<Found> =>
+const queryPtr = (cares: Cares, name: string): Promise<LookupResult> =>
   new Promise(resolve => {
     const request = new cares.QueryReqWrap()
     request.oncomplete = (error, found) => resolve(error === null || error === 0 ? found! : String(error))
@@ -205,16 +205,16 @@ const askPointer = (cares: Cares, name: string): Promise<Found> =>
 function interceptLookups(cares: Cares, names: NodeNames, link: RelayLink): void {
   const { getaddrinfo } = cares
 
-  let asked = 0
+  let pendingLookups = 0
   const waiting: (() => void)[] = []
 
   /** @returns addresses, or a `getaddrinfo` error code */
   const find = async (name: string, family: number): Promise<readonly string[] | number> => {
     if (names.config().dns.servers.length === 0) return EAI_NONAME
     // Further lookups wait, as they do for the threads of Node.
-    if (++asked > QUESTIONS_MAX) await new Promise<void>(resolve => waiting.push(resolve))
-    const { value } = await link.askLater({ kind: 'find', name, family: family as 0 | 4 | 6 })
-    asked--
+    if (++pendingLookups > QUERIES_MAX) await new Promise<void>(resolve => waiting.push(resolve))
+    const { value } = await link.request({ kind: 'find', name, family: family as 0 | 4 | 6 })
+    pendingLookups--
     waiting.shift()?.()
     return value === null ? EAI_AGAIN : value.length === 0 ? EAI_NONAME : value
   }
@@ -229,9 +229,9 @@ function interceptLookups(cares: Cares, names: NodeNames, link: RelayLink): void
     const isKnown = there.length > 0 || names.config().dns.servers.length > 0
     const isForUs =
       addressesOfHost(names.config().hosts, lower).length > 0 || (isKnown && lower !== 'localhost')
-    const door = doorPath()
-    if (!isKnown && door !== undefined) {
-      void askHost(door, name, family, hints).then(found =>
+    const proxyPath = hostProxyPath()
+    if (!isKnown && proxyPath !== undefined) {
+      void lookUpOnHost(proxyPath, name, family, hints).then(found =>
         process.nextTick(() =>
           typeof found === 'number'
             ? request.oncomplete(found)
@@ -247,7 +247,7 @@ function interceptLookups(cares: Cares, names: NodeNames, link: RelayLink): void
       const addresses = mapsV4 ? asV6(found, (hints & AI_ALL) !== 0) : found
       const onlyConfigured = (hints & AI_ADDRCONFIG) !== 0
       const sorted =
-        addresses.length > 1 ? (await link.askLater({ kind: 'sort', addresses, onlyConfigured })).value : null
+        addresses.length > 1 ? (await link.request({ kind: 'sort', addresses, onlyConfigured })).value : null
       process.nextTick(() => request.oncomplete(null, inOrder(sorted ?? addresses, order)))
     }
     void lookUp()
@@ -256,19 +256,21 @@ function interceptLookups(cares: Cares, names: NodeNames, link: RelayLink): void
 }
 
 /** Asks the machine's resolver from a closed network. @returns addresses, or a `getaddrinfo` error code */
-async function askHost(
-  door: string,
+async function lookUpOnHost(
+  proxyPath: string,
   name: string,
   family: number,
   hints: number,
 ): Promise<readonly string[] | number> {
   const socket = new Socket()
-  const answer = await askDoor(socket, door, { kind: 'lookup', name, family, hints }).catch(() => null)
+  const reply = await queryHostProxy(socket, proxyPath, { kind: 'lookup', name, family, hints }).catch(
+    () => null,
+  )
   socket.destroy()
-  return answer?.addresses ?? answer?.errno ?? EAI_AGAIN
+  return reply?.addresses ?? reply?.errno ?? EAI_AGAIN
 }
 
-function pointerName(address: string): string {
+function ptrName(address: string): string {
   const { words, family } = parseAddress(canonicalAddress(address.replace(/%.*/, '')))!
   return reverseName(words, family)
 }
@@ -286,13 +288,14 @@ function interceptReverseLookups(cares: Cares, names: NodeNames): void {
 
   cares.getnameinfo = (request, address, port) => {
     names.refresh()
-    const known = names.knownAt(address)
+    const known = names.hostsName(address)
     if (known === undefined && names.config().dns.servers.length === 0)
       return getnameinfo.call(cares, request, address, port)
-    const asking = known === undefined ? askPointer(cares, pointerName(address)) : [known]
-    void Promise.all([asking, serviceAt(port)]).then(([found, service]) =>
+    const lookup = known === undefined ? queryPtr(cares, ptrName(address)) : [known]
+    void Promise.all([lookup, serviceAt(port)]).then(([found, service]) =>
       process.nextTick(() => {
-        if (typeof found === 'string') request.oncomplete(UNKNOWN.includes(found) ? EAI_NONAME : EAI_AGAIN)
+        if (typeof found === 'string')
+          request.oncomplete(NOT_FOUND_CODES.includes(found) ? EAI_NONAME : EAI_AGAIN)
         else if (found.length === 0) request.oncomplete(EAI_NONAME)
         else request.oncomplete(null, found[0], service)
       }),
@@ -304,8 +307,8 @@ function interceptReverseLookups(cares: Cares, names: NodeNames): void {
 /** Loads `node:dns` late, because it captures parts of its binding on load, and we must have replaced them first. */
 function newResolver(): ResolverHandle {
   const { Resolver } = createRequire(import.meta.url)('node:dns') as typeof import('node:dns')
-  const made = new Resolver({ timeout: TIMEOUT_MS, tries: TRIES })
-  return (made as unknown as { readonly _handle: ResolverHandle })._handle
+  const resolver = new Resolver({ timeout: TIMEOUT_MS, tries: TRIES })
+  return (resolver as unknown as { readonly _handle: ResolverHandle })._handle
 }
 
 /** AI_V4MAPPED of getaddrinfo(3): includes mapped IPv4 addresses if there is no IPv6 address, or if `isAll` is set. */

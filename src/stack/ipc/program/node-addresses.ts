@@ -17,7 +17,7 @@ const DISCARD_PORT = 9
 /** Maximum addresses sorted per name. Further ones follow in their original order. */
 const SORTED_MAX = 64
 
-async function askUdp(
+async function udpIoctl(
   client: IpcClient,
   options: object,
   command: string,
@@ -32,12 +32,12 @@ async function askUdp(
 }
 
 export const nodeLinks = (client: IpcClient): Promise<readonly LinkAddresses[]> =>
-  askUdp(client, {}, 'udp.links') as Promise<readonly LinkAddresses[]>
+  udpIoctl(client, {}, 'udp.links') as Promise<readonly LinkAddresses[]>
 
 /** Finds the source address by connecting a UDP socket, as the C library does. @returns null if there is no route */
 async function sourceFor(client: IpcClient, address: string): Promise<IpAddress | null> {
   const family = address.includes(':') ? 6 : 4
-  const names = await askUdp(client, { family }, 'udp.connect', { address, port: DISCARD_PORT }).catch(
+  const names = await udpIoctl(client, { family }, 'udp.connect', { address, port: DISCARD_PORT }).catch(
     () => null,
   )
   return parseAddress((names as EndpointNames | null)?.local?.address ?? '')

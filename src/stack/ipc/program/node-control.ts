@@ -3,34 +3,39 @@ import { request } from '../../host/node-http.ts'
 import type { LookupConfig } from './messages.ts'
 
 const CONTROL_MS = 2_000
-const ANSWER_BYTES_MAX = 4 * 1024 * 1024
+const RESPONSE_BYTES_MAX = 4 * 1024 * 1024
 
 /** A node's configuration for name lookups. @returns null if the node does not report it */
-export const askNames = (control: string | null): Promise<LookupConfig | null> =>
-  ask(control, 'GET', '/names') as Promise<LookupConfig | null>
+export const fetchLookupConfig = (control: string | null): Promise<LookupConfig | null> =>
+  controlRequest(control, 'GET', '/names') as Promise<LookupConfig | null>
 
 /** Asks a node to open its port for programs at `path`, as `putnext run` does. */
 export const openPort = (control: string | null, path: string): Promise<unknown> =>
-  ask(control, 'POST', '/programs', { path })
+  controlRequest(control, 'POST', '/programs', { path })
 
 /** @returns null without an answer */
-function ask(control: string | null, method: string, path: string, body?: object): Promise<unknown> {
+function controlRequest(
+  control: string | null,
+  method: string,
+  path: string,
+  body?: object,
+): Promise<unknown> {
   if (control === null) return Promise.resolve(null)
   return new Promise(resolve => {
-    const give = (): void => resolve(null)
+    const fail = (): void => resolve(null)
     const headers = { 'content-type': 'application/json' }
     const options = { socketPath: control, method, path, headers, agent: false, timeout: CONTROL_MS }
-    const asking = request(options)
-    asking.on('error', give).on('timeout', () => asking.destroy(new Error('late')))
-    asking.on('response', response => {
+    const outgoing = request(options)
+    outgoing.on('error', fail).on('timeout', () => outgoing.destroy(new Error('late')))
+    outgoing.on('response', response => {
       let text = ''
-      response.setEncoding('utf8').on('error', give)
+      response.setEncoding('utf8').on('error', fail)
       response.on('data', part => {
         text += part
-        if (text.length > ANSWER_BYTES_MAX) response.destroy(new Error('too long'))
+        if (text.length > RESPONSE_BYTES_MAX) response.destroy(new Error('too long'))
       })
       response.on('end', () => resolve(response.statusCode === 200 ? JSON.parse(text) : null))
     })
-    asking.end(body === undefined ? undefined : JSON.stringify(body))
+    outgoing.end(body === undefined ? undefined : JSON.stringify(body))
   })
 }

@@ -71,7 +71,7 @@ export interface QueryRequest {
 }
 
 /** Family, address and port of a name server. */
-export type ServerWords = readonly [4 | 6, string, number]
+export type ServerTuple = readonly [4 | 6, string, number]
 
 /** The handle under `dns.Resolver`. */
 export interface ResolverHandle {
@@ -81,7 +81,7 @@ export interface ResolverHandle {
   /** Takes an address of each family, in any order. @throws TypeError */
   setLocalAddress(first: string, second?: string): void
   /** @returns 0, or an error code */
-  setServers(servers: readonly ServerWords[]): number
+  setServers(servers: readonly ServerTuple[]): number
   getServers(): [string, number][]
 }
 
@@ -178,11 +178,11 @@ export function replaceMethods<H extends NodeHandle>(
   methods: HandleMethods<H>,
 ): void {
   const all = prototype as unknown as typeof methods
-  for (const [name, ours] of Object.entries(methods)) {
+  for (const [name, replacement] of Object.entries(methods)) {
     const nodes = all[name]
     if (nodes === undefined) continue
     all[name] = function (...args) {
-      return (isOfKernel(this) ? nodes : ours).apply(this, args)
+      return (isOfKernel(this) ? nodes : replacement).apply(this, args)
     }
   }
 }

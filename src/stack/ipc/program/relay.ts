@@ -3,7 +3,6 @@ import { parentPort, workerData } from 'node:worker_threads'
 import type { StackError } from '../../base/errors.ts'
 import { attach } from '../client.ts'
 import type { IpcClient } from '../interface.ts'
-import { codeOf, nodeDown, post, reply } from './answers.ts'
 import { ConnectionRelay } from './connection-relay.ts'
 import { DatagramRelay } from './datagram-relay.ts'
 import { insist } from './insist.ts'
@@ -13,14 +12,15 @@ import { MailReader } from './mail.ts'
 import {
   type LookupConfig,
   NO_NAMES,
+  type RelayCommand,
   type RelayData,
-  type RelayOrder,
-  type RelayQuestion,
+  type RelayQuery,
   type RelayRequest,
 } from './messages.ts'
 import { NameRelay } from './name-relay.ts'
 import { nodeLinks, sortAddresses } from './node-addresses.ts'
-import { askNames, openPort } from './node-control.ts'
+import { fetchLookupConfig, openPort } from './node-control.ts'
+import { codeOf, nodeDownError, post, reply } from './replies.ts'
 import { scratchAllocator } from './scratch.ts'
 
 const { path, control, lateMs, share, orders } = workerData as RelayData
@@ -47,16 +47,16 @@ class Relay {
     } catch (error) {
       const { message, hint } = error as StackError
       log(`${message}: sockets get the error ENETDOWN${hint === undefined ? '' : `\nhint: ${hint}`}`)
-      void this.attachAgain(() => {})
+      void this.reattach(() => {})
     }
   }
 
   private use(client: IpcClient): void {
     this.client = this.nameRelay.client = client
-    client.onDown = () => void this.lost(client)
+    client.onDown = () => void this.onNodeDown(client)
   }
 
-  private async attachAgain(onLate: () => void): Promise<IpcClient> {
+  private async reattach(onLate: () => void): Promise<IpcClient> {
     const attempt = (): Promise<IpcClient> => openPort(control, path).then(() => attach(path, options))
     const client = (await insist(attempt, { isWanted: () => true, lateMs, onLate }))!
     this.use(client)
@@ -65,31 +65,31 @@ class Relay {
 
   /** @throws ENETDOWN while the node is down */
   private get node(): IpcClient {
-    if (this.client === null) throw nodeDown()
+    if (this.client === null) throw nodeDownError()
     return this.client
   }
 
   /**
    * Handles the node's exit. Connections fail on their own; servers and UDP sockets are rebound once the node restarts.
    */
-  private async lost(old: IpcClient): Promise<void> {
+  private async onNodeDown(old: IpcClient): Promise<void> {
     const { name } = old.node
     this.client = this.nameRelay.client = null
-    this.datagrams.lost()
-    this.listeners.lost()
-    const isNeeded = this.bound.length > 0
+    this.datagrams.onNodeDown()
+    this.listeners.onNodeDown()
+    const isNeeded = this.boundIds.length > 0
     if (isNeeded) log(`node ${name} has gone; this program listens again when the node is back`)
-    const client = await this.attachAgain(() => {
+    const client = await this.reattach(() => {
       if (isNeeded) log(`node ${name} is still away: servers and sockets get the error ENETDOWN`)
-      for (const id of this.bound) post({ kind: 'broken', id, code: 'ENETDOWN' })
+      for (const id of this.boundIds) post({ kind: 'broken', id, code: 'ENETDOWN' })
     })
     void old.close()
-    await Promise.all([this.renewNames(), ...this.bound.map(id => this.restore(client, id))])
+    await Promise.all([this.renewNames(), ...this.boundIds.map(id => this.restore(client, id))])
     if (isNeeded && this.client === client) log(`node ${name} is back, and this program listens again`)
   }
 
   /** Ids of the sockets that are bound to a port on the node. */
-  private get bound(): readonly number[] {
+  private get boundIds(): readonly number[] {
     return [...this.listeners.ids, ...this.datagrams.ids]
   }
 
@@ -107,10 +107,10 @@ class Relay {
     })
   }
 
-  obey(order: RelayOrder | RelayRequest): void {
+  handleCommand(order: RelayCommand | RelayRequest): void {
     switch (order.kind) {
       case 'question':
-        return void reply(order, this.answer(order.question))
+        return void reply(order, this.handleQuery(order.question))
       case 'connect':
         return this.connections.connect(this.client, order)
       case 'noDelay':
@@ -131,38 +131,38 @@ class Relay {
     }
   }
 
-  private async answer(question: RelayQuestion): Promise<unknown> {
-    switch (question.kind) {
+  private async handleQuery(query: RelayQuery): Promise<unknown> {
+    switch (query.kind) {
       case 'listen':
-        return this.listeners.listen(this.node, question)
+        return this.listeners.listen(this.node, query)
       case 'reset':
-        return this.connections.reset(question.id)
+        return this.connections.reset(query.id)
       case 'bind':
-        return this.datagrams.bind(this.node, question.id, question.state, question.queue)
+        return this.datagrams.bind(this.node, query.id, query.state, query.queue)
       case 'send':
-        return this.datagrams.sendChecked(question)
+        return this.datagrams.sendChecked(query)
       case 'room':
-        return this.datagrams.room(question.id)
+        return this.datagrams.room(query.id)
       case 'join':
-        return this.datagrams.join(question.id, question.to)
+        return this.datagrams.join(query.id, query.to)
       case 'set':
-        return this.datagrams.set(question.id, question.setting)
+        return this.datagrams.set(query.id, query.setting)
       case 'share':
-        return this.datagrams.share(question.id)
+        return this.datagrams.share(query.id)
       case 'find':
-        return (await this.node.findName?.(question.name, question.family)) ?? null
+        return (await this.node.findName?.(query.name, query.family)) ?? null
       case 'sort':
-        return sortAddresses(this.node, question.addresses, question.onlyConfigured)
+        return sortAddresses(this.node, query.addresses, query.onlyConfigured)
       case 'links':
         return nodeLinks(this.node)
       case 'askServer':
-        return this.nameRelay.portTo(question.server)
+        return this.nameRelay.portTo(query.server)
       case 'names':
         this.namesAt = performance.now()
-        this.names = (await askNames(control)) ?? NO_NAMES
+        this.names = (await fetchLookupConfig(control)) ?? NO_NAMES
         return this.names
       case 'end':
-        await Promise.all([this.connections.finish(question.taken), this.datagrams.finish()])
+        await Promise.all([this.connections.finish(query.taken), this.datagrams.finish()])
         return await this.client?.close()
     }
   }
@@ -170,7 +170,7 @@ class Relay {
   private async renewNames(): Promise<void> {
     if (this.names === null || performance.now() < this.namesAt + NAMES_MS) return
     this.namesAt = performance.now()
-    const names = await askNames(control)
+    const names = await fetchLookupConfig(control)
     if (names === null || JSON.stringify(names) === JSON.stringify(this.names)) return
     this.names = names
     post({ kind: 'names', names })
@@ -179,10 +179,10 @@ class Relay {
 
 const relay = new Relay()
 await relay.start()
-const mail = new MailReader<RelayOrder | RelayRequest>(
+const mail = new MailReader<RelayCommand | RelayRequest>(
   orders,
-  order => relay.obey(order),
-  (id, data, to) => relay.obey({ kind: 'send', id, data, to }),
+  order => relay.handleCommand(order),
+  (id, data, to) => relay.handleCommand({ kind: 'send', id, data, to }),
   scratchAllocator(),
 )
 // Orders sent during startup have been queued in the port.

@@ -2,11 +2,11 @@
 
 /** @returns an allocator whose result is valid until its next call */
 export function scratchAllocator(): (bytes: number) => Buffer {
-  let whole = Buffer.alloc(0)
-  let last = whole
+  let buffer = Buffer.alloc(0)
+  let last = buffer
   return bytes => {
-    if (bytes > whole.length) whole = Buffer.allocUnsafeSlow(bytes)
-    if (bytes !== last.length) last = whole.subarray(0, bytes)
+    if (bytes > buffer.length) buffer = Buffer.allocUnsafeSlow(bytes)
+    if (bytes !== last.length) last = buffer.subarray(0, bytes)
     return last
   }
 }

@@ -16,7 +16,7 @@ export class SendBacklog {
   constructor(sender: DgramSender, queue: Int32Array) {
     this.sender = sender
     this.queue = queue
-    sender.onDrained = () => this.work()
+    sender.onDrained = () => this.drain()
   }
 
   get isEmpty(): boolean {
@@ -25,29 +25,29 @@ export class SendBacklog {
 
   /** @param order - its data is borrowed */
   send(order: Send, done?: Done): void {
-    if (this.isEmpty) return this.pass(order, done)
-    const kept = { ...order, data: Buffer.from(order.data) }
-    this.steps.push(() => this.pass(kept, done))
+    if (this.isEmpty) return this.transmit(order, done)
+    const copy = { ...order, data: Buffer.from(order.data) }
+    this.steps.push(() => this.transmit(copy, done))
   }
 
   /** Resolves when the datagrams that wait now have left. */
-  async passed(): Promise<void> {
+  async flushed(): Promise<void> {
     if (!this.isEmpty) await new Promise<void>(resolve => this.steps.push(resolve))
   }
 
   /** Called when the socket has closed. The datagrams that still wait are dropped. */
   close(): void {
     this.isClosed = true
-    this.work()
+    this.drain()
   }
 
-  private pass({ data, to }: Send, done: Done | undefined): void {
+  private transmit({ data, to }: Send, done: Done | undefined): void {
     Atomics.sub(this.queue, UNSENT, queuedCost(data))
     if (this.isClosed) done?.(null)
     else this.sender.send([data], to?.address ?? null, to?.port, to?.address, done)
   }
 
-  private work(): void {
+  private drain(): void {
     while (this.next < this.steps.length && this.sender.waitingCount === 0) this.steps[this.next++]!()
     if (2 * this.next < this.steps.length) return
     this.steps = this.steps.slice(this.next)

@@ -2,7 +2,7 @@
  * The send buffer of a program's UDP socket. Each datagram goes to the relay at once, since the program may block or
  * exit next. While the buffer is full, the callbacks wait. A program that sends on regardless is blocked.
  */
-import { LeaveDeadline } from '../leaving.ts'
+import { FlushDeadline } from '../exit-flush.ts'
 import type { RelayLink } from './link.ts'
 import { warn } from './log.ts'
 import { queuedCost, REFUSED, UNSENT } from './messages.ts'
@@ -20,7 +20,7 @@ export class SendBuffer {
   private heldCount = 0
   private lastHeld: Promise<void> = Promise.resolve()
   /** The open question for room. */
-  private asked: Promise<number> | null = null
+  private spaceRequest: Promise<number> | null = null
   /** The node has stopped taking datagrams, so `send` does not block for it again. */
   private isStalled = false
   private hasWarned = false
@@ -57,17 +57,17 @@ export class SendBuffer {
   }
 
   private block(): void {
-    for (const deadline = new LeaveDeadline(); deadline.waits(this.excessBytes - AHEAD_BYTES_MAX);)
+    for (const deadline = new FlushDeadline(); deadline.shouldWait(this.excessBytes - AHEAD_BYTES_MAX);)
       Atomics.wait(this.queue, UNSENT, Atomics.load(this.queue, UNSENT), POLL_MS)
   }
 
   /** Resolves to a status when the relay has caught up. One question serves all who ask meanwhile. */
   room(): Promise<number> {
-    this.asked ??= this.link.askLater({ kind: 'room', id: this.id }).then(({ status }) => {
-      this.asked = null
+    this.spaceRequest ??= this.link.request({ kind: 'room', id: this.id }).then(({ status }) => {
+      this.spaceRequest = null
       return status
     })
-    return this.asked
+    return this.spaceRequest
   }
 
   /** Calls `done` with the status, after the callbacks that already wait. */

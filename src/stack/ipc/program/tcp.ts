@@ -7,7 +7,7 @@ import { threadId } from 'node:worker_threads'
 import { ERRNO } from '../../host/host-error.ts'
 import { uvStatus } from '../../socket/errors.ts'
 import type { RelayLink } from './link.ts'
-import type { AddressAndPort, Listen, News } from './messages.ts'
+import type { AddressAndPort, Listen, RelayNotice } from './messages.ts'
 import {
   bindingOf,
   canonicalAddress,
@@ -75,11 +75,11 @@ const UV_TCP_REUSEPORT = 2
 /** The bits of the type of service that TCP keeps for itself. */
 const ECN_BITS = 3
 
-export function interceptTcp(link: RelayLink): TcpPart {
-  const tcp = new TcpPart(link)
+export function interceptTcp(link: RelayLink): ProgramTcp {
+  const tcp = new ProgramTcp(link)
   const own: NodeTcpHandle = tcp.binding.TCP.prototype
   const { close, ref, unref } = own
-  replaceMethods(own, handle => tcp.isOfKernel(handle), {
+  replaceMethods(own, handle => tcp.isKernelHandle(handle), {
     ...addressMethods(tcp),
     setTypeOfService(value: number) {
       const state = tcp.stateOf(this)
@@ -111,7 +111,7 @@ export function interceptTcp(link: RelayLink): TcpPart {
       return 0
     },
     close(done?: () => void) {
-      tcp.forget(this)
+      tcp.remove(this)
       close.call(this, done)
     },
     ref() {
@@ -132,7 +132,7 @@ export function interceptTcp(link: RelayLink): TcpPart {
   return tcp
 }
 
-const addressMethods = (tcp: TcpPart): HandleMethods<NodeTcpHandle> => ({
+const addressMethods = (tcp: ProgramTcp): HandleMethods<NodeTcpHandle> => ({
   bind(address: string, port: number, flags = 0) {
     return tcp.bind(this, address, port, flags & ~UV_TCP_IPV6ONLY)
   },
@@ -159,7 +159,7 @@ const addressMethods = (tcp: TcpPart): HandleMethods<NodeTcpHandle> => ({
 })
 
 /** The program's TCP sockets on the node. */
-export class TcpPart {
+export class ProgramTcp {
   private readonly link: RelayLink
   readonly binding = bindingOf('tcp_wrap')
   /** Node's own methods, saved before they are replaced. */
@@ -186,7 +186,7 @@ export class TcpPart {
     return this.states.get(handle) ?? this.begin(handle)
   }
 
-  isOfKernel(handle: NodeTcpHandle): boolean {
+  isKernelHandle(handle: NodeTcpHandle): boolean {
     return !this.states.get(handle)?.remote && handle.fd >= 0
   }
 
@@ -294,7 +294,7 @@ export class TcpPart {
       this.link.post({ kind: 'close', id: reservation.id })
   }
 
-  forget(handle: NodeTcpHandle): void {
+  remove(handle: NodeTcpHandle): void {
     const state = this.states.get(handle)
     if (state === undefined || !this.handles.delete(state.id)) return
     // An established connection needs no order: the relay sees its descriptor close.
@@ -310,7 +310,7 @@ export class TcpPart {
   }
 
   /** @returns 0 or a negative errno; an unwanted descriptor is closed */
-  private take(handle: NodeTcpHandle | undefined, fd: number): number {
+  private attachFd(handle: NodeTcpHandle | undefined, fd: number): number {
     if (handle !== undefined) return this.base.open.call(handle, fd)
     const unwanted = new this.binding.TCP(this.binding.constants.SOCKET)
     this.base.open.call(unwanted, fd)
@@ -328,10 +328,10 @@ export class TcpPart {
     this.link.post({ kind: 'close', id })
   }
 
-  onNotice(update: News): void {
+  onNotice(update: RelayNotice): void {
     if (update.kind === 'connected') {
       const handle = this.handles.get(update.id)
-      const status = this.take(handle, update.fd)
+      const status = this.attachFd(handle, update.fd)
       if (handle === undefined) return
       const state = this.stateOf(handle)
       state.local = update.local
@@ -342,13 +342,13 @@ export class TcpPart {
       if (listener?.onconnection === undefined) {
         // The server was closed meanwhile. Reset the unaccepted connection, as the kernel would.
         this.link.ask({ kind: 'reset', id: update.id })
-        return void this.take(undefined, update.fd)
+        return void this.attachFd(undefined, update.fd)
       }
       const handle = new this.binding.TCP(this.binding.constants.SOCKET)
       const state = this.begin(handle, update.id)
       state.local = update.local
       state.remote = update.remote
-      listener.onconnection(this.take(handle, update.fd), handle)
+      listener.onconnection(this.attachFd(handle, update.fd), handle)
     } else if (update.kind === 'broken') {
       const handle = this.handles.get(update.id)
       const state = handle && this.stateOf(handle)

@@ -5,7 +5,7 @@
  */
 import net from 'node:net'
 import type { NodeTcpHandle } from './node-handles.ts'
-import type { TcpPart } from './tcp.ts'
+import type { ProgramTcp } from './tcp.ts'
 
 /**
  * Node calls this method for each object of a transfer list, before it detaches any. It returns the object's handles.
@@ -14,9 +14,9 @@ const TRANSFER_LIST = 'messaging_transfer_list_symbol'
 
 type Transferable = Record<symbol, (this: unknown) => readonly unknown[]>
 
-export function refuseTransfers(tcp: TcpPart): void {
+export function refuseTransfers(tcp: ProgramTcp): void {
   const isOnNode = (handle: unknown): boolean =>
-    handle instanceof tcp.binding.TCP && !tcp.isOfKernel(handle as NodeTcpHandle)
+    handle instanceof tcp.binding.TCP && !tcp.isKernelHandle(handle as NodeTcpHandle)
   const classes = net as unknown as Record<string, { readonly prototype: Transferable } | undefined>
   for (const name of ['Socket', 'Server', 'BoundSocket']) {
     const prototype = classes[name]?.prototype ?? {}
@@ -25,13 +25,13 @@ export function refuseTransfers(tcp: TcpPart): void {
     const handlesOf = prototype[key]!
     prototype[key] = function () {
       const handles = handlesOf.call(this)
-      if (handles.some(isOnNode)) throw notTransferable(name)
+      if (handles.some(isOnNode)) throw notTransferableError(name)
       return handles
     }
   }
 }
 
-function notTransferable(name: string): Error {
+function notTransferableError(name: string): Error {
   const message = `A net.${name} on a Putnext node cannot move to another thread. Listen there with reusePort`
   return Object.assign(new Error(message), { code: 'ERR_WORKER_HANDLE_NOT_TRANSFERABLE' })
 }

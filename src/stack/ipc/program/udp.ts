@@ -8,11 +8,11 @@ import {
   type DatagramState,
   type FamilyNumber,
   GROUP_OPTIONS,
-  type News,
   QUEUE_WORDS,
   QUEUED,
   QUEUED_MAX,
   queuedCost,
+  type RelayNotice,
   type Send,
   UDP_IPV6ONLY,
   UDP_OPTIONS,
@@ -86,8 +86,8 @@ const SENT = 1
 const ACCEPTED_MS = 1_000
 const ACCEPTED_MAX = 4_096
 
-export function interceptUdp(link: RelayLink): UdpPart {
-  const udp = new UdpPart(link)
+export function interceptUdp(link: RelayLink): ProgramUdp {
+  const udp = new ProgramUdp(link)
   const own = udp.UDP.prototype
   const { close, ref, unref } = own
   replaceMethods(own, handle => handle.fd >= 0, {
@@ -106,9 +106,9 @@ export function interceptUdp(link: RelayLink): UdpPart {
     disconnect() {
       return udp.join(this, null)
     },
-    send: sendUpTo(udp, UDP_PAYLOAD_MAX_V4),
-    send6: sendUpTo(udp, UDP_PAYLOAD_MAX_V6),
-    ...Object.fromEntries(UDP_OPTIONS.map(name => [name, setterOf(udp, name)])),
+    send: makeSend(udp, UDP_PAYLOAD_MAX_V4),
+    send6: makeSend(udp, UDP_PAYLOAD_MAX_V6),
+    ...Object.fromEntries(UDP_OPTIONS.map(name => [name, makeSetter(udp, name)])),
     recvStart() {
       if (udp.update(this, { isReceiving: true }).unread.length > 0) setImmediate(() => udp.deliver(this))
       return 0
@@ -147,7 +147,7 @@ export function interceptUdp(link: RelayLink): UdpPart {
   return udp
 }
 
-const sendUpTo = (udp: UdpPart, most: number) =>
+const makeSend = (udp: ProgramUdp, most: number) =>
   function (
     this: NodeUdpHandle,
     request: SendRequest,
@@ -155,17 +155,17 @@ const sendUpTo = (udp: UdpPart, most: number) =>
     _count: number,
     ...rest: unknown[]
   ) {
-    const data = list.length === 1 ? bytesOf(list[0]!) : Buffer.concat(list.map(bytesOf))
+    const data = list.length === 1 ? toBytes(list[0]!) : Buffer.concat(list.map(toBytes))
     return data.length > most ? -ERRNO.EMSGSIZE : udp.send(this, request, data, rest)
   }
 
-const setterOf = (udp: UdpPart, name: UdpOption) =>
+const makeSetter = (udp: ProgramUdp, name: UdpOption) =>
   function (this: NodeUdpHandle, ...args: (string | number)[]): number {
     return udp.set(this, name, args)
   }
 
 /** The program's UDP sockets on the node. */
-export class UdpPart {
+export class ProgramUdp {
   readonly UDP = bindingOf('udp_wrap').UDP
   private readonly link: RelayLink
   private readonly states = new WeakMap<NodeUdpHandle, State>()
@@ -195,14 +195,14 @@ export class UdpPart {
     if (--state.users === 0 && this.handles.delete(state.id)) this.link.post({ kind: 'close', id: state.id })
   }
 
-  private open(handle: NodeUdpHandle, wanted: DatagramState): number {
+  private open(handle: NodeUdpHandle, requested: DatagramState): number {
     const state = this.stateOf(handle)
     if (state.local !== null) return -ERRNO.EINVAL
     const { id, queue } = state
-    const { status, value: port } = this.link.ask({ kind: 'bind', id, state: wanted, queue })
+    const { status, value: port } = this.link.ask({ kind: 'bind', id, state: requested, queue })
     if (port === null) return status
-    state.local = { ...wanted.at, port }
-    state.remote = wanted.peer
+    state.local = { ...requested.at, port }
+    state.remote = requested.peer
     this.handles.set(id, handle)
     return 0
   }
@@ -237,7 +237,7 @@ export class UdpPart {
     if (rest.at(-1) !== true) this.link.post(order)
     else if (!isFull) return this.sendChecked(order) || length + SENT
     else {
-      sendBuffer.hold(this.sendBehind(order, sendBuffer), status => request.oncomplete?.(status, length))
+      sendBuffer.hold(this.sendWhenFull(order, sendBuffer), status => request.oncomplete?.(status, length))
       return 0
     }
     return length + SENT
@@ -245,25 +245,25 @@ export class UdpPart {
 
   /** Sends a datagram and waits for the node's result, unless the node recently accepted one to this address. */
   private sendChecked(order: Send): number {
-    return this.postIfAccepted(order) ? 0 : this.noteResult(order, this.link.ask(withOwnData(order)).status)
+    return this.postIfAccepted(order) ? 0 : this.recordResult(order, this.link.ask(withOwnData(order)).status)
   }
 
   /** Like {@link sendChecked}, for a full buffer. Resolves when the buffer has room again. */
-  private sendBehind(order: Send, buffer: SendBuffer): Promise<number> {
+  private sendWhenFull(order: Send, buffer: SendBuffer): Promise<number> {
     if (this.postIfAccepted(order)) return buffer.room()
-    return this.link.askLater(withOwnData(order)).then(({ status }) => this.noteResult(order, status))
+    return this.link.request(withOwnData(order)).then(({ status }) => this.recordResult(order, status))
   }
 
   private postIfAccepted(order: Send): boolean {
-    const isAccepted = performance.now() < (this.accepted.get(destinationOf(order)) ?? 0)
+    const isAccepted = performance.now() < (this.accepted.get(destinationKey(order)) ?? 0)
     if (isAccepted) this.link.post(order)
     return isAccepted
   }
 
   /** @returns `status` */
-  private noteResult(order: Send, status: number): number {
+  private recordResult(order: Send, status: number): number {
     if (this.accepted.size >= ACCEPTED_MAX) this.accepted.clear()
-    if (status === 0) this.accepted.set(destinationOf(order), performance.now() + ACCEPTED_MS)
+    if (status === 0) this.accepted.set(destinationKey(order), performance.now() + ACCEPTED_MS)
     return status
   }
 
@@ -317,7 +317,7 @@ export class UdpPart {
     }
   }
 
-  onNotice(update: News): void {
+  onNotice(update: RelayNotice): void {
     if (update.kind !== 'datagram' && update.kind !== 'broken') return
     const handle = this.handles.get(update.id)
     if (handle === undefined) return
@@ -370,9 +370,9 @@ export class UdpPart {
   }
 }
 
-const destinationOf = ({ id, to }: Send): string => `${id} ${to?.address}`
+const destinationKey = ({ id, to }: Send): string => `${id} ${to?.address}`
 
-const bytesOf = (view: ArrayBufferView): Uint8Array =>
+const toBytes = (view: ArrayBufferView): Uint8Array =>
   view instanceof Uint8Array ? view : new Uint8Array(view.buffer, view.byteOffset, view.byteLength)
 
 /** Fails `bufferSize` as Node's own handle does. */

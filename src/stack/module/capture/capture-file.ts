@@ -39,13 +39,13 @@ function open(path: string): number {
     return openPrivateFile(path)
   } catch (cause) {
     const { code } = cause as NodeJS.ErrnoException
-    const ours =
+    const stackCode =
       code === 'EACCES' || code === 'EPERM'
         ? 'ERR_PERMISSION'
         : code === 'ENOENT'
           ? 'ERR_NOT_FOUND'
           : 'ERR_HOST'
-    throw new StackError(ours, `cannot write the capture file ${path}: ${(cause as Error).message}`, {
+    throw new StackError(stackCode, `cannot write the capture file ${path}: ${(cause as Error).message}`, {
       cause,
     })
   }

@@ -12,16 +12,16 @@ import type { BorrowedMblk } from '../../streams/mblk/mblk.ts'
 import {
   all,
   any,
-  arpFromTo,
   type FilterDirection,
-  fromTo,
+  hasAddress,
+  hasArpAddress,
   hasLength,
   hasPort,
   hasProtocol,
   hasTag,
   hasVersion,
   isArp,
-  opposite,
+  negate,
   PROTOCOLS,
   readFilterPrefix,
   readNet,
@@ -69,7 +69,7 @@ const PIPE =
   'record more, and let tcpdump or Wireshark choose: putnext capture NODE -w - | tcpdump -r - FILTER'
 
 /** Unsupported pcap-filter(7) keywords, each with an explanation. */
-const REFUSED: Readonly<Record<string, string>> = {
+const UNSUPPORTED: Readonly<Record<string, string>> = {
   ether: PIPE,
   mpls: PIPE,
   broadcast: 'write "dst host" with the address that the subnet has for it',
@@ -91,7 +91,7 @@ interface Qualifiers {
   readonly kind: Kind
 }
 
-const bad = (message: string, hint: string = EXAMPLES): StackError =>
+const filterError = (message: string, hint: string = EXAMPLES): StackError =>
   new StackError('ERR_BAD_CONFIG', `capture: filter: ${message}`, { hint })
 
 /**
@@ -101,11 +101,11 @@ const bad = (message: string, hint: string = EXAMPLES): StackError =>
  */
 export function parseCaptureFilter(text: string, options: { readonly frames?: boolean } = {}): PacketFilter {
   const { frames = false } = options
-  const words = wordsOf(text)
+  const words = tokenize(text)
   if (words.length === 0) return () => true
-  const test = new FilterParser(words).whole()
+  const test = new FilterParser(words).parse()
   if (!frames && words.includes('vlan'))
-    throw bad(
+    throw filterError(
       '"vlan" needs Ethernet frames, and IP packets pass here',
       'capture on the trunk, as with "--at eth0", or below the module ether, as with "--at eth0/ether"',
     )
@@ -128,23 +128,24 @@ type HostLookup = (word: string, family: 4 | 6 | null) => readonly string[] | nu
  * @throws StackError `ERR_BAD_CONFIG`
  */
 export function replaceFilterHosts(text: string, lookUp: HostLookup): string {
-  const words = wordsOf(text)
+  const words = tokenize(text)
   if (words.length === 0) return text
   const parser = new FilterParser(words, lookUp)
-  parser.whole()
+  parser.parse()
   if (parser.replaced.size === 0) return text
   const result = words.map((word, at) => parser.replaced.get(at) ?? word).join(' ')
   if (isTooLong(result))
-    throw bad(`with the addresses of its names, it is ${TOO_LONG}`, 'name fewer hosts, or use "net"')
+    throw filterError(`with the addresses of its names, it is ${TOO_LONG}`, 'name fewer hosts, or use "net"')
   return result
 }
 
 const split = (text: string): string[] => text.toLowerCase().match(/[()!]|&&|\|\||[^\s()!&|]+/g) ?? []
 const isTooLong = (text: string): boolean => text.length > TEXT_MAX || split(text).length > WORDS_MAX
 
-function wordsOf(text: string): string[] {
-  if (ARITHMETIC.test(text)) throw bad('comparisons of bytes, as tcp[tcpflags], are not supported', PIPE)
-  if (isTooLong(text)) throw bad(TOO_LONG)
+function tokenize(text: string): string[] {
+  if (ARITHMETIC.test(text))
+    throw filterError('comparisons of bytes, as tcp[tcpflags], are not supported', PIPE)
+  if (isTooLong(text)) throw filterError(TOO_LONG)
   return split(text)
 }
 
@@ -168,7 +169,7 @@ class FilterParser {
     return this.joined(() => this.term())
   }
 
-  whole(): Test {
+  parse(): Test {
     const test = this.expression()
     if (this.at === this.words.length) return test
     const word = this.words[this.at]!
@@ -193,7 +194,7 @@ class FilterParser {
 
   private negated(): Test {
     const { tags } = this
-    const test = opposite(this.term())
+    const test = negate(this.term())
     this.tags = tags
     return test
   }
@@ -209,16 +210,16 @@ class FilterParser {
   private primitive(): Test {
     const word = this.words[this.at]
     if (word === undefined || OPERATORS.includes(word)) return this.fail('a test')
-    const refused = Object.hasOwn(REFUSED, word) ? REFUSED[word] : undefined
-    if (refused !== undefined) throw bad(`"${word}" is not supported`, refused)
+    const refused = Object.hasOwn(UNSUPPORTED, word) ? UNSUPPORTED[word] : undefined
+    if (refused !== undefined) throw filterError(`"${word}" is not supported`, refused)
     if (this.accept('less')) return hasLength(0, this.number(LENGTH_MAX))
     if (this.accept('greater')) return hasLength(this.number(LENGTH_MAX), Number.POSITIVE_INFINITY)
     if (this.accept('multicast')) return toMulticast(null)
     if (this.accept('vlan')) return this.vlan()
-    const family = this.one(FAMILIES)
+    const family = this.acceptOneOf(FAMILIES)
     if ((family === 'ip' || family === 'ip6') && this.accept('multicast')) return toMulticast(family)
     const side = this.side()
-    const kind = this.one(KINDS)
+    const kind = this.acceptOneOf(KINDS)
     if (family === null && side === null && kind === null) {
       if (this.last === null) return this.fail(`a test, ${EXAMPLES},`)
       return this.values(this.last)
@@ -227,7 +228,7 @@ class FilterParser {
     const next = this.words[this.at]
     if (family !== null && side === null && kind === null && (next === undefined || KEYWORDS.has(next))) {
       this.last = null
-      return ofFamily(family)
+      return familyTest(family)
     }
     // A bare protocol must be followed by an address. Anything else is a typo, as in "tcp prot 80".
     if (family !== null && side === null && kind === null && !/[\d.:(]/.test(next ?? ''))
@@ -245,7 +246,7 @@ class FilterParser {
 
   /** Parses a direction: `src`, `dst`, `src or dst`, or `src and dst`. */
   private side(): FilterDirection | null {
-    const first = this.one(['src', 'dst'])
+    const first = this.acceptOneOf(['src', 'dst'])
     if (first === null) return null
     const [operator, second] = this.words.slice(this.at, this.at + 2)
     if ((operator !== 'or' && operator !== 'and') || (second !== 'src' && second !== 'dst')) return first
@@ -254,11 +255,12 @@ class FilterParser {
   }
 
   private check({ family, side, kind }: Qualifiers): void {
-    if (kind === 'proto' && side !== 'either') throw bad('"proto" has no direction', 'remove "src" or "dst"')
+    if (kind === 'proto' && side !== 'either')
+      throw filterError('"proto" has no direction', 'remove "src" or "dst"')
     if (family === null) return
     const isPort = kind === 'port' || kind === 'portrange'
     if ((isPort ? WITH_PORTS : NETWORKS).includes(family)) return
-    throw bad(`"${family} ${kind}" is not a test`, `write "${family} and ${kind} ..."`)
+    throw filterError(`"${family} ${kind}" is not a test`, `write "${family} and ${kind} ..."`)
   }
 
   /** One value, or several in parentheses: `port (80 or 443)`. */
@@ -287,23 +289,23 @@ class FilterParser {
       const range = kind === 'port' ? readPort(word) : readPortRange(word)
       if (range === null) return null
       const test = hasPort(range, side)
-      return family === null ? test : all(ofFamily(family), test)
+      return family === null ? test : all(familyTest(family), test)
     }
     if (kind === 'proto') {
       const number = readProtocol(word)
       if (number === null) return null
-      return family === null ? hasProtocol(number) : all(ofFamily(family), hasProtocol(number))
+      return family === null ? hasProtocol(number) : all(familyTest(family), hasProtocol(number))
     }
     const mask = kind === 'net' && this.words[this.at + 1] === 'mask' ? this.words[this.at + 2] : undefined
     const prefix = kind === 'host' ? readFilterPrefix(word) : readNet(word, mask)
     if (prefix === null) return null
     const version = prefix.address.length === 4 ? 4 : 6
     if ((family === 'ip' && version === 6) || (family === 'ip6' && version === 4))
-      throw bad(`${word} is not an address of "${family}"`)
+      throw filterError(`${word} is not an address of "${family}"`)
     if (mask !== undefined) this.at += 2
     return family === 'arp' || family === 'rarp'
-      ? all(ofFamily(family), arpFromTo(prefix, side))
-      : fromTo(prefix, side)
+      ? all(familyTest(family), hasArpAddress(prefix, side))
+      : hasAddress(prefix, side)
   }
 
   private number(most: number): number {
@@ -318,7 +320,7 @@ class FilterParser {
     return true
   }
 
-  private one<T extends string>(words: readonly T[]): T | null {
+  private acceptOneOf<T extends string>(words: readonly T[]): T | null {
     const found = words.find(word => word === this.words[this.at])
     if (found === undefined) return null
     this.at++
@@ -328,7 +330,7 @@ class FilterParser {
   private fail(expected: string): never {
     const word = this.words[this.at]
     const found = word === undefined ? 'at its end' : `at "${word}" (word ${this.at + 1})`
-    throw bad(`${expected} expected ${found}`)
+    throw filterError(`${expected} expected ${found}`)
   }
 }
 
@@ -340,7 +342,7 @@ const EXPECTED: Readonly<Record<Kind, string>> = {
   proto: 'a protocol from 0 to 255, or its name',
 }
 
-function ofFamily(family: string): Test {
+function familyTest(family: string): Test {
   if (family === 'ip') return hasVersion(4)
   if (family === 'ip6') return hasVersion(6)
   const number = PROTOCOLS[family]

@@ -43,7 +43,7 @@ const NUMBERS: Readonly<Record<string, readonly [least: number, most: number, fa
 const OTHER_KEYS = ['file', 'sink', 'direction', 'filter', 'comment', 'comments', 'frames'] as const
 const COMMENT_MAX = 1_000
 
-const bad = (key: string, value: unknown, expected: string): StackError =>
+const optionError = (key: string, value: unknown, expected: string): StackError =>
   new StackError('ERR_BAD_CONFIG', `capture: ${key}: ${JSON.stringify(value)} is not ${expected}`)
 
 function number(record: Readonly<Record<string, unknown>>, key: string): number {
@@ -51,13 +51,13 @@ function number(record: Readonly<Record<string, unknown>>, key: string): number 
   const given = record[key] ?? fallback
   const value = typeof given === 'string' && /^\d+$/.test(given) ? Number(given) : given
   if (typeof value === 'number' && Number.isInteger(value) && value >= least && value <= most) return value
-  throw bad(key, given, `a whole number from ${least} to ${most}`)
+  throw optionError(key, given, `a whole number from ${least} to ${most}`)
 }
 
 function text(record: Readonly<Record<string, unknown>>, key: string): string {
   const value = record[key] ?? ''
   if (typeof value === 'string' && value.length <= COMMENT_MAX) return value
-  throw bad(key, value, `text of at most ${COMMENT_MAX} characters`)
+  throw optionError(key, value, `text of at most ${COMMENT_MAX} characters`)
 }
 
 function isSink(value: unknown): value is CaptureSink {
@@ -71,19 +71,20 @@ function isSink(value: unknown): value is CaptureSink {
  */
 export function parseCaptureOptions(value: unknown): CaptureOptions {
   if (value !== undefined && value !== null && (typeof value !== 'object' || Array.isArray(value)))
-    throw bad('options', value, 'a set of options')
+    throw optionError('options', value, 'a set of options')
   const record = (value ?? {}) as Readonly<Record<string, unknown>>
   checkKnownKeys('capture', record, [...OTHER_KEYS, ...Object.keys(NUMBERS)], 'ERR_BAD_CONFIG', 'key')
   const direction = record['direction'] ?? 'both'
   if (direction !== 'in' && direction !== 'out' && direction !== 'both')
-    throw bad('direction', direction, 'in, out or both')
+    throw optionError('direction', direction, 'in, out or both')
   const flag = (key: 'comments' | 'frames'): boolean => {
     const given = record[key] ?? false
     if (typeof given === 'boolean') return given
-    throw bad(key, given, 'true or false')
+    throw optionError(key, given, 'true or false')
   }
   const sink = record['sink'] ?? null
-  if (sink !== null && !isSink(sink)) throw bad('sink', typeof sink, 'an object with write and startedAtUs')
+  if (sink !== null && !isSink(sink))
+    throw optionError('sink', typeof sink, 'an object with write and startedAtUs')
   const filterText = text(record, 'filter')
   const followsLink = record['frames'] === undefined
   return {
@@ -96,7 +97,7 @@ export function parseCaptureOptions(value: unknown): CaptureOptions {
     bufferBytes: number(record, 'bufferBytes'),
     direction,
     filterText,
-    filter: filterOf(filterText, followsLink || flag('frames')),
+    filter: compileOptionalFilter(filterText, followsLink || flag('frames')),
     comment: text(record, 'comment'),
     frames: flag('frames'),
     followsLink,
@@ -106,10 +107,10 @@ export function parseCaptureOptions(value: unknown): CaptureOptions {
 
 /** Settles options that follow their link. @throws StackError `ERR_BAD_CONFIG` for `vlan` without frames */
 export function withFraming(options: CaptureOptions, frames: boolean): CaptureOptions {
-  return { ...options, frames, followsLink: false, filter: filterOf(options.filterText, frames) }
+  return { ...options, frames, followsLink: false, filter: compileOptionalFilter(options.filterText, frames) }
 }
 
-const filterOf = (text: string, frames: boolean): PacketFilter | null =>
+const compileOptionalFilter = (text: string, frames: boolean): PacketFilter | null =>
   text.trim() === '' ? null : parseCaptureFilter(text, { frames })
 
 /** A running capture, as a sink that merges it with others sees it. @sealed */

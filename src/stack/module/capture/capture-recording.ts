@@ -40,7 +40,7 @@ export interface CaptureTotals {
 /** The longest that a packet waits before it is written. */
 const WRITE_EVERY_US = 20_000
 /** Clock difference in µs above which a suspend or clock change is assumed, instead of jitter between two reads. */
-const PARTED_US = 1_000_000
+const CLOCK_JUMP_US = 1_000_000
 /** The comments on packets whose work was left to the device. */
 export const OFFLOAD_COMMENTS = {
   super: 'GSO packet: the device cuts it',
@@ -103,7 +103,7 @@ export class CaptureRecording {
       this.options = withFraming(this.options, hasFrames)
     } catch (error) {
       this.options = { ...this.options, followsLink: false }
-      this.failed(error)
+      this.onSinkError(error)
     }
   }
 
@@ -163,7 +163,7 @@ export class CaptureRecording {
   private timeUs(): number {
     const now = this.runtime.clock.now()
     const wall = this.sink.wallClockUs?.() ?? now + this.offsetUs
-    if (Math.abs(wall - now - this.offsetUs) > PARTED_US) this.offsetUs = wall - now
+    if (Math.abs(wall - now - this.offsetUs) > CLOCK_JUMP_US) this.offsetUs = wall - now
     return now + this.offsetUs
   }
 
@@ -210,7 +210,7 @@ export class CaptureRecording {
     try {
       this.sink.close?.()
     } catch (error) {
-      this.failed(error)
+      this.onSinkError(error)
     }
     return totals
   }
@@ -221,11 +221,11 @@ export class CaptureRecording {
     try {
       this.sink.write(bytes)
     } catch (error) {
-      this.failed(error)
+      this.onSinkError(error)
     }
   }
 
-  private failed(error: unknown): void {
+  private onSinkError(error: unknown): void {
     this.full = true
     // Fire the timer now, so that the module ends the capture.
     if (!this.stopped) this.runtime.timers.arm(this.timer, this.runtime.clock.now())

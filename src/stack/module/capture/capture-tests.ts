@@ -56,7 +56,7 @@ const PORT_MAX = 65_535
 
 // ---- values; null for what is none
 
-const named = (table: Readonly<Record<string, number>>, word: string): number | null =>
+const lookUpName = (table: Readonly<Record<string, number>>, word: string): number | null =>
   Object.hasOwn(table, word) ? table[word]! : null
 
 /** Parses a number as in C, like tcpdump: `80`, `0x50` or `0120`. */
@@ -67,7 +67,7 @@ export function readNumber(word: string, most: number): number | null {
 }
 
 export function readPort(word: string): Range | null {
-  const port = readNumber(word, PORT_MAX) ?? named(SERVICES, word)
+  const port = readNumber(word, PORT_MAX) ?? lookUpName(SERVICES, word)
   return port === null ? null : [port, port]
 }
 
@@ -82,7 +82,7 @@ export function readPortRange(word: string): Range | null {
 
 /** Parses a protocol: `17`, `udp`, or `\udp` as in pcap-filter(7). */
 export function readProtocol(word: string): number | null {
-  return readNumber(word, 255) ?? named(PROTOCOLS, word.replace(/^\\/, ''))
+  return readNumber(word, 255) ?? lookUpName(PROTOCOLS, word.replace(/^\\/, ''))
 }
 
 export function readFilterPrefix(word: string): IpPrefix | null {
@@ -96,8 +96,8 @@ export function readFilterPrefix(word: string): IpPrefix | null {
 /** Parses a network: a prefix, a short form such as `10` or `192.168.1`, or an address with a mask. */
 export function readNet(word: string, mask: string | undefined): IpPrefix | null {
   const octets = /^\d{1,3}(?:\.\d{1,3}){0,2}$/.test(word) ? word.split('.').length : 0
-  const whole = octets === 0 ? word : `${word}${'.0'.repeat(4 - octets)}/${8 * octets}`
-  const prefix = readFilterPrefix(whole)
+  const cidr = octets === 0 ? word : `${word}${'.0'.repeat(4 - octets)}/${8 * octets}`
+  const prefix = readFilterPrefix(cidr)
   if (prefix === null || mask === undefined) return prefix
   const bits = readFilterPrefix(mask)
   if (bits === null || bits.address.length !== prefix.address.length) return null
@@ -110,7 +110,7 @@ export function readNet(word: string, mask: string | undefined): IpPrefix | null
 
 export const never: Test = () => false
 
-export const opposite =
+export const negate =
   (test: Test): Test =>
   (mp, fields) =>
     !test(mp, fields)
@@ -154,22 +154,22 @@ export const hasTag =
   }
 
 /** Combines the source and destination tests according to `side`. */
-function sided(side: FilterDirection, source: Test, destination: Test): Test {
+function byDirection(side: FilterDirection, source: Test, destination: Test): Test {
   if (side === 'src') return source
   if (side === 'dst') return destination
   return side === 'either' ? any(source, destination) : all(source, destination)
 }
 
 export const hasPort = ([first, last]: Range, side: FilterDirection): Test =>
-  sided(
+  byDirection(
     side,
     (_mp, { sourcePort }) => sourcePort >= first && sourcePort <= last,
     (_mp, { destinationPort }) => destinationPort >= first && destinationPort <= last,
   )
 
-export function fromTo(prefix: IpPrefix, side: FilterDirection): Test {
+export function hasAddress(prefix: IpPrefix, side: FilterDirection): Test {
   const version = prefix.address.length === 4 ? 4 : 6
-  return sided(
+  return byDirection(
     side,
     (mp, { family, sourceAt }) => family === version && hasPrefix(mp, sourceAt, prefix),
     (mp, { family, destinationAt }) => family === version && hasPrefix(mp, destinationAt, prefix),
@@ -186,19 +186,19 @@ export const isArp =
     etherType === (isReverse ? ETHERTYPE_RARP : ETHERTYPE_ARP)
 
 /** Tests the addresses of a frame that has passed {@link isArp}. */
-export function arpFromTo(prefix: IpPrefix, side: FilterDirection): Test {
+export function hasArpAddress(prefix: IpPrefix, side: FilterDirection): Test {
   if (prefix.address.length !== 4) return never
   // To the cursor, RARP is an unknown payload.
   const has =
     (offset: number): Test =>
     (mp, { networkAt, payloadAt }) =>
       hasPrefix(mp, (networkAt < 0 ? payloadAt : networkAt) + offset, prefix)
-  return sided(side, has(ARP_SENDER), has(ARP_TARGET))
+  return byDirection(side, has(ARP_SENDER), has(ARP_TARGET))
 }
 
 const MULTICAST = {
-  ip: fromTo(prefixBytes('224.0.0.0/4'), 'dst'),
-  ip6: fromTo(prefixBytes('ff00::/8'), 'dst'),
+  ip: hasAddress(prefixBytes('224.0.0.0/4'), 'dst'),
+  ip6: hasAddress(prefixBytes('ff00::/8'), 'dst'),
 }
 
 /** @param family - null for both IPv4 and IPv6 */

@@ -9,7 +9,7 @@ import { chainOf, flat } from '../../checks/testing/messages.ts'
 import { numberedPacket } from '../../checks/testing/packets.ts'
 import { makeTestRuntime, type TestRuntime } from '../../checks/testing/runtime.ts'
 import { makeWire } from '../../driver/wire.ts'
-import { missingProgram, titled } from '../../host/testing/requirements.ts'
+import { missingProgram, titleWithSkipReason } from '../../host/testing/requirements.ts'
 import { LINK_FRAMES, makeLinkInfo } from '../../streams/link-info.ts'
 import { freemsg } from '../../streams/mblk/alloc.ts'
 import { type Mblk, OFFLOAD_CSUM_NEEDED } from '../../streams/mblk/mblk.ts'
@@ -317,7 +317,7 @@ describe('driver/capture', () => {
 
 const reason = missingProgram('tshark', 'capinfos')
 
-describe(titled('driver/capture against tshark and capinfos', reason), () => {
+describe(titleWithSkipReason('driver/capture against tshark and capinfos', reason), () => {
   it.skipIf(reason !== '')('they read the file as what was sent, without complaint', () => {
     const directory = mkdtempSync(join(tmpdir(), 'putnext-capture-'))
     try {

@@ -39,7 +39,7 @@ export type OpenCaptureFile = (path: string, stream: Stream) => CaptureSink
  * @param openFile - opens capture files; without it, only sinks given in code work
  */
 export function makeCaptureModule(openFile: OpenCaptureFile | null = null): ModuleInfo<Capture> {
-  const start = (q: Queue<Capture>, options: CaptureOptions): void => begin(q, options, openFile)
+  const start = (q: Queue<Capture>, options: CaptureOptions): void => startRecording(q, options, openFile)
   return builtIn({
     name: 'capture',
     onFault: 'remove',
@@ -54,7 +54,7 @@ export function makeCaptureModule(openFile: OpenCaptureFile | null = null): Modu
       start(q, parsed)
       return capture
     },
-    close: ({ state }) => end(state),
+    close: ({ state }) => stopRecording(state),
     read: { put: readPut },
     write: { put: (q, mp) => writePut(q, mp, start) },
     counters: ({ totals }) => asCounters(totals),
@@ -119,13 +119,13 @@ function writePut(
   start: (q: Queue<Capture>, options: CaptureOptions) => void,
 ): void {
   const { recording } = q.state
-  if (mp.type === M_IOCTL) return request(q, mp, start)
+  if (mp.type === M_IOCTL) return handleIoctl(q, mp, start)
   if (recording !== null && mp.type === M_DATA) recording.record(mp, true)
   putnext(q, mp)
 }
 
 /** Starts a capture, replacing the running one. If the new capture fails to start, the old one continues. */
-function begin(q: Queue<Capture>, given: CaptureOptions, openFile: OpenCaptureFile | null): void {
+function startRecording(q: Queue<Capture>, given: CaptureOptions, openFile: OpenCaptureFile | null): void {
   const capture = q.state
   const options =
     given.followsLink && capture.hasFrames !== null ? withFraming(given, capture.hasFrames) : given
@@ -133,23 +133,23 @@ function begin(q: Queue<Capture>, given: CaptureOptions, openFile: OpenCaptureFi
   if (file !== null && openFile === null && options.sink === null)
     throw new StackError('ERR_BAD_CONFIG', 'capture: this instance was made without files: give a sink')
   const sink = options.sink ?? (file === null ? null : openFile!(file, q.stream))
-  end(capture)
+  stopRecording(capture)
   if (sink === null) return
   const { stream } = q
   const timer = stream.runtime.timer(q, () => {
-    if (capture.recording?.expire() === false) end(capture)
+    if (capture.recording?.expire() === false) stopRecording(capture)
   })
   capture.recording = new CaptureRecording(stream.runtime, options, sink, stream.name, timer)
   capture.totals = capture.recording.totals
 }
 
-function end(capture: Capture): CaptureTotals {
+function stopRecording(capture: Capture): CaptureTotals {
   const { recording } = capture
   capture.recording = null
   return recording?.stop() ?? capture.totals
 }
 
-function request(
+function handleIoctl(
   q: Queue<Capture>,
   mp: Mblk,
   start: (q: Queue<Capture>, options: CaptureOptions) => void,
@@ -157,7 +157,7 @@ function request(
   const { command, argument } = readIoctl(mp)
   if (command !== IOC_START && command !== IOC_STOP) return putnext(q, mp)
   answerIoctl(q, mp, () => {
-    if (command === IOC_STOP) return end(q.state)
+    if (command === IOC_STOP) return stopRecording(q.state)
     start(RD(q), parseCaptureOptions(argument))
     return q.state.totals
   })

@@ -98,7 +98,7 @@ export class PcapngReader {
   }
 }
 
-interface ParsedSoFar {
+interface PartialFile {
   comment: string
   isUnfinished: boolean
   readonly interfaces: PcapngInterface[]
@@ -106,18 +106,18 @@ interface ParsedSoFar {
   readonly statistics: PcapngStatistics[]
 }
 
-function emptyFile(): ParsedSoFar {
+function emptyFile(): PartialFile {
   return { comment: '', isUnfinished: false, interfaces: [], packets: [], statistics: [] }
 }
 
 /** Adds the complete blocks to `file`. @returns the offset after them, and the byte order there */
 function readBlocks(
-  file: ParsedSoFar,
+  file: PartialFile,
   bytes: Uint8Array,
-  beginsLittle: boolean,
+  startsLittleEndian: boolean,
 ): { end: number; little: boolean } {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
-  let little = beginsLittle
+  let little = startsLittleEndian
   let at = 0
   while (at + BLOCK_HEADER <= bytes.length) {
     const type = view.getUint32(at, little)
@@ -140,7 +140,7 @@ function check(good: boolean, at: number): void {
   if (!good) throw new StackError('ERR_PROTOCOL', `pcapng: no block at byte ${at}`)
 }
 
-function readBlock(file: ParsedSoFar, type: number, body: DataView, little: boolean): void {
+function readBlock(file: PartialFile, type: number, body: DataView, little: boolean): void {
   const u32 = (at: number): number => body.getUint32(at, little)
   switch (type) {
     case PCAPNG_SECTION: {

@@ -26,7 +26,7 @@ import { readTunnel } from './tunnel-settings.ts'
 
 type Definition = DriverDefinition<unknown, unknown>
 
-const MARKS = { hiwat: 256 * 1024, lowat: 64 * 1024 }
+const WATERMARKS = { hiwat: 256 * 1024, lowat: 64 * 1024 }
 /** The link of a driver that a program opens with `Stream.open`. */
 const PLAIN_LINK: DriverLinkSettings = { mtu: undefined, hasFrames: false, lower: [] }
 
@@ -50,14 +50,14 @@ function checkSettings(definition: Definition): void {
     refuse('to share lower links, a driver needs all of "key", "keyOf" and "receive"')
 }
 
-function settingsOf(definition: Definition, given: unknown): unknown {
+function readSettings(definition: Definition, given: unknown): unknown {
   const options = new PacketModuleOptions(definition.name, given)
   const settings = definition.settings?.(options)
   options.refuseUnknown()
   return settings
 }
 
-const tunnelOf = (definition: Definition, settings: unknown): OuterSettings =>
+const readOuterSettings = (definition: Definition, settings: unknown): OuterSettings =>
   readTunnel(definition.name, refusePromise('driver', definition, 'tunnel', definition.tunnel!(settings)))
 
 const lowerCalls = (definition: Definition): LowerCalls => ({
@@ -74,10 +74,10 @@ function open(
   const instance = new DriverInstance(q, definition, link)
   try {
     const { runner } = instance
-    const settings = runner.check('settings', settingsOf(definition, options))
+    const settings = runner.check('settings', readSettings(definition, options))
     if (definition.tunnel !== undefined)
       instance.setTunnel(
-        new TunnelEnd(instance, q, tunnelOf(definition, settings), lowerCalls(definition), link.mtu),
+        new TunnelEnd(instance, q, readOuterSettings(definition, settings), lowerCalls(definition), link.mtu),
       )
     instance.state = runner.check('open', definition.open(instance, settings))
   } catch (error) {
@@ -126,8 +126,8 @@ function writePut(definition: Definition, q: Queue<DriverInstance>, mp: Mblk): v
     )
   const isQuery = controlCode(mp) === CTL_LINK_QUERY
   freemsg(mp)
-  const answer = isQuery ? makeLinkInfo(link.runtime.arena, link.info) : null
-  if (answer !== null) qreply(q, answer)
+  const reply = isQuery ? makeLinkInfo(link.runtime.arena, link.info) : null
+  if (reply !== null) qreply(q, reply)
 }
 
 function writeService(definition: Definition, q: Queue<DriverInstance>): void {
@@ -148,7 +148,7 @@ function passQueued(q: AnyQueue): boolean {
   return false
 }
 
-function askLower(q: Queue<LowerEnd>): void {
+function queryLower(q: Queue<LowerEnd>): void {
   const query = makeLinkQuery(q.stream.runtime.arena)
   if (query !== null) putnext(q.other, query)
 }
@@ -175,12 +175,12 @@ function reportLower(definition: Definition, lower: LowerEnd, up: boolean, mtu?:
 
 function receiveFinished(definition: Definition, lower: LowerEnd, mp: Mblk): void {
   const link = lower.owner
-  const isWhole = finishOffloads(mp, lower.hasFrames, packet => {
+  const isComplete = finishOffloads(mp, lower.hasFrames, packet => {
     // The driver may have failed while it answered an earlier segment.
     if (link.isClosed) return freemsg(packet)
     link.runner.check('receive', definition.receive!(packet, lower, link.state, link))
   })
-  if (!isWhole) link.count('dropped-offload')
+  if (!isComplete) link.count('dropped-offload')
 }
 
 function receive(definition: Definition, lower: LowerEnd, mp: Mblk): void {
@@ -201,13 +201,13 @@ function lowerPut(definition: Definition, q: Queue<LowerEnd>, mp: Mblk): void {
   freemsg(mp)
   if (info !== null) reportLower(definition, lower, info.up, info.mtu)
   // After an error the link may still work, because a module that fails is removed.
-  else if (type === M_ERROR) askLower(q)
+  else if (type === M_ERROR) queryLower(q)
   else if (type === M_HANGUP) reportLower(definition, lower, false)
 }
 
 function lowerSide(definition: Definition): LowerInfo<LowerEnd> {
   return {
-    ...MARKS,
+    ...WATERMARKS,
     read: { put: (q, mp) => lowerPut(definition, q, mp) },
     write: {
       put: putnext,
@@ -231,9 +231,9 @@ function lowerSide(definition: Definition): LowerInfo<LowerEnd> {
       state.write = null
       if (!keeper?.hasFailed) setLower(definition, state, false)
     },
-    changed: askLower,
+    changed: queryLower,
     ...(definition.keyOf && {
-      key: options => definition.key!(settingsOf(definition, options)),
+      key: options => definition.key!(readSettings(definition, options)),
       keyOf: mp => definition.keyOf!(mp),
     }),
   }
@@ -251,15 +251,15 @@ export function defineDriver<State, Settings = undefined>(
   checkDefinition(KINDS.driver, definition)
   checkSettings(definition)
   const driver: DriverInfo<DriverInstance> = {
-    ...MARKS,
+    ...WATERMARKS,
     driver: true,
     name: definition.name,
     packets: 'ip',
     checkOptions(options) {
-      const settings = settingsOf(definition, options)
+      const settings = readSettings(definition, options)
       // `open` reads the settings again, and reports this.
       if (isPromise(settings)) settings.then(undefined, () => {})
-      else if (definition.tunnel !== undefined) tunnelOf(definition, settings)
+      else if (definition.tunnel !== undefined) readOuterSettings(definition, settings)
     },
     open: (q, options, _former, link = PLAIN_LINK) => open(definition, q, options, link),
     close({ state: link }) {

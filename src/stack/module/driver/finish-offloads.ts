@@ -1,7 +1,7 @@
 /** Finishes the work that a lower link has left undone, because a multiplexor may copy, wrap or forward any packet. */
 
 import { ETHERNET_HEADER_SIZE } from '../../base/wire.ts'
-import { acquired } from '../../checks/calls/ownership.ts'
+import { acquire } from '../../checks/calls/ownership.ts'
 import { completeChecksum } from '../../streams/mblk/complete-checksum.ts'
 import { freeTagBytes } from '../../streams/mblk/datagrams.ts'
 import { type BorrowedMblk, type Mblk, OFFLOAD_GSO } from '../../streams/mblk/mblk.ts'
@@ -26,7 +26,7 @@ export function finishOffloads(mp: Mblk, hasFrames: boolean, emit: (mp: Mblk) =>
     // A device vouches only for the outermost checksum, and the multiplexor may unwrap the packet.
     complete.offload = 0
     emitted++
-    emit(acquired(complete))
+    emit(acquire(complete))
   }
   if ((mp.offload & OFFLOAD_GSO) === 0) {
     finish(mp)

@@ -6,7 +6,7 @@ import { StackError } from '../../base/errors.ts'
 import { after, milliseconds } from '../../base/time.ts'
 import type { Timer } from '../../base/timers.ts'
 import { ETHERNET_HEADER_SIZE, MTU_DEFAULT, MTU_MAX } from '../../base/wire.ts'
-import { mustBeWhole } from '../../checks/calls/arguments.ts'
+import { mustBeInteger } from '../../checks/calls/arguments.ts'
 import { makeLinkInfo } from '../../checks/calls/control.ts'
 import { freemsg, messageFrom, readMessage } from '../../checks/calls/messages.ts'
 import { type Call, misuse, shown } from '../../checks/calls/misuse.ts'
@@ -109,7 +109,7 @@ export class DriverInstance implements DriverLink {
   private hasCarrier = true
   private hasWarnedOfSize = false
   private readonly read: AnyQueue
-  private readonly wantedMtu: number
+  private readonly configuredMtu: number
   private readonly overhead: number
   private readonly timers: Timer[] = []
 
@@ -127,8 +127,8 @@ export class DriverInstance implements DriverLink {
     this.hasFrames = link.hasFrames
     this.lower = link.lower.map((one, index) => new LowerEnd(this, one, index))
     this.up = this.lower.length === 0 && definition.tunnel === undefined
-    this.wantedMtu = link.mtu ?? definition.mtu ?? (this.up ? MTU_DEFAULT : MTU_MAX)
-    this.mtu = this.wantedMtu
+    this.configuredMtu = link.mtu ?? definition.mtu ?? (this.up ? MTU_DEFAULT : MTU_MAX)
+    this.mtu = this.configuredMtu
     this.overhead = definition.overhead ?? 0
   }
 
@@ -150,7 +150,7 @@ export class DriverInstance implements DriverLink {
   /** Recomputes carrier and MTU, and reports a change upstream. */
   update(): void {
     const up = this.hasCarrier && (this.lower.length === 0 || this.lower.some(one => one.up))
-    const mtu = Math.max(0, Math.min(this.wantedMtu, ...this.lower.map(one => one.mtu - this.overhead)))
+    const mtu = Math.max(0, Math.min(this.configuredMtu, ...this.lower.map(one => one.mtu - this.overhead)))
     this.retry()
     if (up === this.up && mtu === this.mtu) return
     this.up = up
@@ -191,11 +191,11 @@ export class DriverInstance implements DriverLink {
     if (mp !== null && this.tunnel !== null) mp = this.tunnel.withOuterEcn(mp)
     if (mp === null) return
     const size = checkHeld(this.deliver, mp)
-    const goesOn = this.isReceiving && read.first === null && canputnext(read)
-    if (this.isClosed || !(goesOn || canput(read))) return this.discardFull(mp)
+    const canPass = this.isReceiving && read.first === null && canputnext(read)
+    if (this.isClosed || !(canPass || canput(read))) return this.discardFull(mp)
     counters['rx-packets']!++
     counters['rx-bytes']! += size
-    if (goesOn) putnext(read, mp)
+    if (canPass) putnext(read, mp)
     else putq(read, mp)
   }
 
@@ -258,7 +258,7 @@ export class DriverInstance implements DriverLink {
 
   every(intervalMs: number, work: () => void): void {
     const { runtime, timers } = this
-    mustBeWhole(this.every, 'the interval in ms', intervalMs, 1, 2 ** 31)
+    mustBeInteger(this.every, 'the interval in ms', intervalMs, 1, 2 ** 31)
     mustBeFunction(this.every, work)
     if (timers.length === TIMERS_MAX)
       throw new StackError(

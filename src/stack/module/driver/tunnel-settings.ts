@@ -43,7 +43,7 @@ export function readTunnel(driver: string, given: DriverTunnel): OuterSettings {
     checkKnownKeys(`${driver}: the tunnel's ${name}`, value, keys, 'ERR_BAD_CONFIG', 'key')
     return value as Record<string, unknown>
   }
-  const whole = (name: string, value: unknown, min: number, max: number): number =>
+  const integer = (name: string, value: unknown, min: number, max: number): number =>
     typeof value === 'number' && Number.isInteger(value) && value >= min && value <= max
       ? value
       : refuse(`"${name}" must be a whole number from ${min} to ${max}, not ${shown(value)}`)
@@ -58,10 +58,10 @@ export function readTunnel(driver: string, given: DriverTunnel): OuterSettings {
   }
 
   mapping('description', given, ['over', 'remote', 'local', 'key', 'sourcePorts'])
-  const over = mapping('"over"', given.over, ['ip', 'udp'])
-  if (Object.keys(over).length !== 1) refuse('"over" must be { ip: NUMBER } or { udp: PORT }')
-  const port = 'udp' in over ? whole('over.udp', over['udp'], 1, 65_535) : 0
-  const protocol = port === 0 ? whole('over.ip', over['ip'], 1, 254) : IPPROTO_UDP
+  const transport = mapping('"over"', given.over, ['ip', 'udp'])
+  if (Object.keys(transport).length !== 1) refuse('"over" must be { ip: NUMBER } or { udp: PORT }')
+  const port = 'udp' in transport ? integer('over.udp', transport['udp'], 1, 65_535) : 0
+  const protocol = port === 0 ? integer('over.ip', transport['ip'], 1, 254) : IPPROTO_UDP
   if (EXTENSION_HEADERS.includes(protocol)) refuse(`"over.ip" is ${protocol}, an extension header of IPv6`)
   const remote = host('remote', given.remote)
   const local = given.local === undefined ? null : host('local', given.local)
@@ -70,24 +70,24 @@ export function readTunnel(driver: string, given: DriverTunnel): OuterSettings {
   let key = NO_KEY
   if (given.key !== undefined) {
     const { at, bytes, value } = mapping('"key"', given.key, ['at', 'bytes', 'value'])
-    const size = whole('key.bytes', bytes, 1, 4)
+    const size = integer('key.bytes', bytes, 1, 4)
     key = {
-      at: whole('key.at', at, 0, KEY_AT_MAX),
+      at: integer('key.at', at, 0, KEY_AT_MAX),
       bytes: size,
-      value: whole('key.value', value, 0, 256 ** size - 1),
+      value: integer('key.value', value, 0, 256 ** size - 1),
     }
   }
 
   if (given.sourcePorts !== undefined && port === 0) refuse('"sourcePorts" needs "over: { udp: PORT }"')
   const ports = given.sourcePorts ?? SOURCE_PORTS
   if (!Array.isArray(ports) || ports.length !== 2) refuse('"sourcePorts" must be [FIRST, LAST]')
-  const first = whole('sourcePorts[0]', ports[0], 1, 65_535)
+  const first = integer('sourcePorts[0]', ports[0], 1, 65_535)
   return {
     protocol,
     port,
     remote,
     local,
     key,
-    sourcePorts: [first, whole('sourcePorts[1]', ports[1], first, 65_535)],
+    sourcePorts: [first, integer('sourcePorts[1]', ports[1], first, 65_535)],
   }
 }

@@ -2,7 +2,7 @@
 import { formatAddress } from '../../base/address/address.ts'
 import { StackError } from '../../base/errors.ts'
 import { ECN_CE, ETHERNET_HEADER_SIZE, IPV6_MTU_MIN, MTU_DEFAULT } from '../../base/wire.ts'
-import { acquired } from '../../checks/calls/ownership.ts'
+import { acquire } from '../../checks/calls/ownership.ts'
 import { suspend } from '../../checks/calls/queues.ts'
 import { type BorrowedMblk, type Mblk, OFFLOAD_CSUM_VALID } from '../../streams/mblk/mblk.ts'
 import { messageBytes } from '../../streams/mblk/message.ts'
@@ -32,7 +32,7 @@ export class TunnelEnd extends LowerEnd implements OuterUser {
   /** Bytes of a payload that the MTU does not count. */
   private readonly framing: number
   /** The MTU in the link's entry, if it has one. */
-  private readonly givenMtu: number | undefined
+  private readonly configuredMtu: number | undefined
   /** Of the packet that the driver is sending. */
   private flow = 0
   private innerEcn = NOT_ECT
@@ -54,7 +54,7 @@ export class TunnelEnd extends LowerEnd implements OuterUser {
     this.read = read
     this.stream = read.stream
     this.calls = calls
-    this.givenMtu = mtu
+    this.configuredMtu = mtu
     this.salt = owner.runtime.identity.int32()
     this.framing = owner.hasFrames ? ETHERNET_HEADER_SIZE : 0
     this.mtu = mtu === undefined ? MTU_DEFAULT : this.mtu
@@ -95,7 +95,7 @@ export class TunnelEnd extends LowerEnd implements OuterUser {
       this.owner.discard(mp, 'dropped-congestion')
       return null
     }
-    const marked = acquired(setEcn(mp, outer))
+    const marked = acquire(setEcn(mp, outer))
     if (marked === null) this.owner.countNoBuffers()
     return marked
   }
@@ -130,8 +130,8 @@ export class TunnelEnd extends LowerEnd implements OuterUser {
     } catch (error) {
       return fault(read, null, error)
     }
-    if (owner.up && owner.mtu !== before && owner.mtu < (this.givenMtu ?? IPV6_MTU_MIN)) {
-      const wanted = this.givenMtu === undefined ? 'too small for IPv6' : `not ${this.givenMtu}`
+    if (owner.up && owner.mtu !== before && owner.mtu < (this.configuredMtu ?? IPV6_MTU_MIN)) {
+      const wanted = this.configuredMtu === undefined ? 'too small for IPv6' : `not ${this.configuredMtu}`
       const text = `${owner.name}: its MTU is ${owner.mtu}, ${wanted}, because the path to ${this.name} carries no more`
       owner.runtime.event('warn', 'tunnel.mtu', text)
     }

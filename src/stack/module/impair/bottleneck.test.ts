@@ -10,7 +10,7 @@ import { makeWire } from '../../driver/wire.ts'
 import { dupmsg, freemsg } from '../../streams/mblk/alloc.ts'
 import { OFFLOAD_CSUM_NEEDED, OFFLOAD_GSO_UDP } from '../../streams/mblk/mblk.ts'
 import { Stream } from '../../streams/stream.ts'
-import { SUPER_US_MAX } from './bottleneck.ts'
+import { GSO_US_MAX } from './bottleneck.ts'
 import { dropTail } from './discipline.ts'
 import { registerQueue } from './disciplines.ts'
 import { markCongestion } from './flow-fields.ts'
@@ -228,8 +228,8 @@ describe('a super-packet in real time', () => {
     link.near.putmsg(Object.assign(mp, { offload, gsoSize: 972, csumStart: 20, csumOffset: 6 }))
     return { ...link, sizes: () => link.packets.map(({ length }) => (length - 28) / 972) }
   }
-  /** The rate at which so many packets take {@link SUPER_US_MAX}. */
-  const rateFor = (packets: number): number => (packets * 8e9) / SUPER_US_MAX
+  /** The rate at which so many packets take {@link GSO_US_MAX}. */
+  const rateFor = (packets: number): number => (packets * 8e9) / GSO_US_MAX
 
   it.each([
     [30, [30]],

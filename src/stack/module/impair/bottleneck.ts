@@ -15,7 +15,7 @@ import { headerBytesOf } from '../../streams/mblk/segmentation.ts'
 import type { Stream } from '../../streams/stream.ts'
 import { packetsIn, repeatedBytes } from '../impair-packet.ts'
 import { dropTail } from './discipline.ts'
-import { type ChosenQueue, chooseQueue, ownQueuesOf } from './disciplines.ts'
+import { customQueuesOf, type QueueConfig, resolveQueue } from './disciplines.ts'
 import { framingBytes } from './flow-fields.ts'
 import { fqCodel } from './fq-codel.ts'
 import { type ImpairSettings, NO_IMPAIRMENT } from './impair-options.ts'
@@ -29,7 +29,7 @@ import type { UseMeter, UseReading } from './use-meter.ts'
  * than a fast link leaves. Its packets arrive together with the first one, so this is the largest error. The next link
  * of a chain spreads them out again, whereas waiting for the last one would add this time at every hop.
  */
-export const SUPER_US_MAX = 1_000
+export const GSO_US_MAX = 1_000
 /** The same under FQ-CoDel, where other flows wait for the piece: a share of `target`, and at most a time in µs. */
 const FAIR_SHARE_OF_TARGET = 1 / 25
 const FAIR_US_MAX = 200
@@ -89,7 +89,7 @@ export class Bottleneck {
     this.stream = stream
     this.owner = owner
     this.transmitter = new Transmitter(medium)
-    this.queue = this.runnerOf({ discipline: dropTail, options: {} })
+    this.queue = this.createRunner({ discipline: dropTail, options: {} })
   }
 
   /** Number of packets, including the one that is being sent. */
@@ -127,9 +127,9 @@ export class Bottleneck {
   readMeter(now: Instant): UseReading | undefined {
     if (this.meter === null) return undefined
     if (!this.isShared) this.serve(now)
-    const isBegun = this.sending !== null && this.settings.rate > 0
-    const begunBytes = isBegun ? this.countedBytes - this.trailingBytes - this.unsent(now) : 0
-    return this.meter.read(now, begunBytes, this.startUs)
+    const isSending = this.sending !== null && this.settings.rate > 0
+    const partialBytes = isSending ? this.countedBytes - this.trailingBytes - this.unsent(now) : 0
+    return this.meter.read(now, partialBytes, this.startUs)
   }
 
   /** Counts the packets of all queues that get the same number against `limit`. */
@@ -142,7 +142,7 @@ export class Bottleneck {
   change(settings: ImpairSettings, now: Instant, segment = this.segment): void {
     const { traceData, rate, queueBytes, queueTime } = settings
     this.serve(now)
-    const toGo = this.transmitter.bytesToGo(now)
+    const toGo = this.transmitter.remainingBytes(now)
     const isSameQueue = settings.queue === this.settings.queue
     const isNewRate = this.transmitter.change(settings, segment, now)
     this.segment = segment
@@ -152,31 +152,31 @@ export class Bottleneck {
     this.queueBytes = queueBytes + (queueTime * (traceData?.meanRate ?? rate)) / US_BITS
     this.meter?.change(settings, this.transmitter.traceStart, now)
     if (isNewRate) this.sendRest(toGo, now)
-    const chosen = chooseQueue(settings, ownQueuesOf(this.stream.runtime))
-    const mustCut = isNewRate && this.queue.hasSuperPackets
-    if (isSameQueue && this.queue.discipline === chosen.discipline && !mustCut)
-      this.queue.options = chosen.options
-    else this.replaceQueue(chosen, now)
+    const qdisc = resolveQueue(settings, customQueuesOf(this.stream.runtime))
+    const mustCut = isNewRate && this.queue.hasGsoPackets
+    if (isSameQueue && this.queue.discipline === qdisc.discipline && !mustCut)
+      this.queue.options = qdisc.options
+    else this.replaceQueue(qdisc, now)
     this.publish()
   }
 
   restartTrace(now: Instant): void {
     this.serve(now)
-    const toGo = this.transmitter.bytesToGo(now)
+    const toGo = this.transmitter.remainingBytes(now)
     this.transmitter.rewind(now)
     this.meter?.change(this.settings, this.transmitter.traceStart, now)
     this.sendRest(toGo, now)
   }
 
   /** The number of a super-packet's packets that may stay together. @param mp - borrowed */
-  piecePackets(mp: BorrowedMblk): number {
+  burstPackets(mp: BorrowedMblk): number {
     if (!this.isLimited) return Number.POSITIVE_INFINITY
     const { discipline } = this.queue
     // Virtual time is exact, and a user's queue decides about single packets.
     if (this.stream.runtime.processorUsage === null || (discipline !== dropTail && discipline !== fqCodel))
       return 1
     const { rate, target } = this.settings
-    const us = discipline === dropTail ? SUPER_US_MAX : Math.min(FAIR_US_MAX, target * FAIR_SHARE_OF_TARGET)
+    const us = discipline === dropTail ? GSO_US_MAX : Math.min(FAIR_US_MAX, target * FAIR_SHARE_OF_TARGET)
     const bytes = (us * rate) / US_BITS
     return Math.max(1, Math.floor(bytes / (headerBytesOf(mp) + mp.gsoSize)))
   }
@@ -189,8 +189,9 @@ export class Bottleneck {
   /** Applies the limit of drop-tail, which includes the packet that is being sent. One packet always fits. */
   fits(packets: number, bytes: number, now: Instant): boolean {
     if (this.queueBytes === 0)
-      return this.sharedPackets.others + this.packets + packets <= this.settings.limit
-    const backlog = this.sharedBytes.others + this.queue.bytes + Math.round(this.transmitter.backlog(now))
+      return this.sharedPackets.othersTotal + this.packets + packets <= this.settings.limit
+    const backlog =
+      this.sharedBytes.othersTotal + this.queue.bytes + Math.round(this.transmitter.backlog(now))
     return backlog + bytes <= this.queueBytes || (backlog === 0 && packets === 1)
   }
 
@@ -277,10 +278,10 @@ export class Bottleneck {
     const { rate } = this.settings
     this.endAt(this.transmitter.send(bytes - this.trailingBytes, freeUs))
     this.countedBytes = bytes
-    this.queuedUs = this.queue.leftQueuedUs
+    this.queuedUs = this.queue.lastQueuedUs
     // The packet may still wait for the other members of a segment, or for an opportunity of a trace.
-    const takesUs = rate === 0 ? 0 : ((bytes - this.trailingBytes) * US_BITS) / rate
-    this.startUs = Math.max(freeUs, this.sentAt - takesUs)
+    const durationUs = rate === 0 ? 0 : ((bytes - this.trailingBytes) * US_BITS) / rate
+    this.startUs = Math.max(freeUs, this.sentAt - durationUs)
   }
 
   /** Gives the packet that is being sent a new time, after the rate or the medium has changed. */
@@ -314,20 +315,20 @@ export class Bottleneck {
   }
 
   /** The waiting packets enter the new queue in the order of their arrival. */
-  private replaceQueue(chosen: ChosenQueue, now: Instant): void {
+  private replaceQueue(qdisc: QueueConfig, now: Instant): void {
     const waiting: [mp: Mblk, queuedUs: number][] = []
-    this.queue.drain(mp => waiting.push([mp, this.queue.leftQueuedUs]))
+    this.queue.drain(mp => waiting.push([mp, this.queue.lastQueuedUs]))
     this.endQueue()
-    this.queue = this.runnerOf(chosen)
+    this.queue = this.createRunner(qdisc)
     for (const [mp, queuedUs] of waiting) {
-      const enqueue = (piece: Mblk): void => this.queue.enqueue(piece, now, queuedUs)
-      if (packetsIn(mp) === 1 || packetsIn(mp) <= this.piecePackets(mp)) enqueue(mp)
-      else this.owner.cut(mp, this.piecePackets(mp), enqueue)
+      const enqueue = (part: Mblk): void => this.queue.enqueue(part, now, queuedUs)
+      if (packetsIn(mp) === 1 || packetsIn(mp) <= this.burstPackets(mp)) enqueue(mp)
+      else this.owner.cut(mp, this.burstPackets(mp), enqueue)
     }
   }
 
-  private runnerOf(chosen: ChosenQueue): QueueRunner {
-    return new QueueRunner(chosen, {
+  private createRunner(qdisc: QueueConfig): QueueRunner {
+    return new QueueRunner(qdisc, {
       ...this.owner,
       stream: this.stream,
       onDrop: mp => {

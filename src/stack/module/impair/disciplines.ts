@@ -1,7 +1,7 @@
 /** Finds the discipline and the options that a link's `queue` names, as in `red:min=5:max=15`. */
 import { StackError } from '../../base/errors.ts'
 import { defaultsProblem, readNamedOptions, withoutOptions } from '../../base/named-options.ts'
-import { hasSite, locationIn, thrownMessage, withLocation } from '../../base/user-code.ts'
+import { errorLocation, hasSite, thrownMessage, withLocation } from '../../base/user-code.ts'
 import { frozenCopy, refusal } from '../../checks/definition.ts'
 import { KINDS } from '../../checks/kinds.ts'
 import { errorLocators } from '../../checks/open-error.ts'
@@ -12,11 +12,11 @@ import { fqCodel } from './fq-codel.ts'
 import { type ImpairOptions, type ImpairSettings, isBuiltinQueue } from './impair-options.ts'
 
 /** Users' disciplines, by name. */
-export type OwnQueues = ReadonlyMap<string, AnyDiscipline>
+export type CustomQueues = ReadonlyMap<string, AnyDiscipline>
 
 const tables = new WeakMap<Runtime, Map<string, AnyDiscipline>>()
 
-export function ownQueuesOf(runtime: Runtime): Map<string, AnyDiscipline> {
+export function customQueuesOf(runtime: Runtime): Map<string, AnyDiscipline> {
   return tables.getOrInsertComputed(runtime, () => new Map())
 }
 
@@ -32,16 +32,19 @@ export function checkedQueue(discipline: AnyDiscipline): AnyDiscipline {
 
 /** Adds or replaces a queue of a stack. A link keeps the earlier version until its impairment changes. */
 export function registerQueue(runtime: Runtime, discipline: AnyDiscipline): void {
-  ownQueuesOf(runtime).set(discipline.name, checkedQueue(discipline))
+  customQueuesOf(runtime).set(discipline.name, checkedQueue(discipline))
 }
 
-export interface ChosenQueue {
+export interface QueueConfig {
   readonly discipline: AnyDiscipline
   readonly options: QueueOptions
 }
 
 /** @throws StackError `ERR_BAD_CONFIG` for an unknown name or option */
-export function chooseQueue({ queue, target, interval, ecn }: ImpairSettings, own: OwnQueues): ChosenQueue {
+export function resolveQueue(
+  { queue, target, interval, ecn }: ImpairSettings,
+  own: CustomQueues,
+): QueueConfig {
   if (queue === dropTail.name) return { discipline: dropTail, options: {} }
   if (queue === fqCodel.name) return { discipline: fqCodel, options: { target, interval, ecn } }
   const name = withoutOptions(queue)
@@ -60,7 +63,7 @@ export function chooseQueue({ queue, target, interval, ecn }: ImpairSettings, ow
 export function locationInQueue(discipline: AnyDiscipline, error: unknown): string | null {
   // The loader knows a queue only by its `init`, which those that extend a built-in queue share.
   const locate = hasSite(discipline) ? undefined : errorLocators.get(discipline.init)
-  return locate?.(error) ?? locationIn(discipline, error)
+  return locate?.(error) ?? errorLocation(discipline, error)
 }
 
 /**
@@ -68,15 +71,15 @@ export function locationInQueue(discipline: AnyDiscipline, error: unknown): stri
  * @returns `options`
  * @throws StackError `ERR_BAD_CONFIG`
  */
-export function checkQueues(options: ImpairOptions, own: OwnQueues = new Map()): ImpairOptions {
+export function checkQueues(options: ImpairOptions, own: CustomQueues = new Map()): ImpairOptions {
   for (const settings of [options.out, options.in]) {
     if (isBuiltinQueue(settings.queue)) continue
-    const chosen = chooseQueue(settings, own)
+    const qdisc = resolveQueue(settings, own)
     try {
-      refusePromise('queue', chosen.discipline, 'init', chosen.discipline.init(chosen.options))
+      refusePromise('queue', qdisc.discipline, 'init', qdisc.discipline.init(qdisc.options))
     } catch (cause) {
       const text = `impair: the queue ${settings.queue} does not start: ${thrownMessage(cause)}`
-      throw new StackError('ERR_BAD_CONFIG', withLocation(text, locationInQueue(chosen.discipline, cause)), {
+      throw new StackError('ERR_BAD_CONFIG', withLocation(text, locationInQueue(qdisc.discipline, cause)), {
         cause,
       })
     }

@@ -14,7 +14,7 @@ import { PacketCursor } from '../../packet/reader.ts'
 import type { BorrowedMblk, Mblk } from '../../streams/mblk/mblk.ts'
 import { pullupmsg, unshare } from '../../streams/mblk/pullup.ts'
 import { hasPrefix } from '../impair-packet.ts'
-import type { ChosenEnd, ChosenPackets } from './impair-options.ts'
+import type { EndSelector, PacketSelector } from './impair-options.ts'
 
 /** Ethernet pads shorter payloads to this many bytes. */
 const PAYLOAD_BYTES_MIN = 46
@@ -52,7 +52,12 @@ export function flowHash(mp: BorrowedMblk, salt: number): number {
   return isFragment || packet.sourcePort < 0 ? hash : mix(hash, packet.transportAt, 4)
 }
 
-function isAt(mp: BorrowedMblk, { addresses, port }: ChosenEnd, addressAt: number, itsPort: number): boolean {
+function matchesEnd(
+  mp: BorrowedMblk,
+  { addresses, port }: EndSelector,
+  addressAt: number,
+  itsPort: number,
+): boolean {
   if (port !== 0 && port !== itsPort) return false
   const size = packet.family === 4 ? 4 : 16
   for (let i = 0; i < addresses.length; i++)
@@ -61,13 +66,13 @@ function isAt(mp: BorrowedMblk, { addresses, port }: ChosenEnd, addressAt: numbe
 }
 
 /** Neighbour discovery is never chosen, as ARP is not. Of a datagram in fragments, only the first has ports. @internal */
-export function isChosenPacket(mp: BorrowedMblk, { source, destination }: ChosenPackets): boolean {
+export function matchesSelector(mp: BorrowedMblk, { source, destination }: PacketSelector): boolean {
   if (!readIp(mp)) return false
   if (packet.protocol === IPPROTO_ICMPV6 && packet.icmpType >= NDP_FIRST && packet.icmpType <= NDP_LAST)
     return false
   return (
-    isAt(mp, source, packet.sourceAt, packet.sourcePort) &&
-    isAt(mp, destination, packet.destinationAt, packet.destinationPort)
+    matchesEnd(mp, source, packet.sourceAt, packet.sourcePort) &&
+    matchesEnd(mp, destination, packet.destinationAt, packet.destinationPort)
   )
 }
 

@@ -24,14 +24,14 @@ interface CodelOptions {
 
 type FairQueue = LinkQueue<FqCodel, CodelOptions>
 
-const isPiece = (packet: QueuedPacket): packet is PacketHandle =>
+const isHandle = (packet: QueuedPacket): packet is PacketHandle =>
   packet instanceof PacketHandle && packet.countedPackets > 1
 
-const segmentsOf = (packet: QueuedPacket): number => (isPiece(packet) ? packet.countedPackets : 1)
+const segmentsOf = (packet: QueuedPacket): number => (isHandle(packet) ? packet.countedPackets : 1)
 
 /** The size on the link, with the headers of all segments. */
 const wireBytesOf = (packet: QueuedPacket): number =>
-  isPiece(packet) ? packet.bytes + repeatedBytes(packet.message, packet.countedPackets) : packet.bytes
+  isHandle(packet) ? packet.bytes + repeatedBytes(packet.message, packet.countedPackets) : packet.bytes
 
 /** CoDel's variables have the names of RFC 8289 §5. */
 class FlowQueue extends PacketFifo {
@@ -47,7 +47,7 @@ class FlowQueue extends PacketFifo {
   /** Removes and returns the oldest segment; null if the queue is empty. */
   shiftSegment(): QueuedPacket | null {
     const { first } = this
-    if (first === null || !isPiece(first)) return this.shift()
+    if (first === null || !isHandle(first)) return this.shift()
     const { bytes } = first
     const segment = first.owner!.splitFirst(first)
     this.bytes -= bytes - first.bytes

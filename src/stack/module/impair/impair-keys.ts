@@ -36,28 +36,33 @@ export const IMPAIR_KEYS = {
 type WrittenValues = Readonly<Record<string, unknown>>
 
 /** Keys that a key replaces, since they describe the same thing in another way. */
-export const RIVALS: Readonly<Record<string, readonly string[]>> = {
+export const EXCLUSIVE_KEYS: Readonly<Record<string, readonly string[]>> = {
   rate: ['trace', 'traceData'],
   trace: ['rate', 'burst'],
   loss: ['gemodel'],
   gemodel: ['loss', 'lossBurst'],
 }
 
-/** Lays written values over others. Keys of `base` that `over` replaces or switches off are left out. */
-export function overlayImpair<T extends WrittenValues>(base: T | null | undefined, over: T): T {
-  const isOff = (key: string): boolean => Number.parseFloat(String(over[key])) === 0
-  const gone = Object.keys(RIVALS).flatMap(key => (over[key] === undefined ? [] : RIVALS[key]!))
-  if (over['trace'] !== undefined && over['trace'] !== base?.['trace']) gone.push('traceData')
-  if (over['preset'] !== undefined) gone.push('delay', 'rate', 'trace', 'traceData', 'limit')
-  if (isOff('loss')) gone.push('lossBurst')
-  if (isOff('rate')) gone.push('queue', 'limit')
-  if (isOff('rate') || !/^fq[-_]?codel$/i.test(String(over['queue'] ?? 'fq_codel')))
-    gone.push('target', 'interval', 'ecn')
-  return { ...Object.fromEntries(Object.entries(base ?? {}).filter(([key]) => !gone.includes(key))), ...over }
+/** Lays written values over others. Keys of `base` that `overrides` replaces or switches off are left out. */
+export function overlayImpair<T extends WrittenValues>(base: T | null | undefined, overrides: T): T {
+  const isOff = (key: string): boolean => Number.parseFloat(String(overrides[key])) === 0
+  const replaced = Object.keys(EXCLUSIVE_KEYS).flatMap(key =>
+    overrides[key] === undefined ? [] : EXCLUSIVE_KEYS[key]!,
+  )
+  if (overrides['trace'] !== undefined && overrides['trace'] !== base?.['trace']) replaced.push('traceData')
+  if (overrides['preset'] !== undefined) replaced.push('delay', 'rate', 'trace', 'traceData', 'limit')
+  if (isOff('loss')) replaced.push('lossBurst')
+  if (isOff('rate')) replaced.push('queue', 'limit')
+  if (isOff('rate') || !/^fq[-_]?codel$/i.test(String(overrides['queue'] ?? 'fq_codel')))
+    replaced.push('target', 'interval', 'ecn')
+  return {
+    ...Object.fromEntries(Object.entries(base ?? {}).filter(([key]) => !replaced.includes(key))),
+    ...overrides,
+  }
 }
 
 /** Written values without the content of their trace, for everything that people read. */
-export function shownImpair<T extends WrittenValues>(values: T): T {
+export function impairForDisplay<T extends WrittenValues>(values: T): T {
   const { traceData: _, ...shown } = values
   return shown as T
 }

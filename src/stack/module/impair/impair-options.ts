@@ -6,7 +6,7 @@ import { StackError } from '../../base/errors.ts'
 import { didYouMean } from '../../base/text/did-you-mean.ts'
 import { parseBytes } from '../../base/text/size.ts'
 import { parseRate, parseTime, RATE_FORMS } from '../../base/text/units.ts'
-import { IMPAIR_KEYS, RIVALS } from './impair-keys.ts'
+import { EXCLUSIVE_KEYS, IMPAIR_KEYS } from './impair-keys.ts'
 import { withoutPreset } from './impair-presets.ts'
 import { type RateTrace, unpackTrace } from './rate-trace.ts'
 
@@ -71,21 +71,21 @@ export interface ImpairOptions {
   /** Name from which the random numbers are derived if there is no seed. A lab names its seed, the link and the sender. */
   readonly randomStream: string | null
   /** Set for a lab's fault of chosen traffic. @internal */
-  readonly only?: ChosenPackets
+  readonly only?: PacketSelector
 }
 
 /** One end of a flow. No addresses, and the port 0, stand for any. @internal */
-export interface ChosenEnd {
+export interface EndSelector {
   readonly addresses: readonly IpPrefix[]
   readonly port: number
 }
 
 /** @internal */
-export interface ChosenPackets {
+export interface PacketSelector {
   /** The lab finds its instance by this. */
   readonly name: string
-  readonly source: ChosenEnd
-  readonly destination: ChosenEnd
+  readonly source: EndSelector
+  readonly destination: EndSelector
 }
 
 /** The settings of a direction that passes all packets unchanged and without delay. */
@@ -155,7 +155,7 @@ const probability: Reader = value => {
   return inRange(Number(found[1]) / 100, 0, 1)
 }
 
-const whole =
+const integer =
   (least: number, most: number): Reader =>
   value => {
     const number = typeof value === 'string' && /^\d+$/.test(value.trim()) ? Number(value) : value
@@ -187,7 +187,7 @@ const gemodel: Reader = value => {
 
 const FQ_CODEL = /^fq[-_]?codel$/i
 const DROP_TAIL = /^drop[-_]?tail$/i
-const OWN_QUEUE = /^([a-z][a-z0-9-]{0,31})(?::\w+=[^\s:=]+){0,32}$/
+const CUSTOM_QUEUE = /^([a-z][a-z0-9-]{0,31})(?::\w+=[^\s:=]+){0,32}$/
 
 export const BUILTIN_QUEUES = ['droptail', 'fq_codel'] as const
 
@@ -199,7 +199,7 @@ const queueKind: Reader = value => {
   if (typeof value !== 'string') return undefined
   const [dropTail, fqCodel] = BUILTIN_QUEUES
   if (isBuiltinQueue(value)) return FQ_CODEL.test(value) ? fqCodel : dropTail
-  const name = OWN_QUEUE.exec(value)?.[1]
+  const name = CUSTOM_QUEUE.exec(value)?.[1]
   return name === undefined || isBuiltinQueue(name) ? undefined : value
 }
 
@@ -213,14 +213,14 @@ export const READERS: Readonly<Record<WrittenKey, readonly [Reader, string]>> = 
   gemodel: [gemodel, "one to four shares such as 1%,25%: netem's p, r, 1-h and 1-k"],
   duplicate: [probability, 'a share from 0% to 100%, such as 0.5%'],
   reorder: [probability, 'a share from 0% to 100%, such as 0.5%'],
-  gap: [whole(1, 1_000), 'a number of packets from 1 to 1000'],
+  gap: [integer(1, 1_000), 'a number of packets from 1 to 1000'],
   corrupt: [probability, 'a share from 0% to 100%, such as 0.5%'],
   rate: [quantity(parseRate, 1, 1e12), `bits a second such as ${RATE_FORMS}`],
   trace: [value => (typeof value === 'string' ? value : undefined), 'the name of a file'],
   traceData: [unpackTrace, 'a packed trace'],
   burst: [size, 'bytes such as 32kb'],
   limit: [
-    whole(1, LIMIT_MAX),
+    integer(1, LIMIT_MAX),
     `a number of packets from 1 to ${LIMIT_MAX}, bytes such as 64kb, or a time such as 50ms`,
   ],
   queue: [
@@ -236,7 +236,7 @@ export const READERS: Readonly<Record<WrittenKey, readonly [Reader, string]>> = 
 
 const TOP_KEYS = ['direction', 'match', 'from', 'seed', 'randomStream', 'out', 'in', 'reset'] as const
 
-function bad(key: string, value: unknown, expected: string): StackError {
+function optionError(key: string, value: unknown, expected: string): StackError {
   return new StackError(
     'ERR_BAD_CONFIG',
     `impair: ${key}: ${JSON.stringify(value)?.slice(0, 200)} is not ${expected}`,
@@ -246,25 +246,25 @@ function bad(key: string, value: unknown, expected: string): StackError {
 function asRecord(key: string, value: unknown): Readonly<Record<string, unknown>> {
   if (typeof value === 'object' && value !== null && !Array.isArray(value))
     return value as Record<string, unknown>
-  throw bad(key, value, 'a set of settings')
+  throw optionError(key, value, 'a set of settings')
 }
 
 /** Commands leave a number such as 0.10 or 1e6 as text. */
 export const asNumber = (value: unknown): unknown =>
   /^\d+(?:\.\d*0|(?:\.\d+)?e[+-]?\d+|\.0{6}\d+)$/i.test(String(value)) ? Number(value) : value
 
-/** Reads the settings from `record`, ignoring the keys in `others`. */
+/** Reads the settings from `record`, ignoring the keys in `ignoredKeys`. */
 export function readSettings(
   path: string,
   record: Readonly<Record<string, unknown>>,
-  others: readonly string[],
+  ignoredKeys: readonly string[],
 ): Partial<ImpairSettings> {
   const found: Record<string, unknown> = {}
   for (const [key, value] of Object.entries(record)) {
-    if (value === undefined || others.includes(key) || key.startsWith('x-')) continue
+    if (value === undefined || ignoredKeys.includes(key) || key.startsWith('x-')) continue
     if (!Object.hasOwn(READERS, key)) {
       throw new StackError('ERR_BAD_CONFIG', `impair: unknown key "${path}${key}"`, {
-        hint: didYouMean(key, [...Object.keys(IMPAIR_KEYS), ...others]),
+        hint: didYouMean(key, [...Object.keys(IMPAIR_KEYS), ...ignoredKeys]),
       })
     }
     if (key === 'limit') {
@@ -274,7 +274,7 @@ export function readSettings(
     }
     const [read, expected] = READERS[key as WrittenKey]
     const setting = read(asNumber(value))
-    if (setting === undefined) throw bad(`${path}${key}`, value, expected)
+    if (setting === undefined) throw optionError(`${path}${key}`, value, expected)
     found[key] = setting
   }
   return found as Partial<ImpairSettings>
@@ -283,32 +283,32 @@ export function readSettings(
 function readMatch(value: unknown): IpPrefix[] {
   const list = typeof value === 'string' ? value.split(/[\s,]+/).filter(text => text !== '') : value
   if (!Array.isArray(list) || list.length > MATCH_MAX)
-    throw bad('match', value, `a list of at most ${MATCH_MAX} prefixes`)
+    throw optionError('match', value, `a list of at most ${MATCH_MAX} prefixes`)
   return list.map(each => {
     try {
       if (typeof each === 'string') return prefixBytes(each)
     } catch (cause) {
       throw new StackError('ERR_BAD_CONFIG', `impair: match: ${(cause as Error).message}`, { cause })
     }
-    throw bad('match', each, 'a prefix such as 10.0.0.0/8')
+    throw optionError('match', each, 'a prefix such as 10.0.0.0/8')
   })
 }
 
 function readFrom(value: unknown): MacAddress[] {
   if (!Array.isArray(value) || value.length > MATCH_MAX)
-    throw bad('from', value, `a list of at most ${MATCH_MAX} hardware addresses`)
+    throw optionError('from', value, `a list of at most ${MATCH_MAX} hardware addresses`)
   return value.map(each => {
     const mac = typeof each === 'string' ? parseMac(each) : null
-    if (mac === null) throw bad('from', each, 'a hardware address such as 02:00:5e:10:00:01')
+    if (mac === null) throw optionError('from', each, 'a hardware address such as 02:00:5e:10:00:01')
     return mac
   })
 }
 
-function readChosen(value: unknown): ChosenPackets {
+function readSelector(value: unknown): PacketSelector {
   const record = asRecord('only', value)
-  const end = (key: string): ChosenEnd => {
+  const end = (key: string): EndSelector => {
     const { addresses, port } = asRecord(`only.${key}`, record[key])
-    if (whole(0, 65_535)(port) === undefined) throw bad(`only.${key}.port`, port, 'a port')
+    if (integer(0, 65_535)(port) === undefined) throw optionError(`only.${key}.port`, port, 'a port')
     return { addresses: readMatch(addresses), port: Number(port) }
   }
   return { name: String(record['name']), source: end('source'), destination: end('destination') }
@@ -342,27 +342,27 @@ function readOptions(
   base: ImpairOptions,
 ): ImpairOptions {
   const reset = record['reset'] === undefined ? false : flag(record['reset'])
-  if (reset === undefined) throw bad('reset', record['reset'], 'true or false')
+  if (reset === undefined) throw optionError('reset', record['reset'], 'true or false')
   const before = reset === true ? IMPAIR_DEFAULTS : base
   const direction = record['direction'] ?? before.direction
   if (direction !== 'in' && direction !== 'out' && direction !== 'both')
-    throw bad('direction', direction, 'in, out or both')
+    throw optionError('direction', direction, 'in, out or both')
   const side = (name: 'out' | 'in'): ImpairSettings => {
     const common = readSettings('', withoutPreset(record, name), TOP_KEYS)
     const own = record[name] === undefined ? {} : withoutPreset(asRecord(name, record[name]), name)
-    return changed(before[name], [
+    return applyChanges(before[name], [
       direction === name || direction === 'both' ? common : {},
       readSettings(`${name}.`, own, []),
     ])
   }
-  const seed = record['seed'] === undefined ? before.seed : whole(0, 2 ** 32 - 1)(record['seed'])
-  if (seed === undefined) throw bad('seed', record['seed'], 'a whole number below 2^32')
+  const seed = record['seed'] === undefined ? before.seed : integer(0, 2 ** 32 - 1)(record['seed'])
+  if (seed === undefined) throw optionError('seed', record['seed'], 'a whole number below 2^32')
   const randomStream = record['randomStream'] ?? before.randomStream
   if (randomStream !== null && typeof randomStream !== 'string')
-    throw bad('randomStream', randomStream, 'a name')
-  const chosen = only === undefined ? before.only : readChosen(only)
+    throw optionError('randomStream', randomStream, 'a name')
+  const selector = only === undefined ? before.only : readSelector(only)
   return {
-    ...(chosen && { only: chosen }),
+    ...(selector && { only: selector }),
     out: side('out'),
     in: side('in'),
     direction,
@@ -374,13 +374,13 @@ function readOptions(
 }
 
 /** A queue that holds a round trip lets TCP fill the link. */
-function usualLimit({ rate, traceData, delay }: ImpairSettings): number {
+function defaultLimit({ rate, traceData, delay }: ImpairSettings): number {
   const packets = Math.ceil(((traceData?.meanRate ?? rate) * 2 * delay) / (8e6 * FULL_PACKET_BYTES))
   return Math.min(LIMIT_MAX, Math.max(NO_IMPAIRMENT.limit, packets))
 }
 
 /** Room for the packets on their way. */
-const usualBytes = ({ rate, traceData, delay, jitter }: ImpairSettings): number =>
+const defaultLimitBytes = ({ rate, traceData, delay, jitter }: ImpairSettings): number =>
   Math.min(
     2 ** 31,
     Math.max(
@@ -398,7 +398,11 @@ const hasRate = ({ rate, traceData }: ImpairSettings): boolean => rate > 0 || tr
 const hasCodel = ({ queue }: ImpairSettings): boolean => queue === 'fq_codel'
 
 /** Settings that act only together with another, and the refusal if that is missing. */
-const NEEDS: readonly (readonly [keyof ImpairSettings, (settings: ImpairSettings) => boolean, string])[] = [
+const PREREQUISITES: readonly (readonly [
+  keyof ImpairSettings,
+  (settings: ImpairSettings) => boolean,
+  string,
+])[] = [
   [
     'trace',
     ({ traceData }) => traceData !== null,
@@ -417,7 +421,7 @@ function overlaid(before: ImpairSettings, change: Partial<ImpairSettings>): Impa
   const after = { ...before }
   if (change.trace !== undefined && change.trace !== before.trace) after.traceData = null
   for (const key of Object.keys(change) as WrittenKey[])
-    for (const conflict of (RIVALS[key] ?? []) as WrittenKey[]) {
+    for (const conflict of (EXCLUSIVE_KEYS[key] ?? []) as WrittenKey[]) {
       if (change[key] && change[conflict])
         throw refusal(`${key} and ${conflict} exclude each other; remove one`)
       Object.assign(after, { [conflict]: NO_IMPAIRMENT[conflict] })
@@ -426,9 +430,9 @@ function overlaid(before: ImpairSettings, change: Partial<ImpairSettings>): Impa
 }
 
 /** `limit` and `limitBytes` follow the rate and the delay until the options name others. */
-function changed(before: ImpairSettings, changes: readonly Partial<ImpairSettings>[]): ImpairSettings {
+function applyChanges(before: ImpairSettings, changes: readonly Partial<ImpairSettings>[]): ImpairSettings {
   const after = changes.reduce<ImpairSettings>(overlaid, before)
-  for (const [key, canAct, text] of NEEDS) {
+  for (const [key, canAct, text] of PREREQUISITES) {
     if (canAct(after)) continue
     if (after[key] !== 0 && after[key] !== null && changes.some(change => key in change))
       throw key === 'trace' ? refusal(text) : new MissingImpairSetting('ERR_BAD_CONFIG', `impair: ${text}`)
@@ -438,22 +442,24 @@ function changed(before: ImpairSettings, changes: readonly Partial<ImpairSetting
   if (after.lossBurst > 0 && after.loss > after.lossBurst / (after.lossBurst + 1) && after.loss < 1)
     throw refusal(`a loss of ${percent(after.loss)} needs a longer lossBurst than ${after.lossBurst}`)
   const hasLimitBytes = before.hasLimitBytes || changes.some(({ limitBytes }) => limitBytes !== undefined)
-  Object.assign(after, hasLimitBytes ? { hasLimitBytes } : { limitBytes: usualBytes(after) })
-  const isUsual = changes.every(({ limit }) => limit === undefined) && before.limit === usualLimit(before)
-  return isUsual || after.queueBytes + after.queueTime > 0 ? { ...after, limit: usualLimit(after) } : after
+  Object.assign(after, hasLimitBytes ? { hasLimitBytes } : { limitBytes: defaultLimitBytes(after) })
+  const isDefault = changes.every(({ limit }) => limit === undefined) && before.limit === defaultLimit(before)
+  return isDefault || after.queueBytes + after.queueTime > 0
+    ? { ...after, limit: defaultLimit(after) }
+    : after
 }
 
 /** Whether packets pass unimpaired. */
-export function isHarmless(settings: ImpairSettings): boolean {
+export function isPassThrough(settings: ImpairSettings): boolean {
   return settings.delay === 0 && !actsPerPacket(settings) && !settings.partition
 }
 
 /** Whether the effect differs from packet to packet, so that a super-packet must not be treated as a single packet. */
 export const actsPerPacket = (settings: ImpairSettings): boolean =>
-  actsByChance(settings) || hasRate(settings)
+  hasRandomImpairment(settings) || hasRate(settings)
 
 /** Returns true if the settings include a random impairment: jitter, loss, duplication, reordering or corruption. */
-export function actsByChance({
+export function hasRandomImpairment({
   jitter,
   loss,
   gemodel,
@@ -465,12 +471,12 @@ export function actsByChance({
 }
 
 const percent = (share: number): string => `${Number((100 * share).toPrecision(12))}%`
-const inMs = (us: number): string => `${us / 1_000}ms`
-export const TEXTS: Partial<Record<keyof ImpairSettings, (value: number) => string>> = {
-  delay: inMs,
-  jitter: inMs,
-  target: inMs,
-  interval: inMs,
+const formatMs = (us: number): string => `${us / 1_000}ms`
+export const FORMATTERS: Partial<Record<keyof ImpairSettings, (value: number) => string>> = {
+  delay: formatMs,
+  jitter: formatMs,
+  target: formatMs,
+  interval: formatMs,
   loss: percent,
   duplicate: percent,
   reorder: percent,
@@ -481,27 +487,27 @@ export const TEXTS: Partial<Record<keyof ImpairSettings, (value: number) => stri
 /** The settings that differ from a perfect link, in the syntax of {@link parseImpairOptions}. */
 function describeSettings(settings: ImpairSettings): Record<string, unknown> {
   const { traceData: _, queueBytes, queueTime, hasLimitBytes, ...plain } = settings
-  const usual = {
+  const defaults = {
     ...NO_IMPAIRMENT,
-    limit: usualLimit(settings),
+    limit: defaultLimit(settings),
     limitBytes: hasLimitBytes ? null : settings.limitBytes,
   }
-  const limit = queueBytes > 0 ? `${queueBytes}b` : queueTime > 0 ? inMs(queueTime) : settings.limit
+  const limit = queueBytes > 0 ? `${queueBytes}b` : queueTime > 0 ? formatMs(queueTime) : settings.limit
   const named = Object.entries({
     ...plain,
     limit,
     gemodel: settings.gemodel?.map(percent).join() ?? null,
-  }).filter(([key, value]) => value !== usual[key as keyof ImpairSettings])
+  }).filter(([key, value]) => value !== defaults[key as keyof ImpairSettings])
   return Object.fromEntries(
-    named.map(([key, value]) => [key, TEXTS[key as keyof ImpairSettings]?.(value as number) ?? value]),
+    named.map(([key, value]) => [key, FORMATTERS[key as keyof ImpairSettings]?.(value as number) ?? value]),
   )
 }
 
-const prefixTexts = (prefixes: readonly IpPrefix[]): string[] =>
+const formatPrefixes = (prefixes: readonly IpPrefix[]): string[] =>
   prefixes.map(({ address, length }) => `${addressText(address)}/${length}`)
 
-function describeChosen({ name, source, destination }: ChosenPackets): object {
-  const end = ({ addresses, port }: ChosenEnd): object => ({ addresses: prefixTexts(addresses), port })
+function describeSelector({ name, source, destination }: PacketSelector): object {
+  const end = ({ addresses, port }: EndSelector): object => ({ addresses: formatPrefixes(addresses), port })
   return { name, source: end(source), destination: end(destination) }
 }
 
@@ -511,8 +517,8 @@ export function describeImpairOptions(options: ImpairOptions): Record<string, un
     direction: options.direction,
     out: describeSettings(options.out),
     in: describeSettings(options.in),
-    match: prefixTexts(options.match),
-    ...(options.only && { only: describeChosen(options.only) }),
+    match: formatPrefixes(options.match),
+    ...(options.only && { only: describeSelector(options.only) }),
     ...(options.from.length === 0 ? {} : { from: options.from.map(({ high, low }) => formatMac(high, low)) }),
     ...(options.seed === null ? {} : { seed: options.seed }),
   }

@@ -4,7 +4,7 @@
  * delay line too.
  */
 
-import { ASKED, declareCounters, NO_MEMORY, SPLIT, TALLY } from '../../base/counter-classes.ts'
+import { declareCounters, NO_MEMORY, REQUESTED, SPLIT, TALLY } from '../../base/counter-classes.ts'
 import type { Counters } from '../../base/counters.ts'
 import type { Random } from '../../base/prng.ts'
 import { SharedNumber } from '../../base/shared-number.ts'
@@ -20,13 +20,13 @@ import { bcanput, bcanputnext, putq } from '../../streams/queue.ts'
 import { corruptPacket, packetsIn, repeatedBytes } from '../impair-packet.ts'
 import { Bottleneck } from './bottleneck.ts'
 import { dropTail } from './discipline.ts'
-import { CORRUPTED, DUPLICATED, drawFate, LOST } from './fate.ts'
-import { type FateOwner, meetInRuns, NOT_DRAWN } from './fate-runs.ts'
 import { ImpairLine } from './impair-line.ts'
-import { actsByChance, type ImpairSettings, isHarmless } from './impair-options.ts'
+import { hasRandomImpairment, type ImpairSettings, isPassThrough } from './impair-options.ts'
 import { CAPACITY_LIMITS, exceedsBounds, exceedsLimitBytes } from './link-capacity.ts'
 import type { LinkTiming } from './link-timing.ts'
 import { LossModel } from './loss-model.ts'
+import { CORRUPTED, DUPLICATED, LOST, sampleOutcome } from './outcome.ts'
+import { impairInRuns, NOT_SAMPLED, type OutcomeOwner } from './outcome-runs.ts'
 import { Spill, unpark } from './spill.ts'
 
 /** Longest time in µs that a packet held for reordering waits for others to overtake it. */
@@ -37,20 +37,20 @@ const COUNTERS = declareCounters({
   /** Bytes of the packets that the link has sent. */
   bytes: TALLY,
   delayed: TALLY,
-  lost: ASKED,
+  lost: REQUESTED,
   duplicated: TALLY,
   reordered: TALLY,
-  corrupted: ASKED,
-  partitioned: ASKED,
+  corrupted: REQUESTED,
+  partitioned: REQUESTED,
   marked: TALLY,
-  'dropped-codel': ASKED,
+  'dropped-codel': REQUESTED,
   /** Dropped by the decision of a user's queue. */
-  'dropped-early': ASKED,
-  'dropped-queue-fault': ASKED,
+  'dropped-early': REQUESTED,
+  'dropped-queue-fault': REQUESTED,
   /** The default of `limit` is at least Linux's 1,000 packets. The limits are in link-capacity.ts. */
   'dropped-limit': SPLIT,
   'dropped-no-buffers': NO_MEMORY,
-  'dropped-corrupt-super': ASKED,
+  'dropped-corrupt-super': REQUESTED,
 })
 type CounterName = (typeof COUNTERS.names)[number]
 
@@ -74,7 +74,7 @@ export class ImpairSide {
   observer: QueueObserver | null = null
   private readonly q: AnyQueue
   private random: Random
-  private harmless = true
+  private isPassThrough = true
   private settings: ImpairSettings
   private readonly loss = new LossModel()
   private readonly place: string
@@ -82,12 +82,12 @@ export class ImpairSide {
   /** The arrival of the super-packet that is being split. */
   private splitAt = 0 as Instant
   private readonly onSegment = (mp: Mblk): void => this.arrive(mp, this.splitAt)
-  private readonly fates: FateOwner = {
-    drawFate: () => drawFate(this.settings, this.loss, this.random),
-    drawDelay: () => (this.rate.isLimited ? NOT_DRAWN : this.drawDelay()),
+  private readonly outcomes: OutcomeOwner = {
+    sampleOutcome: () => sampleOutcome(this.settings, this.loss, this.random),
+    sampleDelay: () => (this.rate.isLimited ? NOT_SAMPLED : this.sampleDelay()),
     isDueWith: (firstUs, secondUs, now) =>
       !this.settings.jitterReorder && (secondUs <= firstUs || now + secondUs <= (this.line.lastDue ?? now)),
-    meet: (mp, fate, delayUs, now) => this.meet(mp, fate, delayUs, now),
+    applyOutcome: (mp, outcome, delayUs, now) => this.applyOutcome(mp, outcome, delayUs, now),
     onNoBuffers: packets => {
       this.counters['dropped-no-buffers'] += packets
     },
@@ -105,7 +105,7 @@ export class ImpairSide {
     this.place = `link ${q.stream.name}`
     this.line = new ImpairLine(`${q.holderName} delay line`)
     this.settings = settings
-    this.harmless = isHarmless(settings)
+    this.isPassThrough = isPassThrough(settings)
     this.random = random
     this.rate = new Bottleneck(
       q.stream,
@@ -114,7 +114,7 @@ export class ImpairSide {
         counters: this.counters,
         random: () => this.random,
         onDrop: mp => this.observer?.drop(mp),
-        onSent: (mp, at) => this.delay(mp, at, this.drawDelay()),
+        onSent: (mp, at) => this.delay(mp, at, this.sampleDelay()),
         cut: (mp, packets, each) => void this.cut(mp, packets, each),
       },
       medium,
@@ -128,7 +128,7 @@ export class ImpairSide {
 
   /** Whether no impairment is active and no packet is queued, so that packets pass straight through. */
   get idle(): boolean {
-    return this.harmless && this.line.packets === 0 && this.held === null
+    return this.isPassThrough && this.line.packets === 0 && this.held === null
   }
 
   /** All that this direction holds. */
@@ -164,7 +164,7 @@ export class ImpairSide {
     this.rate.shareLimit(fill)
   }
 
-  drawFrom(random: Random): void {
+  setRandom(random: Random): void {
     this.rate.serve(this.now)
     this.random = random
   }
@@ -180,7 +180,7 @@ export class ImpairSide {
     this.counters.partitioned += cutOff
     this.rate.meter?.count('losses', cutOff, now)
     this.settings = settings
-    this.harmless = isHarmless(settings)
+    this.isPassThrough = isPassThrough(settings)
     this.timing?.change(settings)
     this.rate.change(settings, now, medium)
     if (settings.delay + settings.jitter === 0 && !this.rate.isLimited) this.expire(now, true)
@@ -215,15 +215,15 @@ export class ImpairSide {
     if (packets > 1 && this.splits(mp, packets, now)) return
     counters.packets += packets
     if (settings.partition) return this.drop(mp, 'partitioned')
-    if (packets > 1 && actsByChance(settings)) meetInRuns(this.fates, mp, packets, now)
-    else this.meet(mp, drawFate(settings, this.loss, this.random), NOT_DRAWN, now)
+    if (packets > 1 && hasRandomImpairment(settings)) impairInRuns(this.outcomes, mp, packets, now)
+    else this.applyOutcome(mp, sampleOutcome(settings, this.loss, this.random), NOT_SAMPLED, now)
   }
 
   /** @param mp - consumed */
-  private meet(mp: Mblk, fate: number, delayUs: number, now: Instant): void {
-    if (fate === LOST) return this.drop(mp, 'lost')
-    const twice = (fate & DUPLICATED) !== 0 ? dupmsg(mp) : null
-    if ((fate & CORRUPTED) !== 0) this.corrupt(mp, now)
+  private applyOutcome(mp: Mblk, outcome: number, delayUs: number, now: Instant): void {
+    if (outcome === LOST) return this.drop(mp, 'lost')
+    const twice = (outcome & DUPLICATED) !== 0 ? dupmsg(mp) : null
+    if ((outcome & CORRUPTED) !== 0) this.corrupt(mp, now)
     else this.enter(mp, now, delayUs)
     if (twice === null) return
     this.counters.duplicated++
@@ -246,7 +246,8 @@ export class ImpairSide {
   private splits(mp: Mblk, packets: number, now: Instant): boolean {
     const { rate } = this
     const bytes = messageBytes(mp)
-    let each = actsByChance(this.settings) && !this.allowsRuns(packets, bytes) ? 1 : rate.piecePackets(mp)
+    let each =
+      hasRandomImpairment(this.settings) && !this.allowsRuns(packets, bytes) ? 1 : rate.burstPackets(mp)
     if (each >= packets && rate.isLimited && !rate.fits(packets, bytes, now)) each = 1
     if (each >= packets) return false
     this.splitAt = now
@@ -276,21 +277,21 @@ export class ImpairSide {
     this.enter(broken, now)
   }
 
-  private enter(mp: Mblk, now: Instant, delayUs = NOT_DRAWN): void {
+  private enter(mp: Mblk, now: Instant, delayUs = NOT_SAMPLED): void {
     const { line, rate } = this
     const packets = packetsIn(mp)
     const bytes = messageBytes(mp)
     this.observer?.arrive(mp, now)
     if (!this.admits(packets, bytes, now)) return this.drop(mp, 'dropped-limit')
     this.timing?.enter(mp, packets, bytes, rate.bytes, now)
-    const isAlone = line.packets === 0 && !rate.isBusy
+    const isLinkIdle = line.packets === 0 && !rate.isBusy
     if (rate.isLimited) {
       if (rate.isBusy) rate.enqueue(this.spill.park(mp), now)
       else rate.enqueue(mp, this.headStart === 0 ? now : instant(Math.max(rate.freeAt, now - this.headStart)))
       while (rate.sheds && (rate.overflows || this.isFull(-1, 0)) && rate.shed());
       rate.serve(now)
-    } else this.delay(mp, now, delayUs === NOT_DRAWN ? this.drawDelay() : delayUs)
-    if (isAlone && line.packets > 0 && line.firstDue! <= now && bcanput(this.q, line.firstBand))
+    } else this.delay(mp, now, delayUs === NOT_SAMPLED ? this.sampleDelay() : delayUs)
+    if (isLinkIdle && line.packets > 0 && line.firstDue! <= now && bcanput(this.q, line.firstBand))
       this.release(line.shift(), now)
     else this.counters.delayed += packets
   }
@@ -324,7 +325,7 @@ export class ImpairSide {
   }
 
   /** The delay of one packet, in µs. It is rounded, and not the due time, because the host's clock has fractions. */
-  private drawDelay(): number {
+  private sampleDelay(): number {
     const { jitter } = this.settings
     return Math.max(0, Math.round(this.delayUs + (jitter > 0 ? jitter * (2 * this.random.unit() - 1) : 0)))
   }
@@ -338,7 +339,8 @@ export class ImpairSide {
     const packets = packetsIn(mp)
     // A link that decides about each segment counts the headers of each, wherever it happens to cut.
     const countsEach =
-      packets > 1 && (actsByChance(settings) || (this.rate.isLimited && settings.queue !== dropTail.name))
+      packets > 1 &&
+      (hasRandomImpairment(settings) || (this.rate.isLimited && settings.queue !== dropTail.name))
     this.counters.bytes += messageBytes(mp) + (countsEach ? repeatedBytes(mp, packets) : 0)
     this.line.add(
       due > sentAt || last !== null ? this.spill.park(mp) : mp,
@@ -351,8 +353,8 @@ export class ImpairSide {
     const { settings } = this
     const mp = this.unpark(parked)
     if (mp === null) return
-    const chosen = settings.reorder > 0 && this.random.unit() < settings.reorder
-    if (chosen && this.held === null) {
+    const isReordered = settings.reorder > 0 && this.random.unit() < settings.reorder
+    if (isReordered && this.held === null) {
       this.counters.reordered++
       this.held = mp
       mp.at = this.line

@@ -1,6 +1,6 @@
 /** Checks the values of an impairment as a user has written them. */
 
-import { asNumber, READERS, readSettings, TEXTS, type WrittenKey } from './impair-options.ts'
+import { asNumber, FORMATTERS, READERS, readSettings, type WrittenKey } from './impair-options.ts'
 import { withoutPreset } from './impair-presets.ts'
 
 /** Checks each value by itself. An empty one stands for none. @throws StackError `ERR_BAD_CONFIG` */
@@ -16,12 +16,13 @@ export function checkImpairValues(values: Readonly<Record<string, string>>): voi
  * 10ms.
  */
 export function withUnits(written: Readonly<Record<string, unknown>>): Record<string, unknown> {
-  const unitOf = (key: string, value: unknown): unknown => {
+  const withUnit = (key: string, value: unknown): unknown => {
     const name = key as WrittenKey
     const number = asNumber(value)
-    const text = Object.hasOwn(TEXTS, key) && typeof number === 'number' && number !== 0 ? TEXTS[name] : null
+    const text =
+      Object.hasOwn(FORMATTERS, key) && typeof number === 'number' && number !== 0 ? FORMATTERS[name] : null
     const setting = text == null ? undefined : READERS[name][0](number)
     return setting === undefined ? value : text!(setting as number)
   }
-  return Object.fromEntries(Object.entries(written).map(([key, value]) => [key, unitOf(key, value)]))
+  return Object.fromEntries(Object.entries(written).map(([key, value]) => [key, withUnit(key, value)]))
 }

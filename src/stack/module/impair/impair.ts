@@ -53,8 +53,8 @@ import { putnext } from '../../streams/putnext.ts'
 import { bcanputnext, getq, putbq, type Queue } from '../../streams/queue.ts'
 import type { Runtime } from '../../streams/runtime.ts'
 import { isFrom, remoteMatches } from '../impair-packet.ts'
-import { checkQueues, ownQueuesOf } from './disciplines.ts'
-import { isChosenPacket } from './flow-fields.ts'
+import { checkQueues, customQueuesOf } from './disciplines.ts'
+import { matchesSelector } from './flow-fields.ts'
 import {
   actsPerPacket,
   describeImpairOptions,
@@ -113,7 +113,7 @@ export class Impair {
     this.q = q
     this.outward = outward
     this.runtime = q.stream.runtime
-    this.options = checkQueues(options, ownQueuesOf(this.runtime))
+    this.options = checkQueues(options, customQueuesOf(this.runtime))
     const { siblings } = this.runtime
     const name = instanceName(q)
     const [sent, received] = randomStreams(this.runtime, options)
@@ -147,7 +147,7 @@ export class Impair {
    */
   appliesTo(mp: Mblk, isOut: boolean): boolean {
     const { match, from, only } = this.options
-    if (only !== undefined && !isChosenPacket(mp, only)) return false
+    if (only !== undefined && !matchesSelector(mp, only)) return false
     if (match.length > 0 && !remoteMatches(mp, isOut, match)) return false
     return isOut || from.length === 0 || isFrom(mp, from)
   }
@@ -192,14 +192,14 @@ export class Impair {
    * @param medium - the rate that outgoing packets share with a segment's other members; by default it stays
    */
   change(options: ImpairOptions, medium?: SharedNumber | null): void {
-    checkQueues(options, ownQueuesOf(this.runtime))
+    checkQueues(options, customQueuesOf(this.runtime))
     const before = this.masked
     const { seed, randomStream } = options
     const isSameSource = seed === this.options.seed && randomStream === this.options.randomStream
     if (!isSameSource && (seed ?? randomStream) !== null) {
       const [sent, received] = randomStreams(this.runtime, options)
-      this.out.drawFrom(sent)
-      this.in.drawFrom(received)
+      this.out.setRandom(sent)
+      this.in.setRandom(received)
     }
     this.options = options
     const now = this.runtime.clock.now()
@@ -281,7 +281,7 @@ function configure({ state }: Queue<Impair>, options: unknown): void {
 
 function put(q: Queue<Impair>, mp: Mblk): void {
   const impair = q.state
-  if (mp.type !== M_DATA) return putOther(q, mp)
+  if (mp.type !== M_DATA) return putControl(q, mp)
   const side = impair.sideOf(q)
   if (side.idle || !impair.appliesTo(mp, side === impair.out)) return pass(q, mp)
   side.arrive(mp, impair.runtime.clock.now())
@@ -300,10 +300,10 @@ function service(q: Queue<Impair>): void {
 }
 
 /** Passes non-data messages on. Also handles flushes, the impair ioctl and the link's capability reports. */
-function putOther(q: Queue<Impair>, mp: Mblk): void {
+function putControl(q: Queue<Impair>, mp: Mblk): void {
   const impair = q.state
   if (mp.type === M_FLUSH) flush(q, mp)
-  else if (mp.type === M_IOCTL && !q.isRead && readIoctl(mp).command === IOC_IMPAIR) return request(q, mp)
+  else if (mp.type === M_IOCTL && !q.isRead && readIoctl(mp).command === IOC_IMPAIR) return handleIoctl(q, mp)
   else if (q.isRead && controlCode(mp) === CTL_LINK_INFO) {
     impair.link = readLinkInfo(mp) ?? impair.link
     const own = impair.masked === 0 || mp.wptr - mp.rptr < 16 ? mp : unshare(mp)
@@ -324,7 +324,7 @@ function flush(q: Queue<Impair>, mp: Mblk): void {
   q.state.arm()
 }
 
-function request(q: Queue<Impair>, mp: Mblk): void {
+function handleIoctl(q: Queue<Impair>, mp: Mblk): void {
   const impair = q.state
   answerIoctl(q, mp, () => {
     const { argument } = readIoctl(mp)

@@ -55,7 +55,7 @@ export class Lateness {
   private lateSumUs = 0
   private wakeSumUs = 0
   private maxUs = 0
-  private meantSumUs = 0
+  private intendedSumUs = 0
   /** The mean time on the link in the last period in which packets entered. */
   private intendedUs = 0
 
@@ -65,16 +65,16 @@ export class Lateness {
 
   /** @param waitUs - before the link got them. @param intendedUs - the time that they should take from now */
   enter(packets: number, waitUs: number, intendedUs: number, now: number): void {
-    if (now >= this.endsAt) this.begin(now)
+    if (now >= this.endsAt) this.startPeriod(now)
     this.entered += packets
     this.waitSumUs += packets * waitUs
-    this.meantSumUs += packets * intendedUs
+    this.intendedSumUs += packets * intendedUs
     if (waitUs > this.maxUs) this.noteMax(waitUs, now)
   }
 
   /** @param lateUs - time since they were due */
   leave(packets: number, lateUs: number, now: number): void {
-    if (now >= this.endsAt) this.begin(now)
+    if (now >= this.endsAt) this.startPeriod(now)
     this.left += packets
     this.lateSumUs += packets * lateUs
     this.wakeSumUs += packets * Math.min(lateUs, WAKE_US_MAX)
@@ -83,7 +83,7 @@ export class Lateness {
 
   /** The lateness of all packets so far. It also reports a period that is over. */
   read(now: number): { packets: number; meanUs: number; maxUs: number } {
-    if (now >= this.endsAt) this.judge()
+    if (now >= this.endsAt) this.endPeriod()
     const { total } = this
     const isCounted = !this.isExcused
     const packets = total.packets + (isCounted ? this.entered : 0)
@@ -93,9 +93,9 @@ export class Lateness {
   }
 
   /** Ends the present period. */
-  judge(): void {
+  endPeriod(): void {
     const { total, entered, maxUs } = this
-    if (entered > 0) this.intendedUs = this.meantSumUs / entered
+    if (entered > 0) this.intendedUs = this.intendedSumUs / entered
     if (entered + this.left > 0 && !this.isExcused) {
       this.addDebt(Math.max(entered, this.left))
       total.packets += entered
@@ -104,7 +104,7 @@ export class Lateness {
     }
     this.entered =
       this.waitSumUs =
-      this.meantSumUs =
+      this.intendedSumUs =
       this.left =
       this.lateSumUs =
       this.wakeSumUs =
@@ -121,8 +121,8 @@ export class Lateness {
     return lateSumUs + (this.wakesTwice ? Math.max(wakeSumUs, waitSumUs) : waitSumUs)
   }
 
-  private begin(now: number): void {
-    this.judge()
+  private startPeriod(now: number): void {
+    this.endPeriod()
     this.endsAt = now + PERIOD_US
   }
 
@@ -131,7 +131,7 @@ export class Lateness {
     this.maxUs = us
     if (us < PERIOD_US || now < this.stalledAt + PERIOD_US) return
     this.stalledAt = now
-    this.judge()
+    this.endPeriod()
   }
 
   private addDebt(packets: number): void {

@@ -4,13 +4,13 @@ import type { Pace, PacedLink } from '../../streams/health/pace.ts'
 import type { BorrowedMblk } from '../../streams/mblk/mblk.ts'
 import type { Runtime } from '../../streams/runtime.ts'
 import { isTcpPacket } from './flow-fields.ts'
-import { type ImpairSettings, isHarmless } from './impair-options.ts'
+import { type ImpairSettings, isPassThrough } from './impair-options.ts'
 import { type LateEpisode, Lateness } from './lateness.ts'
 
 /** The protocol of one in this many packets is read. */
 const SAMPLE_PACKETS = 64
 
-const shown = (us: number): string =>
+const formatUs = (us: number): string =>
   us >= 1e6 ? `${(us / 1e6).toFixed(1)} s` : `${(us / 1e3).toFixed(us < 1e4 ? 1 : 0)} ms`
 
 export class LinkTiming implements PacedLink {
@@ -45,7 +45,7 @@ export class LinkTiming implements PacedLink {
   change(settings: ImpairSettings): void {
     this.rate = settings.traceData?.meanRate ?? settings.rate
     this.delayUs = settings.delay
-    this.isImpaired ||= !isHarmless(settings)
+    this.isImpaired ||= !isPassThrough(settings)
   }
 
   /** @param mp - borrowed. @param queuedBytes - in front of the rate, before this message */
@@ -62,7 +62,7 @@ export class LinkTiming implements PacedLink {
 
   close(): void {
     const { deviations } = this.runtime
-    this.lateness.judge()
+    this.lateness.endPeriod()
     deviations.keepLateness(this.probe().lateness ?? [])
     deviations.probes.delete(this.probe)
     this.pace.links.delete(this)
@@ -80,8 +80,8 @@ export class LinkTiming implements PacedLink {
     late.sumUs += packets * meanUs
     late.meantSumUs += packets * intendedUs
     late.maxUs = Math.max(late.maxUs, maxUs)
-    const [mean, meant] = [shown(late.sumUs / late.packets), shown(late.meantSumUs / late.packets)]
-    const size = `${mean} on average and up to ${shown(late.maxUs)}, where delay and queue should take ${meant}`
+    const [mean, meant] = [formatUs(late.sumUs / late.packets), formatUs(late.meantSumUs / late.packets)]
+    const size = `${mean} on average and up to ${formatUs(late.maxUs)}, where delay and queue should take ${meant}`
     deviations.note({
       kind: 'late',
       place: this.place,

@@ -6,10 +6,10 @@ import { INSPECT } from '../../streams/mblk/print.ts'
 import type { QueuedPacket } from './discipline.ts'
 import { flowHash, trafficClassOf } from './flow-fields.ts'
 
-export const GONE = 'it used a packet that was already sent or dropped'
+export const STALE_PACKET = 'it used a packet that was already sent or dropped'
 
 /** Number of handles of a user's queue that stay unused, so that a stale reference is not the very next packet. */
-const RESTING_HANDLES = 256
+const QUARANTINED_HANDLES = 256
 
 interface HandleOwner {
   readonly salt: number
@@ -32,14 +32,14 @@ export class PacketHandle implements QueuedPacket {
   owner: HandleOwner | null = null
   isMarked = false
   /** The discipline has read `mp`. */
-  isLent = false
+  isBorrowed = false
   /** Position in the order of arrival. */
   serial = 0
   nextUnused: PacketHandle | null = null
 
   get mp(): Mblk {
     const mp = this.held()
-    this.isLent = true
+    this.isBorrowed = true
     return lend(mp)
   }
 
@@ -67,7 +67,7 @@ export class PacketHandle implements QueuedPacket {
   }
 
   private held(): Mblk {
-    if (this.owner === null) throw new Error(GONE)
+    if (this.owner === null) throw new Error(STALE_PACKET)
     return this.message
   }
 }
@@ -75,17 +75,17 @@ export class PacketHandle implements QueuedPacket {
 /** Has as many handles as the longest queue so far has needed, and those that rest. */
 export class HandlePool {
   private readonly handles: PacketHandle[] = []
-  private readonly resting: number
+  private readonly quarantineSize: number
   private first: PacketHandle | null = null
   private last: PacketHandle | null = null
   private unused = 0
 
   constructor(isUsers: boolean) {
-    this.resting = isUsers ? RESTING_HANDLES : 0
+    this.quarantineSize = isUsers ? QUARANTINED_HANDLES : 0
   }
 
   take(): PacketHandle {
-    if (this.unused <= this.resting) {
+    if (this.unused <= this.quarantineSize) {
       const made = new PacketHandle()
       this.handles.push(made)
       return made
@@ -96,9 +96,9 @@ export class HandlePool {
     return handle
   }
 
-  giveBack(handle: PacketHandle): void {
+  release(handle: PacketHandle): void {
     if (this.unused++ === 0) this.last = handle
-    else if (this.resting > 0) {
+    else if (this.quarantineSize > 0) {
       this.last = this.last!.nextUnused = handle
       return
     }

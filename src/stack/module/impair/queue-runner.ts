@@ -14,7 +14,7 @@ import { linkBytesOf } from '../../streams/mblk/datagrams.ts'
 import type { Holder, Mblk } from '../../streams/mblk/mblk.ts'
 import { messageBytes } from '../../streams/mblk/message.ts'
 import { INSPECT } from '../../streams/mblk/print.ts'
-import { headerBytesOf, pieceOf } from '../../streams/mblk/segmentation.ts'
+import { headerBytesOf, sliceGso } from '../../streams/mblk/segmentation.ts'
 import type { Stream } from '../../streams/stream.ts'
 import { packetsIn } from '../impair-packet.ts'
 import {
@@ -24,10 +24,10 @@ import {
   type QueuedPacket,
   type QueueOptions,
 } from './discipline.ts'
-import { type ChosenQueue, locationInQueue } from './disciplines.ts'
+import { locationInQueue, type QueueConfig } from './disciplines.ts'
 import { isEcnCapable, markCongestion } from './flow-fields.ts'
 import { fqCodel } from './fq-codel.ts'
-import { GONE, HandlePool, PacketHandle } from './packet-handle.ts'
+import { HandlePool, PacketHandle, STALE_PACKET } from './packet-handle.ts'
 
 type DropCounter = 'dropped-limit' | 'dropped-codel' | 'dropped-early' | 'dropped-queue-fault'
 
@@ -43,9 +43,9 @@ export interface QueueLink {
   onMark(): void
 }
 
-function problemOf(packet: unknown): string {
+function describeBadPacket(packet: unknown): string {
   if (!(packet instanceof PacketHandle)) return `it gave ${thrownMessage(packet)} in place of a packet`
-  return packet.owner === null ? GONE : "it used another link's packet: keep packets in queue.state"
+  return packet.owner === null ? STALE_PACKET : "it used another link's packet: keep packets in queue.state"
 }
 
 export class QueueRunner implements LinkQueue, Holder {
@@ -55,7 +55,7 @@ export class QueueRunner implements LinkQueue, Holder {
   state: unknown
   nowUs = 0
   /** When the packet that has left last had reached the link. */
-  leftQueuedUs = 0
+  lastQueuedUs = 0
   /** The reason why the link drops everything; null while the discipline works. */
   fault: string | null = null
   private failure: CodeFault | null = null
@@ -67,7 +67,7 @@ export class QueueRunner implements LinkQueue, Holder {
   private readonly runner: HookRunner
   private readonly earlyDrops: DropCounter
   private drops: DropCounter
-  private drawnSalt: number | null = null
+  private cachedSalt: number | null = null
   private heldMessages = 0
   private heldPackets = 0
   private heldBytes = 0
@@ -76,7 +76,7 @@ export class QueueRunner implements LinkQueue, Holder {
   private isDraining = false
   private readonly handles: HandlePool
 
-  constructor({ discipline, options }: ChosenQueue, link: QueueLink) {
+  constructor({ discipline, options }: QueueConfig, link: QueueLink) {
     this.holderName = `${link.holderName} ${discipline.name}`
     this.discipline = discipline
     this.options = options
@@ -96,14 +96,14 @@ export class QueueRunner implements LinkQueue, Holder {
     return this.heldBytes
   }
 
-  get hasSuperPackets(): boolean {
+  get hasGsoPackets(): boolean {
     return this.heldPackets > this.heldMessages
   }
 
   /** The salt of the flows' hashes. */
   get salt(): number {
-    this.drawnSalt ??= this.link.random().int32()
-    return this.drawnSalt
+    this.cachedSalt ??= this.link.random().int32()
+    return this.cachedSalt
   }
 
   get bitsPerSecond(): number {
@@ -159,9 +159,9 @@ export class QueueRunner implements LinkQueue, Holder {
     const { message, countedBytes, countedPackets } = handle
     if (message.wptr - message.rptr < headerBytesOf(message)) return null
     const linkBytes = linkBytesOf(message)
-    const first = pieceOf(message, linkBytes, countedBytes, 0, 1)
+    const first = sliceGso(message, linkBytes, countedBytes, 0, 1)
     if (first === null) return null
-    const rest = pieceOf(message, linkBytes, countedBytes, 1, countedPackets - 1)
+    const rest = sliceGso(message, linkBytes, countedBytes, 1, countedPackets - 1)
     if (rest === null) {
       freemsg(first)
       return null
@@ -198,7 +198,7 @@ export class QueueRunner implements LinkQueue, Holder {
         const packet = this.discipline.dequeue(this)
         if (packet === null && this.packets === 0) break
         if (!this.holds(packet)) throw this.wrongResult(packet)
-        this.leftQueuedUs = packet.queuedUs
+        this.lastQueuedUs = packet.queuedUs
         mp = this.leave(this.release(packet), packet.isMarked && !this.isDraining)
       }
     } catch (error) {
@@ -219,7 +219,7 @@ export class QueueRunner implements LinkQueue, Holder {
     while (this.packets > 0) this.dequeue(this.nowUs)
     this.isDraining = false
     for (const { message, isMarked, queuedUs } of waiting) {
-      this.leftQueuedUs = queuedUs
+      this.lastQueuedUs = queuedUs
       const mp = this.leave(message, isMarked)
       if (mp !== null) each(mp)
     }
@@ -254,9 +254,9 @@ export class QueueRunner implements LinkQueue, Holder {
     const { name } = this.discipline
     const reason = `failed ${this.hook === null ? 'outside its functions' : `in ${this.hook}`}: ${thrownMessage(error)}`
     const { stream } = this.link
-    const place = locationInQueue(this.discipline, error)
-    this.failure = { kind: 'queue', module: name, stream: stream.name, reason, place, source: this }
-    this.fault = withLocation(`the queue ${name} ${reason}`, place)
+    const location = locationInQueue(this.discipline, error)
+    this.failure = { kind: 'queue', module: name, stream: stream.name, reason, place: location, source: this }
+    this.fault = withLocation(`the queue ${name} ${reason}`, location)
     this.drops = 'dropped-queue-fault'
     for (const handle of this.handles.byArrival()) this.free(handle)
     recordFailure(stream.runtime, this.failure, `${stream.name} drops all packets, since ${this.fault}`)
@@ -268,7 +268,7 @@ export class QueueRunner implements LinkQueue, Holder {
 
   /** Fails the queue even if it catches the error. In a timer of its own, an exception would end the program. */
   private refuse(call: (packet: QueuedPacket) => unknown, packet: unknown): void {
-    const error = new TypeError(`queue.${call.name}: ${problemOf(packet)}`)
+    const error = new TypeError(`queue.${call.name}: ${describeBadPacket(packet)}`)
     Error.captureStackTrace(error, call)
     this.fail(error)
     if (this.hook !== null) throw error
@@ -281,7 +281,7 @@ export class QueueRunner implements LinkQueue, Holder {
       return resultError(discipline, `it returned null, but ${packets} packets were neither sent nor dropped`)
     return resultError(
       discipline,
-      problemOf(packet) + (packet === undefined ? ': return a packet, or null' : ''),
+      describeBadPacket(packet) + (packet === undefined ? ': return a packet, or null' : ''),
     )
   }
 
@@ -299,7 +299,7 @@ export class QueueRunner implements LinkQueue, Holder {
     this.count(handle, mp)
     handle.arrivedUs = now
     handle.tag = 0
-    handle.isMarked = handle.isLent = false
+    handle.isMarked = handle.isBorrowed = false
     handle.owner = this
     handle.serial = this.arrivals++
     return handle
@@ -307,8 +307,8 @@ export class QueueRunner implements LinkQueue, Holder {
 
   private release(handle: PacketHandle): Mblk {
     handle.owner = null
-    this.handles.giveBack(handle)
-    if (handle.isLent) endLoan(handle.message)
+    this.handles.release(handle)
+    if (handle.isBorrowed) endLoan(handle.message)
     this.uncount(handle)
     return handle.message
   }

@@ -12,7 +12,7 @@ export class SharedCount {
   }
 
   /** The sum of the other queues' parts. */
-  get others(): number {
+  get othersTotal(): number {
     return this.shared === null ? 0 : this.shared.value[this.index]! - this.part
   }
 

@@ -86,7 +86,7 @@ export class Transmitter {
 
   /**
    * Gives the last packet a new time. It keeps its place among the packets of the others on the medium.
-   * @param bytes - the result of {@link bytesToGo} before the rate or the medium changed
+   * @param bytes - the result of {@link remainingBytes} before the rate or the medium changed
    */
   resend(bytes: number, now: number): number {
     this.time = now
@@ -94,18 +94,18 @@ export class Transmitter {
     return this.time
   }
 
-  private reserve(bytes: number, goesLast: boolean): void {
+  private reserve(bytes: number, appends: boolean): void {
     const { rate, burst, traceData } = this.settings
     if (rate === 0 && traceData === null) return
     const { shared, last, time: start } = this
     const { value } = shared
     const used = traceData === null ? SENT_AT : TRACE_BYTES
     shared.lock()
-    const saved = goesLast ? burst : 0
+    const saved = appends ? burst : 0
     const first = traceData === null ? start - (saved * US_BITS) / rate : this.offeredBefore(value, start)
     const size = traceData === null ? (bytes * US_BITS) / rate : bytes
     last[TRACE_START] = value[TRACE_START]!
-    last[used] = (goesLast ? Math.max(value[used]!, first) : first) + size
+    last[used] = (appends ? Math.max(value[used]!, first) : first) + size
     value[used] = Math.max(value[used]!, last[used]!)
     shared.unlock()
     if (traceData === null) this.time = Math.max(start, last[SENT_AT]!)
@@ -116,7 +116,7 @@ export class Transmitter {
   }
 
   /** Bytes that the medium sends from now until the end of the last packet. */
-  bytesToGo(now: number): number {
+  remainingBytes(now: number): number {
     return this.bytesUntil(this.last, now)
   }
 
@@ -134,7 +134,7 @@ export class Transmitter {
 
   /** Bytes of the last packet that are still to be sent. */
   unsent(now: number): number {
-    return Math.min(this.lastBytes, this.bytesToGo(now))
+    return Math.min(this.lastBytes, this.remainingBytes(now))
   }
 
   /** The current rate in bits per second. */

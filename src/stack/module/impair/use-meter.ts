@@ -5,7 +5,7 @@
 import { type ImpairSettings, NO_IMPAIRMENT } from './impair-options.ts'
 import { OPPORTUNITY_BYTES } from './rate-trace.ts'
 import { US_BITS } from './transmitter.ts'
-import { type CountedWaits, WaitCounts } from './wait-counts.ts'
+import { WaitCounts, type WaitHistogram } from './wait-counts.ts'
 
 export interface UseReading {
   /** The time in which the link had a rate, and the bytes that it could have sent in it. */
@@ -18,7 +18,7 @@ export interface UseReading {
   readonly drops: number
   readonly losses: number
   readonly marks: number
-  readonly waits: CountedWaits
+  readonly waits: WaitHistogram
 }
 
 export class UseMeter {
@@ -55,8 +55,8 @@ export class UseMeter {
     this.outlivesSender = false
   }
 
-  count(what: 'drops' | 'losses' | 'marks', packets: number, at: number): void {
-    if (this.isLimited && at >= this.fromUs) this.counts[what] += packets
+  count(counter: 'drops' | 'losses' | 'marks', packets: number, at: number): void {
+    if (this.isLimited && at >= this.fromUs) this.counts[counter] += packets
   }
 
   /** Counts a message that the link has sent. The times are those of its first packet. */
@@ -70,11 +70,11 @@ export class UseMeter {
     for (let i = 0; i < packets; i++) this.waits.add(waitUs + i * eachUs)
   }
 
-  /** @param begunBytes - the part of the present packet that is sent, from `startUs` on */
-  read(now: number, begunBytes = 0, startUs = now): UseReading {
+  /** @param partialBytes - the part of the present packet that is sent, from `startUs` on */
+  read(now: number, partialBytes = 0, startUs = now): UseReading {
     this.sumUntil(now)
     const { us, capacityBytes, packets, settings } = this
-    const bytes = this.bytes + (now > this.fromUs ? this.bytesWithin(begunBytes, startUs, now) : 0)
+    const bytes = this.bytes + (now > this.fromUs ? this.bytesWithin(partialBytes, startUs, now) : 0)
     const rate = settings.traceData?.meanRate ?? settings.rate
     return { us, capacityBytes, rate, bytes, packets, ...this.counts, waits: this.waits.read() }
   }

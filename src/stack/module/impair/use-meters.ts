@@ -34,17 +34,18 @@ export class UseMeters {
   constructor(runtime: Runtime, inUs: number) {
     this.fromUs = runtime.clock.now() + Math.max(0, inUs)
     this.runtime = runtime
-    this.follow(runtime)
+    this.attach(runtime)
   }
 
   /** Goes on with the stack of a node that has started again. */
-  follow(runtime: Runtime): void {
+  attach(runtime: Runtime): void {
     this.runtime = runtime
     // A link may have lost its rate while its sender was away.
     for (const { meter } of this.sides.values()) meter.close(runtime.clock.now())
-    impairListeners.set(runtime, this.cover)
+    impairListeners.set(runtime, this.addMeters)
     for (const stream of runtime.streams)
-      for (const { queue } of stream.instances()) if (queue.state instanceof Impair) this.cover(queue.state)
+      for (const { queue } of stream.instances())
+        if (queue.state instanceof Impair) this.addMeters(queue.state)
   }
 
   /** The directions that have had a rate. */
@@ -60,11 +61,11 @@ export class UseMeters {
   }
 
   close(): void {
-    if (impairListeners.get(this.runtime) === this.cover) impairListeners.delete(this.runtime)
+    if (impairListeners.get(this.runtime) === this.addMeters) impairListeners.delete(this.runtime)
     for (const { side, meter } of this.sides.values()) if (side.rate.meter === meter) side.rate.meter = null
   }
 
-  private readonly cover = (impair: Impair): void => {
+  private readonly addMeters = (impair: Impair): void => {
     // Only a lab names the random numbers. Any other instance is a module of the user's, and not the link.
     if (impair.options.randomStream === null) return
     const stream = impair.q.stream.name

@@ -3,9 +3,9 @@
 /** Steps in each doubling of the time. The times in one step differ by at most 0.14 %. */
 const STEPS = 512
 /** Shortest wait in µs. Shorter ones are rounding errors of the clock's numbers, and count as 0. */
-const LEAST_US = 0.01
+const MIN_US = 0.01
 
-export interface CountedWaits {
+export interface WaitHistogram {
   /** These three are exact. */
   readonly sumUs: number
   readonly minUs: number
@@ -23,7 +23,7 @@ export class WaitCounts {
   private readonly rows: (Float64Array | undefined)[] = []
 
   add(us: number): void {
-    if (us < LEAST_US) {
+    if (us < MIN_US) {
       this.zeros++
       this.minUs = 0
       return
@@ -31,7 +31,7 @@ export class WaitCounts {
     this.sumUs += us
     if (us < this.minUs) this.minUs = us
     if (us > this.maxUs) this.maxUs = us
-    const step = Math.floor(STEPS * Math.log2(us / LEAST_US))
+    const step = Math.floor(STEPS * Math.log2(us / MIN_US))
     const doubling = Math.floor(step / STEPS)
     this.rows[doubling] ??= new Float64Array(2 * STEPS)
     const row = this.rows[doubling]
@@ -39,7 +39,7 @@ export class WaitCounts {
     row[STEPS + (step % STEPS)]! += us
   }
 
-  read(): CountedWaits {
+  read(): WaitHistogram {
     const { sumUs, minUs, maxUs, zeros } = this
     const steps: [number, number][] = zeros > 0 ? [[0, zeros]] : []
     for (const row of this.rows)

@@ -1,6 +1,6 @@
 /** Knows whether a user's code may still use a `Packet`, and whether the `Packet` still owns its message. */
 import { type Call, misuse } from '../../checks/calls/misuse.ts'
-import { acquired, checkBorrowed, checkHeld } from '../../checks/calls/ownership.ts'
+import { acquire, checkBorrowed, checkHeld } from '../../checks/calls/ownership.ts'
 import type { ModuleSupervisor } from '../../checks/module-supervisor.ts'
 import type { Arena } from '../../streams/mblk/arena.ts'
 import { type BorrowedMblk, type Mblk, toProgram } from '../../streams/mblk/mblk.ts'
@@ -30,7 +30,7 @@ export class PacketAccess {
   /** Null for a `Packet` that the user made. */
   owner: PacketOwner | null = null
   /** True once a module's packet has gone on: its hook has returned, or it was accepted. */
-  isOver = false
+  isPassedOn = false
   isAccepted = false
   /** True from `hold` on. The object is then never used for another packet. */
   isHeld = false
@@ -39,11 +39,11 @@ export class PacketAccess {
   /** The message whose fields the cursor shows, if that is not the open one. */
   private borrowed: BorrowedMblk | null = null
   /** True if the cursor has read other bytes since the message was opened. */
-  private isElsewhere = false
+  private isCursorMoved = false
 
   /** Opens a packet that has just arrived at a packet module. */
   begin(mp: Mblk, framed: boolean): void {
-    this.isOver = this.isAccepted = this.isElsewhere = false
+    this.isPassedOn = this.isAccepted = this.isCursorMoved = false
     // Comparing is cheaper than the write barrier of a store.
     if (this.keeper !== mp.keeper) this.keeper = mp.keeper
     this.cursor.open(mp, framed)
@@ -52,7 +52,7 @@ export class PacketAccess {
   /** Checks a message that the user opens. @returns the cursor */
   receive(call: Call, mp: Mblk): PacketWriter {
     const { cursor } = this
-    if (this.isOver) throw this.lateUse(call)
+    if (this.isPassedOn) throw this.lateUseError(call)
     if (cursor.message !== mp) {
       // The instances of a module may share one `Packet`, and one of them may have failed while it was open.
       if ((this.keeper as ModuleSupervisor | null)?.hasFailed === true) this.abandon()
@@ -60,41 +60,41 @@ export class PacketAccess {
     }
     checkHeld(call, mp)
     const { running } = mp.dblk.arena
-    if (running !== null && mp.keeper !== running) acquired(mp)
+    if (running !== null && mp.keeper !== running) acquire(mp)
     this.keeper = mp.keeper
     this.borrowed = null
-    this.isElsewhere = false
+    this.isCursorMoved = false
     return cursor
   }
 
   /** Notes that the cursor reads a message without opening it. @param mp - null for plain bytes */
-  lookAt(mp: BorrowedMblk | null): void {
+  noteBorrowed(mp: BorrowedMblk | null): void {
     this.borrowed = mp
-    this.isElsewhere = mp !== this.cursor.message
+    this.isCursorMoved = mp !== this.cursor.message
   }
 
   /** The mark of the message whose fields the cursor shows; 0 for plain bytes, or after a drop. */
-  get shownMark(): number {
+  get currentMark(): number {
     const { message, dropped } = this.cursor
-    const mp = this.isElsewhere ? this.borrowed : (message ?? (dropped === null ? this.borrowed : null))
+    const mp = this.isCursorMoved ? this.borrowed : (message ?? (dropped === null ? this.borrowed : null))
     return mp?.mark ?? 0
   }
 
   /** Gives the open message to the caller. If the caller has passed it on already, its next use is refused. */
-  giveUp(): Mblk {
+  takeMessage(): Mblk {
     const mp = this.cursor.take()!
-    if (!this.isElsewhere) this.borrowed = mp
-    return this.owns(mp) ? this.handOut(mp) : mp
+    if (!this.isCursorMoved) this.borrowed = mp
+    return this.owns(mp) ? this.transferToCaller(mp) : mp
   }
 
   /** True if the user has taken the message, and has neither passed it on nor freed it. */
-  get isTakenAndKept(): boolean {
+  get isHeldByUser(): boolean {
     return this.cursor.dropped === null && this.borrowed !== null && this.owns(this.borrowed as Mblk)
   }
 
   /** Makes the caller the holder of a message that was made from the open one. */
-  handOut(mp: Mblk): Mblk {
-    if (mp.dblk.arena.running !== null || this.keeper === null) return acquired(mp)
+  transferToCaller(mp: Mblk): Mblk {
+    if (mp.dblk.arena.running !== null || this.keeper === null) return acquire(mp)
     this.mark(mp)
     return this.keeper === 'taken' ? toProgram(mp) : mp
   }
@@ -112,7 +112,7 @@ export class PacketAccess {
   }
 
   drop(call: Call, reason: string): false {
-    if (this.isOver) throw this.lateUse(call)
+    if (this.isPassedOn) throw this.lateUseError(call)
     this.mustOwn(call)
     this.cursor.drop(reason)
     if (this.isHeld) this.owner!.release(this)
@@ -136,17 +136,17 @@ export class PacketAccess {
 
   mustOwn(call: Call): void {
     const mp = this.cursor.message
-    if (mp !== null && !this.owns(mp)) throw this.lostMessage(call, mp)
+    if (mp !== null && !this.owns(mp)) throw this.lostMessageError(call, mp)
   }
 
   /** Checks that the packet can be changed. A dropped packet passes, since its setters return false. */
   mustBeOpen(call: Call): void {
     const mp = this.cursor.message
-    if (mp === null || this.isElsewhere || !this.owns(mp)) this.judgeChange(call)
+    if (mp === null || this.isCursorMoved || !this.owns(mp)) this.checkChange(call)
   }
 
-  private judgeChange(call: Call): void {
-    if (this.isOver) throw this.lateUse(call)
+  private checkChange(call: Call): void {
+    if (this.isPassedOn) throw this.lateUseError(call)
     this.mustOwn(call)
     if (this.cursor.dropped !== null) return
     const advice = 'call packet.open(mp) in place of read(mp), and change the packet before packet.take()'
@@ -156,7 +156,7 @@ export class PacketAccess {
   /** Call it before the user gets at the bytes, and may change them without a setter. */
   noteDamage(): void {
     const mp = this.cursor.message
-    if (mp !== null && !this.isElsewhere && this.owns(mp)) this.cursor.noteDamage()
+    if (mp !== null && !this.isCursorMoved && this.owns(mp)) this.cursor.noteDamage()
   }
 
   /** Checks a call that only a packet module's packets have. */
@@ -172,7 +172,7 @@ export class PacketAccess {
   /** Checks that the cursor's bytes can be copied. @returns the arena that counts the copy; null for plain bytes */
   prepareCopy(call: Call): Arena | null {
     const { cursor, borrowed } = this
-    if (cursor.message !== null && !this.isElsewhere) {
+    if (cursor.message !== null && !this.isCursorMoved) {
       this.mustOwn(call)
       const { arena } = cursor.message.dblk
       finishInnerChecksum(cursor)
@@ -183,7 +183,7 @@ export class PacketAccess {
     return borrowed.dblk.arena
   }
 
-  private lostMessage(call: Call, mp: Mblk): Error {
+  private lostMessageError(call: Call, mp: Mblk): Error {
     this.cursor.take()
     const advice =
       this.owner === null
@@ -203,7 +203,7 @@ export class PacketAccess {
   }
 
   /** Makes the error for a use of a packet that has gone on. The module fails even if it catches the error. */
-  lateUse(call: Call): Error {
+  lateUseError(call: Call): Error {
     const owner = this.owner!
     const { arena } = owner.queue.stream.runtime
     const hook = owner.queue.isRead ? 'up' : 'down'
@@ -218,7 +218,7 @@ export class PacketAccess {
 
   /** The lines that `console.log` shows. @param cursor - this one's, or its cursor on a quoted packet */
   describe(cursor: PacketWriter): string[] {
-    if (this.isOver) return [this.isAccepted ? 'accepted' : 'gone: its hook has returned']
+    if (this.isPassedOn) return [this.isAccepted ? 'accepted' : 'gone: its hook has returned']
     const { dropped, message } = this.cursor
     const mp = message ?? (dropped === null ? (this.borrowed as Mblk | null) : null)
     if (mp?.live === false) return ['its message was freed']

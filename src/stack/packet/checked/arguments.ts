@@ -39,7 +39,7 @@ class ConvertedAddress {
 
 const converted = [new ConvertedAddress(), new ConvertedAddress(), new ConvertedAddress()] as const
 
-function remember<Value>(cache: Map<string, Value>, text: string, value: Value): Value {
+function addToCache<Value>(cache: Map<string, Value>, text: string, value: Value): Value {
   if (cache.size >= TEXTS_MAX) cache.clear()
   cache.set(text, value)
   return value
@@ -83,7 +83,7 @@ function convertAddress(
     const known = addresses.get(given)
     if (known !== undefined) return known
     if (given.includes('%') || parseAddress(given) === null) throw notAnAddress(call, given)
-    return remember(addresses, given, packetAddress(given))
+    return addToCache(addresses, given, packetAddress(given))
   }
   if (isIpAddress(given)) return converted[position].from(given)
   // `source()` of a packet without addresses is null. Such a packet must not make a module fail.
@@ -107,7 +107,7 @@ export function macOf(call: Call, given: MacAddress | string): MacAddress {
     const known = macs.get(given)
     if (known !== undefined) return known
     const mac = parseMac(given)
-    if (mac !== null) return remember(macs, given, mac)
+    if (mac !== null) return addToCache(macs, given, mac)
   } else if (Number.isInteger(given?.high) && Number.isInteger(given.low)) return given
   throw misuse(call, null, `${shown(given)} is not a MAC address; write it as in '02:00:00:00:00:01'`)
 }
@@ -122,30 +122,30 @@ export function numberOf(call: Call, value: number, name = 'the value'): number 
   return Number.isFinite(value) ? value : wrongNumber(call, name, 'number', value)
 }
 
-export function wholeNumber(call: Call, name: string, value: number): number {
+export function integerArgument(call: Call, name: string, value: number): number {
   return Number.isInteger(value) ? value : wrongNumber(call, name, 'whole number', value)
 }
 
 /** A number is accepted too, since callers pass a link's capability bit. */
-export function framedOf(call: Call, framed: boolean): boolean {
+export function framedArgument(call: Call, framed: boolean): boolean {
   if (typeof framed === 'boolean' || typeof framed === 'number' || framed === null) return framed
   throw misuse(call, null, `"framed" must be true or false, not ${shown(framed)}`)
 }
 
-export function reasonOf(call: Call, reason: string): string {
+export function reasonArgument(call: Call, reason: string): string {
   if (typeof reason === 'string') return reason
   if (reason === null || typeof reason === 'number') return String(reason ?? 'dropped')
   throw misuse(call, null, `the reason must be text, which names a counter, not ${shown(reason)}`)
 }
 
-export function payloadOf(call: Call, payload: Uint8Array | string): Uint8Array {
+export function payloadArgument(call: Call, payload: Uint8Array | string): Uint8Array {
   if (typeof payload === 'string') return Buffer.from(payload)
   mustBeBytes(call, 'a payload that is no text', payload)
   return payload
 }
 
 /** Checks bytes that are to be sent on a link. @param framed - the link carries frames */
-export function packetBytesOf(call: Call, bytes: Uint8Array, framed: boolean): 'packet' | 'frame' {
+export function packetArgument(call: Call, bytes: Uint8Array, framed: boolean): 'packet' | 'frame' {
   mustBeBytes(call, 'the packet', bytes)
   probe.readBytes(bytes)
   // A MAC address can begin like an IP header, but the length then does not fit.

@@ -8,14 +8,14 @@ import { type Call, misuse } from '../../checks/calls/misuse.ts'
 const SETTABLE =
   `source destination hopLimit trafficClass sourcePort destinationPort sequence acknowledgment tcpFlags
   window mss icmpIdentifier vlan`.split(/\s+/)
-const REMEDIES: Readonly<Record<string, string>> = {
+const HINTS: Readonly<Record<string, string>> = {
   mark: 'set it on the message, or on a Packet that has the message open',
   dropped: 'call packet.drop(reason)',
   payloadBytes: 'call packet.setPayload(bytes)',
   size: 'call packet.setPayload(bytes)',
 }
 /** Names that users know from other libraries, with the members to read and to call in their place. */
-const GUESSES: Readonly<Record<string, readonly [read: string, set: string]>> = {
+const FOREIGN_NAMES: Readonly<Record<string, readonly [read: string, set: string]>> = {
   payload: ['getPayload()', 'setPayload'],
   ttl: ['hopLimit', 'setHopLimit'],
   src: ['sourceIs(address)', 'setSource'],
@@ -32,16 +32,16 @@ const GUESSES: Readonly<Record<string, readonly [read: string, set: string]>> = 
   flags: ['tcpFlags', 'setTcpFlags'],
 }
 
-function refusal(name: string, text: string): () => never {
+function makeThrower(name: string, text: string): () => never {
   const refuse = (): never => {
     throw misuse(refuse, null, text)
   }
   return Object.defineProperty(refuse, 'name', { value: `packet.${name}` })
 }
 
-function remedyFor(name: string): string {
+function hintFor(name: string): string {
   if (SETTABLE.includes(name)) return `call packet.set${name[0]!.toUpperCase()}${name.slice(1)}(value)`
-  return REMEDIES[name] ?? 'change the bytes with packet.set8 or set16'
+  return HINTS[name] ?? 'change the bytes with packet.set8 or set16'
 }
 
 /** Gives each getter of a class a setter that throws. So do `source` and `destination`, which look like fields. */
@@ -49,7 +49,7 @@ export function refuseAssignments(prototype: object): void {
   for (const [name, { get, set, value }] of Object.entries(Object.getOwnPropertyDescriptors(prototype))) {
     const getter = get ?? (SETTABLE.includes(name) ? () => value : undefined)
     if (getter === undefined || set !== undefined) continue
-    const refuse = refusal(name, `an assignment does not change the packet; ${remedyFor(name)}`)
+    const refuse = makeThrower(name, `an assignment does not change the packet; ${hintFor(name)}`)
     Object.defineProperty(prototype, name, { get: getter, set: refuse })
   }
 }
@@ -66,7 +66,7 @@ const membersOf = (object: object | null): string[] =>
 function readMissing(target: object, name: string | symbol, packet: object): unknown {
   if (name in target || typeof name !== 'string' || name.length < MISSPELT_LETTERS_MIN)
     return Reflect.get(target, name, packet)
-  const members = membersOf(Object.getPrototypeOf(packet)).filter(member => !(member in GUESSES))
+  const members = membersOf(Object.getPrototypeOf(packet)).filter(member => !(member in FOREIGN_NAMES))
   const meant = nearest(name, members)
   if (meant === null) return undefined
   const error = new TypeError(`packet.${name}: there is no such field; did you mean packet.${meant}?`)
@@ -78,10 +78,10 @@ function readMissing(target: object, name: string | symbol, packet: object): unk
  * Makes guessed and misspelt names throw. They are on a prototype of their own, so that they are no members of the
  * class.
  */
-export function refuseGuesses(prototype: object): void {
+export function rejectUnknownNames(prototype: object): void {
   const guesses = Object.create(new Proxy({}, { get: readMissing }))
-  for (const [name, [read, set]] of Object.entries(GUESSES)) {
-    const refuse = refusal(name, `there is no such field; use packet.${read} and packet.${set}(value)`)
+  for (const [name, [read, set]] of Object.entries(FOREIGN_NAMES)) {
+    const refuse = makeThrower(name, `there is no such field; use packet.${read} and packet.${set}(value)`)
     Object.defineProperty(guesses, name, { get: refuse, set: refuse })
   }
   Object.setPrototypeOf(prototype, guesses)

@@ -1,14 +1,14 @@
 /** The builders as users get them. They check the types in a description, and `../build.ts` checks its values. */
 import { StackError } from '../../base/errors.ts'
 import { didYouMean } from '../../base/text/did-you-mean.ts'
-import { mustBeArena, mustBeWhole } from '../../checks/calls/arguments.ts'
+import { mustBeArena, mustBeInteger } from '../../checks/calls/arguments.ts'
 import { type Call, misuse, shown } from '../../checks/calls/misuse.ts'
-import { acquired } from '../../checks/calls/ownership.ts'
+import { acquire } from '../../checks/calls/ownership.ts'
 import type { Arena } from '../../streams/mblk/arena.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
 import * as build from '../build.ts'
 import type { PacketSpec } from '../build-spec.ts'
-import { wholeNumber } from './arguments.ts'
+import { integerArgument } from './arguments.ts'
 
 const PORTS = ['sourcePort', 'destinationPort']
 const HEADER_KEYS = {
@@ -21,7 +21,7 @@ const HEADER_KEYS = {
 const isCount = (value: unknown): boolean => Number.isInteger(value) && (value as number) >= 0
 
 /** Other keys beside the headers are allowed, since tests often keep a name or a result in the same object. */
-function problemOf(spec: PacketSpec): string | null {
+function findSpecProblem(spec: PacketSpec): string | null {
   if (typeof spec !== 'object' || spec === null) return `a description is an object, not ${shown(spec)}`
   for (const key of ['source', 'destination'] as const)
     if (typeof (spec[key] ?? '') !== 'string')
@@ -38,8 +38,8 @@ function problemOf(spec: PacketSpec): string | null {
   return !arp || arp === 'request' || arp === 'reply' ? null : `arp must be 'request' or 'reply'`
 }
 
-function checked(call: Call, spec: PacketSpec): PacketSpec {
-  const problem = problemOf(spec)
+function checkSpec(call: Call, spec: PacketSpec): PacketSpec {
+  const problem = findSpecProblem(spec)
   if (problem === null) return spec
   const error = new StackError('ERR_BAD_CONFIG', problem)
   Error.captureStackTrace(error, call)
@@ -51,7 +51,7 @@ function checked(call: Call, spec: PacketSpec): PacketSpec {
  * @throws StackError if the description contradicts itself, or a value does not fit its field
  */
 export function buildPacket(spec: PacketSpec): Uint8Array {
-  return build.buildPacket(checked(buildPacket, spec))
+  return build.buildPacket(checkSpec(buildPacket, spec))
 }
 
 /**
@@ -59,8 +59,8 @@ export function buildPacket(spec: PacketSpec): Uint8Array {
  * all options and extension headers.
  */
 export function buildFragments(spec: PacketSpec, mtu: number): Uint8Array[] {
-  if (mtu !== Infinity) mustBeWhole(buildFragments, 'mtu', mtu, 0, Infinity)
-  return build.buildFragments(checked(buildFragments, spec), mtu)
+  if (mtu !== Infinity) mustBeInteger(buildFragments, 'mtu', mtu, 0, Infinity)
+  return build.buildFragments(checkSpec(buildFragments, spec), mtu)
 }
 
 /**
@@ -75,7 +75,7 @@ export function buildMessage(
 ): Mblk {
   mustBeArena(buildMessage, arena)
   if (!Array.isArray(cuts)) throw misuse(buildMessage, null, `cuts must be a list, not ${shown(cuts)}`)
-  for (const cut of cuts) wholeNumber(buildMessage, 'each cut', cut)
-  if (!(packet instanceof Uint8Array)) checked(buildMessage, packet)
-  return acquired(build.buildMessage(arena, packet, cuts))
+  for (const cut of cuts) integerArgument(buildMessage, 'each cut', cut)
+  if (!(packet instanceof Uint8Array)) checkSpec(buildMessage, packet)
+  return acquire(build.buildMessage(arena, packet, cuts))
 }

@@ -1,6 +1,6 @@
 /** The calls that add and remove headers, as users get them: each checks its arguments, and then calls its namesake. */
 import { MTU_MIN } from '../../base/wire.ts'
-import { mustBeWhole } from '../../checks/calls/arguments.ts'
+import { mustBeInteger } from '../../checks/calls/arguments.ts'
 import { type Call, misuse, shown } from '../../checks/calls/misuse.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
 import * as fragments from '../fragments.ts'
@@ -9,7 +9,7 @@ import * as resize from '../resize.ts'
 import * as translate from '../translate.ts'
 import type { PacketWriter } from '../writer.ts'
 import type { PacketAccess } from './access.ts'
-import { type AnyPacketAddress, addressOf, framedOf, numberOf, wholeNumber } from './arguments.ts'
+import { type AnyPacketAddress, addressOf, framedArgument, integerArgument, numberOf } from './arguments.ts'
 import type { Packet } from './packet.ts'
 
 function edit(call: Call, packet: Packet): PacketWriter {
@@ -17,7 +17,7 @@ function edit(call: Call, packet: Packet): PacketWriter {
   throw misuse(call, null, `the first argument must be a Packet, not ${shown(packet)}`)
 }
 
-const changed = (packet: Packet, result: boolean): boolean => packet['access'].markNewBlocks(result)
+const afterChange = (packet: Packet, result: boolean): boolean => packet['access'].markNewBlocks(result)
 
 /**
  * Prepends `size` zero bytes, at most 128, which you then fill with `set8`, `set16` and `set32`.
@@ -27,7 +27,10 @@ const changed = (packet: Packet, result: boolean): boolean => packet['access'].m
  * @returns false if the packet was dropped
  */
 export function pushHeader(packet: Packet, size: number): boolean {
-  return changed(packet, headers.pushHeader(edit(pushHeader, packet), wholeNumber(pushHeader, 'size', size)))
+  return afterChange(
+    packet,
+    headers.pushHeader(edit(pushHeader, packet), integerArgument(pushHeader, 'size', size)),
+  )
 }
 
 /**
@@ -44,7 +47,7 @@ export function pushIp(
   const cursor = edit(pushIp, packet)
   const from = addressOf(pushIp, source, cursor)
   const to = addressOf(pushIp, destination, cursor, 1)
-  return changed(packet, headers.pushIp(cursor, from, to, numberOf(pushIp, protocol, 'protocol') & 0xff))
+  return afterChange(packet, headers.pushIp(cursor, from, to, numberOf(pushIp, protocol, 'protocol') & 0xff))
 }
 
 /**
@@ -63,7 +66,7 @@ export function pushUdp(
   const to = addressOf(pushUdp, destination, cursor, 1)
   const fromPort = numberOf(pushUdp, sourcePort, 'sourcePort') & 0xffff
   const toPort = numberOf(pushUdp, destinationPort, 'destinationPort') & 0xffff
-  return changed(packet, headers.pushUdp(cursor, from, to, fromPort, toPort))
+  return afterChange(packet, headers.pushUdp(cursor, from, to, fromPort, toPort))
 }
 
 /**
@@ -77,8 +80,8 @@ export function pushUdp(
  */
 export function popHeaders(packet: Packet, size: number, framed = false): boolean {
   const cursor = edit(popHeaders, packet)
-  wholeNumber(popHeaders, 'size', size)
-  return changed(packet, headers.popHeaders(cursor, size, framedOf(popHeaders, framed)))
+  integerArgument(popHeaders, 'size', size)
+  return afterChange(packet, headers.popHeaders(cursor, size, framedArgument(popHeaders, framed)))
 }
 
 /**
@@ -98,14 +101,14 @@ export function translateIp(
   destination: AnyPacketAddress,
   quotedDestination: AnyPacketAddress = source,
 ): boolean {
-  const cursor = editWhole(translateIp, packet)
+  const cursor = editOuter(translateIp, packet)
   const from = addressOf(translateIp, source, cursor)
   const to = addressOf(translateIp, destination, cursor, 1)
   const quotedTo = addressOf(translateIp, quotedDestination, cursor, 2)
-  return changed(packet, translate.translateIp(cursor, from, to, quotedTo))
+  return afterChange(packet, translate.translateIp(cursor, from, to, quotedTo))
 }
 
-function editWhole(call: Call, packet: Packet): PacketWriter {
+function editOuter(call: Call, packet: Packet): PacketWriter {
   const cursor = edit(call, packet)
   if (cursor === packet['access'].cursor) return cursor
   throw misuse(call, null, 'pass the ICMP error itself, not the packet that it quotes')
@@ -117,7 +120,7 @@ let emitting: ((mp: Mblk) => void) | null = null
 
 function emitPart(mp: Mblk): void {
   const emit = emitting!
-  emit(splitting!.handOut(mp))
+  emit(splitting!.transferToCaller(mp))
 }
 
 /**
@@ -137,8 +140,8 @@ export function splitPacket(packet: Packet, emit: (mp: Mblk) => void): boolean {
  * @returns false if the packet was dropped
  */
 export function fragmentPacket(packet: Packet, mtu: number, emit?: (mp: Mblk) => void): boolean {
-  editWhole(fragmentPacket, packet)
-  mustBeWhole(fragmentPacket, 'mtu', mtu, MTU_MIN, Infinity)
+  editOuter(fragmentPacket, packet)
+  mustBeInteger(fragmentPacket, 'mtu', mtu, MTU_MIN, Infinity)
   const access = packet['access']
   if (emit === undefined && access.owner !== null) return access.owner.acceptFragments(access, mtu)
   return emitParts(fragmentPacket, packet, emit, mtu)
@@ -169,7 +172,7 @@ function emitParts(call: Call, packet: Packet, emit: ((mp: Mblk) => void) | unde
 export function pushVlan(packet: Packet, id: number, type: 0x8100 | 0x88a8 = 0x8100): boolean {
   const cursor = edit(pushVlan, packet)
   numberOf(pushVlan, type, 'type')
-  return changed(packet, resize.pushVlan(cursor, numberOf(pushVlan, id, 'id'), type))
+  return afterChange(packet, resize.pushVlan(cursor, numberOf(pushVlan, id, 'id'), type))
 }
 
 /** Removes the outermost tag. @returns false if there is none */
@@ -189,5 +192,5 @@ export function setTcpOption(packet: Packet, kind: number, value: ArrayLike<numb
   if (typeof value !== 'object' || !Number.isInteger(value?.length))
     throw misuse(setTcpOption, null, `the value must be a list of bytes, not ${shown(value)}`)
   for (let i = 0; i < value.length; i++) numberOf(setTcpOption, value[i]!, 'each byte')
-  return changed(packet, resize.setTcpOption(cursor, wholeNumber(setTcpOption, 'kind', kind), value))
+  return afterChange(packet, resize.setTcpOption(cursor, integerArgument(setTcpOption, 'kind', kind), value))
 }

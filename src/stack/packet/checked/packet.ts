@@ -5,18 +5,18 @@ import { type Mblk, markBitsOf } from '../../streams/mblk/mblk.ts'
 import { NOT_NOTED } from '../editor.ts'
 import type { PacketFault } from '../layout.ts'
 import { replacePayload, TCP_LENGTH } from '../payload.ts'
-import { makeRejection, makeReply, makeReturning } from '../reply.ts'
+import { makeRejection, makeReply, makeReturnPacket } from '../reply.ts'
 import type { PacketWriter } from '../writer.ts'
 import {
   type AnyPacketAddress,
   addressOf,
-  framedOf,
+  framedArgument,
+  integerArgument,
   macOf,
   numberOf,
-  packetBytesOf,
-  payloadOf,
-  reasonOf,
-  wholeNumber,
+  packetArgument,
+  payloadArgument,
+  reasonArgument,
 } from './arguments.ts'
 import { getterOf, refuseAssignments } from './assignments.ts'
 import { PacketReader } from './reader.ts'
@@ -93,7 +93,7 @@ export class Packet extends PacketReader {
 
   /** @param mp - consumed, until {@link take} returns it. @param framed - it begins with an Ethernet header */
   open(mp: Mblk, framed = false): PacketFault | null {
-    framedOf(this.open, framed)
+    framedArgument(this.open, framed)
     return this.access.receive(this.open, mp).open(mp, framed)
   }
 
@@ -104,7 +104,7 @@ export class Packet extends PacketReader {
 
   /** @returns the message, now the caller's, or null if it was dropped */
   take(): Mblk | null {
-    return this.use(this.take).message === null ? null : this.access.giveUp()
+    return this.use(this.take).message === null ? null : this.access.takeMessage()
   }
 
   /**
@@ -113,7 +113,7 @@ export class Packet extends PacketReader {
    * @returns false
    */
   drop(reason = 'dropped'): false {
-    return this.access.drop(this.drop, reasonOf(this.drop, reason))
+    return this.access.drop(this.drop, reasonArgument(this.drop, reason))
   }
 
   /**
@@ -148,9 +148,12 @@ export class Packet extends PacketReader {
   reply(payload?: Uint8Array | string): boolean {
     const { access } = this
     const owner = access.ownerFor(this.reply)
-    const answer = makeReply(access.cursor, payload === undefined ? null : payloadOf(this.reply, payload))
-    access.drop(this.reply, answer === null ? 'no-reply' : 'replied')
-    return answer !== null && owner.sendBack(answer)
+    const response = makeReply(
+      access.cursor,
+      payload === undefined ? null : payloadArgument(this.reply, payload),
+    )
+    access.drop(this.reply, response === null ? 'no-reply' : 'replied')
+    return response !== null && owner.sendBack(response)
   }
 
   /**
@@ -162,10 +165,10 @@ export class Packet extends PacketReader {
   reject(reason = 'rejected'): boolean {
     const { access } = this
     const owner = access.ownerFor(this.reject)
-    const name = reasonOf(this.reject, reason)
-    const answer = makeRejection(access.cursor)
+    const name = reasonArgument(this.reject, reason)
+    const rejection = makeRejection(access.cursor)
     access.drop(this.reject, name)
-    return answer !== null && owner.sendBack(answer)
+    return rejection !== null && owner.sendBack(rejection)
   }
 
   /**
@@ -178,9 +181,9 @@ export class Packet extends PacketReader {
   sendBack(bytes: Uint8Array): boolean {
     const { access } = this
     const owner = access.ownerFor(this.sendBack)
-    const isFrame = packetBytesOf(this.sendBack, bytes, owner.framed) === 'frame'
+    const isFrame = packetArgument(this.sendBack, bytes, owner.framed) === 'frame'
     const { arena } = owner.queue.stream.runtime
-    return owner.sendBack(makeReturning(arena, access.cursor, bytes, owner.framed && !isFrame))
+    return owner.sendBack(makeReturnPacket(arena, access.cursor, bytes, owner.framed && !isFrame))
   }
 
   /**
@@ -196,7 +199,7 @@ export class Packet extends PacketReader {
    */
   setPayload(payload: Uint8Array | string, options?: { readonly ownSequence?: boolean }): boolean {
     const cursor = this.edit(this.setPayload)
-    const bytes = payloadOf(this.setPayload, payload)
+    const bytes = payloadArgument(this.setPayload, payload)
     const { message, payloadBytes } = cursor
     const isSet = replacePayload(cursor, bytes, options?.ownSequence === true)
     if (isSet || message === null || cursor.dropped !== TCP_LENGTH) return this.access.markNewBlocks(isSet)
@@ -210,7 +213,7 @@ export class Packet extends PacketReader {
   writable(size = 0): boolean {
     const cursor = this.edit(this.writable)
     this.access.noteDamage()
-    return cursor.writable(wholeNumber(this.writable, 'size', size))
+    return cursor.writable(integerArgument(this.writable, 'size', size))
   }
 
   /** Finishes a checksum that was left to the device. @returns false for a GSO packet, or if it was dropped */
@@ -304,7 +307,9 @@ export class Packet extends PacketReader {
 
   /** Removes a TCP option by overwriting it with NOP options. */
   removeTcpOption(kind: number): boolean {
-    return this.edit(this.removeTcpOption).removeTcpOption(wholeNumber(this.removeTcpOption, 'kind', kind))
+    return this.edit(this.removeTcpOption).removeTcpOption(
+      integerArgument(this.removeTcpOption, 'kind', kind),
+    )
   }
 
   /** Sets the identifier of an ICMP echo request or reply. */
@@ -366,7 +371,7 @@ export class Packet extends PacketReader {
 
   private editAt(call: Call, at: number, size: number): PacketWriter {
     const cursor = this.edit(call)
-    cursor.noteDamageBefore(wholeNumber(call, 'the offset', at), size)
+    cursor.noteDamageBefore(integerArgument(call, 'the offset', at), size)
     return cursor
   }
 

@@ -2,7 +2,7 @@
 import type { IpAddress } from '../../base/address/address.ts'
 import type { MacAddress } from '../../base/address/mac.ts'
 import type { ReadonlyBytes } from '../../base/checksum.ts'
-import { mustBeBytes, mustBeWhole } from '../../checks/calls/arguments.ts'
+import { mustBeBytes, mustBeInteger } from '../../checks/calls/arguments.ts'
 import type { Call } from '../../checks/calls/misuse.ts'
 import { checkBorrowed } from '../../checks/calls/ownership.ts'
 import type { BorrowedMblk } from '../../streams/mblk/mblk.ts'
@@ -11,8 +11,8 @@ import type { PacketFault } from '../layout.ts'
 import { copyPayload } from '../payload.ts'
 import type { PacketWriter } from '../writer.ts'
 import { PacketAccess } from './access.ts'
-import { type AnyPacketAddress, addressOf, framedOf, macOf, wholeNumber } from './arguments.ts'
-import { getterOf, refuseAssignments, refuseGuesses } from './assignments.ts'
+import { type AnyPacketAddress, addressOf, framedArgument, integerArgument, macOf } from './arguments.ts'
+import { getterOf, refuseAssignments, rejectUnknownNames } from './assignments.ts'
 
 /**
  * Reads the header fields of a packet. One reader can be reused for many packets.
@@ -49,19 +49,19 @@ export class PacketReader {
     const isView = mp?.dblk === undefined && ArrayBuffer.isView(mp?.bytes)
     if (!isView) checkBorrowed(this.read, mp)
     const cursor = this.use(this.read)
-    this.access.lookAt(isView ? null : mp)
-    return cursor.read(mp, framedOf(this.read, framed))
+    this.access.noteBorrowed(isView ? null : mp)
+    return cursor.read(mp, framedArgument(this.read, framed))
   }
 
   /** Reads plain bytes, which a capture may have cut short. */
   readBytes(bytes: ReadonlyBytes, start = 0, end = bytes?.length, framed = false): PacketFault | null {
     const call = this.readBytes
     if (typeof bytes !== 'object' || !(bytes?.length >= 0)) mustBeBytes(call, 'the packet', bytes)
-    mustBeWhole(call, 'start', start, 0, Infinity)
-    if (end !== Infinity) wholeNumber(call, 'end', end)
+    mustBeInteger(call, 'start', start, 0, Infinity)
+    if (end !== Infinity) integerArgument(call, 'end', end)
     const cursor = this.use(call)
-    this.access.lookAt(null)
-    return cursor.readBytes(bytes, start, end, framedOf(call, framed))
+    this.access.noteBorrowed(null)
+    return cursor.readBytes(bytes, start, end, framedArgument(call, framed))
   }
 
   /** The first fault found. Fields that are present can be read in spite of it. */
@@ -72,7 +72,7 @@ export class PacketReader {
   /** The message's mark, which is no part of its bytes; 0 if there is no message. */
   get mark(): number {
     this.use('mark')
-    return this.access.shownMark
+    return this.access.currentMark
   }
 
   /** Bytes present, with link header and padding. */
@@ -255,27 +255,27 @@ export class PacketReader {
 
   /** The byte at an offset, or -1 outside the packet. */
   u8(at: number): number {
-    return this.use(this.u8).u8(wholeNumber(this.u8, 'the offset', at))
+    return this.use(this.u8).u8(integerArgument(this.u8, 'the offset', at))
   }
 
   /** Two bytes in network order, or -1 outside the packet. */
   u16(at: number): number {
-    return this.use(this.u16).u16(wholeNumber(this.u16, 'the offset', at))
+    return this.use(this.u16).u16(integerArgument(this.u16, 'the offset', at))
   }
 
   /** Four bytes as int32, or -1 outside the packet. */
   i32(at: number): number {
-    return this.use(this.i32).i32(wholeNumber(this.i32, 'the offset', at))
+    return this.use(this.i32).i32(integerArgument(this.i32, 'the offset', at))
   }
 
   /** Offset of the first IPv6 extension header of a type. */
   extensionAt(type: number): number {
-    return this.use(this.extensionAt).extensionAt(wholeNumber(this.extensionAt, 'type', type))
+    return this.use(this.extensionAt).extensionAt(integerArgument(this.extensionAt, 'type', type))
   }
 
   /** Offset of a TCP option's kind; its length and value follow. */
   tcpOptionAt(kind: number): number {
-    return this.use(this.tcpOptionAt).tcpOptionAt(wholeNumber(this.tcpOptionAt, 'kind', kind))
+    return this.use(this.tcpOptionAt).tcpOptionAt(integerArgument(this.tcpOptionAt, 'kind', kind))
   }
 
   /** Whether the source is this address. */
@@ -338,12 +338,12 @@ export class PacketReader {
 
   /** @param member - the calling method, or the name of the calling getter */
   protected use(member: Call | string): PacketWriter {
-    if (this.access.isOver) this.refuseLateUse(member)
+    if (this.access.isPassedOn) this.refuseLateUse(member)
     return this.cursor
   }
 
   private refuseLateUse(member: Call | string): never {
-    throw this.access.lateUse(typeof member === 'string' ? getterOf(this, member) : member)
+    throw this.access.lateUseError(typeof member === 'string' ? getterOf(this, member) : member)
   }
 
   private makeQuote(inner: PacketWriter): this {
@@ -356,6 +356,6 @@ export class PacketReader {
 
   static {
     refuseAssignments(PacketReader.prototype)
-    refuseGuesses(PacketReader.prototype)
+    rejectUnknownNames(PacketReader.prototype)
   }
 }

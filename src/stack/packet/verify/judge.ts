@@ -16,13 +16,13 @@ import { fold, sumBytes } from '../../base/checksum.ts'
 import * as wire from '../../base/wire.ts'
 import * as mblk from '../../streams/mblk/mblk.ts'
 import type { PacketCursor } from '../reader.ts'
-import { fieldsOf, type PacketSnapshot, protocolText } from './snapshot.ts'
+import { formatProtocol, type PacketSnapshot, parseSnapshot } from './snapshot.ts'
 
 export const SHARED_BYTES_CHANGED =
   'bytes that another holder shares were changed; unshare a block before writing to it'
-export const ON_PURPOSE =
+export const DECLARE_ADVICE =
   "if that is intended, declare it in the module: packets: 'spoils', or packets: 'none' if its messages are no IP packets"
-const COMPUTE_ANEW =
+const RECOMPUTE_ADVICE =
   'after a change that the setters do not mend, such as a new IP header, call packet.computeChecksum()'
 
 /** A reason why a packet is wrong. */
@@ -33,7 +33,7 @@ export interface PacketProblem {
 }
 
 export const adviceFor = ({ isOwnChecksum }: PacketProblem): string =>
-  isOwnChecksum ? `${COMPUTE_ANEW}\n${ON_PURPOSE}` : ON_PURPOSE
+  isOwnChecksum ? `${RECOMPUTE_ADVICE}\n${DECLARE_ADVICE}` : DECLARE_ADVICE
 
 /** Size up to which Ethernet pads a packet, in bytes. */
 const PADDED_BYTES = 46
@@ -115,14 +115,18 @@ function transportProblem(p: PacketCursor, bytes: Buffer, end: number): Problem 
         ? null
         : wrongSum('the UDP checksum is zero, which IPv6 forbids; a sum of zero is sent as 0xffff')
   }
-  return sumProblem(protocolText(p), field, sumBytes(bytes, p.transportAt, end, pseudoSum(p, bytes, length)))
+  return sumProblem(
+    formatProtocol(p),
+    field,
+    sumBytes(bytes, p.transportAt, end, pseudoSum(p, bytes, length)),
+  )
 }
 
 function quoteProblem({ quoted }: PacketCursor, bytes: Buffer): Problem {
   if (quoted === null) return null
-  const isWhole = quoted.fault === null && !quoted.isFragment
+  const isComplete = quoted.fault === null && !quoted.isFragment
   const problem =
-    headerProblem(quoted, bytes) ?? (isWhole ? transportProblem(quoted, bytes, quoted.end) : null)
+    headerProblem(quoted, bytes) ?? (isComplete ? transportProblem(quoted, bytes, quoted.end) : null)
   return problem && { text: `in the packet that the ICMP error quotes, ${problem.text}` }
 }
 
@@ -137,7 +141,7 @@ function unfinishedProblem(
     const allowed = gsoSize > 0 ? [wanted, pseudoSum(p, bytes, 0)] : [wanted]
     if (!allowed.includes(field || 0xffff))
       return wrongSum(
-        `the unfinished ${protocolText(p)} checksum is ${hex(field)}, and must be ${hex(wanted)}: the sum of the pseudo-header alone, not complemented`,
+        `the unfinished ${formatProtocol(p)} checksum is ${hex(field)}, and must be ${hex(wanted)}: the sum of the pseudo-header alone, not complemented`,
       )
     putU16(finished, p.checksumAt, wanted)
   }
@@ -146,14 +150,14 @@ function unfinishedProblem(
 }
 
 /** The judge of the packets that pass one place in one direction. */
-export class PacketJudge {
+export class PacketValidator {
   /** Fragments by offset, by identification. Addresses are no part of the key, so that a difference shows. */
   private readonly datagrams = new Map<string, Map<number, { p: PacketCursor; bytes: Buffer }>>()
 
   /** A datagram in fragments is judged with the one that completes it. `OFFLOAD_CSUM_VALID` excuses nothing. */
-  problemOf(packet: PacketSnapshot): Problem {
+  findProblem(packet: PacketSnapshot): Problem {
     const { bytes, offload } = packet
-    const p = fieldsOf(packet)
+    const p = parseSnapshot(packet)
     if (p.family === 0) return lengthProblem(p)
     const problem = lengthProblem(p) ?? headerProblem(p, bytes) ?? offloadProblem(p, packet)
     if (problem !== null) return problem
@@ -183,8 +187,8 @@ export class PacketJudge {
     datagrams.delete(key)
     if (ends.size > 1) return { text: 'the fragments of one datagram have different addresses' }
     const first = parts.get(0)!
-    const whole = Buffer.concat([first.bytes.subarray(0, headerEnd(first.p)), ...data])
-    const problem = transportProblem(first.p, whole, whole.length)
+    const reassembled = Buffer.concat([first.bytes.subarray(0, headerEnd(first.p)), ...data])
+    const problem = transportProblem(first.p, reassembled, reassembled.length)
     return problem && { text: `after reassembly, ${problem.text}` }
   }
 }

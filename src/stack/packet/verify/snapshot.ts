@@ -19,19 +19,19 @@ export function blocksOf(mp: BorrowedMblk): BorrowedMblk[] {
   return blocks
 }
 
-export function snapshotOf(mp: BorrowedMblk, framed = false): PacketSnapshot {
+export function takeSnapshot(mp: BorrowedMblk, framed = false): PacketSnapshot {
   const { offload, csumStart, csumOffset, gsoSize } = mp
   const bytes = Buffer.concat(blocksOf(mp).map(bp => bp.dblk.bytes.subarray(bp.rptr, bp.wptr)))
   return { bytes, framed, offload, csumStart, csumOffset, gsoSize }
 }
 
-export function fieldsOf({ bytes, framed }: PacketSnapshot): PacketCursor {
+export function parseSnapshot({ bytes, framed }: PacketSnapshot): PacketCursor {
   const reader = new PacketCursor()
   reader.readBytes(bytes, 0, bytes.length, framed)
   return reader
 }
 
-export const protocolText = ({ protocol, isIcmp }: PacketCursor): string =>
+export const formatProtocol = ({ protocol, isIcmp }: PacketCursor): string =>
   protocol === IPPROTO_TCP
     ? 'TCP'
     : protocol === IPPROTO_UDP
@@ -41,11 +41,12 @@ export const protocolText = ({ protocol, isIcmp }: PacketCursor): string =>
         : `protocol ${protocol}`
 
 /** A line that sums up the packet, and its headers in hex. The payload may be private, and stays out of logs. */
-export function packetText(label: string, packet: PacketSnapshot): string {
+export function formatSnapshot(label: string, packet: PacketSnapshot): string {
   const { bytes, offload, csumStart, csumOffset, gsoSize } = packet
-  const p = fieldsOf(packet)
-  const facts = [
-    p.family !== 0 && `${protocolText(p)} ${formatAddress(p.source()!)} > ${formatAddress(p.destination()!)}`,
+  const p = parseSnapshot(packet)
+  const parts = [
+    p.family !== 0 &&
+      `${formatProtocol(p)} ${formatAddress(p.source()!)} > ${formatAddress(p.destination()!)}`,
     p.sourcePort >= 0 && `ports ${p.sourcePort} > ${p.destinationPort}`,
     `${bytes.length} bytes`,
     p.isFragment && `fragment at ${p.fragmentOffset}`,
@@ -58,7 +59,7 @@ export function packetText(label: string, packet: PacketSnapshot): string {
       .toString('hex', 0, Math.min(SHOWN_BYTES, (p.quoted ?? p).payloadAt || IPV4_HEADER_SIZE))
       .match(/.{1,64}/g) ?? []
   return [
-    `${label}: ${facts.filter(Boolean).join(', ')}`,
+    `${label}: ${parts.filter(Boolean).join(', ')}`,
     ...rows.map(row => row.replace(/.{1,4}/g, ' $&')),
   ].join('\n ')
 }

@@ -27,8 +27,8 @@ import { M_DATA } from '../../streams/mblk/types.ts'
 import type { AnyQueue } from '../../streams/module.ts'
 import type { StreamVerifier } from '../../streams/runtime.ts'
 import type { Stream } from '../../streams/stream.ts'
-import { ON_PURPOSE, PacketJudge, SHARED_BYTES_CHANGED } from './judge.ts'
-import { blocksOf, fieldsOf, type PacketSnapshot, packetText, snapshotOf } from './snapshot.ts'
+import { DECLARE_ADVICE, PacketValidator, SHARED_BYTES_CHANGED } from './judge.ts'
+import { blocksOf, formatSnapshot, type PacketSnapshot, parseSnapshot, takeSnapshot } from './snapshot.ts'
 
 /** Time for which a module may hold a wrong packet, and pass on copies or parts of it. */
 const HOLD_TIME = seconds(10)
@@ -51,12 +51,12 @@ class ModuleRecord {
   reason: string | undefined
 }
 
-const isJudged = (q: AnyQueue): boolean =>
+const isVerified = (q: AnyQueue): boolean =>
   q.next !== null && q.other.next !== null && (q.info.packets ?? 'ip') === 'ip'
 
 /** Whether a packet may have been damaged inside a tunnel, where the judge did not see it. */
 function wasWrapped(outer: PacketSnapshot, inner: PacketSnapshot): boolean {
-  const p = fieldsOf(outer)
+  const p = parseSnapshot(outer)
   if (inner.bytes.length > p.payloadBytes) return false
   return p.checksumAt < 0 || outer.bytes.includes(inner.bytes, p.payloadAt)
 }
@@ -91,18 +91,18 @@ export class LinkVerifier implements StreamVerifier {
 
   private wrap(queue: AnyQueue): void {
     const { put } = queue
-    const judge = new PacketJudge()
+    const validator = new PacketValidator()
     this.wrapped.add(queue)
     queue.put = (q, mp) => {
       const from = q.other.next?.other
       if (controlCode(mp) === CTL_LINK_INFO && from === q.stream.bottom)
         this.links.set(q.stream, ((readLinkInfo(mp)?.capabilities ?? 0) & LINK_FRAMES) !== 0)
       if (mp.type !== M_DATA || from === undefined || !this.links.has(q.stream)) return put(q, mp)
-      if (!isJudged(from) && !isJudged(q)) return put(q, mp)
-      const packet = snapshotOf(mp, this.hasFramesAbove(q.isRead ? from.other : q))
-      const problem = judge.problemOf(packet)?.text ?? null
-      if (isJudged(from)) this.leave(from, packet, problem)
-      if (!isJudged(q)) return put(q, mp)
+      if (!isVerified(from) && !isVerified(q)) return put(q, mp)
+      const packet = takeSnapshot(mp, this.hasFramesAbove(q.isRead ? from.other : q))
+      const problem = validator.findProblem(packet)?.text ?? null
+      if (isVerified(from)) this.leave(from, packet, problem)
+      if (!isVerified(q)) return put(q, mp)
       const record = this.recordOf(q)
       const outer = record.arrival
       this.enter(q, mp, packet, problem !== null)
@@ -123,7 +123,7 @@ export class LinkVerifier implements StreamVerifier {
   private enter(q: AnyQueue, mp: Mblk, packet: PacketSnapshot, isWrong: boolean): void {
     const record = this.recordOf(q)
     const views = blocksOf(mp).flatMap(bp => (bp.dblk.ref > 1 && dupToSend(bp)) || [])
-    record.arrival = { packet, isWrong, shared: views.map(view => [view, snapshotOf(view).bytes]) }
+    record.arrival = { packet, isWrong, shared: views.map(view => [view, takeSnapshot(view).bytes]) }
     if (!isWrong) return
     record.excuses++
     record.excusedUntil = q.stream.runtime.clock.now() + HOLD_TIME
@@ -139,18 +139,18 @@ export class LinkVerifier implements StreamVerifier {
         ? q.stream.runtime.clock.now() < record.excusedUntil
         : arrival.isWrong || wasWrapped(arrival.packet, packet)
     if (record.excuses > 0) record.excuses--
-    else if (!isExcused) this.blame(q, problem, packet)
+    else if (!isExcused) this.reportViolation(q, problem, packet)
   }
 
   private releaseShared(q: AnyQueue, after: PacketSnapshot | null): void {
     const shared = this.recordOf(q).arrival?.shared.splice(0) ?? []
-    if (shared.some(([view, bytes]) => !bytes.equals(snapshotOf(view).bytes)))
-      this.blame(q, SHARED_BYTES_CHANGED, after)
+    if (shared.some(([view, bytes]) => !bytes.equals(takeSnapshot(view).bytes)))
+      this.reportViolation(q, SHARED_BYTES_CHANGED, after)
     for (const [view] of shared) freeb(view)
   }
 
   /** Counts every packet, and logs the 1st, the 10th, the 100th and so on. */
-  private blame(q: AnyQueue, problem: string, after: PacketSnapshot | null): void {
+  private reportViolation(q: AnyQueue, problem: string, after: PacketSnapshot | null): void {
     const record = this.recordOf(q)
     const label =
       q.stream.instances().find(({ queue }) => queue === q || queue === q.other)?.label ?? q.info.name
@@ -167,9 +167,9 @@ export class LinkVerifier implements StreamVerifier {
     record.reason = `going ${q.isRead ? 'up' : 'down'}: ${problem}`
     const lines = [
       `${q.stream.name}/${label}: wrong packet ${record.blamed}, ${record.reason}`,
-      record.arrival && packetText('before', record.arrival.packet),
-      after && packetText('after', after),
-      problem !== SHARED_BYTES_CHANGED && ON_PURPOSE,
+      record.arrival && formatSnapshot('before', record.arrival.packet),
+      after && formatSnapshot('after', after),
+      problem !== SHARED_BYTES_CHANGED && DECLARE_ADVICE,
     ]
     q.stream.runtime.event('warn', 'stream.wrong-packet', lines.filter(Boolean).join('\n'))
   }

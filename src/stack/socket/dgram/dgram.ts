@@ -33,7 +33,7 @@ interface NodeState {
 }
 
 /** Values of `bindState` and `connectState`. */
-const NOT_BEGUN = 0
+const NOT_STARTED = 0
 const DONE = 2
 
 /** `dgram.Socket` with the members that its published types lack or leave vague. */
@@ -103,12 +103,12 @@ export class DatagramSocket extends NodeSocket {
     const onData = (data: Buffer, remote: RemoteInfo): unknown =>
       this.closed || this.emit('message', data, remote)
     state.handle = new UdpHandle(host, options, {
-      onData: host.program?.buffer(onData, () => state.handle?.askedBytes ?? 0) ?? onData,
+      onData: host.program?.buffer(onData, () => state.handle?.requestedBytes ?? 0) ?? onData,
       allocate: bytes => this.allocate(bytes),
       lacksListener: () => this.listenerCount('message') === 0,
       onError: bind(error => this.closed || this.emit('error', error)),
-      onLateAnswer: error => this.answeredLate(error),
-      onDown: bind(error => process.nextTick(() => this.#down(error))),
+      onLateReply: error => this.onLateReply(error),
+      onDown: bind(error => process.nextTick(() => this.#onDown(error))),
     })
   }
 
@@ -137,11 +137,11 @@ export class DatagramSocket extends NodeSocket {
   }
 
   /** Handles the late answer to a multicast request, from a node in another process. */
-  protected answeredLate(error: Error | null): void {
+  protected onLateReply(error: Error | null): void {
     if (error !== null && !this.closed) this.emit('error', error)
   }
 
-  #down(cause: Error | null): void {
+  #onDown(cause: Error | null): void {
     if (this.closed) return
     this.close()
     if (cause !== null)
@@ -187,7 +187,7 @@ export class DatagramSocket extends NodeSocket {
     const handle = this.#handle
     if (typeof options !== 'object' || options === null)
       throw argumentTypeError('options', 'of type object', options)
-    if (this.#state.bindState !== NOT_BEGUN) throw usageError('ERR_SOCKET_ALREADY_BOUND')
+    if (this.#state.bindState !== NOT_STARTED) throw usageError('ERR_SOCKET_ALREADY_BOUND')
     const port = checkPortRange(options.port ?? 0, 'options.port')
     const address = checkNumericAddress('options.address', options.address, 'bindSync')
     handle.requestNow('bind', address ?? (this.type === 'udp4' ? '0.0.0.0' : '::'), port)
@@ -202,7 +202,7 @@ export class DatagramSocket extends NodeSocket {
     const handle = this.#handle
     const checked = Number(port)
     if (!isPort(checked)) throw badPortError(port)
-    if (this.#state.connectState !== NOT_BEGUN) throw usageError('ERR_SOCKET_DGRAM_IS_CONNECTED')
+    if (this.#state.connectState !== NOT_STARTED) throw usageError('ERR_SOCKET_DGRAM_IS_CONNECTED')
     const to = checkNumericAddress('address', address, 'connectSync')
     if (this.#state.bindState !== DONE) this.bindSync()
     handle.requestNow('connect', to ?? (this.type === 'udp4' ? '127.0.0.1' : '::1'), checked)

@@ -13,9 +13,9 @@ import { checkDatagramPort } from '../../transport/trust.ts'
 import { RECEIVE_BYTES_MAX, RECEIVE_BYTES_MIN } from '../../transport/udp-options.ts'
 import { bufferSizeError, errnoNameOf, systemError } from '../errors.ts'
 import { type Keepalive, keepaliveOf, type SocketHost } from '../host.ts'
-import { finderOf } from '../lookup.ts'
+import { datagramLookupOf } from '../lookup.ts'
 import { blockedError } from '../net/errors.ts'
-import { infoOf } from '../net/types.ts'
+import { toAddressInfo } from '../net/types.ts'
 import { ClosedHandle } from '../node-handle.ts'
 import { openDatagrams, protocolOf } from '../open-datagrams.ts'
 import { checkGroupInterface, groupRequest } from './groups.ts'
@@ -34,7 +34,7 @@ const isListed = (list: BlockList | undefined, address: string): boolean =>
 /** The socket above a handle. */
 export interface UdpHandleOwner extends Omit<DatagramReceiver, 'onRefused' | 'mustWait'> {
   /** Receives the result of a multicast request that a node in another process answered after the call had returned. */
-  onLateAnswer(error: Error | null): void
+  onLateReply(error: Error | null): void
   /** The stream broke, or the stack was closed. */
   onDown(error: Error | null): void
 }
@@ -66,7 +66,7 @@ export class UdpHandle extends ClosedHandle {
   private readonly service: SocketHost['service']
   private readonly program: SocketHost['program']
   private readonly owner: UdpHandleOwner
-  private readonly find: Lookup
+  private readonly resolve: Lookup
   private readonly keepalive: Keepalive | null
   readonly sender: DgramSender
   private readonly receiver: DgramReceiver
@@ -78,7 +78,7 @@ export class UdpHandle extends ClosedHandle {
   /** The stack has already done the `bind` or `connect` that Node calls next. */
   private isResumed = false
   /** The size that the program has set; 0 for the default. */
-  askedBytes: number
+  requestedBytes: number
   private isReceiving = false
   private wantsRef = true
   private holdsRef = false
@@ -89,10 +89,10 @@ export class UdpHandle extends ClosedHandle {
     this.family = options.type === 'udp4' ? 4 : 6
     this.service = host.service
     this.owner = owner
-    this.find = options.lookup ?? finderOf(host)
+    this.resolve = options.lookup ?? datagramLookupOf(host)
     this.keepalive = keepaliveOf(host)
     this.sendBlockList = options.sendBlockList || undefined
-    this.askedBytes = options.recvBufferSize || 0
+    this.requestedBytes = options.recvBufferSize || 0
     this.stream = openAs(host.runtime, host.service, () =>
       openDatagrams(host.runtime, 'dgram', {
         ...protocolOf(host, options.protocol),
@@ -115,7 +115,7 @@ export class UdpHandle extends ClosedHandle {
       mustWait: () => isCallbackDue() && this.keepalive !== null && this.program === undefined,
       lacksListener: () =>
         owner.lacksListener?.() === true && this.keepalive !== null && this.program === undefined,
-      onRefused: refusal => this.sender.verdicts?.refused(refusal),
+      onRefused: refusal => this.sender.verdicts?.onRefused(refusal),
     })
     this.stream.onDown = () => owner.onDown(this.stream.poll().error)
     this.program = host.program
@@ -123,7 +123,7 @@ export class UdpHandle extends ClosedHandle {
   }
 
   private get receiveBytes(): number {
-    return clamp(this.askedBytes || BUFFER_BYTES)
+    return clamp(this.requestedBytes || BUFFER_BYTES)
   }
 
   // ---- bind and connect
@@ -134,7 +134,7 @@ export class UdpHandle extends ClosedHandle {
    * `next` runs again once the stack has answered.
    */
   lookup(name: string | undefined, next: AfterLookup): void {
-    this.find(name || (this.family === 4 ? '127.0.0.1' : '::1'), this.family, (error, address) => {
+    this.resolve(name || (this.family === 4 ? '127.0.0.1' : '::1'), this.family, (error, address) => {
       try {
         next(error, address)
       } catch (thrown) {
@@ -174,14 +174,14 @@ export class UdpHandle extends ClosedHandle {
       if (call === 'bind') checkDatagramPort(stream.runtime, this.service, port)
       stream.hold()
       names = stream.ioctlNow(`udp.${call}`, { address, port }, late => {
-        if ('value' in late) this.named(late.value)
+        if ('value' in late) this.setNames(late.value)
         process.nextTick(finish, 'error' in late ? failed(late.error) : null)
       })
     } catch (error) {
       return finish(failed(error))
     }
     if (names === undefined) return
-    this.named(names)
+    this.setNames(names)
     finish(null)
   }
 
@@ -191,7 +191,7 @@ export class UdpHandle extends ClosedHandle {
     try {
       this.checkFamily(address)
       if (call === 'bind') checkDatagramPort(this.stream.runtime, this.service, port)
-      this.named(this.stream.ioctlNow(`udp.${call}`, { address, port }))
+      this.setNames(this.stream.ioctlNow(`udp.${call}`, { address, port }))
     } catch (error) {
       const late = error instanceof StackError && error.code === 'ERR_WOULD_BLOCK'
       throw systemError(late ? 'ENOTSUP' : errnoNameOf(error), call, address, port, error)
@@ -204,7 +204,7 @@ export class UdpHandle extends ClosedHandle {
       throw new StackError('ERR_BAD_ADDRESS', `${address} is not an address for udp${this.family}`)
   }
 
-  private named(names: unknown): void {
+  private setNames(names: unknown): void {
     this.names = names as EndpointNames
     this.isBound = true
     this.sender.verdicts?.reset()
@@ -212,7 +212,7 @@ export class UdpHandle extends ClosedHandle {
 
   disconnect(): number {
     this.stream.ioctl('udp.disconnect').then(
-      names => this.named(names),
+      names => this.setNames(names),
       () => {},
     )
     return 0
@@ -220,12 +220,12 @@ export class UdpHandle extends ClosedHandle {
 
   getsockname(out: object): number {
     if (this.names.local === null) throw systemError('EBADF', 'getsockname')
-    Object.assign(out, infoOf(this.names.local, false))
+    Object.assign(out, toAddressInfo(this.names.local, false))
     return 0
   }
 
   getpeername(out: object): number {
-    Object.assign(out, infoOf(this.names.remote!, false))
+    Object.assign(out, toAddressInfo(this.names.remote!, false))
     return 0
   }
 
@@ -247,7 +247,7 @@ export class UdpHandle extends ClosedHandle {
 
   recvStart(): void {
     this.isReceiving = true
-    this.hold()
+    this.updateRef()
     this.receiver.start()
   }
 
@@ -258,7 +258,7 @@ export class UdpHandle extends ClosedHandle {
     this.isReceiving = false
     this.sender.close()
     this.stream.close()
-    this.hold()
+    this.updateRef()
     this.program?.handles.delete(this)
   }
 
@@ -290,11 +290,11 @@ export class UdpHandle extends ClosedHandle {
   bufferSize(bytes: number, isReceive: boolean): number {
     if (!this.isBound) throw bufferSizeError('EBADF', `uv_${isReceive ? 'recv' : 'send'}_buffer_size`)
     if (bytes > 0 && isReceive) {
-      this.askedBytes = bytes
+      this.requestedBytes = bytes
       this.set('setRecvBufferSize', { receiveBytes: this.receiveBytes })
     } else if (bytes > 0) this.sender.limitBytes = clamp(bytes)
     if (!isReceive) return this.sender.limitBytes
-    return this.program?.receiveBytesFor(this.askedBytes) ?? this.receiveBytes
+    return this.program?.receiveBytesFor(this.requestedBytes) ?? this.receiveBytes
   }
 
   private set(call: string, settings: object): number {
@@ -333,23 +333,23 @@ export class UdpHandle extends ClosedHandle {
   private membership(call: string, command: string, group: string, at?: string, source?: string): number {
     const request = groupRequest(call, this.family, group, at, source)
     // As in libuv, a multicast call binds an unbound socket to a free port; the socket cannot be bound again.
-    if (!this.isBound) this.request(call, 'udp.bind', { port: 0 }, names => this.named(names))
+    if (!this.isBound) this.request(call, 'udp.bind', { port: 0 }, names => this.setNames(names))
     this.isBound = true
     return this.request(call, command, request)
   }
 
   /**
-   * @throws SystemCallError. If the node is in another process, its answer goes to {@link UdpHandleOwner.onLateAnswer}
+   * @throws SystemCallError. If the node is in another process, its answer goes to {@link UdpHandleOwner.onLateReply}
    */
   private request(call: string, command: string, argument: object, done?: (answer: unknown) => void): number {
     const failed = (error: unknown): Error =>
       systemError(errnoNameOf(error), call, undefined, undefined, error)
     try {
-      const answer = this.stream.ioctlNow(command, argument, late => {
+      const reply = this.stream.ioctlNow(command, argument, late => {
         if ('value' in late) done?.(late.value)
-        this.owner.onLateAnswer('error' in late ? failed(late.error) : null)
+        this.owner.onLateReply('error' in late ? failed(late.error) : null)
       })
-      if (answer !== undefined) done?.(answer)
+      if (reply !== undefined) done?.(reply)
       return 0
     } catch (error) {
       throw failed(error)
@@ -360,15 +360,15 @@ export class UdpHandle extends ClosedHandle {
 
   ref(): void {
     this.wantsRef = true
-    this.hold()
+    this.updateRef()
   }
 
   unref(): void {
     this.wantsRef = false
-    this.hold()
+    this.updateRef()
   }
 
-  private hold(): void {
+  private updateRef(): void {
     const holds = this.wantsRef && this.isReceiving
     if (holds === this.holdsRef) return
     this.holdsRef = holds

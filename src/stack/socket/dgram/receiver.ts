@@ -36,7 +36,7 @@ export interface DatagramReceiver {
 export class DgramReceiver {
   private readonly stream: Stream
   private readonly family: 4 | 6
-  private readonly to: DatagramReceiver
+  private readonly handler: DatagramReceiver
   /** The last peer's address as words and as text: most datagrams come from the same peer as the previous one. */
   private lastWords: [number, number, number, number] = [0, 0, 0, 0]
   private lastText = ''
@@ -46,7 +46,7 @@ export class DgramReceiver {
   constructor(stream: Stream, family: 4 | 6, to: DatagramReceiver) {
     this.stream = stream
     this.family = family
-    this.to = to
+    this.handler = to
   }
 
   start(): void {
@@ -55,7 +55,7 @@ export class DgramReceiver {
 
   private receive(): void {
     const { stream } = this
-    if (this.hasLostListener || this.to.mustWait?.() === true) return this.wait()
+    if (this.hasLostListener || this.handler.mustWait?.() === true) return this.wait()
     try {
       for (let left = TURN_MESSAGES; left > 0 && !stream.isClosed; left--) {
         const mp = takeQueued(stream.topNow)
@@ -89,7 +89,7 @@ export class DgramReceiver {
 
   private receiveData(mp: Mblk): void {
     const size = mp.cont === null ? 0 : messageBytes(mp.cont)
-    const data = this.to.allocate?.(size) ?? newChunk(size)
+    const data = this.handler.allocate?.(size) ?? newChunk(size)
     if (size > 0) readMessage(mp.cont!, 0, data, 0, size, 'edge')
     this.stream.runtime.watcher?.copied(this.stream, size)
     const remote: RemoteInfo = {
@@ -99,8 +99,8 @@ export class DgramReceiver {
       size,
     }
     freemsg(mp)
-    const hadListener = this.to.onData(data, remote) === true
-    this.hasLostListener = hadListener && this.to.lacksListener?.() === true && !this.stream.isClosed
+    const hadListener = this.handler.onData(data, remote) === true
+    this.hasLostListener = hadListener && this.handler.lacksListener?.() === true && !this.stream.isClosed
   }
 
   private formatSender(mp: Mblk): string {
@@ -122,8 +122,8 @@ export class DgramReceiver {
   private receiveError(mp: Mblk): void {
     const report = readUdpError(mp)
     freemsg(mp)
-    if (report.refusedHere) return this.to.onRefused?.(report)
+    if (report.refusedHere) return this.handler.onRefused?.(report)
     if (!report.hard) return
-    this.to.onError(systemError(report.error.errnoName, 'recvmsg', undefined, undefined, report.error))
+    this.handler.onError(systemError(report.error.errnoName, 'recvmsg', undefined, undefined, report.error))
   }
 }

@@ -32,7 +32,7 @@ const LIMIT_BYTES = 256 * 1024
 /** Maximum number of queued datagrams. */
 const LIMIT_COUNT = 1_024
 
-interface Waiting {
+interface QueuedDatagram {
   readonly mp: Mblk
   readonly size: number
   /** Numeric destination; null for the connected peer. */
@@ -55,7 +55,7 @@ function reportSent(callback: SendCallback, size: number): void {
 export class DgramSender {
   private readonly stream: Stream
   private readonly family: 4 | 6
-  private waiting: Waiting[] = []
+  private waiting: QueuedDatagram[] = []
   private nextTag = 1
   /** Number of datagrams without a callback that were dropped, and that UDP has not been told of. */
   private unreported = 0
@@ -94,7 +94,7 @@ export class DgramSender {
     let size = 0
     for (const part of list) size += part.byteLength
     const mp = this.request(list, size, found, port)
-    if (typeof mp === 'string') return this.failed(mp, address, port, callback)
+    if (typeof mp === 'string') return this.reportFailure(mp, address, port, callback)
     this.put({ mp, size, found, address, port, callback })
   }
 
@@ -137,7 +137,7 @@ export class DgramSender {
     return mp
   }
 
-  private put(one: Waiting): void {
+  private put(one: QueuedDatagram): void {
     if (this.waiting.length > 0) return this.wait(one)
     const { words } = this.stream.runtime.arena
     const tag = words[(one.mp.rptr >> 2) + TAG]!
@@ -145,7 +145,7 @@ export class DgramSender {
     try {
       sent = this.stream.putmsg(one.mp)
     } catch (error) {
-      return this.failed(errnoNameOf(error), one.address, one.port, one.callback)
+      return this.reportFailure(errnoNameOf(error), one.address, one.port, one.callback)
     }
     if (!sent) return this.wait(one)
     const refused = this.refusal(tag)
@@ -154,8 +154,8 @@ export class DgramSender {
     else this.report(one, refused)
   }
 
-  private report(one: Waiting, refused: string | null): void {
-    if (refused !== null) this.failed(refused, one.address, one.port, one.callback)
+  private report(one: QueuedDatagram, refused: string | null): void {
+    if (refused !== null) this.reportFailure(refused, one.address, one.port, one.callback)
     else if (one.callback !== undefined) {
       callbacksDue++
       process.nextTick(reportSent, one.callback, one.size)
@@ -180,10 +180,10 @@ export class DgramSender {
     return error.errnoName
   }
 
-  private wait(one: Waiting): void {
+  private wait(one: QueuedDatagram): void {
     if (this.waitingBytes + one.size > this.limitBytes || this.waiting.length >= LIMIT_COUNT) {
       freemsg(one.mp)
-      return this.failed('ENOBUFS', one.address, one.port, one.callback)
+      return this.reportFailure('ENOBUFS', one.address, one.port, one.callback)
     }
     this.waiting.push(one)
     this.waitingBytes += one.size
@@ -200,7 +200,7 @@ export class DgramSender {
   }
 
   /** As in Node, a program that gave no callback is not told. UDP then counts a drop for lack of room. */
-  private failed(
+  private reportFailure(
     code: string,
     address: string | undefined,
     port: number | undefined,
@@ -223,7 +223,7 @@ export class DgramSender {
     this.verdicts?.close()
     for (const one of this.waiting) {
       freemsg(one.mp)
-      this.failed('ECANCELED', one.address, one.port, one.callback)
+      this.reportFailure('ECANCELED', one.address, one.port, one.callback)
     }
     this.waiting = []
     this.waitingBytes = 0

@@ -40,10 +40,10 @@ export class DgramVerdicts {
   /** @param done - gets the errno name of the refusal, or null */
   wait(tag: number, to: string | null, done: PendingDatagram['done']): void {
     this.pending.set(tag, { to, done, refusal: null })
-    if (this.pending.size === 1) void this.askNode()
+    if (this.pending.size === 1) void this.queryNode()
   }
 
-  refused({ tag, error }: UdpError): void {
+  onRefused({ tag, error }: UdpError): void {
     this.reset()
     const datagram = this.pending.get(tag)
     if (datagram !== undefined) datagram.refusal = error.errnoName
@@ -59,7 +59,7 @@ export class DgramVerdicts {
     this.settle([...this.pending.keys()])
   }
 
-  private async askNode(): Promise<void> {
+  private async queryNode(): Promise<void> {
     const { keepalive } = this.stream.runtime
     keepalive?.ref()
     while (this.pending.size > 0) {

@@ -38,30 +38,30 @@ function connectOn(host: SocketHost, create: Connect, agent: unknown, given: rea
   const args = given.map(forSocket)
   let isTaken = false
   // Only the first call is the agent's. A `lookup` of the program may open sockets of its own.
-  const ours = (nodes: Connect): Connect =>
+  const replacement = (nodes: Connect): Connect =>
     function (...args) {
       if (isTaken) return nodes.apply(this, args)
       isTaken = true
       return connect(host, ...(args as [never]))
     }
   return withTlsOn(host, args.find(isObject) ?? {}, () =>
-    whileReplaced(net, 'connect', ours, () =>
-      whileReplaced(net, 'createConnection', ours, () => create.apply(agent ?? {}, args)),
+    whileReplaced(net, 'connect', replacement, () =>
+      whileReplaced(net, 'createConnection', replacement, () => create.apply(agent ?? {}, args)),
     ),
   )
 }
 
 /** Caches one class per stack, so that a change to its prototype applies to all of that stack's agents, as in Node. */
-function forEachStack<Class>(make: (host: SocketHost) => Class): (host: SocketHost) => Class {
-  const made = new WeakMap<SocketHost, Class>()
-  return host => made.getOrInsertComputed(host, make)
+function cachePerStack<Class>(make: (host: SocketHost) => Class): (host: SocketHost) => Class {
+  const cache = new WeakMap<SocketHost, Class>()
+  return host => cache.getOrInsertComputed(host, make)
 }
 
 /**
  * Returns the agent class of a stack. The class is bound to the stack, since for `agent: false` Node constructs it
  * without arguments. The constructor also accepts the stack as its first argument.
  */
-const agentOf = forEachStack(
+const agentOf = cachePerStack(
   (host): (new (options?: AgentOptions) => Agent) =>
     class StackAgent extends http.Agent {
       constructor(...args: unknown[]) {
@@ -74,7 +74,7 @@ const agentOf = forEachStack(
     },
 )
 
-const secureAgentOf = forEachStack(
+const secureAgentOf = cachePerStack(
   (host): (new (options?: https.AgentOptions) => https.Agent) =>
     class SecureStackAgent extends https.Agent {
       constructor(...args: unknown[]) {

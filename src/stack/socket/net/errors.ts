@@ -8,18 +8,18 @@ import { type SystemCallError, uvStatus } from '../errors.ts'
 export const closedError = (): CodedError => coded(Error, 'ERR_SOCKET_CLOSED', 'Socket is closed')
 
 /** Whether the program learns of a socket's failure by its `error` event. A `once` listener may be gone by now. */
-export const hearsErrors = (socket: Writable): boolean =>
+export const hasErrorListener = (socket: Writable): boolean =>
   socket.listenerCount('error') > 0 || socket.errored !== null
 
 /** Maximum characters of a value shown in an error message. */
-const SHOWN = 128
+const VALUE_CHARS_MAX = 128
 
 /** @param reason - the text that follows the name in the message */
 export function argumentValueError(name: string, value: unknown, reason = 'is invalid'): CodedError {
   const text = inspect(value)
-  const shown = text.length > SHOWN ? `${text.slice(0, SHOWN)}...` : text
+  const truncated = text.length > VALUE_CHARS_MAX ? `${text.slice(0, VALUE_CHARS_MAX)}...` : text
   const kind = name.includes('.') ? 'property' : 'argument'
-  return coded(TypeError, 'ERR_INVALID_ARG_VALUE', `The ${kind} '${name}' ${reason}. Received ${shown}`)
+  return coded(TypeError, 'ERR_INVALID_ARG_VALUE', `The ${kind} '${name}' ${reason}. Received ${truncated}`)
 }
 
 export function portRangeError(name: string, value: unknown): CodedError {
@@ -27,7 +27,7 @@ export function portRangeError(name: string, value: unknown): CodedError {
 }
 
 /** Extra detail that Node's own message lacks. */
-export const moreOf = (cause: unknown): string =>
+export const formatDetail = (cause: unknown): string =>
   cause instanceof StackError && cause.code === 'ERR_NETWORK_DOWN' ? ` (${cause.message})` : ''
 
 /** The error for a failed `listen`. As in Node, the message describes the code in words. */
@@ -41,7 +41,7 @@ export function listenError(
   const words = getSystemErrorMap().get(errno)?.[1] ?? 'unknown error'
   const where = port > 0 ? ` ${address}:${port}` : address ? ` ${address}` : ''
   const options = cause === undefined ? {} : { cause }
-  const error = new Error(`listen ${code}: ${words}${where}${moreOf(cause)}`, options)
+  const error = new Error(`listen ${code}: ${words}${where}${formatDetail(cause)}`, options)
   const fields: Record<string, unknown> = { code, errno, syscall: 'listen', address }
   if (port) fields['port'] = port
   return Object.assign(error, fields) as unknown as SystemCallError

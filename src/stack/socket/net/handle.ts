@@ -33,7 +33,7 @@ export interface HandleOwner {
   /** @param code - an errno name */
   readFailed(code: string): void
   /** Called when there is room again after a message was refused. */
-  room(): void
+  onRoom(): void
 }
 
 /** Called when a write was fully accepted, or with an errno name if it failed. */
@@ -45,7 +45,7 @@ export const LATER = 'later'
 /** Retry delay when no block of memory is left, in ms: there is no notification when one is freed. */
 const NO_MEMORY_MS = 2
 
-const stepOf = (handle: TcpHandle): void => handle.step()
+const runStep = (handle: TcpHandle): void => handle.step()
 const finishShutdown = (handle: TcpHandle): void => handle.finishShutdown()
 
 export class TcpHandle extends AsyncResource {
@@ -64,7 +64,7 @@ export class TcpHandle extends AsyncResource {
   private readable = false
   private writable = false
   private ended = false
-  private over = false
+  private isClosed = false
   /** Why the connection failed. A socket's error has only its errno name. */
   error: StackError | null = null
 
@@ -103,7 +103,7 @@ export class TcpHandle extends AsyncResource {
       if (this.reading) this.wake()
     }
     connection.onClosed = (_reason, error) => {
-      this.over = true
+      this.isClosed = true
       this.error = error
       this.wake()
     }
@@ -115,7 +115,7 @@ export class TcpHandle extends AsyncResource {
         if (connection.local.address === connection.remote.address) setImmediate(() => this.wake())
         else this.wake()
       }
-    this.hold()
+    this.updateRef()
   }
 
   get isReading(): boolean {
@@ -124,7 +124,7 @@ export class TcpHandle extends AsyncResource {
 
   /** Whether a read would find data, the end or an error. */
   get hasPendingRead(): boolean {
-    return this.ended || this.over || this.connection.stream.topNow.first !== null
+    return this.ended || this.isClosed || this.connection.stream.topNow.first !== null
   }
 
   /** Bytes of the current write that the connection has not accepted yet. */
@@ -147,7 +147,7 @@ export class TcpHandle extends AsyncResource {
     const { scheduler } = this.runtime
     if (this.program !== undefined) this.program.later(this.step.bind(this))
     else if (scheduler.takesEvent && scheduler.programEvents === 0) scheduler.event = this
-    else setImmediate(stepOf, this)
+    else setImmediate(runStep, this)
     scheduler.programEvents++
   }
 
@@ -164,37 +164,37 @@ export class TcpHandle extends AsyncResource {
 
   private endEvent(): void {
     if (this.owner !== null) {
-      this.hold()
+      this.updateRef()
       if (this.isDue()) this.wake()
     }
     this.runtime.scheduler.endEvent()
   }
 
   private isDue(): boolean {
-    if (this.connecting) return this.connected || this.over
-    if (this.reading && (this.readable || this.ended || this.over)) return true
-    if (this.wantsRoom && (this.writable || this.over)) return true
-    if (this.watchesFailure && this.over) return true
-    return this.writeDone !== null && (this.writable || this.over)
+    if (this.connecting) return this.connected || this.isClosed
+    if (this.reading && (this.readable || this.ended || this.isClosed)) return true
+    if (this.wantsRoom && (this.writable || this.isClosed)) return true
+    if (this.watchesFailure && this.isClosed) return true
+    return this.writeDone !== null && (this.writable || this.isClosed)
   }
 
   private next(): void {
-    if (this.connecting) return this.nextOfOpening()
+    if (this.connecting) return this.nextWhileConnecting()
     const { writeDone, reading } = this
     const mayRead = reading && this.readable
-    if (writeDone !== null && this.writable && !this.over && !(mayRead && this.readFirst)) {
+    if (writeDone !== null && this.writable && !this.isClosed && !(mayRead && this.readFirst)) {
       this.readFirst = true
-      return this.writeOn(writeDone)
+      return this.continueWrite(writeDone)
     }
     this.readFirst = false
     if (mayRead) return this.owner!.readsOutside(this.connection) ? this.readOutside() : this.read()
     if (this.wantsRoom && this.writable && writeDone === null) return this.reportRoom()
     if (reading && this.ended) return this.end()
-    if (this.over) this.fail()
+    if (this.isClosed) this.fail()
   }
 
-  private nextOfOpening(): void {
-    if (!this.connected && !this.over) return
+  private nextWhileConnecting(): void {
+    if (!this.connected && !this.isClosed) return
     this.connecting = false
     if (this.connected) this.owner!.connected(null)
     else this.owner!.connected(this.error)
@@ -263,7 +263,7 @@ export class TcpHandle extends AsyncResource {
   /** For a socket that no longer reads: reports a later reset or timeout at once, and not at the next write. */
   watchFailure(): void {
     this.watchesFailure = true
-    if (this.over) this.wake()
+    if (this.isClosed) this.wake()
   }
 
   /** The errno name of a write on the dead connection. */
@@ -288,17 +288,17 @@ export class TcpHandle extends AsyncResource {
   readStart(): void {
     if (this.reading) return
     this.reading = true
-    this.hold()
+    this.updateRef()
     if (this.isDue()) this.wake()
   }
 
   readStop(): void {
     this.reading = false
-    this.hold()
+    this.updateRef()
   }
 
   /** Checks again for data that was left unread. */
-  readAgain(): void {
+  retryRead(): void {
     this.readable = true
     if (this.reading) this.wake()
   }
@@ -312,7 +312,7 @@ export class TcpHandle extends AsyncResource {
    * @returns null if all was accepted immediately; {@link LATER} if `done` will be called; an errno name on failure
    */
   write(chunks: readonly Uint8Array[], bytes: number, done: WriteDone, isGiven = false): string | null {
-    if (this.over) return this.errorCode()
+    if (this.isClosed) return this.errorCode()
     this.outbox.put(chunks, bytes, isGiven)
     return this.sendFirst(done)
   }
@@ -323,7 +323,7 @@ export class TcpHandle extends AsyncResource {
    * {@link write}
    */
   writeShort(chunks: readonly WriteChunk[], done: WriteDone): string | null | undefined {
-    return this.over || !this.outbox.putShort(chunks) ? undefined : this.sendFirst(done)
+    return this.isClosed || !this.outbox.putShort(chunks) ? undefined : this.sendFirst(done)
   }
 
   private sendFirst(done: WriteDone): string | null {
@@ -332,7 +332,7 @@ export class TcpHandle extends AsyncResource {
     if (state === 'done') return null
     if (state === 'failed') return this.errorCode()
     this.writeDone = done
-    this.hold()
+    this.updateRef()
     return LATER
   }
 
@@ -343,7 +343,7 @@ export class TcpHandle extends AsyncResource {
       // Linux sends within `write`, so Nagle's rule holds back a simulated program's second write.
       if (this.program !== undefined) this.connection.flush()
       if (state === 'done') return 'done'
-      if (state === 'no-memory') setTimeout(() => this.writeAgain(), NO_MEMORY_MS)
+      if (state === 'no-memory') setTimeout(() => this.retryWrite(), NO_MEMORY_MS)
       return 'later'
     } catch (error) {
       // Record the error now: `onClosed` reports it only after the remaining data is read.
@@ -353,13 +353,13 @@ export class TcpHandle extends AsyncResource {
     }
   }
 
-  private writeAgain(): void {
+  private retryWrite(): void {
     this.writable = true
     if (this.owner !== null && this.writeDone !== null) this.wake()
   }
 
   /**
-   * Whether a zero-copy message may be sent now: only if no write is pending. If not, {@link HandleOwner.room} is
+   * Whether a zero-copy message may be sent now: only if no write is pending. If not, {@link HandleOwner.onRoom} is
    * called once it may.
    */
   maySend(): boolean {
@@ -376,10 +376,10 @@ export class TcpHandle extends AsyncResource {
 
   private reportRoom(): void {
     this.wantsRoom = false
-    this.owner!.room()
+    this.owner!.onRoom()
   }
 
-  private writeOn(done: WriteDone): void {
+  private continueWrite(done: WriteDone): void {
     const state = this.send()
     if (state === 'later') return
     this.writeDone = null
@@ -389,9 +389,9 @@ export class TcpHandle extends AsyncResource {
 
   /** Shuts down the sending side. @returns false if the connection has already ended; `done` is not called then */
   shutdown(done: () => void): boolean {
-    if (this.over) return false
+    if (this.isClosed) return false
     this.shutdownDone = done
-    this.hold()
+    this.updateRef()
     this.shutdownNow()
     return true
   }
@@ -414,7 +414,7 @@ export class TcpHandle extends AsyncResource {
     const done = this.shutdownDone
     if (done === null) return
     this.shutdownDone = null
-    this.hold()
+    this.updateRef()
     this.runInAsyncScope(done)
   }
 
@@ -432,7 +432,7 @@ export class TcpHandle extends AsyncResource {
     this.outbox.clear()
     if (reset) connection.abort()
     else connection.close()
-    this.letGo()
+    this.releaseRef()
     this.program?.handles.delete(this)
     if (closed === undefined) return
     if (writeDone !== null) setImmediate(() => this.runInAsyncScope(writeDone, undefined, 'ECANCELED'))
@@ -452,30 +452,30 @@ export class TcpHandle extends AsyncResource {
 
   ref(): void {
     this.wantsRef = true
-    this.hold()
+    this.updateRef()
   }
 
   unref(): void {
     this.wantsRef = false
-    this.hold()
+    this.updateRef()
   }
 
   /**
    * Updates the keepalive. As in libuv, reading keeps the program running unless it called `unref()`; a pending
    * connect, write or shutdown always does.
    */
-  private hold(): void {
+  private updateRef(): void {
     const { keepalive } = this
     if (keepalive === null) return
     const isBusy = this.connecting || this.writeDone !== null || this.shutdownDone !== null
-    if (!isBusy && !(this.reading && this.wantsRef)) return this.letGo()
-    if (this.owner === null) return this.letGo()
+    if (!isBusy && !(this.reading && this.wantsRef)) return this.releaseRef()
+    if (this.owner === null) return this.releaseRef()
     if (this.holdsRef) return
     this.holdsRef = true
     keepalive.ref()
   }
 
-  private letGo(): void {
+  private releaseRef(): void {
     if (!this.holdsRef) return
     this.holdsRef = false
     this.keepalive?.unref()

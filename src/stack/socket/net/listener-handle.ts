@@ -7,25 +7,30 @@ import { ClosedHandle } from '../node-handle.ts'
 import type { TcpConnection } from '../tcp/connection.ts'
 import type { TcpListener } from '../tcp/listener.ts'
 import type { ListeningHandle } from './served.ts'
-import { infoOf } from './types.ts'
+import { toAddressInfo } from './types.ts'
 
 export class ListenerHandle extends ClosedHandle implements ListeningHandle {
   private readonly scope = new AsyncResource('TCPSERVERWRAP')
   private readonly host: SocketHost
   private readonly server: net.Server
   private readonly listener: TcpListener
-  private readonly take: (connection: TcpConnection) => void
+  private readonly onConnection: (connection: TcpConnection) => void
   private isClosed = false
   private holdsRef = false
   /** Whether a turn of the event loop is scheduled. */
   private due = false
 
-  constructor(host: SocketHost, server: net.Server, listener: TcpListener, take: ListenerHandle['take']) {
+  constructor(
+    host: SocketHost,
+    server: net.Server,
+    listener: TcpListener,
+    take: ListenerHandle['onConnection'],
+  ) {
     super()
     this.host = host
     this.server = server
     this.listener = listener
-    this.take = take
+    this.onConnection = take
     listener.stream.release()
     listener.onConnection = () => this.wake()
     host.program?.handles.add(this)
@@ -35,8 +40,8 @@ export class ListenerHandle extends ClosedHandle implements ListeningHandle {
     if (this.due) return
     this.due = true
     this.host.runtime.scheduler.programEvents++
-    const later = this.host.program?.later ?? setImmediate
-    later(() => this.acceptNext())
+    const defer = this.host.program?.later ?? setImmediate
+    defer(() => this.acceptNext())
   }
 
   private acceptNext(): void {
@@ -54,7 +59,7 @@ export class ListenerHandle extends ClosedHandle implements ListeningHandle {
     if (connection === null) return
     // Schedule the next accept first, so that it happens even if a listener of the program throws.
     this.wake()
-    this.scope.runInAsyncScope(this.take, undefined, connection)
+    this.scope.runInAsyncScope(this.onConnection, undefined, connection)
   }
 
   report(error: Error): void {
@@ -67,7 +72,7 @@ export class ListenerHandle extends ClosedHandle implements ListeningHandle {
   }
 
   getsockname(out: object): number {
-    Object.assign(out, infoOf(this.listener.local, false))
+    Object.assign(out, toAddressInfo(this.listener.local, false))
     return 0
   }
 

@@ -5,7 +5,7 @@
 
 import type { Writable } from 'node:stream'
 import { callGuarded } from '../../base/rethrow.ts'
-import { closedError, hearsErrors } from './errors.ts'
+import { closedError, hasErrorListener } from './errors.ts'
 
 export interface Loan {
   /** True once the connection has accepted the memory. */
@@ -45,6 +45,6 @@ export function writeLoan(
     })
   })
   // As with `write`, a program may leave failures to its `error` listener.
-  if (hearsErrors(socket)) sent.catch(ignore)
+  if (hasErrorListener(socket)) sent.catch(ignore)
   return sent
 }

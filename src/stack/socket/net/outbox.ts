@@ -2,7 +2,7 @@
  * A program's writes on their way into the stack. Data is copied once, since the program may change it as soon as the
  * write completes. The pieces of one `_writev`, however small, are gathered into large blocks. Lent chunks are not copied.
  */
-import { ADOPT_BYTES, adopt, pieceBytes } from '../../streams/mblk/adopt.ts'
+import { ADOPT_BYTES, adopt, nextBlockBytes } from '../../streams/mblk/adopt.ts'
 import { allocb, freemsg } from '../../streams/mblk/alloc.ts'
 import { type Arena, FRAME_BLOCK_BYTES, HEADROOM_BYTES } from '../../streams/mblk/arena.ts'
 import { copyBytes, writeText } from '../../streams/mblk/copy.ts'
@@ -29,7 +29,7 @@ export interface WriteChunk {
 }
 
 /** Normalizes an encoding in which strings can be written directly into a block; null for other encodings. */
-function placedAs(encoding: BufferEncoding): 'latin1' | 'utf8' | null {
+function directEncoding(encoding: BufferEncoding): 'latin1' | 'utf8' | null {
   if (encoding === 'latin1' || encoding === 'binary') return 'latin1'
   return encoding === 'utf8' || encoding === 'utf-8' ? 'utf8' : null
 }
@@ -51,7 +51,7 @@ export class Outbox {
   private readonly arena: Arena
   private chunks: readonly Uint8Array[] = NO_CHUNKS
   /** Whether the stack may keep `chunks`. */
-  private isGiven = false
+  private ownsChunks = false
   private index = 0
   private offset = 0
   /** Bytes of `chunks` not yet copied into a block. */
@@ -72,7 +72,7 @@ export class Outbox {
 
   /** @param chunks - must not change until the write is done. The outbox must be empty. */
   put(chunks: readonly Uint8Array[], bytes: number, isGiven = false): void {
-    this.isGiven = isGiven
+    this.ownsChunks = isGiven
     this.chunks = chunks
     this.index = 0
     this.offset = 0
@@ -88,7 +88,7 @@ export class Outbox {
     for (let i = 0; i < chunks.length; i++) {
       const { chunk, encoding } = chunks[i]!
       if (typeof chunk !== 'string') most += chunk.length
-      else if (placedAs(encoding) === null) return false
+      else if (directEncoding(encoding) === null) return false
       else most += UTF8_BYTES_MAX * chunk.length
       if (most > SMALL_BYTES) return false
     }
@@ -102,7 +102,15 @@ export class Outbox {
       if (length === 0) continue
       if (typeof chunk === 'string') {
         const room = UTF8_BYTES_MAX * length
-        mp.wptr += writeText(arena, 'edge', arenaBuffer(arena), mp.wptr, chunk, placedAs(encoding)!, room)
+        mp.wptr += writeText(
+          arena,
+          'edge',
+          arenaBuffer(arena),
+          mp.wptr,
+          chunk,
+          directEncoding(encoding)!,
+          room,
+        )
       } else {
         copyBytes(arena, 'edge', bytes, mp.wptr, chunk, 0, length)
         mp.wptr += length
@@ -161,9 +169,9 @@ export class Outbox {
   private adoptNext(): Mblk | null {
     const { offset } = this
     const chunk = this.chunks[this.index]!
-    if (!this.isGiven || chunk.length < ADOPT_BYTES) return null
+    if (!this.ownsChunks || chunk.length < ADOPT_BYTES) return null
     const rest = chunk.length - offset
-    const size = pieceBytes(rest)
+    const size = nextBlockBytes(rest)
     const mp = adopt(this.arena, chunk, offset, offset + size)
     if (mp === null) return null
     this.offset = size === rest ? 0 : offset + size
@@ -179,7 +187,7 @@ export class Outbox {
     let size = chunks[this.index]!.length - this.offset
     for (let i = this.index + 1; i < chunks.length && size < BLOCK_BYTES; i++) {
       const chunk = chunks[i]!
-      if (this.isGiven ? chunk.length >= ADOPT_BYTES : loanOf(chunk) !== undefined) break
+      if (this.ownsChunks ? chunk.length >= ADOPT_BYTES : loanOf(chunk) !== undefined) break
       size += chunk.length
     }
     return Math.min(size, BLOCK_BYTES)

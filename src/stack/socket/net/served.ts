@@ -47,13 +47,13 @@ export interface NodeServer extends net.Server {
 class ServedHandle extends ClosedHandle implements ListeningHandle {
   readonly listener: NodeServer
   /** The handle with which the server was listening already, on the kernel or on another stack. */
-  earlier: ListeningHandle | null
+  previous: ListeningHandle | null
   isClosing = false
 
   constructor(listener: NodeServer, earlier: ListeningHandle | null) {
     super()
     this.listener = listener
-    this.earlier = earlier
+    this.previous = earlier
   }
 
   listen(): number {
@@ -61,23 +61,23 @@ class ServedHandle extends ClosedHandle implements ListeningHandle {
   }
 
   getsockname(out: object): number {
-    return this.listener._handle?.getsockname(out) ?? this.earlier?.getsockname(out) ?? 0
+    return this.listener._handle?.getsockname(out) ?? this.previous?.getsockname(out) ?? 0
   }
 
   close(): void {
     this.isClosing = true
     if (this.listener.listening) this.listener.close()
-    this.earlier?.close()
+    this.previous?.close()
   }
 
   ref(): void {
     this.listener._handle?.ref()
-    this.earlier?.ref()
+    this.previous?.ref()
   }
 
   unref(): void {
     this.listener._handle?.unref()
-    this.earlier?.unref()
+    this.previous?.unref()
   }
 }
 
@@ -95,7 +95,7 @@ export class ServedServer {
   }
 
   /** Call when the listener has opened. */
-  opened(): void {
+  onOpened(): void {
     const { server } = this
     this.handle = new ServedHandle(this.listener, server._handle)
     server._handle = this.handle
@@ -109,22 +109,22 @@ export class ServedServer {
   }
 
   /** Call when the listener has closed, or has lost a connection. */
-  drained(): void {
+  onDrained(): void {
     const { handle, counted } = this
     this.count()
     const hasClosed = handle !== null && !this.listener.listening
-    if (hasClosed) this.closed()
+    if (hasClosed) this.onClosed()
     // If the server is closing the listener, its own `close` goes on from here.
     if (hasClosed ? !handle.isClosing : this.counted < counted) this.server._emitCloseIfDrained()
   }
 
   /** Takes the listener's handle from the server. */
-  closed(): void {
+  onClosed(): void {
     const { server, handle } = this
     this.handle = null
     if (handle === null || handle.isClosing) return
-    if (server._handle === handle) server._handle = handle.earlier
-    for (let later = server._handle; later instanceof ServedHandle; later = later.earlier)
-      if (later.earlier === handle) later.earlier = handle.earlier
+    if (server._handle === handle) server._handle = handle.previous
+    for (let current = server._handle; current instanceof ServedHandle; current = current.previous)
+      if (current.previous === handle) current.previous = handle.previous
   }
 }

@@ -15,7 +15,7 @@ import { ListenerHandle } from './listener-handle.ts'
 import { type NodeServer, ServedServer } from './served.ts'
 import { acceptSocket, type Socket } from './socket.ts'
 import { checkStack } from './stack.ts'
-import { infoOf, isBoundSocket, type ServerOptions } from './types.ts'
+import { isBoundSocket, type ServerOptions, toAddressInfo } from './types.ts'
 
 const serverSockets = channel('net.server.socket')
 const listenErrors = channel('tracing:net.server.listen:error')
@@ -85,9 +85,9 @@ export class Server extends NodeServerClass {
     for (const event of ['error', 'drop'] as const)
       this.on(event, (...args: unknown[]) => server.emit(event, ...args))
     if (!this.listening) return
-    this.#served.opened()
+    this.#served.onOpened()
     // HTTP servers start tracking their connections on this event.
-    announce(server)
+    emitListening(server)
   }
 
   override listen(port?: number, host?: string, backlog?: number, listener?: () => void): this
@@ -162,11 +162,11 @@ export class Server extends NodeServerClass {
       return refuse(errorOf(error))
     }
     const handle = new ListenerHandle(this.#host, this, listener, connection =>
-      this.#take(connection, listener.local.family === 6),
+      this.#accept(connection, listener.local.family === 6),
     )
     this._handle = handle
     if (!this._unref) handle.ref()
-    this.#served?.opened()
+    this.#served?.onOpened()
     const down = (error: unknown): void => process.nextTick(() => this.#fail(handle, errorOf(error), true))
     const opened = (cause: unknown): void => {
       if (this._handle !== handle) return
@@ -177,7 +177,7 @@ export class Server extends NodeServerClass {
       }
       for (const server of [this, this.#served?.server])
         if (server === caller) nodeListen2.call(caller, address, port, listener.local.family, 0)
-        else if (server !== undefined) announce(server)
+        else if (server !== undefined) emitListening(server)
     }
     listener.onDown = this.#host.program?.bind(down) ?? down
     // If the stack is in another process, the listener opens asynchronously.
@@ -197,7 +197,7 @@ export class Server extends NodeServerClass {
     if (this._handle !== handle) return
     this._handle = null
     handle.close()
-    this.#served?.closed()
+    this.#served?.onClosed()
     handle.report(error)
     if (!wasOpen) return
     this._emitCloseIfDrained()
@@ -206,18 +206,18 @@ export class Server extends NodeServerClass {
 
   override _emitCloseIfDrained(): void {
     super._emitCloseIfDrained()
-    this.#served?.drained()
+    this.#served?.onDrained()
   }
 
   /**
    * Creates the socket for an accepted connection. Replaces Node's `onconnection`, which would make a plain
    * `net.Socket`. Like that, it reads the settings anew each time.
    */
-  #take(connection: TcpConnection, mapped: boolean): void {
+  #accept(connection: TcpConnection, mapped: boolean): void {
     const other = this.#served?.server ?? this
     if (isFull(this) || isFull(other)) return this.#drop(connection, mapped)
     if (this.blockList || other.blockList) {
-      const { address, family } = infoOf(connection.remote, mapped)
+      const { address, family } = toAddressInfo(connection.remote, mapped)
       const isBlocked = ({ blockList }: NodeServer) =>
         blockList?.check(address, family.toLowerCase() as net.IPVersion)
       if (isBlocked(this) || isBlocked(other)) return connection.close()
@@ -241,8 +241,8 @@ export class Server extends NodeServerClass {
   }
 
   #drop(connection: TcpConnection, mapped: boolean): void {
-    const local = infoOf(connection.local, mapped)
-    const remote = infoOf(connection.remote, mapped)
+    const local = toAddressInfo(connection.local, mapped)
+    const remote = toAddressInfo(connection.remote, mapped)
     connection.close()
     this.emit('drop', {
       localAddress: local.address,
@@ -256,7 +256,7 @@ export class Server extends NodeServerClass {
 }
 
 /** Emits `listening` as Node does: in a tick, unless the server was closed meanwhile. */
-function announce(server: NodeServer): void {
+function emitListening(server: NodeServer): void {
   process.nextTick(() => server._handle !== null && server.emit('listening'))
 }
 

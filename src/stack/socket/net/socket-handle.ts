@@ -18,7 +18,7 @@ import { type HandleOwner, LATER, TcpHandle } from './handle.ts'
 import { isLoneHead } from './inbox.ts'
 import { takeRun } from './runs.ts'
 import { extendJsStream, hasHttp2Session, JsStream } from './stream-base.ts'
-import { infoOf, nextBuffer, type OnRead } from './types.ts'
+import { nextBuffer, type OnRead, toAddressInfo } from './types.ts'
 
 /** Target chunk size for a flowing stream, in bytes. Other streams get `PIECE_BYTES`, no more than from node:net. */
 const FLOWING_BYTES = 256 * 1024
@@ -39,8 +39,8 @@ function startOfChunk(bytes: number): Uint8Array {
 }
 
 /** The most that a connection takes. Node reports no error for more, so more counts as this. */
-const KEEP_SECONDS_MAX = 86_400
-const KEEP_PROBES_MAX = 127
+const KEEPALIVE_SECONDS_MAX = 86_400
+const KEEPALIVE_PROBES_MAX = 127
 const atMost = (max: number, value: number): number => Math.min(max, Math.max(0, value))
 
 const statusOf = (code: string | null): number => (code === null ? 0 : uvStatus(code))
@@ -63,7 +63,7 @@ export interface HandleSocket extends Socket {
 }
 
 /** Node's usual receiver of a handle's data. An agent sets another while the socket is idle. */
-let usualOnread: JsStream['onread'] | undefined
+let defaultOnread: JsStream['onread'] | undefined
 
 /** Whether a socket, or the TLS of it, is on a stack. */
 export function isOnStack(socket: object): boolean {
@@ -231,12 +231,12 @@ export class NetSocketHandle extends JsStream implements HandleOwner {
   }
 
   /** The handle as Node knows it, which is that of TLS if the socket opened its own connection. */
-  get #known(): JsStream | null {
+  get #outerHandle(): JsStream | null {
     return this.#isBelowTls ? (Reflect.get(this.socket, '_handle') as JsStream | null) : this
   }
 
   #complete(request: ConnectRequest, status: number): void {
-    const known = this.#known
+    const known = this.#outerHandle
     if (known) request.oncomplete(status, known, request, true, true)
   }
 
@@ -247,7 +247,7 @@ export class NetSocketHandle extends JsStream implements HandleOwner {
   }
 
   override set onread(callback: JsStream['onread']) {
-    usualOnread ??= callback
+    defaultOnread ??= callback
     this.#onread = callback
   }
 
@@ -283,7 +283,7 @@ export class NetSocketHandle extends JsStream implements HandleOwner {
 
   /** Whether data and its end have to pass the C++ side. */
   get #isDiverted(): boolean {
-    return this.isConsumed || this.#onread !== usualOnread
+    return this.isConsumed || this.#onread !== defaultOnread
   }
 
   readsOutside(connection: TcpConnection): boolean {
@@ -325,9 +325,9 @@ export class NetSocketHandle extends JsStream implements HandleOwner {
     const size = connection.fill(buffer, 0, buffer.length)
     if (size === 0) return true
     this.#touch()
-    const goesOn = userBuffer!.callback(size, buffer) !== false
+    const continues = userBuffer!.callback(size, buffer) !== false
     nextBuffer(userBuffer!)
-    return goesOn
+    return continues
   }
 
   /** Passes data to the C++ side. */
@@ -378,11 +378,11 @@ export class NetSocketHandle extends JsStream implements HandleOwner {
 
   readFailed(code: string): void {
     // The receiver that an agent gives an idle socket closes it without an error. JavaScript cannot pass it one.
-    const isIdle = this.#known?.onread?.name === 'freeSocketOnReadGuard'
+    const isIdle = this.#outerHandle?.onread?.name === 'freeSocketOnReadGuard'
     this.socket.destroy(isIdle ? undefined : systemError(code, 'read'))
   }
 
-  room(): void {
+  onRoom(): void {
     this.socket.emit('drain')
   }
 
@@ -414,14 +414,14 @@ export class NetSocketHandle extends JsStream implements HandleOwner {
     scheduler.expectsMore = this.#isHttp2 && this.#owesAnswer && bytes <= PART_BYTES
     this.#owesAnswer = false
     // The chunks are copies that the C++ side has made for this call.
-    const answer = tcp.write(chunks, bytes, code => this.#written(request, code), true)
+    const result = tcp.write(chunks, bytes, code => this.#onWritten(request, code), true)
     // Within a read, the stack is woken only when that ends.
     scheduler.expectsMore &&= this.#isFeeding
     // As on the kernel's sockets, HTTP/2 goes on at once, and TLS after an immediate.
-    if (answer === null && this.#isHttp2 && this.#isFeeding) this.#accepted = request
-    else if (answer === null && this.#isHttp2) process.nextTick(finishWrite, this, request)
-    else if (answer === null) this.#later(() => this.finishWrite(request, 0))
-    else if (answer !== LATER) return statusOf(answer)
+    if (result === null && this.#isHttp2 && this.#isFeeding) this.#accepted = request
+    else if (result === null && this.#isHttp2) process.nextTick(finishWrite, this, request)
+    else if (result === null) this.#defer(() => this.finishWrite(request, 0))
+    else if (result !== LATER) return statusOf(result)
     else {
       this.#isWriting = true
       this.lastWaiting = tcp.waitingBytes
@@ -429,7 +429,7 @@ export class NetSocketHandle extends JsStream implements HandleOwner {
     return 0
   }
 
-  #written(request: object, code: string | null): void {
+  #onWritten(request: object, code: string | null): void {
     const finish = (): void => this.finishWrite(request, statusOf(code))
     this.#isWriting = code === null
     this.lastWaiting = 0
@@ -440,7 +440,7 @@ export class NetSocketHandle extends JsStream implements HandleOwner {
     else if (code !== null) finish()
     // HTTP/2 now parses the frames that it held back during the write.
     else
-      return this.#later(() => this.#completeWrite(request), this.#host.program?.outside ?? outsideCallbacks)
+      return this.#defer(() => this.#completeWrite(request), this.#host.program?.outside ?? outsideCallbacks)
     this.#shutdownNow()
   }
 
@@ -456,7 +456,7 @@ export class NetSocketHandle extends JsStream implements HandleOwner {
   #writeBehind(request: object, chunks: readonly Uint8Array[]): number {
     this.socket.write(new Uint8Array(0), error => {
       const status = error ? statusOf('ECANCELED') : this.onwrite(request, chunks)
-      if (status !== 0) this.#later(() => this.finishWrite(request, status))
+      if (status !== 0) this.#defer(() => this.finishWrite(request, status))
     })
     return 0
   }
@@ -471,18 +471,18 @@ export class NetSocketHandle extends JsStream implements HandleOwner {
     const done = this.#shutdownDone
     if (done === null) return
     this.#shutdownDone = null
-    const finish = (): void => this.#later(done)
+    const finish = (): void => this.#defer(done)
     if (this.tcp?.shutdown(finish) !== true) finish()
   }
 
   /** Runs `action` in its own event loop turn, before the stack waits for the next packet. */
-  #later(
+  #defer(
     action: () => void,
-    later: (event: () => void) => unknown = this.#host.program?.later ?? setImmediate,
+    schedule: (event: () => void) => unknown = this.#host.program?.later ?? setImmediate,
   ): void {
     const { scheduler } = this.#host.runtime
     scheduler.programEvents++
-    later(() => {
+    schedule(() => {
       scheduler.eventDue()
       action()
     })
@@ -522,9 +522,9 @@ export class NetSocketHandle extends JsStream implements HandleOwner {
   setKeepAlive(keepAlive: boolean, idleSeconds = 0, intervalSeconds = 1, keepProbes = 10): number {
     return this.#set({
       keepAlive,
-      keepIdleMs: atMost(KEEP_SECONDS_MAX, idleSeconds) * 1_000,
-      keepIntervalMs: atMost(KEEP_SECONDS_MAX, intervalSeconds) * 1_000,
-      keepProbes: atMost(KEEP_PROBES_MAX, keepProbes),
+      keepIdleMs: atMost(KEEPALIVE_SECONDS_MAX, idleSeconds) * 1_000,
+      keepIntervalMs: atMost(KEEPALIVE_SECONDS_MAX, intervalSeconds) * 1_000,
+      keepProbes: atMost(KEEPALIVE_PROBES_MAX, keepProbes),
     })
   }
 
@@ -554,7 +554,10 @@ export class NetSocketHandle extends JsStream implements HandleOwner {
   }
 
   getsockname(out: object): number {
-    Object.assign(out, this.tcp === null ? this.#bound : infoOf(this.tcp.connection.local, this.#mapped))
+    Object.assign(
+      out,
+      this.tcp === null ? this.#bound : toAddressInfo(this.tcp.connection.local, this.#mapped),
+    )
     return 0
   }
 
@@ -562,7 +565,7 @@ export class NetSocketHandle extends JsStream implements HandleOwner {
     const connection = this.tcp?.connection
     if (connection === undefined || this.socket.connecting || connection.state === 'CLOSED')
       return statusOf('ENOTCONN')
-    Object.assign(out, infoOf(connection.remote, this.#mapped))
+    Object.assign(out, toAddressInfo(connection.remote, this.#mapped))
     return 0
   }
 

@@ -16,8 +16,8 @@ import type { SocketHost } from '../host.ts'
 import { checkMessage, checkOwned } from '../tcp/arguments.ts'
 import type { TcpConnection } from '../tcp/connection.ts'
 import { readCall } from './arguments.ts'
-import { Connecting, type ConnectOptions, withLookup } from './connect.ts'
-import { closedError, descriptorError, hearsErrors } from './errors.ts'
+import { type ConnectOptions, PendingConnect, withLookup } from './connect.ts'
+import { closedError, descriptorError, hasErrorListener } from './errors.ts'
 import { LATER } from './handle.ts'
 import { writeLoan } from './loan.ts'
 import type { WriteChunk } from './outbox.ts'
@@ -95,7 +95,7 @@ export class Socket extends NodeSocket {
   readonly #host: SocketHost
   readonly #onread: OnRead | null
   #onMessages: (() => void) | null = null
-  #connecting: Connecting | null = null
+  #connecting: PendingConnect | null = null
   /** Duration of Node's idle timer, in ms; 0 if there is no timer. The timer is kept while `timeout` is 0. */
   #timerMs = 0
   /** The callback of the pending write. */
@@ -106,7 +106,7 @@ export class Socket extends NodeSocket {
   #endsAfterWrite = false
   /** True once `writeOwned` was called. The fast path for short writes would copy lent chunks. */
   #lends = false
-  readonly #onWritten = (code: string | null): void => this.#written(code)
+  readonly #onWritten = (code: string | null): void => this.#finishWrite(code)
 
   /**
    * Creates an unconnected socket on the stack `host`.
@@ -145,11 +145,11 @@ export class Socket extends NodeSocket {
     }
     handle.close()
     if (super._handle !== null) return
-    const ours = new NetSocketHandle(this.#host)
-    ours.socket = this
-    ours.userBuffer = this.#onread
-    ours.onMessages = this.#onMessages
-    setNodeHandle.call(this, ours)
+    const stackHandle = new NetSocketHandle(this.#host)
+    stackHandle.socket = this
+    stackHandle.userBuffer = this.#onread
+    stackHandle.onMessages = this.#onMessages
+    setNodeHandle.call(this, stackHandle)
   }
 
   // ---- connecting
@@ -160,7 +160,7 @@ export class Socket extends NodeSocket {
   override connect(path: string, listener?: () => void): this
   override connect(...args: readonly unknown[]): this {
     const { options, callback } = readCall<ConnectOptions>(args)
-    this.#connecting = new Connecting(this.#host, options)
+    this.#connecting = new PendingConnect(this.#host, options)
     super.connect(withLookup(this.#host, options), (callback ?? undefined) as () => void)
     if (this._handle === null) return this
     if (!this.#host.program) this._handle.blockList = options.blockList
@@ -191,7 +191,7 @@ export class Socket extends NodeSocket {
     // Fast path for most responses: a few strings that fit one packet.
     let state = this.#lends ? undefined : tcp.writeShort(chunks, this.#onWritten)
     if (state === undefined) {
-      const list = chunks.map(bytesOf)
+      const list = chunks.map(toBytes)
       let bytes = 0
       for (const each of list) bytes += each.length
       state = tcp.write(list, bytes, this.#onWritten)
@@ -205,7 +205,7 @@ export class Socket extends NodeSocket {
     handle.lastWaiting = tcp.waitingBytes
   }
 
-  #written(code: string | null): void {
+  #finishWrite(code: string | null): void {
     const done = this.#writeDone!
     this.#writeDone = null
     if (this.destroyed && code === null) return done(null)
@@ -307,7 +307,7 @@ export class Socket extends NodeSocket {
     if (this._handle !== null) this._handle.onMessages = callback
     if (this.readableLength > 0) process.nextTick(() => this.#warnOfUnread())
     this.read(0)
-    this._handle?.tcp?.readAgain()
+    this._handle?.tcp?.retryRead()
     return this
   }
 
@@ -380,7 +380,7 @@ export class Socket extends NodeSocket {
   #admit(): TcpConnection | null {
     const handle = this._handle?.tcp
     const isDead = this.destroyed || this.writableEnded || (!this.connecting && handle?.connection.isDead)
-    if (isDead && hearsErrors(this)) return this.#failDead()
+    if (isDead && hasErrorListener(this)) return this.#failDead()
     if (this.connecting) {
       this.once('connect', () => this.emit('drain'))
       return null
@@ -441,7 +441,7 @@ export class Socket extends NodeSocket {
     if (!error || !(#connecting in this)) return super.destroy(error)
     const handle = this._handle
     const isOpening = this.#connecting !== null && handle?.hasConnected === false
-    const reported = isOpening ? this.#connecting!.failed(this, handle, error) : error
+    const reported = isOpening ? this.#connecting!.onError(this, handle, error) : error
     return reported === null ? this : super.destroy(reported)
   }
 }
@@ -471,7 +471,7 @@ interface KernelOptions {
   readonly handle?: unknown
 }
 
-const bytesOf = ({ chunk, encoding }: WriteChunk): Uint8Array =>
+const toBytes = ({ chunk, encoding }: WriteChunk): Uint8Array =>
   typeof chunk === 'string' ? Buffer.from(chunk, encoding) : chunk
 
 /** The admission of an open socket that a node with `trust` accepted; otherwise null. */

@@ -8,7 +8,7 @@ import { coded } from '../coded-error.ts'
 import type { SocketHost } from '../host.ts'
 import { whileReplaced } from '../while-replaced.ts'
 import { fromRequest, readCall } from './arguments.ts'
-import { Connecting, type ConnectOptions, withLookup } from './connect.ts'
+import { type ConnectOptions, PendingConnect, withLookup } from './connect.ts'
 import { closedError } from './errors.ts'
 import { isOnStack, NetSocketHandle } from './socket-handle.ts'
 import { checkStack } from './stack.ts'
@@ -39,7 +39,7 @@ export function wrapOnStack(
   blockList?: ConnectOptions['blockList'],
 ): unknown {
   let handle: NetSocketHandle
-  let connecting: Connecting | null = null
+  let connecting: PendingConnect | null = null
   let serverName: string | undefined
   const failures = new Map<string, unknown>()
   const inherited = Object.getPrototypeOf(socket) as tls.TLSSocket
@@ -54,7 +54,7 @@ export function wrapOnStack(
       // Node would go on with a plain socket of the kernel.
       if (socket.destroyed) throw closedError()
       const { options, callback } = readCall<ConnectOptions>(Array.isArray(args[0]) ? args[0] : args)
-      connecting = new Connecting(host, options)
+      connecting = new PendingConnect(host, options)
       serverName = handle.serverName = options.serverName ?? (options.host || undefined)
       return inherited.connect.call(
         socket,
@@ -68,7 +68,7 @@ export function wrapOnStack(
     },
     destroy(error?: Error, ...more: []): tls.TLSSocket {
       const isOpening = error && connecting !== null && !handle.hasConnected && !socket.destroyed
-      const reported = isOpening ? connecting!.failed(socket, handle, error) : error
+      const reported = isOpening ? connecting!.onError(socket, handle, error) : error
       return reported === null ? socket : inherited.destroy.call(socket, reported, ...more)
     },
   }

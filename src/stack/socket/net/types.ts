@@ -36,7 +36,7 @@ export interface AcceptOptions {
 }
 
 /** @param mapped - show an IPv4 address in its v4-mapped IPv6 form */
-export function infoOf({ address, family, port }: SocketName, mapped: boolean): AddressInfo {
+export function toAddressInfo({ address, family, port }: SocketName, mapped: boolean): AddressInfo {
   if (family === 6) return { address, family: 'IPv6', port }
   return mapped ? { address: `::ffff:${address}`, family: 'IPv6', port } : { address, family: 'IPv4', port }
 }

@@ -67,9 +67,9 @@ export function createUndiciConnector(
   }
 }
 
-const endpointOf = ({ hostname, port, localAddress }: UndiciConnectOptions, usualPort: number) => ({
+const endpointOf = ({ hostname, port, localAddress }: UndiciConnectOptions, defaultPort: number) => ({
   host: hostname,
-  port: Number(port || usualPort),
+  port: Number(port || defaultPort),
   ...(localAddress && { localAddress }),
 })
 
@@ -102,13 +102,13 @@ function settle(socket: net.Socket, event: string, timeout: number, callback: Un
   }
   const done = (): void => finish(null, socket)
   const failed = (error: Error): void => finish(error, null)
-  const late = (): void => {
+  const onTimeout = (): void => {
     const error = coded(Error, 'UND_ERR_CONNECT_TIMEOUT', `Connect Timeout Error (timeout: ${timeout}ms)`)
     error.name = 'ConnectTimeoutError'
     // Ignore later errors, since the socket's only other error listener is about to be removed.
     socket.on('error', () => {}).destroy()
     finish(error, null)
   }
-  const timer = timeout > 0 ? setTimeout(late, timeout) : undefined
+  const timer = timeout > 0 ? setTimeout(onTimeout, timeout) : undefined
   socket.once(event, done).once('error', failed)
 }

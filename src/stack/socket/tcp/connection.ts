@@ -31,8 +31,8 @@ import {
   ORDREL_IND,
   ORDREL_REQ,
   primitiveOf,
+  softErrorCode,
   TROUBLE_IND,
-  troubleCode,
   URGENT_IND,
   URGENT_REQ,
 } from '../../transport/primitives.ts'
@@ -100,7 +100,7 @@ export class TcpConnection {
   private dataCallback: (() => void) | null = null
   private readonly connection: ConnectionEnd
   /** {@link shutdown} was called. */
-  private shut = false
+  private isShutDown = false
   private hasReportedRefusal = false
 
   private constructor(stream: Stream, admission: Admission | null) {
@@ -306,7 +306,7 @@ export class TcpConnection {
   /** Whether no write can succeed any more. @internal */
   get isDead(): boolean {
     const { stream } = this
-    if (this.shut || stream.isClosed || this.connection.reason !== null) return true
+    if (this.isShutDown || stream.isClosed || this.connection.reason !== null) return true
     return stream.head.error !== null || stream.head.hangup
   }
 
@@ -322,7 +322,7 @@ export class TcpConnection {
   get refusal(): StackError {
     const { stream, connection } = this
     if (stream.isClosed) return new StackError('ERR_STREAM_CLOSED', 'the connection was closed')
-    if (this.shut) return new StackError('ERR_STREAM_CLOSED', 'this direction was shut down')
+    if (this.isShutDown) return new StackError('ERR_STREAM_CLOSED', 'this direction was shut down')
     if (connection.reason === null)
       return stream.head.error ?? new StackError('ERR_HANGUP', 'the stream hung up')
     return connection.error ?? new StackError('ERR_STREAM_CLOSED', 'the connection is over')
@@ -334,13 +334,13 @@ export class TcpConnection {
    */
   shutdown(): void {
     const { stream, connection } = this
-    if (this.shut || stream.isClosed) return
+    if (this.isShutDown || stream.isClosed) return
     if (!connection.shutdownNow()) {
       const mp = makePrimitive(stream.runtime.arena, ORDREL_REQ)
       if (mp === null) throw new StackError('ERR_NO_BUFFERS', 'shutdown: no block left')
       putnext(stream.topNow.other, mp)
     }
-    this.shut = true
+    this.isShutDown = true
   }
 
   // ---- the end
@@ -418,7 +418,7 @@ export class TcpConnection {
   /** @param mp - consumed */
   private reportPrimitive(mp: Mblk): void {
     const primitive = primitiveOf(mp)
-    if (primitive === TROUBLE_IND) return this.reportTrouble(mp)
+    if (primitive === TROUBLE_IND) return this.reportSoftError(mp)
     freemsg(mp)
     switch (primitive) {
       case CONN_CON:
@@ -435,8 +435,8 @@ export class TcpConnection {
   }
 
   /** @param mp - consumed */
-  private reportTrouble(mp: Mblk): void {
-    const code = troubleCode(mp)
+  private reportSoftError(mp: Mblk): void {
+    const code = softErrorCode(mp)
     freemsg(mp)
     if (this.onTrouble !== null) this.onTrouble(closeError('timed-out', code)!, code)
   }

@@ -51,7 +51,7 @@ export class TcpListener {
     this.listening = stream.bottom.state as ListeningEnd
     this.acceptOptions = { options: { accept: this.listening }, isSocket: stream.payload !== null }
     stream.onReadable = () => this.reportPrimitives()
-    stream.onDown = () => this.goesDown()
+    stream.onDown = () => this.onStackClosed()
     stream.hold()
   }
 
@@ -148,7 +148,7 @@ export class TcpListener {
   }
 
   /** The stack was closed: if listening has not begun yet, reports the failure to `onOpen`. */
-  private goesDown(): void {
+  private onStackClosed(): void {
     this.stream.release()
     const { error } = this.stream.poll()
     if (!this.listening.isOpen) this.onOpen?.(error ?? new StackError('ERR_HANGUP', 'the stack was closed'))

@@ -22,7 +22,7 @@ export interface PacedDriver {
   isPeerHeld: boolean
 }
 
-interface Watched {
+interface WatchedCounters {
   readonly counters: Counters
   readonly limits: DeclaredCounters['limits']
   /** The values that the verdict has, in the order of `limits`. */
@@ -37,9 +37,9 @@ interface Watched {
 
 const RELEASED = { removed: true }
 
-export class UnaskedDrops {
-  private readonly watched = new Map<Counters, Watched>()
-  private readonly shared = new Map<DeclaredCounters, Map<string, Watched>>()
+export class UnintendedDrops {
+  private readonly watched = new Map<Counters, WatchedCounters>()
+  private readonly shared = new Map<DeclaredCounters, Map<string, WatchedCounters>>()
   private readonly counts = new Map<CounterLimit, Map<string, { count: number; lastMs: number }>>()
   private readonly wallMs: () => number
 
@@ -112,9 +112,9 @@ export class UnaskedDrops {
 
   private watch(
     { names, limits }: DeclaredCounters,
-    place: Watched['place'],
-    owner: Watched['owner'],
-  ): Watched {
+    place: WatchedCounters['place'],
+    owner: WatchedCounters['owner'],
+  ): WatchedCounters {
     const one = {
       counters: makeCounters(names),
       limits,

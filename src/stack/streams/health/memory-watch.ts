@@ -10,7 +10,7 @@ const BURST_US = 5_000_000
 /** Minimum interval between reports, in µs. */
 const QUIET_US = 60_000_000
 /** Usage in percent from which programs get no more memory; see {@link Arena.spares}. */
-const FULL = 87
+const FULL_PERCENT = 87
 
 export class MemoryWatch {
   /** Time of the next check. */
@@ -27,7 +27,7 @@ export class MemoryWatch {
   /** @returns a message for the user, or null */
   check(now: number): string | null {
     this.checkAt = now + POLL_EVERY_US
-    if (this.arena.fullness < FULL) {
+    if (this.arena.fullness < FULL_PERCENT) {
       this.fullSince = null
       return null
     }

@@ -10,14 +10,14 @@ const CHUNK_BYTES = 64 * 1024
 /** Most adopted memory, as a part of the arena's size. TCP's memory limits count only the arena's blocks. */
 const ARENA_PART = 1 / 4
 
-class Adopted {
+class AdoptedBytes {
   bytes = 0
   readonly release = (_: Uint8Array, length: number): void => {
     this.bytes -= length
   }
 }
 
-const byArena = new WeakMap<Arena, Adopted>()
+const byArena = new WeakMap<Arena, AdoptedBytes>()
 
 /**
  * @param bytes - the caller never changes them again. Modules may, unless the caller uses {@link makeReadOnly}
@@ -26,7 +26,7 @@ const byArena = new WeakMap<Arena, Adopted>()
 export function adopt(arena: Arena, bytes: Uint8Array, start = 0, end = bytes.length): Mblk | null {
   const length = end - start
   if (length < ADOPT_BYTES) return null
-  if (!byArena.has(arena)) byArena.set(arena, new Adopted())
+  if (!byArena.has(arena)) byArena.set(arena, new AdoptedBytes())
   const adopted = byArena.get(arena)!
   if (adopted.bytes + length > arena.bytes.length * ARENA_PART) return null
   const mp = arena.wrap(bytes, adopted.release, start, end, length)
@@ -37,7 +37,7 @@ export function adopt(arena: Arena, bytes: Uint8Array, start = 0, end = bytes.le
 }
 
 /** Bytes for the next block of a buffer that has `rest` bytes left. The end stays long enough to be adopted. */
-export const pieceBytes = (rest: number): number =>
+export const nextBlockBytes = (rest: number): number =>
   rest <= CHUNK_BYTES_MAX ? rest : Math.min(CHUNK_BYTES, rest - ADOPT_BYTES)
 
 /** Makes an adopted block count as shared for all its life, so that a module copies it before writing to it. */

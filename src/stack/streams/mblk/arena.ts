@@ -14,8 +14,8 @@ import {
   type Holder,
   isModuleOwner,
   Mblk,
+  parentBlock,
   type UniqueMblk,
-  wholeBlock,
 } from './mblk.ts'
 import { INSPECT } from './print.ts'
 import { SplitBlock, SplitList } from './split-block.ts'
@@ -233,27 +233,27 @@ export class Arena {
 
   /** Adds a super block to `list`. @returns false if none is left */
   private splitBlock(list: SplitList<Dblk>): boolean {
-    const whole = this.findBlock(SUPER_BLOCK_BYTES)
-    if (whole === null) return false
-    const supers = whole.sizeClass!
-    supers.free = whole.link
+    const parent = this.findBlock(SUPER_BLOCK_BYTES)
+    if (parent === null) return false
+    const supers = parent.sizeClass!
+    supers.free = parent.link
     if (++supers.inUse > supers.peak) supers.peak = supers.inUse
     this.extraParts--
-    this.partBytes[this.superIndex(whole.base)] = list.sizeClass.blockBytes
-    list.add(list.made.get(whole) ?? this.makeSplit(list, whole))
+    this.partBytes[this.superIndex(parent.base)] = list.sizeClass.blockBytes
+    list.add(list.made.get(parent) ?? this.makeSplit(list, parent))
     return true
   }
 
-  private makeSplit(list: SplitList<Dblk>, whole: Dblk): SplitBlock<Dblk> {
+  private makeSplit(list: SplitList<Dblk>, parent: Dblk): SplitBlock<Dblk> {
     const { sizeClass } = list
-    const split = new SplitBlock<Dblk>(whole, list)
+    const split = new SplitBlock<Dblk>(parent, list)
     for (let i = Math.floor(SUPER_BLOCK_BYTES / sizeClass.blockBytes) - 1; i >= 0; i--) {
-      const part = this.makeDblk(sizeClass, whole.base + i * sizeClass.blockBytes)
+      const part = this.makeDblk(sizeClass, parent.base + i * sizeClass.blockBytes)
       part.split = split
       part.link = split.free
       split.free = part
     }
-    list.made.set(whole, split)
+    list.made.set(parent, split)
     return split
   }
 
@@ -459,8 +459,8 @@ export class Arena {
   /** The first blocks of the messages that a user's module holds, queued or not. Scans all views. @internal */
   keptMessages(): Mblk[] {
     const blocks = this.views.filter(mp => mp.live && isModuleOwner(mp.keeper) && mp.at !== null)
-    const later = new Set(blocks.map(({ cont }) => cont))
-    return blocks.filter(mp => !later.has(mp))
+    const continuations = new Set(blocks.map(({ cont }) => cont))
+    return blocks.filter(mp => !continuations.has(mp))
   }
 
   /** Number of messages that these holders have, queued or not. Scans all views. @internal */
@@ -492,7 +492,7 @@ export class Arena {
     for (const mp of this.views) {
       if (!mp.live || mp.at === null) continue
       for (let bp: Mblk | null = mp; bp !== null; bp = bp.cont) {
-        const dblk = wholeBlock(bp.dblk)
+        const dblk = parentBlock(bp.dblk)
         if (dblk.sizeClass !== scarce || seen.has(dblk)) continue
         seen.add(dblk)
         counts.set(mp.at, (counts.get(mp.at) ?? 0) + 1)

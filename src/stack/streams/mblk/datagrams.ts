@@ -4,7 +4,7 @@
  */
 import { putU16, u16 } from '../../base/bytes.ts'
 import { fold } from '../../base/checksum.ts'
-import { partsOf } from '../../base/quotient.ts'
+import { ceilDiv } from '../../base/quotient.ts'
 import { isTagType, TAG_BYTES, TAGS_MAX } from '../../base/vlan.ts'
 import * as wire from '../../base/wire.ts'
 import { allocb, copyHead, freemsg } from './alloc.ts'
@@ -15,7 +15,7 @@ import { adjmsg, messageBytes } from './message.ts'
 import { readMessage } from './pullup.ts'
 import { adaptIp, pseudoHeaderSum } from './segmentation.ts'
 
-const shortAt = (mp: BorrowedMblk, at: number): number => (byteAt(mp, at) << 8) | byteAt(mp, at + 1)
+const u16At = (mp: BorrowedMblk, at: number): number => (byteAt(mp, at) << 8) | byteAt(mp, at + 1)
 
 /** The number of datagrams in a super-datagram; 1 for any other message. */
 export function datagramsIn(mp: BorrowedMblk): number {
@@ -25,16 +25,16 @@ export function datagramsIn(mp: BorrowedMblk): number {
 /** @returns 0 unless the offload fields and UDP's length are those of a super-datagram */
 function countDatagrams(mp: BorrowedMblk): number {
   if ((mp.offload & (OFFLOAD_GSO | OFFLOAD_CSUM_NEEDED)) !== (OFFLOAD_GSO_UDP | OFFLOAD_CSUM_NEEDED)) return 0
-  const length = shortAt(mp, mp.csumStart + wire.UDP_LENGTH)
+  const length = u16At(mp, mp.csumStart + wire.UDP_LENGTH)
   if (mp.csumOffset !== wire.UDP_CSUM_OFFSET || mp.csumStart + length > messageBytes(mp)) return 0
-  const count = partsOf(length - wire.UDP_HEADER_SIZE, mp.gsoSize)
+  const count = ceilDiv(length - wire.UDP_HEADER_SIZE, mp.gsoSize)
   return count < 1 || count > wire.UDP_SEGMENTS_MAX ? 0 : count
 }
 
 /** Offset of the IP header in a frame, behind any VLAN tags. */
 export function ipOffsetInFrame(mp: BorrowedMblk): number {
   let at = wire.ETHERNET_HEADER_SIZE
-  while (isTagType(shortAt(mp, at - 2))) at += 4
+  while (isTagType(u16At(mp, at - 2))) at += 4
   return at
 }
 
@@ -45,20 +45,20 @@ export const linkBytesOf = (mp: BorrowedMblk): number => (mp.csumStart % 4 === 0
 export const freeTagBytes = (mp: BorrowedMblk): number =>
   Math.min(ipOffsetInFrame(mp) - wire.ETHERNET_HEADER_SIZE, TAGS_MAX * TAG_BYTES)
 
-/** Cuts the payload into parts of `partBytes`, each behind a copy of the headers. @param whole - consumed */
-export function cutPayload(whole: Mblk, headerBytes: number, partBytes: number): Mblk | null {
-  const size = messageBytes(whole)
+/** Cuts the payload into parts of `partBytes`, each behind a copy of the headers. @param gso - consumed */
+export function cutPayload(gso: Mblk, headerBytes: number, partBytes: number): Mblk | null {
+  const size = messageBytes(gso)
   let first: Mblk | null = null
-  for (let number = partsOf(size - headerBytes, partBytes) - 1; number >= 0; number--) {
+  for (let number = ceilDiv(size - headerBytes, partBytes) - 1; number >= 0; number--) {
     const start = headerBytes + number * partBytes
     const length = Math.min(partBytes, size - start)
-    const part = allocb(whole.dblk.arena, headerBytes + length, HEADROOM_BYTES)
+    const part = allocb(gso.dblk.arena, headerBytes + length, HEADROOM_BYTES)
     if (part === null) continue
-    readMessage(whole, 0, part.dblk.bytes, part.rptr, headerBytes, 'stack')
-    readMessage(whole, start, part.dblk.bytes, part.rptr + headerBytes, length, 'stack')
+    readMessage(gso, 0, part.dblk.bytes, part.rptr, headerBytes, 'stack')
+    readMessage(gso, start, part.dblk.bytes, part.rptr + headerBytes, length, 'stack')
     part.wptr += headerBytes + length
-    copyHead(part, whole)
-    if (length <= whole.gsoSize) {
+    copyHead(part, gso)
+    if (length <= gso.gsoSize) {
       part.offload &= ~OFFLOAD_GSO
       part.gsoSize = 0
     }
@@ -67,7 +67,7 @@ export function cutPayload(whole: Mblk, headerBytes: number, partBytes: number):
     part.next = first
     first = part
   }
-  freemsg(whole)
+  freemsg(gso)
   return first
 }
 
@@ -80,7 +80,7 @@ export function cutDatagrams(mp: Mblk, count = 1): Mblk | null {
   const { csumStart } = mp
   const ip = linkBytesOf(mp)
   const fixedBytes = byteAt(mp, ip) >> 4 === 4 ? wire.IPV4_HEADER_SIZE : wire.IPV6_HEADER_SIZE
-  const length = shortAt(mp, csumStart + wire.UDP_LENGTH)
+  const length = u16At(mp, csumStart + wire.UDP_LENGTH)
   const padding = messageBytes(mp) - csumStart - length
   if (csumStart < ip + fixedBytes) return mp
   if (padding > 0) adjmsg(mp, -padding)

@@ -7,7 +7,7 @@ import { AssertionError } from '../../base/assert.ts'
 import type { ReadonlyBytes } from '../../base/checksum.ts'
 import { StackError } from '../../base/errors.ts'
 import type { Arena, SizeClass } from './arena.ts'
-import { blocksText, INSPECT } from './print.ts'
+import { formatBlocks, INSPECT } from './print.ts'
 import type { SplitBlock } from './split-block.ts'
 
 declare const unique: unique symbol
@@ -158,7 +158,7 @@ export class Mblk implements BorrowedMblk {
   }
 
   [INSPECT](): string {
-    return blocksText(this)
+    return formatBlocks(this)
   }
 }
 
@@ -248,7 +248,7 @@ export class Dblk {
 }
 
 /** The block of `Arena.classes` that `dblk` keeps in use: itself, or the super block of which it is a part. */
-export const wholeBlock = (dblk: Dblk): Dblk => dblk.split?.whole ?? dblk
+export const parentBlock = (dblk: Dblk): Dblk => dblk.split?.whole ?? dblk
 
 /** `nextHop`: all hosts on the link. */
 export const NEXT_HOP_ALL = -1
@@ -274,11 +274,11 @@ export const OFFLOAD_GSO = OFFLOAD_GSO_TCP4 | OFFLOAD_GSO_TCP6 | OFFLOAD_GSO_UDP
  * @throws AssertionError if the data block is shared after all
  */
 export function bytes(mp: UniqueMblk): Uint8Array {
-  if (mp.dblk.ref !== 1) shared(mp)
+  if (mp.dblk.ref !== 1) throwShared(mp)
   return mp.dblk.bytes
 }
 
-function shared(mp: BorrowedMblk): never {
+function throwShared(mp: BorrowedMblk): never {
   throw new AssertionError(`bytes(): data block has ${mp.dblk.ref} references; unshare() it first`)
 }
 

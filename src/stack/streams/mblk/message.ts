@@ -100,15 +100,15 @@ function trimHead(mp: Mblk, length: number): boolean {
   return true
 }
 
-function trimTail(mp: Mblk, keep: number): boolean {
+function trimTail(mp: Mblk, length: number): boolean {
   let bp: Mblk = mp
   for (;;) {
     const have = bp.wptr - bp.rptr
-    if (keep <= have) break
-    keep -= have
+    if (length <= have) break
+    length -= have
     bp = bp.cont!
   }
-  bp.wptr = bp.rptr + keep
+  bp.wptr = bp.rptr + length
   if (bp.cont !== null) {
     freemsg(bp.cont)
     bp.cont = null

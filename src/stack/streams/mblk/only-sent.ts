@@ -6,7 +6,7 @@ import { dupb } from './alloc.ts'
 import type { BorrowedMblk, Mblk } from './mblk.ts'
 
 /** Notes that the caller will only send this block. Has no effect if others share it already. */
-export function keepToSend({ dblk }: BorrowedMblk): void {
+export function markSendOnly({ dblk }: BorrowedMblk): void {
   if (dblk.ref === 1) dblk.onlySent = true
 }
 
@@ -20,7 +20,7 @@ export function dupToSend(mp: BorrowedMblk): Mblk | null {
 }
 
 /** Notes that a message that was sent is going up again, where a program may read it. */
-export function turnUp(mp: BorrowedMblk): void {
+export function clearSendOnly(mp: BorrowedMblk): void {
   for (let bp: BorrowedMblk | null = mp; bp !== null; bp = bp.cont) bp.dblk.onlySent = false
 }
 

@@ -12,11 +12,11 @@ const BLOCKS_COUNTED_MAX = 100_000
 const OFFLOADS = ['CSUM_NEEDED', 'CSUM_VALID', '4', '8', 'GSO_TCP4', 'GSO_TCP6', 'GSO_UDP']
 const FIELDS = ['band', 'flag', 'gsoSize', 'nextHop'] as const
 
-type Printed = Readonly<
+type PrintableMblk = Readonly<
   Record<(typeof FIELDS)[number] | 'type' | 'rptr' | 'wptr' | 'offload' | 'csumStart' | 'csumOffset', number>
 > & {
   readonly bytes: ArrayLike<number>
-  readonly cont: Printed | null
+  readonly cont: PrintableMblk | null
   readonly dblk: { readonly ref: number }
   readonly at: { readonly holderName: string } | null
   readonly live: boolean
@@ -24,7 +24,7 @@ type Printed = Readonly<
   readonly keeper: unknown
 }
 
-function blockLine({ bytes, rptr, wptr, type, dblk, live }: Printed): string {
+function blockLine({ bytes, rptr, wptr, type, dblk, live }: PrintableMblk): string {
   if (!live) return 'a freed block'
   const length = Math.min(wptr - rptr, BYTES_SHOWN_MAX)
   const hex = Array.from({ length }, (_, i) => bytes[rptr + i]?.toString(16).padStart(2, '0'))
@@ -33,13 +33,14 @@ function blockLine({ bytes, rptr, wptr, type, dblk, live }: Printed): string {
 }
 
 /** One line for the message, and one for each of its first blocks. */
-export function blocksText(mp: Printed): string {
+export function formatBlocks(mp: PrintableMblk): string {
   if (!mp.live) return 'Mblk { freed }'
-  const blocks: Printed[] = []
-  for (let bp: Printed | null = mp; bp && blocks.length < BLOCKS_COUNTED_MAX; bp = bp.cont) blocks.push(bp)
+  const blocks: PrintableMblk[] = []
+  for (let bp: PrintableMblk | null = mp; bp && blocks.length < BLOCKS_COUNTED_MAX; bp = bp.cont)
+    blocks.push(bp)
   const size = blocks.reduce((sum, { rptr, wptr }) => sum + wptr - rptr, 0)
   const offloads = OFFLOADS.filter((_, bit) => (mp.offload & (1 << bit)) !== 0)
-  const facts = [
+  const parts = [
     `${size} bytes in ${blocks.length} ${blocks.length === 1 ? 'block' : 'blocks'}`,
     offloads.length > 0 && `offload: ${offloads.join(' ')}`,
     offloads[0] === 'CSUM_NEEDED' && `csumStart: ${mp.csumStart}, csumOffset: ${mp.csumOffset}`,
@@ -49,5 +50,5 @@ export function blocksText(mp: Printed): string {
   ]
   const lines = blocks.slice(0, BLOCKS_SHOWN_MAX).map(blockLine)
   if (blocks.length > lines.length) lines.push(`… ${blocks.length - lines.length} more`)
-  return [`Mblk { ${facts.filter(Boolean).join(', ')} }`, ...lines].join('\n  ')
+  return [`Mblk { ${parts.filter(Boolean).join(', ')} }`, ...lines].join('\n  ')
 }

@@ -25,7 +25,7 @@ import { copyHead, freemsg } from './alloc.ts'
 import { type BorrowedMblk, type Mblk, OFFLOAD_GSO, OFFLOAD_GSO_UDP, type UniqueMblk } from './mblk.ts'
 import { messageBytes } from './message.ts'
 import { pullupmsg } from './pullup.ts'
-import { segmentOf } from './segments.ts'
+import { buildSegment } from './segments.ts'
 
 /**
  * Returns the size in bytes of a super-packet's transport header.
@@ -57,19 +57,19 @@ export function segment(
   emit: (mp: Mblk, size: number) => void,
   each = 1,
 ): number {
-  const whole = pullupHeaders(mp, size)
-  if (whole === null) return 0
-  const payloadBytes = size - headerBytesOf(whole)
+  const gso = pullupHeaders(mp, size)
+  if (gso === null) return 0
+  const payloadBytes = size - headerBytesOf(gso)
   let count = 0
   try {
-    for (; count * each * whole.gsoSize < payloadBytes; count++) {
-      const segment = pieceOf(whole, linkBytes, size, count * each, each)
+    for (; count * each * gso.gsoSize < payloadBytes; count++) {
+      const segment = sliceGso(gso, linkBytes, size, count * each, each)
       if (segment === null) break
       emit(segment, messageBytes(segment))
     }
   } finally {
     // `emit` may be a user's code, and throw.
-    freemsg(whole)
+    freemsg(gso)
   }
   return count
 }
@@ -91,25 +91,25 @@ export function pullupHeaders(mp: Mblk, size: number): Mblk | null {
 
 /**
  * Builds a packet of consecutive segments of a GSO packet. It is a GSO packet itself if it has several.
- * @param whole - borrowed; a result of {@link pullupHeaders}, of `size` bytes
+ * @param gso - borrowed; a result of {@link pullupHeaders}, of `size` bytes
  * @param first - index of the first segment, from 0
  * @returns null if no block is left
  */
-export function pieceOf(
-  whole: Mblk,
+export function sliceGso(
+  gso: Mblk,
   linkBytes: number,
   size: number,
   first: number,
   count: number,
 ): Mblk | null {
-  const { csumStart, gsoSize } = whole
-  const headerBytes = headerBytesOf(whole)
+  const { csumStart, gsoSize } = gso
+  const headerBytes = headerBytesOf(gso)
   const start = headerBytes + first * gsoSize
   const part = Math.min(count * gsoSize, size - start)
-  const segment = segmentOf(whole, headerBytes, start, part, size)
+  const segment = buildSegment(gso, headerBytes, start, part, size)
   if (segment === null) return null
   adapt(segment, linkBytes, first, headerBytes - csumStart + part)
-  if (part > gsoSize) copyHead(segment, whole)
+  if (part > gsoSize) copyHead(segment, gso)
   return segment
 }
 

@@ -10,34 +10,34 @@ import { type Mblk, OFFLOAD_GSO, OFFLOAD_GSO_UDP, type UniqueMblk } from './mblk
 /**
  * Builds one segment. Its transport header is correct except for the checksum; the caller fixes that and the outer
  * headers.
- * @param whole - borrowed; its first `headerBytes` are contiguous
- * @param start - offset in `whole` of the segment's payload, which has `part` bytes
- * @param size - size of `whole`, in bytes
+ * @param gso - borrowed; its first `headerBytes` are contiguous
+ * @param start - offset in `gso` of the segment's payload, which has `part` bytes
+ * @param size - size of `gso`, in bytes
  * @returns null when no block is left
  */
-export function segmentOf(
-  whole: Mblk,
+export function buildSegment(
+  gso: Mblk,
   headerBytes: number,
   start: number,
   part: number,
   size: number,
 ): UniqueMblk | null {
-  const { arena } = whole.dblk
-  const payload = viewsOf(whole, start, part)
+  const { arena } = gso.dblk
+  const payload = dupRange(gso, start, part)
   const header = payload === null ? null : allocb(arena, headerBytes, HEADROOM_BYTES)
   if (payload === null || header === null) {
     if (payload !== null) freemsg(payload)
     return null
   }
-  copyHead(header, whole)
+  copyHead(header, gso)
   header.offload &= ~OFFLOAD_GSO
   header.gsoSize = 0
   const { bytes } = header.dblk
-  copyBytes(arena, 'stack', bytes, header.rptr, whole.bytes, whole.rptr, headerBytes)
+  copyBytes(arena, 'stack', bytes, header.rptr, gso.bytes, gso.rptr, headerBytes)
   header.wptr += headerBytes
   header.cont = payload
   const transport = header.rptr + header.csumStart
-  if ((whole.offload & OFFLOAD_GSO_UDP) === 0)
+  if ((gso.offload & OFFLOAD_GSO_UDP) === 0)
     adaptTcp(bytes, transport, start - headerBytes, start + part >= size)
   else {
     const length = headerBytes - header.csumStart + part
@@ -48,11 +48,11 @@ export function segmentOf(
 
 /**
  * Shares a range of a message. Blocks outside the range get no view, so the cost does not grow with their number.
- * @param whole - borrowed; it has at least `start + length` bytes
+ * @param mp - borrowed; it has at least `start + length` bytes
  * @returns null when too many views are alive
  */
-function viewsOf(whole: Mblk, start: number, length: number): Mblk | null {
-  let block = whole
+function dupRange(mp: Mblk, start: number, length: number): Mblk | null {
+  let block = mp
   let skip = start
   while (skip >= block.wptr - block.rptr && block.cont !== null) {
     skip -= block.wptr - block.rptr

@@ -190,13 +190,13 @@ class Bbr {
   /** §5.3.2, §5.3.3.9 */
   private advanceState(flow: CongestionFlow, sample: AckSample): void {
     const { state, round, probe, lastProbe } = this
-    const drained = Math.max((this.maxBw * this.minRtt.us) / 1e6, leastInflight(flow))
+    const drained = Math.max((this.maxBw * this.minRtt.us) / 1e6, offloadBudget(flow))
     const slack = this.extra.acked + 2 * flow.mss
     if (state === STARTUP) {
       this.state = DRAIN
       round.ofDrain = round.count
     } else if (state === DRAIN) {
-      if (flow.inFlight <= Math.max(this.bdp, leastInflight(flow)) || round.count > round.ofDrain + 3)
+      if (flow.inFlight <= Math.max(this.bdp, offloadBudget(flow)) || round.count > round.ofDrain + 3)
         this.startDown(flow)
     } else if (state === DOWN || state === CRUISE) {
       const renoRounds = Math.min(Math.min(this.bdp, flow.cwnd) / flow.mss, RENO_ROUNDS_MAX)
@@ -301,7 +301,7 @@ class Bbr {
   private setCwnd(flow: CongestionFlow, sample: AckSample): void {
     const { state } = this
     const target = state.cwndGain * this.bdp
-    const most = Math.max(target + this.extra.acked, leastInflight(flow)) + (state === UP ? 2 * flow.mss : 0)
+    const most = Math.max(target + this.extra.acked, offloadBudget(flow)) + (state === UP ? 2 * flow.mss : 0)
     let { cwnd } = flow
     if (this.full.isReached) cwnd = Math.min(cwnd + sample.newlyAcked, most)
     else if (cwnd < most || flow.delivered < this.initialCwnd) cwnd += sample.newlyAcked
@@ -389,7 +389,7 @@ const isTooHigh = (flow: CongestionFlow, sample: LossSample): boolean =>
   sample.lost > (flow.hasSack ? sample.txInFlight * LOSS_THRESH : 0)
 
 /** Three send quanta, which keep offloading hosts busy (§5.5.8.1, §5.6.3). */
-const leastInflight = (flow: CongestionFlow): number =>
+const offloadBudget = (flow: CongestionFlow): number =>
   3 * Math.max(Math.min(flow.pacingRate / 1e3, 65_536) | 0, 2 * flow.mss)
 
 export const bbr: CongestionControl<Bbr> = {

@@ -26,20 +26,20 @@ export type CongestionName = string
 export const CONGESTION_NAMES: readonly CongestionName[] = [...CONGESTION_CONTROLS.keys()]
 
 /** Looks up a built-in control by its bare name. Also accepts `reno`, Linux's name for NewReno. */
-export const congestionNamed = (name: unknown): CongestionName | undefined =>
+export const findCongestion = (name: unknown): CongestionName | undefined =>
   name === 'reno' ? 'newreno' : CONGESTION_NAMES.find(known => known === name)
 
 /** Linux's name for a control. */
 export const kernelName = (congestion: string): string => (congestion === 'newreno' ? 'reno' : congestion)
 
 /** Finds the control that a setting names, whatever its options. */
-export function controlOf<Control>(text: string, controls: KnownControls<Control>): Control | undefined {
+export function findControl<Control>(text: string, controls: KnownControls<Control>): Control | undefined {
   const name = controls.has(text) ? text : withoutOptions(text)
   return controls.get(name === 'reno' ? 'newreno' : name)
 }
 
 /** @throws StackError `code` if the control lacks an option that `text` sets, or refuses a value */
-export function optionsOf(
+export function parseControlOptions(
   control: ControlOutline,
   text: string,
   code: ErrorCode = 'ERR_BAD_ARGUMENT',
@@ -65,7 +65,7 @@ export function optionsOf(
 /**
  * Checks a setting from outside.
  * @returns the setting to store; undefined if it names no control
- * @throws StackError as {@link optionsOf} does
+ * @throws StackError as {@link parseControlOptions} does
  */
 export function readCongestion(
   value: unknown,
@@ -73,10 +73,10 @@ export function readCongestion(
   code?: ErrorCode,
 ): CongestionName | undefined {
   if (typeof value !== 'string') return undefined
-  const control = controlOf(value, controls)
+  const control = findControl(value, controls)
   if (control === undefined) return undefined
-  optionsOf(control, value, code)
-  return congestionNamed(value) ?? value
+  parseControlOptions(control, value, code)
+  return findCongestion(value) ?? value
 }
 
 /** @returns the reason why {@link readCongestion} refuses the options of `text`; null if it does not */

@@ -88,9 +88,9 @@ function grow(flow: CongestionFlow<CubicState>, bytes: number): void {
   const goal = cubicWindow(t + flow.srttUs / 1e6, state.k, state.origin, mss, c)
   const target = goal < cwnd ? cwnd : Math.min(goal, 1.5 * cwnd)
   const grown = state.rest + ((target - cwnd) * Math.min(bytes, cwnd)) / cwnd
-  const whole = Math.floor(grown)
-  state.rest = grown - whole
-  flow.cwnd = cwnd + whole
+  const increment = Math.floor(grown)
+  state.rest = grown - increment
+  flow.cwnd = cwnd + increment
 }
 
 function beginEpoch(flow: CongestionFlow<CubicState>): void {

@@ -1,18 +1,18 @@
 /** Checks a congestion control from outside, and makes it known to a stack. */
 import { StackError } from '../../base/errors.ts'
 import { defaultsProblem } from '../../base/named-options.ts'
-import { noteSite } from '../../base/user-code.ts'
-import { endReplaced } from '../../checks/code-failure.ts'
+import { recordSite } from '../../base/user-code.ts'
+import { clearReplacedFailures } from '../../checks/code-failure.ts'
 import { frozenCopy, refusal } from '../../checks/definition.ts'
 import { KINDS } from '../../checks/kinds.ts'
 import type { Runtime } from '../../streams/runtime.ts'
 import type { CongestionControl } from './control.ts'
-import { congestionControlsOf, congestionNamed } from './controls.ts'
+import { congestionControlsOf, findCongestion } from './controls.ts'
 
 const SWITCHES = ['ownsWindow', 'lazy', 'exactEcn', 'needsEcn', 'ect1'] as const
 
 /** Checks that the hooks and switches of a control fit together. */
-function problemOf(control: CongestionControl): string | null {
+function findControlProblem(control: CongestionControl): string | null {
   const wrong = SWITCHES.find(key => control[key] !== undefined && typeof control[key] !== 'boolean')
   if (wrong !== undefined) return `needs a boolean for ${wrong}`
   const { ownsWindow, lazy, grow, ssthresh, ack, lost } = control
@@ -39,7 +39,7 @@ function problemOf(control: CongestionControl): string | null {
 export function defineCongestionControl<State, Options extends object = object>(
   control: CongestionControl<State, Options>,
 ): CongestionControl<State, Options> {
-  return noteSite(checkedControl(control), defineCongestionControl)
+  return recordSite(checkedControl(control), defineCongestionControl)
 }
 
 /** As {@link defineCongestionControl}, for a control that was defined elsewhere. */
@@ -47,7 +47,7 @@ export function checkedControl<State, Options extends object>(
   control: CongestionControl<State, Options>,
 ): CongestionControl<State, Options> {
   const copy = frozenCopy(KINDS.congestion, control, 'congestion')
-  const problem = problemOf(copy as CongestionControl) ?? defaultsProblem(copy.options)
+  const problem = findControlProblem(copy as CongestionControl) ?? defaultsProblem(copy.options)
   if (problem === null) return copy
   throw refusal(KINDS.congestion, copy.name, `it ${problem}`)
 }
@@ -59,8 +59,8 @@ export const isCongestionControl = (value: unknown): value is CongestionControl 
 /** Adds or replaces a control of a stack. Connections that have state of an earlier one keep it. */
 export function registerCongestionControl(runtime: Runtime, given: CongestionControl): void {
   const control = checkedControl(given)
-  if (congestionNamed(control.name) !== undefined)
+  if (findCongestion(control.name) !== undefined)
     throw new StackError('ERR_ADDR_IN_USE', `"${control.name}" is built in: give the control another name`)
   congestionControlsOf(runtime).set(control.name, control)
-  endReplaced(runtime, 'congestion', control)
+  clearReplacedFailures(runtime, 'congestion', control)
 }

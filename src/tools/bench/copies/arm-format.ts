@@ -33,4 +33,4 @@ export interface BenchArm {
   readonly device?: { readonly mtu?: number; readonly offload?: 'none' | 'checksum' | 'segmentation' }
 }
 
-export type ArmWays = Required<Pick<BenchArm, 'read' | 'write'>>
+export type ArmIoModes = Required<Pick<BenchArm, 'read' | 'write'>>

@@ -2,8 +2,8 @@
 
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import type { EndOptions, EndUsed } from '../end/end-types.ts'
-import type { Way } from '../end/message-program.ts'
+import type { EndOptions, EndUsage } from '../end/end-types.ts'
+import type { SendMode } from '../end/message-program.ts'
 import { readCalls } from '../end/meter.ts'
 import {
   PORT_CHARGEN,
@@ -15,14 +15,14 @@ import {
 } from '../end/services.ts'
 import type { StackOptions } from '../end/stack.ts'
 import type { WorkOptions } from '../end/work-program.ts'
-import { type ArmProcess, type LoadTimes, limitMsOf, TIMEOUT_MS } from '../harness/harness.ts'
+import { type ArmProcess, type LoadTimes, loadTimeoutMs, TIMEOUT_MS } from '../harness/harness.ts'
 import { ensurePair, RIGHT_KERNEL } from '../harness/network.ts'
 import { atEnd, FAR, NEAR, type PeerSite, runPeer } from '../harness/peers.ts'
 import { EndProcess, PeerProcess } from '../harness/processes.ts'
 import type { BenchSite } from '../harness/site.ts'
 import { deviceSite, during, HOUR, service, tunTcp } from '../tcp/tcp-arms.ts'
 import type { UserArm } from './arm-file.ts'
-import type { ArmWays } from './arm-format.ts'
+import type { ArmIoModes } from './arm-format.ts'
 import type {
   CopiesArmId,
   CopiesCheck,
@@ -37,8 +37,8 @@ import { LINUX_WORK, STEPS } from './copies-steps.ts'
  * A load lasts until it has delivered one of these amounts. Bytes in the send buffer are copied but not delivered, so
  * the copies per byte are right only for much more than a buffer.
  */
-const LEAST_MESSAGES = 512
-const LEAST_BYTES = 32 * 1024 * 1024
+const MESSAGES_MIN = 512
+const BYTES_MIN = 32 * 1024 * 1024
 
 export type Figures = Readonly<Partial<Record<CopiesFigure, number>>>
 
@@ -49,7 +49,7 @@ export interface ArmTransfer {
   readonly onlyBytes?: number
   /** Transfers known bytes; absent for an arm that is not verified. */
   readonly check?: () => Promise<CopiesCheck>
-  send?(bytes: number, times: LoadTimes, way?: Way): Promise<Figures>
+  send?(bytes: number, times: LoadTimes, way?: SendMode): Promise<Figures>
   pingpong?(times: LoadTimes): Promise<Figures>
   work?(load: CopiesWork, times: LoadTimes): Promise<Figures>
   /** The only kinds of work that it can do. */
@@ -84,10 +84,10 @@ export interface CopiesSite {
  * Computes a load's figures from the resource usage of the arm's processes.
  * @param all - usage per process; the first is the program, which supplies the byte count
  */
-export function figuresOf(all: readonly EndUsed[]): Figures {
+export function computeFigures(all: readonly EndUsage[]): Figures {
   const { bytes, seconds } = all[0]!
   // Late timers make each process's window slightly different, so scale them to one length.
-  const sum = (of: (used: EndUsed) => number): number =>
+  const sum = (of: (used: EndUsage) => number): number =>
     all.reduce((total, used) => total + (of(used) / used.seconds) * seconds, 0)
   const copied = (place: string): number => sum(used => used.copied[place] ?? 0) / bytes
   return {
@@ -115,30 +115,30 @@ export function figuresOf(all: readonly EndUsed[]): Figures {
 
 /**
  * A transfer that our own program runs on request.
- * @param beside - other processes whose resource usage counts
+ * @param helpers - other processes whose resource usage counts
  * @param peers - processes that need the device
  */
-function asked(
+function programTransfer(
   program: EndProcess,
-  beside: readonly EndProcess[],
+  helpers: readonly EndProcess[],
   peers: readonly ArmProcess[],
-  usualWay: Way = 'messages',
+  defaultMode: SendMode = 'messages',
 ): ArmTransfer {
   return {
-    parts: [...beside, program, ...peers],
+    parts: [...helpers, program, ...peers],
     check: () => program.ask<CopiesCheck>({ ask: 'check' }, TIMEOUT_MS * 2),
-    send: async (bytes, times, way = usualWay) => {
+    send: async (bytes, times, mode = defaultMode) => {
       const [window, limitMs] = during(times)
-      const others = beside.map(each => each.ask<EndUsed>({ ask: 'watch', ...window }, limitMs))
+      const helperUsage = helpers.map(each => each.ask<EndUsage>({ ask: 'watch', ...window }, limitMs))
       // The windows of several processes must stay alike.
-      const leastBytes = beside.length === 0 ? Math.min(LEAST_MESSAGES * bytes, LEAST_BYTES) : 1
-      const own = program.ask<EndUsed>(
-        { ask: 'send', bytes, way, leastBytes, drains: true, ...window },
+      const leastBytes = helpers.length === 0 ? Math.min(MESSAGES_MIN * bytes, BYTES_MIN) : 1
+      const own = program.ask<EndUsage>(
+        { ask: 'send', bytes, way: mode, leastBytes, drains: true, ...window },
         limitMs + TIMEOUT_MS,
       )
-      return figuresOf(await Promise.all([own, ...others]))
+      return computeFigures(await Promise.all([own, ...helperUsage]))
     },
-    pingpong: ({ signal: _, ...times }) => program.ask({ ask: 'pingpong', ...times }, limitMsOf(times)),
+    pingpong: ({ signal: _, ...times }) => program.ask({ ask: 'pingpong', ...times }, loadTimeoutMs(times)),
   }
 }
 
@@ -147,16 +147,21 @@ const nodePeer = (peerSite: PeerSite): ArmProcess =>
   new EndProcess(atEnd(peerSite, 'near'), { program: { by: 'sockets', peer: FAR, isServer: true } })
 
 /** Sets up the link: a wire, or a device with services on the kernel's side. */
-function linkOf(
+function setUpLink(
   { site, noPeers }: CopiesSite,
   id: string,
 ): { peerSite: PeerSite | null; namespace: string | null; peers: ArmProcess[] } {
   if (site === null) return { peerSite: null, namespace: null, peers: [] }
   const peerSite = deviceSite(site, `copies${id}`)
-  const one = (mode: string, port: number): PeerProcess => service(atEnd(peerSite, 'near'), mode, NEAR, port)
+  const makeService = (mode: string, port: number): PeerProcess =>
+    service(atEnd(peerSite, 'near'), mode, NEAR, port)
   const peers =
     noPeers === null
-      ? [one('sink', PORT_DISCARD), one('echo', PORT_ECHO), one('digest', PORT_DIGEST)]
+      ? [
+          makeService('sink', PORT_DISCARD),
+          makeService('echo', PORT_ECHO),
+          makeService('digest', PORT_DIGEST),
+        ]
       : [nodePeer(peerSite)]
   return { peerSite, namespace: peerSite.namespace, peers }
 }
@@ -166,33 +171,42 @@ const side = (peerSite: PeerSite | null, end: 'near' | 'far'): PeerSite | null =
 
 /** Program and stack in one process, sending messages only. */
 export function inProcess(shared: CopiesSite, id: InProcessArm): ArmTransfer {
-  const { peerSite, namespace, peers } = linkOf(shared, id)
+  const { peerSite, namespace, peers } = setUpLink(shared, id)
   const steps = STEPS[id]
   const program = { by: 'messages', peer: NEAR, head: steps.head } as const
-  return asked(new EndProcess(side(peerSite, 'far'), { stack: { namespace, steps }, program }), [], peers)
+  return programTransfer(
+    new EndProcess(side(peerSite, 'far'), { stack: { namespace, steps }, program }),
+    [],
+    peers,
+  )
 }
 
 /**
  * As {@link inProcess}, with the workloads in a second process, so that they leave no traces in the first.
  * @param label - lower-case letters
  */
-export function working(
+export function withWorkloads(
   shared: CopiesSite,
   label: string,
-  arm: ArmWays & Partial<UserArm>,
+  arm: ArmIoModes & Partial<UserArm>,
   module: Pick<StackOptions, 'module' | 'moduleOptions'> = {},
   by: 'messages' | 'datagrams' = 'messages',
 ): ArmTransfer {
   const { site, file, noPeers } = shared
   const { read, write, steps = STEPS.g, path } = arm
-  const end = (at: PeerSite | null, isRoomy: boolean): EndProcess =>
+  const end = (at: PeerSite | null, hasLargeBuffers: boolean): EndProcess =>
     new EndProcess(side(at, 'far'), {
-      stack: { namespace: at?.namespace ?? null, steps, isRoomy, ...module },
+      stack: { namespace: at?.namespace ?? null, steps, isRoomy: hasLargeBuffers, ...module },
       program: { by, peer: NEAR, head: steps.head },
       ...(path === undefined ? {} : { arm: path }),
     })
-  const link = linkOf(shared, label)
-  const sender = asked(end(link.peerSite, false), [], link.peers, write === 'copy' ? 'write' : write)
+  const link = setUpLink(shared, label)
+  const sender = programTransfer(
+    end(link.peerSite, false),
+    [],
+    link.peers,
+    write === 'copy' ? 'write' : write,
+  )
   const serve = ['serve', file, NEAR, String(PORT_SOURCE), String(PORT_SINK), HOUR]
   const peer = (peerSite: PeerSite): ArmProcess =>
     noPeers === null ? new PeerProcess(atEnd(peerSite, 'near'), 'copy-work', serve) : nodePeer(peerSite)
@@ -210,30 +224,31 @@ export function working(
     ...sender,
     parts: [...sender.parts, ...timed.parts],
     work: (load, { signal: _, ...times }) =>
-      timed.end.ask({ ask: 'work', ...load, ...timed.options, ...times }, limitMsOf(times)),
+      timed.end.ask({ ask: 'work', ...load, ...timed.options, ...times }, loadTimeoutMs(times)),
     countable: () => worker('count'),
   }
 }
 
 /** Arms `a` and `b`: the stack of arm `g` and the program run in separate processes, each on its own processor. */
 export function behindPort(shared: CopiesSite, id: 'a' | 'b'): ArmTransfer {
-  const { peerSite, namespace, peers } = linkOf(shared, id)
+  const { peerSite, namespace, peers } = setUpLink(shared, id)
   const port = { path: join(shared.directory, `${id}.sock`), isMapped: id === 'b' }
   const end = (which: 'near' | 'far', options: EndOptions) =>
     new EndProcess(side(peerSite, which), { port, ...options })
   const daemon = end('far', { stack: { namespace, steps: STEPS.g } })
   const program = { by: 'messages', peer: NEAR, head: STEPS.g.head } as const
-  return asked(end('near', { program }), [daemon], peers)
+  return programTransfer(end('near', { program }), [daemon], peers)
 }
 
 /** Where the kernel-socket arms run: in two namespaces, or on the loopback. */
 function kernelSite({ site, ports }: CopiesSite, id: CopiesArmId) {
   const pair = site === null ? null : ensurePair(site, `copies${id}`)
   const address = pair === null ? '127.0.0.1' : RIGHT_KERNEL
-  const port = (usual: number): number => ports[id]?.[usual] ?? usual
+  const port = (defaultPort: number): number => ports[id]?.[defaultPort] ?? defaultPort
   const right = pair === null ? null : atEnd(pair.right, 'near')
-  const one = (mode: string, usual: number): PeerProcess => service(right, mode, address, port(usual))
-  const peers = [one('sink', PORT_DISCARD), one('echo', PORT_ECHO)]
+  const makeService = (mode: string, defaultPort: number): PeerProcess =>
+    service(right, mode, address, port(defaultPort))
+  const peers = [makeService('sink', PORT_DISCARD), makeService('echo', PORT_ECHO)]
   return { left: pair === null ? null : atEnd(pair.left, 'far'), right, address, port, peers }
 }
 
@@ -241,12 +256,12 @@ function kernelSite({ site, ports }: CopiesSite, id: CopiesArmId) {
 export function linuxWork(shared: CopiesSite, id: LinuxArm | 'kernel'): ArmTransfer {
   const { left, right, address, port } = kernelSite(shared, id)
   const where = [shared.file, address, String(port(PORT_SOURCE)), String(port(PORT_SINK))]
-  const way = id === 'kernel' ? 'plain' : id === 'splice' ? 'sendfile' : id
+  const mode = id === 'kernel' ? 'plain' : id === 'splice' ? 'sendfile' : id
   return {
     parts: [new PeerProcess(right, 'copy-work', ['serve', ...where, HOUR])],
     ...(id === 'kernel' ? {} : { onlyWork: LINUX_WORK[id] }),
     work: ({ work, connections }, times) =>
-      runPeer(left, 'copy-work', [work, ...where, `--connections=${connections}`, `--way=${way}`], times),
+      runPeer(left, 'copy-work', [work, ...where, `--connections=${connections}`, `--way=${mode}`], times),
   }
 }
 
@@ -255,7 +270,7 @@ export function nodeSockets(shared: CopiesSite): ArmTransfer {
   const { left, right, address, port, peers } = kernelSite(shared, 'nodenet')
   const program = { by: 'sockets', peer: address, ports: shared.ports.nodenet ?? {} } as const
   const digest = service(right, 'digest', address, port(PORT_DIGEST))
-  return asked(new EndProcess(left, { program }), [], [...peers, digest])
+  return programTransfer(new EndProcess(left, { program }), [], [...peers, digest])
 }
 
 /** Converts processor load (CPU seconds per second) to nanoseconds per byte. */
@@ -293,9 +308,9 @@ export function rawTun(site: BenchSite): ArmTransfer {
     // `tun-tcp` fills super-segments from one buffer, so it has no message size to vary.
     onlyBytes: 64 * 1024,
     send: async (_bytes, times) => {
-      const before = useOf(peer.pid)
+      const before = readCpuTime(peer.pid)
       const gbitPerSecond = (await load('receive', PORT_CHARGEN, times))['gbitPerSecond']!
-      const after = useOf(peer.pid)
+      const after = readCpuTime(peer.pid)
       // The peer cannot be sampled at the window's edges, so scale its total usage to the window.
       const elapsed = after.at - before.at
       const calls = before.calls === null || after.calls === null ? null : after.calls - before.calls
@@ -310,7 +325,7 @@ export function rawTun(site: BenchSite): ArmTransfer {
 }
 
 /** Reads a process's CPU time (proc_pid_schedstat) and the current time, both in seconds. */
-function useOf(pid: number): { at: number; cpu: number; calls: number | null } {
+function readCpuTime(pid: number): { at: number; cpu: number; calls: number | null } {
   const [nanoseconds] = readFileSync(`/proc/${pid}/schedstat`, 'utf8').split(' ')
   return { at: performance.now() / 1_000, cpu: Number(nanoseconds) * 1e-9, calls: readCalls(pid) }
 }

@@ -1,15 +1,15 @@
 import { describe, expect, it } from 'vitest'
-import type { EndUsed } from '../end/end-types.ts'
+import type { EndUsage } from '../end/end-types.ts'
 import { type BenchFigure, FIGURES } from '../harness/figures.ts'
 import { describeMachine } from '../harness/machine.ts'
-import { openingOf } from '../report/copies-opening.ts'
+import { openingSentences } from '../report/copies-opening.ts'
 import { copiesText } from '../report/copies-text.ts'
 import { runOf } from '../report/run.ts'
-import { runText } from '../report/tables.ts'
+import { formatRun } from '../report/tables.ts'
 import type { UserArm } from './arm-file.ts'
 import type { Figures } from './copies-arms.ts'
-import { figuresOf } from './copies-arms.ts'
-import { type CopiesMeasured, copiesResult, crossoverOf, orderOf } from './copies-report.ts'
+import { computeFigures } from './copies-arms.ts'
+import { type CopiesMeasurements, copiesResult, findCrossover, orderOf } from './copies-report.ts'
 import type { CopiesArmId, CopiesResult } from './copies-result.ts'
 
 const BYTES = 65_536
@@ -42,7 +42,7 @@ const arm = (id: CopiesArmId, figures: readonly Figures[]): BenchFigure[] => [
   ),
 ]
 
-function resultOf(arms: readonly BenchFigure[][], given: Partial<CopiesMeasured> = {}): CopiesResult {
+function resultOf(arms: readonly BenchFigure[][], given: Partial<CopiesMeasurements> = {}): CopiesResult {
   return copiesResult({
     machine: { ...describeMachine(1), busy: false },
     commit: null,
@@ -116,7 +116,7 @@ describe('bench/copies-report', () => {
     const bySize = (id: string, ...times: number[]): BenchFigure[] =>
       times.flatMap((cpuNsPerByte, i) => figuresAt(64 << (4 * i), id, Array(5).fill({ cpuNsPerByte })))
     const crossing = (copying: number[], not: number[]) =>
-      crossoverOf([...bySize('write', ...copying), ...bySize('sendOwned', ...not)], 'write', 'sendOwned')
+      findCrossover([...bySize('write', ...copying), ...bySize('sendOwned', ...not)], 'write', 'sendOwned')
     expect(crossing([2, 2, 2, 2], [3, 2.1, 1, 0.5])).toMatchObject({ bytes: 16_384, copyWinsUpTo: 1_024 })
     expect(crossing([2, 2], [1, 1])).toMatchObject({ bytes: 64, copyWinsUpTo: null })
     expect(crossing([1, 1], [2, 2])).toMatchObject({ bytes: null, copyWinsUpTo: 1_024 })
@@ -130,7 +130,7 @@ describe('bench/copies-report', () => {
   })
 
   it('what several processes used is added up at the rate of each, by byte that the program gave away', () => {
-    const used = (given: Partial<EndUsed>): EndUsed => ({
+    const used = (given: Partial<EndUsage>): EndUsage => ({
       seconds: 1,
       bytes: 0,
       cpuUs: 0,
@@ -159,7 +159,7 @@ describe('bench/copies-report', () => {
       packets: 4_000,
       pauseMaxMs: 3,
     })
-    expect(figuresOf([program, daemon])).toMatchObject({
+    expect(computeFigures([program, daemon])).toMatchObject({
       gbitPerSecond: 8,
       cpuNsPerByte: 1,
       copiedStack: 0,
@@ -179,12 +179,12 @@ describe('bench/copies-report', () => {
       figuresAt(bytes, 'sendOwned', steady(1 + 2 * i)),
     ])
     const others = [arm('g', steady(10)), arm('p', steady(1)), arm('b', steady(9))]
-    expect(openingOf(resultOf([...others, arm('h', steady(8)), ...writes]))).toEqual([
+    expect(openingSentences(resultOf([...others, arm('h', steady(8)), ...writes]))).toEqual([
       'On this machine one copy of a 64\u00a0KiB message costs 13.1 µs, and makes a transfer take 25 % longer.',
       'Avoiding a copy pays from writes of 4\u00a0KiB on; at 64\u00a0B copying is cheaper.',
       'These cost more than a copy: packets of 1,500 bytes (10 times as long).',
     ])
-    const [cost, size] = openingOf(resultOf([...others, arm('h', rounds(8, 11, 8, 8, 8))]))
+    const [cost, size] = openingSentences(resultOf([...others, arm('h', rounds(8, 11, 8, 8, 8))]))
     expect(cost).toContain('cannot tell')
     expect(size).toContain('no size')
   })
@@ -207,7 +207,7 @@ describe('bench/copies-report', () => {
     expect(result.warnings).toEqual([
       '65536, standard, throughput, Gbit/s: starved in 1 of 6 rounds: too little got through to be measured',
     ])
-    expect(openingOf(JSON.parse(JSON.stringify(result)))).toEqual(openingOf(result))
+    expect(openingSentences(JSON.parse(JSON.stringify(result)))).toEqual(openingSentences(result))
   })
 
   it('the text fits a terminal, and counts one round', () => {
@@ -225,7 +225,7 @@ describe('bench/copies-report', () => {
 
   it('the text has every arm, every step and every requirement', () => {
     const result = resultOf([arm('g', rounds(9, 9, 9, 9, 9)), arm('h', rounds(8, 8, 8, 8, 8))])
-    const text = runText(runOf(result))
+    const text = formatRun(runOf(result))
     for (const part of ['\nstandard  ', 'extra-copy over standard: one copy more', 'slower', 'held'])
       expect(text).toContain(part)
   })

@@ -2,7 +2,7 @@
 
 import type { Demand } from '../harness/demands.ts'
 import { type BenchFigure, FIGURES, roundsOf } from '../harness/figures.ts'
-import { warningsOf } from '../harness/machine.ts'
+import { machineWarnings } from '../harness/machine.ts'
 import { once, overRounds } from '../harness/requirements.ts'
 import {
   compareCommon,
@@ -29,9 +29,17 @@ import {
   type CopiesSeries,
   type CopiesWorkload,
 } from './copies-result.ts'
-import { ARM_TEXTS, armName, COMPARED, COPIES_ARMS, isUsers, LINUX_WORK, WORKLOADS } from './copies-steps.ts'
+import {
+  ARM_TEXTS,
+  armName,
+  COMPARED_PAIRS,
+  COPIES_ARMS,
+  isUserArm,
+  LINUX_WORK,
+  WORKLOADS,
+} from './copies-steps.ts'
 
-export interface CopiesMeasured extends CopiesRun {
+export interface CopiesMeasurements extends CopiesRun {
   /** A figure's scenario is its message size, its workload, or `turns`. Each way to write counts as an arm too. */
   readonly figures: readonly BenchFigure[]
   readonly checks: ReadonlyMap<string, CopiesCheck>
@@ -48,9 +56,9 @@ const CHAINS_GAIN = { figure: 'gbitPerSecond', arm: 'e', against: 'c', limit: { 
 const CONTROL_LOSS = { figure: 'gbitPerSecond', arm: 'h', against: 'g', limit: { atMost: 1 } }
 export const COPIES_DEMANDS: readonly Demand[] = [CHAINS_GAIN, CONTROL_LOSS]
 
-export function copiesResult(measured: CopiesMeasured): CopiesResult {
+export function copiesResult(measured: CopiesMeasurements): CopiesResult {
   const { figures: timed, checks, modules, own = [], ...run } = measured
-  const figures = timed.map(figure => withCounted(figure, run))
+  const figures = timed.map(figure => withProfiledCopies(figure, run))
   const { messageBytes } = run
   const arms = [
     ...COPIES_ARMS.map(id => ({ id, ...ARM_TEXTS[id] })),
@@ -60,28 +68,34 @@ export function copiesResult(measured: CopiesMeasured): CopiesResult {
     .map(arm => ({
       ...arm,
       check: checks.get(arm.id) ?? null,
-      figures: { ...summariesOf(figures, messageBytes, arm.id), ...summariesOf(figures, 'turns', arm.id) },
+      figures: {
+        ...summarizeFigures(figures, messageBytes, arm.id),
+        ...summarizeFigures(figures, 'turns', arm.id),
+      },
     }))
-  const pairs = [...COMPARED, ...own.map(({ name, against }) => ({ arm: name, against, step: 'your arm' }))]
-  const comparisons = comparisonsOf(figures, messageBytes, pairs)
+  const pairs = [
+    ...COMPARED_PAIRS,
+    ...own.map(({ name, against }) => ({ arm: name, against, step: 'your arm' })),
+  ]
+  const comparisons = compareArms(figures, messageBytes, pairs)
   return {
     kind: 'copies',
     version: COPIES_VERSION,
     ...run,
     arms,
-    workloads: workloadsOf(figures, pairs),
-    series: seriesOf(
+    workloads: buildWorkloads(figures, pairs),
+    series: buildSeries(
       figures,
       modules,
       arms.map(({ id }) => id),
     ),
     comparisons,
-    crossover: crossoverOf(figures, 'write', 'sendOwned'),
-    chainCrossover: crossoverOf(figures, 'd', 'e'),
+    crossover: findCrossover(figures, 'write', 'sendOwned'),
+    chainCrossover: findCrossover(figures, 'd', 'e'),
     moduleSlope: modules?.slope ?? null,
     operations: modules?.operations ?? [],
-    requirements: requirementsOf(figures, comparisons, messageBytes),
-    warnings: [...run.warnings, ...cautionsOf(measured, comparisons)],
+    requirements: checkRequirements(figures, comparisons, messageBytes),
+    warnings: [...run.warnings, ...listCaveats(measured, comparisons)],
   }
 }
 
@@ -89,7 +103,7 @@ export function copiesResult(measured: CopiesMeasured): CopiesResult {
  * Corrects the copies in user space by the profiler's count. The stack's counters miss copies such as `Buffer.from`,
  * and the profiler misses loops, so the larger number is nearer to the truth.
  */
-function withCounted(one: BenchFigure, { counted = [], messageBytes }: CopiesRun): BenchFigure {
+function withProfiledCopies(one: BenchFigure, { counted = [], messageBytes }: CopiesRun): BenchFigure {
   // The file is sent in messages of the same size, and by the same call.
   const name = one.scenario === String(messageBytes) ? 'file-1' : one.scenario
   const found = counted.find(({ arm, workload }) => arm === one.arm && workload === name)
@@ -97,7 +111,7 @@ function withCounted(one: BenchFigure, { counted = [], messageBytes }: CopiesRun
   return { ...one, rounds: one.rounds.map(value => Math.max(value, found.perByte)) }
 }
 
-const summariesOf = (figures: readonly BenchFigure[], scenario: number | string, arm: string) =>
+const summarizeFigures = (figures: readonly BenchFigure[], scenario: number | string, arm: string) =>
   Object.fromEntries(
     (Object.keys(FIGURES) as CopiesFigure[]).flatMap(name => {
       const samples = samplesOf(figures, scenario, arm, name)
@@ -105,16 +119,16 @@ const summariesOf = (figures: readonly BenchFigure[], scenario: number | string,
     }),
   )
 
-function workloadsOf(figures: readonly BenchFigure[], pairs: readonly ArmPair[]): CopiesWorkload[] {
+function buildWorkloads(figures: readonly BenchFigure[], pairs: readonly ArmPair[]): CopiesWorkload[] {
   const linux = Object.keys(LINUX_WORK).map(arm => ({ arm, against: 'kernel', step: 'instead of write(2)' }))
   return WORKLOADS.map(workload => {
     const ids = new Set(figures.filter(({ scenario }) => scenario === workload.name).map(({ arm }) => arm))
     const arms = [...ids].map(id => ({
       id,
       name: armName(id),
-      figures: summariesOf(figures, workload.name, id),
+      figures: summarizeFigures(figures, workload.name, id),
     }))
-    return { ...workload, arms, comparisons: comparisonsOf(figures, workload.name, [...pairs, ...linux]) }
+    return { ...workload, arms, comparisons: compareArms(figures, workload.name, [...pairs, ...linux]) }
   }).filter(({ arms }) => arms.length > 0)
 }
 
@@ -157,7 +171,7 @@ const SERIES = [
   ],
 ] as const
 
-function seriesOf(
+function buildSeries(
   figures: readonly BenchFigure[],
   modules: ModulesReport | null,
   arms: string[],
@@ -203,7 +217,7 @@ export function orderOf(ratios: readonly number[], roundsMin = ROUNDS_MIN): ArmO
  * @param copying - the arm that copies
  * @returns null if either arm is missing
  */
-export function crossoverOf(
+export function findCrossover(
   figures: readonly BenchFigure[],
   copying: string,
   not: string,
@@ -211,10 +225,10 @@ export function crossoverOf(
   const sizes = sizesOf(figures, copying)
   if (sizes.length === 0 || sizesOf(figures, not).length === 0) return null
   const ratios = sizes.flatMap((bytes): CopiesCrossover['ratios'] => {
-    const over = samplesOf(figures, bytes, copying, 'cpuNsPerByte')
-    const under = samplesOf(figures, bytes, not, 'cpuNsPerByte')
-    if (over === null || under === null) return []
-    const ratio = compareCommon(over, under)
+    const numerators = samplesOf(figures, bytes, copying, 'cpuNsPerByte')
+    const denominators = samplesOf(figures, bytes, not, 'cpuNsPerByte')
+    if (numerators === null || denominators === null) return []
+    const ratio = compareCommon(numerators, denominators)
     const isCopied = samplesOf(figures, bytes, not, 'copiedUser')?.some(perByte => perByte >= COPIED_SHARE)
     return [{ bytes, ratio, verdict: orderOf(ratio.samples), ...(isCopied && { isCopied }) }]
   })
@@ -223,14 +237,14 @@ export function crossoverOf(
   return { bytes: ratios[contrary + 1]?.bytes ?? null, copyWinsUpTo: copyWins?.bytes ?? null, ratios }
 }
 
-function comparisonsOf(
+function compareArms(
   figures: readonly BenchFigure[],
   scenario: number | string,
   pairs: readonly ArmPair[],
 ): CopiesComparison[] {
   const ratio = (arm: string, against: string, figure: CopiesFigure): Ratio | null => {
-    const [over, under] = [arm, against].map(id => samplesOf(figures, scenario, id, figure))
-    return over == null || under == null ? null : compareCommon(over, under)
+    const [numerators, denominators] = [arm, against].map(id => samplesOf(figures, scenario, id, figure))
+    return numerators == null || denominators == null ? null : compareCommon(numerators, denominators)
   }
   return pairs.flatMap(({ arm, against, step }) => {
     const throughput = ratio(arm, against, 'gbitPerSecond')
@@ -244,7 +258,7 @@ function comparisonsOf(
 
 // ---- requirements
 
-function requirementsOf(
+function checkRequirements(
   figures: readonly BenchFigure[],
   comparisons: readonly CopiesComparison[],
   messageBytes: number,
@@ -260,7 +274,7 @@ function requirementsOf(
     const { samples, medianOfRatios } = found.ratio
     const name = `${arm} over ${other}: throughput at ${size} bytes`
     const required = overRounds(name, limit, 'times', samples, medianOfRatios)
-    return [{ ...required, why: required.verdict === 'held' ? null : whyNot(found) }]
+    return [{ ...required, why: required.verdict === 'held' ? null : explainMiss(found) }]
   }
   const copied = (['copiedStack', 'copiedEdge', 'copiedIpc'] as const).map(name =>
     samplesOf(figures, messageBytes, 'g', name),
@@ -269,16 +283,17 @@ function requirementsOf(
   const sums = rounds.map((_, i) => copied.reduce((sum, samples) => sum + (samples?.[i] ?? 0), 0))
   const most = Math.max(...sums.filter(Number.isFinite))
   const none = once(`g: copied in user space at ${size} bytes`, { atMost: 0 }, 'bytes per byte', most)
-  const why = none.verdict === 'held' ? null : 'the counters say which place copied: copiedStack, copiedEdge'
+  const reason =
+    none.verdict === 'held' ? null : 'the counters say which place copied: copiedStack, copiedEdge'
   return [
     ...compared(CHAINS_GAIN),
-    ...(rounds.length === 0 ? [] : [{ ...none, why }]),
+    ...(rounds.length === 0 ? [] : [{ ...none, why: reason }]),
     ...compared(CONTROL_LOSS),
   ]
 }
 
 /** Explains why a comparison does not meet its requirement, as far as the figures show. */
-function whyNot({ ratio, user }: CopiesComparison): string {
+function explainMiss({ ratio, user }: CopiesComparison): string {
   const spread = Math.round((ratio.max / ratio.min - 1) * 100)
   const rounds =
     ratio.samples.length < ROUNDS_MIN
@@ -290,14 +305,14 @@ function whyNot({ ratio, user }: CopiesComparison): string {
 }
 
 /** Lists reasons why the figures may be unreliable. */
-function cautionsOf(
-  { machine, rounds, mode, missing, figures }: CopiesMeasured,
+function listCaveats(
+  { machine, rounds, mode, missing, figures }: CopiesMeasurements,
   comparisons: readonly CopiesComparison[],
 ): string[] {
   const timed = figures.filter(({ figure }) => figure === 'gbitPerSecond' || figure === 'p50Us')
   const named = timed.map(one => ({ ...one, arm: armName(one.arm) }))
   return [
-    ...warningsOf(machine, rounds, named),
+    ...machineWarnings(machine, rounds, named),
     ...(mode === 'wire'
       ? [
           'two stacks of one process over a wire: no kernel and no device between; processor time is that of both stacks',
@@ -310,7 +325,7 @@ function cautionsOf(
       // These ratios measure only sending, and a user's arm may change only receiving.
       .filter(
         ({ arm, verdict, ratio }) =>
-          !isUsers(arm) && verdict === 'unclear' && ratio.samples.length >= ROUNDS_MIN,
+          !isUserArm(arm) && verdict === 'unclear' && ratio.samples.length >= ROUNDS_MIN,
       )
       .map(
         ({ arm, against }) =>

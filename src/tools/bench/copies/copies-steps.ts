@@ -24,15 +24,15 @@
 import { MTU_DEFAULT } from '../../../stack/base/wire.ts'
 import { LINK_CSUM, LINK_TRUSTED, LINK_TSO4, LINK_TSO6, LINK_USO } from '../../../stack/streams/link-info.ts'
 import type { CopiesArmId, CopiesWork, InProcessArm, LinuxArm } from './copies-result.ts'
-import type { CopyHow } from './copy-module.ts'
+import type { CopyMode } from './copy-module.ts'
 
 export type Offload = 'none' | 'checksum' | 'segmentation'
 
 /** Settings that define an arm of the experiment. */
 export interface CopySteps {
-  readonly head: CopyHow
-  readonly transport: CopyHow
-  readonly link: CopyHow
+  readonly head: CopyMode
+  readonly transport: CopyMode
+  readonly link: CopyMode
   readonly offload: Offload
   /** MTU of the link, in bytes. */
   readonly mtu: number
@@ -164,7 +164,7 @@ export const ARM_TEXTS: Readonly<Record<CopiesArmId, ArmText>> = {
 export const armName = (id: string): string => ARM_TEXTS[id as CopiesArmId]?.name ?? id
 
 /** Whether an arm runs the user's code, whose copies the stack's counters may miss. */
-export const isUsers = (id: string): boolean => id === 'own' || !(id in ARM_TEXTS)
+export const isUserArm = (id: string): boolean => id === 'own' || !(id in ARM_TEXTS)
 
 /** Linux's ways to avoid a copy, with the work that each can do. They take no other load. */
 export const LINUX_WORK: Readonly<Record<LinuxArm, readonly CopiesWork['work'][]>> = {
@@ -188,7 +188,7 @@ export const WORKLOADS = (['file', 'relay', 'parse'] as const).flatMap(work => [
 export const DIRECTIONS: Readonly<Record<string, string>> = { 'file-1': 'sending', 'parse-1': 'receiving' }
 
 /** Pairs of neighbouring arms that are reported, each with the change from `against` to `arm`. */
-export const COMPARED: readonly {
+export const COMPARED_PAIRS: readonly {
   readonly arm: CopiesArmId
   readonly against: CopiesArmId
   readonly step: string

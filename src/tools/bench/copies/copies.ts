@@ -11,13 +11,13 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { Features } from '../../../node/features.ts'
 import { StackError } from '../../../stack/base/errors.ts'
-import { forShell } from '../../../stack/base/text/shell.ts'
+import { quoteIfNeeded } from '../../../stack/base/text/shell.ts'
 import { PACKAGE_ROOT } from '../../../stack/host/package-path.ts'
 import { tryShim } from '../../../stack/host/shim.ts'
-import { bytesText } from '../../plot/axis.ts'
-import { loadOwnCode } from '../end/own-code.ts'
+import { formatBytes } from '../../plot/axis.ts'
 import { PORT_DIGEST, PORT_DISCARD, PORT_ECHO, PORT_SINK, PORT_SOURCE } from '../end/services.ts'
-import { whyNoIntegrity } from '../end/stack.ts'
+import { checkIntegrityModule } from '../end/stack.ts'
+import { loadUserCode } from '../end/user-code.ts'
 import { workData } from '../end/work-data.ts'
 import { type Arm, type LoadTimes, requireSameDigest } from '../harness/harness.ts'
 import { describeMachine } from '../harness/machine.ts'
@@ -38,7 +38,7 @@ import {
   linuxWork,
   nodeSockets,
   rawTun,
-  working,
+  withWorkloads,
 } from './copies-arms.ts'
 import { METHOD } from './copies-method.ts'
 import { COPIES_DEMANDS, copiesResult } from './copies-report.ts'
@@ -51,9 +51,9 @@ import type {
   LinuxArm,
   MissingArm,
 } from './copies-result.ts'
-import { ARM_TEXTS, armName, DIRECTIONS, isUsers, LINUX_WORK, WORKLOADS } from './copies-steps.ts'
+import { ARM_TEXTS, armName, DIRECTIONS, isUserArm, LINUX_WORK, WORKLOADS } from './copies-steps.ts'
 import { countCopies } from './counting-pass.ts'
-import type { OwnKind } from './own-kind.ts'
+import type { UserCodeKind } from './user-code-kind.ts'
 
 export interface CopiesBenchOptions extends RoundOptions {
   /** Paths of the files of the user's arms. */
@@ -104,7 +104,7 @@ const START_SECONDS = 0.6
 const SLICE_EXTRA_SECONDS = 0.04
 const NEEDS_TWO_STACKS = 'the kernel cannot check the hash: "bench copies --inproc" measures it'
 const NODE_PEER = 'the other end runs on Node.js instead of C, which may limit the throughput'
-const LATE =
+const LATE_WARNING =
   'this machine is slow or busy: to end in time, workloads, round trips and other sizes were left out of the last rounds'
 
 const FULL: CopiesPlan = {
@@ -153,7 +153,7 @@ const QUICK_MODULE: Partial<CopiesPlan> = { mainSeconds: 0.1, seconds: 0.1 }
 const EXTRA_COPY_ONLY: Partial<CopiesPlan> = { workloads: [], sizes: [MESSAGE_BYTES], edgeSizes: [] }
 
 /** `seconds` becomes the duration of the main loads, and the other loads change in proportion. */
-function planOf(
+function makePlan(
   { quick, extraCopy, seconds, plan: given }: CopiesBenchOptions,
   isModuleOnly: boolean,
 ): CopiesPlan {
@@ -172,7 +172,7 @@ export { needsUserNamespace } from '../harness/site.ts'
 
 /** True for a tunnel or a protocol, which runs between two stacks. */
 export const isDeviceless = async (module: string, options: unknown): Promise<boolean> =>
-  (await loadOwnCode(module, options)).kind !== 'modules'
+  (await loadUserCode(module, options)).kind !== 'modules'
 
 /**
  * Cleans up on failure.
@@ -182,37 +182,37 @@ export const isDeviceless = async (module: string, options: unknown): Promise<bo
 export async function run(features: Features, options: CopiesBenchOptions = {}): Promise<CopiesResult> {
   const { quick = false, inproc = false, decideSeconds = 0, signal, onProgress } = options
   const isModuleOnly = options.module !== undefined && !options.arms?.length
-  const plan = planOf(options, isModuleOnly)
+  const plan = makePlan(options, isModuleOnly)
   const pair = isModuleOnly ? (['g', 'own'] as const) : options.extraCopy ? (['g', 'h'] as const) : undefined
   const { rounds = plan.rounds } = options
   const only: readonly CopiesArmId[] | undefined = options.only ?? pair
   refuseBadOptions(options, rounds)
   const own = await loadArms(features, options.arms ?? [])
-  const begun = performance.now()
+  const startedAt = performance.now()
   const machine = describeMachine()
   const warnings = new Set<string>()
   const { kind, comparison } = await kindToMeasure(options)
   const site = inproc || kind !== 'modules' ? null : openSite(warnings)
   const directory = mkdtempSync(join(tmpdir(), 'putnext-copies-'))
-  const beside: Beside = { checks: new Map(), missing: [] }
+  const sideResults: SideResults = { checks: new Map(), missing: [] }
   try {
     const file = join(directory, 'records')
     writeFileSync(file, workData())
-    const noPeers = isModuleOnly && site === null ? null : await peersOrWhyNot(options)
+    const noPeers = isModuleOnly && site === null ? null : await tryBuildPeers(options)
     if (noPeers !== null && site !== null) warnings.add(`${NODE_PEER}: ${noPeers}`)
     // First, so that the estimate of the time left covers all that follows.
     const modules = pair ? null : await timeModules(plan, options)
     const ports = site === null && !isModuleOnly ? await freePorts() : {}
-    const arms = transfersOf(features, { site, directory, file, ports, noPeers }, own, options, kind)
+    const arms = listTransfers(features, { site, directory, file, ports, noPeers }, own, options, kind)
       .filter(([id]) => !(id in ARM_TEXTS) || (only?.includes(id as CopiesArmId) ?? true))
       .flatMap(([id, make]) => {
-        if (typeof make !== 'string') return [armOf(id, make(), plan, beside)]
-        beside.missing.push(missingArm(id, make))
+        if (typeof make !== 'string') return [makeArm(id, make(), plan, sideResults)]
+        sideResults.missing.push(missingArm(id, make))
         return []
       })
     // Start the user's arms first, so that one that passes no data is reported at once.
-    const shared = arms.toSorted((one, other) => Number(isUsers(other.name)) - Number(isUsers(one.name)))
-    const figures = await measure(scenariosOf(arms, plan), {
+    const shared = arms.toSorted((one, other) => Number(isUserArm(other.name)) - Number(isUserArm(one.name)))
+    const figures = await measure(planScenarios(arms, plan), {
       rounds,
       seconds: plan.seconds,
       warmupSeconds: plan.warmupSeconds,
@@ -221,26 +221,26 @@ export async function run(features: Features, options: CopiesBenchOptions = {}):
       shared,
       signal,
       onProgress,
-      onLate: () => warnings.add(LATE),
+      onLate: () => warnings.add(LATE_WARNING),
     })
     const measured = arms.filter(({ name }) => figures.some(({ arm }) => arm === name))
-    const counted = await countAll(comparedWithUsers(measured, own), plan, options, warnings)
+    const counted = await countAll(userArmsAndBaselines(measured, own), plan, options, warnings)
     return copiesResult({
       machine,
-      commit: commitOfThis(),
-      commands: commandsOf(options),
+      commit: currentCommit(),
+      commands: formatCommands(options),
       mode: site === null ? 'wire' : 'tun',
       quick,
       ...(comparison !== undefined && { comparison }),
       method: [...METHOD, site === null ? 'the scheduler placed all processes' : describePlacement()],
       rounds,
       seconds: plan.mainSeconds,
-      elapsedSeconds: (performance.now() - begun) / 1_000,
+      elapsedSeconds: (performance.now() - startedAt) / 1_000,
       messageBytes: MESSAGE_BYTES,
       figures,
       counted,
       own,
-      ...beside,
+      ...sideResults,
       modules,
       warnings: [...warnings],
     })
@@ -264,9 +264,9 @@ async function kindToMeasure({
   module,
   moduleOptions,
   arms,
-}: CopiesBenchOptions): Promise<{ kind: OwnKind; comparison?: string }> {
+}: CopiesBenchOptions): Promise<{ kind: UserCodeKind; comparison?: string }> {
   if (module === undefined) return { kind: 'modules' }
-  const own = await loadOwnCode(module, moduleOptions)
+  const own = await loadUserCode(module, moduleOptions)
   if (own.kind === 'datagrams' && arms?.length)
     throw new StackError('ERR_BAD_ARGUMENT', 'variants run over TCP, and cannot be compared with datagrams', {
       hint: 'leave out --arm',
@@ -286,11 +286,11 @@ function timeModules(plan: CopiesPlan, options: CopiesBenchOptions): ReturnType<
 }
 
 /** @returns the user's arms and their baselines */
-function comparedWithUsers(arms: readonly RunningArm[], own: readonly UserArm[]): RunningArm[] {
+function userArmsAndBaselines(arms: readonly RunningArm[], own: readonly UserArm[]): RunningArm[] {
   const baselines = arms.map(({ name }) =>
     name === 'own' ? 'g' : own.find(arm => arm.name === name)?.against,
   )
-  return arms.filter(({ name }) => isUsers(name) || baselines.includes(name))
+  return arms.filter(({ name }) => isUserArm(name) || baselines.includes(name))
 }
 
 /** A failure is only a warning, because the times are still valid. */
@@ -325,7 +325,7 @@ function openSite(warnings: Set<string>): BenchSite | null {
 }
 
 /** @returns the reason the peers are unavailable, or null if they were built */
-async function peersOrWhyNot(options: PeerBuild): Promise<string | null> {
+async function tryBuildPeers(options: PeerBuild): Promise<string | null> {
   try {
     await buildPeers(options)
     return null
@@ -351,7 +351,7 @@ async function freePorts(): Promise<CopiesSite['ports']> {
   return ports
 }
 
-function commitOfThis(): string | null {
+function currentCommit(): string | null {
   // If we are installed in another project, git would report that project's commit.
   if (!existsSync(join(PACKAGE_ROOT, '.git'))) return null
   try {
@@ -365,7 +365,7 @@ function commitOfThis(): string | null {
   }
 }
 
-function commandsOf(options: CopiesBenchOptions): string[] {
+function formatCommands(options: CopiesBenchOptions): string[] {
   const { rounds, seconds, quick, extraCopy, inproc, arms = [], module, moduleOptions = {}, only } = options
   const command = [
     'putnext bench copies',
@@ -374,56 +374,62 @@ function commandsOf(options: CopiesBenchOptions): string[] {
     ...(seconds === undefined ? [] : [`--seconds ${seconds}`]),
     ...(extraCopy === true ? ['--extra-copy'] : []),
     ...(inproc === true ? ['--inproc'] : []),
-    ...arms.map(file => `--arm ${forShell(file)}`),
-    ...(module === undefined ? [] : [`--module ${forShell(module)}`]),
+    ...arms.map(file => `--arm ${quoteIfNeeded(file)}`),
+    ...(module === undefined ? [] : [`--module ${quoteIfNeeded(module)}`]),
     ...Object.entries(moduleOptions).map(([key, value]) => `'${key}=${JSON.stringify(value)}'`),
     ...(only ?? []),
   ].join(' ')
   return [`${command} --json > copies.json`, `${command} -o copies.html`]
 }
 
-type Made = readonly [string, (() => ArmTransfer) | string]
+type TransferEntry = readonly [string, (() => ArmTransfer) | string]
 
 const WITHOUT_COPIES = { read: 'messages', write: 'messages' } as const
 
 /** Lists each arm by id, with the reason if it cannot run here. Arms that are compared stand close together. */
-function transfersOf(
+function listTransfers(
   features: Features,
   shared: CopiesSite,
   own: readonly UserArm[],
   { module, moduleOptions }: CopiesBenchOptions,
-  kind: OwnKind,
-): Made[] {
+  kind: UserCodeKind,
+): TransferEntry[] {
   const by = kind === 'datagrams' ? kind : 'messages'
   const { site, noPeers } = shared
-  const needsPeers = (make: () => ArmTransfer): Made[1] => noPeers ?? make
-  const noHash = site === null ? whyNoIntegrity(features) : NEEDS_TWO_STACKS
-  const behind = (id: 'a' | 'b'): Made => [
+  const needsPeers = (make: () => ArmTransfer): TransferEntry[1] => noPeers ?? make
+  const noHash = site === null ? checkIntegrityModule(features) : NEEDS_TWO_STACKS
+  const portEntry = (id: 'a' | 'b'): TransferEntry => [
     id,
     tryShim() === null ? 'the port needs the native addon' : () => behindPort(shared, id),
   ]
-  const inside = (id: InProcessArm): Made => [id, () => inProcess(shared, id)]
+  const inProcessEntry = (id: InProcessArm): TransferEntry => [id, () => inProcess(shared, id)]
   return [
-    behind('a'),
-    behind('b'),
-    noHash === null ? inside('i') : ['i', noHash],
-    ...(['c', 'd', 'e', 'f', 'p', 'q'] as const).map(inside),
-    ['read-write', () => working(shared, 'readwrite', { read: 'copy', write: 'copy' })],
-    inside('h'),
-    ['g', () => working(shared, 'g', WITHOUT_COPIES, {}, by)],
+    portEntry('a'),
+    portEntry('b'),
+    noHash === null ? inProcessEntry('i') : ['i', noHash],
+    ...(['c', 'd', 'e', 'f', 'p', 'q'] as const).map(inProcessEntry),
+    ['read-write', () => withWorkloads(shared, 'readwrite', { read: 'copy', write: 'copy' })],
+    inProcessEntry('h'),
+    ['g', () => withWorkloads(shared, 'g', WITHOUT_COPIES, {}, by)],
     ...(module === undefined
       ? []
-      : [['own', () => working(shared, 'own', WITHOUT_COPIES, { module, moduleOptions }, by)] as const]),
-    ...own.map((arm, i): Made => [arm.name, () => working(shared, `user${'i'.repeat(i)}`, arm)]),
+      : [
+          ['own', () => withWorkloads(shared, 'own', WITHOUT_COPIES, { module, moduleOptions }, by)] as const,
+        ]),
+    ...own.map(
+      (arm, i): TransferEntry => [arm.name, () => withWorkloads(shared, `user${'i'.repeat(i)}`, arm)],
+    ),
     ['kernel', needsPeers(() => kernelSockets(shared))],
-    ...Object.keys(LINUX_WORK).map((id): Made => [id, needsPeers(() => linuxWork(shared, id as LinuxArm))]),
+    ...Object.keys(LINUX_WORK).map(
+      (id): TransferEntry => [id, needsPeers(() => linuxWork(shared, id as LinuxArm))],
+    ),
     ['nodenet', needsPeers(() => nodeSockets(shared))],
     ['rawtun', site === null ? 'there is no device' : needsPeers(() => rawTun(site))],
   ]
 }
 
 /** Results of the arms other than figures. */
-interface Beside {
+interface SideResults {
   readonly checks: Map<string, CopiesCheck>
   readonly missing: MissingArm[]
 }
@@ -434,33 +440,33 @@ function missingArm(id: string, reason: string): MissingArm {
   return { id, title: ARM_TEXTS[id as CopiesArmId]?.title ?? id, reason }
 }
 
-const canDo = ({ work, onlyWork }: ArmTransfer, kind: string): boolean =>
+const supportsWork = ({ work, onlyWork }: ArmTransfer, kind: string): boolean =>
   work !== undefined && (onlyWork?.includes(kind) ?? true)
 
-function armOf(id: string, transfer: ArmTransfer, plan: CopiesPlan, beside: Beside): RunningArm {
+function makeArm(id: string, transfer: ArmTransfer, plan: CopiesPlan, sideResults: SideResults): RunningArm {
   // Only the arms in JavaScript need a warm-up, for the JIT.
   const isC = id === 'kernel' || id === 'rawtun' || id in LINUX_WORK
   const warmupSeconds = isC ? 0 : plan.firstWarmupSeconds
-  const workloads = plan.workloads.filter(({ work }) => !isC && canDo(transfer, work))
+  const workloads = plan.workloads.filter(({ work }) => !isC && supportsWork(transfer, work))
   const brief = { seconds: 0.01, warmupSeconds: warmupSeconds * 0.8, signal: undefined }
-  let hasBegun = false
+  let hasStarted = false
   const begin = async (): Promise<void> => {
     const check = await transfer.check?.()
     if (check !== undefined) {
       requireSameDigest(check)
-      beside.checks.set(id, check)
+      sideResults.checks.set(id, check)
     }
     for (const workload of workloads) await transfer.work!(workload, brief)
     await transfer.send?.(MESSAGE_BYTES, { ...brief, warmupSeconds })
-    hasBegun = true
+    hasStarted = true
   }
   const failed = (cause: StackError): void => {
-    if (isUsers(id) && !hasBegun) throw carriesNothing(id, cause)
+    if (isUserArm(id) && !hasStarted) throw noDataError(id, cause)
     // A failing port, arm file or offer of the kernel does not invalidate the results of the other arms.
     if (id in ARM_TEXTS && !(id in LINUX_WORK) && id !== 'a' && id !== 'b')
       throw new StackError(cause.code, `${armName(id)}: ${cause.message}`, { cause })
-    const [why] = (cause instanceof PeerFailure ? cause.reason : cause.message).split('\n')
-    beside.missing.push({ ...missingArm(id, `it failed: ${why}`), hasFailed: true })
+    const [reason] = (cause instanceof PeerFailure ? cause.reason : cause.message).split('\n')
+    sideResults.missing.push({ ...missingArm(id, `it failed: ${reason}`), hasFailed: true })
   }
   const startSeconds = isC
     ? SLICE_EXTRA_SECONDS
@@ -468,7 +474,7 @@ function armOf(id: string, transfer: ArmTransfer, plan: CopiesPlan, beside: Besi
   return { ...transfer, name: id, title: armName(id), begin, startSeconds, failed }
 }
 
-function scenariosOf(arms: readonly RunningArm[], plan: CopiesPlan): PlannedScenario[] {
+function planScenarios(arms: readonly RunningArm[], plan: CopiesPlan): PlannedScenario[] {
   const each = (some: readonly RunningArm[], load: (arm: RunningArm, times: LoadTimes) => Promise<Figures>) =>
     some.map((arm): Arm => {
       const { name, title, failed } = arm
@@ -480,7 +486,7 @@ function scenariosOf(arms: readonly RunningArm[], plan: CopiesPlan): PlannedScen
     const sends = each(able, (arm, times) => arm.send!(bytes, times))
     return {
       name: String(bytes),
-      title: `messages of ${bytesText(bytes)}`,
+      title: `messages of ${formatBytes(bytes)}`,
       share: 1 / 4,
       seconds: plan.sizeSeconds,
       arms: sends,
@@ -488,10 +494,10 @@ function scenariosOf(arms: readonly RunningArm[], plan: CopiesPlan): PlannedScen
   }
   const standard = arms.filter(({ name }) => name === 'g')
   const writes = (bytes: number): PlannedScenario => {
-    const by = (way: 'write' | 'owned', name: string): Arm[] =>
-      each(standard, (arm, times) => arm.send!(bytes, times, way)).map(arm => ({ ...arm, name }))
-    const ways = [...by('write', 'write'), ...by('owned', 'sendOwned')]
-    return { name: String(bytes), title: `writes of ${bytesText(bytes)}`, share: 0.85, arms: ways }
+    const armsForMode = (mode: 'write' | 'owned', name: string): Arm[] =>
+      each(standard, (arm, times) => arm.send!(bytes, times, mode)).map(arm => ({ ...arm, name }))
+    const modeArms = [...armsForMode('write', 'write'), ...armsForMode('owned', 'sendOwned')]
+    return { name: String(bytes), title: `writes of ${formatBytes(bytes)}`, share: 0.85, arms: modeArms }
   }
   const turns = each(senders, (arm, times) => arm.pingpong!(times))
   return [
@@ -500,7 +506,7 @@ function scenariosOf(arms: readonly RunningArm[], plan: CopiesPlan): PlannedScen
     { name: 'turns', title: 'round trips', share: 1 / 4, seconds: plan.turnSeconds, arms: turns },
     ...plan.edgeSizes.map(writes),
     ...plan.workloads.map(workload => {
-      const able = arms.filter(arm => canDo(arm, workload.work))
+      const able = arms.filter(arm => supportsWork(arm, workload.work))
       return {
         ...workload,
         share: plan.workShare,
@@ -511,10 +517,11 @@ function scenariosOf(arms: readonly RunningArm[], plan: CopiesPlan): PlannedScen
 }
 
 /** The error for a user's arm that fails its first transfers, which leaves nothing to measure. */
-function carriesNothing(id: string, cause: StackError): StackError {
-  const what = id === 'own' ? 'no data comes through your module' : `the arm "${id}" does not carry the data`
-  const why = /(?:^\w*Error|\w*Error: ).*/m.exec(cause.message)?.[0] ?? cause.message.split('\n')[0]
-  return new StackError('ERR_PROTOCOL', `${what}: ${why}`, {
+function noDataError(id: string, cause: StackError): StackError {
+  const summary =
+    id === 'own' ? 'no data comes through your module' : `the arm "${id}" does not carry the data`
+  const reason = /(?:^\w*Error|\w*Error: ).*/m.exec(cause.message)?.[0] ?? cause.message.split('\n')[0]
+  return new StackError('ERR_PROTOCOL', `${summary}: ${reason}`, {
     cause,
     hint: 'both put procedures of a module have to pass the same bytes on, as putnext(q, mp) does; a module that must be at both ends of a link needs --inproc; "putnext module check FILE" tests the modules that a file exports',
   })

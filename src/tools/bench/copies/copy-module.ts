@@ -19,11 +19,11 @@ import type { Queue } from '../../../stack/streams/queue.ts'
  * `pass` leaves the data alone. `copy` copies it into new blocks, like a layer with its own buffers. `linearise` copies
  * only data that spans several blocks (pullupmsg(9F) of the whole message).
  */
-export type CopyHow = 'pass' | 'copy' | 'linearise'
+export type CopyMode = 'pass' | 'copy' | 'linearise'
 
 export interface CopyModuleOptions {
   /** `pass` by default. */
-  readonly how?: CopyHow
+  readonly how?: CopyMode
   /** `LINK_*` bits that are hidden from the modules above; none by default. */
   readonly hide?: number
 }
@@ -31,7 +31,7 @@ export interface CopyModuleOptions {
 const COUNTERS = ['copies', 'copied-bytes', 'no-buffers'] as const
 
 interface CopyState {
-  readonly how: CopyHow
+  readonly how: CopyMode
   readonly hide: number
   /** `no-buffers` counts messages passed on uncopied because no block was free. */
   readonly counters: Counters<(typeof COUNTERS)[number]>
@@ -55,17 +55,17 @@ export const copyModule: ModuleInfo<CopyState> = builtIn({
 function put(q: Queue<CopyState>, mp: Mblk): void {
   const { state } = q
   if (mp.type === M_DATA) {
-    if (state.how !== 'pass') mp = copied(state, mp)
+    if (state.how !== 'pass') mp = copyOrPass(state, mp)
   } else if (mp.type === M_PROTO) {
     // Between IP and a transport, data follows a control block. Skip that block: every layer rebuilds it anyway.
     const data = mp.cont
-    if (state.how !== 'pass' && data !== null) mp.cont = copied(state, data)
+    if (state.how !== 'pass' && data !== null) mp.cont = copyOrPass(state, data)
   } else if (state.hide !== 0 && controlCode(mp) === CTL_LINK_INFO) maskLinkCapabilities(mp, state.hide)
   putnext(q, mp)
 }
 
 /** @param mp - consumed @returns the same bytes in unshared blocks; `mp` itself if no block is available */
-function copied(state: CopyState, mp: Mblk): Mblk {
+function copyOrPass(state: CopyState, mp: Mblk): Mblk {
   const size = messageBytes(mp)
   if (size === 0 || (state.how === 'linearise' && mp.cont === null)) return mp
   const copy = copyOf(mp, size)

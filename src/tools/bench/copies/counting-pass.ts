@@ -29,10 +29,10 @@ export async function countCopies(
   worker.end.environment = inherited => profiler.environment(inherited)
   worker.end.flags = WITHOUT_OPTIMIZERS
   const counted: CountedCopies[] = []
-  const count = async (load: CopiesWork): Promise<ReturnType<typeof between>> => {
+  const count = async (load: CopiesWork): Promise<ReturnType<typeof diffProfiles>> => {
     const before = profiler.read()
     const bytes = await move(worker, load, COUNTED_BYTES)
-    return between(before, profiler.read(), bytes)
+    return diffProfiles(before, profiler.read(), bytes)
   }
   const run = async (): Promise<Record<string, number>> => {
     for (const workload of workloads) {
@@ -60,7 +60,7 @@ async function move({ end, options }: ArmWorker, load: CopiesWork, leastBytes: n
   return bytes
 }
 
-function between(
+function diffProfiles(
   before: CopyProfile,
   after: CopyProfile,
   bytes: number,

@@ -1,6 +1,6 @@
 /** The program of a benchmark over datagram sockets. It has both ends, which are two stacks in this process. */
 import { StackError } from '../../../stack/base/errors.ts'
-import { snapshotOf } from '../../../stack/packet/verify/snapshot.ts'
+import { takeSnapshot } from '../../../stack/packet/verify/snapshot.ts'
 import { destination, UdpEndpoint } from '../../../stack/socket/endpoint.ts'
 import { dupb, freemsg } from '../../../stack/streams/mblk/alloc.ts'
 import type { Mblk } from '../../../stack/streams/mblk/mblk.ts'
@@ -8,7 +8,7 @@ import { msgdsize } from '../../../stack/streams/mblk/message.ts'
 import { messageFrom } from '../../../stack/streams/mblk/pullup.ts'
 import type { Runtime } from '../../../stack/streams/runtime.ts'
 import type { CopiesCheck } from '../copies/copies-result.ts'
-import { DATAGRAM_BYTES } from '../copies/own-kind.ts'
+import { DATAGRAM_BYTES } from '../copies/user-code-kind.ts'
 import { type LoadSeconds, RoundTrips, type RoundTripTimes } from '../harness/loads.ts'
 import { FAR, NEAR } from '../harness/peers.ts'
 import type { MeasuredProgram, MessageSender } from './message-program.ts'
@@ -38,8 +38,8 @@ export class DatagramProgram implements MeasuredProgram {
     this.block = messageFrom(this.runtime.arena, this.payload, 0, DATAGRAM_BYTES, 'edge')!
   }
 
-  /** Sends from one end while `goesOn` says so. Resolves when nothing is under way. @param inspect - borrows each arrival */
-  private flow(from: number, goesOn: () => boolean, inspect?: (data: Mblk) => void): Promise<void> {
+  /** Sends from one end while `shouldContinue` says so. Resolves when nothing is under way. @param inspect - borrows each arrival */
+  private flow(from: number, shouldContinue: () => boolean, inspect?: (data: Mblk) => void): Promise<void> {
     return new Promise((resolve, reject) => {
       let seenBytes = -1
       const watch = setInterval(() => {
@@ -49,7 +49,7 @@ export class DatagramProgram implements MeasuredProgram {
         seenBytes = this.arrivedBytes
       }, LOST_MS / 2)
       const more = (): void => {
-        while (this.sentBytes - this.arrivedBytes < WINDOW * DATAGRAM_BYTES && goesOn()) {
+        while (this.sentBytes - this.arrivedBytes < WINDOW * DATAGRAM_BYTES && shouldContinue()) {
           this.sentBytes += DATAGRAM_BYTES
           const data = dupb(this.block)!
           if (!this.sockets[from]!.sendTo(data, this.peers[from]!)) freemsg(data)
@@ -82,7 +82,7 @@ export class DatagramProgram implements MeasuredProgram {
   async check(): Promise<CopiesCheck> {
     const [sent, arrived] = [new Digest(), new Digest()]
     for (let i = 0; i < MOVED_DATAGRAMS; i++) sent.add(this.payload, 0, DATAGRAM_BYTES)
-    await this.move(0, data => arrived.add(snapshotOf(data).bytes, 0, msgdsize(data)))
+    await this.move(0, data => arrived.add(takeSnapshot(data).bytes, 0, msgdsize(data)))
     return { bytes: sent.bytes, sent: sent.text(), arrived: arrived.text() }
   }
 

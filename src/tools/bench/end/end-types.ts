@@ -1,10 +1,10 @@
 /** The options of the measuring process, the questions that it takes, and its answers. */
 
-import type { CopyHow } from '../copies/copy-module.ts'
+import type { CopyMode } from '../copies/copy-module.ts'
 import type { LoadSeconds } from '../harness/loads.ts'
 import type { CallKind } from '../http/calls.ts'
-import type { Way } from './message-program.ts'
-import type { Used, Window } from './meter.ts'
+import type { SendMode } from './message-program.ts'
+import type { ResourceUsage, Window } from './meter.ts'
 import type { StackOptions } from './stack.ts'
 import type { WorkOptions } from './work-program.ts'
 
@@ -25,7 +25,7 @@ export interface EndOptions {
     /** Maps each service's usual port to its actual port on the peer. */
     readonly ports?: Readonly<Record<string, number>>
     /** Mode of a "copy" module pushed on each connection. Default: no module. */
-    readonly head?: CopyHow
+    readonly head?: CopyMode
     /** Resend the same buffer, to measure the data path instead of the CPU caches. */
     readonly isRepeated?: boolean
     /** Also receive data from other senders. */
@@ -33,13 +33,13 @@ export interface EndOptions {
   }
 }
 
-export type EndQuestion =
+export type EndRequest =
   | ({
       readonly ask: 'send'
       /** The window is extended until so many bytes have arrived; 1 by default. */
       readonly leastBytes?: number
       readonly bytes: number
-      readonly way?: Way
+      readonly way?: SendMode
       readonly connections?: number
       /** Wait for the buffered bytes after the window. On a slow link, that takes longer than the load. */
       readonly drains?: boolean
@@ -60,7 +60,7 @@ export type EndQuestion =
     } & LoadSeconds)
 
 /** Result of a `send` and of a `watch`. */
-export interface EndUsed extends Used {
+export interface EndUsage extends ResourceUsage {
   /** Number of packets the device read and wrote. Null if there is no device. */
   readonly packets: number | null
   /** Byte count per connection. */

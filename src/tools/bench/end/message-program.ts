@@ -34,7 +34,7 @@ interface Undelivered {
 }
 
 /** How the program sends: as messages, by a copying write, or by handing over its own memory. */
-export type Way = 'messages' | 'write' | 'owned'
+export type SendMode = 'messages' | 'write' | 'owned'
 
 export interface MessageSender {
   /** Bytes that the other end of each connection has received so far. */
@@ -47,7 +47,7 @@ export interface MessageSender {
 /** Operations that a measurement needs from a program. */
 export interface MeasuredProgram {
   /** Sends messages of one size on `connections` connections until stopped. */
-  send(bytes: number, way: Way, connections: number): Promise<MessageSender>
+  send(bytes: number, way: SendMode, connections: number): Promise<MessageSender>
   /** Transfers known bytes and has the other end report their digest. */
   check(): Promise<CopiesCheck>
   /** Bounces one byte back and forth. */
@@ -69,7 +69,7 @@ export class SendingProgram implements MeasuredProgram {
   private readonly messagesMax: number | undefined
   private readonly bulk: ProgramConnection[] = []
   /** Reason why one of the connections in `bulk` has ended, or null. */
-  private ending: string | null = null
+  private closeReason: string | null = null
 
   /**
    * @param connect - opens a connection to a port on the peer; writes are queued until it is established
@@ -88,11 +88,11 @@ export class SendingProgram implements MeasuredProgram {
     this.messagesMax = messagesMax
   }
 
-  async send(bytes: number, way: Way, connections = 1): Promise<MessageSender> {
+  async send(bytes: number, mode: SendMode, connections = 1): Promise<MessageSender> {
     while (this.bulk.length < connections) {
       const connection = await this.open(PORT_DISCARD)
       connection.onClosed = (reason, error) => {
-        this.ending = error?.message ?? reason
+        this.closeReason = error?.message ?? reason
       }
       this.bulk.push(connection)
     }
@@ -100,7 +100,7 @@ export class SendingProgram implements MeasuredProgram {
     const sources: { close(): void }[] = []
     for (const connection of used) {
       const source =
-        way === 'messages' ? await this.messages(connection, bytes) : this.memory(connection, bytes, way)
+        mode === 'messages' ? await this.messages(connection, bytes) : this.memory(connection, bytes, mode)
       sources.push(source)
       connection.onWritable = source.more
       source.more()
@@ -116,8 +116,8 @@ export class SendingProgram implements MeasuredProgram {
       return connection.bytesWritten - (info === null ? 0 : info.unackedBytes + info.notSentBytes)
     }
     const pendingBytes = (): number => {
-      if (this.ending !== null)
-        throw new StackError('ERR_HOST', `a connection ended during the measurement: ${this.ending}`)
+      if (this.closeReason !== null)
+        throw new StackError('ERR_HOST', `a connection ended during the measurement: ${this.closeReason}`)
       return used.reduce((sum, connection) => sum + connection.bytesWritten - arrived(connection), 0)
     }
     return { bytes: () => used.map(arrived), pendingBytes, stop }
@@ -156,7 +156,7 @@ export class SendingProgram implements MeasuredProgram {
   private memory(
     connection: ProgramConnection,
     bytes: number,
-    way: Way,
+    mode: SendMode,
   ): { more: () => void; close: () => void } {
     const parts = Math.max(1, Math.min(1_024, Math.floor(PATTERN_BYTES / bytes)))
     const all = Array.from({ length: parts }, (_, i) => this.pattern.subarray(i * bytes, (i + 1) * bytes))
@@ -178,24 +178,24 @@ export class SendingProgram implements MeasuredProgram {
         if (++next === parts) next = 0
       }
     }
-    return { more: way === 'owned' ? own : copy, close: () => {} }
+    return { more: mode === 'owned' ? own : copy, close: () => {} }
   }
 
   async check(): Promise<CopiesCheck> {
     const connection = await this.open(PORT_DIGEST)
     const digest = new Digest()
     const sizes = Array.from({ length: CHECK_ROUNDS }, () => CHECK_SIZES).flat()
-    const answer: number[] = []
+    const reply: number[] = []
     const arrived = new Promise<string>(resolve => {
       connection.onReadable = () => {
         for (let mp = connection.getmsg(); mp !== null; mp = connection.getmsg()) {
           for (let bp: Mblk | null = mp; bp !== null; bp = bp.cont)
-            for (let i = bp.rptr; i < bp.wptr; i++) answer.push(bp.bytes[i]!)
+            for (let i = bp.rptr; i < bp.wptr; i++) reply.push(bp.bytes[i]!)
           freemsg(mp)
         }
       }
-      connection.onEnd = () => resolve(String.fromCharCode(...answer))
-      connection.onClosed = () => resolve(String.fromCharCode(...answer))
+      connection.onEnd = () => resolve(String.fromCharCode(...reply))
+      connection.onClosed = () => resolve(String.fromCharCode(...reply))
     })
     let held: Mblk | null = null
     const more = (): void => {
@@ -211,7 +211,7 @@ export class SendingProgram implements MeasuredProgram {
     }
     connection.onWritable = more
     more()
-    const text = await inTime(arrived, 'the digest of the checked transfer does not come')
+    const text = await withTimeout(arrived, 'the digest of the checked transfer does not come')
     connection.close()
     return { bytes: digest.bytes, sent: digest.text(), arrived: text }
   }
@@ -254,13 +254,17 @@ export class SendingProgram implements MeasuredProgram {
       connection.onClosed = (reason, error) =>
         reject(error ?? new StackError('ERR_HOST', `the connection to port ${port} ended: ${reason}`))
     })
-    await inTime(open, `no connection to port ${port}`, CONNECT_TIMEOUT_MS)
+    await withTimeout(open, `no connection to port ${port}`, CONNECT_TIMEOUT_MS)
     connection.onClosed = null
     return connection
   }
 }
 
-async function inTime<T>(wanted: Promise<T>, otherwise: string, timeoutMs = CHECK_TIMEOUT_MS): Promise<T> {
+async function withTimeout<T>(
+  wanted: Promise<T>,
+  otherwise: string,
+  timeoutMs = CHECK_TIMEOUT_MS,
+): Promise<T> {
   let timer: NodeJS.Timeout | undefined
   const late = new Promise<never>((_, reject) => {
     timer = setTimeout(() => reject(new StackError('ERR_TIMED_OUT', otherwise)), timeoutMs)

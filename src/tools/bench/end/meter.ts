@@ -10,7 +10,7 @@ import type { CopyCounts } from '../../../stack/streams/mblk/copy.ts'
 type CopiedBytes = Readonly<Record<string, number>>
 
 /** Resources used during the measurement window. */
-export interface Used {
+export interface ResourceUsage {
   /** Actual window length, on the clock all processes share. Differs from the planned length if a timer was late. */
   readonly seconds: number
   readonly bytes: number
@@ -38,7 +38,7 @@ const OBSERVER_MS = 25
 /** Longest extension in ms of a window in which too little was delivered. */
 const EXTENSION_MS = 5_000
 
-interface Moment {
+interface Sample {
   readonly at: number
   readonly bytes: number
   readonly cpu: NodeJS.CpuUsage
@@ -74,13 +74,13 @@ export class Meter {
     bytes: () => number,
     leastBytes = 0,
     onEnd = (): void => {},
-  ): Promise<Used> {
-    await until(startAt)
+  ): Promise<ResourceUsage> {
+    await sleepUntil(startAt)
     this.pauses.length = 0
     const heap = new HeapSamples()
     const from = this.poll(bytes())
     // A busy program can delay the start. Count from the actual start, so that the window keeps its length.
-    await until(from.at + seconds * 1_000)
+    await sleepUntil(from.at + seconds * 1_000)
     const limit = clockMs() + EXTENSION_MS
     while (leastBytes > 0 && bytes() - from.bytes < leastBytes && clockMs() < limit) await delay(POLL_MS)
     const to = this.poll(bytes())
@@ -109,7 +109,7 @@ export class Meter {
     this.observer.disconnect()
   }
 
-  private poll(bytes: number): Moment {
+  private poll(bytes: number): Sample {
     const copied = Object.entries(this.copies ?? {}).map(([place, count]) => [place, count.bytes])
     return {
       at: clockMs(),
@@ -125,7 +125,7 @@ export class Meter {
 /** Milliseconds since the epoch, with fractions. */
 const clockMs = (): number => performance.timeOrigin + performance.now()
 
-async function until(at: number): Promise<void> {
+async function sleepUntil(at: number): Promise<void> {
   for (let left = at - clockMs(); left > 0; left = at - clockMs()) await delay(Math.ceil(left))
 }
 

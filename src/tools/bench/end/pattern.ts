@@ -66,8 +66,8 @@ export class MessagePool {
       const bp = allocb(arena, length, HEADROOM_BYTES)
       if (bp === null) {
         // Keep only half of the available blocks: other code needs blocks too.
-        const whole = Math.floor(blocks.length / perMessage)
-        for (const each of blocks.splice(Math.ceil(whole / 2) * perMessage)) freeb(each)
+        const completeMessages = Math.floor(blocks.length / perMessage)
+        for (const each of blocks.splice(Math.ceil(completeMessages / 2) * perMessage)) freeb(each)
         break
       }
       // This copy happens during setup, off the data path, so it is not counted.

@@ -65,8 +65,8 @@ export class SocketProgram implements MeasuredProgram {
     const data = patternBytes(CHECK_BYTES)
     const digest = new Digest()
     digest.add(data, 0, data.length)
-    const answer = await socket.end(data).toArray()
-    return { bytes: digest.bytes, sent: digest.text(), arrived: answer.join('') }
+    const reply = await socket.end(data).toArray()
+    return { bytes: digest.bytes, sent: digest.text(), arrived: reply.join('') }
   }
 
   async pingpong(times: LoadSeconds): Promise<RoundTripTimes> {

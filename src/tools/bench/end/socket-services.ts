@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import type { Socket } from 'node:net'
 import { Digest } from './pattern.ts'
 import { type NetModule, PORT_DIGEST, PORT_DISCARD, PORT_ECHO, PORT_SINK, PORT_SOURCE } from './services.ts'
-import { FILE_BYTES, isExpected, ONE, PIECE_BYTES, workData, ZERO } from './work-data.ts'
+import { FILE_BYTES, isExpected, ONE, WORK_CHUNK_BYTES, workData, ZERO } from './work-data.ts'
 
 export async function serveSockets(net: NetModule): Promise<void> {
   const listen = (port: number, serve: (socket: Socket) => void): Promise<unknown> => {
@@ -31,19 +31,19 @@ function serveSource(socket: Socket): void {
   let at = 0
   socket.on('data', (requests: Buffer) => {
     for (let left = requests.length; left > 0; left--) {
-      socket.write(workData().subarray(at, at + PIECE_BYTES))
-      at = (at + PIECE_BYTES) % FILE_BYTES
+      socket.write(workData().subarray(at, at + WORK_CHUNK_BYTES))
+      at = (at + WORK_CHUNK_BYTES) % FILE_BYTES
     }
   })
 }
 
 function serveSink(socket: Socket): void {
   let offset = 0
-  let answers = 0
+  let replies = 0
   let isRight = true
   socket.on('data', (chunk: Buffer) => {
     isRight &&= isExpected(chunk, 0, chunk.length, offset)
     offset += chunk.length
-    for (; answers < Math.floor(offset / PIECE_BYTES); answers++) socket.write(isRight ? ZERO : ONE)
+    for (; replies < Math.floor(offset / WORK_CHUNK_BYTES); replies++) socket.write(isRight ? ZERO : ONE)
   })
 }

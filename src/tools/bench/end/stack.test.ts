@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, describe, expect, it } from 'vitest'
 import { FEATURES } from '../../../entry/features.ts'
-import { titled } from '../../../stack/host/testing/requirements.ts'
+import { titleWithSkipReason } from '../../../stack/host/testing/requirements.ts'
 import { TcpConnection } from '../../../stack/socket/tcp/connection.ts'
 import { protocolHosts } from '../../../stack/transport/custom.ts'
 import type { InProcessArm } from '../copies/copies-result.ts'
@@ -15,7 +15,7 @@ import { NEAR } from '../harness/peers.ts'
 import { DatagramProgram } from './datagram-program.ts'
 import { SendingProgram } from './message-program.ts'
 import { CHECK_BYTES, Digest, FRAME_PART_BYTES } from './pattern.ts'
-import { type BenchStack, openStack, whyNoIntegrity } from './stack.ts'
+import { type BenchStack, checkIntegrityModule, openStack } from './stack.ts'
 
 const open: BenchStack[] = []
 afterEach(() => {
@@ -55,8 +55,8 @@ const BOUNDARIES: Readonly<Record<InProcessArm, number>> = {
 }
 
 for (const id of Object.keys(STEPS) as (keyof typeof STEPS)[]) {
-  const reason = id === 'i' ? (whyNoIntegrity(FEATURES) ?? '') : ''
-  describe.skipIf(reason !== '')(titled(`bench/copies: arm ${id} over a wire`, reason), () => {
+  const reason = id === 'i' ? (checkIntegrityModule(FEATURES) ?? '') : ''
+  describe.skipIf(reason !== '')(titleWithSkipReason(`bench/copies: arm ${id} over a wire`, reason), () => {
     it('delivers every byte, in order', async () => {
       const { program } = await programOf(id)
       const { bytes, sent, arrived } = await program.check()

@@ -21,12 +21,12 @@ import { Stream } from '../../../stack/streams/stream.ts'
 import { type CopySteps, hiddenCapabilities } from '../copies/copies-steps.ts'
 import { copyModule } from '../copies/copy-module.ts'
 import { FAR, NEAR, TUN } from '../harness/peers.ts'
-import { loadOwnCode, type OwnCode, type OwnPush } from './own-code.ts'
 import { serveStreams } from './services.ts'
+import { loadUserCode, type UserCode, type UserPush } from './user-code.ts'
 
 const LINK = 'link0'
-const ROOMY_ARENA = { sizeBytes: 256 * 1024 * 1024 }
-const ROOMY_QUEUE = { transmitQueueLength: 16_384 }
+const LARGE_ARENA = { sizeBytes: 256 * 1024 * 1024 }
+const LARGE_QUEUE = { transmitQueueLength: 16_384 }
 const INTEGRITY = 'integrity'
 
 export interface StackOptions {
@@ -49,12 +49,12 @@ export interface StackOptions {
   readonly steps?: CopySteps
   /** The features whose modules those steps need. */
   readonly features?: Features
-  /** Path of a user's file. Its modules are pushed between IP and link, at both ends of a wire. See `own-kind.ts`. */
+  /** Path of a user's file. Its modules are pushed between IP and link, at both ends of a wire. See `user-code-kind.ts`. */
   readonly module?: string
   /** Options for those modules. Default: the options their tests use. */
   readonly moduleOptions?: unknown
   /** Loaded modules, pushed like those of `module`. */
-  readonly pushes?: readonly OwnPush[]
+  readonly pushes?: readonly UserPush[]
   /** Receives the events of the stack, and of the other end of a wire. */
   readonly onEvent?: (event: StackEvent) => void
 }
@@ -77,10 +77,10 @@ export interface BenchStack {
  */
 export async function openStack(
   options: StackOptions,
-  arena = new Arena(options.isRoomy ? ROOMY_ARENA : {}),
+  arena = new Arena(options.isRoomy ? LARGE_ARENA : {}),
 ): Promise<BenchStack> {
   const { module, moduleOptions } = options
-  const code = module === undefined ? null : await loadOwnCode(module, moduleOptions)
+  const code = module === undefined ? null : await loadUserCode(module, moduleOptions)
   const own = { ...code, pushes: [...(code?.pushes ?? []), ...(options.pushes ?? [])] }
   if (options.steps?.hasIntegrity)
     own.pushes.unshift({
@@ -102,7 +102,7 @@ export function builtinModules(features: Features): Registry {
 }
 
 /** The module "integrity" comes with a feature. @returns the reason if it is not there, or null */
-export function whyNoIntegrity(features: Features): string | null {
+export function checkIntegrityModule(features: Features): string | null {
   return builtinModules(features).has(INTEGRITY) ? null : `no feature brings the module "${INTEGRITY}"`
 }
 
@@ -111,12 +111,12 @@ function buildStack(
   runtime: Runtime,
   link: Stream,
   { steps, address = FAR, isEthernet = false, memory, device = TUN }: StackOptions,
-  own: OwnCode,
+  own: UserCode,
 ): InetStack {
   if (steps !== undefined) link.push(copyModule, { how: steps.link, hide: hiddenCapabilities(steps.offload) })
   for (const { info, options } of own.pushes) link.push(info, options)
   const stack = new InetStack(runtime, { replace: own.replace })
-  if (isEthernet) link.insert('ether', { mac: macOf(address, device) }, link.bottom.next!)
+  if (isEthernet) link.insert('ether', { mac: deriveMac(address, device) }, link.bottom.next!)
   if (memory !== undefined) link.insert('bypass', memory, link.bottom.next!)
   if (steps !== undefined && own.replace?.tcp === undefined) {
     const named = (name: string): Stream => [...runtime.streams].find(stream => stream.name === name)!
@@ -130,12 +130,12 @@ function buildStack(
 }
 
 /** Derives a MAC address that is stable across restarts, so that neighbours need not relearn it. */
-function macOf(address: string, device: string): string {
+function deriveMac(address: string, device: string): string {
   const { high, low } = macOfName(JSON.stringify([address, device]))
   return formatMac(high, low)
 }
 
-function openOnDevice(options: StackOptions, namespace: string, arena: Arena, own: OwnCode): BenchStack {
+function openOnDevice(options: StackOptions, namespace: string, arena: Arena, own: UserCode): BenchStack {
   const { address = FAR, device = TUN, peer = NEAR, isEthernet = false, isRouted = false, steps } = options
   const loop = new NodeLoop({ arena, onEvent: event => options.onEvent?.(event) })
   const { runtime } = loop
@@ -147,7 +147,7 @@ function openOnDevice(options: StackOptions, namespace: string, arena: Arena, ow
       namespace,
       mtu,
       offload: steps?.offload !== 'none',
-      ...(isEthernet ? { mac: macOf(address, device) } : {}),
+      ...(isEthernet ? { mac: deriveMac(address, device) } : {}),
     },
   })
   const stack = buildStack(runtime, link, options, own)
@@ -162,15 +162,21 @@ function openOnDevice(options: StackOptions, namespace: string, arena: Arena, ow
   return { loop, runtime, tun: link.bottom.state as Tun, close }
 }
 
-function setUpKernel(namespace: string, device: string, address: string, mtu: number, isRoomy = false): void {
+function setUpKernel(
+  namespace: string,
+  device: string,
+  address: string,
+  mtu: number,
+  hasLargeQueue = false,
+): void {
   using control = new LinkControl(loadShim(), namespace)
   control.addAddress(device, `${address}/24`)
   control.setMtu(device, mtu)
-  if (isRoomy) control.set(device, ROOMY_QUEUE)
+  if (hasLargeQueue) control.set(device, LARGE_QUEUE)
   control.setUp(device)
 }
 
-function openOnWire(options: StackOptions, arena: Arena, own: OwnCode): BenchStack {
+function openOnWire(options: StackOptions, arena: Arena, own: UserCode): BenchStack {
   const { steps } = options
   const wire = makeWire(steps === undefined ? {} : { mtu: steps.mtu })
   const [near, far] = wire.map((driver, i) => {
@@ -185,7 +191,7 @@ function openOnWire(options: StackOptions, arena: Arena, own: OwnCode): BenchSta
       own,
     )
     return { loop, link, stack }
-  }) as [Built, Built]
+  }) as [BuiltStack, BuiltStack]
   serveStreams(far.loop.runtime)
   near.loop.hold()
   const close = (): void => {
@@ -204,7 +210,7 @@ function openOnWire(options: StackOptions, arena: Arena, own: OwnCode): BenchSta
   }
 }
 
-interface Built {
+interface BuiltStack {
   readonly loop: NodeLoop
   readonly link: Stream
   readonly stack: InetStack

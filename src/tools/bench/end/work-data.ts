@@ -10,7 +10,7 @@ import { messageBytes } from '../../../stack/streams/mblk/message.ts'
 import { patternBytes } from './pattern.ts'
 
 export const FILE_BYTES = 4 * 1024 * 1024
-export const PIECE_BYTES = 128 * 1024
+export const WORK_CHUNK_BYTES = 128 * 1024
 /** A record's header: the length of its body, and the low half of the body's offset, 16 bits each. */
 export const HEADER_BYTES = 4
 const BODY_BYTES_MAX = 1_024
@@ -42,24 +42,24 @@ export function isExpected(bytes: Uint8Array, start: number, end: number, offset
 
 export function serveSource(connection: TcpConnection): void {
   let wanted = 0
-  const more = (): void => {
+  const pump = (): void => {
     for (let mp = connection.getmsg(); mp !== null; mp = connection.getmsg()) {
-      wanted += messageBytes(mp) * PIECE_BYTES
+      wanted += messageBytes(mp) * WORK_CHUNK_BYTES
       freemsg(mp)
     }
     while (connection.bytesWritten < wanted) {
       const at = connection.bytesWritten % FILE_BYTES
-      if (!connection.sendOwned(workData().subarray(at, at + PIECE_BYTES), () => {})) return
+      if (!connection.sendOwned(workData().subarray(at, at + WORK_CHUNK_BYTES), () => {})) return
     }
   }
-  connection.onReadable = more
-  connection.onWritable = more
+  connection.onReadable = pump
+  connection.onWritable = pump
 }
 
 export function serveSink(connection: TcpConnection): void {
   let offset = 0
   let isRight = true
-  const more = (): void => {
+  const pump = (): void => {
     for (let mp = connection.getmsg(); mp !== null; mp = connection.getmsg()) {
       for (let bp: Mblk | null = mp; bp !== null; bp = bp.cont) {
         isRight &&= isExpected(bp.dblk.bytes, bp.rptr, bp.wptr, offset)
@@ -67,9 +67,9 @@ export function serveSink(connection: TcpConnection): void {
       }
       freemsg(mp)
     }
-    while (connection.bytesWritten < Math.floor(offset / PIECE_BYTES))
+    while (connection.bytesWritten < Math.floor(offset / WORK_CHUNK_BYTES))
       if (connection.write(isRight ? ZERO : ONE) === 0) return
   }
-  connection.onReadable = more
-  connection.onWritable = more
+  connection.onReadable = pump
+  connection.onWritable = pump
 }

@@ -5,18 +5,18 @@ import type { TcpConnection } from '../../../stack/socket/tcp/connection.ts'
 import { allocb, freeb, freemsg } from '../../../stack/streams/mblk/alloc.ts'
 import { type Arena, HEADROOM_BYTES } from '../../../stack/streams/mblk/arena.ts'
 import type { Mblk } from '../../../stack/streams/mblk/mblk.ts'
-import type { ArmWays } from '../copies/arm-format.ts'
+import type { ArmIoModes } from '../copies/arm-format.ts'
 import type { CopiesWork } from '../copies/copies-result.ts'
 import type { LoadSeconds } from '../harness/loads.ts'
 import { PORT_SINK, PORT_SOURCE } from './services.ts'
-import { FILE_BYTES, HEADER_BYTES, isExpected, PIECE_BYTES, ZERO } from './work-data.ts'
+import { FILE_BYTES, HEADER_BYTES, isExpected, WORK_CHUNK_BYTES, ZERO } from './work-data.ts'
 
 const CHUNK_BYTES = 64 * 1024
 /** Pieces under way on all connections together; each has at least one. */
 const CHUNKS_AHEAD = 16
-const WRONG = 'other bytes arrived than were sent'
+const DATA_MISMATCH = 'other bytes arrived than were sent'
 
-export interface WorkOptions extends ArmWays, CopiesWork {
+export interface WorkOptions extends ArmIoModes, CopiesWork {
   readonly file: string
 }
 
@@ -49,12 +49,12 @@ export class WorkProgram {
     await this.run(warmupSeconds)
     const { stack, edge, kernel } = this.arena.copies
     const before = { user: stack.bytes + edge.bytes, kernel: kernel.bytes, cpu: process.cpuUsage() }
-    const begunAt = performance.now()
+    const startedAt = performance.now()
     await this.run(seconds)
     const { user, system } = process.cpuUsage(before.cpu)
     const perByte = (copied: number): number => Number((copied / this.bytes).toFixed(2))
     return {
-      gbitPerSecond: (this.bytes * 8e-6) / (performance.now() - begunAt),
+      gbitPerSecond: (this.bytes * 8e-6) / (performance.now() - startedAt),
       cpuNsPerByte: ((user + system) * 1e3) / this.bytes,
       copiedUser: perByte(stack.bytes + edge.bytes - before.user),
       copiedKernel: perByte(kernel.bytes - before.kernel),
@@ -76,15 +76,15 @@ export class WorkProgram {
     return new Promise((resolve, reject) => {
       this.settle = error => (error === null ? resolve() : reject(error))
       for (const flow of flows) {
-        flow.pieces += ahead
+        flow.chunks += ahead
         flow.pump()
       }
     })
   }
 
   chunkDone(flow: WorkFlow): void {
-    this.bytes += PIECE_BYTES
-    if (performance.now() < this.endAt) flow.pieces++
+    this.bytes += WORK_CHUNK_BYTES
+    if (performance.now() < this.endAt) flow.chunks++
     else if (--this.pending === 0) this.settle(null)
   }
 
@@ -96,11 +96,11 @@ export class WorkProgram {
 /** Moves data from the file or a source to a sink or the parser. Its own buffers are blocks of the arena. */
 class WorkFlow {
   /** Number of pieces begun. */
-  pieces = 0
+  chunks = 0
   private readonly program: WorkProgram
   private readonly source: TcpConnection | null
   private readonly sink: TcpConnection | null
-  private readonly answer = new Uint8Array(1)
+  private readonly reply = new Uint8Array(1)
   /** Data that was read and waits for room in the sink. */
   private held: Mblk | null = null
   /** Bytes read from the file, or parsed. */
@@ -124,24 +124,24 @@ class WorkFlow {
   }
 
   readonly pump = (): void => {
-    const { program, source, sink, answer } = this
+    const { program, source, sink, reply: answer } = this
     while (sink?.fill(answer, 0, 1) === 1) {
       if (answer[0] === 0) program.chunkDone(this)
-      else program.fail(WRONG)
+      else program.fail(DATA_MISMATCH)
     }
     for (let mp = this.held ?? this.read(); mp !== null; mp = this.read()) {
       if (sink === null) this.parse(mp)
       else this.held = this.write(sink, mp)
       if (this.held !== null) break
     }
-    while (source !== null && source.bytesWritten < this.pieces) if (source.write(ZERO) === 0) break
+    while (source !== null && source.bytesWritten < this.chunks) if (source.write(ZERO) === 0) break
   }
 
   private read(): Mblk | null {
     const { source } = this
     const { arena, options, fd } = this.program
     if (source !== null && options.read === 'messages') return source.getmsg()
-    if (source === null && this.offset === this.pieces * PIECE_BYTES) return null
+    if (source === null && this.offset === this.chunks * WORK_CHUNK_BYTES) return null
     const bp = arena.spares(CHUNK_BYTES) ? allocb(arena, CHUNK_BYTES, HEADROOM_BYTES) : null
     if (bp === null) {
       setTimeout(this.pump, 1)
@@ -177,16 +177,17 @@ class WorkFlow {
   /** Finds every record and checks its header. @param mp - consumed */
   private parse(mp: Mblk): void {
     const { program } = this
-    let done = Math.floor(this.offset / PIECE_BYTES)
+    let done = Math.floor(this.offset / WORK_CHUNK_BYTES)
     for (let bp: Mblk | null = mp; bp !== null; bp = bp.cont) {
       const { bytes, rptr, wptr } = bp
-      if (program.isChecking && !isExpected(bp.dblk.bytes, rptr, wptr, this.offset)) program.fail(WRONG)
+      if (program.isChecking && !isExpected(bp.dblk.bytes, rptr, wptr, this.offset))
+        program.fail(DATA_MISMATCH)
       const base = ((this.offset % FILE_BYTES) - rptr) | 0
       let at = rptr + this.skip
       while (at < wptr) {
         this.header = (this.header << 8) | bytes[at++]!
         if (++this.headerBytes < HEADER_BYTES) continue
-        if (((this.header ^ (base + at)) & 0xffff) !== 0) program.fail(WRONG)
+        if (((this.header ^ (base + at)) & 0xffff) !== 0) program.fail(DATA_MISMATCH)
         this.headerBytes = 0
         at += this.header >>> 16
       }
@@ -194,6 +195,6 @@ class WorkFlow {
       this.offset += wptr - rptr
     }
     freemsg(mp)
-    for (; done < Math.floor(this.offset / PIECE_BYTES); done++) program.chunkDone(this)
+    for (; done < Math.floor(this.offset / WORK_CHUNK_BYTES); done++) program.chunkDone(this)
   }
 }

@@ -2,7 +2,7 @@
 import { spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { processesInside } from '../../../lab/state/marks.ts'
-import { enterWords } from '../../../stack/host/enter.ts'
+import { enterArgv } from '../../../stack/host/enter.ts'
 import { compiledFile } from '../../../stack/host/package-path.ts'
 import { findProgram } from '../../../stack/host/privilege.ts'
 import { setSysctl } from '../../../stack/host/sysctl.ts'
@@ -28,19 +28,23 @@ shift 2; read -n1 <&$COPROC && "$@"; exit`
 const PASTA = `pasta -q -f -4 --config-net --runas 0 -m ${MTU} -t none -u none -T none -U none`
 
 /** Debian's pasta does not know its own version, so its package is asked. */
-function versionOf(program: string, debianPackage: string): string {
-  const printed = (command: string, ...args: string[]): string | undefined =>
+function detectVersion(program: string, debianPackage: string): string {
+  const printedVersion = (command: string, ...args: string[]): string | undefined =>
     /^.*?[ \t](\d\S*)/.exec(spawnSync(command, args, { encoding: 'utf8' }).stdout ?? '')?.[1]
-  return printed(program, '--version') ?? printed('dpkg-query', '-W', debianPackage) ?? 'of unknown version'
+  return (
+    printedVersion(program, '--version') ??
+    printedVersion('dpkg-query', '-W', debianPackage) ??
+    'of unknown version'
+  )
 }
 
 /** Putnext, and the peers that are installed. @param state - directory for the control socket */
-export function relaysIn({ namespace }: PeerSite, state: string): ExecRelay[] {
+export function findRelays({ namespace }: PeerSite, state: string): ExecRelay[] {
   const peer = (name: string, debianPackage: string, words: string[]): ExecRelay[] =>
     findProgram([name]) === null
       ? []
-      : [{ name, title: `${name} ${versionOf(name, debianPackage)}, MTU ${MTU}`, isRival: true, words }]
-  const inNewNetwork = enterWords(['network'])
+      : [{ name, title: `${name} ${detectVersion(name, debianPackage)}, MTU ${MTU}`, isRival: true, words }]
+  const inNewNetwork = enterArgv(['network'])
   const words = ['env', `PUTNEXT_STATE_DIR=${state}`, process.execPath, compiledFile('cli/main.js'), 'exec']
   return [
     { name: 'putnext', title: 'putnext exec, MTU 1500', isRival: false, words },
@@ -61,21 +65,21 @@ export function tuneRelayEnd(site: PeerSite): void {
 /** A relay whose command only waits, so that loads can run in its namespace. */
 export class RelayProcess extends BenchProcess {
   private readonly host: PeerSite
-  private readonly words: readonly string[]
+  private readonly argv: readonly string[]
   /** Namespace of the command, once it has started. */
   inside!: PeerSite
 
   constructor(host: PeerSite, words: readonly string[]) {
     super()
     this.host = host
-    this.words = words
+    this.argv = words
   }
 
   async start(): Promise<void> {
-    const [program, ...args] = [...this.words, '--', 'sh', '-c', 'stat -Lc %d:%i /proc/self/ns/net; exec cat']
-    const child = this.begun(spawnIn(this.host, program!, args, {}))
+    const [program, ...args] = [...this.argv, '--', 'sh', '-c', 'stat -Lc %d:%i /proc/self/ns/net; exec cat']
+    const child = this.adopt(spawnIn(this.host, program!, args, {}))
     // pasta's command has process ids of its own, so it is found by its namespace.
-    const [identity] = await this.orEnd(once(child.stdout!, 'data'))
+    const [identity] = await this.raceExit(once(child.stdout!, 'data'))
     const [first] = processesInside(new Set([String(identity).trim()]))
     this.inside = { shim: this.host.shim, namespace: `/proc/${first!.pid}/ns/net` }
     tuneRelayEnd(this.inside)

@@ -6,20 +6,20 @@ import { ControlClient } from '../../../node/control/client.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { findProgram } from '../../../stack/host/privilege.ts'
 import { copiesByPlace } from '../harness/copy-counts.ts'
-import { type Arm, type LoadTimes, limitMsOf, TIMEOUT_MS } from '../harness/harness.ts'
+import { type Arm, type LoadTimes, loadTimeoutMs, TIMEOUT_MS } from '../harness/harness.ts'
 import { buildPeers, outputIn, type PeerSite, runPeer } from '../harness/peers.ts'
 import { PeerProcess } from '../harness/processes.ts'
 import {
   chooseScenarios,
   type Demand,
-  type Measured,
+  type MeasuredScenario,
   reportScenarios,
   type ScenarioOptions,
   type SuiteReport,
 } from '../harness/scenario-run.ts'
 import { BenchSite } from '../harness/site.ts'
 import type { Limit } from '../harness/statistics.ts'
-import { type ExecRelay, RelayProcess, relaysIn, tuneRelayEnd } from './exec-relays.ts'
+import { type ExecRelay, findRelays, RelayProcess, tuneRelayEnd } from './exec-relays.ts'
 
 const TIMES = { rounds: 5, seconds: 1, warmupSeconds: 1 }
 const SERVER = '198.51.100.1'
@@ -33,10 +33,10 @@ const CURL = ['curl', '-q', '-fsS', '--noproxy', '*', `http://${SERVER}:${WEB_PO
 /** Bound on the gateway's copies since its start. TCP's send queue may gather a short read behind data that waits. */
 const COPIED_BYTES_MAX = 4_096
 const UNTIL_STOPPED = '--seconds=86400'
-const BRIEFLY = { seconds: 0.01, warmupSeconds: 0 }
+const BRIEF_LOAD = { seconds: 0.01, warmupSeconds: 0 }
 const DOWNLOADS = 100
 /** Longest wait for the first byte of all downloads. A relay shares the processors with a server for each. */
-const BEGIN_MS = 60_000
+const FIRST_BYTE_MS = 60_000
 /** Unread downloads have filled their buffers when they move fewer bytes than this in that time. */
 const FILLED = { bytes: 1e6, ms: 300 }
 /** Time by which a stalled load may overrun. */
@@ -53,8 +53,8 @@ export async function run(options: ScenarioOptions = {}): Promise<SuiteReport> {
   try {
     const host = makeHost(site)
     const hasCurl = findProgram(['curl']) !== null
-    const chosen = chooseScenarios('exec', scenarios(host, site.directory, hasCurl), options.only)
-    const needsCurl = chosen.some(({ name }) => name === 'start')
+    const selected = chooseScenarios('exec', scenarios(host, site.directory, hasCurl), options.only)
+    const needsCurl = selected.some(({ name }) => name === 'start')
     await buildPeers(options)
     for (const [name, port] of Object.entries(PORT)) {
       const mode = MODES[name] ?? [name]
@@ -62,7 +62,7 @@ export async function run(options: ScenarioOptions = {}): Promise<SuiteReport> {
     }
     if (needsCurl) servers.push(new PeerProcess(host, 'node', ['-e', WEB_SERVER]))
     await Promise.all(servers.map(server => server.start()))
-    const report = await reportScenarios('exec', chosen, 'the scheduler places all processes', 2, {
+    const report = await reportScenarios('exec', selected, 'the scheduler places all processes', 2, {
       ...TIMES,
       ...options,
     })
@@ -102,8 +102,8 @@ function scenarios(
   host: PeerSite,
   state: string,
   hasCurl: boolean,
-): (Measured & { name: (typeof NAMES)[number] })[] {
-  const relays = relaysIn(host, state)
+): (MeasuredScenario & { name: (typeof NAMES)[number] })[] {
+  const relays = findRelays(host, state)
   const arms = (load: RelayLoad): Arm[] =>
     relays.map(relay => {
       const part = new RelayProcess(host, [
@@ -121,9 +121,9 @@ function scenarios(
       title: 'one stream and four, from the program to a server on its host and back',
       keep: true,
       demands: [
-        ...['send', 'receive'].flatMap(way => [
-          demand(`${way} Gbit/s`, 'slirp4netns', { atLeast: 1.4 }),
-          demand(`four ${way} Gbit/s`, 'pasta'),
+        ...['send', 'receive'].flatMap(direction => [
+          demand(`${direction} Gbit/s`, 'slirp4netns', { atLeast: 1.4 }),
+          demand(`four ${direction} Gbit/s`, 'pasta'),
         ]),
         demand('receive Gbit/s', 'pasta'),
         { ...demand('bytes copied', null, { atMost: COPIED_BYTES_MAX }), isCount: true },
@@ -199,8 +199,8 @@ async function sendOneStream(inside: PeerSite, times: LoadTimes, relay: string):
 }
 
 const bulk: RelayLoad = async (inside, times, relay, state) => {
-  const rate = async (way: 'send' | 'receive', streams: number): Promise<number> => {
-    const args = [way, SERVER, way === 'send' ? PORT.sink : PORT.source, `--streams=${streams}`]
+  const rate = async (direction: 'send' | 'receive', streams: number): Promise<number> => {
+    const args = [direction, SERVER, direction === 'send' ? PORT.sink : PORT.source, `--streams=${streams}`]
     return (await runPeer(inside, 'tcp-load', args, times))['gbitPerSecond']!
   }
   const sent = await sendOneStream(inside, times, relay)
@@ -268,19 +268,20 @@ async function unread(host: PeerSite, inside: PeerSite, times: LoadTimes, relay:
     `--connections=${DOWNLOADS}`,
     UNTIL_STOPPED,
   ])
-  const alone = megabytes(await runPeer(inside, 'tcp-load', args, times))
+  const idleRate = megabytes(await runPeer(inside, 'tcp-load', args, times))
   const stop = (): Promise<unknown> => Promise.all([echo.stop(), downloads.stop()])
   times.signal?.addEventListener('abort', stop)
   try {
     await echo.start()
     await downloads.start()
-    const { echoes: begun } = await downloads.ask(BEGIN_MS)
-    if (begun !== DOWNLOADS) throw new StackError('ERR_HOST', `only ${begun} of ${DOWNLOADS} downloads began`)
+    const { echoes: started } = await downloads.requestReport(FIRST_BYTE_MS)
+    if (started !== DOWNLOADS)
+      throw new StackError('ERR_HOST', `only ${started} of ${DOWNLOADS} downloads began`)
     await untilFilled(host, times)
-    const beside = megabytes(await echo.ask(limitMsOf(times)))
+    const loadedRate = megabytes(await echo.requestReport(loadTimeoutMs(times)))
     // The other relays must also serve a new connection beside the downloads.
-    if (relay !== 'pasta') await runPeer(inside, 'tcp-load', args, { ...times, ...BRIEFLY })
-    return { 'alone MB/s': alone, 'beside MB/s': beside, slowdown: alone / beside }
+    if (relay !== 'pasta') await runPeer(inside, 'tcp-load', args, { ...times, ...BRIEF_LOAD })
+    return { 'alone MB/s': idleRate, 'beside MB/s': loadedRate, slowdown: idleRate / loadedRate }
   } finally {
     times.signal?.removeEventListener('abort', stop)
     await stop()
@@ -288,22 +289,22 @@ async function unread(host: PeerSite, inside: PeerSite, times: LoadTimes, relay:
 }
 
 async function runMs(host: PeerSite, [program, ...args]: string[], { signal }: LoadTimes): Promise<number> {
-  const began = performance.now()
+  const startedAt = performance.now()
   await outputIn(host, program!, args, TIMEOUT_MS, signal)
-  return performance.now() - began
+  return performance.now() - startedAt
 }
 
 /** Prints the time at which the echo server has answered, in ms. */
-const ASK = `exec 3<>/dev/tcp/${SERVER}/${PORT.echo} && echo >&3 && read <&3 && date +%s%3N`
+const ECHO_SCRIPT = `exec 3<>/dev/tcp/${SERVER}/${PORT.echo} && echo >&3 && read <&3 && date +%s%3N`
 
 function startArm(host: PeerSite, { words, ...relay }: ExecRelay, hasCurl: boolean): Arm {
   const run: Arm['run'] = async times => {
-    const [program, ...args] = [...words, '--', 'bash', '-c', ASK]
-    const began = Date.now()
-    const answered = Number(await outputIn(host, program!, args, TIMEOUT_MS, times.signal))
+    const [program, ...args] = [...words, '--', 'bash', '-c', ECHO_SCRIPT]
+    const startedAt = Date.now()
+    const repliedAt = Number(await outputIn(host, program!, args, TIMEOUT_MS, times.signal))
     return {
       'run ms': await runMs(host, [...words, '--', 'true'], times),
-      'first answer ms': answered - began,
+      'first answer ms': repliedAt - startedAt,
       ...(hasCurl && { 'curl ms': await runMs(host, [...words, '--', ...CURL], times) }),
     }
   }

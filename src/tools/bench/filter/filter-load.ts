@@ -70,7 +70,7 @@ export class FilterLoad {
   private readonly family: 4 | 6
   private readonly protocol: number
   private readonly known: UniqueMblk[] = []
-  private readonly answers: UniqueMblk[] = []
+  private readonly replies: UniqueMblk[] = []
   private readonly fresh: UniqueMblk
   private client = CONNECTIONS
   /** New connections may have replaced the known ones, which happens to those of UDP. */
@@ -84,18 +84,18 @@ export class FilterLoad {
     const block = (): UniqueMblk => allocb(runtime.arena, IPV6_HEADER_SIZE + TCP_HEADER_SIZE)!
     this.fresh = this.write(block(), 0, SYN)
     for (let client = 0; client < CONNECTIONS; client++) {
-      const [mp, answer] = [block(), block()]
-      this.judge(this.write(mp, client, SYN), PATH_INPUT)
-      this.judge(this.write(answer, client, SYN | ACK), PATH_OUTPUT)
-      this.judge(this.write(mp, client, ACK), PATH_INPUT)
+      const [mp, reply] = [block(), block()]
+      this.evaluate(this.write(mp, client, SYN), PATH_INPUT)
+      this.evaluate(this.write(reply, client, SYN | ACK), PATH_OUTPUT)
+      this.evaluate(this.write(mp, client, ACK), PATH_INPUT)
       this.known.push(mp)
-      this.answers.push(answer)
+      this.replies.push(reply)
     }
   }
 
   sendKnown(count: number): void {
     if (this.isFlooded && this.protocol === IPPROTO_UDP) this.reconnect()
-    for (let i = 0; i < count; i++) this.judge(this.known[i & (CONNECTIONS - 1)]!, PATH_INPUT)
+    for (let i = 0; i < count; i++) this.evaluate(this.known[i & (CONNECTIONS - 1)]!, PATH_INPUT)
   }
 
   /** Sends first packets from new addresses and ports. Once the table is full, each replaces an earlier one. */
@@ -109,24 +109,24 @@ export class FilterLoad {
       const scattered = Math.imul(this.client, 0x2c1b3c6d)
       putI32(bytes, address, 0x0b000000 + (scattered >>> 6))
       putU16(bytes, fresh.wptr - TCP_HEADER_SIZE, 0x8000 | (scattered & 0x7fff))
-      this.judge(fresh, PATH_INPUT)
+      this.evaluate(fresh, PATH_INPUT)
     }
   }
 
   close(): void {
     this.filter.close()
-    for (const mp of [this.fresh, ...this.known, ...this.answers]) freemsg(mp)
+    for (const mp of [this.fresh, ...this.known, ...this.replies]) freemsg(mp)
   }
 
   private reconnect(): void {
     this.isFlooded = false
     for (let client = 0; client < CONNECTIONS; client++) {
-      this.judge(this.known[client]!, PATH_INPUT)
-      this.judge(this.answers[client]!, PATH_OUTPUT)
+      this.evaluate(this.known[client]!, PATH_INPUT)
+      this.evaluate(this.replies[client]!, PATH_OUTPUT)
     }
   }
 
-  private judge(mp: UniqueMblk, path: number): void {
+  private evaluate(mp: UniqueMblk, path: number): void {
     const isIn = path === PATH_INPUT
     const verdict = this.filter.judge(
       mp,

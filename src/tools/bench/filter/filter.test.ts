@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest'
 import { runOf } from '../report/run.ts'
 import { reportIn } from '../report/saved.ts'
-import { runText } from '../report/tables.ts'
+import { formatRun } from '../report/tables.ts'
 import { run } from './filter.ts'
 
 it('bench filter prices known and new connections, in a report that is read back', async () => {
@@ -11,5 +11,5 @@ it('bench filter prices known and new connections, in a report that is read back
     [5, 220].flatMap(atMost => new Array(5).fill({ atMost })),
   )
   for (const { measured } of report.requirements) expect(measured).toBeGreaterThan(0)
-  expect(runText(runOf(report))).toContain('known connections, 1000 rules')
+  expect(formatRun(runOf(report))).toContain('known connections, 1000 rules')
 })

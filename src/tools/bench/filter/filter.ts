@@ -2,10 +2,10 @@
 import { Lockstep } from '../../../stack/checks/lockstep.ts'
 import { Arena } from '../../../stack/streams/mblk/arena.ts'
 import type { Arm } from '../harness/harness.ts'
-import { priced } from '../harness/priced.ts'
+import { microbenchArm } from '../harness/microbench.ts'
 import { measure } from '../harness/rounds.ts'
 import {
-  type Measured,
+  type MeasuredScenario,
   reportScenarios,
   type ScenarioOptions,
   type SuiteReport,
@@ -32,7 +32,7 @@ function lookupArm(): Arm {
   const lookUp = (count: number): void => {
     for (let i = 0; i < count; i++) key = table.get(key)!
   }
-  return { ...priced('map', lookUp), title: 'a lookup in a Map of 256 numbers' }
+  return { ...microbenchArm('map', lookUp), title: 'a lookup in a Map of 256 numbers' }
 }
 
 /** @throws the signal's abort reason */
@@ -44,11 +44,19 @@ export async function run(options: ScenarioOptions = {}): Promise<SuiteReport> {
     title,
     load: new FilterLoad(runtime, benchRules(isStateful), family, transport),
   }))
-  const scenario = (name: string, what: string, send: 'sendKnown' | 'sendNew', atMost: number): Measured => ({
+  const scenario = (
+    name: string,
+    what: string,
+    send: 'sendKnown' | 'sendNew',
+    atMost: number,
+  ): MeasuredScenario => ({
     name,
     title: `${what}, ${BENCH_RULES} rules`,
     arms: [
-      ...loads.map(({ name, title, load }) => ({ ...priced(name, count => load[send](count)), title })),
+      ...loads.map(({ name, title, load }) => ({
+        ...microbenchArm(name, count => load[send](count)),
+        title,
+      })),
       lookupArm(),
     ],
     demands: loads.map(({ name: arm }) => ({

@@ -5,7 +5,7 @@ import type { BenchGap } from './gaps.ts'
 import type { Arm, ArmSetup, LoadTimes, ScenarioTiming } from './harness.ts'
 
 /** Longest warm-up of processes that were kept from an earlier round, as a part of the load. V8 has compiled by then. */
-const KEPT_WARMUP_SHARE = 0.3
+const REUSED_WARMUP_SHARE = 0.3
 
 /** One arm in one round. */
 export interface ArmTurn {
@@ -17,10 +17,10 @@ export interface ArmTurn {
 export class ArmRunner {
   private readonly options: LoadTimes
   private readonly onFailure: ((gap: BenchGap) => void) | undefined
-  private readonly found = new Map<string, BenchFigure & { readonly rounds: number[] }>()
+  private readonly results = new Map<string, BenchFigure & { readonly rounds: number[] }>()
   private readonly running = new Set<ArmSetup>()
   private readonly failedNames = new Set<string>()
-  private readonly failedRivals = new Set<Arm>()
+  private readonly failedBaselines = new Set<Arm>()
 
   /** @param onFailure - called for each rival that fails */
   constructor(options: LoadTimes, onFailure?: (gap: BenchGap) => void) {
@@ -29,11 +29,11 @@ export class ArmRunner {
   }
 
   get figures(): BenchFigure[] {
-    return [...this.found.values()].filter(({ arm }) => !this.failedNames.has(arm))
+    return [...this.results.values()].filter(({ arm }) => !this.failedNames.has(arm))
   }
 
-  hasFailed(rival: Arm): boolean {
-    return this.failedRivals.has(rival)
+  hasFailed(baseline: Arm): boolean {
+    return this.failedBaselines.has(baseline)
   }
 
   async start(arm: ArmSetup): Promise<void> {
@@ -46,9 +46,9 @@ export class ArmRunner {
   async step(turns: readonly ArmTurn[]): Promise<void> {
     // All processes are up before a load begins: a start takes a whole processor.
     for (const turn of turns)
-      if (!this.running.has(turn.arm)) await this.excuseRival(turn, () => this.start(turn.arm))
+      if (!this.running.has(turn.arm)) await this.tolerateBaselineFailure(turn, () => this.start(turn.arm))
     const load = (turn: ArmTurn): Promise<void> => this.attempt(turn.arm, () => this.load(turn))
-    await Promise.all(turns.map(turn => this.excuseRival(turn, () => load(turn))))
+    await Promise.all(turns.map(turn => this.tolerateBaselineFailure(turn, () => load(turn))))
   }
 
   /** Stops all processes, so that pending waits on them fail. `endAll` awaits their exit. */
@@ -76,9 +76,9 @@ export class ArmRunner {
   }
 
   private async load({ scenario, arm, round }: ArmTurn): Promise<void> {
-    const { options, found } = this
+    const { options, results: found } = this
     const { name, seconds = options.seconds, keep = false } = scenario
-    const longest = keep && round > 0 ? KEPT_WARMUP_SHARE * Math.min(1, seconds) : Infinity
+    const longest = keep && round > 0 ? REUSED_WARMUP_SHARE * Math.min(1, seconds) : Infinity
     const warmupSeconds = Math.min(options.warmupSeconds, longest)
     const { isTrial, signal } = options
     const given = await arm.run({ seconds, warmupSeconds, isTrial, signal }, round)
@@ -92,12 +92,15 @@ export class ArmRunner {
   }
 
   /** A rival that fails keeps the figures of its earlier rounds, and has no further turn in its scenario. */
-  private async excuseRival({ scenario, arm, round }: ArmTurn, work: () => Promise<void>): Promise<void> {
+  private async tolerateBaselineFailure(
+    { scenario, arm, round }: ArmTurn,
+    work: () => Promise<void>,
+  ): Promise<void> {
     try {
       if (!this.hasFailed(arm)) await work()
     } catch (error) {
       if (!arm.isRival || !(error instanceof StackError) || error.code !== 'ERR_HOST') throw error
-      this.failedRivals.add(arm)
+      this.failedBaselines.add(arm)
       const reason = `failed in round ${round + 1}: ${error.message.replace(/\s+/g, ' ')}`
       this.onFailure?.({ scenario: scenario.name, arm: arm.name, kind: 'failed', reason })
       await this.end(arm)

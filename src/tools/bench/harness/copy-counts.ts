@@ -25,11 +25,11 @@ export function copiesByPlace(metrics: string): CopiesByPlace {
       throw new StackError('ERR_PROTOCOL', `the node reports nothing about ${name} at ${place}`)
     return value
   }
-  const of = (place: CopyPlace): CopyTotal => ({
+  const totalAt = (place: CopyPlace): CopyTotal => ({
     calls: read('putnext_copies_total', place),
     bytes: read('putnext_copied_bytes_total', place),
   })
-  return { stack: of('stack'), edge: of('edge'), kernel: of('kernel') }
+  return { stack: totalAt('stack'), edge: totalAt('edge'), kernel: totalAt('kernel') }
 }
 
 /** Copies made while a number of datagrams were echoed. */
@@ -45,14 +45,14 @@ export function copiesPerDatagram(
   after: CopiesByPlace,
   datagrams: number,
 ): CopiesPerDatagram {
-  const per = (place: CopyPlace): CopyTotal => ({
+  const averageAt = (place: CopyPlace): CopyTotal => ({
     calls: (after[place].calls - before[place].calls) / Math.max(1, datagrams),
     bytes: (after[place].bytes - before[place].bytes) / Math.max(1, datagrams),
   })
   const calls = (place: CopyPlace): number => after[place].calls - before[place].calls
   return {
     datagrams,
-    perDatagram: { stack: per('stack'), edge: per('edge'), kernel: per('kernel') },
+    perDatagram: { stack: averageAt('stack'), edge: averageAt('edge'), kernel: averageAt('kernel') },
     userSpaceCalls: calls('stack') + calls('edge'),
   }
 }

@@ -18,13 +18,13 @@ export interface Demand {
 }
 
 /** @returns a requirement if the demand has a limit, and a ratio if it compares two arms */
-export function judgeDemand(
+export function evaluateDemand(
   scenario: string,
   { figure, arm, against, theirFigure, limit, isCount }: Demand,
   figures: readonly BenchFigure[],
 ): { requirement?: BenchRequirement; ratio?: Ratio } {
-  const rounds = (of: string, what = figure): readonly number[] =>
-    roundsOf(figures, scenario, of, what) ?? [Number.NaN]
+  const rounds = (of: string, figureName = figure): readonly number[] =>
+    roundsOf(figures, scenario, of, figureName) ?? [Number.NaN]
   const name = `${scenario}: ${arm}, ${figure}`
   const own = rounds(arm)
   const ratio = against === undefined ? undefined : compareCommon(own, rounds(against, theirFigure))
@@ -49,7 +49,7 @@ export function undecidedArms(
   figures: readonly BenchFigure[],
 ): string[] {
   return demands.flatMap(demand => {
-    const { verdict, measured } = judgeDemand(scenario, demand, figures).requirement ?? {}
+    const { verdict, measured } = evaluateDemand(scenario, demand, figures).requirement ?? {}
     return verdict === 'unclear' && !Number.isNaN(measured) ? [demand.arm, demand.against ?? demand.arm] : []
   })
 }

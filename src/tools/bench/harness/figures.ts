@@ -60,7 +60,7 @@ export const FIGURES = {
 } as const satisfies Readonly<Record<string, FigureInfo>>
 
 /** Infers from a figure's name whether more or less is better. */
-function betterOf(name: string): Better {
+function inferBetter(name: string): Better {
   if (/^(their|heap|lost|SYNs sent)|^busy/.test(name)) return null
   return /[a-z]\/s\b|index|^held|^honest|^% of (its twin|later)/i.test(name) ? 'more' : 'less'
 }
@@ -69,7 +69,7 @@ export const figureInfo = (figure: string): FigureInfo =>
   (FIGURES as Readonly<Record<string, FigureInfo>>)[figure] ?? {
     title: figure,
     unit: '',
-    better: betterOf(figure),
+    better: inferBetter(figure),
   }
 
 /** The figure's title with its unit. */

@@ -19,7 +19,7 @@ export const gapOf = (
 ): BenchGap | undefined =>
   gaps.find(one => one.scenario === scenario && one.arm === arm && (one.figure ?? figure) === figure)
 
-export const gapText = ({ scenario, arm, figure, reason }: BenchGap): string =>
+export const formatGap = ({ scenario, arm, figure, reason }: BenchGap): string =>
   `${scenario}, ${arm}${figure === undefined ? '' : `, ${figureName(figure)}`}: ${reason}`
 
 export const starvedGaps = (figures: readonly BenchFigure[]): BenchGap[] =>

@@ -12,13 +12,13 @@ export interface LoadTimes extends LoadSeconds {
 }
 
 /** The times without the signal, for another process. */
-export const timesOf = ({ signal: _, ...times }: LoadTimes): LoadSeconds => times
+export const withoutSignal = ({ signal: _, ...times }: LoadTimes): LoadSeconds => times
 
 /** Time that a process may take beyond the duration of its load, in ms. */
 export const TIMEOUT_MS = 15_000
 
 /** Longest wait for the result of a load, in ms. */
-export function limitMsOf({ seconds, warmupSeconds }: LoadSeconds): number {
+export function loadTimeoutMs({ seconds, warmupSeconds }: LoadSeconds): number {
   return Math.ceil((seconds + warmupSeconds) * 1_000) + TIMEOUT_MS
 }
 
@@ -50,14 +50,14 @@ export interface Arm {
 export type ArmSetup = Omit<Arm, 'run'>
 
 /** Returns the arm with a warm-up load after each start. Real nodes run for weeks, and V8 compiles in the first seconds. */
-export const warmed = (arm: Arm, warmupSeconds = 3): Arm => ({
+export const withWarmup = (arm: Arm, warmupSeconds = 3): Arm => ({
   ...arm,
   begin: async ({ isTrial }) => {
     if (!isTrial) await arm.run({ seconds: 0.1, warmupSeconds, signal: undefined }, 0)
   },
 })
 
-export const asRival = (arm: Arm): Arm => ({ ...arm, isRival: true })
+export const asBaseline = (arm: Arm): Arm => ({ ...arm, isRival: true })
 
 /** How a scenario's rounds differ from the usual ones. */
 export interface ScenarioTiming {

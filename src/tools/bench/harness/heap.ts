@@ -45,7 +45,7 @@ export class HeapWatch {
     // Collect twice: handles freed by the first collection close one event loop turn later.
     for (let i = 0; i < 2; i++) {
       this.gc()
-      await this.observed()
+      await this.awaitObserver()
     }
     return this.state()
   }
@@ -54,7 +54,7 @@ export class HeapWatch {
   async now(): Promise<HeapState> {
     // Sample before waiting, so that the wait's allocations are not counted.
     const { usedBytes } = this.state()
-    await this.observed()
+    await this.awaitObserver()
     return { usedBytes, collections: this.collections }
   }
 
@@ -67,7 +67,7 @@ export class HeapWatch {
   }
 
   /** Waits for the observer, which is notified of a garbage collection one event loop turn late. */
-  private observed(): Promise<void> {
+  private awaitObserver(): Promise<void> {
     return delay(20)
   }
 }

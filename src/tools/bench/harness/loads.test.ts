@@ -1,5 +1,5 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
-import { flight, localTurns, turns, unlessStarved } from './loads.ts'
+import { measureLocalCall, measureThroughput, turns, unlessStarved } from './loads.ts'
 
 const soon = (): Promise<void> => new Promise(resolve => setImmediate(resolve))
 
@@ -11,14 +11,14 @@ describe('bench/loads', () => {
     const slow = async (): Promise<void> => {
       nowMs += 30
     }
-    const reported = await flight(slow, 1, { seconds: 0.02, warmupSeconds: 0 })
+    const reported = await measureThroughput(slow, 1, { seconds: 0.02, warmupSeconds: 0 })
     expect(reported.perSecond).toBeCloseTo(1_000 / 30)
   })
 
   it('one call at a time: at least one is timed, however short the time is', async () => {
     const none = { seconds: 0, warmupSeconds: 0 }
     expect((await turns(soon, none)).p50Us).toBeGreaterThan(0)
-    expect(localTurns(none).p99Us).toBeGreaterThan(0)
+    expect(measureLocalCall(none).p99Us).toBeGreaterThan(0)
   })
 
   it.each([
@@ -45,7 +45,7 @@ describe('bench/loads', () => {
     const clock = vi.spyOn(performance, 'now').mockImplementation(() => nowMs)
     onTestFinished(() => clock.mockRestore())
     const call = async (): Promise<number> => (nowMs += ms)
-    expect((await flight(call, 1, { seconds: 1, warmupSeconds: 0 })).perSecond).toBe(rate)
+    expect((await measureThroughput(call, 1, { seconds: 1, warmupSeconds: 0 })).perSecond).toBe(rate)
   })
 
   it('tells the bytes of results', async () => {
@@ -55,7 +55,10 @@ describe('bench/loads', () => {
       await soon()
       return 1_000
     }
-    const { perSecond, gbitPerSecond } = await flight(call, 4, { seconds: 0.02, warmupSeconds: 0.005 })
+    const { perSecond, gbitPerSecond } = await measureThroughput(call, 4, {
+      seconds: 0.02,
+      warmupSeconds: 0.005,
+    })
     expect(calls).toBeGreaterThan(0)
     expect(gbitPerSecond).toBeCloseTo(perSecond * 8e-6)
   })

@@ -9,12 +9,12 @@ export interface LoadSeconds {
   readonly isTrial?: boolean | undefined
 }
 
-export interface TurnsResult {
+export interface LatencyResult {
   readonly p50Us: number
   readonly p99Us: number
 }
 
-export interface FlightResult {
+export interface ThroughputResult {
   readonly perSecond: number
   /** Throughput of results in Gbit/s; 0 if the calls report no bytes. */
   readonly gbitPerSecond: number
@@ -95,7 +95,7 @@ export class RoundTrips {
 }
 
 /** Times calls made one at a time. @throws any error from a call */
-export async function turns(call: OneCall, times: LoadSeconds): Promise<TurnsResult> {
+export async function turns(call: OneCall, times: LoadSeconds): Promise<LatencyResult> {
   const trips = new RoundTrips(times)
   do await call()
   while (trips.next())
@@ -103,7 +103,11 @@ export async function turns(call: OneCall, times: LoadSeconds): Promise<TurnsRes
 }
 
 /** Runs `inFlight` callers, each calling again as soon as it gets a reply. @throws any error from a call */
-export async function flight(call: OneCall, inFlight: number, times: LoadSeconds): Promise<FlightResult> {
+export async function measureThroughput(
+  call: OneCall,
+  inFlight: number,
+  times: LoadSeconds,
+): Promise<ThroughputResult> {
   const first = performance.now()
   const begin = first + times.warmupSeconds * 1_000
   const end = begin + times.seconds * 1_000
@@ -132,7 +136,7 @@ export async function flight(call: OneCall, inFlight: number, times: LoadSeconds
 }
 
 /** Times a plain function call, in batches long enough for the clock. The JIT must not optimize the call away. */
-export function localTurns({ seconds }: LoadSeconds): TurnsResult {
+export function measureLocalCall({ seconds }: LoadSeconds): LatencyResult {
   const BATCH = 10_000
   const serve = [(value: number) => value + 1, (value: number) => value - 1]
   const samples: number[] = []

@@ -3,8 +3,8 @@ import { readFileSync } from 'node:fs'
 import { expect, it } from 'vitest'
 import { distFile } from '../../../stack/host/package-path.ts'
 import { findProgram } from '../../../stack/host/privilege.ts'
-import { titled } from '../../../stack/host/testing/requirements.ts'
-import { describeMachine, stolenTimeWarnings, warningsOf } from './machine.ts'
+import { titleWithSkipReason } from '../../../stack/host/testing/requirements.ts'
+import { describeMachine, machineWarnings, stolenTimeWarnings } from './machine.ts'
 import { parseProcessors } from './placement.ts'
 
 it('warns of stolen time by its share of the time in which the processors had work', () => {
@@ -16,7 +16,7 @@ it('warns of stolen time by its share of the time in which the processors had wo
 
 const noTaskset = findProgram(['taskset']) === null ? 'no taskset' : ''
 it.skipIf(noTaskset !== '')(
-  titled('reports one CPU for a benchmark that is confined to one', noTaskset),
+  titleWithSkipReason('reports one CPU for a benchmark that is confined to one', noTaskset),
   () => {
     const [cpu] = parseProcessors(readFileSync('/proc/self/status', 'utf8'))
     const program = `import('${distFile('bench/documents.js')}').then(bench => console.log(bench.describeMachine(1).processors))`
@@ -27,5 +27,5 @@ it.skipIf(noTaskset !== '')(
 
 it('warns of a CPU quota', () => {
   const machine = { ...describeMachine(1), busy: false, cpuQuota: 1.5 }
-  expect(warningsOf(machine, 10, [])).toContainEqual(expect.stringContaining('a quota of 1.5 CPUs'))
+  expect(machineWarnings(machine, 10, [])).toContainEqual(expect.stringContaining('a quota of 1.5 CPUs'))
 })

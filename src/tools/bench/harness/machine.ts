@@ -2,16 +2,16 @@
 import { readFileSync } from 'node:fs'
 import { cpus, release } from 'node:os'
 import { VERSION } from '../../../node/base/version.ts'
-import { cpuQuota, grantedCpus, grantedMemoryBytes } from '../../../stack/host/process/granted.ts'
+import { availableCpus, cpuQuota, memoryLimitBytes } from '../../../stack/host/process/resource-limits.ts'
 import type { BenchFigure } from './figures.ts'
-import { gapText, starvedGaps } from './gaps.ts'
+import { formatGap, starvedGaps } from './gaps.ts'
 import { parseProcessors } from './placement.ts'
 import { ROUNDS_MIN, tooFewRounds } from './statistics.ts'
 
 /** Share of the processors' time that other processes may take on a machine that counts as quiet. */
 const QUIET_SHARE = 0.15
 /** Time for which the processors are watched before a measurement, in ms. The kernel counts in steps of 10 ms. */
-const WATCHED_MS = 250
+const SAMPLE_MS = 250
 /** Share of the wanted processor time that a hypervisor may withhold before the report warns. */
 const STOLEN_MAX = 0.05
 
@@ -47,7 +47,7 @@ function allowedProcessors(): readonly number[] {
 }
 
 /** Processor time that other processes have used so far on the allowed CPUs, in ms, up to a constant. */
-function othersMs(allowed: readonly number[]): number {
+function otherCpuMs(allowed: readonly number[]): number {
   const { user, system } = process.cpuUsage()
   const all = cpus()
     .filter((_, at) => allowed.includes(at))
@@ -59,18 +59,18 @@ function othersMs(allowed: readonly number[]): number {
  * Blocks while it watches the processors. The load average would not do: it still shows a measurement that ended a
  * minute ago.
  */
-export function describeMachine(watchedMs = WATCHED_MS): MachineInfo {
+export function describeMachine(watchedMs = SAMPLE_MS): MachineInfo {
   const all = cpus()
   const [allowed, quota] = [allowedProcessors(), cpuQuota()]
   const nodeOptions = process.env['NODE_OPTIONS']
-  const [before, begun] = [othersMs(allowed), performance.now()]
+  const [before, start] = [otherCpuMs(allowed), performance.now()]
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, watchedMs)
-  const load = Math.max(0, othersMs(allowed) - before) / (performance.now() - begun)
+  const load = Math.max(0, otherCpuMs(allowed) - before) / (performance.now() - start)
   return {
     processor: (all[0]?.model ?? 'unknown').trim(),
-    processors: grantedCpus(),
+    processors: availableCpus(),
     ...(quota < allowed.length && { cpuQuota: quota }),
-    memoryBytes: grantedMemoryBytes(),
+    memoryBytes: memoryLimitBytes(),
     kernel: release(),
     architecture: process.arch,
     node: process.versions.node,
@@ -83,7 +83,7 @@ export function describeMachine(watchedMs = WATCHED_MS): MachineInfo {
 }
 
 /** Lists reasons why the figures may be unreliable. */
-export function warningsOf(
+export function machineWarnings(
   { busy, load, nodeOptions, cpuQuota }: MachineInfo,
   rounds: number,
   figures: readonly BenchFigure[],
@@ -103,7 +103,7 @@ export function warningsOf(
       : [
           `NODE_OPTIONS (${nodeOptions}) applied to the benchmark's own process, but not to those that it started`,
         ]),
-    ...starvedGaps(figures).map(gapText),
+    ...starvedGaps(figures).map(formatGap),
   ]
 }
 
@@ -122,9 +122,9 @@ export function readProcessorTimes(): string {
  * @param before - result of {@link readProcessorTimes}, as is `after`
  */
 export function stolenTimeWarnings(before: string, after: string): string[] {
-  const ticksOf = (text: string): number[] => text.split(/\s+/, 9).slice(1).map(Number)
-  const start = ticksOf(before)
-  const [user = 0, nice = 0, system = 0, , , irq = 0, softIrq = 0, stolen = 0] = ticksOf(after).map(
+  const parseTicks = (text: string): number[] => text.split(/\s+/, 9).slice(1).map(Number)
+  const start = parseTicks(before)
+  const [user = 0, nice = 0, system = 0, , , irq = 0, softIrq = 0, stolen = 0] = parseTicks(after).map(
     (ticks, i) => ticks - start[i]!,
   )
   const share = stolen / (user + nice + system + irq + softIrq + stolen)

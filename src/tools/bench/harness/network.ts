@@ -4,7 +4,7 @@ import { StackError } from '../../../stack/base/errors.ts'
 import { setSysctl } from '../../../stack/host/sysctl.ts'
 import type { StackOptions } from '../end/stack.ts'
 import { atEnd, type PeerSite } from './peers.ts'
-import { placementOf } from './placement.ts'
+import { getPlacement } from './placement.ts'
 import type { BenchSite } from './site.ts'
 
 /** Configures the kernel as documented for the C peers: no pacing, and windows too large to limit throughput. */
@@ -18,8 +18,8 @@ export function tuneKernel({ shim, namespace }: PeerSite, congestion: 'reno' | '
  * use cache-cold memory. Kernels before 6.3 lack this setting.
  * @see Documentation/networking/scaling.rst, Receive Packet Steering
  */
-export function receiveAtEnd({ shim, namespace, end }: PeerSite): void {
-  const processor = end === undefined ? undefined : placementOf()?.[end]
+export function steerPackets({ shim, namespace, end }: PeerSite): void {
+  const processor = end === undefined ? undefined : getPlacement()?.[end]
   if (processor === undefined) return
   const mask = (1 << processor) >>> 0
   const words = `${mask.toString(16)}${',00000000'.repeat(processor >> 5)}`

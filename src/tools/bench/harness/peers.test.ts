@@ -6,7 +6,12 @@ import { type AddressInfo, createServer, type Socket } from 'node:net'
 import { pipeline } from 'node:stream'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import type { Shim } from '../../../stack/host/shim.ts'
-import { shim as loaded, missing, skipFor, titled } from '../../../stack/host/testing/requirements.ts'
+import {
+  shim as loaded,
+  missing,
+  skipFor,
+  titleWithSkipReason,
+} from '../../../stack/host/testing/requirements.ts'
 import { buildPeers, outputIn, parsePing, runPeer } from './peers.ts'
 import { PeerProcess } from './processes.ts'
 
@@ -40,7 +45,7 @@ interface Given {
   readonly signal?: AbortSignal
 }
 
-describe.skipIf(reason !== '')(titled('bench/peers: udp-load', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('bench/peers: udp-load', reason), () => {
   const PORT = 17_007
   const place = { shim: loaded as Shim, namespace: '/proc/self/ns/net' }
   const servers = ['127.0.0.1', ...(missing('::1') === '' ? ['::1'] : [])].map(

@@ -9,7 +9,7 @@ import { insideNamespace } from '../../../stack/host/namespace.ts'
 import { PACKAGE_ROOT } from '../../../stack/host/package-path.ts'
 import { findProgram } from '../../../stack/host/privilege.ts'
 import type { Shim } from '../../../stack/host/shim.ts'
-import { type LoadTimes, limitMsOf } from './harness.ts'
+import { type LoadTimes, loadTimeoutMs } from './harness.ts'
 import { unlessStarved } from './loads.ts'
 import { type End, onProcessor } from './placement.ts'
 import type { OnProgress } from './progress.ts'
@@ -87,7 +87,7 @@ export function spawnIn(
   return peerSite === null ? begin() : insideNamespace(peerSite.shim, peerSite.namespace, begin)
 }
 
-interface Ended {
+interface ProcessResult {
   readonly code: number | null
   /** How the program ended, in words that follow its name. */
   readonly ending: string
@@ -95,7 +95,7 @@ interface Ended {
   readonly stderr: string
 }
 
-export const endingOf = (code: number | null, signal: NodeJS.Signals | null): string =>
+export const describeExit = (code: number | null, signal: NodeJS.Signals | null): string =>
   signal === null ? `ended with exit code ${code}` : `was killed by ${signal}`
 
 /** Runs a program to completion. Kills it on timeout or when `signal` is aborted. */
@@ -105,7 +105,7 @@ async function runIn(
   args: readonly string[],
   timeoutMs: number,
   signal: AbortSignal | undefined,
-): Promise<Ended> {
+): Promise<ProcessResult> {
   signal?.throwIfAborted()
   const child = spawnIn(peerSite, command, args, { stdio: ['ignore', 'pipe', 'pipe'] })
   const kill = (): void => void child.kill('SIGKILL')
@@ -122,8 +122,8 @@ async function runIn(
       once(child, 'close') as Promise<[number | null, NodeJS.Signals | null]>,
     ])
     signal?.throwIfAborted()
-    const ending = isLate ? `timed out after ${timeoutMs / 1_000} s` : endingOf(code, killedBy)
-    return { code, ending, stdout, stderr }
+    const exitText = isLate ? `timed out after ${timeoutMs / 1_000} s` : describeExit(code, killedBy)
+    return { code, ending: exitText, stdout, stderr }
   } finally {
     clearTimeout(timer)
     signal?.removeEventListener('abort', kill)
@@ -178,7 +178,7 @@ export async function runPeer(
     peerSite,
     peerPath(name),
     all,
-    limitMsOf(times),
+    loadTimeoutMs(times),
     signal,
   )
   const last = stdout.trim().split('\n').at(-1) ?? ''

@@ -1,6 +1,6 @@
 import { availableParallelism } from 'node:os'
 import { describe, expect, it } from 'vitest'
-import { onProcessor, parseProcessors, placementOf } from './placement.ts'
+import { getPlacement, onProcessor, parseProcessors } from './placement.ts'
 
 describe('bench/placement', () => {
   it.each([
@@ -14,7 +14,7 @@ describe('bench/placement', () => {
 
   it('gives each end a processor of its own, and leaves a command alone that has none', () => {
     expect(onProcessor(undefined, 'a', ['b'])).toEqual(['a', ['b']])
-    const chosen = placementOf()
+    const chosen = getPlacement()
     if (chosen === null) return expect(onProcessor('far', 'a', ['b'])).toEqual(['a', ['b']])
     expect(chosen.near).not.toBe(chosen.far)
     expect(availableParallelism()).toBeGreaterThan(1)

@@ -17,7 +17,7 @@ interface Placement {
 let placement: Placement | null | undefined
 
 /** @returns null if there is only one processor or no taskset(1), which leaves placement to the scheduler */
-export function placementOf(): Placement | null {
+export function getPlacement(): Placement | null {
   if (placement === undefined) placement = choose(readFileSync('/proc/self/status', 'utf8'))
   return placement
 }
@@ -44,20 +44,20 @@ export function onProcessor(
   command: string,
   args: readonly string[],
 ): [command: string, args: readonly string[]] {
-  const chosen = end === undefined ? null : placementOf()
-  return chosen === null ? [command, args] : ['taskset', ['-c', String(chosen[end!]), command, ...args]]
+  const cpus = end === undefined ? null : getPlacement()
+  return cpus === null ? [command, args] : ['taskset', ['-c', String(cpus[end!]), command, ...args]]
 }
 
 /** Pins a running process and all its threads to the processor of `end`. */
-export function moveTo(end: End, pid: number): void {
-  const chosen = placementOf()
-  if (chosen !== null) execFileSync('taskset', ['-a', '-p', '-c', String(chosen[end]), String(pid)])
+export function pinProcess(end: End, pid: number): void {
+  const cpus = getPlacement()
+  if (cpus !== null) execFileSync('taskset', ['-a', '-p', '-c', String(cpus[end]), String(pid)])
 }
 
 /** Describes the processor placement for the report. */
 export function describePlacement(): string {
-  const chosen = placementOf()
-  return chosen === null
+  const cpus = getPlacement()
+  return cpus === null
     ? 'the ends ran where the scheduler put them'
-    : `near or left ends ran on processor ${chosen.near}, far or right ends on processor ${chosen.far}`
+    : `near or left ends ran on processor ${cpus.near}, far or right ends on processor ${cpus.far}`
 }

@@ -10,15 +10,15 @@ import { ControlClient } from '../../../node/control/client.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { insideNamespace } from '../../../stack/host/namespace.ts'
 import { compiledFile } from '../../../stack/host/package-path.ts'
-import type { EndOptions, EndQuestion } from '../end/end-types.ts'
+import type { EndOptions, EndRequest } from '../end/end-types.ts'
 import { type CopiesByPlace, copiesByPlace } from './copy-counts.ts'
 import type { ArmProcess } from './harness.ts'
 import type { HeapState } from './heap.ts'
-import { endingOf, type PeerProgram, type PeerSite, peerPath, spawnIn } from './peers.ts'
-import { type End, moveTo } from './placement.ts'
+import { describeExit, type PeerProgram, type PeerSite, peerPath, spawnIn } from './peers.ts'
+import { type End, pinProcess } from './placement.ts'
 
 /** V8 shrinks a process that has been idle for some seconds, as an arm is while the others have their turn. */
-const STAYS_WARM = '--no-memory-reducer'
+const NO_MEMORY_REDUCER = '--no-memory-reducer'
 
 const START_TIMEOUT_MS = 15_000
 const END_TIMEOUT_MS = 5_000
@@ -35,7 +35,7 @@ export abstract class BenchProcess implements ArmProcess {
 
   abstract start(): Promise<void>
 
-  protected begun(child: ChildProcess): ChildProcess {
+  protected adopt(child: ChildProcess): ChildProcess {
     this.child = child
     this.stderrText = ''
     child.stderr?.setEncoding('utf8').on('data', chunk => {
@@ -45,14 +45,14 @@ export abstract class BenchProcess implements ArmProcess {
   }
 
   /** Awaits `wanted`. @throws StackError `ERR_HOST` with the process's output if it exits or times out first */
-  protected async orEnd<T>(wanted: Promise<T>, timeoutMs = START_TIMEOUT_MS): Promise<T> {
+  protected async raceExit<T>(wanted: Promise<T>, timeoutMs = START_TIMEOUT_MS): Promise<T> {
     const controller = new AbortController()
     const { signal } = controller
     const fail = (text: string): never => {
       const output = this.stderrText.trim() || 'it said nothing'
       throw new StackError('ERR_HOST', `a process of the measurement ${text}: ${output}`)
     }
-    const ended = once(this.child!, 'exit', { signal }).then(([code, by]) => fail(endingOf(code, by)))
+    const ended = once(this.child!, 'exit', { signal }).then(([code, by]) => fail(describeExit(code, by)))
     const late = once(AbortSignal.timeout(timeoutMs), 'abort', { signal }).then(() => fail('does not answer'))
     const all = [wanted, ended, late]
     try {
@@ -82,26 +82,26 @@ export async function endChild(child: ChildProcess, signal: NodeJS.Signals = 'SI
 }
 
 /** A process that answers requests over its message channel. */
-abstract class AskedProcess<Question extends object | string> extends BenchProcess {
+abstract class IpcProcess<Question extends object | string> extends BenchProcess {
   /** @throws StackError `ERR_HOST` with the process's output */
-  async ask<T>(question: Question, timeoutMs = START_TIMEOUT_MS): Promise<T> {
+  async ask<T>(request: Question, timeoutMs = START_TIMEOUT_MS): Promise<T> {
     if (this.child === null) throw new StackError('ERR_HOST', 'a process of the measurement was stopped')
-    const reported = this.answer(timeoutMs)
-    this.child.send(question)
+    const reported = this.nextReply(timeoutMs)
+    this.child.send(request)
     return (await reported) as T
   }
 
-  protected async answer(timeoutMs = START_TIMEOUT_MS): Promise<unknown> {
-    const [answer] = (await this.orEnd(once(this.child!, 'message'), timeoutMs)) as [
+  protected async nextReply(timeoutMs = START_TIMEOUT_MS): Promise<unknown> {
+    const [reply] = (await this.raceExit(once(this.child!, 'message'), timeoutMs)) as [
       { readonly value?: unknown; readonly error?: string },
     ]
-    if (answer.error === undefined) return answer.value
-    throw new StackError('ERR_HOST', `an end of the measurement: ${answer.error}`)
+    if (reply.error === undefined) return reply.value
+    throw new StackError('ERR_HOST', `an end of the measurement: ${reply.error}`)
   }
 }
 
 /** Runs a program of `dist/`, with its options as the only argument. */
-export class MeasuringProcess<Question extends object> extends AskedProcess<Question> {
+export class MeasuringProcess<Question extends object> extends IpcProcess<Question> {
   private readonly peerSite: PeerSite | null
   private readonly program: string
   private readonly options: object
@@ -129,20 +129,20 @@ export class MeasuringProcess<Question extends object> extends AskedProcess<Ques
     const { peerSite, program, options } = this
     const begin = (): ChildProcess =>
       fork(compiledFile(program), [JSON.stringify(options)], {
-        execArgv: [...process.execArgv, STAYS_WARM, ...this.flags],
+        execArgv: [...process.execArgv, NO_MEMORY_REDUCER, ...this.flags],
         env: this.environment(process.env),
         stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
       })
-    const child = this.begun(
+    const child = this.adopt(
       peerSite === null ? begin() : insideNamespace(peerSite.shim, peerSite.namespace, begin),
     )
-    await this.answer(this.startTimeoutMs)
-    if (peerSite?.end !== undefined) moveTo(peerSite.end, child.pid!)
+    await this.nextReply(this.startTimeoutMs)
+    if (peerSite?.end !== undefined) pinProcess(peerSite.end, child.pid!)
   }
 }
 
 /** Runs `src/entry/bench-end.ts`: a Putnext stack, or Node on kernel sockets. */
-export class EndProcess extends MeasuringProcess<EndQuestion> {
+export class EndProcess extends MeasuringProcess<EndRequest> {
   constructor(peerSite: PeerSite | null, options: EndOptions) {
     super(peerSite, 'bench/end.js', options)
   }
@@ -169,13 +169,13 @@ export class LoggingProcess extends BenchProcess {
     const [program = '', ...args] = this.command
     const { file, text } = this.ready
     rmSync(file, { force: true })
-    this.begun(spawnIn(this.peerSite, program, args, { stdio: ['ignore', 'ignore', 'pipe'] }))
+    this.adopt(spawnIn(this.peerSite, program, args, { stdio: ['ignore', 'ignore', 'pipe'] }))
     let isWaiting = true
     const isReady = async (): Promise<void> => {
       while (isWaiting && !(existsSync(file) && readFileSync(file, 'utf8').includes(text)))
         await setTimeoutOf(50)
     }
-    await this.orEnd(isReady()).finally(() => {
+    await this.raceExit(isReady()).finally(() => {
       isWaiting = false
     })
   }
@@ -205,7 +205,7 @@ interface NodeProcessOptions {
 }
 
 /** A real `putnext node run` with its control port, and a preloaded probe that reports heap usage. */
-export class NodeProcess extends AskedProcess<'now' | 'collected'> {
+export class NodeProcess extends IpcProcess<'now' | 'collected'> {
   private readonly options: NodeProcessOptions
   readonly control: ControlClient
 
@@ -223,16 +223,17 @@ export class NodeProcess extends AskedProcess<'now' | 'collected'> {
     const probe = pathToFileURL(compiledFile('bench/node-probe.js')).href
     const args = ['--import', probe, program, 'node', 'run', file, '--quiet', `--ready-fd=${READY_FD}`]
     const stdio = ['ignore', 'ignore', 'pipe', 'ipc', 'pipe'] as const
-    const begin = (): ChildProcess => spawn(process.execPath, [STAYS_WARM, ...args], { stdio: [...stdio] })
-    const child = this.begun(
+    const begin = (): ChildProcess =>
+      spawn(process.execPath, [NO_MEMORY_REDUCER, ...args], { stdio: [...stdio] })
+    const child = this.adopt(
       peerSite === undefined ? begin() : insideNamespace(peerSite.shim, peerSite.namespace, begin),
     )
-    await this.orEnd(once(child.stdio[READY_FD] as NodeJS.ReadableStream, 'data'))
-    if (end !== undefined) moveTo(end, child.pid!)
+    await this.raceExit(once(child.stdio[READY_FD] as NodeJS.ReadableStream, 'data'))
+    if (end !== undefined) pinProcess(end, child.pid!)
   }
 
-  heap(question: 'now' | 'collected'): Promise<HeapState> {
-    return this.ask(question)
+  heap(request: 'now' | 'collected'): Promise<HeapState> {
+    return this.ask(request)
   }
 
   /** Reads the totals from the control port. The reply itself leaves garbage on the node's heap. */
@@ -273,7 +274,7 @@ export class PeerProcess extends BenchProcess {
   }
 
   async start(): Promise<void> {
-    const child = this.begun(
+    const child = this.adopt(
       spawnIn(this.peerSite, this.command, this.args, { stdio: ['ignore', 'pipe', 'pipe'] }),
     )
     this.reported = ''
@@ -284,7 +285,7 @@ export class PeerProcess extends BenchProcess {
         if (this.reported.includes('\n')) resolve()
       })
     })
-    await this.orEnd(line)
+    await this.raceExit(line)
     if (this.reported.startsWith('{') && !this.reported.includes('"ready":true'))
       throw new StackError('ERR_HOST', `${this.command}: ${this.reported.trim()}`)
     this.ready()
@@ -294,13 +295,13 @@ export class PeerProcess extends BenchProcess {
    * Sends SIGUSR1 to a peer that then works and reports.
    * @returns its next line of JSON @throws StackError `ERR_HOST` if it fails or times out
    */
-  async ask<T = Record<string, number>>(timeoutMs?: number): Promise<T> {
+  async requestReport<T = Record<string, number>>(timeoutMs?: number): Promise<T> {
     const { child, command } = this
     if (child === null) throw new StackError('ERR_HOST', 'a process of the measurement was stopped')
     // A peer writes each line at once.
     const line = once(child.stdout!, 'data')
     child.kill('SIGUSR1')
-    const reported = JSON.parse((await this.orEnd(line, timeoutMs))[0])
+    const reported = JSON.parse((await this.raceExit(line, timeoutMs))[0])
     if (reported.error === undefined) return reported
     throw new StackError('ERR_HOST', `${command}: ${reported.error}`)
   }

@@ -18,7 +18,7 @@ export class BenchProgress {
   private readonly deadline: number
   /** Sums over the finished steps of each kind. */
   private readonly finished = new Map<string, { plannedMs: number; tookMs: number }>()
-  private stepBegunAt: number
+  private stepStartedAt: number
   private done = 0
 
   /** @param totalMs - the run's time */
@@ -31,13 +31,13 @@ export class BenchProgress {
     this.steps = steps
     this.onProgress = onProgress
     this.now = now
-    this.stepBegunAt = now()
-    this.deadline = this.stepBegunAt + totalMs
+    this.stepStartedAt = now()
+    this.deadline = this.stepStartedAt + totalMs
   }
 
   /** Reports the next step and the estimated time left. */
   say(text: string): void {
-    let endAt = this.stepBegunAt
+    let endAt = this.stepStartedAt
     for (const { kind, ms, isOptional } of this.steps.slice(this.done)) {
       const { plannedMs = 1, tookMs = 1 } = this.finished.get(kind) ?? {}
       if (!isOptional || endAt <= this.deadline) endAt += (ms * tookMs) / plannedMs
@@ -53,8 +53,8 @@ export class BenchProgress {
   step(): void {
     const { kind, ms } = this.steps[this.done++]!
     const { plannedMs = 0, tookMs = 0 } = this.finished.get(kind) ?? {}
-    this.finished.set(kind, { plannedMs: plannedMs + ms, tookMs: tookMs + this.now() - this.stepBegunAt })
-    this.stepBegunAt = this.now()
+    this.finished.set(kind, { plannedMs: plannedMs + ms, tookMs: tookMs + this.now() - this.stepStartedAt })
+    this.stepStartedAt = this.now()
   }
 
   /** Passes over the next step if it is optional and the time is over. */

@@ -1,6 +1,6 @@
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { StackError } from '../../../stack/base/errors.ts'
-import { type Arm, type ScenarioTiming, warmed } from './harness.ts'
+import { type Arm, type ScenarioTiming, withWarmup } from './harness.ts'
 import { measure } from './rounds.ts'
 
 const TWO_ROUNDS = {
@@ -54,7 +54,7 @@ it.each([
     run: ({ warmupSeconds }) => note(warmupSeconds > 0 ? 'warm-up' : 'load').then(() => ({})),
     verify: () => note('verify'),
   }
-  await measure([{ name: 's', keep, arms: [warmed(arm)] }], TWO_ROUNDS)
+  await measure([{ name: 's', keep, arms: [withWarmup(arm)] }], TWO_ROUNDS)
   expect(events.join(' ')).toBe(expected)
 })
 
@@ -87,7 +87,7 @@ it.each([
     signal: undefined,
     onProgress: undefined,
   }
-  await measure([{ name: 's', arms: [warmed({ name: 'a', title: '', parts: [], run })] }], times)
+  await measure([{ name: 's', arms: [withWarmup({ name: 'a', title: '', parts: [], run })] }], times)
   expect(loads.slice(0, 2)).toEqual(expected)
 })
 

@@ -66,9 +66,9 @@ const LATE_MS_MIN = 60_000
 /** Leaves no process running. @throws any error from an arm, or the signal's abort reason */
 export async function measure(scenarios: ScenarioGroup, options: MeasureOptions): Promise<BenchFigure[]> {
   const { signal, shared, onProgress } = options
-  const alone = scenarios.filter(({ mostlyWaits }) => !mostlyWaits).map(scenario => [scenario])
-  const groups = shared ? [scenarios] : [...alone, scenarios.filter(({ mostlyWaits }) => mostlyWaits)]
-  const plans = groups.map(group => planOf(group, options))
+  const soloGroups = scenarios.filter(({ mostlyWaits }) => !mostlyWaits).map(scenario => [scenario])
+  const groups = shared ? [scenarios] : [...soloGroups, scenarios.filter(({ mostlyWaits }) => mostlyWaits)]
+  const plans = groups.map(group => planSteps(group, options))
   const lateMs = Math.max(LATE_MS_MIN, LATE_FACTOR * plans.flat().reduce((sum, { ms }) => sum + ms, 0))
   let furtherMs = 0
   const progress = new BenchProgress(plans.flat(), lateMs, onProgress, () => performance.now() - furtherMs)
@@ -104,8 +104,8 @@ export async function measure(scenarios: ScenarioGroup, options: MeasureOptions)
  */
 async function decide(group: ScenarioGroup, runner: ArmRunner, options: MeasureOptions): Promise<number> {
   const { rounds, decideSeconds = 0, onProgress } = options
-  const began = performance.now()
-  const leftMs = (): number => began + decideSeconds * 1_000 - performance.now()
+  const startedAt = performance.now()
+  const leftMs = (): number => startedAt + decideSeconds * 1_000 - performance.now()
   let open = group
   for (let round = rounds; round < ROUNDS_MAX && leftMs() > 0; round++) {
     if (Number.isInteger(Math.log2(round / rounds)))
@@ -116,34 +116,34 @@ async function decide(group: ScenarioGroup, runner: ArmRunner, options: MeasureO
         const names = undecidedArms(scenario.name, demands, runner.figures)
         return { ...scenario, arms: scenario.arms.filter(({ name }) => names.includes(name)) }
       })
-    for (const { text, run } of stepsOf(open, round, options)) {
+    for (const { text, run } of roundSteps(open, round, options)) {
       onProgress?.(`${text} (undecided: up to ${timeText(Math.max(0, leftMs()))} more)`)
       await run(runner)
     }
   }
-  return performance.now() - began
+  return performance.now() - startedAt
 }
 
-function planOf(group: ScenarioGroup, options: MeasureOptions): RoundStep[] {
+function planSteps(group: ScenarioGroup, options: MeasureOptions): RoundStep[] {
   const steps: RoundStep[] = (options.shared ?? []).map(arm => ({
     kind: 'start',
     ms: arm.startSeconds * 1_000,
     text: `starting and verifying ${arm.title}`,
     run: runner => runner.start(arm),
   }))
-  for (let round = 0; round < options.rounds; round++) steps.push(...stepsOf(group, round, options))
+  for (let round = 0; round < options.rounds; round++) steps.push(...roundSteps(group, round, options))
   return steps
 }
 
-const roundText = (round: number, { rounds }: MeasureOptions): string =>
+const formatRound = (round: number, { rounds }: MeasureOptions): string =>
   round < rounds ? `round ${round + 1} of ${rounds}` : `round ${round + 1}`
 
-function stepsOf(group: ScenarioGroup, round: number, options: MeasureOptions): RoundStep[] {
+function roundSteps(group: ScenarioGroup, round: number, options: MeasureOptions): RoundStep[] {
   if (options.shared) return group.flatMap((scenario, i) => sharedSteps(scenario, i, round, options))
   const step = (name: string, title: string, turns: readonly ArmTurn[]): RoundStep => ({
     kind: 'load',
     ms: options.stepSeconds * 1_000 || 1,
-    text: `${name}, ${roundText(round, options)}: ${title}`,
+    text: `${name}, ${formatRound(round, options)}: ${title}`,
     run: runner => runner.step(turns),
   })
   const all = group.flatMap(scenario => rotated(scenario.arms, round).map(arm => ({ scenario, arm, round })))
@@ -172,6 +172,6 @@ function sharedSteps(
       await runner.step([{ scenario, arm, round: turn }])
   }
   const ms = arms.length * (stepSeconds - options.seconds + seconds) * 1_000
-  const text = `${roundText(round, options)}: ${title}`
+  const text = `${formatRound(round, options)}: ${title}`
   return [{ kind: title, ms, isOptional: share < 1 && turn > 0, text, run }]
 }

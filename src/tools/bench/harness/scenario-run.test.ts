@@ -3,8 +3,8 @@ import { StackError } from '../../../stack/base/errors.ts'
 import { tableMarkup } from '../report/page.ts'
 import { runOf } from '../report/run.ts'
 import { reportIn } from '../report/saved.ts'
-import { markdownTable, runText, scenarioTable, textTable } from '../report/tables.ts'
-import { type Arm, asRival } from './harness.ts'
+import { formatRun, markdownTable, scenarioTable, textTable } from '../report/tables.ts'
+import { type Arm, asBaseline } from './harness.ts'
 import { type Demand, reportScenarios } from './scenario-run.ts'
 
 const RATE = 'calls/s'
@@ -38,7 +38,7 @@ it('shows why a rival has no result, in the saved report and in each kind of tab
     armOf('starving', () => 0),
   ]
   const report = await measured(
-    [armOf('ours', () => 2, { copies: 0 }), ...rivals.map(asRival)],
+    [armOf('ours', () => 2, { copies: 0 }), ...rivals.map(asBaseline)],
     ['broken', 'late', 'starving', 'absent'].map(versus),
   )
   const run = runOf(reportIn(JSON.parse(JSON.stringify(report)), 'report'))
@@ -63,7 +63,7 @@ it('shows why a rival has no result, in the saved report and in each kind of tab
 
 it('excuses neither a failure of our own arm nor a wrong result', async () => {
   await expect(measured([armOf('ours', () => fail())])).rejects.toThrow('device')
-  await expect(measured([asRival(armOf('rival', () => fail('ERR_PROTOCOL')))])).rejects.toThrow('device')
+  await expect(measured([asBaseline(armOf('rival', () => fail('ERR_PROTOCOL')))])).rejects.toThrow('device')
 })
 
 it.each([
@@ -94,14 +94,14 @@ it('says of each ratio whether it is faster or slower, and prints no empty table
   const ours = armOf('ours', () => 2, { 'curl ms': 2, 'memory MB': 2, 'p50 µs': 1, failed: 0 })
   const theirs = armOf('theirs', () => 1, { 'curl ms': 1, 'memory MB': 1, 'p50 µs': 1 })
   const demands = figures.map(figure => ({ figure, arm: 'ours', against: 'theirs' }))
-  const text = runText(runOf(await measured([ours, theirs], demands)))
+  const text = formatRun(runOf(await measured([ours, theirs], demands)))
   const verdicts = text
     .split('\n')
     .slice(-4)
     .map(row => row.split(/ {2,}/).at(-1))
   expect(verdicts).toEqual(['faster', 'slower', 'higher', 'cannot tell'])
   expect(text).toContain('failed connections')
-  expect(runText(runOf(await measured([ours, theirs], [versus('theirs')])))).toMatch(
+  expect(formatRun(runOf(await measured([ours, theirs], [versus('theirs')])))).toMatch(
     /faster\n\nLimits\n.*\n.*held$/,
   )
 })

@@ -1,15 +1,15 @@
 /** Runs a benchmark that consists of scenarios, and makes its report. */
 import { StackError } from '../../../stack/base/errors.ts'
-import { type Demand, judgeDemand } from './demands.ts'
+import { type Demand, evaluateDemand } from './demands.ts'
 import type { BenchFigure } from './figures.ts'
-import { absentGaps, type BenchGap, gapText, starvedGaps } from './gaps.ts'
+import { absentGaps, type BenchGap, formatGap, starvedGaps } from './gaps.ts'
 import type { Arm, ScenarioTiming } from './harness.ts'
 import {
   describeMachine,
   type MachineInfo,
+  machineWarnings,
   readProcessorTimes,
   stolenTimeWarnings,
-  warningsOf,
 } from './machine.ts'
 import { describePlacement } from './placement.ts'
 import type { BenchRequirement } from './requirements.ts'
@@ -99,12 +99,12 @@ export function chooseScenarios<Scenario extends Pick<BenchScenario, 'name' | 'a
  */
 export async function runScenarios(
   kind: string,
-  chosen: readonly BenchScenario[],
+  selected: readonly BenchScenario[],
   loads: number,
   given: ScenarioOptions & Required<Pick<ScenarioOptions, 'rounds' | 'seconds' | 'warmupSeconds'>>,
 ): Promise<SuiteReport> {
   using site = new BenchSite()
-  const scenarios = chosen.map(scenario => ({ ...scenario, arms: scenario.arms(site) }))
+  const scenarios = selected.map(scenario => ({ ...scenario, arms: scenario.arms(site) }))
   const stepSeconds = 3 + loads * (given.seconds + given.warmupSeconds)
   return await reportScenarios(kind, scenarios, describePlacement(), stepSeconds, given)
 }
@@ -112,7 +112,7 @@ export async function runScenarios(
 /** @param placement - description of where the ends run @param stepSeconds - estimated seconds per arm and round */
 export async function reportScenarios(
   kind: string,
-  scenarios: readonly Measured[],
+  scenarios: readonly MeasuredScenario[],
   placement: string,
   stepSeconds: number,
   given: ScenarioOptions & Required<Pick<ScenarioOptions, 'rounds' | 'seconds' | 'warmupSeconds'>>,
@@ -124,7 +124,7 @@ export async function reportScenarios(
   const failures: BenchGap[] = []
   const figures = await measure(scenarios, { ...times, onFailure: gap => failures.push(gap) })
   const absent = scenarios.flatMap(({ name, demands, arms }) => absentGaps(name, demands, arms))
-  const reports = scenarios.map(scenario => reportOf(scenario, figures))
+  const reports = scenarios.map(scenario => buildReport(scenario, figures))
   return {
     kind,
     machine,
@@ -135,25 +135,27 @@ export async function reportScenarios(
     requirements: reports.flatMap(({ requirements }) => requirements),
     gaps: [...failures, ...starvedGaps(figures), ...absent],
     warnings: [
-      ...warningsOf(machine, rounds, figures),
+      ...machineWarnings(machine, rounds, figures),
       ...stolenTimeWarnings(before, readProcessorTimes()),
-      ...failures.map(gapText),
+      ...failures.map(formatGap),
       ...absent.map(({ scenario, arm }) => `${scenario}: not compared with ${arm}, which is not installed`),
     ],
   }
 }
 
-export type Measured = Omit<BenchScenario, 'arms'> & { readonly arms: readonly Arm[] }
+export type MeasuredScenario = Omit<BenchScenario, 'arms'> & { readonly arms: readonly Arm[] }
 
-function reportOf(
-  { name, title, seconds, demands, arms }: Measured,
+function buildReport(
+  { name, title, seconds, demands, arms }: MeasuredScenario,
   all: readonly BenchFigure[],
 ): { report: ScenarioReport; requirements: readonly BenchRequirement[] } {
   const figures = all.filter(({ scenario }) => scenario === name)
   // Skip a demand if it compares with an arm that this machine cannot run.
-  const isThere = ({ against }: Demand): boolean =>
+  const hasBaseline = ({ against }: Demand): boolean =>
     against === undefined || arms.some(arm => arm.name === against)
-  const met = demands.filter(isThere).map(demand => ({ ...demand, ...judgeDemand(name, demand, figures) }))
+  const met = demands
+    .filter(hasBaseline)
+    .map(demand => ({ ...demand, ...evaluateDemand(name, demand, figures) }))
   return {
     report: {
       name,

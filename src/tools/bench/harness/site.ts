@@ -60,7 +60,7 @@ export function requirePrivileges(): Shim {
 }
 
 /** Whether `name` contains the id of a process that no longer exists. */
-function isLeftOver(name: string, pattern: RegExp): boolean {
+function isStale(name: string, pattern: RegExp): boolean {
   const pid = pattern.exec(name)?.[1]
   return pid !== undefined && !existsSync(`/proc/${pid}`)
 }
@@ -69,12 +69,12 @@ function isLeftOver(name: string, pattern: RegExp): boolean {
  * Removes leftovers of measurements whose process has exited. @returns the removed namespace names and directory paths
  */
 export function pruneSites(shim: Shim): string[] {
-  const namespaces = isInside() ? [] : listNamespaces().filter(name => isLeftOver(name, NAMESPACE))
+  const namespaces = isInside() ? [] : listNamespaces().filter(name => isStale(name, NAMESPACE))
   for (const name of namespaces) deleteNamespace(shim, name)
-  const directories = [tmpdir(), MEMORY_DIRECTORY].flatMap(place =>
-    readdirSync(place)
-      .filter(name => isLeftOver(name, DIRECTORY))
-      .map(name => join(place, name))
+  const directories = [tmpdir(), MEMORY_DIRECTORY].flatMap(parent =>
+    readdirSync(parent)
+      .filter(name => isStale(name, DIRECTORY))
+      .map(name => join(parent, name))
       .filter(path => statSync(path, { throwIfNoEntry: false })?.uid === process.geteuid?.()),
   )
   for (const path of directories) rmSync(path, { recursive: true, force: true })

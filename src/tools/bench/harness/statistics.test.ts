@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { judgeDemand, undecidedArms } from './demands.ts'
+import { evaluateDemand, undecidedArms } from './demands.ts'
 import {
   compare,
   compareCommon,
@@ -90,14 +90,14 @@ describe('bench/statistics', () => {
       { scenario: 's', arm: 'b', figure: 'theirs', rounds: [1, 2, 3, 4, 5] },
     ]
     const demand = { arm: 'a', figure: 'ours', against: 'b', theirFigure: 'theirs', limit: { atLeast: 4 } }
-    expect(judgeDemand('s', demand, figures).requirement).toMatchObject({ measured: 1, verdict: 'missed' })
+    expect(evaluateDemand('s', demand, figures).requirement).toMatchObject({ measured: 1, verdict: 'missed' })
     expect(undecidedArms('s', [demand], figures)).toEqual([])
     expect(undecidedArms('s', [{ ...demand, limit: { atLeast: 2 } }], figures)).toEqual(['a', 'b'])
   })
 
   it('one failure in many rounds misses a limit of 0', () => {
     const failed = { scenario: 's', arm: 'a', figure: 'failed', rounds: [1, ...Array(30).fill(0)] }
-    const { requirement } = judgeDemand('s', { ...failed, limit: { atMost: 0 } }, [failed])
+    const { requirement } = evaluateDemand('s', { ...failed, limit: { atMost: 0 } }, [failed])
     expect(requirement).toMatchObject({ verdict: 'missed', measured: 1 })
   })
 

@@ -59,11 +59,11 @@ export function intervalOf(samples: readonly number[], risk?: number): Confidenc
   const sorted = sortedPresent(samples)
   const { length } = sorted
   if (length < ROUNDS_MIN || 2 ** (1 - length) > (risk ?? 1)) return null
-  let logChance = -length * Math.LN2
-  let tail = Math.exp(logChance)
+  let logProbability = -length * Math.LN2
+  let tail = Math.exp(logProbability)
   for (let outside = 0; ; outside++) {
-    logChance += Math.log((length - outside) / (outside + 1))
-    tail += Math.exp(logChance)
+    logProbability += Math.log((length - outside) / (outside + 1))
+    tail += Math.exp(logProbability)
     if (tail > (risk ?? 0.05) / 2) return [sorted[outside]!, sorted[length - 1 - outside]!]
   }
 }
@@ -81,13 +81,13 @@ export interface Ratio {
   readonly samples: readonly number[]
 }
 
-/** @param over - numerators, one for each value of `under` and in the same order */
-export function compare(over: readonly number[], under: readonly number[]): Ratio {
-  assert(over.length === under.length && over.length > 0, 'ratios need the same rounds')
-  const samples = over.map((value, round) => (value ?? Number.NaN) / under[round]!)
+/** @param numerators - numerators, one for each value of `denominators` and in the same order */
+export function compare(numerators: readonly number[], denominators: readonly number[]): Ratio {
+  assert(numerators.length === denominators.length && numerators.length > 0, 'ratios need the same rounds')
+  const samples = numerators.map((value, round) => (value ?? Number.NaN) / denominators[round]!)
   const { min, max } = summarizeSamples(samples)
   return {
-    ratioOfMedians: median(over) / median(under),
+    ratioOfMedians: median(numerators) / median(denominators),
     medianOfRatios: median(samples),
     min,
     max,
@@ -96,10 +96,10 @@ export function compare(over: readonly number[], under: readonly number[]): Rati
   }
 }
 
-/** Like `compare`, but ignores trailing rounds that only one candidate has. @param over - non-empty, as is `under` */
-export function compareCommon(over: readonly number[], under: readonly number[]): Ratio {
-  const rounds = Math.min(over.length, under.length)
-  return compare(over.slice(0, rounds), under.slice(0, rounds))
+/** Like `compare`, but ignores trailing rounds that only one candidate has. @param numerators - non-empty, as is `denominators` */
+export function compareCommon(numerators: readonly number[], denominators: readonly number[]): Ratio {
+  const rounds = Math.min(numerators.length, denominators.length)
+  return compare(numerators.slice(0, rounds), denominators.slice(0, rounds))
 }
 
 /** Whether the rounds meet a limit. `unclear`: too few rounds, or they contradict each other. */

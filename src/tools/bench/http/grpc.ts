@@ -11,18 +11,18 @@ import type { Calls } from '../harness/loads.ts'
 /** Size of a large result. */
 export const BLOB_BYTES = 1024 * 1024
 
-const same = (bytes: Buffer): Buffer => bytes
+const identity = (bytes: Buffer): Buffer => bytes
 const method = (name: string) => ({
   path: `/bench.Bench/${name}`,
   requestStream: false,
   responseStream: false,
-  requestSerialize: same,
-  requestDeserialize: same,
-  responseSerialize: same,
-  responseDeserialize: same,
+  requestSerialize: identity,
+  requestDeserialize: identity,
+  responseSerialize: identity,
+  responseDeserialize: identity,
 })
 const METHODS = { Nothing: method('Nothing'), Blob: method('Blob') }
-const NOTHING = Buffer.alloc(0)
+const EMPTY = Buffer.alloc(0)
 
 /** Imports the package by a name that a user's bundler cannot follow: the bundle would fail where it is missing. */
 export const importGrpc = (name = '@grpc/grpc-js'): Promise<typeof import('@grpc/grpc-js')> => import(name)
@@ -42,8 +42,8 @@ export async function makeGrpcServer(): Promise<Server> {
   const server = new Server()
   type Answer = (error: null, value: Buffer) => void
   server.addService(METHODS, {
-    Nothing: (_call: unknown, answer: Answer) => answer(null, NOTHING),
-    Blob: (_call: unknown, answer: Answer) => answer(null, blob),
+    Nothing: (_call: unknown, callback: Answer) => callback(null, EMPTY),
+    Blob: (_call: unknown, callback: Answer) => callback(null, blob),
   })
   return server
 }
@@ -59,19 +59,19 @@ export async function serveGrpc(address: string, port: number): Promise<void> {
   })
 }
 
-/** @param what - null calls or blobs */
-export async function callGrpc(address: string, port: number, what: 'null' | 'blob'): Promise<Calls> {
+/** @param kind - null calls or blobs */
+export async function callGrpc(address: string, port: number, kind: 'null' | 'blob'): Promise<Calls> {
   const { credentials, makeGenericClientConstructor } = await importGrpc()
   const Client = makeGenericClientConstructor(METHODS, 'Bench')
   const client = new Client(`${address}:${port}`, credentials.createInsecure())
-  const name = what === 'null' ? 'Nothing' : 'Blob'
+  const name = kind === 'null' ? 'Nothing' : 'Blob'
   type Unary = (argument: Buffer, done: (error: Error | null, value?: Buffer) => void) => void
   const unary = (client[name] as unknown as Unary).bind(client)
   const call = (): Promise<number | undefined> =>
     new Promise((resolve, reject) => {
-      unary(NOTHING, (error, value) => {
+      unary(EMPTY, (error, value) => {
         if (error !== null) reject(new StackError('ERR_HOST', `grpc: ${error.message}`, { cause: error }))
-        else if (what === 'null') resolve(undefined)
+        else if (kind === 'null') resolve(undefined)
         else if (value!.length === BLOB_BYTES) resolve(BLOB_BYTES)
         else reject(wrongLength(value!.length, BLOB_BYTES))
       })

@@ -3,8 +3,8 @@
  * sockets. The client uses kernel sockets. Needs root and a TUN device.
  */
 import { createRequire } from 'node:module'
-import { type Arm, type LoadTimes, limitMsOf, timesOf } from '../harness/harness.ts'
-import type { FlightResult } from '../harness/loads.ts'
+import { type Arm, type LoadTimes, loadTimeoutMs, withoutSignal } from '../harness/harness.ts'
+import type { ThroughputResult } from '../harness/loads.ts'
 import { ensurePair, pairStack, RIGHT_KERNEL, RIGHT_STACK } from '../harness/network.ts'
 import { atEnd } from '../harness/peers.ts'
 import { EndProcess } from '../harness/processes.ts'
@@ -20,9 +20,9 @@ import { type CallKind, PORT_CALLS } from './calls.ts'
 import { requireWrk, runWrk } from './wrk.ts'
 
 /** Requests in flight in the concurrent load. HTTP/1.1 uses a connection for each; the others share one. */
-const MANY = 50
-const ONE_RATE = 'calls/s, one at a time'
-const MANY_RATE = `calls/s, ${MANY} in flight`
+const CONCURRENCY = 50
+const SERIAL_RATE = 'calls/s, one at a time'
+const CONCURRENT_RATE = `calls/s, ${CONCURRENCY} in flight`
 
 /** Packages that scenarios need. They are installed only in a git clone of Putnext. */
 const PACKAGES: Readonly<Record<string, string>> = { express: 'express', grpc: '@grpc/grpc-js' }
@@ -50,8 +50,8 @@ function httpArm(site: BenchSite, name: 'stack' | 'kernel', title: string, kind:
   const client = new EndProcess(left, { calls: { kind, address: null } })
   const load = async (inFlight: number, times: LoadTimes): Promise<number> => {
     if (usesWrk(kind)) return runWrk(atEnd(left, 'near'), `http://${address}:${PORT_CALLS}/`, inFlight, times)
-    const question = { ask: 'flight', address, inFlight, ...timesOf(times) } as const
-    return (await client.ask<FlightResult>(question, limitMsOf(times))).perSecond
+    const request = { ask: 'flight', address, inFlight, ...withoutSignal(times) } as const
+    return (await client.ask<ThroughputResult>(request, loadTimeoutMs(times))).perSecond
   }
   return {
     name,
@@ -60,8 +60,8 @@ function httpArm(site: BenchSite, name: 'stack' | 'kernel', title: string, kind:
     run: async times => {
       // Run the concurrent load first: V8 needs some ten thousand gRPC calls to warm up, too many to make one at a
       // time.
-      const many = await load(MANY, times)
-      return { [ONE_RATE]: await load(1, times), [MANY_RATE]: many }
+      const many = await load(CONCURRENCY, times)
+      return { [SERIAL_RATE]: await load(1, times), [CONCURRENT_RATE]: many }
     },
   }
 }
@@ -70,11 +70,11 @@ const scenario = (name: CallKind, title: string, server: string, manyAtLeast: nu
   name,
   title,
   keep: true,
-  demands: [ONE_RATE, MANY_RATE].map(figure => ({
+  demands: [SERIAL_RATE, CONCURRENT_RATE].map(figure => ({
     figure,
     arm: 'stack',
     against: 'kernel',
-    limit: { atLeast: figure === MANY_RATE ? manyAtLeast : 0.45 },
+    limit: { atLeast: figure === CONCURRENT_RATE ? manyAtLeast : 0.45 },
   })),
   arms: site => [
     httpArm(site, 'stack', `${server} on a node's stack`, name),
@@ -83,7 +83,12 @@ const scenario = (name: CallKind, title: string, server: string, manyAtLeast: nu
 })
 
 const SCENARIOS: readonly BenchScenario[] = [
-  scenario('http1', `requests of HTTP/1.1 from wrk, on 1 connection and on ${MANY}`, 'node:http', 0.45),
+  scenario(
+    'http1',
+    `requests of HTTP/1.1 from wrk, on 1 connection and on ${CONCURRENCY}`,
+    'node:http',
+    0.45,
+  ),
   scenario('express', 'the same requests to a route of an Express application', 'Express', 0.7),
   scenario('http2', 'requests of HTTP/2 from node:http2, on one connection', 'node:http2', 0.6),
   scenario('grpc', 'null calls of gRPC from @grpc/grpc-js, on one connection', '@grpc/grpc-js', 0.65),
@@ -94,11 +99,11 @@ const SCENARIOS: readonly BenchScenario[] = [
  * {@link runScenarios}
  */
 export async function run(options: ScenarioOptions = {}): Promise<SuiteReport> {
-  const chosen = chooseScenarios('http', SCENARIOS.filter(canRun), options.only)
-  if (chosen.some(({ name }) => usesWrk(name))) requireWrk()
+  const selected = chooseScenarios('http', SCENARIOS.filter(canRun), options.only)
+  if (selected.some(({ name }) => usesWrk(name))) requireWrk()
   // V8 compiles on the server's processor, and after 15,000 calls of HTTP/2 it still takes a tenth of it.
   // Each load opens new connections, which costs a node more than the kernel. Long loads make that cost small.
-  return runScenarios('http', chosen, 2, { rounds: 7, seconds: 2, warmupSeconds: 4, ...options })
+  return runScenarios('http', selected, 2, { rounds: 7, seconds: 2, warmupSeconds: 4, ...options })
 }
 
 export const scenarioNames = (): string[] => SCENARIOS.filter(canRun).map(({ name }) => name)

@@ -9,18 +9,18 @@ import { clearImpairment, impairLink } from '../../../lab/netns/live-impairments
 import { removeLab } from '../../../lab/netns/remove.ts'
 import { RunningLab } from '../../../lab/netns/running-lab.ts'
 import { bringUp } from '../../../lab/netns/up.ts'
-import { askVerdict } from '../../../lab/netns/verdicts.ts'
+import { queryLabVerdict } from '../../../lab/netns/verdicts.ts'
 import type { Features } from '../../../node/features.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { parseRate, parseTime } from '../../../stack/base/text/units.ts'
 import { verdictBetween } from '../../../stack/base/verdict-span.ts'
 import { insideNamespace } from '../../../stack/host/namespace.ts'
-import { type Arm, type LoadTimes, limitMsOf, TIMEOUT_MS } from '../harness/harness.ts'
+import { type Arm, type LoadTimes, loadTimeoutMs, TIMEOUT_MS } from '../harness/harness.ts'
 import { buildPeers, outputIn, type PeerSite, runPeer, spawnIn } from '../harness/peers.ts'
 import { endChild } from '../harness/processes.ts'
 import {
   chooseScenarios,
-  type Measured,
+  type MeasuredScenario,
   reportScenarios,
   type ScenarioOptions,
   type SuiteReport,
@@ -47,18 +47,18 @@ const WIRE_BYTES = 1_514 / 1_448
 
 /** @throws StackError `ERR_PERMISSION` without root or TUN, `ERR_HOST` if a load fails */
 export async function run(features: Features, options: ScenarioOptions = {}): Promise<SuiteReport> {
-  const chosen = chooseScenarios(
+  const selected = chooseScenarios(
     'link',
     scenarios(() => lab),
     options.only,
   )
   const shim = requirePrivileges()
-  if (chosen.some(({ name }) => name === 'delay' || name === 'packets')) await buildPeers(options)
+  if (selected.some(({ name }) => name === 'delay' || name === 'packets')) await buildPeers(options)
   const name = `bench-${process.pid}`
   await bringUp(features, parseLab(features, name, JSON.stringify({ ...LAB, name })), { shim })
   const lab: RunningLab = new RunningLab(features, name, shim)
   try {
-    return await reportScenarios('link', chosen, 'the scheduler places all processes', 1.5, {
+    return await reportScenarios('link', selected, 'the scheduler places all processes', 1.5, {
       ...TIMES,
       ...options,
     })
@@ -67,7 +67,7 @@ export async function run(features: Features, options: ScenarioOptions = {}): Pr
   }
 }
 
-function scenarios(labOf: () => RunningLab): Measured[] {
+function scenarios(labOf: () => RunningLab): MeasuredScenario[] {
   const arm = (
     name: string,
     impair: Record<string, string>,
@@ -155,20 +155,20 @@ function sendOneWay(
 }
 
 async function flood(lab: RunningLab, perSecond: number, times: LoadTimes): Promise<Record<string, number>> {
-  const before = await askVerdict(lab)
+  const before = await queryLabVerdict(lab)
   const got = await sendOneWay(lab, 'server', perSecond, times)
   return {
     'packets/s': got['perSecond']!,
     'error µs': Math.abs(got['meanUs']! - PACKET_DELAY_US),
     'lost %': (100 * got['lost']!) / got['sent']!,
-    warned: Math.sign(verdictBetween(before, await askVerdict(lab)).deviations.length),
+    warned: Math.sign(verdictBetween(before, await queryLabVerdict(lab)).deviations.length),
   }
 }
 
 /** @returns the median round trip from the client to the server, at 100 pings a second */
 async function pingMs(lab: RunningLab, seconds: number, signal: LoadTimes['signal']): Promise<number> {
   const args = [`-nc${1 + Math.floor(seconds * 100)}`, '-i0.01', addressOf(lab, 'server')]
-  const limitMs = limitMsOf({ seconds, warmupSeconds: seconds })
+  const limitMs = loadTimeoutMs({ seconds, warmupSeconds: seconds })
   const text = await outputIn(siteOf(lab, 'client'), 'env', ['LC_ALL=C', 'ping', ...args], limitMs, signal)
   return median([...text.matchAll(/time=([\d.]+)/g)].map(([, ms]) => Number(ms)))
 }

@@ -2,9 +2,9 @@
 import { describe, expect, it } from 'vitest'
 import { hasBuiltInCode, isBuiltIn } from '../../../stack/streams/built-in.ts'
 import { runOf } from '../report/run.ts'
-import { runText } from '../report/tables.ts'
+import { formatRun } from '../report/tables.ts'
 import { run } from './modules.ts'
-import { NULL_MODULES, OWN_MODULES } from './null-modules.ts'
+import { NULL_MODULES, USER_MODULES } from './null-modules.ts'
 
 describe('bench/modules', () => {
   it('prices every number of modules and every call, and decides nothing with too few rounds', async () => {
@@ -20,7 +20,7 @@ describe('bench/modules', () => {
     expect(report.requirements.map(({ verdict }) => verdict)).toEqual(['unclear', 'unclear'])
     expect(report.warnings).toContain('2 rounds decide nothing: take at least 5')
     expect(output.at(-1)).toMatch(/^\[\d+\/\d+\] own modules, round 2 of 2: .* \(about \d+ s left\)$/)
-    expect(runText(runOf(report))).toMatch(
+    expect(formatRun(runOf(report))).toMatch(
       /through 1 module .*each module +-?[0-9.]+ .*each module of your own +-?\d/s,
     )
   })
@@ -36,7 +36,7 @@ describe('bench/modules', () => {
   })
 
   it("the user's modules are not built in, so that their calls are checked", () => {
-    expect([NULL_MODULES.every(isBuiltIn), OWN_MODULES.some(hasBuiltInCode)]).toEqual([true, false])
+    expect([NULL_MODULES.every(isBuiltIn), USER_MODULES.some(hasBuiltInCode)]).toEqual([true, false])
   })
 
   it('refuses rounds and times that measure nothing', async () => {

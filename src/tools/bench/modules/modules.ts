@@ -13,15 +13,15 @@ import { Arena, HEADROOM_BYTES } from '../../../stack/streams/mblk/arena.ts'
 import type { AnyModule } from '../../../stack/streams/module.ts'
 import type { Runtime } from '../../../stack/streams/runtime.ts'
 import { Stream } from '../../../stack/streams/stream.ts'
-import { type Demand, judgeDemand } from '../harness/demands.ts'
+import { type Demand, evaluateDemand } from '../harness/demands.ts'
 import { type Arm, wrongLength } from '../harness/harness.ts'
 import { HEAP_BYTES_MAX, type HeapGrowth, HeapWatch, heapGrowth } from '../harness/heap.ts'
-import { describeMachine, type MachineInfo, warningsOf } from '../harness/machine.ts'
-import { priced, type Repeated } from '../harness/priced.ts'
+import { describeMachine, type MachineInfo, machineWarnings } from '../harness/machine.ts'
+import { microbenchArm, type RepeatOperation } from '../harness/microbench.ts'
 import { type BenchRequirement, byMedian } from '../harness/requirements.ts'
 import { type MeasureOptions, measure, type RoundOptions } from '../harness/rounds.ts'
 import { fitLine, type Summary, summarizeSamples } from '../harness/statistics.ts'
-import { NULL_MODULES, OWN_MODULES } from './null-modules.ts'
+import { NULL_MODULES, USER_MODULES } from './null-modules.ts'
 import { makeOperations } from './operations.ts'
 
 export interface ModulesBenchOptions extends RoundOptions {
@@ -69,7 +69,7 @@ const HEAP_MESSAGES = 1_000_000
  * Factor by which the loads of a user's modules are longer. No other loads lie between their rounds, so short ones would
  * all fall into one slow or fast phase of the host.
  */
-const OWN_STRETCH = 5
+const USER_TIME_FACTOR = 5
 
 /** @throws the signal's abort reason, or StackError `ERR_BAD_ARGUMENT` */
 export async function run(options: ModulesBenchOptions = {}): Promise<ModulesReport> {
@@ -83,14 +83,14 @@ export async function run(options: ModulesBenchOptions = {}): Promise<ModulesRep
   if (shim !== null) arena.memory = shimMemory(shim, arena, arenaId)
   const runtime = new Lockstep(arena).add(1)
   const streams = MODULE_COUNTS.map(count => openStream(runtime, NULL_MODULES.slice(0, count)))
-  const made = makeOperations(runtime)
+  const operationSet = makeOperations(runtime)
   const watch = new HeapWatch()
   const heap: HeapGrowth[] = []
   try {
     const send = streams.map(sender)
     const arms = [
-      ...send.map((one, i) => priced(`through ${MODULE_COUNTS[i]} modules`, one)),
-      ...made.all.map(one => priced(one.name, one.run)),
+      ...send.map((one, i) => microbenchArm(`through ${MODULE_COUNTS[i]} modules`, one)),
+      ...operationSet.all.map(one => microbenchArm(one.name, one.run)),
     ]
     const longest = send.at(-1)!
     const times = { seconds, warmupSeconds: 0, stepSeconds: seconds, signal, onProgress }
@@ -115,8 +115,8 @@ export async function run(options: ModulesBenchOptions = {}): Promise<ModulesRep
       seconds,
       points: MODULE_COUNTS.map((modules, i) => ({ modules, nanoseconds: summarizeSamples(through[i]!) })),
       slope,
-      ownSlope: await priceOwnModule(runtime, { ...times, rounds }),
-      operations: made.all.map(({ name, less }) => {
+      ownSlope: await timeUserModule(runtime, { ...times, rounds }),
+      operations: operationSet.all.map(({ name, less }) => {
         const off = less === undefined ? undefined : roundsOf(less)
         const samples = roundsOf(name).map((price, round) => price - (off?.[round] ?? 0))
         return { name, nanoseconds: summarizeSamples(samples) }
@@ -124,14 +124,14 @@ export async function run(options: ModulesBenchOptions = {}): Promise<ModulesRep
       memory: shim === null ? 'portable' : 'shim',
       heap,
       requirements: [
-        judgeDemand('modules', DEMAND, figures).requirement!,
+        evaluateDemand('modules', DEMAND, figures).requirement!,
         byMedian('heap allocated by message', { atMost: HEAP_BYTES_MAX }, 'bytes', allocated),
       ],
-      warnings: warningsOf(machine, rounds, figures),
+      warnings: machineWarnings(machine, rounds, figures),
     }
   } finally {
     watch.close()
-    made.close()
+    operationSet.close()
     for (const stream of streams) stream.close()
     runtime.turn()
     arena.assertWhole()
@@ -140,7 +140,7 @@ export async function run(options: ModulesBenchOptions = {}): Promise<ModulesRep
 }
 
 /** Adds to `heap` the growth over `messages` messages, once in each round. */
-const heapArm = (watch: HeapWatch, send: Repeated, messages: number, heap: HeapGrowth[]): Arm => ({
+const heapArm = (watch: HeapWatch, send: RepeatOperation, messages: number, heap: HeapGrowth[]): Arm => ({
   name: 'heap',
   title: 'the heap',
   parts: [],
@@ -154,19 +154,19 @@ const heapArm = (watch: HeapWatch, send: Repeated, messages: number, heap: HeapG
 })
 
 /** Must run last, so that the checks do not change how V8 compiles the path through built-in modules. */
-async function priceOwnModule(runtime: Runtime, options: MeasureOptions): Promise<Summary> {
-  const streams = [openStream(runtime, []), openStream(runtime, OWN_MODULES)]
+async function timeUserModule(runtime: Runtime, options: MeasureOptions): Promise<Summary> {
+  const streams = [openStream(runtime, []), openStream(runtime, USER_MODULES)]
   try {
-    const names = ['through no module', `through ${OWN_MODULES.length} modules of your own`]
-    const arms = streams.map((stream, i) => priced(names[i]!, sender(stream)))
+    const names = ['through no module', `through ${USER_MODULES.length} modules of your own`]
+    const arms = streams.map((stream, i) => microbenchArm(names[i]!, sender(stream)))
     await warmUp(arms, options)
-    const seconds = OWN_STRETCH * options.seconds
+    const seconds = USER_TIME_FACTOR * options.seconds
     const [without, through] = await measure([{ name: 'own modules', arms }], {
       ...options,
       seconds,
       stepSeconds: seconds,
     })
-    return summarizeSamples(through!.rounds.map((ns, i) => (ns - without!.rounds[i]!) / OWN_MODULES.length))
+    return summarizeSamples(through!.rounds.map((ns, i) => (ns - without!.rounds[i]!) / USER_MODULES.length))
   } finally {
     for (const stream of streams) stream.close()
   }
@@ -186,7 +186,7 @@ function openStream(runtime: Runtime, modules: readonly AnyModule[]): Stream {
 
 /** Sends messages down a stream. */
 const sender =
-  (stream: Stream): Repeated =>
+  (stream: Stream): RepeatOperation =>
   messages => {
     const { arena } = stream.runtime
     const { counters } = stream.bottom.state as Discard

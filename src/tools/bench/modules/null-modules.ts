@@ -43,7 +43,7 @@ const CHECKED_PUTS: readonly PutProcedure<null>[] = [
   (q: Q, mp: Mblk) => checkedPutnext(q, mp),
 ]
 
-const moduleOf = (put: PutProcedure<null>, index: number): AnyModule => ({
+const makeModule = (put: PutProcedure<null>, index: number): AnyModule => ({
   name: `null-${index + 1}`,
   hiwat: 65_536,
   lowat: 16_384,
@@ -54,7 +54,7 @@ const moduleOf = (put: PutProcedure<null>, index: number): AnyModule => ({
 })
 
 /** `null-1` to `null-16`. */
-export const NULL_MODULES: readonly AnyModule[] = PUTS.map(moduleOf).map(builtIn)
+export const NULL_MODULES: readonly AnyModule[] = PUTS.map(makeModule).map(builtIn)
 
 /** Modules as a user writes them, whose calls are checked. */
-export const OWN_MODULES: readonly AnyModule[] = CHECKED_PUTS.map(moduleOf)
+export const USER_MODULES: readonly AnyModule[] = CHECKED_PUTS.map(makeModule)

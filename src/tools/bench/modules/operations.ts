@@ -15,7 +15,7 @@ import type { Runtime } from '../../../stack/streams/runtime.ts'
 import { Stream } from '../../../stack/streams/stream.ts'
 
 /** An operation to be timed. */
-export interface PricedOperation {
+export interface TimedOperation {
   readonly name: string
   /** Name of another operation that this one includes. Its cost is subtracted. */
   readonly less?: string
@@ -24,7 +24,7 @@ export interface PricedOperation {
 }
 
 interface Operations {
-  readonly all: readonly PricedOperation[]
+  readonly all: readonly TimedOperation[]
   readonly close: () => void
 }
 
@@ -35,11 +35,11 @@ const USER_MODULE: AnyModule = { ...nullModule, write: { put: (q, mp) => putnext
 
 export function makeOperations(runtime: Runtime): Operations {
   const { arena } = runtime
-  const mp = filled(arena, PAYLOAD_BYTES)
+  const mp = allocFilled(arena, PAYLOAD_BYTES)
   const two = makeChain(arena)
   const stream = Stream.open(runtime, discardDriver, { name: 'queue' })
   const [builtIns, users] = [nullModule, USER_MODULE].map(info => withOneModule(runtime, info))
-  const all: PricedOperation[] = [
+  const all: TimedOperation[] = [
     { name: 'allocb + freeb', run: count => allocAndFree(arena, count) },
     { name: 'dupb + freeb', run: count => dupAndFree(mp, count) },
     { name: 'dupmsg of a chain of two + freemsg', run: count => dupChain(two, count) },
@@ -76,10 +76,10 @@ function withOneModule(runtime: Runtime, info: AnyModule): Stream {
 }
 
 function send(stream: Stream, count: number): void {
-  for (let i = 0; i < count; i++) stream.putmsg(filled(stream.runtime.arena, PAYLOAD_BYTES))
+  for (let i = 0; i < count; i++) stream.putmsg(allocFilled(stream.runtime.arena, PAYLOAD_BYTES))
 }
 
-function filled(arena: Arena, bytes: number): Mblk {
+function allocFilled(arena: Arena, bytes: number): Mblk {
   const mp = allocb(arena, bytes, HEADROOM_BYTES)
   assert(mp !== null, 'the arena of a measurement is empty')
   mp.wptr += bytes
@@ -128,8 +128,8 @@ function trim(mp: Mblk, count: number): void {
 
 /** Builds a chain of a 20-byte header followed by data. */
 function makeChain(arena: Arena): Mblk {
-  const head = filled(arena, IPV4_HEADER_SIZE)
-  linkb(head, filled(arena, PAYLOAD_BYTES))
+  const head = allocFilled(arena, IPV4_HEADER_SIZE)
+  linkb(head, allocFilled(arena, PAYLOAD_BYTES))
   return head
 }
 
@@ -150,10 +150,10 @@ function queueAndTake(stream: Stream, mp: Mblk, count: number): void {
   }
 }
 
-function copyOperation(arena: Arena, bytes: number): PricedOperation {
+function copyOperation(arena: Arena, bytes: number): TimedOperation {
   const run = (count: number): void => {
-    const from = filled(arena, bytes)
-    const to = filled(arena, bytes)
+    const from = allocFilled(arena, bytes)
+    const to = allocFilled(arena, bytes)
     const target = to.dblk.bytes
     for (let i = 0; i < count; i++) copyBytes(arena, 'stack', target, to.rptr, from.bytes, from.rptr, bytes)
     freemsg(from)

@@ -8,7 +8,7 @@ import { createRequire } from 'node:module'
 import { join } from 'node:path'
 import { StackError } from '../../../stack/base/errors.ts'
 import { compiledFile } from '../../../stack/host/package-path.ts'
-import { grantedCpus } from '../../../stack/host/process/granted.ts'
+import { availableCpus } from '../../../stack/host/process/resource-limits.ts'
 import type { Arm, ArmProcess, LoadTimes } from '../harness/harness.ts'
 import { ensurePair, pairStack, RIGHT_KERNEL, RIGHT_STACK } from '../harness/network.ts'
 import { buildPeers, type PeerSite, runPeer, TUN } from '../harness/peers.ts'
@@ -43,7 +43,7 @@ interface Server {
 
 const nameOf = ({ on, count }: Omit<Server, 'kind'>): string => `${on}${count}`
 
-function nodeOf(
+function makeNode(
   site: BenchSite,
   peerSite: PeerSite,
   label: string,
@@ -72,7 +72,7 @@ function nodeOf(
   })
 }
 
-function armOf(site: BenchSite, server: Server, steps: number): Arm {
+function makeArm(site: BenchSite, server: Server, steps: number): Arm {
   const { kind, on, count } = server
   const label = `${kind[0]}${on}${count === 1 ? 'one' : 'two'}`
   const pair = ensurePair(site, label)
@@ -98,7 +98,7 @@ function armOf(site: BenchSite, server: Server, steps: number): Arm {
         : `the kernel's sockets, ${count === 1 ? '1 worker' : '2 workers'}`,
     parts: [
       on === 'node'
-        ? nodeOf(site, right, label, count, args)
+        ? makeNode(site, right, label, count, args)
         : new PeerProcess(right, 'node', [compiledFile(APP), ...args, String(count)]),
     ],
     begin: async () => {
@@ -127,7 +127,7 @@ function scenarios(steps: number): BenchScenario[] {
   const arms =
     (kind: ServerKind, ...servers: Omit<Server, 'kind'>[]) =>
     (site: BenchSite) =>
-      servers.map(server => armOf(site, { ...server, kind }, steps))
+      servers.map(server => makeArm(site, { ...server, kind }, steps))
   const ratio = (arm: Omit<Server, 'kind'>, against: Omit<Server, 'kind'>) => ({
     figure: RATE,
     arm: nameOf(arm),
@@ -160,13 +160,13 @@ function scenarios(steps: number): BenchScenario[] {
  * `ERR_BAD_ARGUMENT` for an unknown scenario, `ERR_PERMISSION` without root, `ERR_HOST` if a server fails
  */
 export async function run(options: ScenarioOptions = {}): Promise<SuiteReport> {
-  if (grantedCpus() < 2) throw new StackError('ERR_NOT_SUPPORTED', 'bench processors needs two CPUs')
+  if (availableCpus() < 2) throw new StackError('ERR_NOT_SUPPORTED', 'bench processors needs two CPUs')
   const all = scenarios(stepsFor(WORK_US)).filter(({ name }) => hasExpress() || name !== 'express')
-  const chosen = chooseScenarios('processors', all, options.only)
-  if (chosen.some(({ name }) => name !== 'compute')) requireWrk()
+  const selected = chooseScenarios('processors', all, options.only)
+  if (selected.some(({ name }) => name !== 'compute')) requireWrk()
   using site = new BenchSite()
   await buildPeers(options)
-  const measured = chosen.map(scenario => ({ ...scenario, keep: true, arms: scenario.arms(site) }))
+  const measured = selected.map(scenario => ({ ...scenario, keep: true, arms: scenario.arms(site) }))
   const times = { rounds: 5, seconds: 1, warmupSeconds: 0.05, ...options }
   return await reportScenarios(
     'processors',

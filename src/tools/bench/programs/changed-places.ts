@@ -6,7 +6,7 @@ const CHANGE_MIN = 0.02
 /** Bytes by which two counts of one program may differ, even if it copies next to nothing. */
 export const NOISE_BYTES = 500_000
 /** Places with nothing in common but their call are the same if their amounts differ by less than this share. */
-const ALIKE = 0.1
+const SIMILAR_SHARE = 0.1
 
 export interface ChangedPlace {
   /** Null if only the other program copies here. */
@@ -36,22 +36,22 @@ export function changedPlaces(before: CopyProfile, after: CopyProfile, sourceOf:
   }
   const distance = (one: ProfiledPlace | null, other: ProfiledPlace | null): number =>
     Math.abs(amount(one) - amount(other))
-  const isAlike = (one: ProfiledPlace, other: ProfiledPlace): boolean =>
-    distance(one, other) <= ALIKE * amount(one)
+  const isSimilar = (one: ProfiledPlace, other: ProfiledPlace): boolean =>
+    distance(one, other) <= SIMILAR_SHARE * amount(one)
   const hasSameCode = (one: ProfiledPlace, other: ProfiledPlace): boolean => codeOf(one) === codeOf(other)
   // The surest signs come first.
-  const signs: (typeof isAlike)[] = [
-    (one, other) => hasSameCode(one, other) && one.line === other.line && isAlike(one, other),
-    (one, other) => hasSameCode(one, other) && isAlike(one, other),
+  const signs: (typeof isSimilar)[] = [
+    (one, other) => hasSameCode(one, other) && one.line === other.line && isSimilar(one, other),
+    (one, other) => hasSameCode(one, other) && isSimilar(one, other),
     hasSameCode,
-    (one, other) => one.file === other.file && one.line === other.line && isAlike(one, other),
-    isAlike,
+    (one, other) => one.file === other.file && one.line === other.line && isSimilar(one, other),
+    isSimilar,
   ]
 
   // Leaving out the many tiny places bounds the search.
-  const notable = ({ places }: CopyProfile): Set<ProfiledPlace> =>
+  const significant = ({ places }: CopyProfile): Set<ProfiledPlace> =>
     new Set(places.filter(place => amount(place) >= least / 10))
-  const [olds, update] = [notable(before), notable(after)]
+  const [olds, update] = [significant(before), significant(after)]
   const pairs: ChangedPlace[] = []
   for (const isSame of signs)
     for (const old of olds) {

@@ -56,9 +56,9 @@ export async function comparePrograms(
   const timesBefore = readProcessorTimes()
   const runs: Record<ComparedSide, TimedRun[]> = { before: [], after: [] }
   onProgress('warming up')
-  const begun = performance.now()
+  const startedAt = performance.now()
   for (const side of SIDES) await timedRun(commands[side], { ...settings, when: 'in the warm-up' })
-  const step = { kind: 'round', ms: performance.now() - begun }
+  const step = { kind: 'round', ms: performance.now() - startedAt }
   const progress = new BenchProgress(Array(rounds).fill(step), Infinity, onProgress)
   for (let round = 0; round < rounds; round++) {
     progress.say('timing both programs')
@@ -114,12 +114,12 @@ function withoutShell(profile: CopyProfile): CopyProfile {
 function sourceReader(): SourceLine {
   const files = new Map<string, string[]>()
   return (file, line) => {
-    return files.getOrInsertComputed(file, () => linesOf(file))[line - 1] ?? ''
+    return files.getOrInsertComputed(file, () => readLines(file))[line - 1] ?? ''
   }
 }
 
 /** Node's own modules, and code from `node -e`, have no file. */
-function linesOf(file: string): string[] {
+function readLines(file: string): string[] {
   try {
     return readFileSync(file, 'utf8').split('\n')
   } catch {

@@ -44,7 +44,7 @@ export class ProcessWatch {
   private readonly timer: NodeJS.Timeout
   private alive: number[] = []
   private samples = 0
-  private workedAt = performance.now()
+  private lastBusyAt = performance.now()
 
   constructor(root: number) {
     this.root = root
@@ -67,12 +67,12 @@ export class ProcessWatch {
   }
 
   /** Waits until the remaining processes have ended or are idle. @returns false if they still work after `limitMs` */
-  async settles(limitMs: number, signal: AbortSignal): Promise<boolean> {
-    const begun = performance.now()
-    this.workedAt = begun
+  async waitUntilIdle(limitMs: number, signal: AbortSignal): Promise<boolean> {
+    const startedAt = performance.now()
+    this.lastBusyAt = startedAt
     for (this.sample(true); this.alive.length > 0; this.sample(false)) {
-      if (performance.now() - this.workedAt >= IDLE_MS) break
-      if (performance.now() - begun > limitMs || signal.aborted) return false
+      if (performance.now() - this.lastBusyAt >= IDLE_MS) break
+      if (performance.now() - startedAt > limitMs || signal.aborted) return false
       await delay(SAMPLE_MS)
     }
     return true
@@ -98,7 +98,7 @@ export class ProcessWatch {
       const cpuMs = timeAt(fields, OWN_TIME)
       // A process that waits for a CPU or for the disk has work, although its time stands still.
       if (fields[0] === 'R' || fields[0] === 'D' || cpuMs > (this.seen.get(pid)?.cpuMs ?? 0))
-        this.workedAt = performance.now()
+        this.lastBusyAt = performance.now()
       this.seen.set(pid, { name, cpuMs })
       this.alive.push(pid)
       bytes += Number(peak[1]) * 1_024

@@ -47,7 +47,7 @@ export interface RunSettings {
 }
 
 /** What became of a run. */
-interface RunEnd {
+interface RunOutcome {
   /** Null if its time ran out. */
   readonly exit: GuestExit | null
   readonly hasReadInput: boolean
@@ -60,7 +60,7 @@ interface RunEnd {
 }
 
 /** @returns why a run gives no figure, or null */
-function faultOf(end: RunEnd, timeoutMs: number): { what: string; hint: string } | null {
+function findRunFault(end: RunOutcome, timeoutMs: number): { what: string; hint: string } | null {
   const { exit, hasReadInput, hasCrashed, isSettled, leftRunning, carelessParent, hasLostTime } = end
   if (hasReadInput)
     return {
@@ -104,16 +104,19 @@ function markedInput(): number {
 }
 
 /** @returns null if the time runs out or the signal is aborted */
-function endOf(exited: Promise<GuestExit>, { timeoutMs, signal }: RunSettings): Promise<GuestExit | null> {
+function waitForExit(
+  exited: Promise<GuestExit>,
+  { timeoutMs, signal }: RunSettings,
+): Promise<GuestExit | null> {
   return new Promise(resolve => {
     const end = (exit: GuestExit | null): void => {
       clearTimeout(timer)
-      signal.removeEventListener('abort', giveUp)
+      signal.removeEventListener('abort', abort)
       resolve(exit)
     }
-    const giveUp = (): void => end(null)
-    const timer = setTimeout(giveUp, timeoutMs)
-    signal.addEventListener('abort', giveUp)
+    const abort = (): void => end(null)
+    const timer = setTimeout(abort, timeoutMs)
+    signal.addEventListener('abort', abort)
     void exited.then(end)
   })
 }
@@ -132,7 +135,7 @@ export async function timedRun(command: string, settings: RunSettings): Promise<
   const input = markedInput()
   try {
     const cpuBeforeMs = endedChildrenMs()
-    const begun = performance.now()
+    const startedAt = performance.now()
     const { helper, program } = startInGuest(holder, [], ['/bin/sh', '-c', command], {
       env,
       cwd: '.',
@@ -146,11 +149,11 @@ export async function timedRun(command: string, settings: RunSettings): Promise<
       output = (output + text).slice(-STDERR_CHARACTERS)
     })
     const watch = new ProcessWatch(helper.pid)
-    const exit = await endOf(program.exited, settings)
-    const elapsedMs = performance.now() - begun
-    const isSettled = exit?.status === 0 && (await watch.settles(SETTLE_MS, signal))
+    const exit = await waitForExit(program.exited, settings)
+    const elapsedMs = performance.now() - startedAt
+    const isSettled = exit?.status === 0 && (await watch.waitUntilIdle(SETTLE_MS, signal))
     watch.close()
-    const peakBytes = performance.now() - begun < SAMPLED_MIN_MS ? Number.NaN : watch.peakBytes
+    const peakBytes = performance.now() - startedAt < SAMPLED_MIN_MS ? Number.NaN : watch.peakBytes
     await helper.close()
     const cpuMs = endedChildrenMs() - cpuBeforeMs
     await Promise.race([finished(stderr).catch(() => {}), delay(STDERR_WAIT_MS, null, { ref: false })])
@@ -162,9 +165,9 @@ export async function timedRun(command: string, settings: RunSettings): Promise<
     const { carelessParent, cpuMsByName } = watch
     const hasLostTime = Object.values(cpuMsByName).reduce((sum, ms) => sum + ms, 0) > cpuMs + ROUNDING_MS
     const end = { exit, hasReadInput, hasCrashed, isSettled, leftRunning, carelessParent, hasLostTime }
-    const fault = faultOf(end, timeoutMs)
+    const fault = findRunFault(end, timeoutMs)
     if (fault !== null) {
-      const message = `"${command}" ${fault.what} ${when}, so nothing is compared${quoted(output)}`
+      const message = `"${command}" ${fault.what} ${when}, so nothing is compared${quoteStderr(output)}`
       throw new StackError('ERR_HOST', message, { hint: fault.hint })
     }
     return { cpuMs, elapsedMs, peakBytes, cpuMsByProcess: cpuMsByName, leftRunning }
@@ -174,7 +177,7 @@ export async function timedRun(command: string, settings: RunSettings): Promise<
   }
 }
 
-function quoted(stderr: string): string {
+function quoteStderr(stderr: string): string {
   if (stderr.trim() === '') return ''
   const lines = stderr.trimEnd().split('\n').slice(-STDERR_LINES)
   return `. Its stderr ends with:\n${lines.map(line => `  | ${line}`).join('\n')}`

@@ -1,29 +1,29 @@
 import { describe, expect, it } from 'vitest'
-import { axisOf, bytesText } from '../../plot/axis.ts'
+import { formatBytes, makeAxis } from '../../plot/axis.ts'
 import { escapeText, wrap } from '../../plot/svg.ts'
 import { COPIES_ARMS } from '../copies/copies-steps.ts'
 import { styleOf } from './marks.ts'
-import { digits, narrowRange, rangeText } from './numbers.ts'
+import { digits, formatRange, narrowRange } from './numbers.ts'
 
-const texts = (...given: Parameters<typeof axisOf>): string[] =>
-  axisOf(...given).ticks.map(({ text }) => text)
+const texts = (...given: Parameters<typeof makeAxis>): string[] =>
+  makeAxis(...given).ticks.map(({ text }) => text)
 
 describe('bench/report/axis', () => {
   it('is linear from 0 unless that hides the small ones', () => {
     expect(texts([3, 20], [0, 300])).toEqual(['0', '5', '10', '15', '20'])
-    expect(axisOf([3, 20], [0, 100]).position(0)).toBe(0)
-    expect(axisOf([3, 20], [0, 100]).position(20)).toBe(100)
-    const log = axisOf([1, 10, 100], [0, 100])
+    expect(makeAxis([3, 20], [0, 100]).position(0)).toBe(0)
+    expect(makeAxis([3, 20], [0, 100]).position(20)).toBe(100)
+    const log = makeAxis([1, 10, 100], [0, 100])
     expect([1, 10, 100].map(value => Math.round(log.position(value)))).toEqual([0, 50, 100])
   })
 
   it('a log axis has a place for 0, before all others', () => {
-    const axis = axisOf([0, 10, 1_000], [100, 400], { log: true })
+    const axis = makeAxis([0, 10, 1_000], [100, 400], { log: true })
     expect(axis.position(0)).toBe(100)
     expect(axis.position(10)).toBeGreaterThan(120)
     expect(axis.position(1_000)).toBeCloseTo(400)
     expect(axis.ticks[0]).toEqual({ at: 100, text: '0' })
-    const upwards = axisOf([0, 10, 1_000], [400, 100], { log: true })
+    const upwards = makeAxis([0, 10, 1_000], [400, 100], { log: true })
     expect(upwards.position(0)).toBe(400)
     expect(upwards.position(10)).toBeLessThan(380)
   })
@@ -42,7 +42,7 @@ describe('bench/report/axis', () => {
       [1, Number.MAX_VALUE],
     ])
       for (const log of [undefined, true, false]) {
-        const { position, ticks } = axisOf(values, [0, 100], log === undefined ? {} : { log })
+        const { position, ticks } = makeAxis(values, [0, 100], log === undefined ? {} : { log })
         expect(ticks.length).toBeGreaterThan(0)
         expect(ticks.length).toBeLessThan(1_000)
         for (const { at } of ticks) expect(Number.isFinite(at)).toBe(true)
@@ -52,7 +52,7 @@ describe('bench/report/axis', () => {
 
   it('texts of ticks do not run into each other, and decades have theirs', () => {
     const sizes = [64, 256, 1_024, 4_096, 16_384, 65_536, 262_144, 1_048_576]
-    const reported = texts(sizes, [0, 170], { log: true, at: sizes, text: bytesText })
+    const reported = texts(sizes, [0, 170], { log: true, at: sizes, text: formatBytes })
     expect(reported).toHaveLength(8)
     expect(reported.filter(text => text !== '').length).toBeLessThan(6)
     expect(texts([0.02, 90], [90, 0], { log: true }).filter(text => text !== '')).toEqual([
@@ -64,7 +64,7 @@ describe('bench/report/axis', () => {
   })
 
   it('sizes are powers of two', () => {
-    expect([64, 1_024, 65_536, 1_048_576].map(bytesText)).toEqual(
+    expect([64, 1_024, 65_536, 1_048_576].map(formatBytes)).toEqual(
       ['64 B', '1 KiB', '64 KiB', '1 MiB'].map(text => text.replace(' ', '\u00a0')),
     )
   })
@@ -93,9 +93,9 @@ describe('bench/numbers', () => {
   })
 
   it('ranges', () => {
-    expect(rangeText(1.2, 1.3)).toBe('1.20 to 1.30')
-    expect(rangeText(1.2001, 1.2002)).toBe('1.20')
-    expect(rangeText(0.9999, 1)).toBe('1.00')
+    expect(formatRange(1.2, 1.3)).toBe('1.20 to 1.30')
+    expect(formatRange(1.2001, 1.2002)).toBe('1.20')
+    expect(formatRange(0.9999, 1)).toBe('1.00')
     expect(narrowRange(0.9999, 1)).toBe('')
     expect(narrowRange(1.2, null as never)).toBe('1.20–?')
     expect(narrowRange(1.2, 1.3)).toBe('1.20–1.30')

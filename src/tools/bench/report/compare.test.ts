@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest'
 import type { CopiesResult } from '../copies/copies-result.ts'
 import { figureInfo } from '../harness/figures.ts'
 import { type Summary, summarizeSamples } from '../harness/statistics.ts'
-import { changeOf, compareRuns, comparisonText } from './compare.ts'
+import { changeOf, compareRuns, formatComparison } from './compare.ts'
 
 const read = (path: string): unknown =>
   JSON.parse(readFileSync(new URL(`../../../../${path}`, import.meta.url), 'utf8'))
@@ -141,7 +141,7 @@ describe('bench/compare', () => {
     ])
     expect(reported.onlyInA.length).toBeGreaterThan(5)
     expect(reported.onlyInB).toEqual([])
-    expect(comparisonText(reported, false)).toMatch(
+    expect(formatComparison(reported, false)).toMatch(
       /mapped-port over daemon: .*Only in A: 65536 bytes: daemon, /s,
     )
   })
@@ -200,7 +200,7 @@ describe('bench/compare', () => {
     expect(given.slice(0, 2).map(({ verdict }) => verdict)).toEqual(['faster', 'slower'])
     const verdicts = ['unclear', 'faster'] as const
     const comparisons = given.map((one, i) => ({ ...one, verdict: verdicts[i] ?? one.verdict }))
-    const text = comparisonText(compareRuns(SAMPLE, { ...SAMPLE, comparisons }, { names: NAMES }), false)
+    const text = formatComparison(compareRuns(SAMPLE, { ...SAMPLE, comparisons }, { names: NAMES }), false)
     expect(text).toContain(`1 of ${CONCLUSIONS} conclusions moved, and 1 only one run could draw:`)
     expect(text).toMatch(/slower +faster\n.*faster +cannot tell/)
   })
@@ -212,13 +212,13 @@ describe('bench/compare', () => {
       arms: arms.map(arm => (arm.id === 'e' ? (scaled(arm, x => x * 3) as typeof arm) : arm)),
     }
     const comparison = compareRuns(SAMPLE, changed, { names: NAMES })
-    const text = comparisonText(comparison, false)
+    const text = formatComparison(comparison, false)
     expect(text).toMatch(
       /65536 bytes: no-copy, throughput, Gbit\/s +3\.14 \(\S+\) +9\.42 \(\S+\) +3 +\S+ to \S+ +better/,
     )
     expect(text).toContain('WORSE')
     expect(text).not.toContain('65536 bytes: node-net')
     expect(text).toContain(`Both runs come to the same conclusions, all ${CONCLUSIONS}.`)
-    expect(comparisonText(comparison, true)).toContain('65536 bytes: node-net')
+    expect(formatComparison(comparison, true)).toContain('65536 bytes: node-net')
   })
 })

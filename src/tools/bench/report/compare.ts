@@ -7,10 +7,10 @@ import { StackError } from '../../../stack/base/errors.ts'
 import { counted } from '../../../stack/base/text/counted.ts'
 import { type BenchFigure, type Better, figureInfo, figureName } from '../harness/figures.ts'
 import { ROUNDS_MIN, type Summary, summarizeSamples } from '../harness/statistics.ts'
-import { digits, rangeText } from './numbers.ts'
+import { digits, formatRange } from './numbers.ts'
 import { type BenchRun, runOf, withArmNames } from './run.ts'
 import { type BenchReport, isCopies, reportIn } from './saved.ts'
-import { cellOf, textTable, verdictText } from './tables.ts'
+import { summaryCell, textTable, verdictText } from './tables.ts'
 
 /** How the second run compares with the first. `unclear`: the ranges overlap, or there are too few rounds. */
 export type Trend = 'better' | 'worse' | 'same' | 'changed' | 'unclear'
@@ -30,8 +30,8 @@ interface ComparedRow {
 export interface Comparison {
   readonly kind: 'compare'
   readonly of: BenchReport['kind']
-  readonly a: RunHead
-  readonly b: RunHead
+  readonly a: RunHeader
+  readonly b: RunHeader
   /** Smallest relative difference that counts as a change, from 0 to 1. */
   readonly tolerance: number
   readonly rows: readonly ComparedRow[]
@@ -45,7 +45,7 @@ export interface Comparison {
   readonly warnings: readonly string[]
 }
 
-interface RunHead {
+interface RunHeader {
   readonly name: string
   readonly machine: string
   readonly startedAt: string
@@ -79,26 +79,26 @@ export function compareRuns(
   // Scripts find rows by name, so these keep the ids of arms.
   const [runA, runB] = [runOf(first, id => id), runOf(second, id => id)]
   const [ofA, ofB] = [byName(runA), byName(runB)]
-  const verdictsB = conclusionsOf(runB)
-  const both = [...conclusionsOf(runA)].flatMap(([name, verdict]) => {
+  const verdictsB = verdictsByName(runB)
+  const both = [...verdictsByName(runA)].flatMap(([name, verdict]) => {
     const other = verdictsB.get(name)
     return other === undefined ? [] : [{ name, a: verdict, b: other }]
   })
   return {
     kind: 'compare',
     of: first.kind,
-    a: headOf(first, names[0]),
-    b: headOf(second, names[1]),
+    a: makeHeader(first, names[0]),
+    b: makeHeader(second, names[1]),
     tolerance,
     rows: [...ofA].flatMap(([name, figure]) => {
       const other = ofB.get(name)
-      return other === undefined ? [] : [rowOf(name, figure, other, tolerance)]
+      return other === undefined ? [] : [compareFigure(name, figure, other, tolerance)]
     }),
     conclusions: both.filter(one => one.a !== one.b),
     concluded: both.length,
     onlyInA: [...ofA.keys()].filter(name => !ofB.has(name)),
     onlyInB: [...ofB.keys()].filter(name => !ofA.has(name)),
-    warnings: warningsOf(first, second),
+    warnings: mismatchWarnings(first, second),
   }
 }
 
@@ -110,12 +110,12 @@ const byName = ({ figures }: BenchRun): Map<string, BenchFigure> =>
   )
 
 /** Verdicts of the requirements and of the comparisons within the run, by name. */
-const conclusionsOf = ({ requirements, ratios }: BenchRun): Map<string, string> =>
+const verdictsByName = ({ requirements, ratios }: BenchRun): Map<string, string> =>
   new Map(
     [...requirements, ...ratios.filter(({ verdict }) => verdict !== '')].map(one => [one.name, one.verdict]),
   )
 
-function headOf(report: BenchReport, name: string): RunHead {
+function makeHeader(report: BenchReport, name: string): RunHeader {
   const { processor, processors, kernel, node, startedAt } = report.machine
   return {
     name,
@@ -126,7 +126,7 @@ function headOf(report: BenchReport, name: string): RunHead {
   }
 }
 
-function rowOf(
+function compareFigure(
   name: string,
   { figure, rounds }: BenchFigure,
   other: BenchFigure,
@@ -154,10 +154,10 @@ export function changeOf(a: Summary, b: Summary, better: Better, tolerance: numb
   return (better === 'more') === isMore ? 'better' : 'worse'
 }
 
-function warningsOf(a: BenchReport, b: BenchReport): string[] {
+function mismatchWarnings(a: BenchReport, b: BenchReport): string[] {
   const warnings: string[] = []
-  const print = (what: string, one: unknown, other: unknown): void => {
-    if (one !== other) warnings.push(`${what} differ: ${one} and ${other}`)
+  const print = (label: string, one: unknown, other: unknown): void => {
+    if (one !== other) warnings.push(`${label} differ: ${one} and ${other}`)
   }
   print('the CPU models', a.machine.processor, b.machine.processor)
   print('the numbers of CPUs', a.machine.processors, b.machine.processors)
@@ -186,9 +186,9 @@ const nameText = (of: Comparison['of'], name: string): string => (of === 'copies
 const changeText = (change: Trend): string => (change === 'worse' ? 'WORSE' : verdictText(change))
 
 /** @param all - show every figure, not only those that changed */
-export function comparisonText(comparison: Comparison, all: boolean, width = Infinity): string {
+export function formatComparison(comparison: Comparison, all: boolean, width = Infinity): string {
   const { of, a, b, rows, onlyInA, onlyInB, tolerance } = comparison
-  const shown = all ? rows : rows.filter(({ change }) => change !== 'same' && change !== 'unclear')
+  const visible = all ? rows : rows.filter(({ change }) => change !== 'same' && change !== 'unclear')
   const counts = (['better', 'worse', 'same', 'changed', 'unclear'] as const)
     .map(change => [rows.filter(row => row.change === change).length, changeText(change)] as const)
     .filter(([count]) => count > 0)
@@ -198,21 +198,21 @@ export function comparisonText(comparison: Comparison, all: boolean, width = Inf
       listed.push(`and ${names.length - listed.length} more, which --all lists`)
     return names.length === 0 ? '' : `Only in ${letter}: ${listed.join('; ')}`
   }
-  const cells = shown.map(row => [
+  const cells = visible.map(row => [
     nameText(of, row.name),
-    cellOf(row.a),
-    cellOf(row.b),
+    summaryCell(row.a),
+    summaryCell(row.b),
     row.ratio === null ? '' : digits(row.ratio),
-    row.range === null ? '' : rangeText(...row.range),
+    row.range === null ? '' : formatRange(...row.range),
     changeText(row.change),
   ])
   return [
-    `bench ${of}\n${headText('A', a)}\n${headText('B', b)}`,
+    `bench ${of}\n${formatHeader('A', a)}\n${formatHeader('B', b)}`,
     `${rows.length} figures: ${counts.map(count => count.join(' ')).join(', ')}. A is the baseline, and a difference of ${digits(tolerance * 100)} % or less counts as the same.`,
-    shown.length === 0
+    visible.length === 0
       ? ''
       : textTable({ head: ['', 'A', 'B', 'B / A', 'range', 'B is'], rows: cells }, width),
-    conclusionsText(comparison, width),
+    formatConclusions(comparison, width),
     only('A', onlyInA),
     only('B', onlyInB),
   ]
@@ -220,10 +220,10 @@ export function comparisonText(comparison: Comparison, all: boolean, width = Inf
     .join('\n\n')
 }
 
-const headText = (letter: string, { name, machine, startedAt, commit, rounds }: RunHead): string =>
+const formatHeader = (letter: string, { name, machine, startedAt, commit, rounds }: RunHeader): string =>
   `${letter}: ${name}, ${startedAt.slice(0, 10)}${commit === null ? '' : `, commit ${commit.slice(0, 12)}`}, ${counted(rounds, 'round')}; ${machine}`
 
-function conclusionsText({ of, conclusions, concluded }: Comparison, width: number): string {
+function formatConclusions({ of, conclusions, concluded }: Comparison, width: number): string {
   if (concluded === 0) return ''
   if (conclusions.length === 0) return `Both runs come to the same conclusions, all ${concluded}.`
   // An unclear verdict in one run does not contradict the other run.

@@ -1,6 +1,6 @@
 /** The picture of `putnext sim congestion`: a row of four panels for each link. */
 import type { ControlComparison, ControlFigures, LinkComparison } from '../../../lab/sim/share/compare.ts'
-import { axesMarks, axisOf, type PlotAxis } from '../../plot/axis.ts'
+import { axesMarks, makeAxis, type PlotAxis } from '../../plot/axis.ts'
 import { drawing, element, line, textAt, textWidth, units } from '../../plot/svg.ts'
 import { mark, nthStyle, type Style } from './marks.ts'
 import { PAGE_STYLE } from './page-style.ts'
@@ -17,9 +17,9 @@ const BAR_WIDTH = 110
 const BAR_COLUMN = 165
 const BAR_HEIGHT = 11
 /** Factor by which an axis exceeds its largest value. */
-const ROOM = 1.12
+const AXIS_HEADROOM = 1.12
 
-type Styled = ControlFigures & { readonly style: Style }
+type StyledFlow = ControlFigures & { readonly style: Style }
 
 export function congestionPlot({ controls, links, seconds, seed }: ControlComparison): string {
   const barsLeft = WINDOW_SPAN[1] + 50 + Math.max(...controls.map(name => textWidth(name)))
@@ -50,15 +50,15 @@ export function congestionPlot({ controls, links, seconds, seed }: ControlCompar
 
 const heading = (left: number, text: string): string => textAt(left, -11, text, 'start', 'axis-title')
 
-const upTo = (values: readonly number[], span: readonly [number, number]): PlotAxis =>
-  axisOf([ROOM * Math.max(0, ...values)], span)
+const axisUpTo = (values: readonly number[], span: readonly [number, number]): PlotAxis =>
+  makeAxis([AXIS_HEADROOM * Math.max(0, ...values)], span)
 
-function delayPanel(flows: readonly Styled[]): string[] {
-  const across = upTo(
+function delayPanel(flows: readonly StyledFlow[]): string[] {
+  const across = axisUpTo(
     flows.map(one => one.rtt95Ms),
     DELAY_SPAN,
   )
-  const up = upTo(
+  const up = axisUpTo(
     flows.map(one => one.bitsPerSecond / 1e6),
     [PANEL_HEIGHT, 0],
   )
@@ -72,9 +72,9 @@ function delayPanel(flows: readonly Styled[]): string[] {
   ]
 }
 
-function windowPanel(flows: readonly Styled[], seconds: number): string[] {
-  const across = axisOf([seconds], WINDOW_SPAN)
-  const up = upTo(
+function windowPanel(flows: readonly StyledFlow[], seconds: number): string[] {
+  const across = makeAxis([seconds], WINDOW_SPAN)
+  const up = axisUpTo(
     flows.map(one => Math.max(...one.windowBytes) / 1_024),
     [PANEL_HEIGHT, 0],
   )

@@ -1,6 +1,6 @@
 /** Table cells with one median of an arm of `bench copies`. */
 import type { CopiesArm, CopiesFigure, CopiesResult } from '../copies/copies-result.ts'
-import { isUsers } from '../copies/copies-steps.ts'
+import { isUserArm } from '../copies/copies-steps.ts'
 import { digits } from './numbers.ts'
 import { type Cell, NOT_APPLICABLE } from './tables.ts'
 
@@ -17,11 +17,11 @@ export function medianCell({ figures }: MeasuredArm, name: CopiesFigure): Number
 
 /** Whether an arm's copies are known. For the user's code, that takes the profiler. */
 export const isCounted = ({ counted = [] }: CopiesResult, id: string): boolean =>
-  !isUsers(id) || counted.some(({ arm }) => arm === id)
+  !isUserArm(id) || counted.some(({ arm }) => arm === id)
 
 /** What the user's arm uses whose copies the profiler cannot see. */
 export const gapsOf = ({ counted = [] }: CopiesResult, id: string): string[] =>
-  isUsers(id) ? [...new Set(counted.flatMap(({ arm, gaps = [] }) => (arm === id ? gaps : [])))] : []
+  isUserArm(id) ? [...new Set(counted.flatMap(({ arm, gaps = [] }) => (arm === id ? gaps : [])))] : []
 
 /** The copies in user space. For the user's code, that is only a lower bound without the profiler, or with a gap in its count. */
 export function copiesCell(result: CopiesResult, arm: MeasuredArm): NumberCell {

@@ -3,7 +3,7 @@
  */
 
 import { counted } from '../../../stack/base/text/counted.ts'
-import { bytesText } from '../../plot/axis.ts'
+import { formatBytes } from '../../plot/axis.ts'
 import type {
   CopiesComparison,
   CopiesFigure,
@@ -11,7 +11,7 @@ import type {
   CopiesSeries,
   CopiesWorkload,
 } from '../copies/copies-result.ts'
-import { ARM_TEXTS, armName, isUsers, WORK_TITLES } from '../copies/copies-steps.ts'
+import { ARM_TEXTS, armName, isUserArm, WORK_TITLES } from '../copies/copies-steps.ts'
 import { figureInfo, figureName, roundsOf } from '../harness/figures.ts'
 import { summarizeSamples } from '../harness/statistics.ts'
 import { copiesCell, medianCell } from './copies-cells.ts'
@@ -19,7 +19,7 @@ import { type DotRow, dotPlot } from './dot-plot.ts'
 import { linePlot, type Panel } from './line-plot.ts'
 import { digits } from './numbers.ts'
 import { type BenchRun, runOf } from './run.ts'
-import { type Cell, cellOf, type ResultTable, ratioCell, scenarioTable, verdictText } from './tables.ts'
+import { type Cell, type ResultTable, ratioCell, scenarioTable, summaryCell, verdictText } from './tables.ts'
 
 export interface ReportFigure {
   /** Unique in the page. Prefixes all ids in the figure's drawings. */
@@ -55,8 +55,8 @@ const BY_ARM: readonly (readonly [
 
 export function copiesFigures(result: CopiesResult): ReportFigure[] {
   const run = runOf(result)
-  const [throughput, ...others] = BY_ARM.map(([id, title, drawn, reported]) =>
-    armFigure(result, run, id, title, drawn, reported),
+  const [throughput, ...others] = BY_ARM.map(([id, title, plotted, reported]) =>
+    armFigure(result, run, id, title, plotted, reported),
   )
   const notes = cacheNotes(result)
   return [
@@ -85,11 +85,11 @@ function armFigure(
   run: BenchRun,
   id: string,
   title: string,
-  drawn: readonly CopiesFigure[],
+  plotted: readonly CopiesFigure[],
   reported: readonly CopiesFigure[],
 ): ReportFigure {
   const scenario = run.scenarios[0]!
-  const plots = drawn.flatMap(name => {
+  const plots = plotted.flatMap(name => {
     const rows = arms.flatMap((arm): DotRow[] => {
       const rounds = arm.figures[name]?.samples
       return rounds === undefined ? [] : [{ label: armName(arm.id), rounds }]
@@ -98,16 +98,21 @@ function armFigure(
     return rows.length === 0 ? [] : [dotPlot(plot)]
   })
   const caption = `${title}, messages of ${scenario.name}: medians and ranges`
-  return { id, title, plots, tables: [{ ...scenarioTable(run, scenario, [...drawn, ...reported]), caption }] }
+  return {
+    id,
+    title,
+    plots,
+    tables: [{ ...scenarioTable(run, scenario, [...plotted, ...reported]), caption }],
+  }
 }
 
 const COPIED_BY_PLACE = ['copiedStack', 'copiedEdge', 'copiedIpc', 'copiedIpcKernel', 'copiedKernel'] as const
 
 /** The stack's counters. They would show too few copies for the user's arms, so those are left out. */
 function copiedFigure(result: CopiesResult): ReportFigure {
-  const builtIn = { ...result, arms: result.arms.filter(({ id }) => !isUsers(id)) }
-  const figure = (drawn: readonly CopiesFigure[], reported: readonly CopiesFigure[]): ReportFigure =>
-    armFigure(builtIn, runOf(builtIn), 'copied', 'Bytes copied for each byte delivered', drawn, reported)
+  const builtIn = { ...result, arms: result.arms.filter(({ id }) => !isUserArm(id)) }
+  const figure = (plotted: readonly CopiesFigure[], reported: readonly CopiesFigure[]): ReportFigure =>
+    armFigure(builtIn, runOf(builtIn), 'copied', 'Bytes copied for each byte delivered', plotted, reported)
   // Results of early releases lack the sum.
   const hasSum = builtIn.arms.some(({ figures }) => 'copiedUser' in figures)
   return { ...figure([], COPIED_BY_PLACE), plots: figure([hasSum ? 'copiedUser' : 'copiedStack'], []).plots }
@@ -130,7 +135,7 @@ const stepsFigure = ({ comparisons }: CopiesResult, notes: readonly string[]): R
       ],
       notes,
       rows: comparisons
-        .filter(({ arm }) => !isUsers(arm))
+        .filter(({ arm }) => !isUserArm(arm))
         .map(({ arm, against, step, ratio, verdict, user }) => [
           `${armName(arm)} over ${armName(against)}: ${step}`,
           ratioCell(ratio),
@@ -145,9 +150,9 @@ const stepsFigure = ({ comparisons }: CopiesResult, notes: readonly string[]): R
 function seriesFigure({ id, title, x, figure, lines }: CopiesSeries): ReportFigure {
   const isSize = x.scale === 'log'
   const xs = [...new Set(lines.flatMap(({ points }) => points.map(point => point.x)))].sort((a, b) => a - b)
-  const text = isSize ? bytesText : String
+  const text = isSize ? formatBytes : String
   const all = lines
-    .filter(line => figure !== 'copiedStack' || !isUsers(line.id))
+    .filter(line => figure !== 'copiedStack' || !isUserArm(line.id))
     .map(line => ({
       id: line.id,
       label: line.id in ARM_TEXTS ? armName(line.id) : line.title,
@@ -183,7 +188,7 @@ function seriesFigure({ id, title, x, figure, lines }: CopiesSeries): ReportFigu
           label,
           ...xs.map(at => {
             const found = points.find(point => point.x === at)
-            return found === undefined ? '' : cellOf(found)
+            return found === undefined ? '' : summaryCell(found)
           }),
         ]),
       },
@@ -200,7 +205,7 @@ const crossoverFigure = ({ crossover }: CopiesResult): ReportFigure => ({
       caption: 'A write that copies, compared with the baseline sendOwned: medians and intervals',
       head: ['size of a message', 'times as much CPU time with a copy', 'a write that does not copy is'],
       rows: (crossover?.ratios ?? []).map(({ bytes, ratio, verdict, isCopied }) => [
-        bytesText(bytes),
+        formatBytes(bytes),
         ratioCell(ratio),
         isCopied ? 'not possible: TCP copies writes of this size' : verdictText(verdict),
       ]),
@@ -282,7 +287,7 @@ export const armsTable = (result: CopiesResult): ResultTable => ({
   notes: cacheNotes(result),
   rows: result.arms.map(arm => [
     armName(arm.id),
-    arm.figures.gbitPerSecond ? cellOf(arm.figures.gbitPerSecond) : 'missing',
+    arm.figures.gbitPerSecond ? summaryCell(arm.figures.gbitPerSecond) : 'missing',
     ...ARM_FIGURES.map(name => (name === 'copiedUser' ? copiesCell(result, arm) : medianCell(arm, name))),
   ]),
 })

@@ -1,6 +1,6 @@
 /** The answer of `bench copies` for the built-in arms: three sentences, and its chart. */
 
-import { bytesText } from '../../plot/axis.ts'
+import { formatBytes } from '../../plot/axis.ts'
 import { orderOf } from '../copies/copies-report.ts'
 import type { CopiesResult } from '../copies/copies-result.ts'
 import { compareCommon, median, type Ratio } from '../harness/statistics.ts'
@@ -30,7 +30,7 @@ export const costsChart = ({ arms }: CopiesResult): SlowdownChart =>
   )
 
 /** A sentence claims only what its confidence interval supports. */
-export function openingOf(result: CopiesResult): string[] {
+export function openingSentences(result: CopiesResult): string[] {
   const all = costsChart(result).rows
   const copy = all.find(({ id }) => id === 'h')?.ratio
   // A run with --extra-copy has measured no other size and no other cost.
@@ -52,7 +52,7 @@ export function openingOf(result: CopiesResult): string[] {
 const exceeds = ({ samples }: Ratio): boolean => orderOf(samples) === 'faster'
 
 function copySentence(result: CopiesResult, copy: Ratio | undefined): string {
-  const size = bytesText(result.messageBytes)
+  const size = formatBytes(result.messageBytes)
   if (copy === undefined || !exceeds(copy))
     return `This run cannot tell the cost of copying ${size} from the noise: take more rounds, on a quiet machine.`
   const added = copy.medianOfRatios - 1
@@ -65,10 +65,10 @@ function sizeSentence({ crossover }: CopiesResult): string {
   const paying = ratios
     .filter(({ verdict, isCopied }) => verdict === 'faster' && !isCopied)
     .map(one => one.bytes)
-  const wins = copyWinsUpTo === null ? '' : `; at ${bytesText(copyWinsUpTo)} copying is cheaper`
+  const wins = copyWinsUpTo === null ? '' : `; at ${formatBytes(copyWinsUpTo)} copying is cheaper`
   if (paying.length === 0) return `This run finds no size at which avoiding a copy clearly pays${wins}.`
   if (bytes !== paying[0])
-    return `Avoiding a copy pays for writes of ${AND.format(paying.map(bytesText))}, but not clearly at the other sizes${wins}.`
+    return `Avoiding a copy pays for writes of ${AND.format(paying.map(formatBytes))}, but not clearly at the other sizes${wins}.`
   const smallest = bytes === ratios[0]!.bytes ? ', the smallest that were measured' : ''
-  return `Avoiding a copy pays from writes of ${bytesText(bytes)} on${smallest}${wins}.`
+  return `Avoiding a copy pays from writes of ${formatBytes(bytes)} on${smallest}${wins}.`
 }

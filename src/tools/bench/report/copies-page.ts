@@ -1,12 +1,12 @@
 /** Renders the report of `putnext bench copies` as an HTML page. */
 
 import { counted } from '../../../stack/base/text/counted.ts'
-import { bytesText } from '../../plot/axis.ts'
+import { formatBytes } from '../../plot/axis.ts'
 import type { CopiesResult } from '../copies/copies-result.ts'
 import { armName } from '../copies/copies-steps.ts'
 import { timeText } from '../harness/progress.ts'
-import { answerOf, type CopiesAnswer } from './copies-answer.ts'
 import { copiesFigures, missingTexts } from './copies-figures.ts'
+import { type CopiesSummary, summarizeCopies } from './copies-summary.ts'
 import { digits } from './numbers.ts'
 import { commandsBlock, list, pageMarkup, paragraph, type Section, tableMarkup } from './page.ts'
 import { runOf, withArmNames } from './run.ts'
@@ -18,25 +18,30 @@ export function copiesPage(result: CopiesResult): string {
   const { machine, mode, quick, rounds, seconds, method, requirements, warnings } = result
   const where =
     mode === 'tun' ? 'over a TUN device, the kernel as the other end' : 'two stacks in one process, no device'
-  const answer = answerOf(result)
+  const summary = summarizeCopies(result)
   const day = machine.startedAt.slice(0, 10)
-  const why = requirements.flatMap(({ name, why: reason }) => (reason === null ? [] : [`${name}: ${reason}`]))
+  const reasons = requirements.flatMap(({ name, why: reason }) =>
+    reason === null ? [] : [`${name}: ${reason}`],
+  )
   const figures = copiesFigures(result).map(({ id, title, plots, tables }) => ({
     id: `figure-${id}`,
     title,
     body: [...plots.map(plot => `<figure>${plot}</figure>`), ...tables.map(tableMarkup)].join('\n'),
   }))
   return pageMarkup({
-    title: answer.title,
+    title: summary.title,
     subtitle: `${quick ? 'A quick run' : 'A run'} of ${counted(rounds, 'round')}, ${seconds} s for each measurement; ${where}. ${machine.processor}, ${day}.`,
-    opening: answerMarkup(answer, warnings),
+    opening: summaryMarkup(summary, warnings),
     sections: [
       armsSection(result),
       ...figures,
       {
         id: 'limits',
         title: `Limits${requirements.some(({ verdict }) => verdict === 'missed') ? ': MISSED' : ''}`,
-        body: tableMarkup({ ...requirementsTable(runOf(result).requirements), notes: why.map(withArmNames) }),
+        body: tableMarkup({
+          ...requirementsTable(runOf(result).requirements),
+          notes: reasons.map(withArmNames),
+        }),
       },
       { id: 'method', title: 'How it was measured', body: list(method) },
       machineSection(result),
@@ -46,8 +51,8 @@ export function copiesPage(result: CopiesResult): string {
   })
 }
 
-function answerMarkup(
-  { sentences, charts, tables, notes }: CopiesAnswer,
+function summaryMarkup(
+  { sentences, charts, tables, notes }: CopiesSummary,
   warnings: readonly string[],
 ): string {
   // A picture of one cost would compare nothing.
@@ -67,7 +72,7 @@ function armsSection(result: CopiesResult): Section {
     rows: result.arms.map(({ id, what, check }) => [
       armName(id),
       withArmNames(what),
-      check === null ? 'none: it does not use Putnext' : `${bytesText(check.bytes)} arrived intact`,
+      check === null ? 'none: it does not use Putnext' : `${formatBytes(check.bytes)} arrived intact`,
     ]),
   }
   const body = [

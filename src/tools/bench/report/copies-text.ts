@@ -1,28 +1,28 @@
 /** Renders the report of `putnext bench copies` for a terminal. */
 import type { CopiesResult } from '../copies/copies-result.ts'
-import { isUsers } from '../copies/copies-steps.ts'
-import { answerOf } from './copies-answer.ts'
+import { isUserArm } from '../copies/copies-steps.ts'
 import { armsTable, missingTexts, workFigures } from './copies-figures.ts'
+import { summarizeCopies } from './copies-summary.ts'
 import { runOf } from './run.ts'
 import { slowdownText } from './slowdowns.ts'
-import { type ResultTable, runText, textTable } from './tables.ts'
+import { formatRun, type ResultTable, textTable } from './tables.ts'
 
 export function copiesText(result: CopiesResult, width = Infinity): string {
   const captioned = (table: ResultTable): string => `${table.caption}\n${textTable(table, width)}`
-  const { sentences, charts, tables, notes } = answerOf(result)
+  const { sentences, charts, tables, notes } = summarizeCopies(result)
   const run = runOf(result)
   const scenarios = run.scenarios.filter(({ name }) => name === 'modules' || name === 'calls')
   // These ratios measure only sending. A user's arm may change receiving, so the answer has all its workloads.
-  const ratios = run.ratios.filter(({ arm }) => !result.arms.some(({ id }) => id === arm && isUsers(id)))
-  const isAllInAnswer = tables.length > 0 && result.arms.length === 2
+  const ratios = run.ratios.filter(({ arm }) => !result.arms.some(({ id }) => id === arm && isUserArm(id)))
+  const isAllInSummary = tables.length > 0 && result.arms.length === 2
   const parts = [
     sentences.join('\n'),
     ...charts.map(chart => slowdownText(chart, width)),
     ...tables.map(captioned),
     notes.join('\n'),
-    runText({ ...run, scenarios, ratios }, width, [armsTable(result)]),
+    formatRun({ ...run, scenarios, ratios }, width, [armsTable(result)]),
     missingTexts(result).join('\n'),
-    ...(isAllInAnswer ? [] : workFigures(result).flatMap(figure => figure.tables.map(captioned))),
+    ...(isAllInSummary ? [] : workFigures(result).flatMap(figure => figure.tables.map(captioned))),
   ]
   return parts.filter(Boolean).join('\n\n')
 }

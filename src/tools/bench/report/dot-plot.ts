@@ -1,6 +1,6 @@
 /** Plots one quantity per arm: a dot for each round, a line for the range, and a labelled mark for the median. */
 
-import { axisOf } from '../../plot/axis.ts'
+import { makeAxis } from '../../plot/axis.ts'
 import { drawing, element, LINE_HEIGHT, line, textAt, textWidth, wrap } from '../../plot/svg.ts'
 import type { Better } from '../harness/figures.ts'
 import { median } from '../harness/statistics.ts'
@@ -35,7 +35,7 @@ const GAP = 14
 const LABEL_CHARACTERS = 42
 const DESCRIPTION = 'Each dot is a round, the mark is the median, the line is the range.'
 
-export function dotPlot({ id, title, axis: meaning, rows, better, baseline }: DotPlot): string {
+export function dotPlot({ id, title, axis: axisLabel, rows, better, baseline }: DotPlot): string {
   const isRatio = baseline !== undefined
   const top = isRatio ? HEAD + 2 * LINE_HEIGHT : HEAD
   let bottom = top
@@ -59,7 +59,7 @@ export function dotPlot({ id, title, axis: meaning, rows, better, baseline }: Do
   const right = WIDTH - Math.max(...placed.map(row => textWidth(row.number))) - GAP
   const values = placed.flatMap(row => row.rounds)
   const span = [left + 4, right - 10] as const
-  const axis = isRatio ? axisOf([...values, 0.5, 2], span, { log: true }) : axisOf(values, span)
+  const axis = isRatio ? makeAxis([...values, 0.5, 2], span, { log: true }) : makeAxis(values, span)
   const marks = [
     ...(isRatio ? [textAt(0, LINE_HEIGHT, `Baseline: ${baseline}`, 'start', 'panel-title')] : []),
     ...axis.ticks.flatMap(({ at, text }) => [
@@ -68,7 +68,7 @@ export function dotPlot({ id, title, axis: meaning, rows, better, baseline }: Do
     ]),
     ...(isRatio ? [line(axis.position(1), top - 4, axis.position(1), bottom, 'equal')] : []),
     line(left, bottom, right, bottom, 'axis'),
-    textAt((left + right) / 2, bottom + 36, axisTitle(meaning, axis, better), 'middle', 'axis-title'),
+    textAt((left + right) / 2, bottom + 36, axisTitle(axisLabel, axis, better), 'middle', 'axis-title'),
     element('g', { class: 'legend' }, ...legend(bottom + FOOT - 10, isRatio)),
     ...placed.flatMap(row => {
       const first = row.y - ((row.lines.length - 1) * LINE_HEIGHT) / 2 + 4
@@ -76,7 +76,7 @@ export function dotPlot({ id, title, axis: meaning, rows, better, baseline }: Do
       const label = row.lines.map((text, i) =>
         textAt(left - GAP, first + i * LINE_HEIGHT, text, 'end', 'label'),
       )
-      const drawn =
+      const shapes =
         positions.length === 0
           ? []
           : [
@@ -84,7 +84,7 @@ export function dotPlot({ id, title, axis: meaning, rows, better, baseline }: Do
               ...positions.map(x => dot(x, row.y)),
               mark(axis.position(row.middle), row.y, PLAIN),
             ]
-      return [...label, textAt(WIDTH, row.y + 4, row.number, 'end', 'value'), ...drawn]
+      return [...label, textAt(WIDTH, row.y + 4, row.number, 'end', 'value'), ...shapes]
     }),
   ]
   return drawing({ id, title, description: DESCRIPTION, width: WIDTH, height: bottom + FOOT, marks })

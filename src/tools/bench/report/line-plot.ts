@@ -1,5 +1,5 @@
 /** Line plots of one quantity against another: small panels with shared axes, each with a legend. */
-import { type AxisOptions, axesMarks, axisOf } from '../../plot/axis.ts'
+import { type AxisOptions, axesMarks, makeAxis } from '../../plot/axis.ts'
 import { drawing, element, LINE_HEIGHT, line, textAt, units, wrap } from '../../plot/svg.ts'
 import type { Better } from '../harness/figures.ts'
 import { axisTitle } from './axis-title.ts'
@@ -49,17 +49,17 @@ export function linePlot({ id, title, panels, x, y }: LinePlot): string {
   const width = (WIDTH - GUTTER * (columns - 1)) / columns
   const height = TITLE_HEIGHT + PANEL_HEIGHT + FOOT
   const points = panels.flatMap(({ series }) => series.flatMap(one => one.points))
-  const drawn = panels.map((panel, i) => {
+  const rendered = panels.map((panel, i) => {
     const left = (i % columns) * (width + GUTTER) + LEFT
     const right = left - LEFT + width - KEY_WIDTH
     const top = HEAD + Math.floor(i / columns) * height + TITLE_HEIGHT
     const bottom = top + PANEL_HEIGHT
-    const across = axisOf(
+    const across = makeAxis(
       points.map(point => point.x),
       [left, right],
       x,
     )
-    const up = axisOf(
+    const up = makeAxis(
       points.flatMap(({ min, median, max }) => [min, median, max]),
       [bottom, top],
       y,
@@ -75,7 +75,7 @@ export function linePlot({ id, title, panels, x, y }: LinePlot): string {
   })
   const marks = [
     textAt(0, 12, axisTitle(y.title, { isLog: y.log }, y.better), 'start', 'axis-title'),
-    ...drawn,
+    ...rendered,
   ]
   const rows = Math.ceil(panels.length / columns)
   return drawing({ id, title, description: DESCRIPTION, width: WIDTH, height: HEAD + rows * height, marks })

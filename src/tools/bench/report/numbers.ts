@@ -14,19 +14,19 @@ export function digits(value: number): string {
 }
 
 /** Formats a range as `12.3 to 14.0`, or as `12.3` if both ends round to the same text. */
-export function rangeText(min: number, max: number): string {
+export function formatRange(min: number, max: number): string {
   const [low, high] = [digits(min), digits(max)]
-  return readAlike(min, max) ? low : `${low} to ${high}`
+  return isSamePrinted(min, max) ? low : `${low} to ${high}`
 }
 
 /** Whether two values are equal to the printed precision: `1` and `1.00`. */
-const readAlike = (one: number, other: number): boolean =>
+const isSamePrinted = (one: number, other: number): boolean =>
   Number.isFinite(one) &&
   Number.isFinite(other) &&
   Number(one.toPrecision(DIGITS)) === Number(other.toPrecision(DIGITS))
 
 /** Formats a range for a narrow column: `12.3–14.0`. Empty if both ends round to the same text. */
 export function narrowRange(min: number, max: number): string {
-  if (readAlike(min, max)) return ''
-  return min < 0 ? rangeText(min, max) : rangeText(min, max).replace(' to ', '–')
+  if (isSamePrinted(min, max)) return ''
+  return min < 0 ? formatRange(min, max) : formatRange(min, max).replace(' to ', '–')
 }

@@ -1,7 +1,7 @@
 /** Renders the report of `copies --compare`, for a terminal and as a page. */
 import { counted } from '../../../stack/base/text/counted.ts'
 import { decimalBytesText } from '../../../stack/base/text/size.ts'
-import { placeText } from '../../copies/profile-text.ts'
+import { formatPlace } from '../../copies/profile-text.ts'
 import { gapsInTotal } from '../../copies/unseen.ts'
 import { compare } from '../harness/statistics.ts'
 import { amountIn } from '../programs/changed-places.ts'
@@ -9,7 +9,7 @@ import type { RunFigure } from '../programs/changes.ts'
 import { type ProgramComparison, SIDES } from '../programs/comparison.ts'
 import { dotPlot } from './dot-plot.ts'
 import { commandsBlock, list, pageMarkup, paragraph, tableMarkup } from './page.ts'
-import { changeText, intervalText, programsAnswer, secondsText, signed } from './programs-answer.ts'
+import { changeText, intervalText, secondsText, signed, summarizePrograms } from './programs-summary.ts'
 import { type Cell, type ResultTable, textTable, verdictText } from './tables.ts'
 
 const PLACES_SHOWN = 10
@@ -28,7 +28,7 @@ const METHOD = [
 
 const numberCell = (value: string): Cell => ({ value, range: '' })
 
-function tablesOf(comparison: ProgramComparison, cwd: string): ResultTable[] {
+function buildTables(comparison: ProgramComparison, cwd: string): ResultTable[] {
   const { before, after, changes, places, rounds } = comparison
   const amount = amountIn(before.profile, after.profile)
   const isPerByte = before.profile.payload !== null && after.profile.payload !== null
@@ -69,7 +69,7 @@ function tablesOf(comparison: ProgramComparison, cwd: string): ResultTable[] {
     rows: places
       .slice(0, PLACES_SHOWN)
       .map(pair => [
-        placeText((pair.after ?? pair.before)!, cwd),
+        formatPlace((pair.after ?? pair.before)!, cwd),
         ...cells(amount(pair.before), amount(pair.after)),
       ]),
     notes: hidden > 0 ? [`--json lists ${counted(hidden, 'smaller change')}.`] : [],
@@ -79,10 +79,10 @@ function tablesOf(comparison: ProgramComparison, cwd: string): ResultTable[] {
 
 /** @param cwd - paths below this folder are shortened */
 export function programsText(comparison: ProgramComparison, cwd: string, width = Infinity): string {
-  const { sentence, advice, notes } = programsAnswer(comparison, cwd)
+  const { sentence, advice, notes } = summarizePrograms(comparison, cwd)
   return [
     advice === null ? sentence : `${sentence}\n${advice}`,
-    ...tablesOf(comparison, cwd).map(table => `${table.caption}\n${textTable(table, width)}`),
+    ...buildTables(comparison, cwd).map(table => `${table.caption}\n${textTable(table, width)}`),
     notes.join('\n'),
   ].join('\n\n')
 }
@@ -90,7 +90,7 @@ export function programsText(comparison: ProgramComparison, cwd: string, width =
 /** One self-contained HTML file. */
 export function programsPage(comparison: ProgramComparison, cwd: string): string {
   const { before, after, machine, rounds } = comparison
-  const { sentence, advice, notes } = programsAnswer(comparison, cwd)
+  const { sentence, advice, notes } = summarizePrograms(comparison, cwd)
   const day = machine.startedAt.slice(0, 10)
   const secondsOf = (side: (typeof SIDES)[number]): number[] =>
     comparison[side].runs.map(run => run.cpuMs / 1_000)
@@ -123,7 +123,7 @@ export function programsPage(comparison: ProgramComparison, cwd: string): string
       paragraph(sentence),
       advice === null ? '' : paragraph(advice),
       `<figure>${cpu}</figure>`,
-      ...tablesOf(comparison, cwd).map(tableMarkup),
+      ...buildTables(comparison, cwd).map(tableMarkup),
       `<div class="notice fine">${list(notes)}</div>`,
     ].join('\n'),
     sections: [

@@ -21,7 +21,7 @@ export interface ScenarioTable {
 }
 
 /** The ratio of one arm to another. */
-interface Compared {
+interface ArmRatio {
   /** Name of the comparison; the requirement's name if it has one. */
   readonly name: string
   readonly scenario: string
@@ -41,7 +41,7 @@ export interface BenchRun {
   readonly setting: string
   readonly figures: readonly BenchFigure[]
   readonly scenarios: readonly ScenarioTable[]
-  readonly ratios: readonly Compared[]
+  readonly ratios: readonly ArmRatio[]
   /** Lines that explain the names in the ratios. */
   readonly legend?: readonly string[]
   readonly requirements: readonly BenchRequirement[]
@@ -53,7 +53,7 @@ type RunSummary = Pick<BenchRun, 'setting' | 'figures' | 'scenarios' | 'ratios' 
 /** @param nameOf - names an arm of `bench copies`, given its id */
 export function runOf(report: BenchReport, nameOf = armName): BenchRun {
   const { kind, machine, rounds, seconds, requirements } = report
-  const summary = summaryOf(report, nameOf)
+  const summary = summarizeReport(report, nameOf)
   // JSON has null for a missing value. It keeps its place, since ratios pair the values of one round.
   const figures = summary.figures.map(one => ({
     ...one,
@@ -63,15 +63,15 @@ export function runOf(report: BenchReport, nameOf = armName): BenchRun {
   return { kind, machine, rounds, seconds, requirements, gaps, ...summary, figures }
 }
 
-function summaryOf(report: BenchReport, nameOf: typeof armName): RunSummary {
-  if ('scenarios' in report) return ofScenarios(report)
+function summarizeReport(report: BenchReport, nameOf: typeof armName): RunSummary {
+  if ('scenarios' in report) return summarizeScenarios(report)
   switch (report.kind) {
     case 'copies':
-      return ofCopies(report, nameOf)
+      return summarizeCopiesRun(report, nameOf)
     case 'modules':
-      return ofModules(report)
+      return summarizeModules(report)
     case 'udp':
-      return ofUdp(report)
+      return summarizeUdp(report)
   }
 }
 
@@ -82,15 +82,15 @@ const figure = (scenario: string, arm: string, name: string, { samples }: Summar
   rounds: samples,
 })
 
-const named = (names: readonly string[]): ScenarioTable['arms'] => names.map(name => ({ name, title: name }))
+const toArms = (names: readonly string[]): ScenarioTable['arms'] => names.map(name => ({ name, title: name }))
 
-function ofScenarios({ scenarios, placement }: SuiteReport): RunSummary {
+function summarizeScenarios({ scenarios, placement }: SuiteReport): RunSummary {
   return {
     setting: placement,
     scenarios: scenarios.map(({ name, title, arms }) => ({ name, title: `${name}: ${title}`, arms })),
     figures: scenarios.flatMap(({ name, arms }) =>
       arms.flatMap(arm =>
-        Object.entries(arm.figures).map(([what, summary]) => figure(name, arm.name, what, summary)),
+        Object.entries(arm.figures).map(([label, summary]) => figure(name, arm.name, label, summary)),
       ),
     ),
     ratios: scenarios.flatMap(({ name: scenario, ratios = [] }) =>
@@ -115,7 +115,7 @@ const MODULES = 'modules'
 const CALLS = 'calls'
 
 /** Figures for module cost and message operations, which `bench copies` reports too. */
-function ofPrices(
+function summarizeCosts(
   points: readonly { readonly modules: number; readonly nanoseconds: Summary }[],
   slope: Summary | null,
   operations: ModulesReport['operations'],
@@ -144,8 +144,8 @@ function ofPrices(
   }
 }
 
-const ofModules = ({ points, slope, ownSlope, operations, memory }: ModulesReport): RunSummary => ({
-  ...ofPrices(points, slope, operations, ownSlope),
+const summarizeModules = ({ points, slope, ownSlope, operations, memory }: ModulesReport): RunSummary => ({
+  ...summarizeCosts(points, slope, operations, ownSlope),
   setting: `copies are made ${memory === 'shim' ? 'by the native addon' : 'in JavaScript'}`,
   ratios: [],
 })
@@ -157,7 +157,7 @@ const UDP_LEGEND = [
   '"The ceiling" is C on a TUN device, and "C that lingers" is C that polls.',
 ]
 
-function ofUdp(report: UdpReport): RunSummary {
+function summarizeUdp(report: UdpReport): RunSummary {
   const { bytes, window, family } = report
   const setting = `UDP over IPv${family}, ${bytes} bytes, ${window} in flight`
   const title = 'echoes'
@@ -180,7 +180,7 @@ function ofUdp(report: UdpReport): RunSummary {
     setting,
     scenarios: [
       { name: UDP, title, arms: candidates },
-      { name: INSIDE, title: 'inside the node, by datagram', arms: named(counts.map(([load]) => load)) },
+      { name: INSIDE, title: 'inside the node, by datagram', arms: toArms(counts.map(([load]) => load)) },
     ],
     figures: [
       ...candidates.flatMap(one => [
@@ -210,9 +210,9 @@ function ofUdp(report: UdpReport): RunSummary {
   }
 }
 
-function udpRatios(against: 'ceiling' | 'lingering', of: Ratios): Compared[] {
-  const compared = (what: string, name: 'windowPerSecond' | 'pingpongP50Us', ratio: Ratio): Compared => ({
-    name: `${what}, against ${against === 'ceiling' ? 'the ceiling' : 'C that lingers'}`,
+function udpRatios(against: 'ceiling' | 'lingering', of: Ratios): ArmRatio[] {
+  const compared = (label: string, name: 'windowPerSecond' | 'pingpongP50Us', ratio: Ratio): ArmRatio => ({
+    name: `${label}, against ${against === 'ceiling' ? 'the ceiling' : 'C that lingers'}`,
     scenario: UDP,
     figure: name,
     arm: 'node',
@@ -228,11 +228,14 @@ function udpRatios(against: 'ceiling' | 'lingering', of: Ratios): Compared[] {
 
 const sizeName = (bytes: number): string => `${bytes} bytes`
 
-function ofCopies(result: CopiesResult, nameOf: typeof armName): RunSummary & Pick<BenchRun, 'requirements'> {
+function summarizeCopiesRun(
+  result: CopiesResult,
+  nameOf: typeof armName,
+): RunSummary & Pick<BenchRun, 'requirements'> {
   const { arms, series, operations, moduleSlope, messageBytes, mode, comparisons, workloads = [] } = result
   const main = sizeName(messageBytes)
   const modules = series.find(({ id }) => id === 'modules')?.lines[0]?.points ?? []
-  const prices = ofPrices(
+  const prices = summarizeCosts(
     modules.map(({ x, y }) => ({ modules: x, nanoseconds: y })),
     moduleSlope,
     operations,
@@ -255,7 +258,7 @@ function ofCopies(result: CopiesResult, nameOf: typeof armName): RunSummary & Pi
   const byWork = workloads.flatMap(work =>
     work.arms.flatMap(({ id, figures }) => Object.entries(figures).map(one => figure(work.name, id, ...one))),
   )
-  const namesOf = (some: readonly { id: string }[]) => named(some.map(({ id }) => nameOf(id)))
+  const namesOf = (some: readonly { id: string }[]) => toArms(some.map(({ id }) => nameOf(id)))
   const where = mode === 'tun' ? 'the kernel at the other end of a device' : 'two stacks of one process'
   return {
     setting: `messages of ${main}; ${where}`,
@@ -279,8 +282,8 @@ function ofCopies(result: CopiesResult, nameOf: typeof armName): RunSummary & Pi
         ratio,
         verdict,
       })),
-      ...crossed(result.crossover, 'write', 'sendOwned', 'a write'),
-      ...crossed(result.chainCrossover, 'd', 'e', 'a packet'),
+      ...crossoverRatios(result.crossover, 'write', 'sendOwned', 'a write'),
+      ...crossoverRatios(result.chainCrossover, 'd', 'e', 'a packet'),
     ],
   }
 }
@@ -290,14 +293,14 @@ const ARM_IDS = /(?<=^|over |^As |^\d+ bytes: |^\w+-\d+: )[a-z]+(?= over|[:,;])/
 
 export const withArmNames = (text: string): string => text.replace(ARM_IDS, armName)
 
-const crossed = (
+const crossoverRatios = (
   found: CopiesCrossover | null,
   arm: string,
   against: string,
-  what: string,
-): readonly Compared[] =>
+  label: string,
+): readonly ArmRatio[] =>
   (found?.ratios ?? []).map(({ bytes, ratio, verdict, isCopied }) => ({
-    name: `${what} of ${sizeName(bytes)}: time with a copy over time without`,
+    name: `${label} of ${sizeName(bytes)}: time with a copy over time without`,
     scenario: sizeName(bytes),
     figure: 'cpuNsPerByte',
     arm,

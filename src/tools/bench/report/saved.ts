@@ -64,7 +64,7 @@ const udp = v.object({
 const inproc = v.object({ ...HEAD, windowPerSecond: summary, pingpongP50Us: summary, pingpongP99Us: summary })
 
 /** Schemas of the benchmarks that have a report of their own. */
-const SHAPES = {
+const SCHEMAS = {
   copies: v.object({
     ...HEAD,
     mode: text,
@@ -115,11 +115,11 @@ type Head = { kind?: string; mode?: string; version?: number; scenarios?: unknow
 export function reportIn(document: unknown, name: string): BenchReport {
   const inner = (document as { readonly result?: unknown } | null)?.result
   const report = (inner ?? document) as Head | null
-  const refuse = (what: string, hint: string): never => {
-    throw new StackError('ERR_BAD_ARGUMENT', `${name} ${what}`, { hint })
+  const refuse = (problem: string, hint: string): never => {
+    throw new StackError('ERR_BAD_ARGUMENT', `${name} ${problem}`, { hint })
   }
   const kind = report?.kind ?? ''
-  const own = Object.hasOwn(SHAPES, kind) ? SHAPES[kind as keyof typeof SHAPES] : null
+  const own = Object.hasOwn(SCHEMAS, kind) ? SCHEMAS[kind as keyof typeof SCHEMAS] : null
   // Reports of scenarios are all alike, so they are read whether or not this program has their benchmark.
   const hasScenarios = kind !== '' && (report?.scenarios ?? report?.placement) !== undefined
   if (own === null && !hasScenarios)

@@ -8,7 +8,7 @@ import { compareCommon, type Ratio } from '../harness/statistics.ts'
 import { dotPlot } from './dot-plot.ts'
 import { ratioCell, textTable, verdictText } from './tables.ts'
 
-type Measured = Pick<CopiesArm, 'id' | 'figures'>
+type MeasuredArm = Pick<CopiesArm, 'id' | 'figures'>
 
 interface Variant {
   readonly id: string
@@ -22,15 +22,15 @@ export interface SlowdownChart {
 }
 
 const BAR_CHARACTERS = 40
-const MEANING = 'How many times as long the transfer takes as with the baseline'
+const AXIS_LABEL = 'How many times as long the transfer takes as with the baseline'
 
-export const throughputOf = (arms: readonly Measured[], id: string): readonly number[] | undefined =>
+export const throughputOf = (arms: readonly MeasuredArm[], id: string): readonly number[] | undefined =>
   arms.find(arm => arm.id === id)?.figures.gbitPerSecond?.samples
 
 /** @param variants - each with all `arms` that ran its load. One that lacks its own rounds or the baseline's is left out. */
 export function slowdownChart(
   baseline: Variant,
-  variants: readonly (Variant & { readonly arms: readonly Measured[] })[],
+  variants: readonly (Variant & { readonly arms: readonly MeasuredArm[] })[],
 ): SlowdownChart {
   const rows = variants.flatMap(({ id, label, arms }) => {
     const [own, base] = [throughputOf(arms, id), throughputOf(arms, baseline.id)]
@@ -41,20 +41,20 @@ export function slowdownChart(
 
 /** Whether the rounds leave open which of the two takes longer. */
 const isNoise = ({ samples }: Ratio): boolean => orderOf(samples) === 'unclear'
-const CANNOT_TELL = verdictText('unclear')
+const INCONCLUSIVE = verdictText('unclear')
 
 /** @param id - unique in the page */
 export const slowdownPlot = ({ baseline, rows }: SlowdownChart, id: string): string =>
   dotPlot({
     id,
-    title: MEANING,
+    title: AXIS_LABEL,
     axis: 'times as long as the baseline',
     better: 'less',
     baseline: baseline.label,
     rows: rows.map(({ label, ratio }) => ({
       label,
       rounds: ratio.samples,
-      ...(isNoise(ratio) && { verdict: CANNOT_TELL }),
+      ...(isNoise(ratio) && { verdict: INCONCLUSIVE }),
     })),
   })
 
@@ -66,9 +66,9 @@ export function slowdownText({ baseline, rows }: SlowdownChart, columns: number)
   const width = (times: number): number => Math.max(1, Math.round(times * unit))
   const cells = rows.map(({ label, ratio }) => {
     const bar = '░'.repeat(width(Math.min(1, ratio.medianOfRatios))).padEnd(width(ratio.medianOfRatios), '█')
-    return [label, ratioCell(ratio), (isNoise(ratio) ? CANNOT_TELL : bar).padEnd(BAR_CHARACTERS)]
+    return [label, ratioCell(ratio), (isNoise(ratio) ? INCONCLUSIVE : bar).padEnd(BAR_CHARACTERS)]
   })
   const brackets = rows.some(({ ratio }) => ratio.interval) ? '   ( ) the 95 % confidence interval' : ''
   const table = textTable({ head: ['', '', ''], rows: cells }, columns)
-  return `Baseline: ${baseline.label}\n${MEANING}:${table}\n░ the baseline's time   █ the time added${brackets}`
+  return `Baseline: ${baseline.label}\n${AXIS_LABEL}:${table}\n░ the baseline's time   █ the time added${brackets}`
 }

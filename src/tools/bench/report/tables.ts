@@ -3,7 +3,7 @@
 import { counted } from '../../../stack/base/text/counted.ts'
 import { tableText } from '../../../stack/base/text/table.ts'
 import { figureInfo, figureName, roundsOf } from '../harness/figures.ts'
-import { gapOf, gapText } from '../harness/gaps.ts'
+import { formatGap, gapOf } from '../harness/gaps.ts'
 import type { BenchRequirement } from '../harness/requirements.ts'
 import {
   intervalOf,
@@ -35,7 +35,7 @@ function valueCell(value: number, unit: string, range: Range | null): Cell {
   return { value: `${digits(value)} ${unit}`.trim(), range: range === null ? '' : narrowRange(...range) }
 }
 
-export const cellOf = ({ median, min, max }: Pick<Summary, 'median' | 'min' | 'max'>): Cell =>
+export const summaryCell = ({ median, min, max }: Pick<Summary, 'median' | 'min' | 'max'>): Cell =>
   valueCell(median, '', [min, max])
 
 /** The cell of a figure that does not apply to an arm, such as a rival's copies inside Putnext. */
@@ -78,26 +78,28 @@ export function scenarioTable(
       one => one.scenario === name && one.figure === figure && (arm === undefined || one.arm === arm),
     )
   const all = new Set(figures.filter(({ scenario }) => scenario === name).map(({ figure }) => figure))
-  const shown = (only ?? [...all]).filter(figure => has(figure))
+  const visible = (only ?? [...all]).filter(figure => has(figure))
   const reported = [...new Set(arms.flatMap(({ words = {} }) => Object.keys(words)))]
   const cell = (arm: string, figure: string): Cell => {
     const rounds = roundsOf(figures, name, arm, figure)
-    if (rounds?.some(Number.isFinite)) return cellOf(summarizeSamples(rounds))
+    if (rounds?.some(Number.isFinite)) return summaryCell(summarizeSamples(rounds))
     return gapOf(gaps, name, arm, figure)?.kind ?? (rounds === undefined ? NOT_APPLICABLE : 'missing')
   }
   return {
     caption: title,
-    head: ['', ...shown.map(headingOf), ...reported],
+    head: ['', ...visible.map(headingOf), ...reported],
     rows: arms
-      .filter(arm => shown.some(figure => has(figure, arm.name) || gapOf(gaps, name, arm.name, figure)))
+      .filter(arm => visible.some(figure => has(figure, arm.name) || gapOf(gaps, name, arm.name, figure)))
       .map(arm => [
         arm.title,
-        ...shown.map(figure => cell(arm.name, figure)),
+        ...visible.map(figure => cell(arm.name, figure)),
         ...reported.map(word => arm.words?.[word] ?? NOT_APPLICABLE),
       ]),
     notes: gaps
-      .filter(({ scenario, figure }) => scenario === name && (figure === undefined || shown.includes(figure)))
-      .map(gapText),
+      .filter(
+        ({ scenario, figure }) => scenario === name && (figure === undefined || visible.includes(figure)),
+      )
+      .map(formatGap),
   }
 }
 
@@ -116,7 +118,7 @@ function comparisonText({ figure, ratio, verdict }: BenchRun['ratios'][number]):
 
 /** Table of the comparisons within the run. A pair that was compared in both directions is shown in one. */
 function ratiosTable({ ratios, legend = [] }: BenchRun): ResultTable {
-  const shown = ratios.filter(
+  const visible = ratios.filter(
     ({ scenario, figure, arm, against }, i) =>
       !ratios
         .slice(0, i)
@@ -128,7 +130,7 @@ function ratiosTable({ ratios, legend = [] }: BenchRun): ResultTable {
   return {
     caption: 'Ratios: the result of the first variant, divided by that of the second',
     head: ['', 'ratio', 'verdict'],
-    rows: shown.map(one => [one.name, ratioCell(one.ratio), comparisonText(one)]),
+    rows: visible.map(one => [one.name, ratioCell(one.ratio), comparisonText(one)]),
     notes: legend,
   }
 }
@@ -170,7 +172,7 @@ export function markdownTable({ head, rows, notes = [] }: Omit<ResultTable, 'cap
 }
 
 /** The human-readable report that a command prints. @param first - tables before those of the scenarios */
-export function runText(run: BenchRun, width = Infinity, first: readonly ResultTable[] = []): string {
+export function formatRun(run: BenchRun, width = Infinity, first: readonly ResultTable[] = []): string {
   const { machine, rounds, seconds, setting, scenarios, ratios, requirements } = run
   const { processor, processors, kernel, node, putnext, load } = machine
   const most = Math.max(rounds, ...run.figures.map(figure => figure.rounds.length))

@@ -4,9 +4,10 @@ import { readFile } from 'node:fs/promises'
 import { setTimeout as delay } from 'node:timers/promises'
 import { StackError } from '../../../stack/base/errors.ts'
 import type { TcpSettings } from '../../../stack/transport/settings.ts'
-import type { EndCopies, EndUsed } from '../end/end-types.ts'
+import type { EndCopies, EndUsage } from '../end/end-types.ts'
 import { PORT_CHARGEN, PORT_DISCARD, PORT_ECHO } from '../end/services.ts'
-import { type Arm, type LoadTimes, limitMsOf, requireSameDigest, TIMEOUT_MS } from '../harness/harness.ts'
+import { BASELINE_ARGUMENTS, type BaselineStack } from '../harness/baselines.ts'
+import { type Arm, type LoadTimes, loadTimeoutMs, requireSameDigest, TIMEOUT_MS } from '../harness/harness.ts'
 import {
   ensurePair,
   LEFT_STACK,
@@ -17,7 +18,6 @@ import {
 } from '../harness/network.ts'
 import { atEnd, FAR, LINGER_US, NEAR, outputIn, type PeerSite, runPeer, TUN } from '../harness/peers.ts'
 import { EndProcess, NodeProcess, PeerProcess } from '../harness/processes.ts'
-import { RIVAL_ARGUMENTS, type RivalStack } from '../harness/rivals.ts'
 import type { BenchSite } from '../harness/site.ts'
 import { type EmptyKind, emptyTitle, writeEmptyModules } from '../modules/empty-modules.ts'
 
@@ -26,9 +26,12 @@ const CHUNK_BYTES = 64 * 1024
 
 /** Returns the measurement window and the timeout for the reply. */
 export const during = ({ seconds, warmupSeconds }: Pick<LoadTimes, 'seconds' | 'warmupSeconds'>) =>
-  [{ startAt: Date.now() + warmupSeconds * 1_000, seconds }, limitMsOf({ seconds, warmupSeconds })] as const
+  [
+    { startAt: Date.now() + warmupSeconds * 1_000, seconds },
+    loadTimeoutMs({ seconds, warmupSeconds }),
+  ] as const
 
-export const gbitOf = (bytes: number, seconds: number): number => (bytes * 8e-9) / seconds
+export const toGbitPerSecond = (bytes: number, seconds: number): number => (bytes * 8e-9) / seconds
 
 /** Makes a measuring process send bulk data. */
 export function sendFrom(
@@ -36,16 +39,16 @@ export function sendFrom(
   times: LoadTimes,
   connections = 1,
   drains = false,
-): Promise<EndUsed> {
+): Promise<EndUsage> {
   const [window, limitMs] = during(times)
-  return end.ask<EndUsed>({ ask: 'send', bytes: CHUNK_BYTES, connections, drains, ...window }, limitMs)
+  return end.ask<EndUsage>({ ask: 'send', bytes: CHUNK_BYTES, connections, drains, ...window }, limitMs)
 }
 
 /** One stream between two measuring processes. At the end, they also compare the digest of a transfer. */
 export const checkedStream = (sender: EndProcess): Pick<Arm, 'run' | 'verify'> => ({
   async run(times) {
     const { bytes, seconds } = await sendFrom(sender, times, 1, true)
-    return { 'Gbit/s': gbitOf(bytes, seconds) }
+    return { 'Gbit/s': toGbitPerSecond(bytes, seconds) }
   },
   verify: async () => requireSameDigest(await sender.ask({ ask: 'check' }, TIMEOUT_MS * 2)),
 })
@@ -95,9 +98,9 @@ export function ceilingArm(site: BenchSite, offload: boolean): Arm {
   }
 }
 
-export function rivalArm(site: BenchSite, { name, title }: RivalStack, offload: boolean): Arm {
+export function baselineArm(site: BenchSite, { name, title }: BaselineStack, offload: boolean): Arm {
   const peerSite = atEnd(deviceSite(site, offload ? name : `plain${name}`), 'far')
-  const args = [...(name === 'gvisor' && !offload ? ['--no-offload'] : []), ...RIVAL_ARGUMENTS]
+  const args = [...(name === 'gvisor' && !offload ? ['--no-offload'] : []), ...BASELINE_ARGUMENTS]
   const peer = new PeerProcess(peerSite, `tun-${name}`, args, () => site.bringUp(peerSite, `${NEAR}/24`))
   return { name, title, isRival: true, parts: [peer], run: times => bulkLoads(peerSite, FAR, times, offload) }
 }
@@ -301,7 +304,7 @@ export function iperf3Arm(site: BenchSite): Arm {
     parts: [new PeerProcess(right, 'iperf3', ['-s', '--forceflush'])],
     run: async ({ seconds, warmupSeconds, signal }) => {
       const times = ['-t', String(Math.ceil(seconds)), '-O', String(Math.round(warmupSeconds))]
-      const limitMs = limitMsOf({ seconds, warmupSeconds })
+      const limitMs = loadTimeoutMs({ seconds, warmupSeconds })
       const reported = await outputIn(left, 'iperf3', ['-c', RIGHT_KERNEL, ...times, '-J'], limitMs, signal)
       const { end } = JSON.parse(reported) as { end: { sum_received: { bits_per_second: number } } }
       return { 'Gbit/s': end.sum_received.bits_per_second * 1e-9 }

@@ -8,13 +8,13 @@ import { atEnd, FAR, type PeerSite, TUN } from '../harness/peers.ts'
 import { PeerProcess } from '../harness/processes.ts'
 import type { BenchSite } from '../harness/site.ts'
 import { makeNode, NODE } from './tcp-arms.ts'
-import { manyPorts } from './tcp-many.ts'
+import { enablePortReuse } from './tcp-many.ts'
 
 export const HELD = 1_000_000
 /** Connections held per load process, to stay below its descriptor limit (20,000 in many containers). */
-const HELD_BY_ONE = 15_625
+const HELD_PER_PROCESS = 15_625
 /** Source addresses, one per process, since one address has too few ports. */
-const SOURCES = Array.from({ length: HELD / HELD_BY_ONE }, (_, i) => `10.77.1.${10 + i}`)
+const SOURCES = Array.from({ length: HELD / HELD_PER_PROCESS }, (_, i) => `10.77.1.${10 + i}`)
 /** Time in ms after which TCP has taken back the records of a connection that was active. */
 const IDLE_MS = 2_500
 /** Longest life of a load process, in seconds. */
@@ -29,29 +29,33 @@ interface Echoes {
 /** A load process. `start` opens its connections, `ask` has each echo a byte, and `stop` resets them. */
 class Holder extends PeerProcess {
   constructor(peerSite: PeerSite, source: string) {
-    const options = [`--connections=${HELD_BY_ONE}`, `--source=${source}`, `--seconds=${LIFETIME_SECONDS}`]
+    const options = [
+      `--connections=${HELD_PER_PROCESS}`,
+      `--source=${source}`,
+      `--seconds=${LIFETIME_SECONDS}`,
+    ]
     super(atEnd(peerSite, 'near'), 'tcp-load', ['hold', FAR, String(PORT_ECHO), ...options])
   }
 }
 
 export function holdArm(site: BenchSite): Arm {
   const { node, peerSite } = makeNode(site, 'hold', true, { connectionsMax: HELD })
-  manyPorts(peerSite)
+  enablePortReuse(peerSite)
   const holders = SOURCES.map(source => new Holder(peerSite, source))
   const measure: Arm['run'] = async ({ signal }) => {
     // The processes take turns, or together they would overrun the queue of the device.
-    const inTurn = async <T>(step: (holder: Holder) => Promise<T>): Promise<[T[], seconds: number]> => {
-      const began = performance.now()
+    const sequentially = async <T>(step: (holder: Holder) => Promise<T>): Promise<[T[], seconds: number]> => {
+      const startedAt = performance.now()
       const results: T[] = []
       for (const holder of holders) {
         signal?.throwIfAborted()
         results.push(await step(holder))
       }
-      return [results, (performance.now() - began) / 1_000]
+      return [results, (performance.now() - startedAt) / 1_000]
     }
     const empty = await node.heap('collected')
-    const [, openSeconds] = await inTurn(holder => holder.start())
-    const [reports, echoSeconds] = await inTurn(holder => holder.ask<Echoes>())
+    const [, openSeconds] = await sequentially(holder => holder.start())
+    const [reports, echoSeconds] = await sequentially(holder => holder.requestReport<Echoes>())
     await delay(IDLE_MS)
     const full = await node.heap('collected')
     const sum = (name: keyof Echoes): number => reports.reduce((all, each) => all + each[name], 0)
@@ -71,9 +75,9 @@ export function holdArm(site: BenchSite): Arm {
     run: async (times, round) => {
       site.control(peerSite.namespace, control => {
         // If the node of the last round had to be killed, its guard has kept the device.
-        const kept = control.addresses(TUN)
+        const existing = control.addresses(TUN)
         for (const prefix of SOURCES.map(source => `${source}/24`))
-          if (!kept.includes(prefix)) control.addAddress(TUN, prefix)
+          if (!existing.includes(prefix)) control.addAddress(TUN, prefix)
       })
       try {
         return await measure(times, round)

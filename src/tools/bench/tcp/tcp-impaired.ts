@@ -9,7 +9,7 @@ import type { Arm, ArmProcess, LoadTimes } from '../harness/harness.ts'
 import { runPeer } from '../harness/peers.ts'
 import { EndProcess, NodeProcess } from '../harness/processes.ts'
 import type { BenchSite } from '../harness/site.ts'
-import { gbitOf, sendFrom, service } from './tcp-arms.ts'
+import { sendFrom, service, toGbitPerSecond } from './tcp-arms.ts'
 
 /** Options of the "impair" module in the direction of the receiver. The delay applies in both directions. */
 export type Impairment = Readonly<Record<string, string | number>>
@@ -81,14 +81,14 @@ function makeLink(site: BenchSite, label: string, impairment: Impairment): Link 
     fromStack: async (times, connections) => {
       if (connections === 0) return []
       const { each, seconds } = await sendFrom(stack, warm(times), connections)
-      return each.map(bytes => gbitOf(bytes, seconds))
+      return each.map(bytes => toGbitPerSecond(bytes, seconds))
     },
     fromKernel: (times, connections) => {
       const args = ['send', FAR_KERNEL, String(PORT_DISCARD)]
       const one = async (): Promise<number> => {
         // The peer rounds its rate to 1 Mbit/s, which is too coarse with loss.
         const { bytes, seconds } = await runPeer(near, 'tcp-load', args, warm(times))
-        return gbitOf(bytes!, seconds!)
+        return toGbitPerSecond(bytes!, seconds!)
       }
       return Promise.all(Array.from({ length: connections }, one))
     },

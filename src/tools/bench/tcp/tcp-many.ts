@@ -11,13 +11,13 @@ import type { BenchSite } from '../harness/site.ts'
 import { deviceSite, makeNode, NODE, service, tunTcp } from './tcp-arms.ts'
 
 /** Number of concurrent connections. */
-const AT_ONCE = 64
-const HONEST = 16
+const CONCURRENCY = 64
+const LEGITIMATE_CLIENTS = 16
 /** Seconds that the flood runs before the legitimate clients start and after they finish. */
-const AROUND_SECONDS = 1
+const FLOOD_MARGIN_SECONDS = 1
 
 /** Lets the kernel reuse the ports of connections that closed a second ago. */
-export function manyPorts({ shim, namespace }: PeerSite): void {
+export function enablePortReuse({ shim, namespace }: PeerSite): void {
   setSysctl(shim, namespace, 'net.ipv4.tcp_tw_reuse', 1)
   setSysctl(shim, namespace, 'net.ipv4.tcp_max_tw_buckets', 1_000)
   setSysctl(shim, namespace, 'net.ipv4.ip_local_port_range', '1024 65000')
@@ -26,8 +26,8 @@ export function manyPorts({ shim, namespace }: PeerSite): void {
 /** Opens and closes connections to the discard service of C, the node or the kernel. */
 export function churnArm(site: BenchSite, name: 'ceiling' | 'node' | 'kernel'): Arm {
   const churn = (peerSite: PeerSite, address: string): Arm['run'] => {
-    manyPorts(peerSite)
-    const args = ['churn', address, String(PORT_DISCARD), `--connections=${AT_ONCE}`]
+    enablePortReuse(peerSite)
+    const args = ['churn', address, String(PORT_DISCARD), `--connections=${CONCURRENCY}`]
     return async times => {
       const reported = await runPeer(atEnd(peerSite, 'near'), 'tcp-load', args, times)
       return { 'connections/s': reported['perSecond']!, failed: reported['failed']! }
@@ -49,7 +49,7 @@ export function churnArm(site: BenchSite, name: 'ceiling' | 'node' | 'kernel'): 
 /** Floods SYNs at the device's full rate while legitimate clients connect. */
 export function floodArm(site: BenchSite): Arm {
   const { node, peerSite } = makeNode(site, 'flood')
-  manyPorts(peerSite)
+  enablePortReuse(peerSite)
   const args = [FAR, String(PORT_DISCARD)]
   const poll = async () => ({ rss: residentBytes(node.pid), tcp: await node.tcpCounters() })
   return {
@@ -65,18 +65,18 @@ export function floodArm(site: BenchSite): Arm {
       // Warm up first, so that memory any load would touch is not charged to the flood.
       await flood(0.5)
       const before = await poll()
-      const floodSeconds = seconds + warmupSeconds + 2 * AROUND_SECONDS
+      const floodSeconds = seconds + warmupSeconds + 2 * FLOOD_MARGIN_SECONDS
       const flooding = flood(floodSeconds)
-      await delay(AROUND_SECONDS * 1_000)
-      const churn = ['churn', ...args, `--connections=${HONEST}`]
+      await delay(FLOOD_MARGIN_SECONDS * 1_000)
+      const churn = ['churn', ...args, `--connections=${LEGITIMATE_CLIENTS}`]
       const honest = await runPeer(peerSite, 'tcp-load', churn, { seconds, warmupSeconds, signal })
       const sent = await flooding
       const after = await poll()
-      const counted = (name: string): number => (after.tcp[name] ?? 0) - (before.tcp[name] ?? 0)
+      const delta = (name: string): number => (after.tcp[name] ?? 0) - (before.tcp[name] ?? 0)
       return {
         'SYNs sent/s': sent['perSecond']!,
-        'SYNs taken/s': counted('syn-in') / floodSeconds,
-        'cookies/s': counted('syn-cookies-sent') / floodSeconds,
+        'SYNs taken/s': delta('syn-in') / floodSeconds,
+        'cookies/s': delta('syn-cookies-sent') / floodSeconds,
         'honest connections/s': honest['perSecond']!,
         'honest connections': honest['connections']!,
         failed: honest['failed']!,

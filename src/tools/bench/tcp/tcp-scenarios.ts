@@ -1,12 +1,13 @@
 /** The scenarios of `bench tcp`, with their comparisons and limits. */
 import { findProgram } from '../../../stack/host/privilege.ts'
-import { type Arm, asRival, warmed } from '../harness/harness.ts'
-import type { RivalStack } from '../harness/rivals.ts'
+import type { BaselineStack } from '../harness/baselines.ts'
+import { type Arm, asBaseline, withWarmup } from '../harness/harness.ts'
 import type { BenchScenario, Demand } from '../harness/scenario-run.ts'
 import type { BenchSite } from '../harness/site.ts'
 import { EMPTY_KINDS } from '../modules/empty-modules.ts'
 import {
   agedArm,
+  baselineArm,
   ceilingArm,
   ceilingPairArm,
   iperf3Arm,
@@ -15,7 +16,6 @@ import {
   moduleArm,
   nodeArm,
   pairArm,
-  rivalArm,
   stackArm,
 } from './tcp-arms.ts'
 import { HELD, holdArm } from './tcp-hold.ts'
@@ -39,11 +39,16 @@ const PAIR = 'Gbit/s'
 const CEILING_RATIOS = [RECEIVE, SEND, P50].map(figure => against(figure, 'ceiling', 'node'))
 
 /** The node's least rates and longest round trips, as multiples of a rival's. */
-const beside = (rival: RivalStack['name'], receive: number, send: number, roundTrip: number): Demand[] => [
-  against(RECEIVE, 'node', rival, { atLeast: receive }),
-  against(SEND, 'node', rival, { atLeast: send }),
-  against(P50, 'node', rival, { atMost: roundTrip }),
-  against(P99, 'node', rival, { atMost: roundTrip }),
+const baselineDemands = (
+  baseline: BaselineStack['name'],
+  receive: number,
+  send: number,
+  roundTrip: number,
+): Demand[] => [
+  against(RECEIVE, 'node', baseline, { atLeast: receive }),
+  against(SEND, 'node', baseline, { atLeast: send }),
+  against(P50, 'node', baseline, { atMost: roundTrip }),
+  against(P99, 'node', baseline, { atMost: roundTrip }),
 ]
 
 const FLOOD_SECONDS = 2
@@ -65,7 +70,7 @@ const goodput = (name: string, title: string, impairment: Impairment): BenchScen
 })
 
 interface TcpScenario extends Omit<BenchScenario, 'arms'> {
-  arms(site: BenchSite, rivals: readonly RivalStack[]): readonly Arm[]
+  arms(site: BenchSite, rivals: readonly BaselineStack[]): readonly Arm[]
 }
 
 export const SCENARIOS: readonly TcpScenario[] = [
@@ -79,16 +84,16 @@ export const SCENARIOS: readonly TcpScenario[] = [
       against(P50, 'node', 'ceiling', { atMost: 1.8 }),
       against(P99, 'node', 'ceiling', { atMost: 2.3 }),
       ...CEILING_RATIOS,
-      ...beside('gvisor', 0.85, 1.3, 1),
+      ...baselineDemands('gvisor', 0.85, 1.3, 1),
       { figure: 'copied bytes', arm: 'stack', limit: { atMost: 0 } },
     ],
-    arms: (site, rivals) => [
+    arms: (site, baselines) => [
       ceilingArm(site, true),
-      warmed(nodeArm(site, true)),
-      warmed(stackArm(site)),
+      withWarmup(nodeArm(site, true)),
+      withWarmup(stackArm(site)),
       kernelArm(site, 'bulk'),
       // lwIP has no offload.
-      ...rivals.filter(({ name }) => name !== 'lwip').map(rival => rivalArm(site, rival, true)),
+      ...baselines.filter(({ name }) => name !== 'lwip').map(baseline => baselineArm(site, baseline, true)),
     ],
   },
   {
@@ -99,13 +104,13 @@ export const SCENARIOS: readonly TcpScenario[] = [
       against(RECEIVE, 'node', 'ceiling', { atLeast: 0.25 }),
       against(SEND, 'node', 'ceiling', { atLeast: 0.4 }),
       ...CEILING_RATIOS,
-      ...beside('gvisor', 1, 1, 1.1),
-      ...beside('lwip', 1, 0.75, 2.5),
+      ...baselineDemands('gvisor', 1, 1, 1.1),
+      ...baselineDemands('lwip', 1, 0.75, 2.5),
     ],
-    arms: (site, rivals) => [
+    arms: (site, baselines) => [
       ceilingArm(site, false),
-      warmed(nodeArm(site, false)),
-      ...rivals.map(rival => rivalArm(site, rival, false)),
+      withWarmup(nodeArm(site, false)),
+      ...baselines.map(baseline => baselineArm(site, baseline, false)),
     ],
   },
   {
@@ -113,7 +118,7 @@ export const SCENARIOS: readonly TcpScenario[] = [
     keep: true,
     title: 'the loads of "bulk" through an empty module of each kind',
     demands: EMPTY_KINDS.flatMap(kind => [RECEIVE, SEND, P50].map(figure => against(figure, kind, 'none'))),
-    arms: site => [undefined, ...EMPTY_KINDS].map(kind => warmed(moduleArm(site, kind))),
+    arms: site => [undefined, ...EMPTY_KINDS].map(kind => withWarmup(moduleArm(site, kind))),
   },
   {
     name: 'first',
@@ -121,7 +126,7 @@ export const SCENARIOS: readonly TcpScenario[] = [
     title: "one stream in a node's first second, and later",
     seconds: 1,
     demands: [RECEIVE, SEND].map(figure => against(figure, 'fresh', 'warm', { atLeast: 0.25 })),
-    arms: site => [agedArm(site, 'fresh'), warmed(agedArm(site, 'warm'))],
+    arms: site => [agedArm(site, 'fresh'), withWarmup(agedArm(site, 'warm'))],
   },
   {
     name: 'pair',
@@ -137,11 +142,11 @@ export const SCENARIOS: readonly TcpScenario[] = [
     ],
     arms: site => [
       ceilingPairArm(site),
-      warmed(pairArm(site, 'messages', 'Putnext to Putnext, messages', 'messages')),
-      warmed(pairArm(site, 'duplex', 'Putnext to Putnext, net.Socket', 'sockets')),
-      warmed(pairArm(site, 'nodenet', 'node:net over veth', 'sockets', true)),
+      withWarmup(pairArm(site, 'messages', 'Putnext to Putnext, messages', 'messages')),
+      withWarmup(pairArm(site, 'duplex', 'Putnext to Putnext, net.Socket', 'sockets')),
+      withWarmup(pairArm(site, 'nodenet', 'node:net over veth', 'sockets', true)),
       kernelPairArm(site, 'kernelpair'),
-      ...(findProgram(['iperf3']) === null ? [] : [asRival(iperf3Arm(site))]),
+      ...(findProgram(['iperf3']) === null ? [] : [asBaseline(iperf3Arm(site))]),
     ],
   },
   {
@@ -153,9 +158,11 @@ export const SCENARIOS: readonly TcpScenario[] = [
       against(PAIR, 'routed', 'link', { atLeast: 0.5 }),
     ],
     arms: site => [
-      warmed(linkArm(site)),
-      warmed(routedArm(site)),
-      warmed(pairArm(site, 'tun', 'Putnext to Putnext over two TUN devices, the kernel between', 'messages')),
+      withWarmup(linkArm(site)),
+      withWarmup(routedArm(site)),
+      withWarmup(
+        pairArm(site, 'tun', 'Putnext to Putnext over two TUN devices, the kernel between', 'messages'),
+      ),
       kernelPairArm(site, 'kernelwire'),
     ],
   },
@@ -167,7 +174,7 @@ export const SCENARIOS: readonly TcpScenario[] = [
       against('connections/s', 'node', 'ceiling', { atLeast: 0.45 }),
       against('connections/s', 'ceiling', 'node'),
     ],
-    arms: site => [warmed(churnArm(site, 'node')), churnArm(site, 'kernel'), churnArm(site, 'ceiling')],
+    arms: site => [withWarmup(churnArm(site, 'node')), churnArm(site, 'kernel'), churnArm(site, 'ceiling')],
   },
   {
     name: 'flood',

@@ -3,9 +3,9 @@
  * with a minimal C program, gVisor, lwIP and the kernel. Needs root and a TUN device.
  */
 
+import { findBaselines } from '../harness/baselines.ts'
 import { requireCubic } from '../harness/network.ts'
 import { buildPeers } from '../harness/peers.ts'
-import { findRivals } from '../harness/rivals.ts'
 import {
   chooseScenarios,
   runScenarios,
@@ -20,14 +20,14 @@ import { SCENARIOS } from './tcp-scenarios.ts'
  * `ERR_BAD_ARGUMENT` for an unknown scenario; see {@link runScenarios}
  */
 export async function run(options: ScenarioOptions = {}): Promise<SuiteReport> {
-  const chosen = chooseScenarios('tcp', SCENARIOS, options.only)
+  const selected = chooseScenarios('tcp', SCENARIOS, options.only)
   requirePrivileges()
-  if (chosen.some(({ needsCubic }) => needsCubic === true)) requireCubic()
+  if (selected.some(({ needsCubic }) => needsCubic === true)) requireCubic()
   await buildPeers(options)
-  const hasRivals = chosen.some(({ demands }) => demands.some(({ against }) => against === 'gvisor'))
-  const { rivals, absent } = hasRivals ? await findRivals(options) : { rivals: [], absent: [] }
+  const hasBaselines = selected.some(({ demands }) => demands.some(({ against }) => against === 'gvisor'))
+  const { rivals, absent } = hasBaselines ? await findBaselines(options) : { rivals: [], absent: [] }
   const times = { rounds: 5, seconds: 1, warmupSeconds: 0.1, ...options }
-  const scenarios = chosen.map(one => ({ ...one, arms: (site: BenchSite) => one.arms(site, rivals) }))
+  const scenarios = selected.map(one => ({ ...one, arms: (site: BenchSite) => one.arms(site, rivals) }))
   const report = await runScenarios('tcp', scenarios, 3, times)
   return { ...report, warnings: [...report.warnings, ...absent] }
 }

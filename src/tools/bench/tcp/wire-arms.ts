@@ -1,6 +1,6 @@
 /** Arms with stacks joined by Ethernet links as in a lab, either directly or through a routing node. */
 import type { BypassOptions } from '../../../stack/driver/bypass.ts'
-import { grantedCpus } from '../../../stack/host/process/granted.ts'
+import { availableCpus } from '../../../stack/host/process/resource-limits.ts'
 import type { Arm } from '../harness/harness.ts'
 import { atEnd, type PeerSite } from '../harness/peers.ts'
 import { EndProcess, NodeProcess } from '../harness/processes.ts'
@@ -8,8 +8,8 @@ import type { BenchSite } from '../harness/site.ts'
 import { checkedStream } from './tcp-arms.ts'
 
 const LEFT = '10.77.4.1'
-const NEXT = '10.77.4.2'
-const BEHIND = '10.77.5.1'
+const NEIGHBOUR = '10.77.4.2'
+const BEHIND_ROUTER = '10.77.5.1'
 /** The router's address in each end's subnet. */
 const ROUTERS = ['10.77.4.254', '10.77.5.254'] as const
 const DEVICE = 'eth0'
@@ -39,7 +39,7 @@ export function cable(
 }
 
 /** @param router - gateway to the peer; omit if the peer is a neighbour */
-function endOf(
+function makeEnd(
   peerSite: PeerSite,
   memory: BypassOptions,
   address: string,
@@ -47,18 +47,18 @@ function endOf(
   router?: string,
 ): EndProcess {
   const { namespace } = peerSite
-  const way = router === undefined ? {} : { peer: router, isRouted: true }
+  const routing = router === undefined ? {} : { peer: router, isRouted: true }
   return new EndProcess(peerSite, {
-    stack: { namespace, address, device: DEVICE, isEthernet: true, memory, ...way },
+    stack: { namespace, address, device: DEVICE, isEthernet: true, memory, ...routing },
     program: { by: 'messages', peer, isRepeated: true, isServer: address !== LEFT },
   })
 }
 
-function armOf(name: string, title: string, sender: EndProcess, others: Arm['parts']): Arm {
+function makeArm(name: string, title: string, sender: EndProcess, otherParts: Arm['parts']): Arm {
   return {
     name,
     title,
-    parts: [...others, sender],
+    parts: [...otherParts, sender],
     ...checkedStream(sender),
   }
 }
@@ -67,8 +67,10 @@ export function linkArm(site: BenchSite): Arm {
   const left = atEnd(site.namespace('linkleft'), 'near')
   const right = atEnd(site.namespace('linkright'), 'far')
   const { near, far } = cable(site, left, right, 0)
-  const sender = endOf(left, near, LEFT, NEXT)
-  return armOf('link', 'Putnext to Putnext over an Ethernet link', sender, [endOf(right, far, NEXT, LEFT)])
+  const sender = makeEnd(left, near, LEFT, NEIGHBOUR)
+  return makeArm('link', 'Putnext to Putnext over an Ethernet link', sender, [
+    makeEnd(right, far, NEIGHBOUR, LEFT),
+  ])
 }
 
 export function routedArm(site: BenchSite): Arm {
@@ -84,13 +86,13 @@ export function routedArm(site: BenchSite): Arm {
     addresses: [`${ROUTERS[i]!}/24`],
   }))
   // With only two processors, the router shares the receiver's processor, which is less busy than the sender's.
-  const end = grantedCpus() > 2 ? undefined : 'far'
+  const end = availableCpus() > 2 ? undefined : 'far'
   const router = new NodeProcess({
     directory: site.directory,
     config: { version: 1, name: 'router', forwarding: true, links },
     ...(end === undefined ? {} : { end }),
   })
-  const sender = endOf(left, cables[0].near, LEFT, BEHIND, ROUTERS[0])
-  const receiver = endOf(right, cables[1].near, BEHIND, LEFT, ROUTERS[1])
-  return armOf('routed', 'the same through a Putnext node that routes', sender, [router, receiver])
+  const sender = makeEnd(left, cables[0].near, LEFT, BEHIND_ROUTER, ROUTERS[0])
+  const receiver = makeEnd(right, cables[1].near, BEHIND_ROUTER, LEFT, ROUTERS[1])
+  return makeArm('routed', 'the same through a Putnext node that routes', sender, [router, receiver])
 }

@@ -15,7 +15,7 @@ import { Stream } from '../../../stack/streams/stream.ts'
 import { type CopiesByPlace, type CopiesPerDatagram, copiesPerDatagram } from '../harness/copy-counts.ts'
 import type { Arm } from '../harness/harness.ts'
 import { HEAP_BYTES_MAX, type HeapGrowth, HeapWatch, heapGrowth } from '../harness/heap.ts'
-import { describeMachine, warningsOf } from '../harness/machine.ts'
+import { describeMachine, machineWarnings } from '../harness/machine.ts'
 import { byMedian, once } from '../harness/requirements.ts'
 import { measure } from '../harness/rounds.ts'
 import { quantile, type Summary, summarizeSamples } from '../harness/statistics.ts'
@@ -73,7 +73,7 @@ class Pair {
   private readonly far: Side
   private readonly bytes: number
   private readonly to: ReturnType<typeof destination>
-  back = 0
+  echoed = 0
   /** Number of datagrams that have not come back whole. */
   lost = 0
 
@@ -87,14 +87,14 @@ class Pair {
       if (!this.far.endpoint.reply(mp)) freemsg(mp)
     }
     this.near.endpoint.onMessage = mp => {
-      if (messageBytes(mp.cont!) === bytes) this.back++
+      if (messageBytes(mp.cont!) === bytes) this.echoed++
       freemsg(mp)
     }
   }
 
   /** Sends `count` datagrams and waits until both stacks are idle. */
   echo(count: number): void {
-    const expected = this.back + count
+    const expected = this.echoed + count
     for (let i = 0; i < count; i++) {
       const data = allocb(this.arena, this.bytes, HEADROOM_BYTES)!
       data.wptr += this.bytes
@@ -105,7 +105,7 @@ class Pair {
       const nearMore = this.near.runtime.turn()
       more = this.far.runtime.turn() || nearMore || !this.near.runtime.scheduler.idle
     }
-    this.lost += expected - this.back
+    this.lost += expected - this.echoed
   }
 
   copies(): CopiesByPlace {
@@ -130,37 +130,37 @@ export async function runInproc(plan: UdpPlan): Promise<UdpInprocReport> {
   const run: Arm['run'] = async () => {
     const copied = pair.copies()
     const before = await watch.collected()
-    pair.back = 0
-    const spentMs = await forTime(seconds * 1_000, signal, () => pair.echo(window))
+    pair.echoed = 0
+    const elapsedMs = await runFor(seconds * 1_000, signal, () => pair.echo(window))
     const after = await watch.now()
-    const received = pair.back
+    const received = pair.echoed
     copies.push(copiesPerDatagram(copied, pair.copies(), received))
     heap.push(heapGrowth(before, after, await watch.collected(), received))
     let count = 0
-    await forTime(seconds * 1_000, signal, () => {
+    await runFor(seconds * 1_000, signal, () => {
       const start = performance.now()
       pair.echo(1)
       if (count < samples.length) samples[count++] = (performance.now() - start) * 1_000
     })
     const sorted = samples.subarray(0, count).sort()
     return {
-      windowPerSecond: (received / spentMs) * 1_000,
+      windowPerSecond: (received / elapsedMs) * 1_000,
       pingpongP50Us: quantile(sorted, 0.5),
       pingpongP99Us: quantile(sorted, 0.99),
     }
   }
   try {
-    await forTime(WARMUP_MS, signal, () => pair.echo(window))
-    await forTime(WARMUP_MS / 2, signal, () => pair.echo(1))
+    await runFor(WARMUP_MS, signal, () => pair.echo(window))
+    await runFor(WARMUP_MS / 2, signal, () => pair.echo(1))
     // The first datagrams were sent before the links were up.
     pair.lost = 0
     const arm = { name: 'inproc', title: 'two stacks in one process', parts: [], run }
     const times = { rounds, seconds, warmupSeconds: 0, stepSeconds: 2 * seconds, signal, onProgress }
     const figures = await measure([{ name: 'udp', arms: [arm] }], times)
-    const of = (name: string): Summary =>
+    const summarize = (name: string): Summary =>
       summarizeSamples(figures.find(({ figure }) => figure === name)!.rounds)
     const calls = copies.reduce((sum, one) => sum + one.userSpaceCalls, 0)
-    const kept = heap.map(({ keptPerPacket }) => keptPerPacket)
+    const retained = heap.map(({ keptPerPacket }) => keptPerPacket)
     return {
       kind: 'udp',
       mode: 'inproc',
@@ -170,19 +170,19 @@ export async function runInproc(plan: UdpPlan): Promise<UdpInprocReport> {
       bytes,
       window,
       family,
-      windowPerSecond: of('windowPerSecond'),
-      pingpongP50Us: of('pingpongP50Us'),
-      pingpongP99Us: of('pingpongP99Us'),
+      windowPerSecond: summarize('windowPerSecond'),
+      pingpongP50Us: summarize('pingpongP50Us'),
+      pingpongP99Us: summarize('pingpongP99Us'),
       copies,
       heap,
       requirements: [
         once('user-space copies, all rounds', { atMost: 0 }, 'copies', calls),
-        byMedian('heap growth by datagram', { atMost: HEAP_BYTES_MAX }, 'bytes', kept),
+        byMedian('heap growth by datagram', { atMost: HEAP_BYTES_MAX }, 'bytes', retained),
       ],
       warnings: [
         'in one process, over a wire: no kernel, no device, and no ceiling to compare with',
         ...(pair.lost === 0 ? [] : [`${pair.lost} datagrams did not come back: try a smaller --window`]),
-        ...warningsOf(machine, rounds, figures),
+        ...machineWarnings(machine, rounds, figures),
       ],
     }
   } finally {
@@ -192,9 +192,9 @@ export async function runInproc(plan: UdpPlan): Promise<UdpInprocReport> {
 }
 
 /** @returns milliseconds spent in `work`, excluding the pauses between slices */
-async function forTime(ms: number, signal: AbortSignal | undefined, work: () => void): Promise<number> {
-  let spent = 0
-  while (spent < ms) {
+async function runFor(ms: number, signal: AbortSignal | undefined, work: () => void): Promise<number> {
+  let elapsedMs = 0
+  while (elapsedMs < ms) {
     signal?.throwIfAborted()
     const start = performance.now()
     let now = start
@@ -202,8 +202,8 @@ async function forTime(ms: number, signal: AbortSignal | undefined, work: () => 
       work()
       now = performance.now()
     } while (now - start < SLICE_MS)
-    spent += now - start
+    elapsedMs += now - start
     await new Promise<void>(resolve => setImmediate(resolve))
   }
-  return spent
+  return elapsedMs
 }

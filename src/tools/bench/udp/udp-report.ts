@@ -1,11 +1,11 @@
 /** The report of `putnext bench udp`: medians, ratios, requirements and warnings. */
 import type { CopiesPerDatagram } from '../harness/copy-counts.ts'
-import { type Demand, judgeDemand } from '../harness/demands.ts'
+import { type Demand, evaluateDemand } from '../harness/demands.ts'
 import type { BenchFigure } from '../harness/figures.ts'
-import { absentGaps, type BenchGap, gapText, starvedGaps } from '../harness/gaps.ts'
+import { absentGaps, type BenchGap, formatGap, starvedGaps } from '../harness/gaps.ts'
 import type { Arm } from '../harness/harness.ts'
 import { HEAP_BYTES_MAX, type HeapGrowth } from '../harness/heap.ts'
-import { type MachineInfo, warningsOf } from '../harness/machine.ts'
+import { type MachineInfo, machineWarnings } from '../harness/machine.ts'
 import type { PingResult } from '../harness/peers.ts'
 import type { OnProgress } from '../harness/progress.ts'
 import { type BenchRequirement, byMedian, once } from '../harness/requirements.ts'
@@ -107,7 +107,7 @@ const SIDES = {
   lwip: 'lwIP',
 }
 
-const WHOSE = {
+const ARM_SUFFIXES = {
   node: '',
   default: ' with default settings',
   ceiling: ' of the ceiling',
@@ -116,12 +116,12 @@ const WHOSE = {
 }
 
 function demand(
-  arm: keyof typeof WHOSE,
+  arm: keyof typeof ARM_SUFFIXES,
   figure: keyof typeof LOADS,
   against: keyof typeof SIDES,
   limit?: Demand['limit'],
 ): UdpDemand {
-  const name = `UDP ${LOADS[figure]}${WHOSE[arm]}, against ${SIDES[against]}`
+  const name = `UDP ${LOADS[figure]}${ARM_SUFFIXES[arm]}, against ${SIDES[against]}`
   return { name, figure, arm, against, ...(limit && { limit }) }
 }
 
@@ -145,41 +145,41 @@ export const UDP_DEMANDS: readonly UdpDemand[] = [
 ]
 
 /** Counts that accompany the figures. */
-interface Counted extends Pick<UdpNamespaceReport, 'counted' | 'steady' | 'pings'> {}
+interface UdpCounts extends Pick<UdpNamespaceReport, 'counted' | 'steady' | 'pings'> {}
 
-export function reportOf(
+export function buildUdpReport(
   { rounds, seconds, bytes, window, family, pings: wanted }: UdpPlan,
   machine: MachineInfo,
   arms: readonly Pick<Arm, 'name' | 'title'>[],
   figures: readonly BenchFigure[],
-  { pings, steady, counted }: Counted,
+  { pings, steady, counted }: UdpCounts,
   absent: readonly string[],
   failures: readonly BenchGap[],
 ): UdpNamespaceReport {
-  const of = (arm: string, name: string): readonly number[] =>
+  const samples = (arm: string, name: string): readonly number[] =>
     figures.find(one => one.arm === arm && one.figure === name)?.rounds ?? [Number.NaN]
-  const isThere = (name: string): boolean => arms.some(arm => arm.name === name)
-  const candidates = CANDIDATES.filter(isThere).map(name => {
-    const sum = (key: string): number => of(name, key).reduce((total, one) => total + one, 0)
+  const hasArm = (name: string): boolean => arms.some(arm => arm.name === name)
+  const candidates = CANDIDATES.filter(hasArm).map(name => {
+    const sum = (key: string): number => samples(name, key).reduce((total, one) => total + one, 0)
     return {
       name,
       title: arms.find(arm => arm.name === name)!.title,
-      windowPerSecond: summarizeSamples(of(name, 'windowPerSecond')),
-      pingpongP50Us: summarizeSamples(of(name, 'pingpongP50Us')),
-      pingpongP99Us: summarizeSamples(of(name, 'pingpongP99Us')),
-      pingpongP999Us: summarizeSamples(of(name, 'pingpongP999Us')),
-      pingpongPerSecond: summarizeSamples(of(name, 'pingpongPerSecond')),
+      windowPerSecond: summarizeSamples(samples(name, 'windowPerSecond')),
+      pingpongP50Us: summarizeSamples(samples(name, 'pingpongP50Us')),
+      pingpongP99Us: summarizeSamples(samples(name, 'pingpongP99Us')),
+      pingpongP999Us: summarizeSamples(samples(name, 'pingpongP999Us')),
+      pingpongPerSecond: summarizeSamples(samples(name, 'pingpongPerSecond')),
       lost: Math.max(0, sum('lost') - sum('late')),
       late: sum('late'),
       wrong: sum('wrong'),
     }
   })
   const against = (name: CandidateName): Ratios => ({
-    window: compareCommon(of('node', 'windowPerSecond'), of(name, 'windowPerSecond')),
-    pingpongP50: compareCommon(of('node', 'pingpongP50Us'), of(name, 'pingpongP50Us')),
+    window: compareCommon(samples('node', 'windowPerSecond'), samples(name, 'windowPerSecond')),
+    pingpongP50: compareCommon(samples('node', 'pingpongP50Us'), samples(name, 'pingpongP50Us')),
   })
-  const judged = UDP_DEMANDS.filter(one => isThere(one.arm) && isThere(one.against)).map(one => {
-    const { requirement, ratio } = judgeDemand('udp', one, figures)
+  const evaluated = UDP_DEMANDS.filter(one => hasArm(one.arm) && hasArm(one.against)).map(one => {
+    const { requirement, ratio } = evaluateDemand('udp', one, figures)
     const unit = one.figure === 'windowPerSecond' ? 'times its rate' : 'times its time'
     return {
       comparison: { ...one, ratio: ratio! },
@@ -198,18 +198,18 @@ export function reportOf(
     candidates,
     ratios: against('ceiling'),
     lingeringRatios: against('lingering'),
-    comparisons: judged.map(({ comparison }) => comparison),
+    comparisons: evaluated.map(({ comparison }) => comparison),
     gaps: [...failures, ...starvedGaps(figures), ...absentGaps('udp', UDP_DEMANDS, arms)],
     counted,
     steady,
     pings,
     requirements: [
-      ...judged.flatMap(({ requirement }) => requirement ?? []),
-      ...requirementsOf([...counted.window, ...counted.pingpong, ...steady], steady, pings),
+      ...evaluated.flatMap(({ requirement }) => requirement ?? []),
+      ...checkRequirements([...counted.window, ...counted.pingpong, ...steady], steady, pings),
     ],
     warnings: [
-      ...warningsOf(machine, rounds, figures),
-      ...failures.map(gapText),
+      ...machineWarnings(machine, rounds, figures),
+      ...failures.map(formatGap),
       ...absent,
       ...candidates
         .filter(({ wrong }) => wrong > 0)
@@ -219,16 +219,16 @@ export function reportOf(
   }
 }
 
-function requirementsOf(
+function checkRequirements(
   counts: readonly NodeCount[],
   steady: readonly NodeCount[],
   pings: readonly PingResult[],
 ): BenchRequirement[] {
   const copies = counts.reduce((sum, { copies }) => sum + copies.userSpaceCalls, 0)
-  const kept = steady.map(({ heap }) => heap.keptPerPacket)
+  const retained = steady.map(({ heap }) => heap.keptPerPacket)
   return [
     once('user-space copies, all rounds', { atMost: 0 }, 'copies', copies),
-    byMedian('heap growth by datagram, one node', { atMost: HEAP_BYTES_MAX }, 'bytes', kept),
+    byMedian('heap growth by datagram, one node', { atMost: HEAP_BYTES_MAX }, 'bytes', retained),
     ...pings.map(({ address, lost, sent }) =>
       once(`ping -f ${address}, ${sent} times`, { atMost: 0 }, 'lost', lost),
     ),

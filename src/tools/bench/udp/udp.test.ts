@@ -1,10 +1,10 @@
 // @module-tag long
 import { describe, expect, it } from 'vitest'
-import { missing, titled } from '../../../stack/host/testing/requirements.ts'
+import { missing, titleWithSkipReason } from '../../../stack/host/testing/requirements.ts'
 
 import { once, overRounds } from '../harness/requirements.ts'
 import { runOf } from '../report/run.ts'
-import { requirementsTable, runText, textTable } from '../report/tables.ts'
+import { formatRun, requirementsTable, textTable } from '../report/tables.ts'
 import { run } from './udp.ts'
 
 describe('bench/udp', () => {
@@ -16,7 +16,7 @@ describe('bench/udp', () => {
     expect(report.copies[0]!.datagrams).toBeGreaterThanOrEqual(report.window)
     expect(report.copies[0]!.userSpaceCalls).toBe(0)
     expect(report.warnings[0]).toMatch(/no kernel, no device/)
-    expect(runText(runOf(report))).toMatch(
+    expect(formatRun(runOf(report))).toMatch(
       /in a window, datagrams\/s[\s\S]+two stacks in one process +[0-9,]+/,
     )
   })
@@ -54,7 +54,7 @@ describe('bench/udp', () => {
 
 const here = missing('namespaces', 'tun') === '' ? 'this is root on a machine with TUN' : ''
 
-describe.skipIf(here !== '')(titled('bench/udp without privileges', here), () => {
+describe.skipIf(here !== '')(titleWithSkipReason('bench/udp without privileges', here), () => {
   it('says what is missing, and what to do instead', async () => {
     await expect(run({ rounds: 1 })).rejects.toMatchObject({
       code: 'ERR_PERMISSION',

@@ -4,9 +4,10 @@
  */
 import { release } from 'node:os'
 import { StackError } from '../../../stack/base/errors.ts'
+import { BASELINE_ARGUMENTS, findBaselines } from '../harness/baselines.ts'
 import { copiesPerDatagram } from '../harness/copy-counts.ts'
 import type { BenchGap } from '../harness/gaps.ts'
-import { type Arm, type ArmProcess, asRival } from '../harness/harness.ts'
+import { type Arm, type ArmProcess, asBaseline } from '../harness/harness.ts'
 import { heapGrowth } from '../harness/heap.ts'
 import { describeMachine } from '../harness/machine.ts'
 import {
@@ -24,13 +25,18 @@ import {
   TUN,
 } from '../harness/peers.ts'
 import { NodeProcess, PeerProcess } from '../harness/processes.ts'
-import { findRivals, RIVAL_ARGUMENTS } from '../harness/rivals.ts'
 import { type MeasureOptions, measure, type RoundOptions } from '../harness/rounds.ts'
 import { BenchSite, requirePrivileges } from '../harness/site.ts'
 import { ROUNDS_MIN } from '../harness/statistics.ts'
 import { type EmptyKind, emptyTitle, writeEmptyModules } from '../modules/empty-modules.ts'
 import { runInproc, type UdpInprocReport } from './udp-inproc.ts'
-import { type NodeCount, reportOf, UDP_DEMANDS, type UdpNamespaceReport, type UdpPlan } from './udp-report.ts'
+import {
+  buildUdpReport,
+  type NodeCount,
+  UDP_DEMANDS,
+  type UdpNamespaceReport,
+  type UdpPlan,
+} from './udp-report.ts'
 
 export type UdpReport = UdpNamespaceReport | UdpInprocReport
 
@@ -75,34 +81,36 @@ const steadySeconds = ({ rounds, seconds }: UdpPlan): number => Math.max(seconds
  * candidate does not answer; or the signal's abort reason
  */
 export async function run(options: UdpBenchOptions = {}): Promise<UdpReport> {
-  const plan = planOf(options)
+  const plan = makePlan(options)
   if (options.inproc === true) return runInproc(plan)
   const shim = requirePrivileges()
   await buildPeers(options)
-  const { rivals, absent } = await findRivals(options)
+  const { rivals, absent } = await findBaselines(options)
   const machine = describeMachine()
   using site = new BenchSite(shim)
-  const { peerSite, node } = makeNode(site, 'node', JOINS, options.program)
-  const usualArm = (name: string, title: string, modules: readonly LinkKind[] = []): Arm => {
-    const usual = makeNode(site, name, false, options.program, modules)
-    const inside = { node: usual.node, counted: { window: [], pingpong: [] } }
-    return echoArm(name, title, usual.peerSite, [usual.node], plan, inside)
+  const { peerSite, node } = makeNode(site, 'node', HAS_USO, options.program)
+  const defaultArm = (name: string, title: string, modules: readonly LinkKind[] = []): Arm => {
+    const defaultNode = makeNode(site, name, false, options.program, modules)
+    const inside = { node: defaultNode.node, counted: { window: [], pingpong: [] } }
+    return echoArm(name, title, defaultNode.peerSite, [defaultNode.node], plan, inside)
   }
   const { modules = ['plain', 'packet'] } = options
   const counted = { window: [] as NodeCount[], pingpong: [] as NodeCount[] }
   const arms = [
-    ...othersOf(site, plan),
+    ...referenceArms(site, plan),
     echoArm(
       'node',
-      JOINS ? 'Putnext node, joining datagrams' : 'Putnext node, without joining',
+      HAS_USO ? 'Putnext node, joining datagrams' : 'Putnext node, without joining',
       peerSite,
       [node],
       plan,
       { node, counted },
     ),
-    usualArm('default', 'Putnext node, default settings'),
-    ...modules.map(kind => usualArm(kind, emptyTitle(kind), [kind])),
-    ...rivals.map(rival => asRival(deviceArm(site, plan, rival, `tun-${rival.name}`, RIVAL_ARGUMENTS))),
+    defaultArm('default', 'Putnext node, default settings'),
+    ...modules.map(kind => defaultArm(kind, emptyTitle(kind), [kind])),
+    ...rivals.map(baseline =>
+      asBaseline(deviceArm(site, plan, baseline, `tun-${baseline.name}`, BASELINE_ARGUMENTS)),
+    ),
   ]
   const { rounds, seconds, signal, onProgress } = plan
   const failures: BenchGap[] = []
@@ -124,26 +132,26 @@ export async function run(options: UdpBenchOptions = {}): Promise<UdpReport> {
     rounds: Math.min(rounds, ROUNDS_MIN),
     stepSeconds: steadySeconds(plan),
   })
-  return reportOf(plan, machine, arms, figures, { counted, ...last }, absent, failures)
+  return buildUdpReport(plan, machine, arms, figures, { counted, ...last }, absent, failures)
 }
 
 /** @throws StackError `ERR_BAD_ARGUMENT` */
-function planOf(options: UdpBenchOptions): UdpPlan {
+function makePlan(options: UdpBenchOptions): UdpPlan {
   const { rounds = 5, bytes = 64, window = 64, family = 4, pings = 10_000 } = options
   const seconds = options.seconds ?? (options.inproc === true ? 3 : 1)
-  within('rounds', rounds, 1, 1_000)
-  within('seconds', seconds, 0.1, 3_600)
-  within('bytes', bytes, 8, 1_400)
+  checkRange('rounds', rounds, 1, 1_000)
+  checkRange('seconds', seconds, 0.1, 3_600)
+  checkRange('bytes', bytes, 8, 1_400)
   // The most that `udp-load` can track.
-  within('window', window, 1, 1_024)
+  checkRange('window', window, 1, 1_024)
   const { signal, onProgress } = options
   return { rounds, seconds, bytes, window, family, pings, signal, onProgress }
 }
 
 /** The arm `node` joins its answers, as the C program does, where the kernel has USO. */
-const JOINS = release().localeCompare('6.2', 'en', { numeric: true }) >= 0
+const HAS_USO = release().localeCompare('6.2', 'en', { numeric: true }) >= 0
 
-function within(name: string, value: number, min: number, max: number): void {
+function checkRange(name: string, value: number, min: number, max: number): void {
   if (value >= min && value <= max) return
   throw new StackError('ERR_BAD_ARGUMENT', `${name} must be ${min} to ${max}, not ${value}`)
 }
@@ -197,8 +205,8 @@ function deviceArm(
 }
 
 /** The reference arms: C with and without batches, and the kernel's stack on both ends of a veth pair. */
-function othersOf(site: BenchSite, plan: UdpPlan): Arm[] {
-  const inC = (name: string, title: string, ...args: string[]): Arm =>
+function referenceArms(site: BenchSite, plan: UdpPlan): Arm[] {
+  const cArm = (name: string, title: string, ...args: string[]): Arm =>
     deviceArm(site, plan, { name, title }, 'tun-echo', [TUN, `--linger=${LINGER_US}`, ...args])
   const [near, far] = [site.namespace('near'), atEnd(site.namespace('far'), 'far')]
   site.control(near.namespace, control => {
@@ -211,8 +219,8 @@ function othersOf(site: BenchSite, plan: UdpPlan): Arm[] {
   const address = plan.family === 4 ? FAR : FAR_V6
   const echo = new PeerProcess(far, 'udp-load', ['echo', address, String(PORT), '--seconds=3600'])
   return [
-    inC('ceiling', 'C on a TUN device', '--merge'),
-    inC('lingering', 'C that polls, without batches'),
+    cArm('ceiling', 'C on a TUN device', '--merge'),
+    cArm('lingering', 'C that polls, without batches'),
     echoArm('kernel', 'kernel sockets over veth', near, [echo], plan),
   ]
 }
@@ -220,14 +228,14 @@ function othersOf(site: BenchSite, plan: UdpPlan): Arm[] {
 type Mode = 'window' | 'pingpong'
 
 /** Runs `udp-load` against an echo service. */
-const loadOf =
+const makeLoad =
   (peerSite: PeerSite, { family, bytes, window, signal }: UdpPlan) =>
   (mode: Mode, seconds: number, warmupSeconds: number, isTrial?: boolean) => {
     const args = [mode, family === 4 ? FAR : FAR_V6, String(PORT), `--bytes=${bytes}`, `--window=${window}`]
     return runPeer(atEnd(peerSite, 'near'), 'udp-load', args, { seconds, warmupSeconds, isTrial, signal })
   }
 
-interface Inside {
+interface NodeProbe {
   readonly node: NodeProcess
   readonly counted: Readonly<Record<Mode, NodeCount[]>>
 }
@@ -239,9 +247,9 @@ function echoArm(
   peerSite: PeerSite,
   parts: readonly ArmProcess[],
   plan: UdpPlan,
-  inside?: Inside,
+  inside?: NodeProbe,
 ): Arm {
-  const load = loadOf(peerSite, plan)
+  const load = makeLoad(peerSite, plan)
   const begin = async (): Promise<void> => {
     if (inside === undefined) return
     await load('window', startSeconds(plan), 0)
@@ -252,7 +260,7 @@ function echoArm(
   const run: Arm['run'] = async ({ seconds, warmupSeconds, isTrial }) => {
     const under = (mode: Mode) => {
       const loading = () => load(mode, seconds, warmupSeconds, isTrial)
-      return inside === undefined ? loading() : counting(inside.node, loading, inside.counted[mode])
+      return inside === undefined ? loading() : withCounters(inside.node, loading, inside.counted[mode])
     }
     const inWindow = await under('window')
     const inTurns = await under('pingpong')
@@ -272,7 +280,7 @@ function echoArm(
 }
 
 /** Runs a load, sampling the node's counters before and after. */
-async function counting<T>(node: NodeProcess, load: () => Promise<T>, counts: NodeCount[]): Promise<T> {
+async function withCounters<T>(node: NodeProcess, load: () => Promise<T>, counts: NodeCount[]): Promise<T> {
   const totals = await node.totals()
   const before = await node.heap('collected')
   const result = await load()
@@ -295,7 +303,7 @@ function lastNode(
 ): { readonly arm: Arm; readonly pings: PingResult[]; readonly steady: NodeCount[] } {
   const pings: PingResult[] = []
   const steady: NodeCount[] = []
-  const load = loadOf(peerSite, plan)
+  const load = makeLoad(peerSite, plan)
   const arm: Arm = {
     name: 'node',
     title: 'ping -f, then loads in a row',
@@ -305,10 +313,10 @@ function lastNode(
         const result = await floodPing(peerSite, address, plan.pings, plan.signal)
         if (result !== null) pings.push(result)
       }
-      await counting(node, () => load('window', steadySeconds(plan), 0), [])
+      await withCounters(node, () => load('window', steadySeconds(plan), 0), [])
     },
     run: async () => {
-      await counting(node, () => load('window', steadySeconds(plan), 0), steady)
+      await withCounters(node, () => load('window', steadySeconds(plan), 0), steady)
       return {}
     },
   }

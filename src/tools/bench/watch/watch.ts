@@ -7,7 +7,7 @@ import { readFileSync } from 'node:fs'
 import { setInterval, setTimeout } from 'node:timers/promises'
 import type { ControlClient } from '../../../node/control/client.ts'
 import { StackError } from '../../../stack/base/errors.ts'
-import { type Arm, type LoadTimes, warmed } from '../harness/harness.ts'
+import { type Arm, type LoadTimes, withWarmup } from '../harness/harness.ts'
 import { atEnd, buildPeers, FAR, NEAR, runPeer, TUN } from '../harness/peers.ts'
 import { NodeProcess } from '../harness/processes.ts'
 import {
@@ -31,7 +31,7 @@ const SCENARIO: BenchScenario = {
   title: 'UDP echo of 64 bytes over a TUN device, beside a twin that is not watched',
   keep: true,
   demands: [{ figure: SHARE, arm: 'watched', limit: { atLeast: 80 } }],
-  arms: site => [warmed(twinArm(site), 1)],
+  arms: site => [withWarmup(twinArm(site), 1)],
 }
 
 /** @throws StackError as {@link runScenarios} */
@@ -47,7 +47,7 @@ interface Twin {
   load(seconds: number, signal: AbortSignal | undefined): Promise<number>
 }
 
-function twinOf(site: BenchSite, name: string): Twin {
+function makeTwin(site: BenchSite, name: string): Twin {
   const peerSite = atEnd(site.namespace(name), 'near')
   const kernel = { addresses: [`${NEAR}/24`] }
   const links = [
@@ -75,7 +75,7 @@ function twinOf(site: BenchSite, name: string): Twin {
 }
 
 function twinArm(site: BenchSite): Arm {
-  const [one, other] = [twinOf(site, 'one'), twinOf(site, 'other')]
+  const [one, other] = [makeTwin(site, 'one'), makeTwin(site, 'other')]
   const turn = (watched: Twin, twin: Twin, times: LoadTimes): Promise<[number, number]> => {
     const both = (seconds: number) =>
       Promise.all([watched.load(seconds, times.signal), twin.load(seconds, times.signal)])
@@ -99,10 +99,10 @@ async function whileWatched<T>(client: ControlClient, load: () => Promise<T>): P
   const read = async (): Promise<void> => {
     for await (const { type } of watch.entries) missing.delete(type)
   }
-  const ask = async (): Promise<void> => {
+  const poll = async (): Promise<void> => {
     for await (const _ of setInterval(POLL_MS, null, { signal })) await watch.askPlumbing()
   }
-  const ended = Promise.allSettled([read(), ask()])
+  const ended = Promise.allSettled([read(), poll()])
   try {
     await watch.askPlumbing()
     const result = await load()

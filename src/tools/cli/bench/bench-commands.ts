@@ -1,6 +1,6 @@
 /** The benchmarks of the core; see {@link CommandSpec}. */
 import type { CommandSpec, OptionSpec } from '../command.ts'
-import { CHECK, DECIDE, measuring, ROUNDS, scenarios, seconds, timingOptions } from './bench-options.ts'
+import { benchLoader, CHECK, DECIDE, ROUNDS, scenarios, seconds, timingOptions } from './bench-options.ts'
 
 const INPROC: OptionSpec = {
   type: 'flag',
@@ -59,7 +59,7 @@ const benchUdp: CommandSpec = {
       text: 'Run three rounds without root, and print the results as JSON',
     },
   ],
-  load: measuring(() => import('../../bench/udp/udp.ts')),
+  load: benchLoader(() => import('../../bench/udp/udp.ts')),
 }
 
 const benchTcp: CommandSpec = {
@@ -94,7 +94,7 @@ const benchTcp: CommandSpec = {
       text: 'Run the scenarios "bulk" and "pair" for seven rounds',
     },
   ],
-  load: measuring(() => import('../../bench/tcp/tcp.ts')),
+  load: benchLoader(() => import('../../bench/tcp/tcp.ts')),
 }
 
 const benchWireguard: CommandSpec = {
@@ -107,7 +107,7 @@ const benchWireguard: CommandSpec = {
     'For the method, see docs/benchmarks.md.',
   options: timingOptions(seconds('2')),
   examples: [{ command: 'bench wireguard', text: 'Run the benchmark (needs root, takes about a minute)' }],
-  load: measuring(() => import('../../bench/wireguard/wireguard.ts')),
+  load: benchLoader(() => import('../../bench/wireguard/wireguard.ts')),
 }
 
 const benchWatch: CommandSpec = {
@@ -121,7 +121,7 @@ const benchWatch: CommandSpec = {
     'For the method, see docs/benchmarks.md.',
   options: timingOptions(seconds('2')),
   examples: [{ command: 'bench watch', text: 'Run the benchmark (needs root, takes about a minute)' }],
-  load: measuring(() => import('../../bench/watch/watch.ts')),
+  load: benchLoader(() => import('../../bench/watch/watch.ts')),
 }
 
 const benchLink: CommandSpec = {
@@ -138,7 +138,7 @@ const benchLink: CommandSpec = {
   arguments: [scenarios(() => import('../../bench/link/link.ts'))],
   options: timingOptions(seconds('1')),
   examples: [{ command: 'bench link', text: 'Run all scenarios (needs root, takes about three minutes)' }],
-  load: measuring(async features => {
+  load: benchLoader(async features => {
     const link = await import('../../bench/link/link.ts')
     return { ...link, run: link.run.bind(null, features) }
   }),
@@ -162,7 +162,7 @@ const benchExec: CommandSpec = {
   arguments: [scenarios(() => import('../../bench/exec/exec.ts'))],
   options: timingOptions(seconds('1')),
   examples: [{ command: 'bench exec', text: 'Run all scenarios (needs root, takes about four minutes)' }],
-  load: measuring(() => import('../../bench/exec/exec.ts')),
+  load: benchLoader(() => import('../../bench/exec/exec.ts')),
 }
 
 const benchHttp: CommandSpec = {
@@ -181,7 +181,7 @@ const benchHttp: CommandSpec = {
     { command: 'bench http', text: 'Run all scenarios (needs root, takes four to eight minutes)' },
     { command: 'bench http http1 --rounds 9', text: 'Run only the scenario http1, for nine rounds' },
   ],
-  load: measuring(() => import('../../bench/http/http.ts')),
+  load: benchLoader(() => import('../../bench/http/http.ts')),
 }
 
 const benchProcessors: CommandSpec = {
@@ -200,7 +200,7 @@ const benchProcessors: CommandSpec = {
   arguments: [scenarios(() => import('../../bench/processors/processors.ts'))],
   options: timingOptions(seconds('1')),
   examples: [{ command: 'bench processors', text: 'Run all scenarios (needs root, takes about 90 seconds)' }],
-  load: measuring(() => import('../../bench/processors/processors.ts')),
+  load: benchLoader(() => import('../../bench/processors/processors.ts')),
 }
 
 const benchModules: CommandSpec = {
@@ -214,7 +214,7 @@ const benchModules: CommandSpec = {
     'For the method, see docs/benchmarks.md.',
   options: timingOptions({ ...seconds('0.2'), min: 0.01 }, '7'),
   examples: [{ command: 'bench modules', text: 'Run the benchmark (needs no root, takes about a minute)' }],
-  load: measuring(() => import('../../bench/modules/modules.ts')),
+  load: benchLoader(() => import('../../bench/modules/modules.ts')),
 }
 
 const benchFilter: CommandSpec = {
@@ -229,7 +229,7 @@ const benchFilter: CommandSpec = {
   examples: [
     { command: 'bench filter', text: 'Run the benchmark (needs no root, takes less than a minute)' },
   ],
-  load: measuring(() => import('../../bench/filter/filter.ts')),
+  load: benchLoader(() => import('../../bench/filter/filter.ts')),
 }
 
 const benchCopies: CommandSpec = {
@@ -309,7 +309,7 @@ const benchCopies: CommandSpec = {
       text: 'Save a full run as JSON (takes about ten minutes)',
     },
   ],
-  load: measuring(async features => {
+  load: benchLoader(async features => {
     const { run, needsUserNamespace } = await import('../../bench/copies/copies.ts')
     return { run: ({ only: _, ...given }) => run(features, given), needsUserNamespace }
   }),

@@ -55,6 +55,6 @@ export function timingOptions(duration: OptionSpec, rounds = ROUNDS.fallback!): 
 }
 
 /** Makes the `load` of a command that runs a benchmark and prints its report. */
-export function measuring(load: Measure): CommandSpec['load'] {
+export function benchLoader(load: Measure): CommandSpec['load'] {
   return async () => (await import('./bench.ts')).bench(load)
 }

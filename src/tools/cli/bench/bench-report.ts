@@ -24,14 +24,14 @@ export const benchReport: CommandRun = async ({ args, out }) => {
     )
   }
   const to = args.string('output')
-  const page = await copiesPageOf(report)
+  const page = await renderCopiesPage(report)
   if (to !== undefined) replaceFile(to, page)
   out.report({ file: to ?? null, bytes: Buffer.byteLength(page) }, to === undefined ? page.trimEnd() : '')
   if (to !== undefined) out.note(`report: ${to}`)
 }
 
 export const benchCompare: CommandRun = async ({ args, out }) => {
-  const { compareRuns, comparisonText } = await import('../../bench/report/compare.ts')
+  const { compareRuns, formatComparison } = await import('../../bench/report/compare.ts')
   const names = [args.required('A'), args.required('B')] as const
   const [a, b] = names.map(readJson)
   const percent = args.number('tolerance')
@@ -39,14 +39,14 @@ export const benchCompare: CommandRun = async ({ args, out }) => {
     names,
     ...(percent === undefined ? {} : { tolerance: percent / 100 }),
   })
-  out.report(comparison, () => comparisonText(comparison, args.flag('all'), out.columns))
+  out.report(comparison, () => formatComparison(comparison, args.flag('all'), out.columns))
   for (const warning of comparison.warnings) out.warn(warning)
   const isWorse = comparison.rows.some(({ change }) => change === 'worse')
   return isWorse && args.flag('check') ? EXIT_CHECK_FAILED : EXIT_DONE
 }
 
 /** Renders a run's report as HTML. The drawing code is loaded on demand. */
-export async function copiesPageOf(result: CopiesResult): Promise<string> {
+export async function renderCopiesPage(result: CopiesResult): Promise<string> {
   const { copiesPage } = await import('../../bench/report/copies-page.ts')
   return copiesPage(result)
 }

@@ -9,7 +9,7 @@ import { checkWritable } from '../../../stack/host/file/write-error.ts'
 import { copiesText } from '../../bench/report/copies-text.ts'
 import { runOf } from '../../bench/report/run.ts'
 import { type BenchReport, isCopies } from '../../bench/report/saved.ts'
-import { runText } from '../../bench/report/tables.ts'
+import { formatRun } from '../../bench/report/tables.ts'
 import type { CommandRun, Invocation } from '../command.ts'
 import { EXIT_CHECK_FAILED, EXIT_DONE, UsageError } from '../exit-codes.ts'
 
@@ -17,7 +17,7 @@ const DECIDE_SECONDS = 60
 const NUMBERS = ['rounds', 'seconds', 'bytes', 'window', 'pings'] as const
 
 /** Options of all measurements; each uses those that its command declares. */
-interface Given extends Readonly<Partial<Record<(typeof NUMBERS)[number], number>>> {
+interface BenchOptions extends Readonly<Partial<Record<(typeof NUMBERS)[number], number>>> {
   readonly family: 4 | 6
   readonly inproc: boolean
   readonly quick: boolean
@@ -34,14 +34,14 @@ interface Given extends Readonly<Partial<Record<(typeof NUMBERS)[number], number
 
 /** Loads the code of a benchmark. */
 export type Measure = (features: Features) => Promise<{
-  run(options: Given): Promise<BenchReport>
+  run(options: BenchOptions): Promise<BenchReport>
   /** Whether the command must run again in a user namespace to get its devices. */
   needsUserNamespace?(): boolean
   isDeviceless?(module: string, options: unknown): Promise<boolean>
 }>
 
 /** Resolves the module file's path. Also loads the file, so that a mistake is reported before anything is measured. */
-async function ownModule(name: string | undefined): Promise<string | null> {
+async function resolveUserModule(name: string | undefined): Promise<string | null> {
   if (name === undefined) return null
   const { loadModuleFile } = await import('../../../node/modules/module-loader.ts')
   await loadModuleFile(name)
@@ -75,7 +75,7 @@ const measure =
     const pages = file === undefined ? null : await import('./bench-report.ts')
     if (pages) checkWritable(file!)
     const only = args.list('SCENARIO')
-    const module = await ownModule(args.string('module'))
+    const module = await resolveUserModule(args.string('module'))
     const words = args.list('KEY=VALUE')
     if (words.length > 0 && module === null)
       throw new UsageError(
@@ -83,7 +83,7 @@ const measure =
         'add --module FILE; each file of an arm needs its own --arm',
       )
     const { options: moduleOptions } =
-      words.length === 0 ? {} : (await import('../plumb/plumb.ts')).optionsOf(words)
+      words.length === 0 ? {} : (await import('../plumb/plumb.ts')).parseOptions(words)
     if (
       !args.flag('inproc') &&
       needsUserNamespace?.() &&
@@ -115,10 +115,10 @@ const measure =
     })
     // The signal has stopped the measured processes, so the last figures may be wrong.
     signal.throwIfAborted()
-    if (isCopies(report) && pages !== null) replaceFile(file!, await pages.copiesPageOf(report))
+    if (isCopies(report) && pages !== null) replaceFile(file!, await pages.renderCopiesPage(report))
     out.progressDone()
     out.report(report, () =>
-      isCopies(report) ? copiesText(report, out.columns) : runText(runOf(report), out.columns),
+      isCopies(report) ? copiesText(report, out.columns) : formatRun(runOf(report), out.columns),
     )
     for (const warning of report.warnings) out.warn(warning)
     for (const { name, seconds } of 'scenarios' in report ? report.scenarios : [])

@@ -6,7 +6,7 @@ import { stateDirectory } from '../../../node/base/state-dir.ts'
 import { declaredServices } from '../../../node/config/services.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { openGuest } from '../../../stack/host/guest/guest.ts'
-import { NamespacesBarred, tunCause } from '../../../stack/host/namespace-failure.ts'
+import { NamespacesDeniedError, tunCause } from '../../../stack/host/namespace-failure.ts'
 import { loadOptionalPackage } from '../../../stack/host/optional-package.ts'
 import {
   explainTunNode,
@@ -38,7 +38,7 @@ export interface DoctorCheck {
 
 const ok = (name: string, detail: string): DoctorCheck => ({ name, state: 'ok', detail, remedy: '' })
 
-const NODE_WANTED = 26
+const NODE_VERSION_MIN = 26
 
 export const doctor: CommandRun = async invocation => {
   const { out } = invocation
@@ -66,7 +66,7 @@ export const doctor: CommandRun = async invocation => {
     compilerCheck(privileges, shim.state === 'ok'),
     tunNodeCheck(privileges),
     capabilityCheck(privileges, probe),
-    userNamespaceCheck(privileges, refusal instanceof NamespacesBarred),
+    userNamespaceCheck(privileges, refusal instanceof NamespacesDeniedError),
     labCheck(probe),
     deviceCheck(probe),
     offloadCheck(probe),
@@ -145,12 +145,12 @@ export function verdict(checks: readonly DoctorCheck[]): number {
 }
 
 export function nodeCheck(version: string): DoctorCheck {
-  if (Number.parseInt(version, 10) >= NODE_WANTED) return ok('node', version)
+  if (Number.parseInt(version, 10) >= NODE_VERSION_MIN) return ok('node', version)
   return {
     name: 'node',
     state: 'missing',
     detail: version,
-    remedy: `install Node ${NODE_WANTED} or newer`,
+    remedy: `install Node ${NODE_VERSION_MIN} or newer`,
   }
 }
 
@@ -208,13 +208,13 @@ export function capabilityCheck(
 /** The settings may forbid user namespaces while a profile allows them to this program, so only the attempt counts. */
 function userNamespaceCheck(
   { userNamespacesBarredBy: bar, inUserNamespace, capabilities }: Privileges,
-  isBarred: boolean,
+  isBlocked: boolean,
 ): DoctorCheck {
   const name = 'user namespaces'
   const blocked = bar === '' ? 'blocked' : `blocked by ${bar}`
   if (process.platform !== 'linux')
     return { name, state: 'optional', detail: 'only Linux has them', remedy: '' }
-  if (isBarred)
+  if (isBlocked)
     return { name, state: 'optional', detail: blocked, remedy: 'see the lines "lab" and "exec" below' }
   if (inUserNamespace) return ok(name, 'this process runs in a user namespace')
   if (bar === '') return ok(name, 'allowed')

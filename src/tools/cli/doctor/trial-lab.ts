@@ -50,10 +50,10 @@ function putnext(...words: string[]): unknown {
     [compiledFile('cli/main.js'), ...words],
     options,
   )
-  const answer = lastJson(stdout ?? '')
-  if (status === 0) return answer.result
+  const reply = lastJson(stdout ?? '')
+  if (status === 0) return reply.result
   const output = error?.message ?? (stderr.trim() || `"${words.slice(0, 2).join(' ')}" has failed`)
-  const { message = output, hint } = answer.error ?? {}
+  const { message = output, hint } = reply.error ?? {}
   throw new StackError(
     status === EXIT_NOT_PERMITTED ? 'ERR_PERMISSION' : 'ERR_HOST',
     message,

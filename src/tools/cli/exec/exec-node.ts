@@ -12,7 +12,7 @@ import { tuneCompiler } from '../../../node/loop/tune-v8.ts'
 import { blameModules } from '../../../node/modules/stray-faults.ts'
 import { nodeName } from '../../../node/services/options.ts'
 import { StackError } from '../../../stack/base/errors.ts'
-import { Uncaught } from '../../../stack/host/process/uncaught.ts'
+import { UncaughtListener } from '../../../stack/host/process/uncaught.ts'
 import type { Invocation } from '../command.ts'
 import { UsageError } from '../exit-codes.ts'
 import type { Output } from '../output.ts'
@@ -33,7 +33,7 @@ async function readModule(text: string): Promise<unknown> {
   // A path may have spaces, so only those in front of KEY= divide.
   const [module, ...words] = text.trim().split(/\s+(?=[\w-]+=)/)
   if (words.length === 0) return module
-  const { onFault, ...options } = (await import('../plumb/plumb.ts')).optionsOf(words).options!
+  const { onFault, ...options } = (await import('../plumb/plumb.ts')).parseOptions(words).options!
   if (onFault === undefined) return { [module!]: options }
   if (!isFaultPolicy(onFault)) throw new UsageError(`--module ${module}: onFault must be remove or stop`)
   return { [module!]: words.length === 1 ? null : options, onFault }
@@ -88,7 +88,7 @@ export async function startNode(
   // Each failure is an event too, so it needs no warning of the process.
   const running = await network.startNode({ events, onError: () => {} })
   // As in any node, a module that throws from its own callback fails, and the others go on.
-  new Uncaught(blameModules)
+  new UncaughtListener(blameModules)
   for (const { address, port, protocol, to } of running.gateway.published)
     out.note(`putnext: port ${port}/${protocol} of ${address} is forwarded to the program's port ${to}`)
   tuneCompiler()

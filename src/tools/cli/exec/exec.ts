@@ -1,7 +1,7 @@
 /** `putnext exec`: runs a program in a guest. The node starts while the program does, whose packets wait in the device. */
 
 import { withFailures } from '../../../node/base/failed-module.ts'
-import { failureText } from '../../../node/base/failure-words.ts'
+import { formatFailure } from '../../../node/base/failure-words.ts'
 import type { GuestNode } from '../../../node/gateway/network/guest-node.ts'
 import { isLogged } from '../../../node/gateway/network/logged-deviations.ts'
 import {
@@ -52,7 +52,7 @@ export const exec: CommandRun = async invocation => {
     await drain?.awaitMocks()
     const listed = writeList?.(network.running)
     const failures = network.running?.lastFailures ?? []
-    for (const failure of failures) out.warn(failureText(failure))
+    for (const failure of failures) out.warn(formatFailure(failure))
     if (failures.length > 0) out.note(FAILURE_HINT)
     const verdict = network.running?.lastVerdict ?? CLEAN_VERDICT
     const hasPassed = showVerdict(out, verdict, rules, isLogged)
@@ -70,7 +70,7 @@ export const exec: CommandRun = async invocation => {
       out.failed(
         failure === undefined
           ? { code: 'ERR_FAILED', message: loss! }
-          : { code: 'ERR_MODULE_FAULT', message: failureText(failure) },
+          : { code: 'ERR_MODULE_FAULT', message: formatFailure(failure) },
       )
       endWith?.(() => process.exit(EXIT_FAILED))
       return EXIT_FAILED

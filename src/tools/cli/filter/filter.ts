@@ -1,7 +1,7 @@
 /** `putnext filter`: shows, changes and traces the packet filter of a running node. */
 
 import { buffer } from 'node:stream/consumers'
-import { rulesOf } from '../../../node/config/filter.ts'
+import { readRules } from '../../../node/config/filter.ts'
 import type { ControlClient } from '../../../node/control/client.ts'
 import type { ChangedFilter } from '../../../node/control/filter.ts'
 import { nonZero } from '../../../stack/base/counters.ts'
@@ -18,14 +18,14 @@ import { nodeClient } from '../remote/node-target.ts'
 export const ACTIONS = ['list', 'add', 'insert', 'replace', 'delete', 'flush', 'load', 'trace']
 const HOOKS = ['prerouting', 'input', 'forward', 'output', 'postrouting']
 /** Beginnings of nft's own commands behind the verb. The other words begin a rule. */
-const WHOLE_COMMAND =
+const NFT_COMMAND =
   /^(?:table|chain|rule|set|map|element|(?:counter|limit) (?:ip6?|inet) \S+ \S+(?: \{.*| rate.*)?$)(?: |$)/
 /** The words that give a listed rule an effect. */
 const STATEMENT =
   / (?:accept|drop|reject|jump|goto|return|continue|log|counter|limit|vmap|(?:add|update) @\S+|set)\b/
 
 type Chains = FilterListing['chains']
-type TraceAnswer = { kind: 'tracing'; isActive: boolean } | ({ kind: 'packet' } & FilterTraceLine)
+type TraceReply = { kind: 'tracing'; isActive: boolean } | ({ kind: 'packet' } & FilterTraceLine)
 
 export const filter: CommandRun = async invocation => {
   const { args, out } = invocation
@@ -40,14 +40,17 @@ export const filter: CommandRun = async invocation => {
   if (action === 'list' && words !== '' && words !== 'ruleset')
     throw new UsageError('list takes no words', 'it shows the whole rule set')
   const query = new URLSearchParams({
-    ...linkOf(invocation),
+    ...linkOption(invocation),
     ...(args.flag('handles') ? { handles: '1' } : {}),
   })
   const listing = await client.json<FilterListing>('GET', `/filter?${query}`)
-  if (action === 'list') return out.report(listing, () => listingText(listing))
-  const request = { ...(await changeOf(invocation, action, words, listing.chains)), ...linkOf(invocation) }
+  if (action === 'list') return out.report(listing, () => formatListing(listing))
+  const request = {
+    ...(await buildChange(invocation, action, words, listing.chains)),
+    ...linkOption(invocation),
+  }
   const { chains, warning } = await client.alter<ChangedFilter>('/filter', request)
-  const [before, after] = [linesOf(listing.chains), linesOf(chains)]
+  const [before, after] = [ruleLines(listing.chains), ruleLines(chains)]
   const added = [...after].filter(line => !before.has(line))
   const removed = [...before].filter(line => !after.has(line))
   const changes = [...removed.map(line => `removed: ${line}`), ...added.map(line => `added: ${line}`)]
@@ -59,12 +62,12 @@ export const filter: CommandRun = async invocation => {
     out.note('this rule only matches, so it has no effect: end it with a statement, as "accept" or "drop"')
 }
 
-function linkOf({ args }: Invocation): { link?: string } {
+function linkOption({ args }: Invocation): { link?: string } {
   const link = args.string('link')
   return link === undefined ? {} : { link }
 }
 
-const linesOf = (chains: Chains): Set<string> =>
+const ruleLines = (chains: Chains): Set<string> =>
   new Set(
     chains.flatMap(({ table, chain, rules }) =>
       rules.map(one => `${table} ${chain} ${one.rule} # handle ${one.handle}`),
@@ -72,13 +75,13 @@ const linesOf = (chains: Chains): Set<string> =>
   )
 
 /** The totals are comments, so that the whole output is a file of rules. */
-function listingText({ rules, connections, counters }: FilterListing): string {
+function formatListing({ rules, connections, counters }: FilterListing): string {
   if (rules === '') return '# no rules: every packet passes'
   const counts = Object.entries(nonZero(counters)).map(([name, count]) => `, ${name} ${count}`)
   return `${rules}# connections ${connections.tracked} of ${connections.capacity}${counts.join('')}`
 }
 
-async function changeOf(
+async function buildChange(
   { args, host }: Invocation,
   action: string,
   words: string,
@@ -87,7 +90,7 @@ async function changeOf(
   const file = action === 'load' ? words : args.string('file')
   if (file !== undefined && file !== '') {
     const [commands, source] =
-      file === '-' ? [decodeText(await buffer(host.stdin), 'stdin'), 'input'] : rulesOf({ file })
+      file === '-' ? [decodeText(await buffer(host.stdin), 'stdin'), 'input'] : readRules({ file })
     return { commands, source, replace: action === 'load' }
   }
   if (action === 'flush') return { commands: `flush ${words || 'ruleset'}` }
@@ -98,18 +101,18 @@ async function changeOf(
       `as in: filter NODE ${action} ${example ?? 'tcp dport 80 drop'}`,
     )
   const handle = /^(?:handle )?(\d+)$/.exec(words)?.[1]
-  if (action === 'delete' && handle !== undefined) return { commands: deletionOf(Number(handle), chains) }
-  if (action === 'delete' && !WHOLE_COMMAND.test(words) && !/^(?:counter|limit) (?!rate )/.test(words))
+  if (action === 'delete' && handle !== undefined) return { commands: deleteCommand(Number(handle), chains) }
+  if (action === 'delete' && !NFT_COMMAND.test(words) && !/^(?:counter|limit) (?!rate )/.test(words))
     throw new UsageError(
       'a rule is deleted by its handle, not by its text',
       '"filter NODE list --handles" shows them; then, as in: filter NODE delete 4',
     )
-  if (example !== undefined || WHOLE_COMMAND.test(words)) return { commands: `${action} ${words}` }
+  if (example !== undefined || NFT_COMMAND.test(words)) return { commands: `${action} ${words}` }
   const named = HOOKS.find(hook => words.startsWith(`${hook} `))
-  return { commands: additionOf(action, named ?? 'input', words.slice(named?.length ?? 0).trim(), chains) }
+  return { commands: addCommand(action, named ?? 'input', words.slice(named?.length ?? 0).trim(), chains) }
 }
 
-function deletionOf(handle: number, chains: Chains): string {
+function deleteCommand(handle: number, chains: Chains): string {
   const found = chains.filter(({ rules }) => rules.some(rule => rule.handle === handle))
   const commands = found.map(({ table, chain }) => `delete rule ${table} ${chain} handle ${handle}`)
   if (commands.length === 1) return commands[0]!
@@ -121,7 +124,7 @@ function deletionOf(handle: number, chains: Chains): string {
 }
 
 /** Adds a rule to the chain of a hook, which is created if there is none. */
-function additionOf(verb: string, hook: string, rule: string, chains: Chains): string {
+function addCommand(verb: string, hook: string, rule: string, chains: Chains): string {
   const found = chains
     .filter(chain => chain.hook === hook)
     .map(({ table, chain }) => `${verb} rule ${table} ${chain}`)
@@ -135,10 +138,10 @@ function additionOf(verb: string, hook: string, rule: string, chains: Chains): s
 async function trace(invocation: Invocation, client: ControlClient, matches: string): Promise<void> {
   const { args, out, signal } = invocation
   let left = args.number('count') ?? Number.POSITIVE_INFINITY
-  for await (const line of client.follow<TraceAnswer>(
+  for await (const line of client.follow<TraceReply>(
     'POST',
     '/filter/trace',
-    { matches, ...linkOf(invocation) },
+    { matches, ...linkOption(invocation) },
     signal,
   )) {
     if (line.kind === 'tracing') {

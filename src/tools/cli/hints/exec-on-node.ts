@@ -5,7 +5,14 @@ import { findProgram } from '../../../stack/host/privilege.ts'
 import type { CommandSpec } from '../command.ts'
 import type { CommandHost } from '../command-host.ts'
 import { runningNames } from '../names.ts'
-import { isAmong, isValid, type LineAdvice, lineOf, positionalsOf, runningNodes } from './typed-line.ts'
+import {
+  formatCommandLine,
+  isAmong,
+  isValid,
+  type LineAdvice,
+  positionalsOf,
+  runningNodes,
+} from './typed-line.ts'
 
 const NODE_NAME = /^(?:[a-z][\w-]*\/)?[a-z][\w-]*$/i
 
@@ -13,7 +20,7 @@ const NODE_NAME = /^(?:[a-z][\w-]*\/)?[a-z][\w-]*$/i
 function runOnLinuxAdvice(args: readonly string[], { env }: CommandHost): LineAdvice | null {
   const [node = '', dashes] = args
   return dashes === '--' && kernelHostOf(node, env) !== null
-    ? { hint: `write: ${lineOf('lab exec', args)}` }
+    ? { hint: `write: ${formatCommandLine('lab exec', args)}` }
     : null
 }
 
@@ -34,13 +41,13 @@ export function execOnNodeAdvice(
     // Any other word may be a program, or the rest of an option's value that lacks its quotes.
     if (second !== undefined || index > 0 || after[0] !== '--') return null
     if (findProgram([node], host.env['PATH']) !== null)
-      return { hint: `write -- before the program: ${lineOf('exec', ['--', node, ...program])}` }
+      return { hint: `write -- before the program: ${formatCommandLine('exec', ['--', node, ...program])}` }
   }
   if (after[0] !== '--' && (args.includes('--') || after[0]?.startsWith('-'))) return null
   const message = `"putnext exec" makes a network of its own, and takes no node such as "${node}"`
   const hasNamespace = !isRunning || isAmong(runningNames('lab-nodes', host.env), node)
   if (hasNamespace && options.length === 0) {
-    const line = lineOf('lab exec', program.length === 0 ? [node] : [node, '--', ...program])
+    const line = formatCommandLine('lab exec', program.length === 0 ? [node] : [node, '--', ...program])
     return { message, hint: `to run a program on a node of a lab, write: ${line}` }
   }
   const through = [...options, '--node', node, '--', ...(program.length === 0 ? ['PROGRAM'] : program)]
@@ -49,5 +56,5 @@ export function execOnNodeAdvice(
       message,
       hint: `"putnext lab exec" runs a program on a node of a lab, and "putnext lab fault" impairs its links`,
     }
-  return { message, hint: `to connect through that node, write: ${lineOf('exec', through)}` }
+  return { message, hint: `to connect through that node, write: ${formatCommandLine('exec', through)}` }
 }

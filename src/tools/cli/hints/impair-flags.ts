@@ -4,7 +4,7 @@ import { synonymsOf } from '../../../stack/base/text/synonyms.ts'
 import { IMPAIR_KEYS } from '../../../stack/module/impair/impair-keys.ts'
 import type { CommandSpec } from '../command.ts'
 import { allOptions } from '../parse.ts'
-import { isValid, type LineAdvice, lineOf, ownWords, positionalsOf } from './typed-line.ts'
+import { formatCommandLine, isValid, type LineAdvice, ownWords, positionalsOf } from './typed-line.ts'
 
 type Key = keyof typeof IMPAIR_KEYS
 
@@ -19,21 +19,21 @@ function withoutFlags(
   args: readonly string[],
 ): { settings: string[]; others: string[] } {
   const settings: string[] = []
-  const others: string[] = []
+  const remaining: string[] = []
   const own = ownWords(args)
   let at = 0
   for (; at < own.length; at++) {
-    if (command.passThrough !== undefined && positionalsOf(command, others).length > 0) break
+    if (command.passThrough !== undefined && positionalsOf(command, remaining).length > 0) break
     const [, flag = '', inline] = /^--([\w-]+)(?:=(.*))?$/.exec(own[at]!) ?? []
     const key = Object.hasOwn(allOptions(command), flag) ? undefined : keyOf(flag)
-    if (key === undefined) others.push(own[at]!)
+    if (key === undefined) remaining.push(own[at]!)
     else {
       const { value: form } = IMPAIR_KEYS[key]
       const hasValue = own[at + 1]?.startsWith('-') === false
       settings.push(`${key}=${inline ?? (form === null ? 'true' : hasValue ? own[++at] : form)}`)
     }
   }
-  return { settings, others: [...others, ...args.slice(at)] }
+  return { settings, others: [...remaining, ...args.slice(at)] }
 }
 
 /** Adds settings to the `--impair` that holds for all destinations, and completes the line with `--` and a program. */
@@ -53,5 +53,5 @@ export function impairFlagsAdvice(command: CommandSpec, args: readonly string[])
   const { settings, others } = withoutFlags(command, args)
   if (settings.length === 0) return null
   const corrected = hasOption ? withImpair(command, others, settings.join(' ')) : [...others, ...settings]
-  return isValid(command, corrected) ? { hint: `write: ${lineOf(command.name, corrected)}` } : null
+  return isValid(command, corrected) ? { hint: `write: ${formatCommandLine(command.name, corrected)}` } : null
 }

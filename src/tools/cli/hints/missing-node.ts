@@ -9,10 +9,10 @@ import { findProgram } from '../../../stack/host/privilege.ts'
 import type { CommandSpec } from '../command.ts'
 import type { CommandHost } from '../command-host.ts'
 import {
+  formatCommandLine,
   isAmong,
   isValid,
   type LineAdvice,
-  lineOf,
   positionalsOf,
   runningNodes,
   type Word,
@@ -44,19 +44,19 @@ function isFileOrFolder(path: string): boolean {
 }
 
 /** @returns the word that seems to be the node, although it is not the first */
-function lateNode(
+function misplacedNode(
   command: CommandSpec,
   words: readonly Word[],
   running: readonly string[],
 ): Word | undefined {
-  const [first, ...later] = words
+  const [first, ...rest] = words
   // The words after a program are its own.
   if (command.arguments!.length === 1) return undefined
   // In "route get n2", the running node is the destination.
-  if (command.name === 'route' && first!.value !== 'list' && later.length === 1) return undefined
+  if (command.name === 'route' && first!.value !== 'list' && rest.length === 1) return undefined
   const isMisspelt = ({ value }: Word): boolean =>
     value.length >= MISSPELT_MIN && nearest(value, running) !== null
-  return later.find(({ value }) => isAmong(running, value)) ?? later.slice(0, 1).find(isMisspelt)
+  return rest.find(({ value }) => isAmong(running, value)) ?? rest.slice(0, 1).find(isMisspelt)
 }
 
 /**
@@ -78,26 +78,26 @@ export async function missingNodeAdvice(
   // A node may have the name of a program, as "host" does.
   if (isProgram && (args.includes('--') || args.length === 1)) return null
   const inserted = args.toSpliced(first.index, 0, ...(isProgram ? ['NODE', '--'] : ['NODE']))
-  const hasRoom = isValid(command, inserted)
+  const canInsert = isValid(command, inserted)
   const hasAction = command.arguments[1]?.values !== undefined
   // An action with all its words has the node among them, even if that runs on another machine.
-  const late = lateNode(command, words, running) ?? (hasRoom || !hasAction ? undefined : words[1])
+  const late = misplacedNode(command, words, running) ?? (canInsert || !hasAction ? undefined : words[1])
   const moved = late && args.toSpliced(late.index, 1).toSpliced(first.index, 0, late.value)
   if (moved !== undefined && isValid(command, moved))
     return {
       message: `NODE must come before "${first.value}"`,
-      hint: `name the node first: ${lineOf(command.name, moved)}`,
+      hint: `name the node first: ${formatCommandLine(command.name, moved)}`,
     }
-  if (!hasRoom) return null
+  if (!canInsert) return null
   // With no names to compare, the word after an action may be the node or not.
   const isUnclear = running.length === 0 && words.length > 1 && hasAction
-  const line = lineOf(command.name, isUnclear ? ['NODE', first.value, '...'] : inserted)
+  const line = formatCommandLine(command.name, isUnclear ? ['NODE', first.value, '...'] : inserted)
   const message = isUnclear ? `NODE must come before "${first.value}"` : 'NODE is missing'
-  return { message, hint: `name the node first: ${line} (${runningText(running)})` }
+  return { message, hint: `name the node first: ${line} (${formatRunning(running)})` }
 }
 
 /** Lists each node once, by its bare name if that is unambiguous. */
-function runningText(running: readonly string[]): string {
+function formatRunning(running: readonly string[]): string {
   const names = running.filter(name => !name.includes('/') || !running.includes(name.split('/')[1]!))
   if (names.length === 0) return 'no node is running'
   return `running: ${names.slice(0, NODES_MAX).join(', ')}${names.length > NODES_MAX ? ', ...' : ''}`

@@ -2,7 +2,7 @@
 
 import { readFileSync, statSync } from 'node:fs'
 import type { CommandSpec } from '../command.ts'
-import { type LineAdvice, lineOf, positionalsOf } from './typed-line.ts'
+import { formatCommandLine, type LineAdvice, positionalsOf } from './typed-line.ts'
 
 /** The commands whose names suggest that they start a file. */
 const PROGRAM_RUNNERS = ['run', 'exec', 'lab exec']
@@ -21,7 +21,7 @@ function isLabFile(path: string): boolean | null {
 }
 
 export function startFileHint(file: string): string {
-  const [lab, node] = [lineOf('lab up', [file]), lineOf('node run', [file])]
+  const [lab, node] = [formatCommandLine('lab up', [file]), formatCommandLine('node run', [file])]
   const isLab = isLabFile(file)
   if (isLab === null) return `start a lab file with "${lab}", or a node file with "${node}"`
   return isLab ? `start this lab file with: ${lab}` : `start this node file with: ${node}`

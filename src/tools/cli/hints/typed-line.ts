@@ -1,7 +1,7 @@
 /** A command line that has failed, and the parts from which advice for it is made. */
 
 import { parseArgs } from 'node:util'
-import { forShell } from '../../../stack/base/text/shell.ts'
+import { quoteIfNeeded } from '../../../stack/base/text/shell.ts'
 import type { CommandSpec } from '../command.ts'
 import type { CommandHost } from '../command-host.ts'
 import { runningNames } from '../names.ts'
@@ -49,8 +49,8 @@ export function isValid(command: CommandSpec, args: readonly string[]): boolean 
 }
 
 /** A command line to paste. */
-export const lineOf = (name: string, args: readonly string[]): string =>
-  ['putnext', name, ...args.map(forShell)].join(' ')
+export const formatCommandLine = (name: string, args: readonly string[]): string =>
+  ['putnext', name, ...args.map(quoteIfNeeded)].join(' ')
 
 /** The running nodes, with the Linux hosts of labs. */
 export const runningNodes = ({ env }: CommandHost): string[] => [

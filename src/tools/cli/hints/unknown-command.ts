@@ -7,7 +7,7 @@ import type { CommandSpec } from '../command.ts'
 import type { UnknownCommandError } from '../parse.ts'
 import { commandsOf } from '../topics.ts'
 import { isYamlName, startFileHint } from './start-file.ts'
-import { isValid, lineOf } from './typed-line.ts'
+import { formatCommandLine, isValid } from './typed-line.ts'
 
 /** Most commands that one hint suggests. */
 const SUGGESTIONS_MAX = 3
@@ -15,7 +15,7 @@ const SUGGESTIONS_MAX = 3
 const STARTING = ['up', 'run', 'start', 'launch', 'deploy']
 
 const firstWordOf = (name: string): string => name.split(' ')[0]!
-const question = (names: readonly string[]): string =>
+const didYouMean = (names: readonly string[]): string =>
   `did you mean ${names
     .slice(0, SUGGESTIONS_MAX)
     .map(name => `"${name}"`)
@@ -24,7 +24,7 @@ const question = (names: readonly string[]): string =>
 export function unknownCommandHint(error: UnknownCommandError, commands: readonly CommandSpec[]): string {
   const { word, group, args } = error
   const file = STARTING.includes(word) ? args.find(isYamlName) : isYamlName(word) ? word : undefined
-  if (group === 'sim' && file !== undefined) return `write: ${lineOf('sim run', [file])}`
+  if (group === 'sim' && file !== undefined) return `write: ${formatCommandLine('sim run', [file])}`
   if (file !== undefined && [null, 'lab', 'node'].includes(group)) return startFileHint(file)
   if (group !== null) return secondWordHint(group, word, args, commands)
   return knownAsHint(word.toLowerCase(), commands) ?? firstWordHint(word, commands)
@@ -34,9 +34,9 @@ function knownAsHint(word: string, commands: readonly CommandSpec[]): string | n
   const has = (words = ''): boolean => words.split(' ').includes(word)
   const found = commands.filter(({ knownAs, groupKnownAs }) => has(knownAs) || has(groupKnownAs))
   if (word === '' || found.length === 0) return null
-  const asked = question(found.map(({ name, knownAs }) => (has(knownAs) ? name : firstWordOf(name))))
+  const suggestion = didYouMean(found.map(({ name, knownAs }) => (has(knownAs) ? name : firstWordOf(name))))
   const { guide } = found[0]!
-  return guide === undefined ? asked : `${asked} See ${withPackagePaths(guide)}`
+  return guide === undefined ? suggestion : `${suggestion} See ${withPackagePaths(guide)}`
 }
 
 function firstWordHint(word: string, commands: readonly CommandSpec[]): string {
@@ -51,7 +51,7 @@ function firstWordHint(word: string, commands: readonly CommandSpec[]): string {
     withSecondWord(word),
   ]
   const best = guesses.find(found => found.length > 0)
-  if (best !== undefined) return question(best)
+  if (best !== undefined) return didYouMean(best)
   return '"putnext --help" lists the main commands, and "putnext --help --all" lists all'
 }
 
@@ -63,15 +63,16 @@ function secondWordHint(
 ): string {
   const own = commandsOf(group, commands)
   // "kv n1 get color", in the order of "plumb n1 show".
-  const later = own.find(({ name }) => name === `${group} ${args[0]}`)
+  const subcommand = own.find(({ name }) => name === `${group} ${args[0]}`)
   const swapped = [word, ...args.slice(1)]
-  if (later !== undefined && isValid(later, swapped)) return `write: ${lineOf(later.name, swapped)}`
+  if (subcommand !== undefined && isValid(subcommand, swapped))
+    return `write: ${formatCommandLine(subcommand.name, swapped)}`
   const near = nearest(
     word,
     own.map(({ name }) => name.slice(group.length + 1)),
   )
-  if (near !== null) return question([`${group} ${near}`])
+  if (near !== null) return didYouMean([`${group} ${near}`])
   // "node ping" for "ping".
-  if (commands.some(({ name }) => name === word)) return question([word])
+  if (commands.some(({ name }) => name === word)) return didYouMean([word])
   return `known: ${own.map(({ name }) => name).join(', ')}`
 }

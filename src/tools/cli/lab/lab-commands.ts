@@ -291,7 +291,7 @@ const status: CommandSpec = {
   load: async () => (await import('./lab-status.ts')).labStatusCommand,
 }
 
-const fresh: CommandSpec = {
+const create: CommandSpec = {
   name: 'lab new',
   knownAs: 'init new create',
   summary: 'create a lab file from a template',
@@ -467,6 +467,6 @@ const machine: CommandSpec = {
 }
 
 export const LAB_COMMANDS: readonly CommandSpec[] = [
-  ...[fresh, draw, up, down, status, ping],
+  ...[create, draw, up, down, status, ping],
   ...[exec, logs, fault, sweep, LAB_RECORD, prune, machine],
 ]

@@ -3,8 +3,8 @@ import { openLabToEnd } from '../../../lab/kinds/open-lab.ts'
 import { pruneLabs } from '../../../lab/netns/prune.ts'
 import { noSuchLab } from '../../../lab/netns/running-lab.ts'
 import { foreignLabs, type LabDirectory } from '../../../lab/state/lab-directory.ts'
-import { endedLabs, forgetEnd, readEnd, whyLabEnded } from '../../../lab/state/launcher-state.ts'
-import { labNameOf } from '../../../lab/state/targets.ts'
+import { endedLabs, labEndReason, readEnd, removeEndNote } from '../../../lab/state/launcher-state.ts'
+import { resolveLabName } from '../../../lab/state/targets.ts'
 import { stateDirectory } from '../../../node/base/state-dir.ts'
 import { counted } from '../../../stack/base/text/counted.ts'
 import { tryShim } from '../../../stack/host/shim.ts'
@@ -17,15 +17,15 @@ import { timed } from './timed.ts'
 function reportEnd(directory: LabDirectory, out: Output): void {
   const reason = readEnd(directory)?.text
   if (reason !== undefined) out.warn(reason)
-  forgetEnd(directory)
+  removeEndNote(directory)
 }
 
 export const labDown: CommandRun = async invocation => {
   const { args, out } = invocation
   const features = await invocation.host.features()
-  const lab = await openLabToEnd(features, await labNameOf(features, args.required('LAB')))
+  const lab = await openLabToEnd(features, await resolveLabName(features, args.required('LAB')))
   const { name, directory } = lab
-  if (!directory.exists && whyLabEnded(directory) === undefined) throw noSuchLab(name)
+  if (!directory.exists && labEndReason(directory) === undefined) throw noSuchLab(name)
   const print = timed(out)
   const { removal, text } = await lab.end(invocation, print)
   reportEnd(directory, out)

@@ -33,8 +33,8 @@ export const labExec: CommandRun = async invocation => {
     out.warn(
       'an argument is not UTF-8, so the program gets U+FFFD for some bytes; pass it in a script on stdin',
     )
-  const elsewhere = await lab.enter(invocation, { node, input: isShell ? 'shell' : 'bytes' })
-  if (elsewhere !== null) return elsewhere
+  const reexecCode = await lab.enter(invocation, { node, input: isShell ? 'shell' : 'bytes' })
+  if (reexecCode !== null) return reexecCode
   // A container may lack the user's shell, and a script is written for /bin/sh.
   const isOwnShell = isatty(0) && nodeOf(lab.topology, node).host?.image === undefined
   const command = isShell ? [(isOwnShell && host.env['SHELL']) || '/bin/sh'] : args.rest

@@ -25,18 +25,18 @@ import { FAULT_FLAGS } from './fault-flags.ts'
 
 export const faultActions = (features: Features): string[] => ['down', 'up', ...labActions(features).keys()]
 
-function actionOf(features: Features, word: string): LabAction {
+function parseAction(features: Features, word: string): LabAction {
   const action = actionWord(word) as LabAction
   if (labActions(features).has(action)) return action
   throw new UsageError(`there is no fault "${word}"`, didYouMean(word, faultActions(features)))
 }
 
-const wordsOf = (action: LabAction, args: Arguments): readonly string[] =>
+const actionWords = (action: LabAction, args: Arguments): readonly string[] =>
   action === 'impair' ? withPresetKey(args.list('TARGET')) : args.list('TARGET')
 
 /** The event's options, from flags and from words such as `every=1s`. */
-function optionsOf(features: Features, action: LabAction, args: Arguments): LabEvent['options'] {
-  const pairs = wordsOf(action, args).filter(word => word.includes('='))
+function parseOptions(features: Features, action: LabAction, args: Arguments): LabEvent['options'] {
+  const pairs = actionWords(action, args).filter(word => word.includes('='))
   const options: Record<string, string> = Object.fromEntries(pairs.map(word => word.split(/=(.*)/s)))
   for (const { flag, key, means } of FAULT_FLAGS) {
     const value = args.flag(flag) ? means : args.string(flag)
@@ -68,13 +68,13 @@ function onlyLab(): string {
 }
 
 /** The first target decides on the lab. */
-function targetsOf(
+function resolveTargets(
   features: Features,
   action: LabAction,
   args: Arguments,
 ): { lab: string; targets: string[] } {
   const [kind, count] = rulesOf(features, action).targets
-  const words = wordsOf(action, args).filter(word => !word.includes('='))
+  const words = actionWords(action, args).filter(word => !word.includes('='))
   if (words.length === 0 && count > 0)
     throw kind === 'groups'
       ? new UsageError('groups are missing', 'as: partition n1 n2,n3')
@@ -103,12 +103,12 @@ export const labFault: CommandRun = async invocation => {
   const { args, out } = invocation
   const word = args.required('ACTION')
   const features = await invocation.host.features()
-  const action = actionOf(features, word)
-  const options = optionsOf(features, action, args)
-  const { lab, targets } = targetsOf(features, action, args)
+  const action = parseAction(features, word)
+  const options = parseOptions(features, action, args)
+  const { lab, targets } = resolveTargets(features, action, args)
   const handle = await openLab(features, lab)
-  const elsewhere = await handle.enter(invocation)
-  if (elsewhere !== null) return elsewhere
+  const reexecCode = await handle.enter(invocation)
+  if (reexecCode !== null) return reexecCode
   const { topology } = handle
   const { event, words } = readFault(features, eventWords({ action, targets, options }), topology)
   if (!(await handle.accepts(event)))
@@ -117,16 +117,16 @@ export const labFault: CommandRun = async invocation => {
       'bring the lab up with --mode sim --pace 1; "lab up --play" plays ping, iperf, flows and "for=" from the file',
     )
   const [first = lab] = event.targets
-  const awaited = action.endsWith('start') ? `${first} to be healthy` : `${action} of ${first}`
+  const waitText = action.endsWith('start') ? `${first} to be healthy` : `${action} of ${first}`
   const applied = handle.apply({ event, words }, invocation)
-  const [before, after] = await reportIfSlow(text => out.note(text), awaited, applied)
+  const [before, after] = await reportIfSlow(text => out.note(text), waitText, applied)
   const target = targets.join(rulesOf(features, action).targets[0] === 'groups' ? ' | ' : ' ')
   out.note(`${lab}: ${word} ${target}`.trimEnd())
   const removed = action === 'reset' ? [] : removedValues(before, after)
   if (removed.length > 0) {
-    const keep = action === 'impair' && !('keep' in options) ? '--keep changes only what you name; ' : ''
+    const keepHint = action === 'impair' && !('keep' in options) ? '--keep changes only what you name; ' : ''
     out.note(
-      `removed ${removed.join(', ')} (${keep}"lab fault reset ${lab}/${target}" goes back to the file)`,
+      `removed ${removed.join(', ')} (${keepHint}"lab fault reset ${lab}/${target}" goes back to the file)`,
     )
   }
   if (action === 'heal' && before.partition === null)

@@ -5,7 +5,7 @@ import { type FileHandle, open } from 'node:fs/promises'
 import { join } from 'node:path'
 import { openLab } from '../../../lab/kinds/open-lab.ts'
 import { knownLabs, LabDirectory } from '../../../lab/state/lab-directory.ts'
-import { endedLabs, keptLogs, readEnd } from '../../../lab/state/launcher-state.ts'
+import { endedLabs, readEnd, retainedLogs } from '../../../lab/state/launcher-state.ts'
 import { readLog } from '../../../lab/state/log-end.ts'
 import { type LabTarget, resolveLabNode } from '../../../lab/state/targets.ts'
 import { FABRIC } from '../../../lab/topology/topology.ts'
@@ -13,12 +13,12 @@ import { stateDirectory } from '../../../node/base/state-dir.ts'
 import type { CommandRun, Invocation } from '../command.ts'
 
 /** Finds the log that a lab on several machines has left. A bare name means a running lab's node, if there is one. */
-function keptLog(
+function findSavedLog(
   word: string,
 ): { readonly path: string; readonly ended: LabDirectory; readonly name: string } | null {
   const name = word.slice(word.indexOf('/') + 1)
   const found = endedLabs(stateDirectory())
-    .map(ended => ({ path: join(keptLogs(ended), `${name}.log`), ended, name }))
+    .map(ended => ({ path: join(retainedLogs(ended), `${name}.log`), ended, name }))
     .filter(({ path, ended }) => [name, `${ended.lab}/${name}`].includes(word) && existsSync(path))
   const hasNode = (lab: string): boolean =>
     new LabDirectory(lab).readTopology()?.nodes.some(node => node.name === word) === true
@@ -27,10 +27,10 @@ function keptLog(
 
 export const labLogs: CommandRun = async invocation => {
   const word = invocation.args.required('NODE')
-  const kept = keptLog(word)
-  if (kept !== null) {
-    invocation.out.warn(readEnd(kept.ended)?.text ?? `the lab ${kept.ended.lab} has ended`)
-    return await printLog(kept.path, { lab: kept.ended.lab, name: kept.name }, invocation, false)
+  const saved = findSavedLog(word)
+  if (saved !== null) {
+    invocation.out.warn(readEnd(saved.ended)?.text ?? `the lab ${saved.ended.lab} has ended`)
+    return await printLog(saved.path, { lab: saved.ended.lab, name: saved.name }, invocation, false)
   }
   const [first, second] = word.split('/')
   // The cable process has a log too.
@@ -58,7 +58,7 @@ async function printLog(
     // Ask before reading: a node writes its last lines just before `lab down` removes the log.
     isFollowing = !signal.aborted && existsSync(path)
     for (const line of reader.newLines()) print(line)
-    if (isFollowing) await changed(path, signal)
+    if (isFollowing) await waitForChange(path, signal)
   }
   const last = reader.end()
   if (last !== '') print(last)
@@ -71,7 +71,7 @@ class LogReader {
   /** Offset of the next read, in bytes. */
   private position = 0
   /** Text after the last line feed. */
-  private unfinished = ''
+  private partialLine = ''
 
   constructor(file: FileHandle) {
     this.file = file
@@ -80,22 +80,22 @@ class LogReader {
   newLines(): string[] {
     const { bytes, end, hasGap } = readLog(this.file.fd, this.position)
     this.position = end
-    if (hasGap) this.unfinished = ''
-    const whole = hasGap ? bytes.subarray(bytes.indexOf('\n') + 1) : bytes
-    const text = this.unfinished + this.decoder.decode(whole, { stream: true })
+    if (hasGap) this.partialLine = ''
+    const aligned = hasGap ? bytes.subarray(bytes.indexOf('\n') + 1) : bytes
+    const text = this.partialLine + this.decoder.decode(aligned, { stream: true })
     const lines = text.split('\n')
-    this.unfinished = lines.pop()!
+    this.partialLine = lines.pop()!
     return lines
   }
 
   /** @returns the last line if it has no line feed, or else an empty text */
   end(): string {
-    return this.unfinished + this.decoder.decode()
+    return this.partialLine + this.decoder.decode()
   }
 }
 
 /** Waits until the file changes, half a second passes, or the user interrupts. */
-function changed(path: string, signal: AbortSignal): Promise<void> {
+function waitForChange(path: string, signal: AbortSignal): Promise<void> {
   return new Promise(resolve => {
     const end = (): void => {
       clearTimeout(timer)

@@ -7,7 +7,7 @@ import type { MachineAnswer, MachineRequest } from '../../../lab/inspect/machine
 import { labStatus } from '../../../lab/inspect/status.ts'
 import { applyEvent, faultState } from '../../../lab/netns/apply-event.ts'
 import { RunningLab } from '../../../lab/netns/running-lab.ts'
-import { errorSummary } from '../../../stack/base/sent-error.ts'
+import { errorSummary } from '../../../stack/base/serialized-error.ts'
 import { loadShim } from '../../../stack/host/shim.ts'
 import type { CommandRun, Invocation } from '../command.ts'
 import { EXIT_DONE } from '../exit-codes.ts'
@@ -28,7 +28,7 @@ async function perform(request: MachineRequest, { args, host, signal }: Invocati
       return [before, faultState(lab)]
     }
     case 'capture': {
-      const { namespaceRecorder } = await import('../../../lab/capture/of-namespace.ts')
+      const { namespaceRecorder } = await import('../../../lab/capture/namespace-recorder.ts')
       return await namespaceRecorder(lab, request.node, request.options)(
         host.stdout as Writable,
         signal,
@@ -40,12 +40,12 @@ async function perform(request: MachineRequest, { args, host, signal }: Invocati
 
 export const labMachine: CommandRun = async invocation => {
   const { stdin, stderr } = invocation.host
-  let answer: MachineAnswer<unknown>
+  let reply: MachineAnswer<unknown>
   try {
-    answer = { result: await perform((await json(stdin)) as MachineRequest, invocation) }
+    reply = { result: await perform((await json(stdin)) as MachineRequest, invocation) }
   } catch (error) {
-    answer = { error: errorSummary(error) }
+    reply = { error: errorSummary(error) }
   }
-  stderr.write(`\n${JSON.stringify(answer)}\n`)
+  stderr.write(`\n${JSON.stringify(reply)}\n`)
   return EXIT_DONE
 }

@@ -6,7 +6,7 @@ import { type Reached, sampleSize } from '../../../lab/inspect/all-pairs.ts'
 import { openLab } from '../../../lab/kinds/open-lab.ts'
 import { noSuchLab } from '../../../lab/netns/running-lab.ts'
 import { LabDirectory } from '../../../lab/state/lab-directory.ts'
-import { labNameOf } from '../../../lab/state/targets.ts'
+import { resolveLabName } from '../../../lab/state/targets.ts'
 import { NoSuchLab } from '../../../node/base/not-found.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { counted } from '../../../stack/base/text/counted.ts'
@@ -16,12 +16,12 @@ import { similarFileHint } from '../../../stack/host/file/text-file.ts'
 import { drawLab } from '../../view/drawing.ts'
 import type { CommandRun } from '../command.ts'
 import { EXIT_CHECK_FAILED, EXIT_DONE, UsageError } from '../exit-codes.ts'
-import { variablesOf } from './set-option.ts'
+import { parseVariables } from './set-option.ts'
 
 /** Most nodes in a table. Wider tables are hard to read, so larger labs list only the failures. */
 const TABLE_NODES = 12
 
-export const firstLab = (name: string): string => `version: 1
+export const starterLab = (name: string): string => `version: 1
 name: ${/^(?:\d|true$|false$|null$)/.test(name) ? `"${name}"` : name}
 
 nodes:
@@ -44,7 +44,7 @@ export const labNew: CommandRun = async ({ args, out }) => {
   const file = `${name}.yaml`
   if (existsSync(file) && !args.flag('force'))
     throw new StackError('ERR_ALREADY', `${file} is there already`, { hint: '--force overwrites it' })
-  replaceFile(file, firstLab(name))
+  replaceFile(file, starterLab(name))
   out.report({ name, file }, file)
   out.note(`next: putnext lab up ${file}; putnext lab ping ${name}`)
 }
@@ -54,9 +54,9 @@ export const labDraw: CommandRun = async ({ host, args, out }) => {
   const settings = args.strings('set')
   const features = await host.features()
   const running =
-    settings.length > 0 ? null : new LabDirectory(await labNameOf(features, word)).readTopology()
+    settings.length > 0 ? null : new LabDirectory(await resolveLabName(features, word)).readTopology()
   const isRead = running === null && (existsSync(word) || settings.length > 0)
-  const topology = isRead ? readLab(features, word, { variables: variablesOf(settings) }) : running
+  const topology = isRead ? readLab(features, word, { variables: parseVariables(settings) }) : running
   if (topology === null) {
     const similar = similarFileHint(word)
     if (similar.hint === undefined) throw noSuchLab(word)
@@ -72,21 +72,21 @@ export const labDraw: CommandRun = async ({ host, args, out }) => {
 export const labPing: CommandRun = async invocation => {
   const { args, out } = invocation
   const features = await invocation.host.features()
-  const lab = await openLab(features, await labNameOf(features, args.required('LAB')))
-  const elsewhere = await lab.enter(invocation)
-  if (elsewhere !== null) return elsewhere
+  const lab = await openLab(features, await resolveLabName(features, args.required('LAB')))
+  const reexecCode = await lab.enter(invocation)
+  if (reexecCode !== null) return reexecCode
   const { name, topology } = lab
   const sample = sampleSize(topology, args.number('sample'))
   const results = await out.waitFor(`the nodes of ${name} to ping each other`, lab.ping(sample, invocation))
   const lost = results.filter(({ isReached }) => !isReached)
   const names = topology.nodes.filter(({ kind }) => kind !== 'switch').map(node => node.name)
   const stopped = [...new Set(lost.flatMap(one => one.stopped ?? []))]
-  const again = results.reduce((sum, one) => sum + (one.isReached ? one.lost : 0), 0)
+  const retries = results.reduce((sum, one) => sum + (one.isReached ? one.lost : 0), 0)
   out.report(
     { name, asked: results.length, lost: lost.length, ...(sample !== null && { sample }), results },
     () => {
-      const table = names.length > TABLE_NODES ? [] : [tableOf(names, results, out.columns)]
-      const silent = stopped.map(node => `${node} is not running`)
+      const table = names.length > TABLE_NODES ? [] : [formatPingTable(names, results, out.columns)]
+      const stoppedNotes = stopped.map(node => `${node} is not running`)
       const missing = lost
         .filter(one => one.stopped === null)
         .map(({ from, to, address }) => `${from} does not reach ${to} at ${address}`)
@@ -95,23 +95,23 @@ export const labPing: CommandRun = async invocation => {
         late === undefined
           ? []
           : [
-              `${counted(again, 'ping')} had to be repeated, as from ${late.from} to ${late.to}: ` +
+              `${counted(retries, 'ping')} had to be repeated, as from ${late.from} to ${late.to}: ` +
                 'a link lost them, or a host limited the rate of its ICMP messages',
             ]
-      const answered = `${results.length - lost.length} of ${results.length} pings answered`
-      const others = names.length - 1
+      const summary = `${results.length - lost.length} of ${results.length} pings answered`
+      const peerCount = names.length - 1
       const sum =
         sample === null
-          ? `${answered}: each node pinged every other node at all its addresses`
-          : `${answered} in a sample: each node pinged ${sample} of the ${others} others; --sample ${others} pings all pairs`
-      return [...table, ...silent, ...missing, ...resent, sum].join('\n')
+          ? `${summary}: each node pinged every other node at all its addresses`
+          : `${summary} in a sample: each node pinged ${sample} of the ${peerCount} others; --sample ${peerCount} pings all pairs`
+      return [...table, ...stoppedNotes, ...missing, ...resent, sum].join('\n')
     },
   )
   return lost.length === 0 ? EXIT_DONE : EXIT_CHECK_FAILED
 }
 
 /** Formats ping times in ms from each row's node to the first address of each column's node. */
-function tableOf(names: readonly string[], results: readonly Reached[], width: number): string {
+function formatPingTable(names: readonly string[], results: readonly Reached[], width: number): string {
   const cell = (from: string, to: string): string => {
     const found = results.find(one => one.from === from && one.to === to)
     if (found === undefined) return '.'

@@ -8,21 +8,21 @@ import { differenceLines, impairmentText, type LabStatus } from '../../../lab/in
 import { openLab } from '../../../lab/kinds/open-lab.ts'
 import { noSuchLab } from '../../../lab/netns/running-lab.ts'
 import { foreignLabs, knownLabs, LabDirectory } from '../../../lab/state/lab-directory.ts'
-import { endedLabs, whyLabEnded } from '../../../lab/state/launcher-state.ts'
-import { portText } from '../../../lab/state/published-ports.ts'
-import { labNameOf } from '../../../lab/state/targets.ts'
+import { endedLabs, labEndReason } from '../../../lab/state/launcher-state.ts'
+import { formatPort } from '../../../lab/state/published-ports.ts'
+import { resolveLabName } from '../../../lab/state/targets.ts'
 import type { Topology } from '../../../lab/topology/topology.ts'
 import { stateDirectory } from '../../../node/base/state-dir.ts'
 import { unlessAborted } from '../../../stack/base/abort.ts'
 import { tableText } from '../../../stack/base/text/table.ts'
 import { wrapLine } from '../../../stack/base/text/wrap-line.ts'
-import { TooOld } from '../../../stack/base/too-old.ts'
+import { PeerTooOldError } from '../../../stack/base/too-old.ts'
 import type { Deviation } from '../../../stack/base/verdict.ts'
 import { UNREAD_PLACE } from '../../../stack/base/verdict-sum.ts'
 import type { CommandRun, Invocation } from '../command.ts'
 import { EXIT_CHECK_FAILED } from '../exit-codes.ts'
 import type { Output } from '../output.ts'
-import { isAmong, showVerdict, verdictRules } from '../verdict.ts'
+import { matchesFailures, showVerdict, verdictRules } from '../verdict.ts'
 
 /** One line for each reason. */
 function ownProcessLines({ nodes }: LabStatus): string[] {
@@ -33,7 +33,7 @@ function ownProcessLines({ nodes }: LabStatus): string[] {
   })
 }
 
-function statusText(status: LabStatus, out: Output): string {
+function formatStatus(status: LabStatus, out: Output): string {
   const nodes = status.nodes.map(node => [
     node.name,
     node.kind,
@@ -60,7 +60,7 @@ function statusText(status: LabStatus, out: Output): string {
   parts.push(...ownProcessLines(status))
   for (const { name, ports = [] } of status.nodes)
     for (const at of ports)
-      parts.push(`${name}: port ${at.port} of ${at.address} leads to its port ${portText(at)}`)
+      parts.push(`${name}: port ${at.port} of ${at.address} leads to its port ${formatPort(at)}`)
   for (const { name, problem } of status.nodes) if (problem !== undefined) parts.push(`${name}: ${problem}`)
   if (status.cableProblem !== undefined) parts.push(status.cableProblem)
   if (status.stateProblem !== undefined) parts.push(status.stateProblem)
@@ -80,7 +80,7 @@ function statusText(status: LabStatus, out: Output): string {
 }
 
 /** @returns whether the verdict has passed */
-function showVerdictOf(
+function showLabVerdict(
   status: LabStatus,
   { expect }: Topology,
   invocation: Invocation,
@@ -89,7 +89,7 @@ function showVerdictOf(
   const { out } = invocation
   // The text already names failed modules, and processes that do not answer.
   const isShown = (one: Deviation): boolean =>
-    isAmong(status.failedModules)(one) || (one.place === UNREAD_PLACE && !isHealthy(status))
+    matchesFailures(status.failedModules)(one) || (one.place === UNREAD_PLACE && !isHealthy(status))
   const deviations = status.verdict!.deviations.flatMap(one => {
     if (isShown(one)) return []
     return isOneOfMany ? { ...one, node: [status.name, one.node].filter(Boolean).join('/') } : one
@@ -101,7 +101,7 @@ export const labStatusCommand: CommandRun = async invocation => {
   const { args, out } = invocation
   const word = args.optional('LAB')
   const features = await invocation.host.features()
-  const names = word === undefined ? knownLabs() : [await labNameOf(features, word)]
+  const names = word === undefined ? knownLabs() : [await resolveLabName(features, word)]
   if (word !== undefined && !new LabDirectory(names[0]!).exists) throw noSuchLab(names[0]!)
   const labs: unknown[] = []
   let healthy = true
@@ -109,10 +109,10 @@ export const labStatusCommand: CommandRun = async invocation => {
   const texts: string[] = []
   for (const name of names) {
     const lab = await openLab(features, name).catch(error => {
-      if (word === undefined && error instanceof TooOld) return error
+      if (word === undefined && error instanceof PeerTooOldError) return error
       throw error
     })
-    if (lab instanceof TooOld) {
+    if (lab instanceof PeerTooOldError) {
       labs.push({ name, condition: 'up', problem: lab.message })
       texts.push(`${lab.message}\n  hint: ${lab.hint}`)
       healthy = false
@@ -125,11 +125,11 @@ export const labStatusCommand: CommandRun = async invocation => {
       healthy = false
       continue
     }
-    const asked = lab.status(invocation)
+    const pending = lab.status(invocation)
     const status = await reportIfSlow(
       text => out.note(text),
       `the nodes of ${name} to answer`,
-      unlessAborted(asked, invocation.signal),
+      unlessAborted(pending, invocation.signal),
     )
     if ('problem' in status) {
       labs.push({ name, condition, ...status })
@@ -138,16 +138,16 @@ export const labStatusCommand: CommandRun = async invocation => {
       continue
     }
     healthy &&= isHealthy(status)
-    verdicts.push(() => showVerdictOf(status, lab.topology, invocation, names.length > 1))
+    verdicts.push(() => showLabVerdict(status, lab.topology, invocation, names.length > 1))
     labs.push({ condition, ...status })
-    texts.push(statusText(status, out))
+    texts.push(formatStatus(status, out))
     if (condition === 'orphaned')
       out.warn(`the program that started ${name} has died; "putnext lab prune" removes the lab`)
   }
   if (names.length === 0) out.note('no lab is up')
   if (word === undefined) for (const { message } of foreignLabs()) out.note(`${message}: not shown`)
   if (word === undefined)
-    for (const ended of endedLabs(stateDirectory())) out.warn(whyLabEnded(ended) ?? ended.lab)
+    for (const ended of endedLabs(stateDirectory())) out.warn(labEndReason(ended) ?? ended.lab)
   out.report({ labs }, texts.join('\n\n'))
   for (const show of verdicts) if (!show()) healthy = false
   return healthy ? undefined : EXIT_CHECK_FAILED

@@ -14,11 +14,11 @@ import { VERSION } from '../../../node/base/version.ts'
 import type { Features } from '../../../node/features.ts'
 import { counted } from '../../../stack/base/text/counted.ts'
 import { readTextFile } from '../../../stack/host/file/text-file.ts'
-import { grantedCpus } from '../../../stack/host/process/granted.ts'
+import { availableCpus } from '../../../stack/host/process/resource-limits.ts'
 import { FORMATS, RECORD_VERSION, SweepFolder, type SweepRecord } from '../../sweep/folder.ts'
 import { SweepInputs } from '../../sweep/inputs.ts'
 import { hashOfBuild } from '../../sweep/named-inputs.ts'
-import { combinationText, planSweep, type SweepPlan } from '../../sweep/plan.ts'
+import { formatCombination, planSweep, type SweepPlan } from '../../sweep/plan.ts'
 import { SweepPlots } from '../../sweep/plots.ts'
 import { type SweepSummary, writeResults } from '../../sweep/results.ts'
 import type { SweepRow } from '../../sweep/rows.ts'
@@ -29,7 +29,7 @@ import type { CommandRun, Invocation } from '../command.ts'
 import { EXIT_CHECK_FAILED, EXIT_DONE, EXIT_FAILED, UsageError } from '../exit-codes.ts'
 import type { Output } from '../output.ts'
 import { verdictRules } from '../verdict.ts'
-import { variablesOf } from './set-option.ts'
+import { parseVariables } from './set-option.ts'
 import { checkPlayable, inNamespaces, inThisProcess, realTimeRunner } from './sweep-real-time.ts'
 import { tryLab } from './sweep-trial.ts'
 
@@ -51,7 +51,7 @@ const STEPS: Readonly<Record<LabMode, ModeSteps>> = {
   sim: {
     runners: (_folder, { args }) =>
       Array.from(
-        { length: args.number('jobs') ?? grantedCpus() },
+        { length: args.number('jobs') ?? availableCpus() },
         () => new SimRunner(args.required('FILE')),
       ),
   },
@@ -62,16 +62,16 @@ export const labSweep: CommandRun = async invocation => {
   const path = args.string('output')
   if (!path) throw new UsageError('a sweep needs a folder for its results', 'name one, as -o results')
   const seeds = args.string('seeds') ?? '1-5'
-  const plan = planSweep(variablesOf(args.strings('set')), parseSeeds(seeds, '--seeds '))
+  const plan = planSweep(parseVariables(args.strings('set')), parseSeeds(seeds, '--seeds '))
   const besides = new Map<string, SweepRow[]>()
   for (const file of args.strings('beside')) {
     const { parseCsv } = await import('../../sweep/csv-rows.ts')
     besides.set(file, parseCsv(file, readTextFile(file)))
   }
-  for (const [file, rows] of besides) new SweepPlots(plan).checkBeside(file, rows)
+  for (const [file, rows] of besides) new SweepPlots(plan).checkOverlay(file, rows)
   const rules = verdictRules(invocation)
   const features = await invocation.host.features()
-  const inputs = inputsOf(features, invocation)
+  const inputs = readInputs(features, invocation)
   const first = await checkAll(plan, inputs, invocation)
   const { mode } = first
   if (mode !== 'sim' && args.number('jobs') !== undefined)
@@ -118,7 +118,7 @@ export const labSweep: CommandRun = async invocation => {
   }
 }
 
-function inputsOf(features: Features, { args, out }: Invocation): SweepInputs {
+function readInputs(features: Features, { args, out }: Invocation): SweepInputs {
   const [file, mode] = [args.required('FILE'), args.string('mode')]
   const warned = new Set<string>()
   const warn = (text: string): void => {
@@ -137,7 +137,7 @@ async function checkAll(plan: SweepPlan, inputs: SweepInputs, invocation: Invoca
   await using thread = new SimRunner(file)
   const features = await invocation.host.features()
   for (const combination of plan.combinations) {
-    const done = out.waiting(`checking ${combinationText(combination)}`)
+    const done = out.waiting(`checking ${formatCombination(combination)}`)
     try {
       const topology = inputs.labOf(combination)
       refuseIgnored(topology)
@@ -159,14 +159,14 @@ async function checkAll(plan: SweepPlan, inputs: SweepInputs, invocation: Invoca
       // An interruption ends the thread, which is no mistake in the lab.
       await nextTurn(null, { signal })
       if (error instanceof Error && plan.combinations.length > 1)
-        error.message = `with ${combinationText(combination)}: ${error.message}`
+        error.message = `with ${formatCombination(combination)}: ${error.message}`
       throw error
     } finally {
       done()
     }
     await nextTurn(null, { signal })
   }
-  refuseIgnored(withIgnored(first!, inputs.findIdleVariables(plan.values)))
+  refuseIgnored(withIgnored(first!, inputs.findUnusedVariables(plan.values)))
   return first!
 }
 

@@ -1,9 +1,9 @@
 /** `lab up --on`: a lab on several machines. */
 import { refuseAcrossMachines } from '../../../lab/file/across-machines.ts'
 import { inNetworks } from '../../../lab/machines/addresses.ts'
-import { engineOf } from '../../../lab/machines/engines.ts'
+import { parseEngine } from '../../../lab/machines/engines.ts'
 import { type LaunchPlan, type LaunchResult, launch } from '../../../lab/machines/launch.ts'
-import { delayWarnings, roundTripText } from '../../../lab/machines/round-trips.ts'
+import { delayWarnings, formatRoundTrip } from '../../../lab/machines/round-trips.ts'
 import { LabDirectory } from '../../../lab/state/lab-directory.ts'
 import type { Topology } from '../../../lab/topology/topology.ts'
 import { StackError } from '../../../stack/base/errors.ts'
@@ -33,7 +33,7 @@ export function planLaunch(on: string, lab: Topology, { args, host }: Invocation
       '--play cannot play events on several machines',
       'bring the lab up without --play, and use "lab fault" and "lab exec"',
     )
-  const { engine, hosts } = engineOf(on)
+  const { engine, hosts } = parseEngine(on)
   const image = args.string('image')
   if (image !== undefined && engine.takesImage !== true)
     throw new UsageError(`--on ${on} uses no image`, 'leave out --image')
@@ -69,10 +69,10 @@ export async function launchLab(
   const topology = new LabDirectory(plan.topology.name).readTopology() ?? plan.topology
   const { names } = topology.machines!
   const longest = roundTrips.toSorted((a, b) => b.roundTripMs - a.roundTripMs).slice(0, LISTED_MAX)
-  for (const trip of roundTrips) if (longest.includes(trip)) print(roundTripText(topology, trip))
+  for (const trip of roundTrips) if (longest.includes(trip)) print(formatRoundTrip(topology, trip))
   for (const warning of delayWarnings(topology, roundTrips)) out.warn(warning)
-  const how = result === 'already' ? 'already, nothing was done' : `on ${counted(names.length, 'machine')}`
-  print(`the lab ${topology.name} is up ${how}`)
+  const detail = result === 'already' ? 'already, nothing was done' : `on ${counted(names.length, 'machine')}`
+  print(`the lab ${topology.name} is up ${detail}`)
   const named = roundTrips.map(trip => ({ ...trip, machines: trip.machines.map(machine => names[machine]) }))
   const granted = grants.map((grant, at) => ({ machine: names[at], ...grant }))
   return { topology, result, roundTrips: named, grants: granted }

@@ -36,7 +36,7 @@ import type { CommandRun, Invocation } from '../command.ts'
 import { EXIT_CHECK_FAILED, EXIT_DONE, EXIT_FAILED, UsageError } from '../exit-codes.ts'
 import type { Output } from '../output.ts'
 import { showVerdict, verdictRules } from '../verdict.ts'
-import { variablesOf } from './set-option.ts'
+import { parseVariables } from './set-option.ts'
 import { timed } from './timed.ts'
 import { workloadExitCode, workloadLines } from './workload-results.ts'
 
@@ -64,7 +64,7 @@ function readTopology(features: Features, { args, out }: Invocation): Topology {
     throw new UsageError(`--${idle} needs --on`, 'say where the lab runs, as in --on ssh:a,b or --on slurm')
   return readLab(features, args.required('FILE'), {
     name: args.string('name'),
-    variables: variablesOf(args.strings('set')),
+    variables: parseVariables(args.strings('set')),
     portOffset: args.number('port-offset'),
     onMachines,
     shareProcesses: args.flag('share-processes'),
@@ -89,13 +89,13 @@ async function upOnMachines(on: string, lab: Topology, invocation: Invocation): 
   const { topology, ...launched } = await launchLab(plan, invocation)
   invocation.out.report({ ...describe(topology), ...launched })
   if (launched.result === 'up') return EXIT_DONE
-  const { spreadStatus } = await import('../../../lab/inspect/spread.ts')
-  const status = await spreadStatus(new LabDirectory(lab.name), topology)
+  const { multiMachineStatus } = await import('../../../lab/inspect/multi-machine.ts')
+  const status = await multiMachineStatus(new LabDirectory(lab.name), topology)
   return reportState(lab.name, status, invocation) ? EXIT_DONE : EXIT_FAILED
 }
 
 /** @throws UsageError for an option that has no effect in the lab's mode */
-function refuseIdleOptions({ mode }: Topology, { args }: Invocation): void {
+function refuseUnusedOptions({ mode }: Topology, { args }: Invocation): void {
   const needs = (option: string, needed: LabMode, isGiven: boolean): void => {
     if (isGiven && mode !== needed)
       throw new UsageError(
@@ -111,7 +111,7 @@ export const labUp: CommandRun = async invocation => {
   const { args, out } = invocation
   const features = await invocation.host.features()
   const topology = readTopology(features, invocation)
-  refuseIdleOptions(topology, invocation)
+  refuseUnusedOptions(topology, invocation)
   refuseIgnored(topology)
   const hasVerdict = !args.flag('dry-run') && (STEPS[topology.mode].endsWithVerdict || args.flag('play'))
   if (verdictRules(invocation).isStrict && !hasVerdict)
@@ -137,11 +137,13 @@ const passes = ({ expect }: Topology, verdict: Verdict, invocation: Invocation):
 /** Prints the warnings that would otherwise be only in the log of a node. */
 async function warnOfTrials(topology: Topology, { host, out }: Invocation): Promise<void> {
   const features = await host.features()
-  const tried = topology.nodes.filter(node => labHooks(features).some(feature => feature.needsTrial?.(node)))
-  if (tried.length === 0) return
+  const trialNodes = topology.nodes.filter(node =>
+    labHooks(features).some(feature => feature.needsTrial?.(node)),
+  )
+  if (trialNodes.length === 0) return
   const { tryStart } = await import('../node/try-start.ts')
   for (const config of trialConfigs(features, topology)) {
-    if (!tried.some(({ name }) => name === config.name)) continue
+    if (!trialNodes.some(({ name }) => name === config.name)) continue
     // The real start reports an error, with its context.
     for (const text of await tryStart(features, config, '/').catch(() => []))
       out.warn(`node ${config.name}: ${text}`)
@@ -178,7 +180,7 @@ interface ModeSteps {
 
 const STEPS: Readonly<Record<LabMode, ModeSteps>> = {
   netns: { advise: adviseOnSharing, preparePlay, preview: previewInNamespaces, start: upInNamespaces },
-  inproc: { endsWithVerdict: true, preparePlay, start: runHere },
+  inproc: { endsWithVerdict: true, preparePlay, start: runInProcess },
   sim: { endsWithVerdict: true, start: simulate },
 }
 
@@ -220,15 +222,21 @@ async function upInNamespaces(
     out.handOver()
     return await runInNewUserNamespace(signal)
   }
-  const say = timed(out)
+  const print = timed(out)
   const shim = loadShim()
-  const options = { shim, inUserNamespace: isInside(), say, warn: (text: string) => out.warn(text), signal }
+  const options = {
+    shim,
+    inUserNamespace: isInside(),
+    say: print,
+    warn: (text: string) => out.warn(text),
+    signal,
+  }
   const features = await invocation.host.features()
   const result = await (changes
     ? reconfigure(features, topology, options)
     : bringUp(features, topology, options))
   out.report({ ...describe(topology), result })
-  say(`the lab ${topology.name} is up${result === 'already' ? ' already, nothing was done' : ''}`)
+  print(`the lab ${topology.name} is up${result === 'already' ? ' already, nothing was done' : ''}`)
   const running = new RunningLab(features, topology.name, shim)
   const isFine = result === 'up' || reportState(running.name, await labStatus(running), invocation)
   if (!isFine && result === 'already') return EXIT_FAILED
@@ -236,7 +244,7 @@ async function upInNamespaces(
   if (played === undefined) return
   out.report({ ...describe(topology), result, ...played.reports })
   if (running.directory.exists)
-    say(`the lab stays up: "lab fault reset" undoes its faults, "lab down ${topology.name}" removes it`)
+    print(`the lab stays up: "lab fault reset" undoes its faults, "lab down ${topology.name}" removes it`)
   return signal.aborted ? undefined : exitCodeOf(played, out)
 }
 
@@ -250,15 +258,15 @@ function reportState(lab: string, status: LabStatus, { out }: Invocation): boole
   return isHealthy(status)
 }
 
-interface JudgedReports {
+interface CheckedReports {
   readonly reports: PlayedReports
   readonly hasPassed: boolean
 }
 
-const exitCodeOf = ({ reports, hasPassed }: JudgedReports, out: Output): number =>
+const exitCodeOf = ({ reports, hasPassed }: CheckedReports, out: Output): number =>
   workloadExitCode(reports, out) || (hasPassed ? EXIT_DONE : EXIT_CHECK_FAILED)
 
-type PlayFile = (lab: PlayedLab) => Promise<JudgedReports>
+type PlayFile = (lab: PlayedLab) => Promise<CheckedReports>
 
 /** Refuses the events that a lab in real time cannot play. @returns nothing unless it is to play events */
 async function preparePlay(topology: Topology, invocation: Invocation): Promise<PlayFile | undefined> {
@@ -322,7 +330,7 @@ async function dryRun(topology: Topology, { args, out, host }: Invocation): Prom
   for (const line of change?.lines ?? []) out.note(`dry run: ${line}`)
 }
 
-async function runHere(
+async function runInProcess(
   topology: Topology,
   invocation: Invocation,
   play?: PlayFile,
@@ -330,7 +338,7 @@ async function runHere(
   const { out, signal } = invocation
   await out.beginDaemon()
   const { runInForeground } = await import('../../../lab/inproc/inproc-foreground.ts')
-  let played: JudgedReports | undefined
+  let played: CheckedReports | undefined
   let isCutShort = false
   let readVerdict = (): Verdict => CLEAN_VERDICT
   const features = await invocation.host.features()
@@ -361,17 +369,17 @@ async function simulate(topology: Topology, invocation: Invocation): Promise<num
   const { simulateLab } = await import('../../../lab/sim/lab.ts')
   const { withSite } = await import('../../../lab/inproc/inproc-foreground.ts')
   tuneForSimulation()
-  const say = eventPrinter(out)
+  const print = eventPrinter(out)
   const [seconds, secondsPerSecond] = [args.number('seconds'), args.number('pace')]
   if (secondsPerSecond !== undefined) await out.beginDaemon()
   const results: string[] = []
   const onResult = (text: string): void => void results.push(text)
-  const options = { say, onResult, ...(seconds === undefined ? {} : { seconds }) }
+  const options = { say: print, onResult, ...(seconds === undefined ? {} : { seconds }) }
   const features = await invocation.host.features()
   const report =
     secondsPerSecond === undefined
       ? await unlessAborted(simulateLab(features, topology, options), signal)
-      : await withSite(topology, { say }, site =>
+      : await withSite(topology, { say: print }, site =>
           simulateLab(features, topology, { ...options, pace: { secondsPerSecond, signal, site } }),
         )
   const lines = [...workloadLines(report), ...results]

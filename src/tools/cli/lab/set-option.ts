@@ -11,7 +11,7 @@ export const SET_OPTION: OptionSpec = {
 }
 
 /** @throws UsageError for a setting without a name, and for a name that is given twice */
-export function variablesOf(settings: readonly string[]): Record<string, string> {
+export function parseVariables(settings: readonly string[]): Record<string, string> {
   const variables = new Map<string, string>()
   for (const setting of settings) {
     const [, name, value] = /^([^=]+)=(.*)$/s.exec(setting) ?? []

@@ -31,14 +31,14 @@ export function checkPlayable(features: Features, topology: Topology): void {
 export async function inNamespaces(
   features: Features,
   topology: Topology,
-  say: Print,
+  print: Print,
   signal: AbortSignal,
   warn: Print,
 ): Promise<FlowReports> {
   const shim = loadShim()
-  await bringUp(features, topology, { shim, inUserNamespace: isInside(), say, warn, signal })
+  await bringUp(features, topology, { shim, inUserNamespace: isInside(), say: print, warn, signal })
   const running = new RunningLab(features, topology.name, shim)
-  const reports = await playEvents(features, topology, { running }, say, signal)
+  const reports = await playEvents(features, topology, { running }, print, signal)
   if (!running.directory.exists) throw new Error('another command has removed the lab')
   return reports
 }
@@ -46,16 +46,16 @@ export async function inNamespaces(
 export async function inThisProcess(
   features: Features,
   topology: Topology,
-  say: Print,
+  print: Print,
   signal: AbortSignal,
 ): Promise<FlowReports> {
   let reports: FlowReports | undefined
   await runInForeground(features, topology, {
-    say,
+    say: print,
     // The lab is to stay only until `onUp` has ended.
     signal: AbortSignal.abort(),
     onUp: async lab => {
-      reports = await playEvents(features, topology, playedInProcess(lab), say, signal)
+      reports = await playEvents(features, topology, playedInProcess(lab), print, signal)
     },
   })
   return reports!

@@ -6,7 +6,7 @@ import { linkLines } from '../../../lab/flows/link-sums.ts'
 import type { WorkloadReports } from '../../../lab/play/workloads.ts'
 import { flowTitle } from '../../../lab/player/flow-names.ts'
 import { trafficLine } from '../../../lab/sim/lab-traffic.ts'
-import { bytesText, rateText } from '../../../node/services/iperf/text.ts'
+import { formatBytes, formatRate } from '../../../node/services/iperf/text.ts'
 import { counted } from '../../../stack/base/text/counted.ts'
 import { EXIT_DONE, EXIT_FAILED } from '../exit-codes.ts'
 import type { Output } from '../output.ts'
@@ -19,16 +19,16 @@ export const workloadLines = ({
   links = [],
 }: WorkloadReports): string[] => [
   ...traffic.map(one => trafficLine(one).text),
-  ...iperf.map(one => `${flowTitle('iperf', one)}: ${iperfText(one)}`),
+  ...iperf.map(one => `${flowTitle('iperf', one)}: ${formatIperf(one)}`),
   ...[...flows.map(workloadLine), ...totalLines(total, iperf.length + flows.length)].map(({ text }) => text),
   ...(flows.length > 0 ? linkLines(links) : []),
 ]
 
-function iperfText(report: IperfReport): string {
+function formatIperf(report: IperfReport): string {
   if (report.failed !== null) return report.failed
   const { seconds, received, bitsPerSecond, retransmits } = report
-  const again = retransmits === null ? '' : `, ${counted(retransmits, 'segment')} sent again`
-  return `${bytesText(received)} in ${seconds.toFixed(3)} s, ${rateText(bitsPerSecond)}${again}${iperfNotes(report)}${limitNote(report)}`
+  const retransmitText = retransmits === null ? '' : `, ${counted(retransmits, 'segment')} sent again`
+  return `${formatBytes(received)} in ${seconds.toFixed(3)} s, ${formatRate(bitsPerSecond)}${retransmitText}${iperfNotes(report)}${limitNote(report)}`
 }
 
 /** Warns of each measurement that has no result. */

@@ -24,20 +24,20 @@ const DIRECTION = /^(going )?(up|down)\b[^:]*: /
 const NUMBER = /\b(0x[\da-f]+|\d+)\b/g
 
 /** A key that is equal for rules that fail for the same reason. */
-function reasonOf({ cause, hint, problem }: CaseResult): string {
+function failureKey({ cause, hint, problem }: CaseResult): string {
   if (cause !== undefined)
     return /:\d+$/.test(cause.place ?? '') ? cause.place! : cause.text.replace(NUMBER, '')
   return hint || problem.split('\n', 1)[0]!.replace(DIRECTION, '').replace(NUMBER, '')
 }
 
 /** The lines about some rules that fail for one reason. The first line is the headline. */
-function failureLines([first, ...others]: readonly CaseResult[]): string[] {
+function failureLines([first, ...rest]: readonly CaseResult[]): string[] {
   const { rule, problem, hint, cause } = first!
-  const more = `${others.length} more ${others.length === 1 ? 'rule' : 'rules'}`
+  const more = `${rest.length} more ${rest.length === 1 ? 'rule' : 'rules'}`
   const lines =
     cause === undefined
-      ? [rule, problem, hint, others.length === 0 ? '' : `the same reason breaks ${more}`]
-      : [problem, hint, `this breaks the rule "${rule}"${others.length === 0 ? '' : `, and ${more}`}`]
+      ? [rule, problem, hint, rest.length === 0 ? '' : `the same reason breaks ${more}`]
+      : [problem, hint, `this breaks the rule "${rule}"${rest.length === 0 ? '' : `, and ${more}`}`]
   return lines.filter(Boolean).flatMap(text => text.split('\n'))
 }
 
@@ -51,12 +51,12 @@ export function printResults(out: Output, results: readonly CaseResult[]): void 
       if (skipped !== undefined) print(out.style('yellow', 'skip'), [rule, `not checked: ${skipped}`])
       else print(out.style('green', 'ok  '), note ? [rule, `note: ${note}`] : [rule])
   const causesFirst = broken.toSorted((a, b) => Number(!a.cause) - Number(!b.cause))
-  for (const reason of new Set(causesFirst.map(reasonOf)))
-    print(out.style('red', 'FAIL'), failureLines(broken.filter(one => reasonOf(one) === reason)))
+  for (const reason of new Set(causesFirst.map(failureKey)))
+    print(out.style('red', 'FAIL'), failureLines(broken.filter(one => failureKey(one) === reason)))
 }
 
 /** Sums up results of which none is broken. */
-export function keptText(results: readonly CaseResult[]): string {
+export function passedText(results: readonly CaseResult[]): string {
   const skipped = results.filter(one => one.skipped !== undefined).length
   return skipped === 0
     ? `all ${results.length} rules kept`

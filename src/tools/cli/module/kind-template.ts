@@ -16,9 +16,9 @@ export function kindTemplate(
   isTyped: boolean,
   manifest: { readonly devDependencies?: object },
 ): Template {
-  const ending = isTyped ? 'ts' : 'mjs'
+  const extension = isTyped ? 'ts' : 'mjs'
   const built = readFileSync(`${PACKAGE_ROOT}dist/cli/module/templates.json`, 'utf8')
-  const { code, test, readme, tools } = JSON.parse(built.replaceAll('%NAME%', name))[`${kind}.${ending}`]
+  const { code, test, readme, tools } = JSON.parse(built.replaceAll('%NAME%', name))[`${kind}.${extension}`]
   // Node reads no TypeScript in installed packages, so packing compiles it.
   const packed = `${name}.${isTyped ? 'js' : 'mjs'}`
   const scripts = { check: 'tsc', prepack: `tsc --ignoreConfig --noCheck --module nodenext ${name}.ts` }
@@ -32,8 +32,8 @@ export function kindTemplate(
     skipLibCheck: true,
   }
   return {
-    [`${name}.${ending}`]: code,
-    [`${name}.test.${ending}`]: test,
+    [`${name}.${extension}`]: code,
+    [`${name}.test.${extension}`]: test,
     'package.json': json({
       ...manifest,
       exports: `./${packed}`,

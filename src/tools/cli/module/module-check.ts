@@ -17,9 +17,9 @@ import {
   modulesOf,
   queuesOf,
 } from '../../../node/modules/module-loader.ts'
-import { directiveMistake } from '../../../node/modules/shared-directive.ts'
+import { directiveProblem } from '../../../node/modules/shared-directive.ts'
 import { StackError } from '../../../stack/base/errors.ts'
-import { readerMistakes } from '../../../stack/base/module-options.ts'
+import { misuseErrors } from '../../../stack/base/module-options.ts'
 import { withOptions } from '../../../stack/base/named-options.ts'
 import { didYouMean } from '../../../stack/base/text/did-you-mean.ts'
 import { jsonProblem, parseJson } from '../../../stack/base/text/json.ts'
@@ -29,23 +29,23 @@ import type { KindName } from '../../../stack/checks/kinds.ts'
 import { type ComplianceCase, moduleCompliance } from '../../../stack/checks/testing/compliance.ts'
 import type { ComplianceOptions } from '../../../stack/checks/testing/compliance-bench.ts'
 import { connectionRules } from '../../../stack/checks/testing/compliance-connection.ts'
+import { ModuleMistake, ModuleOpenError } from '../../../stack/checks/testing/compliance-error.ts'
 import { packetRules } from '../../../stack/checks/testing/compliance-packets.ts'
-import { ModuleMistake, OpenMistake } from '../../../stack/checks/testing/mistake.ts'
 import { monitorStalls } from '../../../stack/host/process/own-process.ts'
 import type { CustomTransport } from '../../../stack/inet/custom/define.ts'
 import type { AnyDiscipline } from '../../../stack/module/impair/discipline.ts'
 import type { AnyDriver, AnyModule } from '../../../stack/streams/module.ts'
 import type { CongestionControl } from '../../../stack/transport/congestion/control.ts'
-import { optionsOf } from '../../../stack/transport/congestion/controls.ts'
+import { parseControlOptions } from '../../../stack/transport/congestion/controls.ts'
 import type { CommandRun, Invocation } from '../command.ts'
 import { EXIT_CHECK_FAILED, EXIT_DONE, UsageError } from '../exit-codes.ts'
 import { type SeededCheck, toolHooks } from '../tool-hooks.ts'
-import { type CaseResult, keptText, printResults } from './check-report.ts'
+import { type CaseResult, passedText, printResults } from './check-report.ts'
 import { hostClockWarnings } from './host-clock.ts'
 import { trialImport } from './trial-import.ts'
 
 /** The keys allowed in "compliance". */
-const KNOWN: readonly string[] = [
+const COMPLIANCE_KEYS: readonly string[] = [
   'open',
   'bad',
   'message',
@@ -79,7 +79,7 @@ const OPTIONS_HINT =
   'if the module needs options, give --options JSON, or add: export const compliance = { open: { ... } }'
 
 const mayLackOptions = (error: unknown, { open }: ComplianceOptions): boolean =>
-  error instanceof OpenMistake && open === undefined && !readerMistakes.has(error.cause as Error)
+  error instanceof ModuleOpenError && open === undefined && !misuseErrors.has(error.cause as Error)
 
 /** Default timeout per rule, in ms. Most rules take a few milliseconds. */
 const RULE_MS = 10_000
@@ -97,7 +97,7 @@ interface Suite {
   readonly rules: readonly ComplianceCase[]
   /** Advice for a broken rule; '' if there is none. */
   readonly hintFor?: (rule: ComplianceCase, error: unknown, timeoutMs: number) => string
-  readonly usualMs: number
+  readonly defaultTimeoutMs: number
 }
 
 /** @param share - the options that belong to a queue or a control */
@@ -110,25 +110,25 @@ const SUITES: Partial<Record<KindName, SuiteMaker>> = {
   driver: (info: AnyDriver, options) => ({
     rules: linkCompliance(info, options),
     hintFor: (_rule, error) => (mayLackOptions(error, options) ? OPTIONS_HINT : ''),
-    usualMs: info.isTunnel ? TRANSFER_RULE_MS : RULE_MS,
+    defaultTimeoutMs: info.isTunnel ? TRANSFER_RULE_MS : RULE_MS,
   }),
   protocol: (one: AnyProtocol, options) => ({
     rules: protocolCompliance(one, 'options' in one.definition ? options : {}),
     hintFor: (_rule, error) =>
-      error instanceof OpenMistake && options.open === undefined ? OPTIONS_HINT : '',
-    usualMs: TRANSFER_RULE_MS,
+      error instanceof ModuleOpenError && options.open === undefined ? OPTIONS_HINT : '',
+    defaultTimeoutMs: TRANSFER_RULE_MS,
   }),
   transport: (one: CustomTransport, options) => ({
     rules: transportCompliance(one, 'options' in one.definition ? options : {}),
-    usualMs: TRANSFER_RULE_MS,
+    defaultTimeoutMs: TRANSFER_RULE_MS,
   }),
   congestion: (control: CongestionControl, _options, share) => ({
     rules: congestionCompliance({ control, options: share(control) }),
-    usualMs: TRANSFER_RULE_MS,
+    defaultTimeoutMs: TRANSFER_RULE_MS,
   }),
   queue: (one: AnyDiscipline, _options, share) => ({
     rules: queueCompliance(one, share(one)),
-    usualMs: TRANSFER_RULE_MS,
+    defaultTimeoutMs: TRANSFER_RULE_MS,
   }),
 }
 
@@ -147,7 +147,11 @@ interface HasOptions {
 }
 
 /** The given options of one queue or control: all but those that belong only to another export of its file. */
-function shareOf(one: HasOptions, given: object, exported: Readonly<Record<string, unknown>>): object {
+function optionsForExport(
+  one: HasOptions,
+  given: object,
+  exported: Readonly<Record<string, unknown>>,
+): object {
   const has = ({ options = {} }: HasOptions, key: string): boolean => Object.hasOwn(options, key)
   // A module does not declare its options, so any key may be one of them.
   const isTaken = (key: string): boolean =>
@@ -172,11 +176,12 @@ export function checkExports(
     .map(Number)
     .concat(options.ports ?? [])
   for (const key of Object.keys(options))
-    if (!KNOWN.includes(key)) out.warn(`"compliance" has no "${key}"; ${didYouMean(key, KNOWN)}`)
+    if (!COMPLIANCE_KEYS.includes(key))
+      out.warn(`"compliance" has no "${key}"; ${didYouMean(key, COMPLIANCE_KEYS)}`)
   for (const text of incompleteModules(exported)) out.warn(`not checked: ${text}`)
-  const optionsFor = (one: HasOptions): object => shareOf(one, options.open ?? {}, exported)
+  const optionsFor = (one: HasOptions): object => optionsForExport(one, options.open ?? {}, exported)
   for (const control of controlsOf(exported))
-    optionsOf(control, withOptions(control.name, optionsFor(control)), 'ERR_BAD_CONFIG')
+    parseControlOptions(control, withOptions(control.name, optionsFor(control)), 'ERR_BAD_CONFIG')
   return checkedExports(exported).flatMap(one => {
     for (const text of hostClockWarnings(one)) out.warn(text)
     const suite = SUITES[kindOf(one)!]!(one as never, options, optionsFor)
@@ -197,9 +202,10 @@ async function checkFile(invocation: Invocation, file: string): Promise<CaseResu
   const { exported } = await importFile(file, process.cwd())
   const features = await invocation.host.features()
   const seeded = await seededChecks(features, exported)
-  const refuseAny = (options: readonly string[], what: string): void => {
+  const refuseAny = (options: readonly string[], subject: string): void => {
     const given = options.find(name => [args.string(name) ?? []].flat().length > 0)
-    if (given !== undefined) throw new UsageError(`--${given} is only for ${what}, and ${file} exports none`)
+    if (given !== undefined)
+      throw new UsageError(`--${given} is only for ${subject}, and ${file} exports none`)
   }
   if (seeded.length === 0) refuseAny(['seed', 'seeds'], 'state machines')
   const results: CaseResult[] = []
@@ -217,13 +223,13 @@ export const moduleCheck: CommandRun = async invocation => {
   const file = args.required('FILE')
   await tryImport(invocation, file)
   const results = await checkFile(invocation, file)
-  const mistake = directiveMistake(file)
-  if (mistake !== null) out.warn(mistake)
+  const problem = directiveProblem(file)
+  if (problem !== null) out.warn(problem)
   const broken = results.filter(({ ok }) => !ok).length
   const skipped = results.filter(one => one.skipped !== undefined).length
   out.report(
     { file, results, broken, skipped },
-    broken === 0 ? keptText(results) : `${broken} of ${results.length} rules broken`,
+    broken === 0 ? passedText(results) : `${broken} of ${results.length} rules broken`,
   )
   return broken === 0 ? EXIT_DONE : EXIT_CHECK_FAILED
 }
@@ -235,31 +241,31 @@ function moduleSuite(info: AnyModule, options: ComplianceOptions, usualMs: numbe
     const { name } = rule
     if (name in packetRules || name in connectionRules) return ''
     const isEnough = (allowance: ComplianceOptions): boolean =>
-      outcomeOf(
+      runRule(
         moduleCompliance(() => info, { ...options, ...allowance })[rules.indexOf(rule)]!.run,
         timeoutMs,
       ) === 'kept'
     return ALLOWANCES.find(([allowance]) => isEnough(allowance))?.[1] ?? ''
   }
   const rules = moduleCompliance(() => info, options)
-  return { rules, hintFor, usualMs }
+  return { rules, hintFor, defaultTimeoutMs: usualMs }
 }
 
 function checkRules(
   { args, out }: Invocation,
   module: string,
-  { rules, hintFor = () => '', usualMs }: Suite,
+  { rules, hintFor = () => '', defaultTimeoutMs: usualMs }: Suite,
 ): CaseResult[] {
   out.line(`${module}:`)
   const timeoutMs = args.number('timeout') ?? usualMs
-  const endless = `it does not end within ${timeoutMs / 1_000} s: look for a loop; later rules are not checked`
+  const timeoutText = `it does not end within ${timeoutMs / 1_000} s: look for a loop; later rules are not checked`
   const results: CaseResult[] = []
   for (const one of rules) {
-    const outcome = outcomeOf(one.run, timeoutMs)
+    const outcome = runRule(one.run, timeoutMs)
     const failure =
       typeof outcome === 'string'
-        ? { problem: outcome === 'kept' ? '' : endless, hint: '' }
-        : { ...problemOf(outcome.error), hint: hintFor(one, outcome.error, timeoutMs) }
+        ? { problem: outcome === 'kept' ? '' : timeoutText, hint: '' }
+        : { ...describeFailure(outcome.error), hint: hintFor(one, outcome.error, timeoutMs) }
     results.push({
       module,
       rule: one.name,
@@ -276,7 +282,7 @@ function checkRules(
   return results
 }
 
-function outcomeOf(run: () => void, timeout: number): 'kept' | 'endless' | { readonly error: unknown } {
+function runRule(run: () => void, timeout: number): 'kept' | 'endless' | { readonly error: unknown } {
   try {
     // On timeout V8 terminates everything the script called, and no `catch` inside can prevent it.
     runInNewContext('run()', { run }, { timeout })
@@ -288,7 +294,7 @@ function outcomeOf(run: () => void, timeout: number): 'kept' | 'endless' | { rea
   }
 }
 
-function problemOf(error: unknown): Pick<CaseResult, 'problem' | 'cause'> {
+function describeFailure(error: unknown): Pick<CaseResult, 'problem' | 'cause'> {
   if (!(error instanceof ModuleMistake))
     return { problem: error instanceof Error ? error.message : String(error) }
   return { problem: error.message, cause: { text: error.text, place: error.clue.place ?? null } }
@@ -306,7 +312,10 @@ function ignoreRejections(): void {
 
 function complianceOptions(exported: unknown, given: string | undefined): ComplianceOptions {
   if (exported !== undefined && (typeof exported !== 'object' || exported === null))
-    throw new StackError('ERR_BAD_CONFIG', `the export "compliance" must be an object: {${KNOWN.join(', ')}}`)
+    throw new StackError(
+      'ERR_BAD_CONFIG',
+      `the export "compliance" must be an object: {${COMPLIANCE_KEYS.join(', ')}}`,
+    )
   const options = (exported ?? {}) as ComplianceOptions
   if (given === undefined) return options
   try {

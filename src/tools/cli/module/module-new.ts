@@ -49,24 +49,24 @@ export const moduleNew: CommandRun = async ({ host, args, out }) => {
     })
   write(directory, files)
   const linked = makeResolvable(directory)
-  const shown = relative(process.cwd(), directory) || '.'
+  const displayPath = relative(process.cwd(), directory) || '.'
   out.report({ name, directory, files: Object.keys(files), linked }, () =>
     Object.keys(files)
-      .map(file => join(shown, file))
+      .map(file => join(displayPath, file))
       .join('\n'),
   )
   const features = await host.features()
   if (isBuiltInName(features, name, kind ?? 'plain'))
     out.warn(`"${name}" is built in, so a node refuses yours: run "module new" again with another name`)
-  const enter = shown === '.' ? '' : `cd ${shown}; `
+  const enter = displayPath === '.' ? '' : `cd ${displayPath}; `
   const test = kind === undefined ? 'node --test' : 'npm install; npm test'
   if (taken.length > 0) {
-    const why = args.flag('force') ? '; --force keeps a lab that you wrote or edited' : ''
-    out.note(`no lab was written, because ${shown} has ${taken.join(' and ')} already${why}`)
+    const forceNote = args.flag('force') ? '; --force keeps a lab that you wrote or edited' : ''
+    out.note(`no lab was written, because ${displayPath} has ${taken.join(' and ')} already${forceNote}`)
   }
   if (hasLab) {
-    out.note(`next: putnext view ${join(shown, 'lab.yaml')}`)
-    out.note(`then: in ${join(shown, file)}, ${labTip(kind ?? 'plain')}`)
+    out.note(`next: putnext view ${join(displayPath, 'lab.yaml')}`)
+    out.note(`then: in ${join(displayPath, file)}, ${labTip(kind ?? 'plain')}`)
   }
   out.note(`${hasLab ? 'test' : 'next'}: ${enter}${test}; putnext module check ${file}`)
 }

@@ -127,7 +127,7 @@ test('drops every third packet on its way up, and none on its way down', () => {
  * that npm does not try to fetch Putnext, which is in no registry. For development, the module's folder links to
  * Putnext.
  */
-const putnextNeed = (version: string, location: string | null): object => ({
+const putnextDependency = (version: string, location: string | null): object => ({
   peerDependencies: { putnext: `>=${version}` },
   peerDependenciesMeta: { putnext: { optional: true } },
   ...(location === null ? {} : { devDependencies: { putnext: `file:${location}` } }),
@@ -144,7 +144,7 @@ const packageText = (name: string, version: string, location: string | null): st
     exports: `./${name}.mjs`,
     files: [`${name}.mjs`],
     scripts: { test: 'node --test' },
-    ...putnextNeed(version, location),
+    ...putnextDependency(version, location),
   },
   null,
   2,

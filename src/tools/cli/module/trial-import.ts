@@ -26,22 +26,22 @@ export async function trialImport(file: string, timeoutMs: number, signal: Abort
   let timer: NodeJS.Timeout | undefined
   try {
     await new Promise<void>((resolve, reject) => {
-      const endless = (how: string, hint: string): void =>
-        reject(new StackError('ERR_BAD_CONFIG', `the module file ${file} does not load: ${how}`, { hint }))
+      const rejectAsHung = (detail: string, hint: string): void =>
+        reject(new StackError('ERR_BAD_CONFIG', `the module file ${file} does not load: ${detail}`, { hint }))
       thread.once('message', () => {
-        const how = `its import does not end within ${timeoutMs / 1_000} s`
+        const detail = `its import does not end within ${timeoutMs / 1_000} s`
         const hint = 'look for a loop or an "await" outside of its functions; --timeout allows more time'
         const [usage, start] = [process.cpuUsage(), performance.now()]
         timer = setInterval(() => {
           const { user, system } = process.cpuUsage(usage)
-          const spentMs = Math.max((user + system) / 1_000, (performance.now() - start) / WAIT_FACTOR)
-          if (spentMs >= timeoutMs) endless(how, hint)
+          const elapsedMs = Math.max((user + system) / 1_000, (performance.now() - start) / WAIT_FACTOR)
+          if (elapsedMs >= timeoutMs) rejectAsHung(detail, hint)
         }, POLL_MS)
       })
       thread.on('error', () => resolve())
       thread.on('exit', code => {
         if (code !== UNSETTLED_AWAIT) resolve()
-        else endless('its import waits for ever', 'look for an "await" outside of its functions')
+        else rejectAsHung('its import waits for ever', 'look for an "await" outside of its functions')
       })
       signal.addEventListener('abort', () => reject(signal.reason), { once: true })
     })

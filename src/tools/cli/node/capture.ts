@@ -4,7 +4,7 @@ import { accessSync, constants, createWriteStream, statSync } from 'node:fs'
 import { basename, dirname, resolve } from 'node:path'
 import { Writable } from 'node:stream'
 import { finished } from 'node:stream/promises'
-import { brokeOff, type PacketRecorder, type RecordingOptions } from '../../../lab/capture/recording.ts'
+import { captureAborted, type PacketRecorder, type RecordingOptions } from '../../../lab/capture/recording.ts'
 import type { LabNode, Topology } from '../../../lab/topology/topology.ts'
 import { labNodeOf } from '../../../node/base/find-node.ts'
 import type { ControlClient } from '../../../node/control/client.ts'
@@ -41,11 +41,11 @@ async function capturePcapng(
       'a capture is binary and cannot go to a terminal',
       'leave out -w to see a line for each packet, or pipe it on: -w - | tshark -r -',
     )
-  const record = await recorderOf(invocation)
+  const record = await openRecorder(invocation)
   if (typeof record === 'number') return record
   const totals = await recordTo(file, record, invocation)
   await flush?.()
-  if (totals.failure !== undefined) throw brokeOff(totals.failure)
+  if (totals.failure !== undefined) throw captureAborted(totals.failure)
   out.report({ file, ...totals })
   out.note(
     `${counted(totals.recorded, 'packet')} recorded, ${totals.bytes} bytes${totals.notRecorded === 0 ? '' : `, ${totals.notRecorded} lost for lack of memory`}`,
@@ -54,7 +54,7 @@ async function capturePcapng(
 }
 
 /** @returns an exit code if the command had to run again, in the lab's user namespace */
-async function recorderOf(invocation: Invocation): Promise<PacketRecorder | number> {
+async function openRecorder(invocation: Invocation): Promise<PacketRecorder | number> {
   const { args, host } = invocation
   const options: RecordingOptions = {
     at: args.string('at'),
@@ -66,12 +66,12 @@ async function recorderOf(invocation: Invocation): Promise<PacketRecorder | numb
   if (args.flag('kernel')) {
     if (options.at !== undefined)
       throw new UsageError('--at is for stack nodes: a kernel host has only one capture point')
-    const { interfaceRecorder } = await import('../../../lab/capture/of-interface.ts')
+    const { interfaceRecorder } = await import('../../../lab/capture/interface-recorder.ts')
     return interfaceRecorder(args.required('NODE'), options)
   }
   const named = labNodeOf(args.required('NODE'), host.env)
   if (named === null) {
-    const { stackRecorder } = await import('../../../lab/capture/of-stack.ts')
+    const { stackRecorder } = await import('../../../lab/capture/stack-recorder.ts')
     const client = nodeClient(invocation)
     const inLab = options.filter === undefined ? null : await labOfNode(client)
     if (inLab === null) return stackRecorder(client, options)
@@ -99,7 +99,7 @@ async function recordTo(
     failed.abort()
     // A broken source destroys the file's stream too, and has its own error.
     if (['open', 'write', 'close'].includes(error.syscall))
-      throw brokeOff(writeError(file, error).message, error)
+      throw captureAborted(writeError(file, error).message, error)
   })
   written.catch(() => {})
   try {

@@ -1,8 +1,8 @@
 /** `putnext copies --compare BEFORE AFTER`: says whether the second program copies less, and whether that paid. */
 import { ROUNDS_DEFAULT } from '../../bench/programs/changes.ts'
 import { comparePrograms } from '../../bench/programs/comparison.ts'
-import { programsAnswer } from '../../bench/report/programs-answer.ts'
 import { programsPage, programsText } from '../../bench/report/programs-report.ts'
+import { summarizePrograms } from '../../bench/report/programs-summary.ts'
 import type { Invocation } from '../command.ts'
 import { readPayload, save } from './program-copies.ts'
 
@@ -29,7 +29,7 @@ export async function compareCopies(
   }
   const comparison = await comparePrograms({ before, after }, settings).finally(() => out.progressDone())
   const cwd = process.cwd()
-  const document = { ...programsAnswer(comparison, cwd), ...comparison }
+  const document = { ...summarizePrograms(comparison, cwd), ...comparison }
   out.report(document, () => programsText(comparison, cwd, out.columns))
   save(
     file,

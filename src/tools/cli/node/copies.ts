@@ -118,34 +118,34 @@ async function nodeCopies(invocation: Invocation, node: string): Promise<undefin
     if (line > 0) await delay(args.number('interval') ?? INTERVAL_MS, undefined, { signal }).catch(() => {})
     if (signal.aborted) return
     const now: Sample = { ...(await client.copies()), at: performance.now() }
-    const reported = between(before, now)
+    const reported = diffSamples(before, now)
     const note = noteOn(reported)
     if (note !== null && !noted.has(note)) {
       noted.add(note)
       out.warn(note)
     }
     if (line % PAGE_LINES === 0) out.line(out.style('dim', row(NAMES)))
-    out.record(reported, lineText(reported))
+    out.record(reported, formatLine(reported))
     before = now
   }
 }
 
-function between(before: Sample | null, now: Sample): CopyLine {
+function diffSamples(before: Sample | null, now: Sample): CopyLine {
   const total = (sample: Sample | null, place: CopyKind): number => sample?.copies[place].bytes ?? 0
   const copied = (place: CopyKind): number => total(now, place) - total(before, place)
   const copiedBytes = Object.fromEntries(PLACES.map(([place]) => [place, copied(place)])) as Record<
     CopyKind,
     number
   >
-  const added = (name: Exclude<keyof CopyTotals, 'copies'>): number => now[name] - (before?.[name] ?? 0)
-  const [sentBytes, receivedBytes] = [added('sentBytes'), added('receivedBytes')]
-  const forwardedPackets = added('forwardedPackets')
+  const delta = (name: Exclude<keyof CopyTotals, 'copies'>): number => now[name] - (before?.[name] ?? 0)
+  const [sentBytes, receivedBytes] = [delta('sentBytes'), delta('receivedBytes')]
+  const forwardedPackets = delta('forwardedPackets')
   // As in the profiler, a byte that is received and sent on counts once.
   const payload = Math.max(sentBytes, receivedBytes)
   const all = Object.values(copiedBytes).reduce((sum, bytes) => sum + bytes, 0)
   return {
     seconds: before === null ? null : (now.at - before.at) / 1_000,
-    movedBytes: added('movedBytes'),
+    movedBytes: delta('movedBytes'),
     sentBytes,
     receivedBytes,
     forwardedPackets,
@@ -163,7 +163,7 @@ function noteOn({ forwardedPackets, perByte }: CopyLine): string | null {
 const row = (cells: readonly string[]): string =>
   cells.map((cell, at) => ` ${cell.padStart(Math.max(WIDTH, NAMES[at]!.length + 1))}`).join('')
 
-function lineText({ movedBytes, sentBytes, receivedBytes, copiedBytes, perByte }: CopyLine): string {
+function formatLine({ movedBytes, sentBytes, receivedBytes, copiedBytes, perByte }: CopyLine): string {
   const amounts = [movedBytes, sentBytes, receivedBytes, ...PLACES.map(([place]) => copiedBytes[place])]
   const cells = amounts.map(bytes => decimalBytesText(bytes))
   return row([...cells, perByte === null ? '-' : perByte.toFixed(3)])

@@ -81,15 +81,15 @@ export class DebuggerPort {
   private describe(request: IncomingMessage, response: ServerResponse): void {
     if (!this.admits(request)) return void response.writeHead(403).end()
     // Behind a tunnel, the debugger knows this port by another number.
-    const place = `${request.headers.host}/${this.id}`
+    const address = `${request.headers.host}/${this.id}`
     const target = {
       description: 'node.js instance',
-      devtoolsFrontendUrl: `devtools://devtools/bundled/js_app.html?experiments=true&v8only=true&ws=${place}`,
+      devtoolsFrontendUrl: `devtools://devtools/bundled/js_app.html?experiments=true&v8only=true&ws=${address}`,
       id: this.id,
       title: this.title,
       type: 'node',
       url: 'file://',
-      webSocketDebuggerUrl: `ws://${place}`,
+      webSocketDebuggerUrl: `ws://${address}`,
     }
     const documents: Record<string, unknown> = {
       '/json': [target],

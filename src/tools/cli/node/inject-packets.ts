@@ -18,16 +18,16 @@ const FILE_BYTES_MAX = 64 * 1024 * 1024
 /** Link types that mean raw IP, including the numbers other systems use. */
 const RAW_TYPES = [LINKTYPE_RAW, 12, 14, 228, 229]
 const IP_TYPES = [ETHERTYPE_IPV4, ETHERTYPE_IPV6]
-const CUT = 'ends in the middle of a packet, which is left out'
+const TRUNCATED = 'ends in the middle of a packet, which is left out'
 const UNFINISHED = 'has no closing statistics block: its capture was interrupted, or still runs'
 
-export interface Joint {
+export interface InjectionPoint {
   readonly direction: 'up' | 'down'
   /** Whether the joint carries Ethernet frames instead of IP packets. */
   readonly hasFrames: boolean
 }
 
-interface Recorded {
+interface RecordedPacket {
   readonly linkType: number
   readonly original: number
   readonly bytes: Uint8Array
@@ -36,7 +36,7 @@ interface Recorded {
 }
 
 /** The part of a capture that can be sent. */
-export interface Sendable {
+export interface SendablePackets {
   /** Packets that are complete and were not recorded in the opposite direction. */
   readonly packets: readonly Uint8Array[]
   /** How the file shows that it is incomplete; null if it does not. */
@@ -47,12 +47,12 @@ export interface Sendable {
  * @throws StackError `ERR_NOT_FOUND`, `ERR_ACCESS`, `ERR_PROTOCOL` if the file is not a capture, `ERR_NOT_SUPPORTED`
  * for an unsupported link type
  */
-export function packetsOf(file: string, joint: Joint): Sendable {
+export function readPackets(file: string, joint: InjectionPoint): SendablePackets {
   const other = joint.direction === 'up' ? FLAG_OUTBOUND : FLAG_INBOUND
-  const { recorded, flaw } = recordedIn(file, readBytes(file))
+  const { recorded, flaw } = parseCapture(file, readBytes(file))
   const packets = recorded.flatMap(({ linkType, original, bytes, flags }) => {
     if (bytes.length < original || (flags & 3) === other) return []
-    const packet = asJointHas(bytes, linkType, joint.hasFrames)
+    const packet = convertFraming(bytes, linkType, joint.hasFrames)
     return packet === null || packet.length === 0 ? [] : [packet]
   })
   return { packets, flaw }
@@ -73,17 +73,20 @@ function readBytes(file: string): Uint8Array {
   })
 }
 
-function recordedIn(file: string, bytes: Uint8Array): { recorded: Recorded[]; flaw: string | null } {
+function parseCapture(file: string, bytes: Uint8Array): { recorded: RecordedPacket[]; flaw: string | null } {
   if (isPcap(bytes)) {
     const { linkType, packets, isCut } = readPcap(bytes)
-    return { recorded: packets.map(packet => ({ ...packet, linkType, flags: 0 })), flaw: isCut ? CUT : null }
+    return {
+      recorded: packets.map(packet => ({ ...packet, linkType, flags: 0 })),
+      flaw: isCut ? TRUNCATED : null,
+    }
   }
   if (!isPcapng(bytes))
     throw new StackError('ERR_PROTOCOL', `${file} is ${bytes.length === 0 ? 'empty' : 'no capture'}`, {
       hint: 'name a pcapng or pcap file, not compressed, as "putnext capture NODE -w FILE" and "tcpdump -w FILE" write it',
     })
   const { interfaces, packets, isCut, isUnfinished } = readPcapng(bytes)
-  const flaw = isCut ? CUT : isUnfinished ? UNFINISHED : null
+  const flaw = isCut ? TRUNCATED : isUnfinished ? UNFINISHED : null
   const linkTypeOf = (id: number): number => interfaces[id]?.linkType ?? -1
   return { recorded: packets.map(packet => ({ ...packet, linkType: linkTypeOf(packet.interfaceId) })), flaw }
 }
@@ -91,7 +94,7 @@ function recordedIn(file: string, bytes: Uint8Array): { recorded: Recorded[]; fl
 /**
  * Converts a captured packet to the joint's format. @returns null for a non-IP frame if the joint carries IP packets
  */
-function asJointHas(bytes: Uint8Array, linkType: number, hasFrames: boolean): Uint8Array | null {
+function convertFraming(bytes: Uint8Array, linkType: number, hasFrames: boolean): Uint8Array | null {
   const isFrame = linkType === LINKTYPE_ETHERNET
   if (!isFrame && !RAW_TYPES.includes(linkType))
     throw new StackError(

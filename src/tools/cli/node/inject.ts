@@ -9,7 +9,7 @@ import { counted } from '../../../stack/base/text/counted.ts'
 import type { CommandRun } from '../command.ts'
 import { EXIT_DONE, EXIT_FAILED, UsageError } from '../exit-codes.ts'
 import { nodeClient } from '../remote/node-target.ts'
-import { type Joint, packetsOf } from './inject-packets.ts'
+import { type InjectionPoint, readPackets } from './inject-packets.ts'
 
 const PACKETS_PER_SECOND = 1_000
 /** Limits of one request: the control port accepts 3 MiB, and Base64 turns three bytes into four. */
@@ -26,7 +26,7 @@ export const inject: CommandRun = async invocation => {
   const [stream = '', module = 'head'] = (args.string('at') ?? (await firstLink(client))).split('/')
   const direction = args.flag('down') ? 'down' : 'up'
   const joint = { direction, hasFrames: await hasFrames(client, stream, module) } as const
-  const found = file === undefined ? { packets: [fromHex(hex!)], flaw: null } : packetsOf(file, joint)
+  const found = file === undefined ? { packets: [fromHex(hex!)], flaw: null } : readPackets(file, joint)
   const packets = found.packets.map(asBase64)
   if (packets.length === 0) throw nothingToSend(file!, joint)
   if (found.flaw !== null) out.warn(`${file} ${found.flaw}`)
@@ -78,7 +78,7 @@ async function hasFrames(client: ControlClient, name: string, label: string): Pr
   return stream !== undefined && hasFramesBelow(stream, label)
 }
 
-function nothingToSend(file: string, { direction }: Joint): StackError {
+function nothingToSend(file: string, { direction }: InjectionPoint): StackError {
   const other =
     direction === 'up'
       ? 'add --down for packets that the node sent'

@@ -8,7 +8,7 @@ import type { RunningLab } from '../../../lab/netns/running-lab.ts'
 import type { KernelHostName } from '../../../node/base/find-node.ts'
 import { checkPing, pingSeries } from '../../../node/control/ping-statistics.ts'
 import type { EchoResult } from '../../../node/network/network.ts'
-import { formerHostIn } from '../../../stack/base/address/former-names.ts'
+import { formerHostHintIn } from '../../../stack/base/address/former-names.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import type { Invocation } from '../command.ts'
 
@@ -33,7 +33,7 @@ export class KernelHostTarget {
   addressOf(word: string): string {
     const hosts = hostsOf(this.lab.topology)
     if (Object.hasOwn(hosts, word)) return hosts[word]![0]!
-    const hint = formerHostIn(hosts, word)
+    const hint = formerHostHintIn(hosts, word)
     if (hint !== undefined) throw new StackError('ERR_NOT_FOUND', `there is no host ${word}`, { hint })
     return word
   }

@@ -10,7 +10,7 @@ import { tryShim } from '../../../stack/host/shim.ts'
 // Before a test begins: on a busy machine this takes as long as a test may.
 import './node-run.ts'
 import { type RunOptions, runLine, type Said } from '../../../../test/support/cli/run-line.ts'
-import { titled } from '../../../stack/host/testing/requirements.ts'
+import { titleWithSkipReason } from '../../../stack/host/testing/requirements.ts'
 
 const PROGRAM = { commands: COMMANDS, groups: GROUPS, internal: INTERNAL_COMMANDS }
 
@@ -67,7 +67,7 @@ describe('cli/node run', () => {
 
   const absent = tryShim() === null ? 'no native addon' : ''
   it.skipIf(absent !== '')(
-    titled('tells where the IPC port is, once programs may come', absent),
+    titleWithSkipReason('tells where the IPC port is, once programs may come', absent),
     async () => {
       const path = join(directory, 'n1.ipc')
       const node = await start(`node run ${file} --ipc ${path}`)

@@ -271,7 +271,7 @@ const capture: CommandSpec = {
     at: {
       type: 'string',
       value: 'LINK[/LABEL]',
-      related: async line => (await import('./link-names.ts')).jointNames(line),
+      related: async line => (await import('./link-names.ts')).boundaryNames(line),
       summary: 'link to capture on, and the module below which to capture',
       fallback: 'every packet that crosses the node, once',
     },
@@ -335,7 +335,7 @@ const inject: CommandSpec = {
     at: {
       type: 'string',
       value: 'LINK[/LABEL]',
-      related: async line => (await import('./link-names.ts')).jointNames(line),
+      related: async line => (await import('./link-names.ts')).boundaryNames(line),
       summary: 'link to inject into, and the module below which to inject',
       fallback: "the node's first link that can carry packets, between IP and that link's topmost module",
     },

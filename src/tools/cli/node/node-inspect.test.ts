@@ -8,7 +8,7 @@ import { Debugger } from '../../../../test/support/cli/debugger.ts'
 import { commandSite, MAIN, PACKET_DOWN } from '../../../../test/support/cli/running-command.ts'
 import { HANG_MS } from '../../../../test/support/until.ts'
 import { ControlClient } from '../../../node/control/client.ts'
-import { titled } from '../../../stack/host/testing/requirements.ts'
+import { titleWithSkipReason } from '../../../stack/host/testing/requirements.ts'
 
 const why = existsSync(MAIN) ? '' : 'dist is not built'
 
@@ -53,7 +53,7 @@ const statusFor = (address: string, host: string): Promise<number | undefined> =
     get(`http://${address}/json`, { headers: { host } }, one => resolve(one.resume().statusCode)),
   )
 
-describe.skipIf(why !== '')(titled('cli: node inspect', why), () => {
+describe.skipIf(why !== '')(titleWithSkipReason('cli: node inspect', why), () => {
   it.for([
     ['my probe.mjs', '', 'url'],
     ['probe.mts', ': any', 'urlRegex'],

@@ -5,7 +5,7 @@
 import { chownSync } from 'node:fs'
 import { createServer, type Socket } from 'node:net'
 import { resolve } from 'node:path'
-import { isFarNode } from '../../../node/base/far-node.ts'
+import { isRemoteNode } from '../../../node/base/remote-node.ts'
 import type { ControlClient } from '../../../node/control/client.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { hasTcpTable } from '../../../stack/host/proc-tcp.ts'
@@ -15,7 +15,7 @@ import { nodeClient } from '../remote/node-target.ts'
 import { DebuggerPort } from './debugger-port.ts'
 
 /** The port on which debuggers look for Node. */
-const USUAL_PORT = 9229
+const DEFAULT_PORT = 9229
 
 /** Has the node's inspector thread connect to this process. @throws StackError as the node reports it */
 async function connectInspector(client: ControlClient): Promise<{ socket: Socket; pid: number }> {
@@ -39,13 +39,13 @@ async function connectInspector(client: ControlClient): Promise<{ socket: Socket
 export const nodeInspect: CommandRun = async invocation => {
   const { args, out, signal } = invocation
   const client = nodeClient(invocation)
-  if (isFarNode(client.path))
+  if (isRemoteNode(client.path))
     throw new StackError('ERR_NOT_SUPPORTED', `${args.required('NODE')} is on another machine`, {
       hint: 'debug the module in a lab on this machine: start it without --on',
     })
   const { name } = await client.status()
   const port = new DebuggerPort(`putnext node ${name}`)
-  await port.listen(args.number('port') ?? USUAL_PORT)
+  await port.listen(args.number('port') ?? DEFAULT_PORT)
   try {
     const { socket, pid } = await connectInspector(client)
     port.serve(socket)

@@ -11,9 +11,14 @@ import {
   stateDirectory,
 } from '../../../node/base/state-dir.ts'
 import type { LocalFile, NodeConfig } from '../../../node/config/config.ts'
-import { loneImpairKeys } from '../../../node/config/impair-entries.ts'
-import { type Contradiction, ownFileOf, validNodeConfig, withOwnFile } from '../../../node/config/meaning.ts'
-import { configured } from '../../../node/config/services.ts'
+import { orphanImpairKeys } from '../../../node/config/impair-entries.ts'
+import {
+  ownFileOf,
+  type SemanticError,
+  validNodeConfig,
+  withOwnFile,
+} from '../../../node/config/semantic-checks.ts'
+import { configuredServices } from '../../../node/config/services.ts'
 import type { Features } from '../../../node/features.ts'
 import { collectLessOften, tuneCompiler } from '../../../node/loop/tune-v8.ts'
 import { agentOf, nodeHooks } from '../../../node/node-feature.ts'
@@ -51,18 +56,18 @@ export const nodeRun: CommandRun = async invocation => {
     args.flag('ipc-mapped'),
     host.env,
   )
-  const mistakes: Contradiction[] = []
+  const conflicts: SemanticError[] = []
   if (config.services.own) {
     const { checkOwnServices } = await import('../../../node/running/check-own-services.ts')
-    mistakes.push(...(await checkOwnServices(features, config.services, dirname(file), config.signing)))
+    conflicts.push(...(await checkOwnServices(features, config.services, dirname(file), config.signing)))
   }
   if (config.tcp.congestion !== undefined) {
     const { checkCongestion } = await import('../../../node/modules/check-modules.ts')
-    mistakes.push(...(await checkCongestion(features, config, config.modules, dirname(file))))
+    conflicts.push(...(await checkCongestion(features, config, config.modules, dirname(file))))
   }
-  if (mistakes.length > 0) {
+  if (conflicts.length > 0) {
     const { ConfigFile } = await import('../../../node/config/yaml-reader.ts')
-    new ConfigFile(file, text).refuse(mistakes)
+    new ConfigFile(file, text).refuse(conflicts)
   }
   const control = controlPath(config, args.string('control'), host.env)
   if (args.flag('dry-run')) {
@@ -107,14 +112,14 @@ export const nodeRun: CommandRun = async invocation => {
     onReady: ipc => printReady(invocation, plan, ipc),
   }
   if (child !== null) return report(out, await child.run(plan, own))
-  const run = (await agentOf(features, config)?.loadSupervisor()) ?? runAlone
-  if (run !== runAlone && plan.published.some(({ udp }) => udp !== undefined))
+  const run = (await agentOf(features, config)?.loadSupervisor()) ?? runStandalone
+  if (run !== runStandalone && plan.published.some(({ udp }) => udp !== undefined))
     throw new UsageError('a managed node cannot publish a port of UDP', 'publish it on another node')
   return report(out, await run(plan, own))
 }
 
 function tuneFor(features: Features, { services }: NodeConfig): void {
-  const workloads = configured(features, services).map(({ info }) => info.workload)
+  const workloads = configuredServices(features, services).map(({ info }) => info.workload)
   if (!workloads.includes('long-loops')) tuneCompiler()
   if (workloads.includes('off-heap')) collectLessOften()
 }
@@ -131,7 +136,7 @@ async function joinSupervisor(
   return null
 }
 
-function runAlone(plan: NodePlan, { signal, onReady }: IncarnationProcess): Promise<IncarnationOutcome> {
+function runStandalone(plan: NodePlan, { signal, onReady }: IncarnationProcess): Promise<IncarnationOutcome> {
   const servers: { close(): unknown }[] = []
   return runIncarnation(plan, {
     signal,
@@ -168,10 +173,10 @@ async function readConfig(
   local: LocalFile | undefined,
 ): Promise<NodeConfig> {
   const lacksTraces = text.includes('"trace":') && !text.includes('"traceData":')
-  const config = lacksTraces ? null : validNodeConfig(features, writtenByProgram(text))
+  const config = lacksTraces ? null : validNodeConfig(features, parseGenerated(text))
   // A lab has checked its impairments itself, together with its events.
   const isOfLab = process.env[BOARD_VARIABLE] !== undefined
-  if (config !== null && (isOfLab || loneImpairKeys(config).length === 0)) return config
+  if (config !== null && (isOfLab || orphanImpairKeys(config).length === 0)) return config
   if (isWireguardConf(text)) {
     const { nodeOfConf } = await import('../../../node/links/wireguard-link.ts')
     const { checkNodeConfig } = await import('../../../node/config/config.ts')
@@ -190,7 +195,7 @@ const isWireguardConf = (text: string): boolean =>
  * Parses JSON that a program generated.
  * @returns undefined if the text may be hand-written: such text needs the YAML parser, which reports duplicate keys
  */
-function writtenByProgram(text: string): unknown {
+function parseGenerated(text: string): unknown {
   if (!text.startsWith('{')) return undefined
   try {
     const value = parseJson(text)
@@ -219,10 +224,10 @@ function withPort(
 
 function controlPath(
   config: NodeConfig,
-  asked: string | undefined,
+  requested: string | undefined,
   env: Readonly<Record<string, string | undefined>>,
 ): string | null {
-  if (asked !== undefined) return asked
+  if (requested !== undefined) return requested
   if (config.control === false) return null
   return config.control ?? controlSocketPath(config.name, undefined, env)
 }
@@ -254,7 +259,7 @@ function printEvent({ out, host }: Invocation, event: NodeEvent): void {
   if (out.quiet && event.level !== 'error') return
   const colors = { info: 'green', warn: 'yellow', error: 'red' } as const
   host.stderr.write(
-    `${event.time} ${out.styleTalk(colors[event.level], event.level)} ${event.name}: ${event.text}\n`,
+    `${event.time} ${out.styleStderr(colors[event.level], event.level)} ${event.name}: ${event.text}\n`,
   )
 }
 

@@ -2,9 +2,9 @@
 
 import { existsSync } from 'node:fs'
 import { setTimeout as delay } from 'node:timers/promises'
-import { failureHint, failureText } from '../../../node/base/failure-words.ts'
-import { isFarNode } from '../../../node/base/far-node.ts'
+import { failureHint, formatFailure } from '../../../node/base/failure-words.ts'
 import { knownNodes, resolveNode } from '../../../node/base/find-node.ts'
+import { isRemoteNode } from '../../../node/base/remote-node.ts'
 import { ControlClient } from '../../../node/control/client.ts'
 import type { Features } from '../../../node/features.ts'
 import type { NodeStatus } from '../../../node/node.ts'
@@ -13,16 +13,16 @@ import { StackError } from '../../../stack/base/errors.ts'
 import { counted } from '../../../stack/base/text/counted.ts'
 import type { Deviation } from '../../../stack/base/verdict.ts'
 import { unreadVerdict } from '../../../stack/base/verdict-rules.ts'
-import { verdictAt } from '../../../stack/base/verdict-span.ts'
+import { locateVerdict } from '../../../stack/base/verdict-span.ts'
 import { CLEAN_VERDICT, UNREAD_PLACE, uniteVerdicts } from '../../../stack/base/verdict-sum.ts'
 import type { CommandRun, Invocation } from '../command.ts'
 import { EXIT_CHECK_FAILED } from '../exit-codes.ts'
 import { nodeClient } from '../remote/node-target.ts'
 import { type StatusText, toolHooks } from '../tool-hooks.ts'
-import { isAmong, showVerdict, verdictRules } from '../verdict.ts'
+import { matchesFailures, showVerdict, verdictRules } from '../verdict.ts'
 
 /** Error codes from querying a node that no longer exists. */
-const DEAD: readonly string[] = ['ERR_NOT_FOUND', 'ERR_HANGUP']
+const NODE_EXITED_CODES: readonly string[] = ['ERR_NOT_FOUND', 'ERR_HANGUP']
 const STOP_POLL_MS = 50
 /** Longer than the time that tasks and movable services get to stop, one after the other. */
 const STOP_TIMEOUT_MS = 30_000
@@ -37,14 +37,15 @@ export const nodeStatus: CommandRun = async invocation => {
   for (const { time, level, name, text } of events ?? []) lines.push(`  ${time} ${level} ${name}: ${text}`)
   out.report(events === undefined ? status : { ...status, events }, lines.join('\n'))
   const { verdict = CLEAN_VERDICT, failedModules } = status
-  return showVerdict(out, verdict, verdictRules(invocation), isAmong(failedModules)) && !failedModules?.length
+  return showVerdict(out, verdict, verdictRules(invocation), matchesFailures(failedModules)) &&
+    !failedModules?.length
     ? undefined
     : EXIT_CHECK_FAILED
 }
 
 async function statusLines({ args, host }: Invocation, status: NodeStatus): Promise<string[]> {
   // The declarations of all services take longer to load than the rest of this command.
-  const { servicesText } = await import('../../../node/config/services-text.ts')
+  const { formatServices } = await import('../../../node/config/services-text.ts')
   const { name, version, pid, uptimeSeconds, arena, services, dns } = status
   const features = await host.features()
   const { warnings, lines } = await notesOn(features, status, args.required('NODE'))
@@ -57,7 +58,7 @@ async function statusLines({ args, host }: Invocation, status: NodeStatus): Prom
     ]),
     ...status.links.map(linkLine),
     ...(dns.servers.length === 0 ? [] : [`  dns: ${dnsText(dns)}`]),
-    `  services: ${servicesText(features, services, status.transport, Object.keys(status.unhealthyServices ?? {}), status.listening)}`,
+    `  services: ${formatServices(features, services, status.transport, Object.keys(status.unhealthyServices ?? {}), status.listening)}`,
     ...(status.transport === undefined ? [] : [`  transport of RPC: ${status.transport}`]),
     ...Object.entries(status.replace ?? {}).map(
       ([place, own]) => `  in place of ${place.toUpperCase()}: ${own}`,
@@ -76,7 +77,7 @@ async function statusLines({ args, host }: Invocation, status: NodeStatus): Prom
 async function notesOn(features: Features, status: NodeStatus, node: string) {
   const texts = await Promise.all(toolHooks(features).flatMap(feature => feature.statusText?.(status) ?? []))
   const failures = (status.failedModules ?? []).map(one => ({
-    message: failureText(one),
+    message: formatFailure(one),
     hint: failureHint(one, node),
   }))
   const lines = texts.flatMap(text => text.lines ?? [])
@@ -104,18 +105,18 @@ const dnsText = ({ servers, search }: NodeStatus['dns']): string =>
 
 async function allNodes(invocation: Invocation): Promise<number | undefined> {
   const { out, host, signal } = invocation
-  const asked = knownNodes(host.env).map(async name => {
+  const queries = knownNodes(host.env).map(async name => {
     try {
       const status = await new ControlClient(resolveNode(name, host.env)).interruptedBy(signal).status()
       return { name, alive: true, status, trouble: null }
     } catch (error) {
       signal.throwIfAborted()
       // The node may be busy, paused, or owned by another user. It is dead only if nothing listens on its socket.
-      const alive = !DEAD.includes((error as StackError).code)
+      const alive = !NODE_EXITED_CODES.includes((error as StackError).code)
       return { name, alive, status: null, trouble: (error as Error).message }
     }
   })
-  const found = await out.waitFor('waiting for nodes to answer', Promise.all(asked))
+  const found = await out.waitFor('waiting for nodes to answer', Promise.all(queries))
   const nodes = found.map(({ name, alive, status }) => ({ name, alive, status }))
   const lines = (out.json ? [] : found).map(async ({ name, alive, status, trouble }) => {
     if (status === null) return `${name}: ${alive ? trouble : 'dead'}`
@@ -125,7 +126,7 @@ async function allNodes(invocation: Invocation): Promise<number | undefined> {
   })
   out.report({ nodes }, (await Promise.all(lines)).join('\n') || 'no node is running')
   const verdicts = nodes.map(({ name: node, alive, status }) =>
-    verdictAt(
+    locateVerdict(
       { node },
       status?.verdict ?? (alive && status === null ? unreadVerdict(Date.now()) : CLEAN_VERDICT),
     ),
@@ -133,7 +134,7 @@ async function allNodes(invocation: Invocation): Promise<number | undefined> {
   const failures = nodes.flatMap(
     ({ name: node, status }) => status?.failedModules?.map(one => ({ ...one, node })) ?? [],
   )
-  const isShown = (one: Deviation): boolean => one.place === UNREAD_PLACE || isAmong(failures)(one)
+  const isShown = (one: Deviation): boolean => one.place === UNREAD_PLACE || matchesFailures(failures)(one)
   return showVerdict(out, uniteVerdicts(verdicts), verdictRules(invocation), isShown) && failures.length === 0
     ? undefined
     : EXIT_CHECK_FAILED
@@ -149,17 +150,17 @@ export const nodeStop: CommandRun = async invocation => {
   ).interruptedBy(signal)
   const { name } = await client.json<NodeStatus>('GET', '/status')
   await client.shutdown()
-  await out.waitFor(`waiting for ${name} to end`, ended(client, name, signal))
+  await out.waitFor(`waiting for ${name} to end`, waitForExit(client, name, signal))
   out.report({ name, ended: true }, `${name} ended`)
 }
 
 /** A node removes its socket when it exits. The socket of a node on another machine is the launcher's, and stays. */
-const isThere = async (client: ControlClient): Promise<boolean> =>
-  isFarNode(client.path) ? await client.isRunning() : existsSync(client.path)
+const isRunning = async (client: ControlClient): Promise<boolean> =>
+  isRemoteNode(client.path) ? await client.isRunning() : existsSync(client.path)
 
 /** Waits for a node to exit. @throws StackError `ERR_TIMED_OUT` */
-async function ended(client: ControlClient, name: string, signal: AbortSignal): Promise<void> {
-  for (let waited = 0; await isThere(client); waited += STOP_POLL_MS) {
+async function waitForExit(client: ControlClient, name: string, signal: AbortSignal): Promise<void> {
+  for (let waited = 0; await isRunning(client); waited += STOP_POLL_MS) {
     if (waited > STOP_TIMEOUT_MS)
       throw new StackError('ERR_TIMED_OUT', `${name} does not end`, {
         hint: 'it goes on stopping; a service may be waiting for its store or its tasks, which its log shows',

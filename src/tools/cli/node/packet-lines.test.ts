@@ -62,8 +62,8 @@ describe('PacketLines', () => {
     await turn()
     await finished(lines.end(packets(1)))
     const printed = output.text.trimEnd().split('\n')
-    expect(printed.at(-2)).toBe(`... ${lines.notShown} packets not shown: the terminal is too slow`)
-    expect(printed.length - 1 + lines.notShown).toBe(40_001)
+    expect(printed.at(-2)).toBe(`... ${lines.omitted} packets not shown: the terminal is too slow`)
+    expect(printed.length - 1 + lines.omitted).toBe(40_001)
   })
 
   it('waits for a stalled pipe, and leaves out nothing', async () => {

@@ -50,9 +50,9 @@ export async function withPacketLines<T>(
   } finally {
     // The packets before a failure are printed too. The failure matters more than one of the output.
     await flush().catch(() => {})
-    if (lines.notShown > 0)
+    if (lines.omitted > 0)
       out.warn(
-        `${counted(lines.notShown, 'packet')} not shown, because the terminal was too slow: use --filter or -w FILE`,
+        `${counted(lines.omitted, 'packet')} not shown, because the terminal was too slow: use --filter or -w FILE`,
       )
   }
 }
@@ -63,12 +63,12 @@ export async function withPacketLines<T>(
  */
 export class PacketLines extends Writable {
   /** Packets that got no line, because the terminal was too slow. */
-  notShown = 0
+  omitted = 0
   private readonly reader = new PcapngReader()
   private readonly output: NodeJS.WritableStream
   private readonly isTerminal: boolean
   private waiting = 0
-  /** The part of {@link notShown} that no line has reported yet. */
+  /** The part of {@link omitted} that no line has reported yet. */
   private skipped = 0
 
   constructor(stdout: CommandHost['stdout'] & { readonly fd?: number }) {
@@ -105,9 +105,9 @@ export class PacketLines extends Writable {
   private formatPacket(packet: PcapngPacket, unwritten: number): string {
     // Once lines are skipped, let the terminal catch up, so that the gaps are few.
     if (!this.isTerminal || (this.skipped === 0 && this.waiting + unwritten < WAITING_MAX))
-      return `${lineOf(packet, this.reader.interfaces[packet.interfaceId])}\n`
+      return `${formatLine(packet, this.reader.interfaces[packet.interfaceId])}\n`
     this.skipped++
-    this.notShown++
+    this.omitted++
     return ''
   }
 
@@ -130,13 +130,13 @@ export class PacketLines extends Writable {
   }
 }
 
-function lineOf(packet: PcapngPacket, link: PcapngInterface | undefined): string {
+function formatLine(packet: PcapngPacket, link: PcapngInterface | undefined): string {
   const name = linkOfPacket(packet, link).replace(/[^!-~]/g, '?') || '?'
   const direction = DIRECTIONS[packet.flags & 3] ?? '-  '
-  return `${timeText(packet.time)} ${name} ${direction} ${contentText(packet, link?.linkType ?? -1)}`
+  return `${formatTime(packet.time)} ${name} ${direction} ${formatContent(packet, link?.linkType ?? -1)}`
 }
 
-function contentText({ bytes, original }: PcapngPacket, linkType: number): string {
+function formatContent({ bytes, original }: PcapngPacket, linkType: number): string {
   if (linkType === LINKTYPE_ETHERNET) return frameLine(bytes, original)
   const at = LINK_HEADER_SIZES[linkType]
   if (at === undefined) return `link type ${linkType}, length ${original}`
@@ -144,7 +144,7 @@ function contentText({ bytes, original }: PcapngPacket, linkType: number): strin
 }
 
 /** The local time of day, as in `17:04:05.123456`. */
-function timeText(timeUs: bigint): string {
+function formatTime(timeUs: bigint): string {
   const clock = new Date(Number(timeUs / 1_000n)).toTimeString().slice(0, 8)
   return `${clock}.${String(timeUs % 1_000_000n).padStart(6, '0')}`
 }

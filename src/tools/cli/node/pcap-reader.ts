@@ -23,11 +23,11 @@ export interface PcapFile {
 }
 
 export function isPcap(bytes: Uint8Array): boolean {
-  return bytes.length >= 4 && orderOf(bytes) !== null
+  return bytes.length >= 4 && detectLittleEndian(bytes) !== null
 }
 
 /** @returns true for little-endian, false for big-endian, or null if it is not a pcap file */
-function orderOf(bytes: Uint8Array): boolean | null {
+function detectLittleEndian(bytes: Uint8Array): boolean | null {
   const view = new DataView(bytes.buffer, bytes.byteOffset)
   if (MAGICS.includes(view.getUint32(0, true))) return true
   return MAGICS.includes(view.getUint32(0)) ? false : null
@@ -35,7 +35,7 @@ function orderOf(bytes: Uint8Array): boolean | null {
 
 /** @throws StackError `ERR_PROTOCOL` if it is not a pcap file or is corrupt */
 export function readPcap(bytes: Uint8Array): PcapFile {
-  const little = isPcap(bytes) ? orderOf(bytes) : null
+  const little = isPcap(bytes) ? detectLittleEndian(bytes) : null
   if (little === null || bytes.length < FILE_HEADER)
     throw new StackError('ERR_PROTOCOL', 'this is not a pcap file')
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)

@@ -34,7 +34,7 @@ export const ping: CommandRun = async invocation => {
     results.push(result)
     for (const { sequence, milliseconds } of result.late ?? [])
       out.line(`late reply: icmp_seq=${sequence} time=${milliseconds.toFixed(3)} ms`)
-    out.line(resultText(result))
+    out.line(formatResult(result))
   }
   try {
     if (onHost !== null) await onHost.ping({ address, ...given }, signal, report)
@@ -47,7 +47,7 @@ export const ping: CommandRun = async invocation => {
     if (!signal.aborted) throw error
   }
   const summary = statistics.summary()
-  out.report({ results, summary }, `\n${summaryText(summary)}`)
+  out.report({ results, summary }, `\n${formatSummary(summary)}`)
   return summary.received > 0 ? EXIT_DONE : EXIT_FAILED
 }
 
@@ -61,7 +61,7 @@ async function addressOnStack(invocation: Invocation): Promise<string> {
 }
 
 /** One result as a line. */
-export function resultText(result: EchoResult): string {
+export function formatResult(result: EchoResult): string {
   const sequence = `icmp_seq=${result.sequence}`
   if (result.kind === 'timeout') return `no answer: ${sequence}`
   if (result.kind === 'error') return `${result.reason}: ${sequence}`
@@ -69,7 +69,7 @@ export function resultText(result: EchoResult): string {
   return `${bytes + ICMP_HEADER_SIZE} bytes from ${from}: ${sequence} ttl=${ttl} time=${milliseconds.toFixed(3)} ms`
 }
 
-export function summaryText(summary: PingSummary): string {
+export function formatSummary(summary: PingSummary): string {
   const { address, sent, received, lossPercent, rtt, late } = summary
   const note = late
     ? `\n${late.count} of the lost came late, after up to ${late.max.toFixed(3)} ms; a longer --timeout counts them`

@@ -9,7 +9,7 @@ import { wasHangupIgnored } from '../../../stack/host/guest/inherited.ts'
 import { exitLike, type GuestExit } from '../../../stack/host/guest/program.ts'
 import { hasSeveralHops } from '../../copies/payload.ts'
 import type { CopyProfile } from '../../copies/profile.ts'
-import { profileText } from '../../copies/profile-text.ts'
+import { formatProfile } from '../../copies/profile-text.ts'
 import { CopyProfiler } from '../../copies/profiler.ts'
 import { gapsInTotal } from '../../copies/unseen.ts'
 import type { Invocation } from '../command.ts'
@@ -33,7 +33,7 @@ export async function programCopies(invocation: Invocation): Promise<number> {
     signal: exit.signal,
   }
   out.report(document)
-  if (!out.json) out.note(`\n${profileText(profile, process.cwd(), out.verbose)}`)
+  if (!out.json) out.note(`\n${formatProfile(profile, process.cwd(), out.verbose)}`)
   for (const program of profile.uncounted)
     out.warn(`${program} was not counted: it was started with another environment, or as another user`)
   if (profile.hasOverflowed) out.warn('the program copies in too many places, so some are unattributed')

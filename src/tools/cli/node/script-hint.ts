@@ -10,6 +10,6 @@ export const scriptHint = (words: readonly string[]): string =>
 export function withNode(command: string, searchPath: string | undefined): string {
   const word = command.trim().split(/\s/)[0]!
   if (!isScript(word) || /[$`~*?'"]/.test(word)) return command
-  const places = word.startsWith('/') ? '/' : word.includes('/') ? '.' : searchPath
-  return findProgram([word], places) === null ? `node ${command.trim()}` : command
+  const directories = word.startsWith('/') ? '/' : word.includes('/') ? '.' : searchPath
+  return findProgram([word], directories) === null ? `node ${command.trim()}` : command
 }

@@ -5,7 +5,7 @@ import { describe, it } from 'vitest'
 import { commandSite, MAIN, PACKET_DOWN } from '../../../../test/support/cli/running-command.ts'
 import { HANG_MS, until } from '../../../../test/support/until.ts'
 import { ControlClient } from '../../../node/control/client.ts'
-import { missing, titled } from '../../../stack/host/testing/requirements.ts'
+import { missing, titleWithSkipReason } from '../../../stack/host/testing/requirements.ts'
 
 const why = existsSync(MAIN) ? '' : 'dist is not built'
 
@@ -34,7 +34,7 @@ links: [{endpoints: [a, b], modules: [spin]}]
 events: [at 1s: ping a b]
 `
 
-describe.skipIf(why !== '').concurrent(titled('cli: a module in an endless loop', why), () => {
+describe.skipIf(why !== '').concurrent(titleWithSkipReason('cli: a module in an endless loop', why), () => {
   it('node run names the line, the status says what to do, and SIGTERM leaves nothing', async context => {
     const { expect } = context
     const { folder, start, state } = commandSite(context, { 'spin.mjs': LOOPS, 'n1.yaml': NODE })
@@ -94,25 +94,28 @@ describe.skipIf(why !== '').concurrent(titled('cli: a module in an endless loop'
   })
 
   const noGuest = missing('namespaces', 'tun')
-  it.skipIf(noGuest !== '')(titled('SIGTERM ends exec and its program', noGuest), async context => {
-    const spin = moduleWith(
-      `open() { setInterval(() => { if (existsSync('runs')) ${loop('true')} }, 20); return {} }`,
-    )
-    const { start, state } = commandSite(context, { 'spin.mjs': spin })
-    const exec = start(
-      'exec',
-      '--name',
-      'e1',
-      '--module',
-      './spin.mjs',
-      '--',
-      'sh',
-      '-c',
-      ': >runs; sleep 999',
-    )
-    await exec.prints('looping')
-    // The program holds the pipes, so they close only when it has ended too.
-    context.expect(await exec.end('SIGTERM')).toBe('SIGTERM')
-    await until(() => state().length === 0, 'an empty state directory')
-  })
+  it.skipIf(noGuest !== '')(
+    titleWithSkipReason('SIGTERM ends exec and its program', noGuest),
+    async context => {
+      const spin = moduleWith(
+        `open() { setInterval(() => { if (existsSync('runs')) ${loop('true')} }, 20); return {} }`,
+      )
+      const { start, state } = commandSite(context, { 'spin.mjs': spin })
+      const exec = start(
+        'exec',
+        '--name',
+        'e1',
+        '--module',
+        './spin.mjs',
+        '--',
+        'sh',
+        '-c',
+        ': >runs; sleep 999',
+      )
+      await exec.prints('looping')
+      // The program holds the pipes, so they close only when it has ended too.
+      context.expect(await exec.end('SIGTERM')).toBe('SIGTERM')
+      await until(() => state().length === 0, 'an empty state directory')
+    },
+  )
 })

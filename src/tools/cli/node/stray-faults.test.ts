@@ -8,7 +8,7 @@ import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest'
 import { HANG_S } from '../../../../test/support/until.ts'
-import { titled } from '../../../stack/host/testing/requirements.ts'
+import { titleWithSkipReason } from '../../../stack/host/testing/requirements.ts'
 
 const MAIN = fileURLToPath(new URL('../../../../dist/cli/main.js', import.meta.url))
 const compiled = existsSync(MAIN)
@@ -99,7 +99,7 @@ function start(...words: string[]): {
   return { told, end }
 }
 
-describe.skipIf(!compiled)(titled('cli: a module fails outside its procedures', why), () => {
+describe.skipIf(!compiled)(titleWithSkipReason('cli: a module fails outside its procedures', why), () => {
   it.each(Object.entries(OPEN))('%s: the link is stopped, and the node goes on', async (_what, open) => {
     writeModule(open)
     const file = join(directory, 'n1.yaml')

@@ -5,10 +5,10 @@ import { accessSync, constants, existsSync, statSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
 import { World } from '../../../lab/sim/world.ts'
 import type { NodeConfig } from '../../../node/config/config.ts'
-import { keysOfService, placedServices } from '../../../node/config/services.ts'
+import { keysOfService, serviceInstances } from '../../../node/config/services.ts'
 import type { Features } from '../../../node/features.ts'
-import { isGiven } from '../../../node/links/given-addresses.ts'
-import { kernelSideMistakes } from '../../../node/links/kernel-side.ts'
+import { isDynamic } from '../../../node/links/dynamic-addresses.ts'
+import { kernelSideErrors } from '../../../node/links/kernel-side.ts'
 import { withContext } from '../../../node/links/links.ts'
 import { prepareFile, trialCode } from '../../../node/modules/module-loader.ts'
 import { Node } from '../../../node/node.ts'
@@ -22,7 +22,7 @@ import { type DryRun, toolHooks } from '../tool-hooks.ts'
 const ARENA_BYTES = 2 * 1024 * 1024
 
 /** Warnings that come from the node's files, and not from its links leading nowhere. */
-const MISTAKES = ['tunnel.loop', 'module.unused']
+const CONFIG_WARNINGS = ['tunnel.loop', 'module.unused']
 
 const dryCapture = makeCaptureModule(path => {
   accessSync(existsSync(path) ? path : dirname(resolve(path)), constants.W_OK)
@@ -30,10 +30,10 @@ const dryCapture = makeCaptureModule(path => {
 })
 
 /** Leaves out the settings that depend on the host or a DHCP server. */
-function onItsOwn(features: Features, { ipc, ...config }: NodeConfig): NodeConfig {
-  const learns = config.links.some(isGiven)
+function standaloneConfig(features: Features, { ipc, ...config }: NodeConfig): NodeConfig {
+  const learns = config.links.some(isDynamic)
   const services: Record<string, unknown> = { ...config.services }
-  for (const { name, hosted, entry } of placedServices(features, config.services)) {
+  for (const { name, hosted, entry } of serviceInstances(features, config.services)) {
     const { kernel, address } = kernelBindingOf(entry)
     if (!kernel && !(learns && address)) continue
     const onNode = { ...(entry as object), kernel: undefined, address: undefined }
@@ -44,13 +44,13 @@ function onItsOwn(features: Features, { ipc, ...config }: NodeConfig): NodeConfi
 }
 
 /** The simulated disk is empty, so look at the host's for a file where the node will make a folder. */
-function folderMistakes(
+function folderProblems(
   features: Features,
   { services }: NodeConfig,
   dryRuns: readonly DryRun[],
   directory: string,
 ): string[] {
-  const folders = placedServices(features, services)
+  const folders = serviceInstances(features, services)
     .filter(
       ({ info, hosted }) => info.inLab?.[hosted === null ? 'directory' : '*.directory'] === 'own-folder',
     )
@@ -74,9 +74,9 @@ async function checkApp(
   const { path } = await prepareFile(module, directory, await trialCode(features, signing, directory))
   if (signing !== undefined || !/\.[cm]?js$/.test(path)) return
   const { status, stderr } = spawnSync(process.execPath, ['--check', path], { encoding: 'utf8' })
-  const [, why] = (status === 1 && /^SyntaxError: (.*)/m.exec(stderr)) || []
-  if (why !== undefined)
-    throw new StackError('ERR_BAD_CONFIG', `the module file ${path} does not load: ${why}`)
+  const [, reason] = (status === 1 && /^SyntaxError: (.*)/m.exec(stderr)) || []
+  if (reason !== undefined)
+    throw new StackError('ERR_BAD_CONFIG', `the module file ${path} does not load: ${reason}`)
 }
 
 /** @returns warnings @throws StackError as starting the node would */
@@ -84,13 +84,13 @@ export async function tryStart(features: Features, config: NodeConfig, directory
   const dryRuns: DryRun[] = []
   for (const feature of toolHooks(features))
     if (feature.dryRun !== undefined) dryRuns.push(await feature.dryRun(dryRuns.at(-1)?.config ?? config))
-  const alone = onItsOwn(features, dryRuns.at(-1)?.config ?? config)
-  const { name, services, signing } = alone
-  const mistakes = [
-    ...kernelSideMistakes(config, true),
-    ...folderMistakes(features, config, dryRuns, directory),
+  const standalone = standaloneConfig(features, dryRuns.at(-1)?.config ?? config)
+  const { name, services, signing } = standalone
+  const problems = [
+    ...kernelSideErrors(config, true),
+    ...folderProblems(features, config, dryRuns, directory),
   ]
-  if (mistakes.length > 0) throw new StackError('ERR_BAD_CONFIG', mistakes.join('\n'))
+  if (problems.length > 0) throw new StackError('ERR_BAD_CONFIG', problems.join('\n'))
   const warnings = await checkNodeFiles(features, config, directory)
   if (services.app !== null) await checkApp(features, services.app.module, directory, signing)
   const world = new World(features)
@@ -103,10 +103,11 @@ export async function tryStart(features: Features, config: NodeConfig, directory
     registry.unregister(dryCapture.name)
     registry.register(dryCapture)
   }
-  const node = await world.still(Node.open(features, alone, { machine, directory, onCreated }))
+  const node = await world.still(Node.open(features, standalone, { machine, directory, onCreated }))
   // Some mistakes show only in a service that has the node's links and routes.
   for (const { name, level, text } of node.events.since())
-    if (name.endsWith('.misconfigured') || (level === 'warn' && MISTAKES.includes(name))) warnings.push(text)
+    if (name.endsWith('.misconfigured') || (level === 'warn' && CONFIG_WARNINGS.includes(name)))
+      warnings.push(text)
   await world.still(node.kill())
   return warnings
 }

@@ -1,6 +1,6 @@
 /** Failed modules in `putnext plumb`: their lines, and `dismiss`. */
 import { type FailedModule, failureName } from '../../../node/base/failed-module.ts'
-import { failureHint, failureText } from '../../../node/base/failure-words.ts'
+import { failureHint, formatFailure } from '../../../node/base/failure-words.ts'
 import type { ControlClient } from '../../../node/control/client.ts'
 import type { Invocation } from '../command.ts'
 import { UsageError } from '../exit-codes.ts'
@@ -8,7 +8,7 @@ import type { Output } from '../output.ts'
 
 /** @param node - the node's name on the command line */
 export const failureLines = (out: Output, failures: readonly FailedModule[], node: string): string[] =>
-  failures.flatMap(one => [out.style('red', failureText(one)), `  hint: ${failureHint(one, node)}`])
+  failures.flatMap(one => [out.style('red', formatFailure(one)), `  hint: ${failureHint(one, node)}`])
 
 export const dismissedText = (failure: FailedModule): string =>
   `dismissed the failure of ${failureName(failure)}` +

@@ -10,7 +10,7 @@ import type { Reloaded } from '../../../node/modules/reload.ts'
 import { lineInFile } from '../../../stack/base/stack-trace.ts'
 import { counted } from '../../../stack/base/text/counted.ts'
 import type { Invocation } from '../command.ts'
-import { noteFarPath } from '../remote/node-target.ts'
+import { noteRemotePath } from '../remote/node-target.ts'
 
 /** Interval in ms for polling the file. */
 const POLL_MS = 200
@@ -21,9 +21,9 @@ export async function reload(
   name: string,
 ): Promise<void> {
   const file = findModuleFile(name, '.') ?? resolve(name)
-  noteFarPath(out, client, file)
+  noteRemotePath(out, client, file)
   const once = async (): Promise<readonly Reloaded[]> => {
-    const { reloaded = [] } = await client.change({ op: 'reload', file, ...olderOf(args) })
+    const { reloaded = [] } = await client.change({ op: 'reload', file, ...allowOlderOption(args) })
     for (const warning of reloaded[0]?.warnings ?? []) out.warn(warning)
     return reloaded
   }
@@ -37,7 +37,7 @@ export async function reload(
   let seen: string | undefined
   let reloads = 0
   while (!signal.aborted) {
-    const changed = changeOf(file) ?? seen
+    const changed = fingerprint(file) ?? seen
     if (changed !== seen || seen === undefined) {
       seen = changed ?? ''
       try {
@@ -55,15 +55,15 @@ export async function reload(
   out.report({ reloads })
 }
 
-export interface OlderChoice {
+export interface AllowOlderOption {
   readonly allowOlder?: true
 }
 
-export const olderOf = (args: Invocation['args']): OlderChoice =>
+export const allowOlderOption = (args: Invocation['args']): AllowOlderOption =>
   args.flag('allow-older') ? { allowOlder: true } : {}
 
 /** Changes with a module, its imports or its signature; undefined while an editor has removed the file. */
-function changeOf(file: string): string | undefined {
+function fingerprint(file: string): string | undefined {
   const files = [...withImports([file]), `${file}.minisig`, `${file}.sig`]
   const times = files.map(one =>
     existsSync(one) ? statSync(one, { throwIfNoEntry: false })?.mtimeMs : undefined,
@@ -109,10 +109,10 @@ class Faults {
 
   /** Summarizes a fault: its message, and the first stack frame in the module's file, or else in one that it imports. */
   private relevantLines(text: string): string[] {
-    const [what] = text.split('\n')
+    const [message] = text.split('\n')
     const paths = withImports([this.file]).flatMap(file => {
       const line = lineInFile(text, existsSync(file) ? realpathSync(file) : file)
-      return line === null ? [] : `${what}\n  at ${file}:${line}`
+      return line === null ? [] : `${message}\n  at ${file}:${line}`
     })
     return paths.slice(0, 1)
   }

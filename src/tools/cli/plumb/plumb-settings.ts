@@ -29,7 +29,7 @@ export async function showTcpSettings(client: ControlClient, out: Output): Promi
   out.report({ settings: { ...Object.fromEntries(settings), congestion } }, () => {
     const rows = NAMES.map(name => [
       name,
-      amountText(values[name], TCP_SETTING_RANGES[name]),
+      formatAmount(values[name], TCP_SETTING_RANGES[name]),
       settingRangeText(TCP_SETTING_RANGES[name]),
       out.style('dim', TCP_SETTING_RANGES[name].text),
     ])
@@ -39,10 +39,10 @@ export async function showTcpSettings(client: ControlClient, out: Output): Promi
 }
 
 /** Formats a value in the largest unit that gives a whole number: `64 KiB`, `200 ms`, `3`. */
-export function amountText(value: number, { unit }: SettingRange): string {
+export function formatAmount(value: number, { unit }: SettingRange): string {
   if (unit === 'bytes') return exactBytesText(value)
   return unit === 'ms' ? `${value} ms` : `${value}`
 }
 
 export const settingRangeText = (range: SettingRange): string =>
-  `${amountText(range.min, range)} to ${amountText(range.max, range)}`
+  `${formatAmount(range.min, range)} to ${formatAmount(range.max, range)}`

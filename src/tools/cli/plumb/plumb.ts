@@ -21,13 +21,13 @@ import type { FaultPolicy } from '../../../stack/streams/module.ts'
 import type { CommandRun, Invocation } from '../command.ts'
 import { UsageError } from '../exit-codes.ts'
 import type { Output } from '../output.ts'
-import { pairOf } from '../parse.ts'
-import { nodeClient, noteFarPath } from '../remote/node-target.ts'
+import { splitKeyValue } from '../parse.ts'
+import { nodeClient, noteRemotePath } from '../remote/node-target.ts'
 import { dismiss, dismissedText, failureLines } from './plumb-failures.ts'
 import { withLink } from './plumb-link.ts'
-import { type OlderChoice, olderOf, reload } from './plumb-reload.ts'
+import { type AllowOlderOption, allowOlderOption, reload } from './plumb-reload.ts'
 import { showTcpSettings, TCP_STREAM } from './plumb-settings.ts'
-import { settingsText } from './settings-text.ts'
+import { formatSettings } from './settings-text.ts'
 
 export const ACTIONS = [
   'show',
@@ -50,7 +50,7 @@ export const plumb: CommandRun = async invocation => {
   if (!isAction(action)) throw new UsageError(`plumb has no action "${action}"`, didYouMean(action, ACTIONS))
   const client = nodeClient(invocation)
   const words = await withLink(action, args.list('WORDS'), client)
-  const policy = policyOf(action, args.string('on-fault') as FaultPolicy | undefined, words)
+  const policy = parseFaultPolicy(action, args.string('on-fault') as FaultPolicy | undefined, words)
   if (action === 'dismiss') return dismiss(invocation, client, words)
   if (action === 'show') return show(invocation, client, words)
   if (action === 'modules') {
@@ -68,10 +68,10 @@ export const plumb: CommandRun = async invocation => {
   }
   if (action === 'set' && words.length === 1 && words[0] === TCP_STREAM) return showTcpSettings(client, out)
   if (['push', 'insert'].includes(action) && isModulePath(words[1] ?? ''))
-    noteFarPath(out, client, resolve(words[1]!))
+    noteRemotePath(out, client, resolve(words[1]!))
   const removes = action === 'pop' || action === 'remove'
   const request = {
-    ...(await requestOf(action, words, args.string('below'), client, olderOf(args))),
+    ...(await buildRequest(action, words, args.string('below'), client, allowOlderOption(args))),
     ...policy,
     ...(removes && args.flag('force') && { force: true }),
   }
@@ -94,14 +94,14 @@ export const plumb: CommandRun = async invocation => {
   )
 }
 
-function policyOf(
+function parseFaultPolicy(
   action: Action,
   onFault: FaultPolicy | undefined,
   words: readonly string[],
 ): { onFault?: FaultPolicy } {
   const isPush = action === 'push' || action === 'insert'
   if (onFault === undefined) {
-    if (isPush && hasMisplacedPolicy(optionsOf(words.slice(2)).options))
+    if (isPush && hasMisplacedPolicy(parseOptions(words.slice(2)).options))
       throw new UsageError('onFault is no option of a module', 'write --on-fault stop, or --on-fault remove')
     return {}
   }
@@ -138,52 +138,52 @@ const FORMS: Readonly<Record<StreamAction, string>> = {
   ioctl: 'ioctl LINK COMMAND [JSON]',
 }
 
-async function requestOf(
+async function buildRequest(
   action: StreamAction,
   words: readonly string[],
   below: string | undefined,
   client: ControlClient,
-  older: OlderChoice,
+  older: AllowOlderOption,
 ): Promise<PlumbingRequest> {
   const [stream, second, ...rest] = words
-  const misused = (): never => {
+  const throwUsage = (): never => {
     throw new UsageError(
       `plumb ${action}: wrong number of arguments`,
       `write: putnext plumb NODE ${FORMS[action]}`,
     )
   }
-  if (stream === undefined) return misused()
-  if (action === 'pop') return second === undefined ? { op: 'pop', stream } : misused()
-  if (second === undefined) return misused()
+  if (stream === undefined) return throwUsage()
+  if (action === 'pop') return second === undefined ? { op: 'pop', stream } : throwUsage()
+  if (second === undefined) return throwUsage()
   switch (action) {
     case 'push':
-      return { op: 'push', stream, module: await moduleName(second, client, older), ...optionsOf(rest) }
+      return { op: 'push', stream, module: await moduleName(second, client, older), ...parseOptions(rest) }
     case 'insert':
-      if (below === undefined) return misused()
+      if (below === undefined) return throwUsage()
       return {
         op: 'insert',
         stream,
         module: await moduleName(second, client, older),
         below,
-        ...optionsOf(rest),
+        ...parseOptions(rest),
       }
     case 'set':
       if (second.includes('=')) {
-        const { options } = optionsOf([second, ...rest])
+        const { options } = parseOptions([second, ...rest])
         const module = await labelFor(client, stream, second.split('=', 1)[0]!)
         return { op: 'configure', stream, module, options }
       }
-      if (rest.length === 0) return misused()
-      return { op: 'configure', stream, module: second, options: optionsOf(rest).options }
+      if (rest.length === 0) return throwUsage()
+      return { op: 'configure', stream, module: second, options: parseOptions(rest).options }
     case 'remove':
-      return rest.length === 0 ? { op: 'remove', stream, module: second } : misused()
+      return rest.length === 0 ? { op: 'remove', stream, module: second } : throwUsage()
     case 'ioctl':
-      if (rest.length > 1) return misused()
+      if (rest.length > 1) return throwUsage()
       return {
         op: 'ioctl',
         stream,
         command: second,
-        ...(rest[0] === undefined ? {} : { argument: jsonOf(rest[0]) }),
+        ...(rest[0] === undefined ? {} : { argument: parseJsonArgument(rest[0]) }),
       }
   }
 }
@@ -209,7 +209,7 @@ async function labelFor(client: ControlClient, name: string, key: string): Promi
   )
 }
 
-function jsonOf(text: string): unknown {
+function parseJsonArgument(text: string): unknown {
   try {
     return parseJson(text)
   } catch (error) {
@@ -218,8 +218,8 @@ function jsonOf(text: string): unknown {
 }
 
 /** Parses `key=value` words. */
-export function optionsOf(words: readonly string[]): { options?: Record<string, unknown> } {
-  const pairs = words.map(word => pairOf(word, 'a KEY=VALUE'))
+export function parseOptions(words: readonly string[]): { options?: Record<string, unknown> } {
+  const pairs = words.map(word => splitKeyValue(word, 'a KEY=VALUE'))
   try {
     return pairs.length === 0
       ? {}
@@ -247,10 +247,10 @@ export function reportPlumbing({ args, out }: Invocation, view: NodePlumbing, wa
   const failures = (view.failedModules ?? []).filter(({ stream }) => stream === (wanted ?? stream))
   const failuresOn = (name: string): FailedModule[] =>
     failures.filter(one => one.stream === name && isOnLink(one))
-  const shown = view.streams.filter(({ name }) =>
+  const visible = view.streams.filter(({ name }) =>
     wanted === undefined ? all || links.has(name) || failuresOn(name).length > 0 : name === wanted,
   )
-  if (wanted !== undefined && shown.length === 0) {
+  if (wanted !== undefined && visible.length === 0) {
     const hint =
       formerLinkHint(wanted, [...links.keys()]) ??
       didYouMean(wanted, [...new Set(view.streams.map(({ name }) => name))])
@@ -258,23 +258,25 @@ export function reportPlumbing({ args, out }: Invocation, view: NodePlumbing, wa
   }
   const document: PlumbingView & { name: string } = {
     name: view.name,
-    streams: shown,
+    streams: visible,
     modules: view.modules,
     ...withFailures(failures),
   }
-  for (const text of new Set(shown.flatMap(counterWarnings))) out.warn(text)
+  for (const text of new Set(visible.flatMap(counterWarnings))) out.warn(text)
   out.report(document, () => {
     const reported = new Set<string>()
-    const lines = shown.flatMap(stream => {
+    const lines = visible.flatMap(stream => {
       const link = links.get(stream.name)
-      const about = link === undefined ? null : `${link.state}, ${link.addresses.join(', ') || 'no address'}`
-      const isPlain = all && wanted === undefined && !out.verbose && about === null && stream.error === null
+      const linkSummary =
+        link === undefined ? null : `${link.state}, ${link.addresses.join(', ') || 'no address'}`
+      const isPlain =
+        all && wanted === undefined && !out.verbose && linkSummary === null && stream.error === null
       const failed = failuresOn(stream.name)
       return isPlain && stream.instances.length + failed.length === 2
         ? wrapLine(plainLine(out, stream, reported), '  ', out.columns)
-        : streamLines(out, stream, about, failed)
+        : streamLines(out, stream, linkSummary, failed)
     })
-    if (wanted === TCP_STREAM && shown.length > 0)
+    if (wanted === TCP_STREAM && visible.length > 0)
       lines.push(out.style('dim', `its settings: putnext plumb ${args.required('NODE')} set tcp`))
     if (lines.length === 0) lines.push(`${view.name} has no links`)
     return [...lines, ...failureLines(out, failures, args.required('NODE'))].join('\n')
@@ -287,7 +289,7 @@ export function reportPlumbing({ args, out }: Invocation, view: NodePlumbing, wa
  */
 function plainLine(out: Output, stream: StreamView, reported: Set<string>): string {
   const driver = stream.instances[1]!
-  const text = instanceText(out, driver)
+  const text = formatInstance(out, driver)
   const fresh = text === '' || reported.has(`${driver.label} ${text}`) ? '' : `  ${text}`
   reported.add(`${driver.label} ${text}`)
   return `${out.style('bold', stream.name)}: ${stream.under ?? stream.instances[0]!.label}, ${driver.label}${fresh}`
@@ -300,16 +302,16 @@ function plainLine(out: Output, stream: StreamView, reported: Set<string>): stri
 export function streamLines(
   out: Output,
   stream: StreamView,
-  about: string | null,
+  linkSummary: string | null,
   failures: readonly FailedModule[] = [],
 ): string[] {
-  const title = `${out.style('bold', stream.name)}${about === null ? '' : ` (${about})`}`
-  const trouble = stream.error === null ? [] : [`  ${out.style('red', stream.error)}`]
+  const title = `${out.style('bold', stream.name)}${linkSummary === null ? '' : ` (${linkSummary})`}`
+  const errorLines = stream.error === null ? [] : [`  ${out.style('red', stream.error)}`]
   // For a linked stream, show the multiplexor above it instead of the head.
   const nameOf = ({ kind, label }: InstanceView): string =>
     kind === 'head' ? (stream.under ?? label) : label
   const entries = stream.instances.flatMap(instance => [
-    { name: nameOf(instance), text: instanceText(out, instance) },
+    { name: nameOf(instance), text: formatInstance(out, instance) },
     ...failures
       .filter(({ isOpen, below }) => isOpen && below === instance.label)
       .map(({ module }) => ({
@@ -323,10 +325,10 @@ export function streamLines(
     const head = `${branch} ${name.padEnd(width)}  `
     return wrapLine(head + text, trunk.padEnd(head.length), out.columns)
   })
-  return [...[title, ...trouble].flatMap(line => wrapLine(line, '  ', out.columns)), ...rows]
+  return [...[title, ...errorLines].flatMap(line => wrapLine(line, '  ', out.columns)), ...rows]
 }
 
-function instanceText(out: Output, instance: InstanceView): string {
+function formatInstance(out: Output, instance: InstanceView): string {
   const { counters, settings, read, write, kind, onlyOn, isStopper } = instance
   const counted = Object.entries(counters)
     .filter(([, value]) => out.verbose || value !== 0)
@@ -340,7 +342,7 @@ function instanceText(out: Output, instance: InstanceView): string {
   ]
   // Show a driver's settings only with --verbose: they can be long, as TCP's are.
   const isReported = settings !== null && (kind === 'module' || (kind === 'driver' && out.verbose))
-  const words = isReported && !isStopper ? settingsText(instance, out.verbose) : ''
+  const words = isReported && !isStopper ? formatSettings(instance, out.verbose) : ''
   const reported = words && out.style('dim', words)
   const rare = onlyOn === undefined ? '' : out.style('yellow', `only on thread ${onlyOn.join(', ')}`)
   const failed = isStopper ? out.style('red', 'failed: no data passes') : ''

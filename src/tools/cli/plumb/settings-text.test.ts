@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest'
 import type { InstanceView } from '../../../node/plumbing/plumbing.ts'
-import { settingsText } from './settings-text.ts'
+import { formatSettings } from './settings-text.ts'
 
 const textOf = (settings: unknown, module = 'mine', isVerbose = false): string =>
-  settingsText({ module, settings } as InstanceView, isVerbose)
+  formatSettings({ module, settings } as InstanceView, isVerbose)
 
 describe('the settings of a module', () => {
   it.each([

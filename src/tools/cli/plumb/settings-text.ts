@@ -4,13 +4,16 @@ import type { InstanceView } from '../../../node/plumbing/plumbing.ts'
 /** Most characters of settings that are shown without --verbose. Only whole words are left out. */
 const SETTINGS_MAX = 200
 
-export function settingsText({ module, settings }: InstanceView, isVerbose: boolean): string {
-  if (isVerbose) return wordsOf(settings, '').join(' ')
-  const words = wordsOf(Object.hasOwn(SHORT, module) ? SHORT[module]!(settings as Description) : settings, '')
-  const shown: string[] = []
-  for (const word of words) if ([...shown, word].join(' ').length <= SETTINGS_MAX) shown.push(word)
-  const hidden = words.length - shown.length
-  return [...shown, ...(hidden === 0 ? [] : [`(${hidden} more with --verbose)`])].join(' ')
+export function formatSettings({ module, settings }: InstanceView, isVerbose: boolean): string {
+  if (isVerbose) return flattenSettings(settings, '').join(' ')
+  const words = flattenSettings(
+    Object.hasOwn(SHORT, module) ? SHORT[module]!(settings as Description) : settings,
+    '',
+  )
+  const visible: string[] = []
+  for (const word of words) if ([...visible, word].join(' ').length <= SETTINGS_MAX) visible.push(word)
+  const hidden = words.length - visible.length
+  return [...visible, ...(hidden === 0 ? [] : [`(${hidden} more with --verbose)`])].join(' ')
 }
 
 type Description = Readonly<Record<string, unknown>>
@@ -38,15 +41,16 @@ function withShortRate(side: unknown): object {
 const isScalar = (value: unknown): boolean => typeof value !== 'object' || value === null
 
 /** A nested value gets a path, as in `out.delay=10ms`. Empty lists and objects give no word. */
-function wordsOf(value: unknown, path: string): string[] {
+function flattenSettings(value: unknown, path: string): string[] {
   if (value === undefined) return []
   const list = Array.isArray(value) ? value : [value]
-  if (list.length > 0 && list.every(isScalar)) return [`${path && `${path}=`}${list.map(scalarText).join()}`]
+  if (list.length > 0 && list.every(isScalar))
+    return [`${path && `${path}=`}${list.map(formatScalar).join()}`]
   return Object.entries(value as object).flatMap(([key, inner]) =>
-    wordsOf(inner, `${path && `${path}.`}${scalarText(key)}`),
+    flattenSettings(inner, `${path && `${path}.`}${formatScalar(key)}`),
   )
 }
 
 /** Quotes a string unless it is one word of visible characters. */
-const scalarText = (value: unknown): string =>
+const formatScalar = (value: unknown): string =>
   typeof value === 'string' && /^[^\s\p{C}"]+$/u.test(value) ? value : JSON.stringify(value)

@@ -6,11 +6,11 @@ import { connect, isIP } from 'node:net'
 import type { Duplex } from 'node:stream'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { ControlClient } from '../../../node/control/client.ts'
-import { formerHostIn } from '../../../stack/base/address/former-names.ts'
+import { formerHostHintIn } from '../../../stack/base/address/former-names.ts'
 import { addressesOfHost } from '../../../stack/base/address/hosts.ts'
 import { isPort } from '../../../stack/base/address/port-mapping.ts'
-import { callName } from '../../../stack/base/call-name.ts'
 import { StackError } from '../../../stack/base/errors.ts'
+import { raceAddresses } from '../../../stack/base/happy-eyeballs.ts'
 import { nearest } from '../../../stack/base/text/did-you-mean.ts'
 import { UsageError } from '../exit-codes.ts'
 
@@ -25,7 +25,7 @@ export function parsePort(text: string | undefined): number {
 }
 
 /** Parses a port (`80`) or a range (`20-25`). @throws UsageError */
-export function portsOf(text: string | undefined): number[] {
+export function parsePorts(text: string | undefined): number[] {
   const [from, to, more] = (text ?? '').split('-')
   if (to === undefined) return [parsePort(from)]
   const [first, last] = [parsePort(from), parsePort(to)]
@@ -36,7 +36,7 @@ export function portsOf(text: string | undefined): number[] {
 }
 
 /** A host as the user gave it, and its addresses: at least one, the preferred one first. */
-export interface FoundHost {
+export interface ResolvedHost {
   readonly name: string
   readonly addresses: readonly string[]
 }
@@ -45,20 +45,22 @@ export interface FoundHost {
  * @param client - a node, which may know more names, such as those of its lab; null for this machine's resolver
  * @throws StackError `ERR_NOT_FOUND`
  */
-export async function findHost(
+export async function resolveHost(
   client: ControlClient | null,
   name: string,
   family: 0 | 4 | 6 = 0,
-): Promise<FoundHost> {
+): Promise<ResolvedHost> {
   const bare = unbracketed(name)
   if (isIP(bare.replace(/%.*$/, '')) !== 0) return { name, addresses: [bare] }
   return {
     name,
-    addresses: await (client === null ? foundHere(name, family) : foundThrough(client, name, family)),
+    addresses: await (client === null
+      ? resolveLocally(name, family)
+      : resolveWithFallback(client, name, family)),
   }
 }
 
-async function foundThrough(
+async function resolveWithFallback(
   client: ControlClient,
   name: string,
   family: 0 | 4 | 6,
@@ -66,13 +68,13 @@ async function foundThrough(
   const { hosts, dns } = await client.status()
   const own = addressesOfHost(hosts, name).filter(address => family === 0 || isIP(address) === family)
   if (own.length > 0) return own
-  const edit = formerHostIn(hosts, name)
+  const edit = formerHostHintIn(hosts, name)
   if (edit !== undefined) throw new StackError('ERR_NOT_FOUND', `there is no host ${name}`, { hint: edit })
-  const asks = dns.servers.length > 0
-  const found = asks ? foundBy(client, name, family, dns.servers) : foundHere(name, family)
+  const hasServers = dns.servers.length > 0
+  const found = hasServers ? resolveOnNode(client, name, family, dns.servers) : resolveLocally(name, family)
   return await found.catch((error: StackError) => {
     const near = error.code === 'ERR_NOT_FOUND' ? nearest(name, Object.keys(hosts)) : null
-    if (near === null && asks) throw error
+    if (near === null && hasServers) throw error
     const hint =
       near === null
         ? 'give an IP address, or a name that the node knows: it has no DNS server'
@@ -84,11 +86,11 @@ async function foundThrough(
 const unbracketed = (name: string): string => name.replace(/^\[(.*)\]$/, '$1')
 
 /** The option that makes TLS check the name that the user gave; none for an address. */
-export const calledName = (host: string): { serverName?: string } =>
+export const serverNameOption = (host: string): { serverName?: string } =>
   isIP(unbracketed(host).replace(/%.*$/, '')) === 0 ? { serverName: host } : {}
 
 /** Resolves a name as the node's own sockets would, without falling back to this machine's resolver. */
-async function foundBy(
+async function resolveOnNode(
   client: ControlClient,
   name: string,
   family: 0 | 4 | 6,
@@ -96,17 +98,21 @@ async function foundBy(
 ): Promise<readonly string[]> {
   const { addresses: found, why } = await client.lookUp(name, family)
   if (found?.[0] !== undefined) return found
-  const asked = servers.join(', ')
+  const serverList = servers.join(', ')
   throw found === null
-    ? new StackError('ERR_TIMED_OUT', why ?? `the node's DNS servers do not answer for ${name}: ${asked}`, {
-        hint: 'give an IP address, check those servers, or name others under "dns" in the node file',
-      })
+    ? new StackError(
+        'ERR_TIMED_OUT',
+        why ?? `the node's DNS servers do not answer for ${name}: ${serverList}`,
+        {
+          hint: 'give an IP address, check those servers, or name others under "dns" in the node file',
+        },
+      )
     : new StackError('ERR_NOT_FOUND', `the node finds no address for the name ${name}`, {
-        hint: `it looks in its hosts, and asks ${asked}`,
+        hint: `it looks in its hosts, and asks ${serverList}`,
       })
 }
 
-async function foundHere(name: string, family: 0 | 4 | 6): Promise<readonly string[]> {
+async function resolveLocally(name: string, family: 0 | 4 | 6): Promise<readonly string[]> {
   try {
     return [...new Set((await lookup(name, { family, all: true })).map(({ address }) => address))]
   } catch (cause) {
@@ -129,13 +135,13 @@ const discard = ({ socket }: DialedSocket): void => void socket.on('error', () =
 /** As `ControlClient.openStream`. With `trust`, the server's certificate must contain the name. */
 export function dialNode(
   client: ControlClient,
-  { name, addresses }: FoundHost,
+  { name, addresses }: ResolvedHost,
   query: Readonly<Record<string, string | number>>,
   signal: AbortSignal,
 ): ReturnType<ControlClient['openStream']> {
-  const named = 'trust' in query ? { ...query, ...calledName(name) } : query
+  const named = 'trust' in query ? { ...query, ...serverNameOption(name) } : query
   const attempt = (to: string, lost: AbortSignal) => client.openStream({ ...named, to }, lost)
-  return callName(addresses, { attempt, discard, wait }, signal)
+  return raceAddresses(addresses, { attempt, discard, wait }, signal)
 }
 
 /** The part of a query by which a connection uses the transport of the node's RPC. */
@@ -155,18 +161,18 @@ async function connectKernel(host: string, port: number, signal: AbortSignal): P
 
 /** @throws Error of node:net */
 export const dialKernel = (
-  { addresses }: FoundHost,
+  { addresses }: ResolvedHost,
   port: number,
   signal: AbortSignal,
 ): Promise<DialedSocket> =>
-  callName(addresses, { attempt: (to, lost) => connectKernel(to, port, lost), discard, wait }, signal)
+  raceAddresses(addresses, { attempt: (to, lost) => connectKernel(to, port, lost), discard, wait }, signal)
 
 /**
  * For a protocol that connects by itself: the address of a name that accepts TCP at `port`, else the first with a route.
  * @param client - null for this machine, whose resolver puts addresses without a route last
  * @param port - null for a protocol without connections
  * @param isRpc - the port speaks RPC, and so uses the node's `transport`
- * @throws StackError as {@link findHost}
+ * @throws StackError as {@link resolveHost}
  */
 export async function chooseAddress(
   client: ControlClient | null,
@@ -175,17 +181,19 @@ export async function chooseAddress(
   family: 0 | 4 | 6 = 0,
   isRpc = false,
 ): Promise<string> {
-  const { addresses } = await findHost(client, name, family)
+  const { addresses } = await resolveHost(client, name, family)
   if (addresses.length === 1) return addresses[0]!
   if (port !== null) {
-    const over = isRpc && client !== null ? await rpcQuery(client) : {}
+    const transport = isRpc && client !== null ? await rpcQuery(client) : {}
     const attempt = async (to: string, lost: AbortSignal): Promise<string> => {
       discard(
-        await (client?.openStream({ to, toPort: port, ...over }, lost) ?? connectKernel(to, port, lost)),
+        await (client?.openStream({ to, toPort: port, ...transport }, lost) ?? connectKernel(to, port, lost)),
       )
       return to
     }
-    const open = await callName(addresses, { attempt, wait }, AbortSignal.timeout(PROBE_MS)).catch(() => null)
+    const open = await raceAddresses(addresses, { attempt, wait }, AbortSignal.timeout(PROBE_MS)).catch(
+      () => null,
+    )
     if (open !== null) return open
   }
   for (const to of addresses) {

@@ -1,7 +1,7 @@
 /** The node that a command line names. */
 
-import { isFarNode } from '../../../node/base/far-node.ts'
 import { resolveNode } from '../../../node/base/find-node.ts'
+import { isRemoteNode } from '../../../node/base/remote-node.ts'
 import { ControlClient } from '../../../node/control/client.ts'
 import type { Invocation } from '../command.ts'
 import type { Output } from '../output.ts'
@@ -17,6 +17,6 @@ export function nodeClient({ args, host, signal }: Invocation, node = args.requi
 }
 
 /** Call it before a node gets a path. A node on another machine may find another file there, or none. */
-export function noteFarPath(out: Output, client: ControlClient, path: string): void {
-  if (isFarNode(client.path)) out.note(`the node is on another machine, and reads ${path} there`)
+export function noteRemotePath(out: Output, client: ControlClient, path: string): void {
+  if (isRemoteNode(client.path)) out.note(`the node is on another machine, and reads ${path} there`)
 }

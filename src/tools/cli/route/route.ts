@@ -19,7 +19,7 @@ import { tableText } from '../../../stack/base/text/table.ts'
 import type { CommandRun, Invocation } from '../command.ts'
 import { UsageError } from '../exit-codes.ts'
 import { nodeClient } from '../remote/node-target.ts'
-import { kernelTable, type RouteSource, type ShownRoute, stackTable } from './tables.ts'
+import { kernelTable, type RouteSource, type RouteView, stackTable } from './tables.ts'
 
 export const ACTIONS = ['list', 'get', 'add', 'remove']
 
@@ -46,7 +46,7 @@ export const route: CommandRun = async invocation => {
   const { args, out, host } = invocation
   const action = args.optional('ACTION') ?? 'list'
   const to = args.optional('TO')
-  const how = {
+  const options = {
     via: args.string('via'),
     link: args.string('link'),
     metric: args.number('metric'),
@@ -57,20 +57,21 @@ export const route: CommandRun = async invocation => {
     throw new UsageError(`there is no action "${action}"`, didYouMean(action, ACTIONS))
   if ((action === 'list') !== (to === undefined))
     throw new UsageError(`${action} takes ${to ? 'no' : 'a'} destination`)
-  if (!isChange && Object.values(how).some(value => value !== undefined))
+  if (!isChange && Object.values(options).some(value => value !== undefined))
     throw new UsageError('--via, --link, --metric and --type are for add and remove')
-  if (how.type && (how.via || how.link)) throw new UsageError('a blackhole has no --via or --link')
+  if (options.type && (options.via || options.link))
+    throw new UsageError('a blackhole has no --via or --link')
   const labNode = findInLab(invocation)
-  if (action === 'add' && !how.via && !how.type) how.link ||= onlyLink(labNode)
+  if (action === 'add' && !options.via && !options.type) options.link ||= onlyLink(labNode)
   const isOfLab = labNode !== null && labNode.node.kind === 'linux'
   const features = await invocation.host.features()
   const lab = isOfLab ? await openLab(features, labNode.lab.name, stateDirectory(host.env)) : null
-  const elsewhere = lab && (await lab.enter(invocation, { node: labNode!.node.name }))
-  if (elsewhere !== null) return elsewhere
+  const reexecCode = lab && (await lab.enter(invocation, { node: labNode!.node.name }))
+  if (reexecCode !== null) return reexecCode
   const namespaces = lab?.namespaces()
   const table = namespaces ? kernelTable(namespaces, labNode!.node.name) : stackTable(nodeClient(invocation))
-  if (!isChange) return await show(invocation, table, to && addressOf(to, labNode))
-  const wanted = spelledOut(features, { ...how, to: prefixOf(to!, how.via) }, labNode)
+  if (!isChange) return await show(invocation, table, to && resolveAddress(to, labNode))
+  const wanted = resolveNames(features, { ...options, to: parseDestination(to!, options.via) }, labNode)
   await (action === 'add' ? add : remove)(table, wanted)
   out.note(`${action === 'add' ? 'added' : 'removed'} the ${table.name}'s route to ${wanted.to}`)
   out.report({ action, table: table.name, route: wanted })
@@ -84,14 +85,14 @@ function onlyLink(labNode: NodeInLab | null): string {
   return link.name
 }
 
-function addressOf(word: string, labNode: NodeInLab | null): string {
+function resolveAddress(word: string, labNode: NodeInLab | null): string {
   const address = isIP(word) ? word : labNode?.lab.nodes.find(({ name }) => name === word)?.addresses[0]
   if (address === undefined)
     throw new UsageError(`"${word}" is neither an address nor a node of the same lab`)
   return cidrAddress(address)
 }
 
-function prefixOf(word: string, via = ''): string {
+function parseDestination(word: string, via = ''): string {
   if (word === 'default') return familyOf(via) === 6 ? '::/0' : '0.0.0.0/0'
   const prefix = isIP(word) ? asHostRoute(word) : word
   if (!isCidr(prefix))
@@ -100,7 +101,7 @@ function prefixOf(word: string, via = ''): string {
 }
 
 /** Replaces the names of a lab's nodes and links. Other addresses and interfaces are left to the table to judge. */
-function spelledOut(features: Features, route: RouteConfig, labNode: NodeInLab | null): RouteConfig {
+function resolveNames(features: Features, route: RouteConfig, labNode: NodeInLab | null): RouteConfig {
   if (labNode === null || (!route.via && !route.link)) return route
   const { lab, node } = labNode
   try {
@@ -127,7 +128,7 @@ async function add(table: RouteSource, route: RouteConfig): Promise<void> {
 
 /** Removes the best route that matches, as Linux does. */
 async function remove(table: RouteSource, { to, via, link, metric, type }: RouteConfig): Promise<void> {
-  const matches = (one: ShownRoute): boolean =>
+  const matches = (one: RouteView): boolean =>
     one.prefix === to &&
     (via ?? one.gateway) === one.gateway &&
     (type ?? one.type) === one.type &&
@@ -147,11 +148,11 @@ async function remove(table: RouteSource, { to, via, link, metric, type }: Route
         hint: 'a route that you add with the same prefix and metric wins over it',
       },
     )
-  const way =
+  const nextHop =
     found.type === 'blackhole'
       ? { type: 'blackhole' as const }
       : { via: found.gateway, link: found.interface }
-  await table.change('remove', { to, ...way, metric: found.metric })
+  await table.change('remove', { to, ...nextHop, metric: found.metric })
 }
 
 async function show({ args, out }: Invocation, table: RouteSource, to?: string): Promise<undefined> {

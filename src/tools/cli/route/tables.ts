@@ -6,7 +6,7 @@ import type { ControlClient } from '../../../node/control/client.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 
 /** A route, with the fields that `node status --json` gives it. */
-export interface ShownRoute {
+export interface RouteView {
   readonly prefix: string
   readonly interface: string | undefined
   readonly gateway?: string | undefined
@@ -23,7 +23,7 @@ export interface ShownRoute {
 export interface RouteSource {
   readonly name: 'stack' | 'kernel'
   /** @param to - an address, to get only the route that it takes */
-  read(to?: string): Promise<ShownRoute[]>
+  read(to?: string): Promise<RouteView[]>
   change(op: 'add' | 'remove', route: RouteConfig): Promise<unknown>
 }
 
@@ -31,7 +31,7 @@ export const stackTable = (client: ControlClient): RouteSource => ({
   name: 'stack',
   read: async to =>
     (
-      await client.json<{ routes: ShownRoute[] }>(
+      await client.json<{ routes: RouteView[] }>(
         'GET',
         to ? `/routes?to=${encodeURIComponent(to)}` : '/routes',
       )
@@ -66,16 +66,18 @@ export const kernelTable = (lab: RunningLab, node: string): RouteSource => ({
       if (op === 'add') return control.addRoute(route)
       const hops = control.routes().filter(one => one.isMain && one.to === to && one.metric === (metric ?? 0))
       // Linux removes an IPv4 route with several next hops only as a whole.
-      const others = multipathRoutes(hops)
+      const otherHops = multipathRoutes(hops)
         .flat()
         .filter(one => one.via !== via || one.device !== link)
-      if (others.length === 0) return control.removeRoute(route)
-      const kept = control.list().filter(({ name, up }) => up && others.some(({ device }) => device === name))
-      if (others.some(({ device }) => device === link) || kept.length === 0)
+      if (otherHops.length === 0) return control.removeRoute(route)
+      const remainingLinks = control
+        .list()
+        .filter(({ name, up }) => up && otherHops.some(({ device }) => device === name))
+      if (otherHops.some(({ device }) => device === link) || remainingLinks.length === 0)
         throw new StackError('ERR_NOT_SUPPORTED', `cannot remove this one of the next hops to ${to}`, {
           hint: 'use "ip route replace" in "putnext lab exec"',
         })
-      control.restoreRoute(others[0]!.message, new Set(kept.map(({ index }) => index)))
+      control.restoreRoute(otherHops[0]!.message, new Set(remainingLinks.map(({ index }) => index)))
     })
   },
 })

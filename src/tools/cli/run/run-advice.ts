@@ -7,7 +7,7 @@ import { findProgram } from '../../../stack/host/privilege.ts'
 const FIRST_LINE_BYTES = 256
 const NODE = /^node/
 /** Programs that launch other programs, which may be Node.js programs. */
-const STARTERS = new Set(
+const LAUNCHERS = new Set(
   [
     'sh bash dash zsh ksh fish ash busybox env make ninja time timeout nice nohup setsid sudo doas su runuser setpriv',
     'strace ltrace gdb xargs script watch stdbuf taskset chrt ionice flock unshare nsenter tini dumb-init entr',
@@ -23,10 +23,10 @@ const STARTERS = new Set(
 export function isForNode(program: string): boolean {
   const path = program.includes('/') ? program : findProgram([program])
   // If the program is missing, running it will report that.
-  if (path === null || STARTERS.has(basename(program))) return true
+  if (path === null || LAUNCHERS.has(basename(program))) return true
   try {
     const runner = interpreterOf(path) ?? basename(realpathSync(path))
-    return NODE.test(runner) || STARTERS.has(runner)
+    return NODE.test(runner) || LAUNCHERS.has(runner)
   } catch {
     return true
   }

@@ -8,7 +8,7 @@ import { LabDirectory } from '../../../lab/state/lab-directory.ts'
 import { type EnrolledProgram, enrolProgram } from '../../../lab/state/outside-programs.ts'
 import { portPathBeside } from '../../../node/base/state-dir.ts'
 import { StackError } from '../../../stack/base/errors.ts'
-import { closedNetworkWords, execErrno, serveDoor } from '../../../stack/host/closed-network.ts'
+import { closedNetworkArgv, execErrno, serveHostProxy } from '../../../stack/host/closed-network.ts'
 import {
   clusterEnvironment,
   dropsPreload,
@@ -31,8 +31,8 @@ export const run: CommandRun = async invocation => {
   const client = nodeClient(invocation)
   const lab = await labOf(client.path)
   const name = basename(client.path, '.sock')
-  const elsewhere = lab && (await lab.enter(invocation, { node: name, input: 'bytes' }))
-  if (elsewhere !== null) return elsewhere
+  const reexecCode = lab && (await lab.enter(invocation, { node: name, input: 'bytes' }))
+  if (reexecCode !== null) return reexecCode
   // In the node's namespace, the program resolves the lab's names.
   const namespaces = lab?.namespaces() ?? null
   const [program] = args.rest
@@ -84,14 +84,14 @@ async function runClosed(command: readonly string[], options: ChildOptions): Pro
   const errno = execErrno(command[0]!, process.env['PATH'])
   if (errno !== null) throw cannotRun(command[0]!, errno)
   const words = wordsOrAdvice()
-  const door = await serveDoor()
-  const env = { ...options.env, PUTNEXT_HOST_DOOR: door.path }
-  return runChild([...words, ...command], { ...options, env }).finally(door.close)
+  const gateway = await serveHostProxy()
+  const env = { ...options.env, PUTNEXT_HOST_DOOR: gateway.path }
+  return runChild([...words, ...command], { ...options, env }).finally(gateway.close)
 }
 
 function wordsOrAdvice(): string[] {
   try {
-    return closedNetworkWords()
+    return closedNetworkArgv()
   } catch (cause) {
     if (!(cause instanceof StackError)) throw cause
     const flag = "add --host-network, with which programs other than Node.js use this machine's network"

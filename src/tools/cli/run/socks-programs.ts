@@ -32,7 +32,7 @@ const OTHER_PROXIES =
 /** curl prefers these to ALL_PROXY. */
 const HTTP_PROXIES = ['http_proxy', 'https_proxy', 'HTTP_PROXY', 'HTTPS_PROXY']
 /** Proxy variables of npm and pip. They also override a proxy in the user's .npmrc and pip.conf. */
-const OWN_PROXIES = ['npm_config_proxy', 'npm_config_https_proxy', 'PIP_PROXY']
+const TOOL_PROXIES = ['npm_config_proxy', 'npm_config_https_proxy', 'PIP_PROXY']
 
 const allSet = (names: readonly string[], value: string): Record<string, string> =>
   Object.fromEntries(names.map(name => [name, value]))
@@ -78,7 +78,7 @@ export function throughSocks([program = '', ...rest]: readonly string[], port: n
         '',
       ),
       ...allSet(HTTP_PROXIES, isCurlByPath ? proxy : httpProxy),
-      ...allSet(OWN_PROXIES, httpProxy),
+      ...allSet(TOOL_PROXIES, httpProxy),
       ...allSet(['ALL_PROXY', 'all_proxy'], proxy),
       PATH: `${folder}${delimiter}${path}`,
     },
@@ -100,7 +100,7 @@ function isRunnable(file: string): boolean {
 const FOR_NODE = 'run NODE -- COMMAND'
 const FOR_PING = 'ping NODE ADDRESS'
 const FOR_BYTES = 'nc NODE ADDRESS PORT'
-const INSTEAD: Readonly<Record<string, string>> = {
+const ALTERNATIVES: Readonly<Record<string, string>> = {
   node: FOR_NODE,
   ping: FOR_PING,
   ping6: FOR_PING,
@@ -115,7 +115,7 @@ const INSTEAD: Readonly<Record<string, string>> = {
 /** Advice for a program that is known to ignore the variables; null for any other. */
 export function socksAdvice(program: string, node: string): string | null {
   const name = basename(program)
-  if (!Object.hasOwn(INSTEAD, name)) return null
-  const instead = INSTEAD[name]!.replace('NODE', node)
-  return `${name} ignores ALL_PROXY: it connects from this host, not from ${node}. Use: putnext ${instead}`
+  if (!Object.hasOwn(ALTERNATIVES, name)) return null
+  const alternative = ALTERNATIVES[name]!.replace('NODE', node)
+  return `${name} ignores ALL_PROXY: it connects from this host, not from ${node}. Use: putnext ${alternative}`
 }

@@ -12,7 +12,7 @@ import { StackError } from '../../../stack/base/errors.ts'
 import { resetSocket } from '../../../stack/base/reset-socket.ts'
 import { userOfClient } from '../../../stack/host/local-user.ts'
 import type { CommandRun } from '../command.ts'
-import { dialNode, findHost } from '../remote/dial.ts'
+import { dialNode, resolveHost } from '../remote/dial.ts'
 import { nodeClient } from '../remote/node-target.ts'
 import { runChild } from './child.ts'
 import { socksAdvice, throughSocks } from './socks-programs.ts'
@@ -34,7 +34,7 @@ export const socks: CommandRun = async invocation => {
   const { name } = await client.status()
   const sockets = new Set<Socket>()
   const sending = new Set<Promise<unknown>>()
-  let asked = 0
+  let requests = 0
   let connections = 0
   let hasRefused = false
   const isShared = args.string('from') !== undefined
@@ -50,8 +50,8 @@ export const socks: CommandRun = async invocation => {
         throw new StackError('ERR_ACCESS', REFUSAL)
       }
       socket.setTimeout(0)
-      asked++
-      const found = await findHost(client, host).catch((error: StackError) => {
+      requests++
+      const found = await resolveHost(client, host).catch((error: StackError) => {
         if (error.code === 'ERR_TIMED_OUT') out.warn(error.message)
         throw error
       })
@@ -85,7 +85,7 @@ export const socks: CommandRun = async invocation => {
           'an ssh that the command starts connects from this host: set TMPDIR to a folder where programs may run',
         )
       const exitCode = await runChild(words, { env, isJson: out.json, interrupt: signal }).finally(end)
-      if (asked === 0 && advice === null)
+      if (requests === 0 && advice === null)
         out.note(
           `${program} asked for no connection through ${name}. If it made one, it ignores ALL_PROXY and http_proxy`,
         )

@@ -7,8 +7,8 @@ import { runInNewContext } from 'node:vm'
 import {
   type ControlComparison,
   comparisonSteps,
+  DEFAULT_LINKS,
   FIGURES_STEPS,
-  USUAL_LINKS,
 } from '../../../lab/sim/share/compare.ts'
 import { type ControlChoice, controlName } from '../../../lab/sim/share/run.ts'
 import { findModuleFile, isModulePath } from '../../../node/modules/module-path.ts'
@@ -18,8 +18,8 @@ import type { CongestionControl } from '../../../stack/transport/congestion/cont
 import {
   CONGESTION_CONTROLS,
   CONGESTION_NAMES,
-  congestionNamed,
   controlTable,
+  findCongestion,
   type KnownControls,
   optionsProblem,
 } from '../../../stack/transport/congestion/controls.ts'
@@ -36,8 +36,8 @@ const SLICE_MS = 200
 const STEP_MS_MAX = 30_000
 
 export const simCongestion: CommandRun = async ({ args, out, signal }) => {
-  const controls = await controlsOf(args.list('CONTROL'))
-  const links = args.strings('link').length > 0 ? args.strings('link') : USUAL_LINKS
+  const controls = await resolveControls(args.list('CONTROL'))
+  const links = args.strings('link').length > 0 ? args.strings('link') : DEFAULT_LINKS
   const picture = args.string('picture')
   if (picture?.endsWith('.svg') === false)
     throw new UsageError('--picture writes SVG', 'end its name with .svg')
@@ -56,8 +56,8 @@ export const simCongestion: CommandRun = async ({ args, out, signal }) => {
     }
     return null
   }
-  let result = withoutLoop(slice)
-  for (; result === null; result = withoutLoop(slice)) {
+  let result = withLoopTimeout(slice)
+  for (; result === null; result = withLoopTimeout(slice)) {
     out.progress(
       `simulated ${Math.floor((100 * steps) / (FIGURES_STEPS * links.length * controls.length))} %`,
     )
@@ -71,7 +71,7 @@ export const simCongestion: CommandRun = async ({ args, out, signal }) => {
   return result.links.some(({ failures }) => failures.length > 0) ? EXIT_CHECK_FAILED : EXIT_DONE
 }
 
-function withoutLoop<T>(run: () => T): T {
+function withLoopTimeout<T>(run: () => T): T {
   try {
     return runInNewContext('run()', { run }, { timeout: STEP_MS_MAX })
   } catch (error) {
@@ -83,29 +83,30 @@ function withoutLoop<T>(run: () => T): T {
 }
 
 /** @returns `text`. @throws UsageError if its options are wrong */
-function checked(text: string, controls: KnownControls): string {
+function checkControl(text: string, controls: KnownControls): string {
   const problem = optionsProblem(text, controls)
   if (problem !== null) throw new UsageError(problem)
   return text
 }
 
 /** @param written - the options behind the name of the control's file, such as `:g=0.5` */
-function withWritten(control: CongestionControl, written: string): ControlChoice {
-  checked(control.name + written, controlTable([control]))
+function withInlineOptions(control: CongestionControl, written: string): ControlChoice {
+  checkControl(control.name + written, controlTable([control]))
   const pairs = written.split(':').slice(1)
   return { control, options: Object.fromEntries(pairs.map(pair => pair.split(/=(.*)/))) }
 }
 
 /** CUBIC always takes part, as the yardstick. */
-async function controlsOf(words: readonly string[]): Promise<ControlChoice[]> {
+async function resolveControls(words: readonly string[]): Promise<ControlChoice[]> {
   const controls: ControlChoice[] = []
   const files = new Map<string, readonly CongestionControl[]>()
   for (const word of new Set(['cubic', ...words])) {
     const name = word.replace(/(:\w+=[^:]*)+$/, '')
-    if (congestionNamed(name) !== undefined) controls.push(checked(word, CONGESTION_CONTROLS))
+    if (findCongestion(name) !== undefined) controls.push(checkControl(word, CONGESTION_CONTROLS))
     else if (isModulePath(name) || findModuleFile(name, '.') !== null) {
       if (!files.has(name)) files.set(name, await loadControls(name))
-      for (const control of files.get(name)!) controls.push(withWritten(control, word.slice(name.length)))
+      for (const control of files.get(name)!)
+        controls.push(withInlineOptions(control, word.slice(name.length)))
     } else
       throw new UsageError(
         `no congestion control is named "${name}"`,

@@ -5,7 +5,7 @@ import { decodePacket } from '../../../lab/sim/script/packet-decode.ts'
 import type { TcpFields } from '../../../lab/sim/script/packet-fields.ts'
 import type { SeedList } from '../../../lab/sim/seeds.ts'
 import { soak } from '../../../lab/sim/soak/run.ts'
-import { drawScenario } from '../../../lab/sim/soak/scenario.ts'
+import { randomScenario } from '../../../lab/sim/soak/scenario.ts'
 import type { PacketListener } from '../../../lab/sim/trace.ts'
 import type { Invocation } from '../command.ts'
 import { EXIT_CHECK_FAILED, EXIT_DONE } from '../exit-codes.ts'
@@ -17,7 +17,7 @@ export async function soakTcp(invocation: Invocation, seeds: SeedList): Promise<
   let runs = 0
   for (const seed of seeds) {
     if (signal.aborted) break
-    const result = soak(seed, drawScenario(seed), args.flag('packets') ? packetPrinter(invocation) : null)
+    const result = soak(seed, randomScenario(seed), args.flag('packets') ? packetPrinter(invocation) : null)
     runs++
     if (result.problems.length > 0) failed++
     const verdict = result.problems.length === 0 ? out.style('green', 'ok') : out.style('red', 'FAILED')
@@ -58,14 +58,16 @@ function describeSegment(fields: TcpFields, firsts: Map<string, number>): string
   const { sourcePort, destinationPort, flags, payloadBytes, window } = fields
   const [own, other] = [`${sourcePort}:${destinationPort}`, `${destinationPort}:${sourcePort}`]
   if (flags.includes('S')) firsts.set(own, fields.seq)
-  const since = (number: number, of: string): number => (number - (firsts.get(of) ?? 0)) >>> 0
-  const seq = since(fields.seq, own)
+  const relative = (number: number, of: string): number => (number - (firsts.get(of) ?? 0)) >>> 0
+  const seq = relative(fields.seq, own)
   const blocks = fields.options.flatMap(option =>
-    option.kind === 'sack' ? option.blocks.map(([l, r]) => `${since(l, other)}:${since(r, other)}`) : [],
+    option.kind === 'sack'
+      ? option.blocks.map(([l, r]) => `${relative(l, other)}:${relative(r, other)}`)
+      : [],
   )
   return [
     `${own} ${flags} ${seq}:${seq + payloadBytes}(${payloadBytes})`,
-    ...(flags.includes('A') ? [`ack ${since(fields.ack, other)}`] : []),
+    ...(flags.includes('A') ? [`ack ${relative(fields.ack, other)}`] : []),
     `win ${window}`,
     ...(blocks.length === 0 ? [] : [`sack ${blocks.join(' ')}`]),
     ...(fields.tos === 0 ? [] : [`tos ${fields.tos}`]),

@@ -20,10 +20,10 @@ export const tcpScript: CommandRun = async ({ args, host, out, signal }) => {
   const take = (line: string): void => session.lineOfBytes(Buffer.from(line, 'latin1'))
   for await (const chunk of chunksOf(host, signal)) {
     const answered = Number(splitter.isMidLine)
-    for (const line of splitter.pieces(Buffer.from(chunk).toString('latin1')).slice(answered)) take(line)
+    for (const line of splitter.fragments(Buffer.from(chunk).toString('latin1')).slice(answered)) take(line)
     if (full) await once(host.stdout, 'drain', { signal })
   }
-  if (splitter.rest !== '' && !splitter.isMidLine) take(splitter.rest)
+  if (splitter.partialLine !== '' && !splitter.isMidLine) take(splitter.partialLine)
   const leaked = session.end()
   if (leaked === null) return EXIT_DONE
   out.warn(`the stack did not give everything back: ${leaked}`)

@@ -50,7 +50,7 @@ export function takeUser(url: URL): string | undefined {
 }
 
 /** A header given with -H. A null value removes our default header of that name. */
-export type GivenHeader = readonly [name: string, value: string | null]
+export type HeaderOption = readonly [name: string, value: string | null]
 
 const TOKEN = /^[!#$%&'*+.^_`|~0-9A-Za-z-]+$/
 
@@ -58,13 +58,13 @@ const TOKEN = /^[!#$%&'*+.^_`|~0-9A-Za-z-]+$/
  * Parses -H values: `Name: value`, `Name:` to remove a header, `Name;` for an empty one, or `@FILE` with such lines.
  * @throws UsageError
  */
-export function readHeaders(given: readonly string[]): GivenHeader[] {
+export function readHeaders(given: readonly string[]): HeaderOption[] {
   const lines = given.flatMap(each =>
     each.startsWith('@')
-      ? decodeText(fileOf('-H', each), each.slice(1)).split(/\r?\n/).filter(Boolean)
+      ? decodeText(readFileArgument('-H', each), each.slice(1)).split(/\r?\n/).filter(Boolean)
       : each,
   )
-  return lines.map((line): GivenHeader => {
+  return lines.map((line): HeaderOption => {
     const [, name = '', value] = /^\s*([^:;\s]+)\s*(?::[ \t]*(.*?)|;)[ \t]*$/.exec(line) ?? []
     if (!TOKEN.test(name)) throw new UsageError(`-H: "${line}" is not a header`, 'write "Name: value"')
     // Node sends headers as latin1, so pass the UTF-8 bytes as one character each.
@@ -72,13 +72,13 @@ export function readHeaders(given: readonly string[]): GivenHeader[] {
   })
 }
 
-export const hasHeader = (headers: readonly GivenHeader[], name: string): boolean =>
+export const hasHeader = (headers: readonly HeaderOption[], name: string): boolean =>
   headers.some(([own]) => own.toLowerCase() === name)
 
 export interface RequestParts {
   readonly url: URL
   readonly method: string
-  readonly headers: readonly GivenHeader[]
+  readonly headers: readonly HeaderOption[]
   /** Credentials as `NAME:PASSWORD`. */
   readonly user: string | undefined
   readonly body: Uint8Array | null
@@ -88,7 +88,7 @@ export interface RequestParts {
 const WITHOUT_CONTENT = new Set(['GET', 'HEAD', 'OPTIONS', 'TRACE', 'DELETE'])
 
 /** All headers of a request: those from -H, plus our defaults unless -H overrides them. */
-export function fieldsOf({ url, method, headers, user, body }: RequestParts): HeaderLine[] {
+export function buildHeaders({ url, method, headers, user, body }: RequestParts): HeaderLine[] {
   const own: HeaderLine[] = [
     ['host', url.host],
     ['user-agent', 'putnext'],
@@ -142,7 +142,7 @@ export async function requestBody(
   const input = parts.includes('@-') ? await buffer(stdin) : null
   const bytesOf = (part: string): Buffer => {
     if (!part.startsWith('@')) return Buffer.from(part)
-    const content = part === '@-' ? input! : fileOf('-d', part)
+    const content = part === '@-' ? input! : readFileArgument('-d', part)
     const isText = isForm && isUtf8(content) && !content.includes(0)
     return isText ? Buffer.from(content.toString().replace(/[\r\n]/g, '')) : content
   }
@@ -150,7 +150,7 @@ export async function requestBody(
 }
 
 /** @param word - `@FILE` @throws UsageError */
-function fileOf(option: string, word: string): Buffer {
+function readFileArgument(option: string, word: string): Buffer {
   try {
     return readFileSync(word.slice(1))
   } catch (error) {

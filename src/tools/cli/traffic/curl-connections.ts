@@ -4,7 +4,7 @@ import { connect as connectTls } from 'node:tls'
 import type { BridgedStream } from '../../../node/control/bridged-stream.ts'
 import type { ControlClient } from '../../../node/control/client.ts'
 import type { Invocation } from '../command.ts'
-import { dialNode, findHost } from '../remote/dial.ts'
+import { dialNode, resolveHost } from '../remote/dial.ts'
 import { readCertificates, readResolves, readUrl, zoneOf } from './curl-arguments.ts'
 import type { Connector, ConnectTarget } from './http-client.ts'
 
@@ -44,9 +44,9 @@ export class NodeConnections {
 
   private async connect({ hostname, port, isSecure }: ConnectTarget): Promise<Duplex> {
     const { args, out, signal } = this.invocation
-    const began = performance.now()
+    const startedAt = performance.now()
     const given = this.resolves.get(`${hostname}:${port}`) ?? this.resolves.get(`*:${port}`)
-    const addresses = given === undefined ? await this.addressesOf(hostname) : [given]
+    const addresses = given === undefined ? await this.resolve(hostname) : [given]
     const host = { name: hostname, addresses }
     const timeoutMs = args.number('connect-timeout') ?? CONNECT_TIMEOUT_MS
     const isTrusted = args.flag('trust')
@@ -63,13 +63,13 @@ export class NodeConnections {
     const used: Duplex = isSecure && !isTrusted ? await this.secure(socket, hostname) : socket
     this.open.set(socket, used)
     socket.on('close', () => this.open.delete(socket))
-    this.connectSeconds = Math.round((performance.now() - began) * 1_000) / 1_000_000
+    this.connectSeconds = Math.round((performance.now() - startedAt) * 1_000) / 1_000_000
     return used
   }
 
   /** Resolves a host name. The host in the original URL gets that URL's zone. */
-  private async addressesOf(hostname: string): Promise<readonly string[]> {
-    const { addresses } = await findHost(this.client, hostname)
+  private async resolve(hostname: string): Promise<readonly string[]> {
+    const { addresses } = await resolveHost(this.client, hostname)
     const given = this.invocation.args.required('URL')
     const zone = zoneOf(given)
     const isMatch = zone !== null && readUrl(given).hostname.replace(/^\[(.*)\]$/, '$1') === addresses[0]
@@ -81,8 +81,8 @@ export class NodeConnections {
     const late = AbortSignal.timeout(CLOSE_MS)
     const ends = [...this.open].map(async ([socket, used]) => {
       socket.on('error', () => {})
-      if (used !== socket) await settled(late, done => used.end(done))
-      await settled(late, done => socket.on('close', done).destroy())
+      if (used !== socket) await waitUntilDone(late, done => used.end(done))
+      await waitUntilDone(late, done => socket.on('close', done).destroy())
     })
     await Promise.all(ends)
   }
@@ -109,7 +109,7 @@ export class NodeConnections {
 }
 
 /** Waits until `act` calls `done` or `late` is aborted. */
-function settled(late: AbortSignal, act: (done: () => void) => void): Promise<void> {
+function waitUntilDone(late: AbortSignal, act: (done: () => void) => void): Promise<void> {
   return new Promise(resolve => {
     late.addEventListener('abort', () => resolve(), { once: true })
     if (late.aborted) resolve()

@@ -13,7 +13,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { runLine } from '../../../../test/support/cli/run-line.ts'
 import { COMMANDS, GROUPS } from '../../../entry/commands.ts'
 import { ControlPort, checkNodeConfig, Node } from '../../../entry/node.ts'
-import { missingProgram, titled } from '../../../stack/host/testing/requirements.ts'
+import { missingProgram, titleWithSkipReason } from '../../../stack/host/testing/requirements.ts'
 import { createServer } from '../../../stack/socket/net/net.ts'
 
 const directory = mkdtempSync(join(tmpdir(), 'putnext-curl-'))
@@ -89,7 +89,7 @@ describe('cli/curl', () => {
           'a.test:PORT/307?http://b.test:PORT/',
         ],
       ].map(words => [words]),
-    )(titled('sends what curl sends, case %#', missingProgram('curl')), async given => {
+    )(titleWithSkipReason('sends what curl sends, case %#', missingProgram('curl')), async given => {
     const theirs = promisify(execFile)('curl', ['-q', '-sS', '--noproxy', '*', ...wordsOf(given)])
     theirs.child.stdin!.on('error', () => {}).end(STDIN)
     expect(JSON.parse(await ours(...given))).toEqual(JSON.parse((await theirs).stdout))

@@ -18,8 +18,8 @@ import {
 } from '../exit-codes.ts'
 import { nodeClient } from '../remote/node-target.ts'
 import {
+  buildHeaders,
   checkMethod,
-  fieldsOf,
   hasHeader,
   type RequestParts,
   readHeaders,
@@ -93,30 +93,30 @@ async function fetchAll(
   signal: AbortSignal,
 ): Promise<number> {
   const { args, out } = invocation
-  const began = performance.now()
-  const since = (): number => Math.round((performance.now() - began) * 1_000) / 1_000_000
+  const startedAt = performance.now()
+  const elapsedSeconds = (): number => Math.round((performance.now() - startedAt) * 1_000) / 1_000_000
   let step = first
-  let answer = await ask(invocation, agent, step, signal)
+  let response = await sendRequest(invocation, agent, step, signal)
   let redirects = 0
-  const answers = [answer]
-  for (; args.flag('location') && isRedirect(answer); redirects++) {
+  const responses = [response]
+  for (; args.flag('location') && isRedirect(response); redirects++) {
     if (redirects === REDIRECTS_MAX)
       throw new StackError('ERR_PROTOCOL', `${first.url.href}: more than ${REDIRECTS_MAX} redirections`)
-    await drained(answer.body)
-    step = nextStep(step, answer)
-    answer = await ask(invocation, agent, step, signal)
-    answers.push(answer)
+    await drain(response.body)
+    step = nextStep(step, response)
+    response = await sendRequest(invocation, agent, step, signal)
+    responses.push(response)
   }
-  const firstByte = since()
-  const refused = args.flag('fail') && answer.statusCode >= 400
-  const { bytes, text } = refused ? passOver(answer) : await deliver(invocation, step, answers, target)
-  const seconds = { connect: network.connectSeconds, firstByte, total: since() }
+  const firstByte = elapsedSeconds()
+  const refused = args.flag('fail') && response.statusCode >= 400
+  const { bytes, text } = refused ? discardBody(response) : await deliver(invocation, step, responses, target)
+  const seconds = { connect: network.connectSeconds, firstByte, total: elapsedSeconds() }
   out.report({
     url: first.url.href,
     effectiveUrl: step.url.href,
     method: step.method,
-    status: answer.statusCode,
-    headers: answer.headers,
+    status: response.statusCode,
+    headers: response.headers,
     redirects,
     bytes,
     file: refused ? null : target,
@@ -127,38 +127,38 @@ async function fetchAll(
   })
   if (!refused) return EXIT_DONE
   const message =
-    `the server answered with ${answer.statusCode} ${STATUS_CODES[answer.statusCode] ?? ''}`.trim()
+    `the server answered with ${response.statusCode} ${STATUS_CODES[response.statusCode] ?? ''}`.trim()
   out.failed({ code: 'ERR_HTTP_STATUS', message })
   if (!out.json) out.warn(message)
   return EXIT_REFUSED_BY_SERVER
 }
 
 /** With -f an error page is discarded, so that it is not mistaken for the requested file. */
-function passOver({ body }: HttpAnswer): { bytes: number; text: null } {
+function discardBody({ body }: HttpAnswer): { bytes: number; text: null } {
   body.on('error', () => {})
   body.destroy()
   return { bytes: 0, text: null }
 }
 
-async function ask(
+async function sendRequest(
   { out }: Invocation,
   agent: HttpClient,
   step: RequestParts,
   signal: AbortSignal,
 ): Promise<HttpAnswer> {
   const { url, method, body } = step
-  const headers = fieldsOf(step)
+  const headers = buildHeaders(step)
   const path = `${url.pathname}${url.search}`
   out.detail(
     `> ${method} ${path} HTTP/1.1\n${headers.map(([name, value]) => `> ${name}: ${value}`).join('\n')}`,
   )
-  const asked = agent.request({ url, method, headers, body, signal })
-  const answer = await out.waitFor(`waiting for the answer of ${url.host}`, asked)
-  out.detail(headText(answer, '< '))
-  return answer
+  const pending = agent.request({ url, method, headers, body, signal })
+  const response = await out.waitFor(`waiting for the answer of ${url.host}`, pending)
+  out.detail(formatHead(response, '< '))
+  return response
 }
 
-function headText({ statusCode, headers, body }: HttpAnswer, prefix: string): string {
+function formatHead({ statusCode, headers, body }: HttpAnswer, prefix: string): string {
   const lines = [`HTTP/${body.httpVersion} ${statusCode} ${body.statusMessage}`]
   for (const [name, value] of Object.entries(headers))
     for (const one of Array.isArray(value) ? value : [value]) lines.push(`${name}: ${one}`)
@@ -176,22 +176,22 @@ function nextStep(step: RequestParts, { statusCode, headers }: HttpAnswer): Requ
     statusCode === 303 ? step.method !== 'HEAD' : [301, 302].includes(statusCode) && step.method === 'POST'
   // Send credentials and a user-supplied Host header only to the original origin.
   const isSame = url.origin === step.url.origin
-  const kept = step.headers.filter(
+  const keptHeaders = step.headers.filter(
     ([name]) =>
       (isSame || !/^(authorization|cookie|host)$/i.test(name)) &&
       !(becomesGet && /^(content-length|transfer-encoding)$/i.test(name)),
   )
-  const next = { ...step, url, headers: kept, user: takeUser(url) ?? (isSame ? step.user : undefined) }
+  const next = { ...step, url, headers: keptHeaders, user: takeUser(url) ?? (isSame ? step.user : undefined) }
   return becomesGet ? { ...next, method: 'GET', body: null } : next
 }
 
-async function drained(body: Readable): Promise<void> {
+async function drain(body: Readable): Promise<void> {
   body.resume()
   await new Promise(resolve => body.on('close', resolve))
 }
 
 /** Gives an interrupted download an unused name, so that nobody takes it for the whole file. @returns the warning */
-function setAside(target: string): string {
+function renamePartial(target: string): string {
   try {
     if (lstatSync(target).isFile()) {
       let partial = `${target}.partial`
@@ -205,26 +205,28 @@ function setAside(target: string): string {
   return `the download to ${target} is incomplete`
 }
 
-/** Writes the final response's body to its destination. @param answers - all responses, including redirects */
+/** Writes the final response's body to its destination. @param responses - all responses, including redirects */
 async function deliver(
   { args, out, host, signal }: Invocation,
   step: RequestParts,
-  answers: readonly HttpAnswer[],
+  responses: readonly HttpAnswer[],
   target: string | null,
 ): Promise<{ bytes: number; text: string | null }> {
   const withHead = args.flag('include') || args.flag('head')
-  const head = withHead ? answers.map(each => `${headText(each, '')}\n\n`).join('') : ''
-  const answer = answers.at(-1)!
-  const kept: Buffer[] = []
+  const head = withHead ? responses.map(each => `${formatHead(each, '')}\n\n`).join('') : ''
+  const response = responses.at(-1)!
+  const buffered: Buffer[] = []
   let bytes = 0
   const shows =
     !out.quiet && !out.json && host.stderr.isTTY === true && (target !== null || host.stdout.isTTY !== true)
-  const progress = shows ? new DownloadProgress(Number(answer.headers['content-length'] ?? Number.NaN)) : null
+  const progress = shows
+    ? new DownloadProgress(Number(response.headers['content-length'] ?? Number.NaN))
+    : null
   const count = new Transform({
     transform(chunk: Buffer, _encoding, done) {
       bytes += chunk.length
-      if (out.json && target === null && bytes <= BODY_SHOWN_BYTES) kept.push(chunk)
-      const line = progress?.take(bytes, performance.now()) ?? null
+      if (out.json && target === null && bytes <= BODY_SHOWN_BYTES) buffered.push(chunk)
+      const line = progress?.update(bytes, performance.now()) ?? null
       if (line !== null) out.progress(line)
       done(null, chunk)
     },
@@ -233,24 +235,24 @@ async function deliver(
     const source = head === '' ? count : Readable.from(prefixed(head, count))
     const file = await openFile(target)
     await Promise.all([
-      pipeline(answer.body, count),
+      pipeline(response.body, count),
       pipeline(source, file).catch(error => {
         throw error.syscall === 'write' ? writeError(target, error) : error
       }),
     ]).catch(error => {
-      if (signal.aborted) out.warn(setAside(target))
+      if (signal.aborted) out.warn(renamePartial(target))
       throw error
     })
   } else {
     if (head !== '' && !out.json) await out.bytes(Buffer.from(head))
     // The loop gets the error, also that of a body which has failed already.
-    pipeline(answer.body, count).catch(() => {})
+    pipeline(response.body, count).catch(() => {})
     for await (const chunk of count as AsyncIterable<Buffer>) if (!out.json) await out.bytes(chunk)
   }
   if (target !== null)
     out.progressDone(out.verbose || shows ? `${step.url.href}: ${bytes} bytes in ${target}` : undefined)
   const complete = out.json && target === null && bytes <= BODY_SHOWN_BYTES
-  return { bytes, text: complete ? Buffer.concat(kept).toString() : null }
+  return { bytes, text: complete ? Buffer.concat(buffered).toString() : null }
 }
 
 async function* prefixed(head: string, body: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {

@@ -33,7 +33,7 @@ interface HttpRequest {
 }
 
 /** Idle timeout in ms while waiting for the server. */
-const SILENCE_MS = 300_000
+const IDLE_TIMEOUT_MS = 300_000
 /** RFC 9110 §9.2.2: methods that may be retried when it is unknown whether the request took effect. */
 const IDEMPOTENT = new Set(['GET', 'HEAD', 'OPTIONS', 'TRACE', 'PUT', 'DELETE'])
 
@@ -92,28 +92,32 @@ export class HttpClient {
       method,
       headers: headers.flat() as unknown as NonNullable<ClientRequestArgs['headers']>,
       signal,
-      timeout: SILENCE_MS,
+      timeout: IDLE_TIMEOUT_MS,
       isSecure,
     }
     return new Promise((resolve, reject) => {
-      const asked = request(options)
-      asked.on('response', answer => {
+      const outgoing = request(options)
+      outgoing.on('response', response => {
         // RFC 9112 §8: Node would take a reset for the end of a body that has no length.
-        asked.on('error', cause => {
-          if (answer.complete) return
+        outgoing.on('error', cause => {
+          if (response.complete) return
           const message = `${url.href}: the answer broke off: ${cause.message}`
-          answer.destroy(cause instanceof StackError ? cause : new StackError('ERR_HOST', message, { cause }))
+          response.destroy(
+            cause instanceof StackError ? cause : new StackError('ERR_HOST', message, { cause }),
+          )
         })
-        resolve({ statusCode: answer.statusCode ?? 0, headers: fieldsOf(answer), body: answer })
+        resolve({ statusCode: response.statusCode ?? 0, headers: parseHeaders(response), body: response })
       })
-      asked.on('timeout', () =>
-        asked.destroy(new StackError('ERR_TIMED_OUT', `${url.href}: silent for ${SILENCE_MS / 1_000} s`)),
+      outgoing.on('timeout', () =>
+        outgoing.destroy(
+          new StackError('ERR_TIMED_OUT', `${url.href}: silent for ${IDLE_TIMEOUT_MS / 1_000} s`),
+        ),
       )
-      asked.on('error', (error: NodeJS.ErrnoException) => {
-        const isGone = error.code === 'ECONNRESET' || error.code === 'EPIPE'
-        reject(asked.reusedSocket && isGone ? new StaleConnection(error) : error)
+      outgoing.on('error', (error: NodeJS.ErrnoException) => {
+        const isReset = error.code === 'ECONNRESET' || error.code === 'EPIPE'
+        reject(outgoing.reusedSocket && isReset ? new StaleConnection(error) : error)
       })
-      asked.end(body ?? undefined)
+      outgoing.end(body ?? undefined)
     })
   }
 
@@ -129,7 +133,7 @@ class StaleConnection extends StackError {
   }
 }
 
-function fieldsOf({ rawHeaders }: IncomingMessage): HttpAnswer['headers'] {
+function parseHeaders({ rawHeaders }: IncomingMessage): HttpAnswer['headers'] {
   const fields: Record<string, string | string[]> = Object.create(null)
   for (let i = 0; i + 1 < rawHeaders.length; i += 2) {
     const name = rawHeaders[i]!.toLowerCase()

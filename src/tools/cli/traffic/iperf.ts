@@ -3,18 +3,23 @@
 import type { IperfOptions } from '../../../node/control/requests.ts'
 import type { EndLine, IntervalLine, IperfLine, StartLine } from '../../../node/services/iperf/lines.ts'
 import { iperfDocument } from '../../../node/services/iperf/report.ts'
-import { endText, intervalText, soFarText, startText } from '../../../node/services/iperf/text.ts'
-import { callName } from '../../../stack/base/call-name.ts'
+import {
+  formatEnd,
+  formatInterval,
+  formatPartialSummary,
+  formatStart,
+} from '../../../node/services/iperf/text.ts'
 import { StackError } from '../../../stack/base/errors.ts'
+import { raceAddresses } from '../../../stack/base/happy-eyeballs.ts'
 import { printableLines } from '../../../stack/base/text/printable.ts'
 import { parseRate } from '../../../stack/base/text/units.ts'
-import { congestionNamed } from '../../../stack/transport/congestion/controls.ts'
+import { findCongestion } from '../../../stack/transport/congestion/controls.ts'
 import type { CommandRun, Invocation } from '../command.ts'
 import { EXIT_DONE, UsageError } from '../exit-codes.ts'
 import { packageVersion } from '../program.ts'
-import { findHost } from '../remote/dial.ts'
+import { resolveHost } from '../remote/dial.ts'
 import { nodeClient } from '../remote/node-target.ts'
-import { endSoFar, totalsSoFar } from './iperf-so-far.ts'
+import { partialEnd, partialTotals } from './iperf-partial.ts'
 
 const CLIENT_ONLY = [
   'time',
@@ -49,13 +54,13 @@ export const iperf: CommandRun = async invocation => {
   const options = name === undefined ? serverOptions(invocation) : clientOptions(invocation, name)
   if (name === undefined) await out.beginDaemon()
   const raw = args.flag('iperf3-json')
-  const test = new ShownTest(invocation, raw)
+  const test = new TestPrinter(invocation, raw)
   // Show a waiting message: the other side's results arrive some time after the last interval.
   let stopWaiting = out.waiting(name === undefined ? 'waiting for the node' : `waiting for ${name}`)
   const isOneTest = name !== undefined || args.flag('one-off')
   let failure: unknown = null
   try {
-    for await (const line of linesOf(invocation, options)) {
+    for await (const line of startTest(invocation, options)) {
       stopWaiting()
       if (isOneTest && line.kind === 'failed') throw new StackError('ERR_CONN_ABORTED', line.reason)
       test.take(line)
@@ -74,7 +79,7 @@ export const iperf: CommandRun = async invocation => {
       ? failure.message
       : 'the node has ended'
   const isUnfinished = test.isRunning || (isOneTest && test.documents.length === 0)
-  if (test.isRunning) test.cutShort(reason)
+  if (test.isRunning) test.interrupt(reason)
   const { documents } = test
   const document = name === undefined ? documents : (documents[0] ?? {})
   if (raw) for (const one of documents) host.stdout.write(`${JSON.stringify(one, null, 2)}\n`)
@@ -86,15 +91,15 @@ export const iperf: CommandRun = async invocation => {
 }
 
 /** A client tries one address at a time, since a server would take a second connection for a part of the test. */
-async function* linesOf(invocation: Invocation, options: IperfOptions): AsyncGenerator<IperfLine> {
+async function* startTest(invocation: Invocation, options: IperfOptions): AsyncGenerator<IperfLine> {
   const client = nodeClient(invocation)
   if (options.role === 'server') return yield* client.iperf(options, invocation.signal)
   const attempt = async (address: string) => {
     const rest = client.iperf({ ...options, address }, invocation.signal)
     return { first: await rest.next(), rest }
   }
-  const { addresses } = await findHost(client, options.address)
-  const { first, rest } = await callName(addresses, { attempt }, invocation.signal)
+  const { addresses } = await resolveHost(client, options.address)
+  const { first, rest } = await raceAddresses(addresses, { attempt }, invocation.signal)
   if (first.done !== true) yield first.value
   yield* rest
 }
@@ -103,10 +108,10 @@ function serverOptions({ args }: Invocation): IperfOptions {
   for (const option of CLIENT_ONLY)
     if (args.flag(option) || (args.string(option) ?? args.number(option)) !== undefined)
       throw new UsageError(`--${option} is an option of the client`)
-  return { role: 'server', ...common({ args }), once: args.flag('one-off') }
+  return { role: 'server', ...commonOptions({ args }), once: args.flag('one-off') }
 }
 
-function common({ args }: Pick<Invocation, 'args'>): { port?: number; intervalSeconds?: number } {
+function commonOptions({ args }: Pick<Invocation, 'args'>): { port?: number; intervalSeconds?: number } {
   const port = args.number('port')
   const interval = args.number('interval')
   return {
@@ -138,24 +143,24 @@ function clientOptions(invocation: Invocation, name: string): IperfOptions {
   const parallel = args.number('parallel')
   const omit = args.number('omit')
   const paced = args.string('fq-rate') ?? '0'
-  const trafficClass = trafficClassOf(invocation)
+  const trafficClass = parseTrafficClass(invocation)
   return {
     role: 'client',
     address: name,
-    ...common({ args }),
+    ...commonOptions({ args }),
     protocol: args.flag('udp') ? 'udp' : 'tcp',
     direction: args.flag('bidir') ? 'both' : args.flag('reverse') ? 'reverse' : 'forward',
     ...(seconds === undefined ? {} : { seconds: wholeSeconds('-t', seconds) }),
-    ...(bytes === undefined ? {} : { bytes: amountOf('-n', bytes, 1_024) }),
-    ...(blocks === undefined ? {} : { blocks: amountOf('-k', blocks, 1_024) }),
+    ...(bytes === undefined ? {} : { bytes: parseAmount('-n', bytes, 1_024) }),
+    ...(blocks === undefined ? {} : { blocks: parseAmount('-k', blocks, 1_024) }),
     ...(parallel === undefined ? {} : { parallel }),
     ...(omit === undefined ? {} : { omitSeconds: wholeSeconds('-O', omit) }),
-    ...(length === undefined ? {} : { blockBytes: amountOf('-l', length, 1_024) }),
-    ...(bitrate === undefined ? {} : { bitsPerSecond: bitrate === '0' ? 0 : rateOf('-b', bitrate) }),
-    ...(paced === '0' ? {} : { pacedBitsPerSecond: rateOf('--fq-rate', paced) }),
+    ...(length === undefined ? {} : { blockBytes: parseAmount('-l', length, 1_024) }),
+    ...(bitrate === undefined ? {} : { bitsPerSecond: bitrate === '0' ? 0 : parseRateOption('-b', bitrate) }),
+    ...(paced === '0' ? {} : { pacedBitsPerSecond: parseRateOption('--fq-rate', paced) }),
     ...(trafficClass === undefined ? {} : { trafficClass }),
     ...(args.flag('get-server-output') ? { wantsServerOutput: true } : {}),
-    ...(window === undefined ? {} : { windowBytes: amountOf('-w', window, 1_024) }),
+    ...(window === undefined ? {} : { windowBytes: parseAmount('-w', window, 1_024) }),
     ...(maxSegment === undefined ? {} : { maxSegment }),
     ...(timeoutMs === undefined ? {} : { timeoutMs }),
     ...(congestion === undefined ? {} : { congestion }),
@@ -163,10 +168,10 @@ function clientOptions(invocation: Invocation, name: string): IperfOptions {
   }
 }
 
-const rateOf = (option: string, text: string): number =>
-  Math.round(parseRate(text)) || amountOf(option, text, 1_000)
+const parseRateOption = (option: string, text: string): number =>
+  Math.round(parseRate(text)) || parseAmount(option, text, 1_000)
 
-function trafficClassOf({ args }: Invocation): number | undefined {
+function parseTrafficClass({ args }: Invocation): number | undefined {
   const [tos, dscp] = [args.string('tos'), args.number('dscp')]
   if (tos === undefined) return dscp === undefined ? undefined : dscp << 2
   if (dscp !== undefined) throw new UsageError('one of -S and --dscp')
@@ -186,7 +191,7 @@ const POWERS = ['', 'K', 'M', 'G', 'T']
  * @param unit - 1024 for bytes, 1000 for bits, as in iperf3
  * @throws UsageError
  */
-export function amountOf(option: string, text: string, unit: 1_000 | 1_024): number {
+export function parseAmount(option: string, text: string, unit: 1_000 | 1_024): number {
   const match = /^([0-9]+(?:\.[0-9]+)?)([KMGT]?)$/i.exec(text)
   const power = POWERS.indexOf((match?.[2] ?? '').toUpperCase())
   const amount = match === null ? Number.NaN : Math.round(Number(match[1]) * unit ** power)
@@ -195,25 +200,25 @@ export function amountOf(option: string, text: string, unit: 1_000 | 1_024): num
 }
 
 /** Prints a test's progress and records it for the JSON output. */
-class ShownTest {
+class TestPrinter {
   /** One for each test that has begun and is over. */
   readonly documents: Record<string, unknown>[] = []
   private readonly invocation: Invocation
-  private readonly silent: boolean
+  private readonly isQuiet: boolean
   private start: StartLine | null = null
   private intervals: IntervalLine[] = []
 
-  constructor(invocation: Invocation, silent: boolean) {
+  constructor(invocation: Invocation, isQuiet: boolean) {
     this.invocation = invocation
-    this.silent = silent
+    this.isQuiet = isQuiet
   }
 
   get isRunning(): boolean {
     return this.start !== null
   }
 
-  private say(text: string): void {
-    if (!this.silent) this.invocation.out.line(text)
+  private print(text: string): void {
+    if (!this.isQuiet) this.invocation.out.line(text)
   }
 
   take(line: IperfLine): void {
@@ -222,34 +227,34 @@ class ShownTest {
       case 'listening':
         return out.note(`listening on port ${line.port}; press Ctrl-C to stop`)
       case 'accepted':
-        return this.say(`Accepted connection from ${line.address}, port ${line.port}`)
+        return this.print(`Accepted connection from ${line.address}, port ${line.port}`)
       case 'start':
         this.start = line
         this.warnOfFragments(line)
-        return this.say(startText(line))
+        return this.print(formatStart(line))
       case 'interval':
         this.intervals.push(line)
-        return this.say(intervalText(line))
+        return this.print(formatInterval(line))
       case 'end':
         this.requireControl(line)
-        this.say(endText(line))
+        this.print(formatEnd(line))
         if (line.serverOutput !== undefined)
-          this.say(`\nServer output:\n${printableLines(line.serverOutput)}`)
+          this.print(`\nServer output:\n${printableLines(line.serverOutput)}`)
         for (const text of line.warnings ?? []) out.warn(text)
         return this.finish(line)
       case 'failed':
-        return this.isRunning ? this.cutShort(line.reason) : out.warn(line.reason)
+        return this.isRunning ? this.interrupt(line.reason) : out.warn(line.reason)
     }
   }
 
   /** Ends the running test with the totals so far. Its document gets an `error`, as that of iperf3 does. */
-  cutShort(reason: string): void {
-    const totals = totalsSoFar(this.intervals)
-    if (totals !== null) this.say(soFarText(totals))
+  interrupt(reason: string): void {
+    const totals = partialTotals(this.intervals)
+    if (totals !== null) this.print(formatPartialSummary(totals))
     const when = totals === null ? 'before its first interval ended' : `after ${totals.end.toFixed(2)} s`
     const error = `the test was cut short ${when}: ${reason}`
     this.invocation.out.warn(error)
-    this.finish(null, { end: totals === null ? {} : endSoFar(totals), error })
+    this.finish(null, { end: totals === null ? {} : partialEnd(totals), error })
   }
 
   /** Warns if datagrams may be fragmented, as iperf3 does. */
@@ -262,16 +267,16 @@ class ShownTest {
 
   /** An iperf3 server that lacks the congestion control sends with its own, and a faulty control falls back to CUBIC. */
   private requireControl({ streams, congestion }: EndLine): void {
-    const asked = this.start?.parameters.congestion
-    if (asked === undefined) return
-    const accepted = ['', asked, congestionNamed(asked)]
+    const requested = this.start?.parameters.congestion
+    if (requested === undefined) return
+    const accepted = ['', requested, findCongestion(requested)]
     const used = streams.map(({ sending }) => (sending ? congestion.own : congestion.remote))
     const other = used.find(name => !accepted.includes(name))
     if (other === undefined) return
     this.start = null
     throw new StackError(
       'ERR_PROTOCOL',
-      `the sender used ${other}, not ${asked}, so the test has no result`,
+      `the sender used ${other}, not ${requested}, so the test has no result`,
       {
         hint: 'the sender lacks that control or its options, or the control failed',
       },

@@ -6,7 +6,7 @@ import { StackError } from '../../../stack/base/errors.ts'
 import { counted } from '../../../stack/base/text/counted.ts'
 import type { CommandRun, Invocation } from '../command.ts'
 import { EXIT_DONE, EXIT_FAILED, UsageError } from '../exit-codes.ts'
-import { dialNode, type FoundHost, findHost, parsePort, portsOf } from '../remote/dial.ts'
+import { dialNode, parsePort, parsePorts, type ResolvedHost, resolveHost } from '../remote/dial.ts'
 import { nodeClient } from '../remote/node-target.ts'
 
 const SCAN_TIMEOUT_MS = 5_000
@@ -21,13 +21,13 @@ export const ncTcp: CommandRun = async invocation => {
   }
   if (args.flag('keep')) throw new UsageError('-k goes with -l')
   if (words.length !== 2) throw new UsageError('give HOST and PORT, and nothing else')
-  const ports = portsOf(words[1])
+  const ports = parsePorts(words[1])
   if (!args.flag('scan') && ports.length > 1) throw new UsageError('a range of ports goes with -z')
-  const to = await findHost(nodeClient(invocation), words[0]!, args.flag('ipv6') ? 6 : 0)
+  const to = await resolveHost(nodeClient(invocation), words[0]!, args.flag('ipv6') ? 6 : 0)
   return args.flag('scan') ? scan(invocation, to, ports) : connect(invocation, to, ports[0]!)
 }
 
-async function connect(invocation: Invocation, to: FoundHost, toPort: number): Promise<number> {
+async function connect(invocation: Invocation, to: ResolvedHost, toPort: number): Promise<number> {
   const { args, out, signal } = invocation
   const wait = args.number('wait')
   const own = args.number('port')
@@ -43,7 +43,7 @@ async function connect(invocation: Invocation, to: FoundHost, toPort: number): P
     dialNode(client, to, query, signal),
   )
   out.detail(`connected from ${local.address} port ${local.port} to ${remote.address} port ${remote.port}`)
-  const counts = await converse(invocation, socket, true)
+  const counts = await relayStdio(invocation, socket, true)
   out.report({ local, remote, ...counts })
   return EXIT_DONE
 }
@@ -51,8 +51,12 @@ async function connect(invocation: Invocation, to: FoundHost, toPort: number): P
 async function listen(invocation: Invocation, port: number): Promise<number | undefined> {
   const { args, out, signal } = invocation
   const client: ControlClient = nodeClient(invocation)
-  const keep = args.flag('keep')
-  const options = { port, ...(args.flag('ipv6') ? { address: '::' } : {}), ...(keep ? {} : { count: 1 }) }
+  const keepListening = args.flag('keep')
+  const options = {
+    port,
+    ...(args.flag('ipv6') ? { address: '::' } : {}),
+    ...(keepListening ? {} : { count: 1 }),
+  }
   const connections: unknown[] = []
   let stopWaiting = (): void => {}
   let isListening = false
@@ -69,7 +73,7 @@ async function listen(invocation: Invocation, port: number): Promise<number | un
       const { socket, local, remote } = await client.openStream({ accept: line.id }, signal)
       out.detail(`connection from ${remote.address} port ${remote.port}`)
       // Stdin goes to the first connection; the others are only read.
-      const counts = await converse(invocation, socket, connections.length === 0)
+      const counts = await relayStdio(invocation, socket, connections.length === 0)
       connections.push({ local, remote, ...counts })
       isCutShort = signal.aborted
     }
@@ -80,7 +84,7 @@ async function listen(invocation: Invocation, port: number): Promise<number | un
   }
   out.report({ port, connections })
   if (isCutShort) out.warn('the connection was cut short, so its data may be incomplete')
-  return isCutShort && !keep ? undefined : EXIT_DONE
+  return isCutShort && !keepListening ? undefined : EXIT_DONE
 }
 
 interface Counts {
@@ -93,7 +97,7 @@ interface Counts {
  * the peer's EOF; a file or pipe is still sent in full.
  * @throws StackError if the connection fails
  */
-function converse(invocation: Invocation, socket: BridgedStream, withInput: boolean): Promise<Counts> {
+function relayStdio(invocation: Invocation, socket: BridgedStream, withInput: boolean): Promise<Counts> {
   const { args, host, out, signal } = invocation
   const counts: Counts = { sent: 0, received: 0 }
   const wait = args.number('wait') ?? 0
@@ -153,27 +157,27 @@ function feed(input: Readable, socket: BridgedStream, counts: Counts, onData: ()
 }
 
 /** The result of scanning one port with `-z`. */
-interface Found {
+interface ScanResult {
   readonly port: number
   readonly state: 'open' | 'refused' | 'silent' | 'unreachable'
   readonly milliseconds: number
 }
 
-async function scan(invocation: Invocation, host: FoundHost, ports: readonly number[]): Promise<number> {
+async function scan(invocation: Invocation, host: ResolvedHost, ports: readonly number[]): Promise<number> {
   const { args, out, signal } = invocation
   const client = nodeClient(invocation)
   const timeoutMs = args.number('wait') || SCAN_TIMEOUT_MS
-  const found: Found[] = []
+  const found: ScanResult[] = []
   let to = host.addresses[0]!
   for (const port of ports) {
     if (signal.aborted) break
-    const began = performance.now()
+    const startedAt = performance.now()
     const [state, address = to] = await out.waitFor(
       `waiting for ${to} port ${port}`,
       probePort(dialNode(client, host, { toPort: port, timeoutMs }, signal)),
     )
     to = address
-    found.push({ port, state, milliseconds: Math.round((performance.now() - began) * 1_000) / 1_000 })
+    found.push({ port, state, milliseconds: Math.round((performance.now() - startedAt) * 1_000) / 1_000 })
     const text = `${to} port ${port}: ${state}`
     if (state === 'open') out.line(text)
     else if (ports.length === 1) out.note(text)
@@ -191,7 +195,9 @@ async function scan(invocation: Invocation, host: FoundHost, ports: readonly num
   return open.length > 0 ? EXIT_DONE : EXIT_FAILED
 }
 
-async function probePort(opening: ReturnType<typeof dialNode>): Promise<[Found['state'], address?: string]> {
+async function probePort(
+  opening: ReturnType<typeof dialNode>,
+): Promise<[ScanResult['state'], address?: string]> {
   try {
     const { socket, remote } = await opening
     socket.on('error', () => {})

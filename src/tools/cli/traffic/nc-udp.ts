@@ -7,14 +7,14 @@ import { EXIT_DONE, UsageError } from '../exit-codes.ts'
 import { chooseAddress, parsePort } from '../remote/dial.ts'
 import { nodeClient } from '../remote/node-target.ts'
 
-const SILENCE_MS = 1_000
+const IDLE_MS = 1_000
 /** Largest UDP payload in an IPv4 datagram. */
 const DATAGRAM_BYTES_MAX = 65_507
 
 export const ncUdp: CommandRun = async invocation => {
   const { args, out, signal } = invocation
   for (const option of ['keep', 'scan']) if (args.flag(option)) throw new UsageError(`--${option} is for TCP`)
-  const { socket, port } = await nodeClient(invocation).datagrams(await queryOf(invocation))
+  const { socket, port } = await nodeClient(invocation).datagrams(await buildQuery(invocation))
   out.detail(`port ${port}`)
   signal.addEventListener('abort', () => socket.destroy(), { once: true })
   const counts = { sent: 0, received: 0 }
@@ -22,24 +22,24 @@ export const ncUdp: CommandRun = async invocation => {
     args.flag('listen') ? `waiting for datagrams to port ${port}` : 'waiting for an answer',
   )
   /** Ends the command once stdin has ended and no datagram has arrived for a while. */
-  let silence: NodeJS.Timeout | undefined
+  let idleTimer: NodeJS.Timeout | undefined
   socket.on('error', () => {})
   const received = receive(invocation, socket, counts, () => {
     stopWaiting()
-    silence?.refresh()
+    idleTimer?.refresh()
   })
   // Do not await stdin, which may never end. The command ends when the socket closes.
   void send(invocation, socket, counts).then(() => {
-    if (!args.flag('listen')) silence = setTimeout(() => socket.destroy(), args.number('wait') ?? SILENCE_MS)
+    if (!args.flag('listen')) idleTimer = setTimeout(() => socket.destroy(), args.number('wait') ?? IDLE_MS)
   })
   await received
   stopWaiting()
-  clearTimeout(silence)
+  clearTimeout(idleTimer)
   out.report({ port, ...counts })
   return EXIT_DONE
 }
 
-async function queryOf(invocation: Invocation): Promise<Record<string, string | number>> {
+async function buildQuery(invocation: Invocation): Promise<Record<string, string | number>> {
   const { args } = invocation
   const words = args.list('WHERE')
   if (args.flag('listen')) {
@@ -77,7 +77,7 @@ async function receive(
   const reader = new DatagramReader()
   try {
     for await (const chunk of socket as AsyncIterable<Buffer>) {
-      for (const data of reader.take(chunk)) {
+      for (const data of reader.push(chunk)) {
         counts.received++
         onDatagram()
         // With --json, stdout is for the document alone.

@@ -6,7 +6,7 @@ import type { RequestEntry } from '../../../node/services/files/file-server.ts'
 import { sizeText } from '../../../stack/base/text/size.ts'
 import type { CommandRun } from '../command.ts'
 import { EXIT_DONE } from '../exit-codes.ts'
-import { nodeClient, noteFarPath } from '../remote/node-target.ts'
+import { nodeClient, noteRemotePath } from '../remote/node-target.ts'
 
 const HTTP_PORT = 80
 
@@ -23,15 +23,15 @@ export const serve: CommandRun = async invocation => {
     hidden: args.flag('hidden'),
     symlinks: (args.string('symlinks') ?? 'inside') as 'none' | 'inside' | 'all',
   }
-  noteFarPath(out, client, options.directory)
+  noteRemotePath(out, client, options.directory)
   const { links } = await client.status()
   const own =
     address === undefined ? links.flatMap(({ addresses }) => addresses).filter(isReachable) : [address]
   try {
     for await (const line of client.serve(options, signal)) {
-      if (line.kind === 'request') out.record(line, requestText(line))
+      if (line.kind === 'request') out.record(line, formatRequest(line))
       else {
-        const urls = own.map(each => urlOf(each.split('/')[0]!, line.port))
+        const urls = own.map(each => formatUrl(each.split('/')[0]!, line.port))
         if (out.json) out.record({ ...line, urls }, '')
         else
           out.note(
@@ -45,13 +45,13 @@ export const serve: CommandRun = async invocation => {
   return EXIT_DONE
 }
 
-function urlOf(address: string, port: number): string {
+function formatUrl(address: string, port: number): string {
   const host = address.includes(':') ? `[${address}]` : address
   return `http://${host}${port === HTTP_PORT ? '' : `:${port}`}/`
 }
 
 /** One request as a line. */
-export function requestText({
+export function formatRequest({
   remote,
   method,
   target,

@@ -10,7 +10,7 @@ import { COMMANDS, GROUPS } from '../../../entry/commands.ts'
 import { resolveNode } from '../../../node/base/find-node.ts'
 import { ControlClient } from '../../../node/control/client.ts'
 import { chooseAddress } from '../remote/dial.ts'
-import { amountOf } from './iperf.ts'
+import { parseAmount } from './iperf.ts'
 // Before a test begins: on a busy machine this takes as long as a test may.
 import '../node/node-run.ts'
 import { type RunOptions, runLine, type Said } from '../../../../test/support/cli/run-line.ts'
@@ -492,10 +492,10 @@ describe('cli/iperf', () => {
 
   it('amounts are read as iperf3 reads them', () => {
     expect([
-      amountOf('-n', '64K', 1_024),
-      amountOf('-b', '10M', 1_000),
-      amountOf('-n', '1.5g', 1_024),
-      amountOf('-l', '7', 1_024),
+      parseAmount('-n', '64K', 1_024),
+      parseAmount('-b', '10M', 1_000),
+      parseAmount('-n', '1.5g', 1_024),
+      parseAmount('-l', '7', 1_024),
     ]).toEqual([65_536, 10_000_000, 1_610_612_736, 7])
   })
 })

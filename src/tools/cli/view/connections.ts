@@ -3,7 +3,7 @@
 import type { ConnectionEntry, TimelineEntry } from '../../../node/watch/entries.ts'
 import { bitsText, usText } from '../../../node/watch/figures.ts'
 import { unsampledKey } from '../../../node/watch/node-watch.ts'
-import { lacksSamples, limitOf, type TcpLimit } from '../../../node/watch/tcp-limit.ts'
+import { diagnoseLimit, lacksSamples, type TcpLimit } from '../../../node/watch/tcp-limit.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { bytesText } from '../../../stack/base/text/size.ts'
 import { tableRows } from '../../../stack/base/text/table.ts'
@@ -12,16 +12,16 @@ import type { Feed } from '../../view/feed.ts'
 import type { Invocation } from '../command.ts'
 import { EXIT_CHECK_FAILED } from '../exit-codes.ts'
 import { showVerdict, verdictRules } from '../verdict.ts'
-import { feedAround } from './find-feed.ts'
+import { feedForNode } from './find-feed.ts'
 
 /** Longest wait for the node's first report, in ms. */
-const ANSWER_MS = 15_000
+const FIRST_REPORT_MS = 15_000
 /** Longest further wait for a second sample, and its steps, in ms. */
 const [EXTRA_MS, EXTRA_STEP_MS] = [5_000, 500]
 /** Number of samples at which the watch ends early. */
 const SAMPLES_MAX = 200_000
 
-const KEPT: readonly TimelineEntry['type'][] = ['connection', 'queue', 'tunnel', 'fault']
+const COLLECTED_TYPES: readonly TimelineEntry['type'][] = ['connection', 'queue', 'tunnel', 'fault']
 
 interface ListedConnection extends Omit<ConnectionEntry, 'type' | 'node' | 'us' | 'isPartial'> {
   readonly rate: number | null
@@ -29,7 +29,7 @@ interface ListedConnection extends Omit<ConnectionEntry, 'type' | 'node' | 'us' 
 }
 
 export async function connections(invocation: Invocation): Promise<number | undefined> {
-  const { feed, node } = await feedAround(invocation)
+  const { feed, node } = await feedForNode(invocation)
   const rules = verdictRules(invocation, feed.expect)
   const before = feed.verdict!()
   const entries = await collect(feed, node, invocation)
@@ -41,7 +41,7 @@ export async function connections(invocation: Invocation): Promise<number | unde
   const ends = endsAt(node, entries)
   const listed = ends.map(({ own, peer }): ListedConnection => {
     const { type, node, us, isPartial, ...last } = own.at(-1)!
-    const { rate, cause, text, links } = limitOf({ own, peer, queues, tunnels, faults, outline })
+    const { rate, cause, text, links } = diagnoseLimit({ own, peer, queues, tunnels, faults, outline })
     return { ...last, rate, limit: { cause, text, link: links[0] ?? null, links } }
   })
   listed.sort((one, other) => (other.rate ?? 0) - (one.rate ?? 0))
@@ -75,15 +75,15 @@ async function collect(
   node: string,
   { args, out, signal }: Invocation,
 ): Promise<TimelineEntry[]> {
-  const kept: TimelineEntry[] = []
+  const collected: TimelineEntry[] = []
   const done = new AbortController()
   await feed.prepare?.(signal)
-  let timer = setTimeout(() => done.abort(), ANSWER_MS)
-  let hasAnswered = false
+  let timer = setTimeout(() => done.abort(), FIRST_REPORT_MS)
+  let hasReported = false
   let refusal: string | undefined
   // A busy machine samples less often, and a rate needs two samples.
   const finish = (extraMs: number): void => {
-    const isEarly = endsAt(node, kept).some(({ own, peer }) => lacksSamples(own, peer))
+    const isEarly = endsAt(node, collected).some(({ own, peer }) => lacksSamples(own, peer))
     if (isEarly && extraMs < EXTRA_MS) timer = setTimeout(finish, EXTRA_STEP_MS, extraMs + EXTRA_STEP_MS)
     else done.abort()
   }
@@ -93,16 +93,16 @@ async function collect(
       return done.abort()
     }
     if (entry.type === 'finding' && entry.isProblem && entry.deviation === undefined) out.warn(entry.text)
-    if (KEPT.includes(entry.type) && kept.push(entry) >= SAMPLES_MAX) done.abort()
+    if (COLLECTED_TYPES.includes(entry.type) && collected.push(entry) >= SAMPLES_MAX) done.abort()
     if (
-      hasAnswered ||
+      hasReported ||
       !('node' in entry) ||
       entry.node !== node ||
       // The cable process reports a node's queues, maybe long before the node's connections are sampled.
       entry.type === 'queue'
     )
       return
-    hasAnswered = true
+    hasReported = true
     clearTimeout(timer)
     timer = setTimeout(finish, (args.number('seconds') ?? 2) * 1_000, 0)
   }
@@ -111,7 +111,7 @@ async function collect(
     .finally(() => clearTimeout(timer))
   if (refusal !== undefined)
     throw new StackError('ERR_NOT_SUPPORTED', refusal, { hint: 'list them with: putnext plumb NODE --all' })
-  if (hasAnswered || signal.aborted) return kept
+  if (hasReported || signal.aborted) return collected
   throw new StackError('ERR_TIMED_OUT', `${node} does not answer`, {
     hint: 'see whether it is stopped or paused: putnext lab status',
   })

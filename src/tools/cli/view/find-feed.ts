@@ -15,7 +15,7 @@ import type { Feed } from '../../view/feed.ts'
 import { openFeed, type StartFeedOptions, startFeed } from '../../view/open-feed.ts'
 import type { Invocation } from '../command.ts'
 import { UsageError } from '../exit-codes.ts'
-import { variablesOf } from '../lab/set-option.ts'
+import { parseVariables } from '../lab/set-option.ts'
 import { nodeClient } from '../remote/node-target.ts'
 
 export const isFile = (path: string): boolean => statSync(path, { throwIfNoEntry: false })?.isFile() === true
@@ -27,7 +27,7 @@ async function runningFeed(features: Features, name: string, state: string): Pro
 }
 
 /** The feed of the lab that has the node NODE, or that of the node alone if no lab has it. */
-export async function feedAround(invocation: Invocation): Promise<{ feed: Feed; node: string }> {
+export async function feedForNode(invocation: Invocation): Promise<{ feed: Feed; node: string }> {
   const { args, host } = invocation
   const [word, state] = [args.required('NODE'), stateDirectory(host.env)]
   const inLabs = labsInUse(state).flatMap(lab => {
@@ -47,11 +47,11 @@ export async function feedAround(invocation: Invocation): Promise<{ feed: Feed; 
   return { feed: await runningFeed(features, lab!, state), node: node! }
 }
 
-const asksForRun = ({ args }: Invocation): boolean =>
+const requestsRun = ({ args }: Invocation): boolean =>
   args.string('mode') !== undefined || args.number('seed') !== undefined || args.strings('set').length > 0
 
 /** A lab file that this command runs. */
-export interface OwnLab {
+export interface LocalLab {
   readonly file: string
   readonly topology: Topology
   /** Reads the file again. */
@@ -70,16 +70,16 @@ async function readToRun(
   invocation: Invocation,
   file: string,
   up: readonly string[],
-): Promise<OwnLab | NamedLab> {
+): Promise<LocalLab | NamedLab> {
   const { args, out } = invocation
   const { readLab } = await import('../../../lab/file/lab-file.ts')
   const [mode, seed] = [args.string('mode'), args.number('seed')]
-  const variables = variablesOf(args.strings('set'))
+  const variables = parseVariables(args.strings('set'))
   const options = { variables, ...(mode !== undefined && { mode }), ...(seed !== undefined && { seed }) }
   const features = await invocation.host.features()
   const written = readLab(features, file, options)
   const { name } = written
-  if (up.includes(name) && !asksForRun(invocation)) {
+  if (up.includes(name) && !requestsRun(invocation)) {
     if (written.view?.watch)
       out.note(`${name} is up already, so this command does not restart it after a save`)
     return { name, view: written.view ?? {} }
@@ -128,7 +128,7 @@ function plumbingOfRunning({ name, view }: NamedLab, state: string): string | un
 /** Hooks for `putnext view`, which reads a lab's key `view`, and for `lab record`, which runs its own simulation. */
 interface FeedHooks extends Pick<StartFeedOptions, 'simulate'> {
   /** May make the feed of a lab file, before any of its code is loaded. */
-  takeOver?(lab: OwnLab, state: string): Promise<Feed | null>
+  takeOver?(lab: LocalLab, state: string): Promise<Feed | null>
   /** Takes the node whose plumbing the page shows first, if there is one. */
   openOn?(plumbing: string | undefined): void
 }
@@ -160,7 +160,7 @@ export async function findFeed(invocation: Invocation, hooks: FeedHooks): Promis
       simulate: hooks.simulate,
     })
   }
-  if (asksForRun(invocation))
+  if (requestsRun(invocation))
     throw new UsageError('--mode, --seed and --set are for a lab that this command starts', 'name a lab file')
   const { name } = found
   if (up.includes(name)) {

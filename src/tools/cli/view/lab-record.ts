@@ -21,10 +21,10 @@ import { findFeed } from './find-feed.ts'
 /** Longest wait for the lab's verdict after a signal, in ms. */
 const LAST_VERDICT_MS = 3_000
 const PROGRESS_MS = 200
-const CUT_SHORT_TEXT = 'the recording was interrupted here, before its planned end'
+const INTERRUPTED_TEXT = 'the recording was interrupted here, before its planned end'
 
 /** A test that `--seconds` has ended is worth a warning, but it has not failed. */
-const asPlanned = (entry: TimelineEntry): TimelineEntry =>
+const downgradePlannedStop = (entry: TimelineEntry): TimelineEntry =>
   entry.type === 'finding' && entry.isCutShort ? { ...entry, isWarning: true } : entry
 
 /** Reports the problems that a recording would show, and for which time series have no row. */
@@ -71,11 +71,11 @@ export const labRecord: CommandRun = async invocation => {
   const simulate = async (topology: Topology): Promise<Feed> => {
     const { fastSimFeed } = await import('../../view/sim-feed.ts')
     const { workloadExitCode } = await import('../lab/workload-results.ts')
-    const judge = (reports: WorkloadReports): void => {
+    const checkWorkloads = (reports: WorkloadReports): void => {
       // A recording that is cut short on purpose is no failure. Its timeline shows the unfinished tests.
       if (seconds === undefined && !signal.aborted) exitCode = workloadExitCode(reports, out)
     }
-    return fastSimFeed(features, topology, seconds, () => file.hasRoom(), judge)
+    return fastSimFeed(features, topology, seconds, () => file.waitForDrain(), checkWorkloads)
   }
   const feed = await findFeed(invocation, { simulate })
   const file: RecordingFile = new RecordingFile(path, feed.outline)
@@ -90,24 +90,25 @@ export const labRecord: CommandRun = async invocation => {
       if (entry.type === 'finding' && entry.deviation)
         deviations.set(deviationKey(entry.deviation), entry.deviation)
     if (isSeries) faults.take(entries)
-    file.take(seconds === undefined ? entries : entries.map(asPlanned))
+    file.take(seconds === undefined ? entries : entries.map(downgradePlannedStop))
   }
   await feed.prepare?.(signal)
   const readVerdict = async () => (await feed.verdict?.()) ?? CLEAN_VERDICT
   const before = out.json ? readVerdict() : null
   const isLive = feed.controls !== null
-  const over = new AbortController()
-  const limit = isLive && seconds !== undefined ? setTimeout(() => over.abort(), seconds * 1_000) : undefined
-  const sum = (): string =>
+  const finished = new AbortController()
+  const limit =
+    isLive && seconds !== undefined ? setTimeout(() => finished.abort(), seconds * 1_000) : undefined
+  const summary = (): string =>
     `${file.entries} ${isSeries ? 'samples' : 'entries'} in ${file.seconds.toFixed(1)} s`
-  const progress = setInterval(() => void (file.entries > 0 && out.progress(sum())), PROGRESS_MS)
+  const progress = setInterval(() => void (file.entries > 0 && out.progress(summary())), PROGRESS_MS)
   out.note(`recording ${feed.outline.name} to ${path}${isLive ? '; press Ctrl-C to stop' : ''}`)
   let [isCutShort, hasDeviated] = [false, false]
   try {
-    await feed.run(take, AbortSignal.any([signal, over.signal, file.failed]))
+    await feed.run(take, AbortSignal.any([signal, finished.signal, file.failed]))
     // Only a live lab without a limit is recorded until Ctrl-C.
-    isCutShort = signal.aborted && !over.signal.aborted && (!isLive || seconds !== undefined)
-    if (isCutShort) file.take([{ type: 'finding', us: lastUs, text: CUT_SHORT_TEXT, isProblem: true }])
+    isCutShort = signal.aborted && !finished.signal.aborted && (!isLive || seconds !== undefined)
+    if (isCutShort) file.take([{ type: 'finding', us: lastUs, text: INTERRUPTED_TEXT, isProblem: true }])
   } catch (error) {
     hasDeviated = error instanceof VerdictError && error.code === 'ERR_DEVIATION'
     throw error
@@ -125,13 +126,12 @@ export const labRecord: CommandRun = async invocation => {
   const read = before === null ? CLEAN_VERDICT : await verdictSince(before, readVerdict, signal)
   // Accepted deviations are not on the timeline.
   const expect = expectedKinds(feed.expect)
-  const accepted = read.deviations.filter(({ kind }) => expect.includes(kind))
-  for (const one of accepted) deviations.set(deviationKey(one), one)
+  for (const one of read.deviations) if (expect.includes(one.kind)) deviations.set(deviationKey(one), one)
   const verdict = { deviations: [...deviations.values()], lateness: read.lateness }
   showVerdict(out, verdict, { expect })
   out.report(
     { file: path, entries: file.entries, seconds: file.seconds, verdict },
-    isSeries ? sum() : `${sum()}; see them with: putnext view ${path}`,
+    isSeries ? summary() : `${summary()}; see them with: putnext view ${path}`,
   )
   if (isCutShort) {
     out.warn(`${path} is incomplete: the recording was cut short`)

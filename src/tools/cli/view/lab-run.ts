@@ -12,12 +12,12 @@ import type { CommandRun } from '../command.ts'
 import { UsageError } from '../exit-codes.ts'
 
 /** Time between two heartbeats, in ms. */
-const BEAT_MS = 200
+const HEARTBEAT_MS = 200
 
 const send = (update: RunMessage): Promise<unknown> => new Promise(done => process.send!(update, done))
 
 /** A stack knows only the names of its modules. The check of the lab's files also says which file defines which. */
-async function explained(features: Features, error: unknown, { topology }: RunOrder): Promise<unknown> {
+async function explainError(features: Features, error: unknown, { topology }: RunOrder): Promise<unknown> {
   const isNotFound = (one: unknown): boolean => one instanceof StackError && one.code === 'ERR_NOT_FOUND'
   if (!hasCause(error, isNotFound)) return error
   const found = await checkModuleFiles(features, topology, topology.nodes).catch((thrown: unknown) => thrown)
@@ -41,18 +41,18 @@ export const labRun: CommandRun = async ({ host, signal }) => {
       state,
       say: text => void send({ type: 'say', text }),
     })
-    const beat = (): void => void send({ type: 'runs', pace: feed.controls!.abilities().pace })
+    const heartbeat = (): void => void send({ type: 'runs', pace: feed.controls!.abilities().pace })
     void feed.started!.then(() => {
-      beat()
-      setInterval(beat, BEAT_MS)
+      heartbeat()
+      setInterval(heartbeat, HEARTBEAT_MS)
     })
     await feed.run(entries => void send({ type: 'entries', entries }), signal)
     await send({ type: 'down' })
   } catch (error) {
-    const { startMistake } = await import('../../view/live/mistake.ts')
+    const { startDiagnostic } = await import('../../view/live/diagnostics.ts')
     await send({
       type: 'mistake',
-      mistake: startMistake(await explained(features, error, order), order.files),
+      mistake: startDiagnostic(await explainError(features, error, order), order.files),
     })
   }
   process.exit()

@@ -1,6 +1,6 @@
 /** `putnext lab-watch`, which `view`, `connections` and `lab record` run on each machine of a lab. */
 import type { Readable } from 'node:stream'
-import { messagesOf } from '../../../lab/machines/messages.ts'
+import { readMessages } from '../../../lab/machines/messages.ts'
 import { RunningLab } from '../../../lab/netns/running-lab.ts'
 import { stateDirectory } from '../../../node/base/state-dir.ts'
 import { loadShim } from '../../../stack/host/shim.ts'
@@ -18,7 +18,7 @@ export async function labWatch({ args, out, host, signal }: Invocation): Promise
   const reporter = new MachineReporter(lab)
   signal.addEventListener('abort', () => input.destroy())
   try {
-    for await (const request of messagesOf<ReportRequest>(input))
+    for await (const request of readMessages<ReportRequest>(input))
       await out.bytes(Buffer.from(`${JSON.stringify(await reporter.answer(request))}\n`))
   } finally {
     input.destroy()

@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import type { CommandHost } from '../command-host.ts'
 
 /** @returns the program that opens links; null unless a person sits at a terminal on a desktop */
-export function openerOf({ stdout, env }: CommandHost, platform: string = process.platform): string | null {
+export function findOpener({ stdout, env }: CommandHost, platform: string = process.platform): string | null {
   if (stdout.isTTY !== true) return null
   const has = (name: string): boolean => (env[name] ?? '') !== ''
   if (platform === 'darwin') return has('SSH_CONNECTION') ? null : 'open'
@@ -20,7 +20,7 @@ export function openerOf({ stdout, env }: CommandHost, platform: string = proces
  * `signal` aborts. A failure of the opener is ignored, since the link is printed, too.
  */
 export function openBrowser(host: CommandHost, url: string, signal: AbortSignal): void {
-  const opener = openerOf(host)
+  const opener = findOpener(host)
   if (opener === null) return
   spawn(opener, [url.includes('?') ? redirectFile(url, signal) : url], {
     env: host.env,

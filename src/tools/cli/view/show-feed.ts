@@ -4,12 +4,12 @@ import type { Outline } from '../../../node/watch/entries.ts'
 import { Timeline } from '../../timeline/timeline.ts'
 import type { Feed } from '../../view/feed.ts'
 import { openPage } from '../../view/page-node.ts'
-import type { Shown } from '../../view/service/shown.ts'
+import type { PageSource } from '../../view/service/page-source.ts'
 import type { Invocation } from '../command.ts'
 import { EXIT_DONE } from '../exit-codes.ts'
 import { openBrowser } from './open-browser.ts'
 
-type PageExtras = Pick<Shown, 'opening' | 'lesson'>
+type PageExtras = Pick<PageSource, 'opening' | 'lesson'>
 
 /** Serves the page first, and runs the feed then. The command needs `PAGE_OPTIONS`. */
 export function showFeed(invocation: Invocation, feed: Feed, more: PageExtras = {}): Promise<number> {
@@ -17,7 +17,7 @@ export function showFeed(invocation: Invocation, feed: Feed, more: PageExtras = 
   const timeline = new Timeline(feed.outline)
   const opening = { ...more.opening, ...(args.flag('present') && { presents: true }) }
   let hasEnded = false
-  const shown = {
+  const source = {
     timeline,
     origin: feed.origin,
     ...more,
@@ -35,14 +35,14 @@ export function showFeed(invocation: Invocation, feed: Feed, more: PageExtras = 
   }
   const run = async (): Promise<void> => {
     const begin = (outline: Outline): void => {
-      shown.timeline = new Timeline(outline)
+      source.timeline = new Timeline(outline)
     }
-    await feed.run(entries => shown.timeline.add(entries), signal, begin)
-    if ((shown.controls !== null || shown.code !== undefined) && !signal.aborted)
+    await feed.run(entries => source.timeline.add(entries), signal, begin)
+    if ((source.controls !== null || source.code !== undefined) && !signal.aborted)
       out.note(`${feed.outline.name} has ended; the web UI shows what happened, until Ctrl-C`)
     hasEnded = true
   }
-  return showPage(invocation, shown, run, feed.started)
+  return showPage(invocation, source, run, feed.started)
 }
 
 /**
@@ -52,7 +52,7 @@ export function showFeed(invocation: Invocation, feed: Feed, more: PageExtras = 
  */
 export async function showPage(
   { args, out, signal, host }: Invocation,
-  shown: Shown,
+  source: PageSource,
   meanwhile: () => Promise<void> = async () => {},
   started?: Promise<void>,
 ): Promise<number> {
@@ -63,12 +63,12 @@ export async function showPage(
     port: args.number('port'),
     needsTicket: args.flag('ticket'),
   }
-  const page = await openPage(shown, endpoint)
+  const page = await openPage(source, endpoint)
   const closed = new AbortController()
   try {
     const work = meanwhile()
     if (started) await out.waitFor('starting the lab', Promise.race([started, work]))
-    out.record({ url: page.url }, `${shown.timeline.outline.name} is at ${page.url} until Ctrl-C`)
+    out.record({ url: page.url }, `${source.timeline.outline.name} is at ${page.url} until Ctrl-C`)
     if (!args.flag('no-open')) openBrowser(host, page.url, closed.signal)
     await work
     if (!signal.aborted) await once(signal, 'abort')

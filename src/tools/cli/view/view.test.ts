@@ -9,11 +9,11 @@ import { showPage } from '../../../../test/support/cli/show-page.ts'
 import { until } from '../../../../test/support/until.ts'
 import { COMMANDS, GROUPS } from '../../../entry/commands.ts'
 import { readJournal, summarize } from '../../../lab/state/journal.ts'
-import { titled } from '../../../stack/host/testing/requirements.ts'
-import type { LabAnswer, NowAnswer } from '../../timeline/answers.ts'
-import type { ConnectionsAnswer } from '../../timeline/connection-answers.ts'
+import { titleWithSkipReason } from '../../../stack/host/testing/requirements.ts'
+import type { LabReply, NowReply } from '../../timeline/api-types.ts'
+import type { ConnectionsReply } from '../../timeline/connection-api-types.ts'
 import type { CommandHost } from '../command-host.ts'
-import { openerOf } from './open-browser.ts'
+import { findOpener } from './open-browser.ts'
 
 const PROGRAM = { commands: COMMANDS, groups: GROUPS }
 const folder = mkdtempSync(join(tmpdir(), 'pn-view-'))
@@ -24,7 +24,7 @@ afterAll(() => rmSync(folder, { recursive: true }))
 
 const show = (line: string) => showPage(PROGRAM, line, env)
 
-const isCut = ({ moment }: NowAnswer): boolean => moment.links['a--b']!.isCut
+const isCut = ({ moment }: NowReply): boolean => moment.links['a--b']!.isCut
 
 describe('view', () => {
   it('runs a lab file, where a second view finds it, and that one outlasts the lab', async () => {
@@ -33,7 +33,7 @@ describe('view', () => {
     await first.when(({ abilities }) => abilities !== null)
     const second = await show('view --present')
     await second.when(({ extent, abilities }) => abilities !== null && extent.seconds > 0)
-    expect((await second.ask<LabAnswer>('lab')).opening.presents).toBe(true)
+    expect((await second.ask<LabReply>('lab')).opening.presents).toBe(true)
     const output = await first.stop()
     expect(output).toMatchObject({
       code: 0,
@@ -55,7 +55,7 @@ describe('view', () => {
       const page = await show(`view ${word}`)
       await page.when(({ abilities }) => abilities !== null)
       await until(() => summarize(readJournal(join(env.PUTNEXT_STATE_DIR, 'y/journal'))).up)
-      return (await page.ask<LabAnswer>('lab')).opening.plumbing
+      return (await page.ask<LabReply>('lab')).opening.plumbing
     }
     write('a')
     expect(await opensOn(file)).toBe('a')
@@ -70,7 +70,7 @@ describe('view', () => {
   it('plays the events of a simulation at its pace', async () => {
     const page = await show(`view ${lab} --mode sim --pace 10 --seed 9`)
     await page.when(now => isCut(now) && now.abilities?.pace === 10)
-    expect((await page.ask<LabAnswer>('lab')).origin).toBe('virtual time, seed 9')
+    expect((await page.ask<LabReply>('lab')).origin).toBe('virtual time, seed 9')
   })
 
   it.each(['inproc', 'sim'])('prints no address if the lab cannot start in mode %s', async mode => {
@@ -100,7 +100,7 @@ describe('view', () => {
 
   it('opens a browser only for a person at a desktop', () => {
     const opener = (isTTY: boolean, env: object) =>
-      openerOf({ stdout: { isTTY }, env } as CommandHost, 'linux')
+      findOpener({ stdout: { isTTY }, env } as CommandHost, 'linux')
     expect(opener(true, { DISPLAY: ':0' })).toBe('xdg-open')
     expect([
       opener(false, { DISPLAY: ':0' }),
@@ -126,7 +126,7 @@ describe('lab record', () => {
     for (const file of [plain, zipped, unended]) {
       const page = await show(`view ${file}`)
       await page.when(now => isCut(now) && now.abilities === null && now.load?.isLoading === false)
-      expect((await page.ask<NowAnswer>('now')).load?.flaws).toEqual([
+      expect((await page.ask<NowReply>('now')).load?.flaws).toEqual([
         expect.stringContaining('is incomplete'),
       ])
       expect((await page.stop()).stderr).not.toContain('warning')
@@ -139,7 +139,7 @@ describe('lab record', () => {
     writeFileSync(file, 'no entry\n{"type":"gap","node":"stranger","us":0,"count":1}\n', { flag: 'a' })
     const page = await show(`view ${file}`)
     await page.when(isCut)
-    expect((await page.ask<NowAnswer>('now')).extent.leftOut).toBe(0)
+    expect((await page.ask<NowReply>('now')).extent.leftOut).toBe(0)
     expect((await page.stop()).stderr).toContain('left out 2 lines')
   })
 
@@ -170,7 +170,7 @@ events: [at 0s: iperf a b for=3s name=upload]`,
 
     const page = await show(`view ${recording}`)
     await page.when(({ extent }) => extent.seconds >= Number.parseFloat(rows.at(-1)!))
-    expect((await page.ask<ConnectionsAnswer>('connections')).connections).toMatchObject([{ flow: 'upload' }])
+    expect((await page.ask<ConnectionsReply>('connections')).connections).toMatchObject([{ flow: 'upload' }])
     const exported = await (await fetch(`http://127.0.0.1:${page.port}/api/series`)).text()
     expect(exported.trimEnd().split('\n').sort()).toEqual([header, ...rows].sort())
 
@@ -191,7 +191,10 @@ events: [at 0s: iperf a b for=3s name=upload]`,
   })
 
   it.skipIf(!existsSync('/dev/full'))(
-    titled('ends by itself when the disk is full', !existsSync('/dev/full') ? 'no /dev/full' : ''),
+    titleWithSkipReason(
+      'ends by itself when the disk is full',
+      !existsSync('/dev/full') ? 'no /dev/full' : '',
+    ),
     async () => {
       const output = await runLine(PROGRAM, `lab record ${lab} -o /dev/full`, { env })
       expect(output).toMatchObject({

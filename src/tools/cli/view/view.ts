@@ -5,7 +5,7 @@ import type { CommandRun, Invocation } from '../command.ts'
 import { findFeed, isFile } from './find-feed.ts'
 import { showFeed } from './show-feed.ts'
 
-async function loading({ out }: Invocation, path: string): Promise<Feed> {
+async function loadRecording({ out }: Invocation, path: string): Promise<Feed> {
   const feed = await recordingFeed(path, {
     onProgress: share => out.progress(`loading ${path}: ${Math.floor(share * 100)} %`),
     warn: text => out.warn(text),
@@ -22,7 +22,7 @@ export const view: CommandRun = async invocation => {
   const { args, out } = invocation
   const word = args.optional('LAB')
   if (word !== undefined && isFile(word) && isRecording(word))
-    return showFeed(invocation, await loading(invocation, word))
+    return showFeed(invocation, await loadRecording(invocation, word))
   const pace = args.number('pace')
   let plumbing: string | undefined
   const features = await invocation.host.features()

@@ -3,13 +3,13 @@
 import { knownNodes } from '../../../node/base/find-node.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { counted } from '../../../stack/base/text/counted.ts'
-import { BINARY_UNITS, inUnits } from '../../../stack/base/text/size.ts'
+import { BINARY_UNITS, formatInUnits } from '../../../stack/base/text/size.ts'
 import type { TunnelPeerStatus, TunnelStatus } from '../../../stack/driver/wireguard/status.ts'
 import type { CommandRun, Invocation } from '../command.ts'
 import { UsageError } from '../exit-codes.ts'
 import { nodeClient } from '../remote/node-target.ts'
 
-interface ShownLink extends TunnelStatus {
+interface LinkView extends TunnelStatus {
   readonly node: string
   readonly link: string
 }
@@ -54,34 +54,35 @@ export const wgShow: CommandRun = async invocation => {
   if (field !== undefined && !Object.hasOwn(FIELDS, field))
     throw new UsageError(`there is no field "${field}"`, `fields: ${Object.keys(FIELDS).join(', ')}`)
   // The socket of a node that was killed is still there, and must not hide the others.
-  const ofAll = (): Promise<ShownLink[]>[] =>
-    knownNodes(host.env).map(name => linksOf(invocation, name).catch(() => []))
-  const links = node === 'all' ? (await Promise.all(ofAll())).flat() : await linksOf(invocation, node)
+  const queryAllNodes = (): Promise<LinkView[]>[] =>
+    knownNodes(host.env).map(name => queryLinks(invocation, name).catch(() => []))
+  const links =
+    node === 'all' ? (await Promise.all(queryAllNodes())).flat() : await queryLinks(invocation, node)
   const hint = 'start one with "putnext node run wg0.conf"'
   if (links.length === 0 && node !== 'all')
     throw new StackError('ERR_NOT_FOUND', `${node} has no WireGuard link`, { hint })
   if (links.length === 0) out.note(`no running node has a WireGuard link; ${hint}`)
   const isNamed = node === 'all' || links.length > 1
-  const rows = (link: ShownLink): string[] =>
+  const rows = (link: LinkView): string[] =>
     FIELDS[field!]!(link).map(cells => [...(isNamed ? [link.link] : []), ...cells].join('\t'))
   out.report(
     { links },
-    field === undefined ? links.map(linkText).join('\n\n') : links.flatMap(rows).join('\n'),
+    field === undefined ? links.map(formatLink).join('\n\n') : links.flatMap(rows).join('\n'),
   )
 }
 
-async function linksOf(invocation: Invocation, node: string): Promise<ShownLink[]> {
+async function queryLinks(invocation: Invocation, node: string): Promise<LinkView[]> {
   const client = nodeClient(invocation, node)
-  const shown: ShownLink[] = []
+  const views: LinkView[] = []
   for (const { name, driver } of (await client.status()).links) {
     if (driver !== 'wireguard') continue
     const { answer } = await client.change({ op: 'ioctl', stream: name, command: 'wireguard.show' })
-    shown.push({ node, link: name, ...(answer as TunnelStatus) })
+    views.push({ node, link: name, ...(answer as TunnelStatus) })
   }
-  return shown
+  return views
 }
 
-function linkText({ node, link, publicKey, listenPort, peers }: ShownLink): string {
+function formatLink({ node, link, publicKey, listenPort, peers }: LinkView): string {
   const head = [
     `interface: ${link}`,
     ...(node === link ? [] : [`  node: ${node}`]),
@@ -90,10 +91,10 @@ function linkText({ node, link, publicKey, listenPort, peers }: ShownLink): stri
     `  listening port: ${listenPort}`,
   ]
   const recentFirst = peers.toSorted((a, b) => b.latestHandshake - a.latestHandshake)
-  return [head.join('\n'), ...recentFirst.map(peerText)].join('\n\n')
+  return [head.join('\n'), ...recentFirst.map(formatPeer)].join('\n\n')
 }
 
-function peerText(peer: TunnelPeerStatus): string {
+function formatPeer(peer: TunnelPeerStatus): string {
   const { endpoint, latestHandshake, receivedBytes, sentBytes, persistentKeepalive } = peer
   const age = Math.floor(Date.now() / 1_000) - latestHandshake
   return [
@@ -101,16 +102,16 @@ function peerText(peer: TunnelPeerStatus): string {
     peer.hasPresharedKey && `preshared key: ${HIDDEN}`,
     endpoint !== null && `endpoint: ${endpoint}`,
     `allowed ips: ${peer.allowedIps.join(', ') || NONE}`,
-    latestHandshake > 0 && `latest handshake: ${age > 0 ? `${secondsText(age)} ago` : 'Now'}`,
+    latestHandshake > 0 && `latest handshake: ${age > 0 ? `${formatSeconds(age)} ago` : 'Now'}`,
     receivedBytes + sentBytes > 0 &&
-      `transfer: ${bytesText(receivedBytes)} received, ${bytesText(sentBytes)} sent`,
-    persistentKeepalive > 0 && `persistent keepalive: every ${secondsText(persistentKeepalive)}`,
+      `transfer: ${formatBytes(receivedBytes)} received, ${formatBytes(sentBytes)} sent`,
+    persistentKeepalive > 0 && `persistent keepalive: every ${formatSeconds(persistentKeepalive)}`,
   ]
     .filter(line => line !== false)
     .join('\n  ')
 }
 
-function secondsText(seconds: number): string {
+function formatSeconds(seconds: number): string {
   const parts = {
     day: seconds / 86_400,
     hour: (seconds / 3_600) % 24,
@@ -123,5 +124,5 @@ function secondsText(seconds: number): string {
 }
 
 /** Formats a size as `wg show` does. */
-const bytesText = (bytes: number): string =>
-  inUnits(bytes, 1_024, BINARY_UNITS, (amount, power) => amount.toFixed(power === 0 ? 0 : 2))
+const formatBytes = (bytes: number): string =>
+  formatInUnits(bytes, 1_024, BINARY_UNITS, (amount, power) => amount.toFixed(power === 0 ? 0 : 2))

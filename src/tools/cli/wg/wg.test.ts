@@ -18,7 +18,7 @@ import { ControlPort } from '../../../node/control/control.ts'
 import { isWireguard } from '../../../node/links/link.ts'
 import { nodeOfConf, readLinkConf } from '../../../node/links/wireguard-link.ts'
 import { findProgram } from '../../../stack/host/privilege.ts'
-import { titled } from '../../../stack/host/testing/requirements.ts'
+import { titleWithSkipReason } from '../../../stack/host/testing/requirements.ts'
 
 const program = { version: '0', commands: COMMANDS, groups: GROUPS }
 const directory = mkdtempSync(join(tmpdir(), 'putnext-wg-'))
@@ -32,16 +32,19 @@ function write(name: string, text: string, mode = 0o600): string {
 }
 
 describe('putnext wg', () => {
-  it.skipIf(noWg !== '')(titled('makes keys that wg reads, and reads those of wg', noWg), async () => {
-    const ours = (await runLine(program, 'wg genkey')).stdout
-    for (const key of [ours, execFileSync('wg', ['genkey'], { encoding: 'utf8' })]) {
-      const { stdout } = await runLine(program, 'wg pubkey', { stdin: key.replace('\n', '\r\n') })
-      expect(stdout).toBe(execFileSync('wg', ['pubkey'], { input: key, encoding: 'utf8' }))
-    }
-    const bytes = Buffer.from(ours, 'base64')
-    expect([bytes[0]! & 7, bytes[31]! >> 6]).toEqual([0, 1])
-    expect((await runLine(program, 'wg genpsk')).stdout).toMatch(/^[\w+/]{43}=\n$/)
-  })
+  it.skipIf(noWg !== '')(
+    titleWithSkipReason('makes keys that wg reads, and reads those of wg', noWg),
+    async () => {
+      const ours = (await runLine(program, 'wg genkey')).stdout
+      for (const key of [ours, execFileSync('wg', ['genkey'], { encoding: 'utf8' })]) {
+        const { stdout } = await runLine(program, 'wg pubkey', { stdin: key.replace('\n', '\r\n') })
+        expect(stdout).toBe(execFileSync('wg', ['pubkey'], { input: key, encoding: 'utf8' }))
+      }
+      const bytes = Buffer.from(ours, 'base64')
+      expect([bytes[0]! & 7, bytes[31]! >> 6]).toEqual([0, 1])
+      expect((await runLine(program, 'wg genpsk')).stdout).toMatch(/^[\w+/]{43}=\n$/)
+    },
+  )
 
   it('refuses a damaged key without repeating it', async () => {
     const { code, stderr } = await runLine(program, 'wg pubkey', { stdin: privateKeyOf(1).slice(1) })

@@ -1,5 +1,5 @@
 /** The content of a connection's five charts. */
-import type { PlotsAnswer, PlotValues, SequenceMark } from '../../timeline/connection-answers.ts'
+import type { PlotsReply, PlotValues, SequenceMark } from '../../timeline/connection-api-types.ts'
 import { bitsText, bytesText, countText, msText } from '../format.ts'
 
 export interface Curve {
@@ -23,7 +23,7 @@ export interface ChartContent {
 
 const QUEUE_COLOURS = ['warn', 'pink', 'teal']
 
-export const chartsOf = ({ lines, sacks, retransmissions, queues }: PlotsAnswer): ChartContent[] => [
+export const chartsOf = ({ lines, sacks, retransmissions, queues }: PlotsReply): ChartContent[] => [
   {
     title: 'Sequence',
     text: bytesText,

@@ -1,7 +1,7 @@
 /** Draws one chart with uPlot. */
 import type UPlot from 'uplot'
 import { roundTicks } from '../../plot/axis.ts'
-import type { PlotsAnswer } from '../../timeline/connection-answers.ts'
+import type { PlotsReply } from '../../timeline/connection-api-types.ts'
 import { bytesText } from '../format.ts'
 import { seekTime } from '../timeline/steps.ts'
 import type { ChartContent, Curve } from './charts.ts'
@@ -14,7 +14,7 @@ const DRAG_MIN = 6
 
 export interface ChartProps {
   readonly chart: ChartContent
-  readonly answer: PlotsAnswer
+  readonly answer: PlotsReply
   readonly hasTimeAxis: boolean
 }
 

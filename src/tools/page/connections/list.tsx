@@ -1,6 +1,6 @@
 /** The lab's TCP connections, the busiest first. */
 import type { VNode } from 'preact'
-import type { ListedConnection } from '../../timeline/connection-answers.ts'
+import type { ListedConnection } from '../../timeline/connection-api-types.ts'
 import { bitsText, bytesText, counted } from '../format.ts'
 import { listing, plot, plotted } from './state.ts'
 

@@ -1,6 +1,6 @@
 /** One connection: its bottleneck in a sentence, and its charts under the faults and the page's moment. */
 import type { VNode } from 'preact'
-import type { PlotsAnswer, SecondsSpan } from '../../timeline/connection-answers.ts'
+import type { PlotsReply, SecondsSpan } from '../../timeline/connection-api-types.ts'
 import { secondsText } from '../format.ts'
 import { filter, isMoving, isRunning, now } from '../state.ts'
 import { isPlaying, seekTime } from '../timeline/steps.ts'
@@ -58,7 +58,7 @@ function Position({ span }: { readonly span: SecondsSpan }): VNode {
 }
 
 /** A fault's label ends at the next fault, so that none covers another. */
-function Overlay({ answer: { span, faults, judged } }: { readonly answer: PlotsAnswer }): VNode {
+function Overlay({ answer: { span, faults, judged } }: { readonly answer: PlotsReply }): VNode {
   const between = (from: number, until = span[1]): Record<string, string> => ({
     left: `${Math.max(0, Math.min(100, percentOf(from, span)))}%`,
     right: `${Math.max(0, 100 - percentOf(until, span))}%`,

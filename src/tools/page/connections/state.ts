@@ -1,6 +1,6 @@
 /** The connection that is plotted, and the part of its life that is in view. */
 import { batch, computed, effect, signal } from '@preact/signals'
-import type { ConnectionsAnswer, PlotsAnswer, SecondsSpan } from '../../timeline/connection-answers.ts'
+import type { ConnectionsReply, PlotsReply, SecondsSpan } from '../../timeline/connection-api-types.ts'
 import { answerTo } from '../server.ts'
 import { isRunning, now, selected } from '../state.ts'
 
@@ -25,7 +25,7 @@ function whileShown(question: object): object | null {
   return showsConnections.value ? { ...question, at: selected.value ?? undefined } : null
 }
 
-export const listing = answerTo<ConnectionsAnswer>('connections', () => whileShown({}), repeatMs)
+export const listing = answerTo<ConnectionsReply>('connections', () => whileShown({}), repeatMs)
 
 /** The connection to plot until the user chooses one. Only a far busier one replaces it, or equals would take turns. */
 const busiest = signal<string | null>(null)
@@ -37,7 +37,7 @@ effect(() => {
 
 export const plotted = computed(() => chosen.value ?? busiest.value)
 
-export const plots = answerTo<PlotsAnswer>(
+export const plots = answerTo<PlotsReply>(
   'plots',
   () => (plotted.value === null ? null : whileShown({ name: plotted.value, span: zoom.value ?? undefined })),
   repeatMs,

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
 import type { OutlineLink } from '../../../node/watch/entries.ts'
-import type { Moment } from '../../timeline/answers.ts'
+import type { Moment } from '../../timeline/api-types.ts'
 import { groupText, isParted } from './appearance.ts'
 
 const NODES = ['a', 'b', 'c', 'd', 'e']

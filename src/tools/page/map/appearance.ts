@@ -4,7 +4,7 @@ import { FAILED_ROLE, UNHEALTHY_ROLE } from '../../../node/base/failure-words.ts
 import type { OutlineLink, OutlineNode } from '../../../node/watch/entries.ts'
 import { nameLines, settingLines } from '../../map/labels.ts'
 import type { Cable } from '../../map/layout.ts'
-import type { LinkState, Moment, NodeState, Rates, TrafficState } from '../../timeline/answers.ts'
+import type { LinkState, Moment, NodeState, Rates, TrafficState } from '../../timeline/api-types.ts'
 import { flowLevel } from '../canvas/flow.ts'
 import { bitsText, bytesText, counted, countText } from '../format.ts'
 

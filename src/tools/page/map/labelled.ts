@@ -2,7 +2,7 @@
 import type { Outline } from '../../../node/watch/entries.ts'
 import type { CanvasSize } from '../../map/geometry.ts'
 import { nameLines, settingLines, textSize } from '../../map/labels.ts'
-import { layOutMap, linkId, type MapLayout, ROOMY_MAX } from '../../map/layout.ts'
+import { DETAILED_MAX, layOutMap, linkId, type MapLayout } from '../../map/layout.ts'
 import type { LabelLine } from './appearance.ts'
 
 /** Most cables of a map that writes rates beside them, and whose traffic moves smoothly. */
@@ -11,7 +11,7 @@ const LABELLED_MAX = 24
 const TRAFFIC = ['88.8 Mbit/s', '888/s lost', '88.8 KiB in transit']
 
 export const isCrowdedLab = ({ nodes, links }: Outline): boolean =>
-  nodes.length > ROOMY_MAX ||
+  nodes.length > DETAILED_MAX ||
   links.flatMap(({ kind, ends }) => (kind === 'pair' ? ends.slice(1) : ends)).length > LABELLED_MAX
 
 export class LabelledMap {
@@ -38,7 +38,7 @@ export class LabelledMap {
       this.rooms.set(id, { width: Math.max(width, room.width), height: Math.max(height, room.height) })
       hasGrown = true
     }
-    if (hasGrown) this.layout = this.layout.withRooms(this.rooms)
+    if (hasGrown) this.layout = this.layout.withLabelSizes(this.rooms)
     return this.layout
   }
 }

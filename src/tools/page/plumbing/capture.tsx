@@ -1,7 +1,7 @@
 /** Captures at joints. One runs at a time. Each stays in the browser until it is saved or discarded. */
 import { computed, effect, signal } from '@preact/signals'
 import type { VNode } from 'preact'
-import { WHOLE_NODE } from '../../timeline/answers.ts'
+import { WHOLE_NODE } from '../../timeline/api-types.ts'
 import { bytesText, counted } from '../format.ts'
 import { problem, request, withQuestion } from '../server.ts'
 import { handOver, takeOver } from './hand-over.ts'

@@ -1,6 +1,6 @@
 /** Rates and sums of instances, from the plumbing at two moments. */
 import type { PlumbingEntry } from '../../../node/watch/entries.ts'
-import { dropsOf } from '../../../node/watch/module-drops.ts'
+import { countDrops } from '../../../node/watch/module-drops.ts'
 import { bytesText } from '../format.ts'
 import { type KeyedInstance, withKeys } from './layout.ts'
 
@@ -50,7 +50,9 @@ export class PlumbingMeter {
   /** Packets per second that an instance dropped. */
   drops(now: KeyedInstance): number {
     const before = this.before.get(now.key)
-    return this.seconds > 0 ? Math.max(0, dropsOf(now) - (before ? dropsOf(before) : 0)) / this.seconds : 0
+    return this.seconds > 0
+      ? Math.max(0, countDrops(now) - (before ? countDrops(before) : 0)) / this.seconds
+      : 0
   }
 
   /** Messages per second that the instances' queues of one side got. */

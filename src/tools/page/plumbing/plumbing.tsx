@@ -3,9 +3,9 @@ import { computed, signal } from '@preact/signals'
 import type { VNode } from 'preact'
 import { useLayoutEffect, useRef } from 'preact/hooks'
 import { failureName } from '../../../node/base/failed-module.ts'
-import { failureHint, failureText } from '../../../node/base/failure-words.ts'
+import { failureHint, formatFailure } from '../../../node/base/failure-words.ts'
 import { nodeId } from '../../map/layout.ts'
-import type { PlumbingAnswer } from '../../timeline/answers.ts'
+import type { PlumbingReply } from '../../timeline/api-types.ts'
 import { Canvas } from '../canvas/canvas.tsx'
 import type { Spot } from '../canvas/geometry.ts'
 import { closeCard, elementOf, focusedSpot, openedSpot } from '../canvas/spots.ts'
@@ -19,7 +19,7 @@ import { layOutPlumbing } from './layout.ts'
 import { copiesText, PlumbingMeter } from './meter.ts'
 import { Box, FailedAtJoint, JointKnob, Pipes } from './shapes.tsx'
 
-const answer = answerTo<PlumbingAnswer>(
+const answer = answerTo<PlumbingReply>(
   'plumbing',
   () => (plumbed.value === null ? null : { node: plumbed.value, at: selected.value ?? undefined }),
   () => (selected.value === null ? POLL_MS : null),
@@ -116,7 +116,7 @@ function Drawing({
         <ul class="failures" aria-label="Failed modules">
           {failedModules.map(one => (
             <li key={failureName(one)}>
-              <b>{failureText(one)}</b>
+              <b>{formatFailure(one)}</b>
               {failureHint(one, target)}
             </li>
           ))}

@@ -1,7 +1,7 @@
 /** The arrows of messages, drawn between the cards once these have their places. */
 import type { VNode } from 'preact'
 import { useLayoutEffect, useRef } from 'preact/hooks'
-import type { PlacedEvent } from '../../timeline/answers.ts'
+import type { PlacedEvent } from '../../timeline/api-types.ts'
 import { type ArrowPoint, type CardBox, routeOf } from './route.ts'
 
 /** The line and the head of an arrow, as paths. The line's corners are round. */

@@ -1,6 +1,6 @@
 /** One event in the lanes. */
 import { Component, type VNode } from 'preact'
-import { LAB_LANE, type PlacedEvent, type ShownEvent, type ShownTransfer } from '../../timeline/answers.ts'
+import { type EventView, LAB_LANE, type PlacedEvent, type TransferView } from '../../timeline/api-types.ts'
 import { bytesText, counted, secondsText } from '../format.ts'
 import type { CardRoom } from './grid.ts'
 import { KINDS, Sign } from './kinds.tsx'
@@ -27,7 +27,7 @@ export function toneOf({
   isProblem,
   isWarning,
   isRetransmission,
-}: ShownEvent): 'bad' | 'again' | 'calm' | undefined {
+}: EventView): 'bad' | 'again' | 'calm' | undefined {
   if (isWarning) return 'again'
   if (isLost || isProblem) return 'bad'
   if (isRetransmission) return 'again'
@@ -35,7 +35,7 @@ export function toneOf({
 }
 
 /** The event's sign and words. */
-export function Wording({ event }: { readonly event: ShownEvent }): VNode {
+export function Wording({ event }: { readonly event: EventView }): VNode {
   return (
     <>
       <Sign path={event.isLost ? 'm3.5 3.5 9 9m0-9-9 9' : KINDS[event.kind].sign} />
@@ -47,7 +47,7 @@ export function Wording({ event }: { readonly event: ShownEvent }): VNode {
   )
 }
 
-function transferTexts({ from, to, bytes, seconds, retransmissions, hasGaps }: ShownTransfer): string[] {
+function transferTexts({ from, to, bytes, seconds, retransmissions, hasGaps }: TransferView): string[] {
   return [
     `${from} → ${to}: ${bytesText(bytes)} in ${secondsText(seconds)}, `,
     counted(retransmissions, 'retransmission'),
@@ -55,7 +55,7 @@ function transferTexts({ from, to, bytes, seconds, retransmissions, hasGaps }: S
   ]
 }
 
-export function TransferWords({ transfer }: { readonly transfer: ShownTransfer }): VNode {
+export function TransferWords({ transfer }: { readonly transfer: TransferView }): VNode {
   const [amount, again, gaps] = transferTexts(transfer)
   return (
     <span class="words">

@@ -1,7 +1,7 @@
 /** The filters of the timeline: kinds, nodes, connection and key. */
 import { useSignal } from '@preact/signals'
 import type { VNode } from 'preact'
-import type { EventFilter, EventKind } from '../../timeline/answers.ts'
+import type { EventFilter, EventKind } from '../../timeline/api-types.ts'
 import { filter, lab } from '../state.ts'
 import { ALL_KINDS, KINDS, Sign } from './kinds.tsx'
 import { appliedFilter, presentKinds, rows } from './position.ts'

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import type { EventKind, PlacedEvent } from '../../timeline/answers.ts'
+import type { EventKind, PlacedEvent } from '../../timeline/api-types.ts'
 import { linesOf } from './grid.ts'
 
 const event = (lane: string, kind: EventKind): PlacedEvent => ({

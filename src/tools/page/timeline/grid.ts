@@ -1,7 +1,7 @@
 /** Gives each event its lane and its line in the diagram. */
 
 import type { OutlineNode } from '../../../node/watch/entries.ts'
-import { LAB_LANE, type PlacedEvent } from '../../timeline/answers.ts'
+import { LAB_LANE, type PlacedEvent } from '../../timeline/api-types.ts'
 
 /**
  * Most lanes in which events show their words, and which stay while they have no events. With more, each line has a

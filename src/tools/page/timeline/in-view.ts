@@ -1,7 +1,7 @@
 /** Chooses the events of crowded lanes that are drawn. Their lines have one height, so the others need no element. */
 import { useSignal } from '@preact/signals'
 import { useRef } from 'preact/hooks'
-import type { PlacedEvent } from '../../timeline/answers.ts'
+import type { PlacedEvent } from '../../timeline/api-types.ts'
 import { follows } from './position.ts'
 import type { Scrolling } from './scrolling.ts'
 

@@ -1,6 +1,6 @@
 /** The name and the sign of each kind of event. kinds.css has the colours. */
 import type { VNode } from 'preact'
-import type { EventKind } from '../../timeline/answers.ts'
+import type { EventKind } from '../../timeline/api-types.ts'
 
 /** In the order of the filter's buttons. A sign is a path of strokes in a square of 16. */
 export const KINDS: Readonly<Record<EventKind, { readonly label: string; readonly sign: string }>> = {

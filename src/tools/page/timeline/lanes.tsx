@@ -2,7 +2,7 @@
 import { computed, useSignal } from '@preact/signals'
 import type { VNode } from 'preact'
 import { useLayoutEffect, useMemo } from 'preact/hooks'
-import type { PlacedEvent, RowsAnswer } from '../../timeline/answers.ts'
+import type { PlacedEvent, RowsReply } from '../../timeline/api-types.ts'
 import { filter, lab, now } from '../state.ts'
 import { Arrows } from './arrows.tsx'
 import { Card, elementIdOf, laneText, toneOf } from './card.tsx'
@@ -112,7 +112,7 @@ function chooseClicked({ target }: MouseEvent): void {
 }
 
 /** @param answer - with at least one event */
-export function Lanes({ answer }: { readonly answer: RowsAnswer }): VNode {
+export function Lanes({ answer }: { readonly answer: RowsReply }): VNode {
   const { events, hasEarlier, hasLater } = answer
   const chosen = chosenNodes.value
   const lines = useMemo(() => linesOf(events), [events])

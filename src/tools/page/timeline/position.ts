@@ -1,6 +1,6 @@
 /** The part of the history that the lanes show, and the events in it. */
 import { batch, computed, effect, signal } from '@preact/signals'
-import type { EventKind, RowsAnswer, RowsQuestion } from '../../timeline/answers.ts'
+import type { EventKind, RowsQuery, RowsReply } from '../../timeline/api-types.ts'
 import { showsConnections } from '../connections/state.ts'
 import { answerTo } from '../server.ts'
 import { filter, now, selected } from '../state.ts'
@@ -40,7 +40,7 @@ export const appliedFilter = computed(() => ({
 }))
 
 /** Each new object asks again. */
-const position = signal<Pick<RowsQuestion, 'around' | 'selected'> | null>(null)
+const position = signal<Pick<RowsQuery, 'around' | 'selected'> | null>(null)
 
 /** The filter, as text, whose events have turned out to crowd the lanes. */
 const crowdedFilter = signal('')
@@ -53,7 +53,7 @@ const count = computed(() => {
   return isDense ? undefined : Math.max(2 * MARGIN_EVENTS, Math.ceil(innerHeight / EVENT_PX))
 })
 
-export const rows = answerTo<RowsAnswer>('rows', () =>
+export const rows = answerTo<RowsReply>('rows', () =>
   kindsText.value === null || position.value === null
     ? null
     : { ...appliedFilter.value, ...position.value, count: count.value },

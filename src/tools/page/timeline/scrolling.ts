@@ -1,5 +1,5 @@
 /** Scrolls the lanes: to their end, to the selected event, or so that nothing moves while other events are loaded. */
-import type { RowsAnswer } from '../../timeline/answers.ts'
+import type { RowsReply } from '../../timeline/api-types.ts'
 import { selected } from '../state.ts'
 import { elementIdOf } from './card.tsx'
 import { follows, isPointedAt, isScrolledAway, loadAround } from './position.ts'
@@ -67,7 +67,7 @@ export class Scrolling {
   }
 
   /** Call when the lanes have scrolled. */
-  scrolled({ events, hasEarlier, hasLater }: RowsAnswer): void {
+  scrolled({ events, hasEarlier, hasLater }: RowsReply): void {
     // A scroll event can arrive after the plots have replaced the lanes.
     if (this.box === null) return
     const { scrollTop, scrollHeight, clientHeight } = this.box

@@ -1,6 +1,6 @@
 /** Moves the selection through the history: by steps, to a place, or by itself. */
 import { effect, signal } from '@preact/signals'
-import type { EventFilter, RowsAnswer, ShownEvent } from '../../timeline/answers.ts'
+import type { EventFilter, EventView, RowsReply } from '../../timeline/api-types.ts'
 import { ask } from '../server.ts'
 import { isRunning, now, selected } from '../state.ts'
 import { appliedFilter, goLive, rows } from './position.ts'
@@ -15,19 +15,19 @@ const STAY_MS = { min: 150, max: 1_000 }
 
 export const isPlaying = signal(false)
 
-const nearest = (events: readonly ShownEvent[], id: number, by: Direction): ShownEvent | undefined =>
+const nearest = (events: readonly EventView[], id: number, by: Direction): EventView | undefined =>
   by === 1 ? events.find(one => one.id > id) : events.findLast(one => one.id < id)
 
 /** The nearest matching event beyond an id. A server that does not answer is reported by the lanes. */
-async function beyond(id: number, by: Direction, filter: EventFilter): Promise<ShownEvent | undefined> {
-  const answer = await ask<RowsAnswer>('rows', { ...filter, around: Math.max(0, id), count: 2 }).catch(
+async function beyond(id: number, by: Direction, filter: EventFilter): Promise<EventView | undefined> {
+  const answer = await ask<RowsReply>('rows', { ...filter, around: Math.max(0, id), count: 2 }).catch(
     () => null,
   )
   return nearest(answer?.events ?? [], id, by)
 }
 
 /** Selects the neighbour of the selected event. It asks the server only if the loaded events do not have it. */
-async function stepAmong(loaded: RowsAnswer | null, by: Direction, filter: EventFilter): Promise<void> {
+async function stepAmong(loaded: RowsReply | null, by: Direction, filter: EventFilter): Promise<void> {
   const id = selected.value ?? Number.MAX_SAFE_INTEGER
   const events = loaded?.events ?? []
   const isInside = events.some(one => one.id <= id) && events.some(one => one.id >= id)
@@ -45,7 +45,7 @@ function move(run: () => Promise<void> | void): void {
   moves = moves.then(run).finally(() => waitingCount--)
 }
 
-function select(event: ShownEvent | undefined): void {
+function select(event: EventView | undefined): void {
   if (event !== undefined) selected.value = event.id
 }
 

@@ -1,5 +1,5 @@
 /** Chooses the kinds of events that tell a lab's story, for a user who has chosen none. */
-import type { EventFilter, EventKind } from '../../timeline/answers.ts'
+import type { EventFilter, EventKind } from '../../timeline/api-types.ts'
 import { ALL_KINDS } from './kinds.tsx'
 
 /** Kinds that come by the hundred, and would drown a story. */

@@ -1,7 +1,7 @@
 /** Opens and closes bulk transfers. One that is open, or whose row has scrolled away, has a bar below the lanes. */
 import { batch } from '@preact/signals'
 import type { VNode } from 'preact'
-import type { PinnedTransfer } from '../../timeline/answers.ts'
+import type { PinnedTransfer } from '../../timeline/api-types.ts'
 import { TransferWords } from './card.tsx'
 import { openedTransfers, rows } from './position.ts'
 import { choose } from './steps.ts'

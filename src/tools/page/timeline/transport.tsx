@@ -1,7 +1,7 @@
 /** The buttons, keys and scrubber that move through the history. */
 import { useSignal } from '@preact/signals'
 import type { ComponentChildren, VNode } from 'preact'
-import type { ShownEvent } from '../../timeline/answers.ts'
+import type { EventView } from '../../timeline/api-types.ts'
 import { secondsText } from '../format.ts'
 import { isRunning, now, selected } from '../state.ts'
 import { toneOf } from './card.tsx'
@@ -61,7 +61,7 @@ function Ticks({ first, last }: { readonly first: number; readonly last: number 
   const [harmful, calm] = [undefined, 'calm'].map(
     tone => faults.value?.events.filter(one => toneOf(one) === tone) ?? [],
   )
-  const pathOf = (events: readonly ShownEvent[], length: number): string => {
+  const pathOf = (events: readonly EventView[], length: number): string => {
     const xs = events.map(({ id }) => Math.round((TRACK * (id - first)) / Math.max(1, last - first)))
     return [...new Set(xs)].map(x => (x < 0 ? '' : `M${x} 50v${length}`)).join('')
   }

@@ -2,7 +2,7 @@
 import { batch, effect, signal } from '@preact/signals'
 import type { VNode } from 'preact'
 import { useLayoutEffect, useRef } from 'preact/hooks'
-import type { Cause, ShownEvent, WhyAnswer } from '../../timeline/answers.ts'
+import type { Cause, EventView, WhyReply } from '../../timeline/api-types.ts'
 import { plot } from '../connections/state.ts'
 import { secondsText } from '../format.ts'
 import { answerTo } from '../server.ts'
@@ -16,7 +16,7 @@ const TRAIL_MAX = 100
 /** Deepest level of causes that is indented further. */
 const INDENT_MAX = 12
 
-const why = answerTo<WhyAnswer | null>('why', () => (selected.value === null ? null : { id: selected.value }))
+const why = answerTo<WhyReply | null>('why', () => (selected.value === null ? null : { id: selected.value }))
 
 /** The events through whose causes the user came to the selected one, which is the last. */
 const trail = signal<readonly number[]>([])
@@ -31,7 +31,7 @@ function walk(ids: readonly number[]): void {
   })
 }
 
-function Line({ event }: { readonly event: ShownEvent }): VNode {
+function Line({ event }: { readonly event: EventView }): VNode {
   return (
     <span class="line" data-kind={event.kind} data-tone={toneOf(event)}>
       <b class="lane">{laneText(event.lane)}</b>
@@ -91,7 +91,7 @@ function Causes({ causes }: { readonly causes: readonly Cause[] }): VNode {
   )
 }
 
-function Explanation({ answer }: { readonly answer: WhyAnswer }): VNode {
+function Explanation({ answer }: { readonly answer: WhyReply }): VNode {
   const { event, summary, causes, details } = answer
   const { connection, key } = event
   const hasSummary = summary !== event.text

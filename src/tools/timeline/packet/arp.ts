@@ -4,14 +4,14 @@ import { formatMac } from '../../../stack/base/address/mac.ts'
 import { i32, u16 } from '../../../stack/base/bytes.ts'
 import { ARP_REPLY } from '../../../stack/base/wire.ts'
 import type { PacketHead } from './head.ts'
-import type { PayloadWords } from './words.ts'
+import type { Dissection } from './payload-dissectors.ts'
 
 const OPERATION = 6
 const SENDER_MAC = 8
 
 export const isArpReply = ({ bytes }: PacketHead): boolean => u16(bytes, OPERATION) === ARP_REPLY
 
-export function arpWords(head: PacketHead): PayloadWords {
+export function dissectArp(head: PacketHead): Dissection {
   const { bytes, source, destination } = head
   const mac = formatMac(u16(bytes, SENDER_MAC), i32(bytes, SENDER_MAC + 2))
   const request =

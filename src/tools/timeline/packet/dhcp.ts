@@ -4,7 +4,7 @@ import { formatMac } from '../../../stack/base/address/mac.ts'
 import { i32, u16 } from '../../../stack/base/bytes.ts'
 import { BOOT_REPLY, BOOT_REQUEST, DHCP_SERVER_PORT, FIELD } from '../../../stack/base/dhcp.ts'
 import type { PacketHead } from './head.ts'
-import type { PayloadWords } from './words.ts'
+import type { Dissection } from './payload-dissectors.ts'
 
 const hasFields = (head: PacketHead): boolean => !head.isTcp && head.payload.length >= FIELD.serverName
 
@@ -17,7 +17,7 @@ export const isDhcpReply = (head: PacketHead): boolean =>
 /** The number that a client chooses, and that the server repeats. */
 export const dhcpIdOf = ({ payload }: PacketHead): number => i32(payload, FIELD.xid) >>> 0
 
-export function dhcpWords(head: PacketHead): PayloadWords | null {
+export function dissectDhcp(head: PacketHead): Dissection | null {
   const isReply = isDhcpReply(head)
   if (!isReply && !isDhcpRequest(head)) return null
   const { payload } = head

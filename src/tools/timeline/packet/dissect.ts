@@ -1,11 +1,18 @@
 /** Describes a packet for people, from its first bytes. */
 import { u16 } from '../../../stack/base/bytes.ts'
 import * as wire from '../../../stack/base/wire.ts'
-import { arpWords } from './arp.ts'
-import { dhcpWords } from './dhcp.ts'
+import { dissectArp } from './arp.ts'
+import { dissectDhcp } from './dhcp.ts'
 import { ARP, NO_PROTOCOL, type PacketHead } from './head.ts'
-import { rpcWords } from './rpc.ts'
-import { dnsWords, httpWords, type PacketFieldList, type PayloadWords, printable, tlsWords } from './words.ts'
+import {
+  type Dissection,
+  dissectDns,
+  dissectHttp,
+  dissectTls,
+  type PacketFieldList,
+  printable,
+} from './payload-dissectors.ts'
+import { dissectRpc } from './rpc.ts'
 
 const PROTOCOLS: Readonly<Record<number, string>> = {
   [ARP]: 'arp',
@@ -69,11 +76,11 @@ export const windowOf = ({ bytes, transportAt }: PacketHead): number => u16(byte
 export const flagNames = (flags: number): string =>
   TCP_FLAG_NAMES.filter((_, bit) => (flags >> bit) & 1).join(' ')
 
-function tcpWords(head: PacketHead): PayloadWords {
+function dissectTcp(head: PacketHead): Dissection {
   const { flags, sequence, acknowledgment, payloadBytes } = head
   const window = windowOf(head)
-  const shown = flags & (wire.SYN | wire.FIN | wire.RST | (flags & wire.SYN ? wire.ACK : 0))
-  const parts = [flagNames(shown), payloadBytes > 0 ? `TCP, ${byteCount(payloadBytes)}` : '']
+  const listedFlags = flags & (wire.SYN | wire.FIN | wire.RST | (flags & wire.SYN ? wire.ACK : 0))
+  const parts = [flagNames(listedFlags), payloadBytes > 0 ? `TCP, ${byteCount(payloadBytes)}` : '']
   return {
     summary: parts.filter(part => part !== '').join(', ') || (window === 0 ? 'ACK, window closed' : 'ACK'),
     fields: [
@@ -87,7 +94,7 @@ function tcpWords(head: PacketHead): PayloadWords {
 
 export const pingIdOf = ({ bytes, transportAt }: PacketHead): number => u16(bytes, transportAt + 4)
 
-export function icmpWords({ bytes, transportAt, protocol }: PacketHead): PayloadWords {
+export function dissectIcmp({ bytes, transportAt, protocol }: PacketHead): Dissection {
   const [type, code] = [bytes[transportAt], bytes[transportAt + 1]]
   const names = protocol === wire.IPPROTO_ICMP ? ICMP_NAMES : ICMPV6_NAMES
   const name = names[`${type}/${code}`] ?? names[`${type}`] ?? `type ${type}`
@@ -97,9 +104,9 @@ export function icmpWords({ bytes, transportAt, protocol }: PacketHead): Payload
   }
 }
 
-function transportWords(head: PacketHead): PayloadWords {
-  if (head.isTcp) return tcpWords(head)
-  if (head.isIcmp) return icmpWords(head)
+function dissectTransport(head: PacketHead): Dissection {
+  if (head.isTcp) return dissectTcp(head)
+  if (head.isIcmp) return dissectIcmp(head)
   return { summary: `${protocolName(head)}, ${byteCount(head.payloadBytes)}`, fields: [] }
 }
 
@@ -115,8 +122,8 @@ function ipFields(head: PacketHead): PacketFieldList {
 }
 
 /** Describes the protocol above TCP or UDP. @returns null if it is not known */
-export const applicationWords = (head: PacketHead, call: PacketHead | null = null): PayloadWords | null =>
-  dnsWords(head) ?? dhcpWords(head) ?? rpcWords(head, call) ?? tlsWords(head) ?? httpWords(head)
+export const dissectApplication = (head: PacketHead, call: PacketHead | null = null): Dissection | null =>
+  dissectDns(head) ?? dissectDhcp(head) ?? dissectRpc(head, call) ?? dissectTls(head) ?? dissectHttp(head)
 
 /** @returns null for a whole datagram */
 export function fragmentText({ fragmentOffset, hasMoreFragments }: PacketHead): string | null {
@@ -125,11 +132,11 @@ export function fragmentText({ fragmentOffset, hasMoreFragments }: PacketHead): 
 }
 
 /** @param call - the packet with the remote procedure call that this one answers */
-export function dissect(head: PacketHead, call: PacketHead | null = null): PayloadWords {
+export function dissect(head: PacketHead, call: PacketHead | null = null): Dissection {
   if (head.protocol === NO_PROTOCOL) return { summary: `no IP packet, ${byteCount(head.size)}`, fields: [] }
-  if (head.protocol === ARP) return arpWords(head)
-  const transport = transportWords(head)
-  const above = applicationWords(head, call)
+  if (head.protocol === ARP) return dissectArp(head)
+  const transport = dissectTransport(head)
+  const above = dissectApplication(head, call)
   const fields = [...ipFields(head), ...transport.fields, ...(above?.fields ?? [])]
   let { summary } = above ?? transport
   const fragment = fragmentText(head)

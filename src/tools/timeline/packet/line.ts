@@ -2,8 +2,15 @@
 import { formatMac } from '../../../stack/base/address/mac.ts'
 import { i32, u16 } from '../../../stack/base/bytes.ts'
 import * as wire from '../../../stack/base/wire.ts'
-import { arpWords } from './arp.ts'
-import { applicationWords, flagNames, fragmentText, icmpWords, protocolName, windowOf } from './dissect.ts'
+import { dissectArp } from './arp.ts'
+import {
+  dissectApplication,
+  dissectIcmp,
+  flagNames,
+  fragmentText,
+  protocolName,
+  windowOf,
+} from './dissect.ts'
 import { ARP, NO_PROTOCOL, PacketHead } from './head.ts'
 
 /** Bytes of a packet that the decoders get. Their work grows with it. */
@@ -24,7 +31,8 @@ export function frameLine(bytes: Uint8Array, size: number): string {
   let tags = ''
   for (let i = 0; i < VLAN_TAGS_MAX && VLAN_TYPES.includes(u16(bytes, at)); i++, at += VLAN_TAG_SIZE)
     tags += `vlan ${u16(bytes, at + 2) & 0xfff} `
-  if (bytes.length < at + 2) return `Ethernet, length ${size} ${missing('Ethernet header', bytes, size)}`
+  if (bytes.length < at + 2)
+    return `Ethernet, length ${size} ${describeTruncation('Ethernet header', bytes, size)}`
   const type = u16(bytes, at)
   if (DECODED_TYPES.includes(type)) return tags + packetLine(bytes.subarray(at + 2), size - at - 2)
   const [to, from] = [0, 6].map(start => formatMac(u16(bytes, start), i32(bytes, start + 2)))
@@ -41,15 +49,15 @@ export function packetLine(bytes: Uint8Array, size: number): string {
   // Bytes beyond the stated size are the link's padding.
   const ipSize = Math.min(stated, size)
   const head = new PacketHead(bytes.subarray(0, Math.min(ipSize, DECODED_BYTES_MAX)), ipSize)
-  if (head.protocol === ARP) return `${arpWords(head).summary}, length ${size}`
+  if (head.protocol === ARP) return `${dissectArp(head).summary}, length ${size}`
   if (head.protocol === NO_PROTOCOL) return `not a valid IP packet, length ${size}`
-  const flaw = stated > size ? `[malformed: ${stated - size} bytes are missing]` : transportFlaw(head)
+  const flaw = stated > size ? `[malformed: ${stated - size} bytes are missing]` : transportProblem(head)
   const fragment = fragmentText(head)
-  const above = flaw === null ? applicationWords(head) : null
+  const above = flaw === null ? dissectApplication(head) : null
   const length = head.hasPorts ? head.payloadBytes : Math.max(0, head.size - head.transportAt)
   return [
-    `${endText(head, head.source, head.sourcePort)} > ${endText(head, head.destination, head.destinationPort)}`,
-    `${protocolName(head)}${transportText(head)}, length ${length}`,
+    `${formatEndpoint(head, head.source, head.sourcePort)} > ${formatEndpoint(head, head.destination, head.destinationPort)}`,
+    `${protocolName(head)}${formatTransport(head)}, length ${length}`,
     fragment && `(${fragment} of ${head.identification}, offset ${head.fragmentOffset})`,
     above && `(${above.summary})`,
     flaw,
@@ -67,21 +75,21 @@ function statedSize(bytes: Uint8Array): number | null {
   return payload === 0 ? null : wire.IPV6_HEADER_SIZE + payload
 }
 
-function endText({ hasPorts, version }: PacketHead, address: string, port: number): string {
+function formatEndpoint({ hasPorts, version }: PacketHead, address: string, port: number): string {
   if (!hasPorts) return address
   return version === 6 ? `[${address}]:${port}` : `${address}:${port}`
 }
 
-function transportText(head: PacketHead): string {
-  if (head.isIcmp) return ` ${icmpWords(head).summary.replace('ICMP: ', '')}`
+function formatTransport(head: PacketHead): string {
+  if (head.isIcmp) return ` ${dissectIcmp(head).summary.replace('ICMP: ', '')}`
   if (!head.isTcp) return ''
   const ack = head.flags & wire.ACK ? ` ack ${head.acknowledgment >>> 0}` : ''
   return ` [${flagNames(head.flags)}] seq ${head.sequence >>> 0}${ack} win ${windowOf(head)}`
 }
 
-function transportFlaw(head: PacketHead): string | null {
+function transportProblem(head: PacketHead): string | null {
   const { bytes, size, transportAt, payloadAt } = head
-  if (head.lacksTransport) return missing(`${protocolName(head)} header`, bytes, size)
+  if (head.lacksTransport) return describeTruncation(`${protocolName(head)} header`, bytes, size)
   if (head.isTcp) {
     const headerSize = (bytes[transportAt + wire.TCP_DATA_OFFSET]! >> 4) * 4
     const isValid = headerSize >= wire.TCP_HEADER_SIZE && payloadAt <= size
@@ -93,5 +101,5 @@ function transportFlaw(head: PacketHead): string | null {
 }
 
 /** Says why a header is incomplete: the capture has kept too few bytes, or the packet had too few. */
-const missing = (header: string, bytes: Uint8Array, size: number): string =>
+const describeTruncation = (header: string, bytes: Uint8Array, size: number): string =>
   bytes.length < size ? `[cut off before the end of the ${header}]` : `[malformed: incomplete ${header}]`

@@ -4,7 +4,7 @@ import * as wire from '../../../stack/base/wire.ts'
 import { isArpReply } from './arp.ts'
 import { dhcpIdOf, isDhcpReply, isDhcpRequest } from './dhcp.ts'
 import { ARP, PacketHead } from './head.ts'
-import { DNS_PORT } from './words.ts'
+import { DNS_PORT } from './payload-dissectors.ts'
 
 /** Types of ICMP and ICMPv6: each echo reply with its request, and the errors, which quote a packet. */
 const ICMP = { echo: 8, echoReply: 0, errors: [3, 5, 11, 12] }
@@ -28,15 +28,15 @@ const typesOf = (head: PacketHead): typeof ICMP => (head.protocol === wire.IPPRO
 export const isPing = (head: PacketHead): boolean => icmpType(head) === typesOf(head).echo
 
 /** True for ARP and neighbour discovery. */
-export const findsNeighbours = (head: PacketHead): boolean =>
+export const isNeighbourDiscovery = (head: PacketHead): boolean =>
   head.protocol === ARP ||
   (head.protocol === wire.IPPROTO_ICMPV6 &&
     (icmpType(head) === wire.NDP_SOLICITATION || icmpType(head) === wire.NDP_ADVERTISEMENT))
 
-const beginAlike = (a: Uint8Array, b: Uint8Array, count: number): boolean =>
+const hasSamePrefix = (a: Uint8Array, b: Uint8Array, count: number): boolean =>
   a.length >= count && a.subarray(0, count).every((byte, at) => byte === b[at])
 
-const answering = (answers: Reply['answers'], hasSameEnds = true): Reply => ({
+const replyMatcher = (answers: Reply['answers'], hasSameEnds = true): Reply => ({
   link: 'answers',
   hasSameEnds,
   answers,
@@ -49,10 +49,10 @@ function tcpReply(head: PacketHead): Reply | null {
   // RFC 9293 §3.10.7.1: a reset takes its sequence number from the segment, or else acknowledges it.
   if (flags & wire.RST)
     return flags & wire.ACK
-      ? answering(packet => (packet.flags & wire.SYN) !== 0 && isAcknowledged(packet))
-      : answering(packet => packet.acknowledgment === sequence)
-  if (flags & wire.SYN) return flags & wire.ACK ? answering(isAcknowledged) : null
-  return head.isBareAck ? { ...answering(isAcknowledged), link: 'acknowledges' } : null
+      ? replyMatcher(packet => (packet.flags & wire.SYN) !== 0 && isAcknowledged(packet))
+      : replyMatcher(packet => packet.acknowledgment === sequence)
+  if (flags & wire.SYN) return flags & wire.ACK ? replyMatcher(isAcknowledged) : null
+  return head.isBareAck ? { ...replyMatcher(isAcknowledged), link: 'acknowledges' } : null
 }
 
 function icmpReply(head: PacketHead): Reply | null {
@@ -60,16 +60,16 @@ function icmpReply(head: PacketHead): Reply | null {
   const type = icmpType(head)
   const numberOf = (one: PacketHead): number => i32(one.bytes, one.transportAt + 4)
   if (type === echoReply)
-    return answering(
+    return replyMatcher(
       packet => isPing(packet) && packet.source === head.destination && numberOf(packet) === numberOf(head),
       false,
     )
-  if (findsNeighbours(head) && type === wire.NDP_ADVERTISEMENT)
-    return answering(
+  if (isNeighbourDiscovery(head) && type === wire.NDP_ADVERTISEMENT)
+    return replyMatcher(
       packet =>
         icmpType(packet) === wire.NDP_SOLICITATION &&
         packet.source === head.destination &&
-        beginAlike(packet.payload, head.payload, IPV6_ADDRESS_BYTES),
+        hasSamePrefix(packet.payload, head.payload, IPV6_ADDRESS_BYTES),
       false,
     )
   if (!errors.includes(type)) return null
@@ -79,17 +79,17 @@ function icmpReply(head: PacketHead): Reply | null {
     packet.identification === quoted.identification &&
     packet.source === quoted.source &&
     packet.destination === quoted.destination &&
-    beginAlike(transportOf(quoted), transportOf(packet), QUOTED_BYTES)
+    hasSamePrefix(transportOf(quoted), transportOf(packet), QUOTED_BYTES)
   return { link: 'reports', hasSameEnds: false, answers }
 }
 
 /** @returns null unless the packet is a reply of ARP, ICMP, TCP, DHCP or DNS */
-export function replyOf(head: PacketHead): Reply | null {
+export function parseReply(head: PacketHead): Reply | null {
   if (head.isTcp) return tcpReply(head)
   if (head.isIcmp) return icmpReply(head)
-  if (head.protocol === ARP) return isArpReply(head) ? answering(packet => !isArpReply(packet)) : null
+  if (head.protocol === ARP) return isArpReply(head) ? replyMatcher(packet => !isArpReply(packet)) : null
   if (isDhcpReply(head))
-    return answering(packet => isDhcpRequest(packet) && dhcpIdOf(packet) === dhcpIdOf(head), false)
+    return replyMatcher(packet => isDhcpRequest(packet) && dhcpIdOf(packet) === dhcpIdOf(head), false)
   if (head.sourcePort !== DNS_PORT) return null
-  return answering(packet => u16(packet.payload, 0) === u16(head.payload, 0))
+  return replyMatcher(packet => u16(packet.payload, 0) === u16(head.payload, 0))
 }

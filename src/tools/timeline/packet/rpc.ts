@@ -1,8 +1,8 @@
 /** ONC RPC (RFC 5531) at the beginning of a packet's payload, and the messages of `raft.x` and `election.x` in it. */
 import { i32 } from '../../../stack/base/bytes.ts'
 import type { PacketHead } from './head.ts'
+import { type Dissection, printable } from './payload-dissectors.ts'
 import { ELECTION_PROGRAM, MACHINE_PROGRAM, procedureNames, RAFT_PROGRAM } from './programs.ts'
-import { type PayloadWords, printable } from './words.ts'
 
 /** The procedure that carries the messages, in both programs. */
 const SEND = 1
@@ -20,7 +20,7 @@ const REFUSALS = [
 ]
 
 /** Reads XDR. After the end of the head every number is NaN. */
-class Words {
+class XdrCursor {
   private readonly bytes: Uint8Array
   private at: number
 
@@ -62,12 +62,13 @@ export interface RpcStart {
 }
 
 /** Words from the transaction id on. Over TCP a record mark stands before it. */
-const wordsOf = (head: PacketHead): Words => new Words(head.bytes, head.payloadAt + (head.isTcp ? 4 : 0))
+const cursorAtXid = (head: PacketHead): XdrCursor =>
+  new XdrCursor(head.bytes, head.payloadAt + (head.isTcp ? 4 : 0))
 
 /** @returns null unless the payload begins like a call or a reply */
-export function rpcStartOf(head: PacketHead): RpcStart | null {
+export function parseRpcStart(head: PacketHead): RpcStart | null {
   if (!head.hasPorts) return null
-  const words = wordsOf(head)
+  const words = cursorAtXid(head)
   const xid = words.word()
   const type = words.word()
   const third = words.word()
@@ -79,7 +80,7 @@ export function rpcStartOf(head: PacketHead): RpcStart | null {
 type Message = readonly [text: string, step?: string]
 
 /** The names are those of `store/raft/election-marks.ts` and `entry-marks.ts`. */
-function raftMessage(words: Words): Message {
+function raftMessage(words: XdrCursor): Message {
   const term = words.skip(4).hyper()
   switch (words.word()) {
     case 0:
@@ -115,11 +116,11 @@ function raftMessage(words: Words): Message {
   }
 }
 
-function verdict(words: Words, yes: string): string {
+function verdict(words: XdrCursor, yes: string): string {
   return ['refused', yes][words.word()] ?? 'answered'
 }
 
-function raftMessages(words: Words, none: string): Message {
+function raftMessages(words: XdrCursor, none: string): Message {
   const count = words.word()
   if (count === 0) return [none]
   const [text, ...step] = raftMessage(words)
@@ -127,7 +128,7 @@ function raftMessages(words: Words, none: string): Message {
 }
 
 /** The names are those of `lecture/election/marks.ts`. */
-function electionMessage(words: Words): Message {
+function electionMessage(words: XdrCursor): Message {
   const election = `election ${words.word()} ${words.word()}`
   const from = words.word()
   const [kind, round] = [words.skip(3).word(), words.word()]
@@ -142,7 +143,7 @@ function electionMessage(words: Words): Message {
 }
 
 /** Names the machine and the first call, and never shows an argument. @returns null if the head is too short */
-function machineCalls(words: Words, isCommand: boolean): string | null {
+function machineCalls(words: XdrCursor, isCommand: boolean): string | null {
   const machine = words.text()
   // The version; for commands also the session and the first open number, and then the number of the call.
   const count = words.skip(isCommand ? 5 : 1).word()
@@ -155,12 +156,12 @@ function machineCalls(words: Words, isCommand: boolean): string | null {
  * A reply does not name its program, and few of its bytes are fixed. So it is one only if its call was seen.
  * @param call - the packet with the call that `head` answers
  */
-export function rpcWords(head: PacketHead, call: PacketHead | null): PayloadWords | null {
-  const start = rpcStartOf(head)
+export function dissectRpc(head: PacketHead, call: PacketHead | null): Dissection | null {
+  const start = parseRpcStart(head)
   const calling = start?.isCall ? head : call
   if (start === null || calling === null) return null
-  const asked = wordsOf(calling).skip(3)
-  const [program, version, procedure] = [asked.word(), asked.word(), asked.word()]
+  const callCursor = cursorAtXid(calling).skip(3)
+  const [program, version, procedure] = [callCursor.word(), callCursor.word(), callCursor.word()]
   if (Number.isNaN(procedure)) return null
   const names = procedureNames(program, version, procedure)
   const isRaftBatch = program === RAFT_PROGRAM && procedure === SEND
@@ -168,7 +169,7 @@ export function rpcWords(head: PacketHead, call: PacketHead | null): PayloadWord
   const xid = start.xid.toString(16).padStart(8, '0')
   // The names of `rpc/marks.ts`.
   const ofCall = `${start.isCall ? 'call' : 'answer'} ${program} ${xid}`
-  const describe = (...[text, step = ofCall]: Message): PayloadWords => ({
+  const describe = (...[text, step = ofCall]: Message): Dissection => ({
     step: new RegExp(`^${step}$`),
     summary: `${names.program}: ${text}`,
     fields: [
@@ -179,18 +180,18 @@ export function rpcWords(head: PacketHead, call: PacketHead | null): PayloadWord
   })
   if (start.isCall) {
     // Credentials and verifier.
-    asked.skip(1).skipOpaque().skip(1).skipOpaque()
-    if (isVote) return describe(...electionMessage(asked))
+    callCursor.skip(1).skipOpaque().skip(1).skipOpaque()
+    if (isVote) return describe(...electionMessage(callCursor))
     const hasCalls =
       program === MACHINE_PROGRAM &&
       (procedure === COMMANDS || procedure === QUERIES || procedure === TIMED_QUERIES)
-    const calls = hasCalls ? machineCalls(asked, procedure === COMMANDS) : null
+    const calls = hasCalls ? machineCalls(callCursor, procedure === COMMANDS) : null
     if (!isRaftBatch) return describe(calls ?? `${names.procedure} call`)
     // The cluster, and the sender's id, name, address and port.
-    asked.skip(4).skipOpaque().skipOpaque().skip(1)
-    return describe(...raftMessages(asked, 'greeting'))
+    callCursor.skip(4).skipOpaque().skipOpaque().skip(1)
+    return describe(...raftMessages(callCursor, 'greeting'))
   }
-  const reply = wordsOf(head).skip(2)
+  const reply = cursorAtXid(head).skip(2)
   const refusal = reply.word() === 1 ? 'denied' : REFUSALS[reply.skip(1).skipOpaque().word()]
   if (refusal) return describe(`${names.procedure} refused: ${refusal}`)
   if (isVote) return describe('receipt')

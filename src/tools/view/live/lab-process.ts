@@ -3,7 +3,7 @@ import { type ChildProcess, fork } from 'node:child_process'
 import type { Topology } from '../../../lab/topology/topology.ts'
 import type { TimelineEntry } from '../../../node/watch/entries.ts'
 import { distFile } from '../../../stack/host/package-path.ts'
-import type { CodeMistake } from '../../timeline/answers.ts'
+import type { CodeMistake } from '../../timeline/api-types.ts'
 
 /** Time that the process has to remove its lab's folder, in ms. A module in an endless loop keeps it from that. */
 const EXIT_MS = 1_000
@@ -32,7 +32,7 @@ export class LabProcess {
   readonly ended: Promise<string>
   private readonly child: ChildProcess
 
-  constructor(order: RunOrder, onNotice: (update: RunMessage) => void) {
+  constructor(order: RunOrder, onMessage: (update: RunMessage) => void) {
     // What a module prints goes to stderr, since stdout may be JSON.
     const child = fork(distFile('cli/main.js'), ['lab-run'], { stdio: ['pipe', 2, 2, 'ipc'], execArgv: [] })
     this.child = child
@@ -40,7 +40,7 @@ export class LabProcess {
       child.on('error', error => resolve(error.message))
       child.on('close', (code, signal) => resolve(signal ?? `exit code ${code}`))
     })
-    child.on('message', update => onNotice(update as RunMessage))
+    child.on('message', update => onMessage(update as RunMessage))
     child.stdin!.on('error', () => {}).write(`${JSON.stringify(order)}\n`)
   }
 

@@ -16,13 +16,13 @@ import { FAILED_ROLE } from '../../../node/base/failure-words.ts'
 import type { Features } from '../../../node/features.ts'
 import { withImports } from '../../../node/modules/imported-paths.ts'
 import type { EntrySink, Outline, TimelineEntry } from '../../../node/watch/entries.ts'
-import type { CodeMistake, CodeStatus } from '../../timeline/answers.ts'
+import type { CodeMistake, CodeStatus } from '../../timeline/api-types.ts'
 import { type Feed, originInOneProcess } from '../feed.ts'
 import { oneProcessFeed } from '../one-process-feed.ts'
-import type { LabControls } from '../service/shown.ts'
+import type { LabControls } from '../service/page-source.ts'
+import { failureDiagnostic, formatDiagnostic, startDiagnostic, warningDiagnostic } from './diagnostics.ts'
 import { LabProcess, type RunMessage } from './lab-process.ts'
-import { failureMistake, mistakeText, startMistake, warningMistake } from './mistake.ts'
-import { type Save, Saves } from './saves.ts'
+import { type Save, SaveWatcher } from './saves.ts'
 
 /** Time without news after which a lab counts as stuck, in ms. */
 const STUCK_MS = 10_000
@@ -91,13 +91,13 @@ export class LiveFeed implements Feed {
     begin: () => void,
   ): Promise<Save | null> {
     const file = resolve(this.options.file)
-    const saves = new Saves()
+    const saves = new SaveWatcher()
     // The lab file is refused while one of its modules is missing.
     saves.add([file, ...moduleFilesOf(this.features, this.topology)])
     try {
       this.topology = this.options.read()
     } catch (error) {
-      this.report('stopped', startMistake(error, [file]))
+      this.report('stopped', startDiagnostic(error, [file]))
       return saves.next(signal)
     }
     const { topology, pace } = this
@@ -138,12 +138,12 @@ export class LiveFeed implements Feed {
     }
     const lab = new LabProcess({ file, topology, files, state, pace }, onNotice)
     let isStopping = false
-    void lab.ended.then(how => {
+    void lab.ended.then(exit => {
       clearTimeout(stuck)
       this.controls = null
       if (isStopping || signal.aborted || down.signal.aborted || this.code.state === 'stopped') return
       const hint = 'the terminal may show the reason'
-      this.report('stopped', { text: `the lab's process has ended with ${how}`, hint, excerpt: [] })
+      this.report('stopped', { text: `the lab's process has ended with ${exit}`, hint, excerpt: [] })
     })
     const saved = await saves.next(AbortSignal.any([signal, down.signal]))
     isStopping = true
@@ -165,16 +165,16 @@ export class LiveFeed implements Feed {
       // The first failure is the cause of the others.
       hasFailed = entry.role?.[1] === FAILED_ROLE
       if (hasFailed)
-        return this.report('runs', failureMistake(`${node}: ${text.replace(/^reports that /, '')}`, files))
+        return this.report('runs', failureDiagnostic(`${node}: ${text.replace(/^reports that /, '')}`, files))
       // A warning comes again from other nodes and links, and with other counts.
       const key = text.replace(/\d+/g, '')
       if (entry.kind !== 'log' || warned.has(key)) return
-      const mistake = warningMistake(node, text, files)
-      if (mistake === null) return
+      const diagnostic = warningDiagnostic(node, text, files)
+      if (diagnostic === null) return
       warned.add(key)
       // The page has room for one, and keeps the first.
-      if (this.code.mistake === null) this.report('runs', mistake)
-      else this.options.out.warn(mistakeText(mistake))
+      if (this.code.mistake === null) this.report('runs', diagnostic)
+      else this.options.out.warn(formatDiagnostic(diagnostic))
     }
   }
 
@@ -187,9 +187,9 @@ export class LiveFeed implements Feed {
     this.firstRun.resolve()
   }
 
-  private report(state: CodeStatus['state'], mistake: CodeMistake): void {
-    this.code = { ...this.code, state, mistake }
-    this.options.out.warn(mistakeText(mistake))
+  private report(state: CodeStatus['state'], diagnostic: CodeMistake): void {
+    this.code = { ...this.code, state, mistake: diagnostic }
+    this.options.out.warn(formatDiagnostic(diagnostic))
     this.firstRun.resolve()
   }
 }

@@ -1,8 +1,8 @@
 /** Notices when a user saves a file. It polls, because `fs.watch` loses a file that an editor replaces by a rename. */
 import { statSync } from 'node:fs'
 import { setTimeout as delay } from 'node:timers/promises'
-import { textOfFile } from '../../../node/modules/imported-paths.ts'
-import type { CodeLine } from '../../timeline/answers.ts'
+import { readTextOrEmpty } from '../../../node/modules/imported-paths.ts'
+import type { CodeLine } from '../../timeline/api-types.ts'
 
 /** Time between two polls, in ms. A save is complete once the files have stayed the same for this long. */
 const POLL_MS = 100
@@ -22,7 +22,7 @@ export interface Save {
   readonly change: CodeLine | undefined
 }
 
-function changeOf(before: string, after: string): CodeLine | undefined {
+function findChangedLine(before: string, after: string): CodeLine | undefined {
   const old = new Set(before.split(/\r?\n/))
   const lines = after.split(/\r?\n/)
   const at = lines.findIndex(line => !old.has(line))
@@ -30,13 +30,13 @@ function changeOf(before: string, after: string): CodeLine | undefined {
 }
 
 /** The state of some files at the time when each was added. */
-export class Saves {
+export class SaveWatcher {
   private readonly known = new Map<string, { stamp: string; text: string }>()
 
   /** Call it before the files are loaded, so that no save goes unnoticed. */
   add(files: readonly string[]): void {
     for (const file of files)
-      if (!this.known.has(file)) this.known.set(file, { stamp: stampOf(file), text: textOfFile(file) })
+      if (!this.known.has(file)) this.known.set(file, { stamp: stampOf(file), text: readTextOrEmpty(file) })
   }
 
   /** Resolves once files have changed, and then stayed the same. @returns null if the signal aborts first */
@@ -46,7 +46,7 @@ export class Saves {
       const [file] = saved
       const now = saved.map(stampOf).join()
       if (file !== undefined && now === before)
-        return { file, change: changeOf(this.known.get(file)!.text, textOfFile(file)) }
+        return { file, change: findChangedLine(this.known.get(file)!.text, readTextOrEmpty(file)) }
       before = now
     }
     return null

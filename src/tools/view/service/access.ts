@@ -19,7 +19,7 @@ export const isTicket = (given: string, ticket: string): boolean =>
 /** Browsers share cookies between the ports of a host, so each ticket has a name of its own. */
 const cookieName = (ticket: string): string => `putnext-${digest(`name ${ticket}`).toString('hex', 0, 4)}`
 
-export const cookieOf = (ticket: string): string =>
+export const formatCookie = (ticket: string): string =>
   `${cookieName(ticket)}=${encodeURIComponent(ticket)}; HttpOnly; SameSite=Lax`
 
 function hasTicket({ cookie = '', authorization = '' }: IncomingHttpHeaders, ticket: string): boolean {
@@ -28,7 +28,7 @@ function hasTicket({ cookie = '', authorization = '' }: IncomingHttpHeaders, tic
 }
 
 /** True if a page of another site made the browser send the request. */
-function isOfOtherSite({ origin, host, 'sec-fetch-site': site = 'none' }: IncomingHttpHeaders): boolean {
+function isCrossSite({ origin, host, 'sec-fetch-site': site = 'none' }: IncomingHttpHeaders): boolean {
   if (site !== 'none') return site !== 'same-origin'
   return origin !== undefined && origin.replace(/^https?:\/\//, '') !== host
 }
@@ -49,6 +49,6 @@ export function admit(access: PageAccess, headers: IncomingHttpHeaders, isFile: 
     )
   if (typeof access === 'object' && !hasTicket(headers, access.ticket))
     refuse('this page needs a ticket', 'open the whole link that was printed at its start, with ?ticket=')
-  if (!isFile && isOfOtherSite(headers))
+  if (!isFile && isCrossSite(headers))
     refuse('another site may not use this web UI', 'open the web UI itself')
 }

@@ -7,8 +7,8 @@ import { connect } from '../../../stack/socket/net/net.ts'
 import { relay } from '../../../stack/socket/relay.ts'
 import type { ListenOptions, StreamNetwork } from '../../../stack/socket/stream-listener.ts'
 import type { PageAccess } from './access.ts'
+import type { PageSource } from './page-source.ts'
 import { createPageServer } from './server.ts'
-import type { Shown } from './shown.ts'
 
 /** Most connections at once; further ones are reset. A browser opens up to six. */
 const CONNECTIONS_MAX = 512
@@ -24,10 +24,10 @@ export interface PagePort {
 export async function listenOnNode(
   network: StreamNetwork,
   listenOptions: ListenOptions,
-  shown: () => Shown,
+  source: () => PageSource,
   access: PageAccess,
 ): Promise<PagePort> {
-  const server = createPageServer(shown, access)
+  const server = createPageServer(source, access)
   const listener = await network.listenStreams(listenOptions)
   // This starts the checks of node:http for connections that send nothing.
   server.emit('listening')

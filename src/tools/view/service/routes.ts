@@ -2,30 +2,30 @@
 import { randomUUID } from 'node:crypto'
 import * as v from 'valibot'
 import { StackError } from '../../../stack/base/errors.ts'
-import type { LabAnswer, NowAnswer, RowsQuestion } from '../../timeline/answers.ts'
+import type { LabReply, NowReply, RowsQuery } from '../../timeline/api-types.ts'
 import { EVENT_KINDS } from '../../timeline/event-table.ts'
 import type { Timeline } from '../../timeline/timeline.ts'
-import type { LabControls, PageJoint, Shown } from './shown.ts'
+import type { LabControls, PageJoint, PageSource } from './page-source.ts'
 
-type Route = (shown: Shown, question: unknown) => unknown
+type Route = (shown: PageSource, question: unknown) => unknown
 
 const id = v.pipe(v.number(), v.safeInteger())
 const text = v.pipe(v.string(), v.maxLength(1_000))
 const seconds = v.pipe(v.number(), v.finite())
-const joint = v.object({ node: text, stream: text, module: text })
+const capturePoint = v.object({ node: text, stream: text, module: text })
 
 function route<Question>(
   schema: v.GenericSchema<unknown, Question>,
-  answer: (shown: Shown, question: Question) => unknown,
+  handle: (shown: PageSource, question: Question) => unknown,
 ): Route {
-  return (shown, question) => {
-    const { success, output, issues } = v.safeParse(schema, question)
+  return (source, query) => {
+    const { success, output, issues } = v.safeParse(schema, query)
     if (!success) throw new StackError('ERR_BAD_ARGUMENT', v.summarize(issues))
-    return answer(shown, output)
+    return handle(source, output)
   }
 }
 
-function controlsOf({ controls }: Shown): LabControls {
+function controlsOf({ controls }: PageSource): LabControls {
   if (controls !== null) return controls
   throw new StackError('ERR_NOT_SUPPORTED', 'nothing runs here: the web UI shows what has happened')
 }
@@ -36,13 +36,17 @@ function idOf(timeline: Timeline): string {
   return timelineIds.getOrInsertComputed(timeline, () => randomUUID())
 }
 
-const checkedJoint = route(joint, (_, at) => at)
+const checkCapturePoint = route(capturePoint, (_, at) => at)
 
-export const captureOf = (shown: Shown, question: unknown, signal: AbortSignal): AsyncIterable<Uint8Array> =>
-  controlsOf(shown).capture(checkedJoint(shown, question) as PageJoint, signal)
+export const startCapture = (
+  source: PageSource,
+  query: unknown,
+  signal: AbortSignal,
+): AsyncIterable<Uint8Array> =>
+  controlsOf(source).capture(checkCapturePoint(source, query) as PageJoint, signal)
 
 export const ROUTES: Readonly<Record<string, Route>> = {
-  'GET /api/lab': ({ timeline, origin, opening = {}, lesson = null }): LabAnswer => ({
+  'GET /api/lab': ({ timeline, origin, opening = {}, lesson = null }): LabReply => ({
     timelineId: idOf(timeline),
     outline: timeline.outline,
     origin,
@@ -51,7 +55,7 @@ export const ROUTES: Readonly<Record<string, Route>> = {
   }),
   'GET /api/now': route(
     v.object({ at: v.optional(id) }),
-    ({ timeline, controls, code, load }, { at }): NowAnswer => ({
+    ({ timeline, controls, code, load }, { at }): NowReply => ({
       timelineId: idOf(timeline),
       extent: timeline.extent,
       moment: timeline.moment(at),
@@ -73,12 +77,12 @@ export const ROUTES: Readonly<Record<string, Route>> = {
       count: v.exactOptional(v.pipe(id, v.minValue(1))),
       selected: v.exactOptional(id),
     }),
-    ({ timeline }, question: RowsQuestion) => timeline.rows(question),
+    ({ timeline }, query: RowsQuery) => timeline.rows(query),
   ),
-  'GET /api/why': route(v.object({ id }), ({ timeline }, question) => timeline.why(question.id)),
-  'GET /api/plumbing': route(v.object({ node: text, at: v.optional(id) }), (shown, { node, at }) => {
-    if (at === undefined) shown.controls?.lookAtPlumbing(node)
-    return shown.timeline.plumbing(node, at)
+  'GET /api/why': route(v.object({ id }), ({ timeline }, query) => timeline.why(query.id)),
+  'GET /api/plumbing': route(v.object({ node: text, at: v.optional(id) }), (source, { node, at }) => {
+    if (at === undefined) source.controls?.lookAtPlumbing(node)
+    return source.timeline.plumbing(node, at)
   }),
   'GET /api/connections': route(v.object({ at: v.optional(id) }), ({ timeline }, { at }) =>
     timeline.connections(at),
@@ -87,19 +91,24 @@ export const ROUTES: Readonly<Record<string, Route>> = {
     v.object({ name: text, at: v.optional(id), span: v.optional(v.tuple([seconds, seconds])) }),
     ({ timeline }, { name, at, span }) => timeline.plots(name, at, span),
   ),
-  'GET /api/event': route(v.object({ seconds, by: v.picklist([1, -1]) }), ({ timeline }, question) =>
-    timeline.eventAt(question.seconds, question.by),
+  'GET /api/event': route(v.object({ seconds, by: v.picklist([1, -1]) }), ({ timeline }, query) =>
+    timeline.eventAt(query.seconds, query.by),
   ),
-  'POST /api/happen': route(v.object({ what: text }), (shown, { what }) => controlsOf(shown).happen(what)),
+  'POST /api/happen': route(v.object({ what: text }), (source, { what }) => controlsOf(source).happen(what)),
   'POST /api/pace': route(
     v.object({ pace: v.pipe(v.number(), v.minValue(0), v.maxValue(1_000)) }),
-    (shown, { pace }) => controlsOf(shown).setPace(pace),
+    (source, { pace }) => controlsOf(source).setPace(pace),
   ),
   'POST /api/plumb': route(
     v.variant('op', [
-      v.object({ op: v.literal('insert'), at: joint, module: text, options: v.exactOptional(v.unknown()) }),
-      v.object({ op: v.literal('remove'), at: joint }),
+      v.object({
+        op: v.literal('insert'),
+        at: capturePoint,
+        module: text,
+        options: v.exactOptional(v.unknown()),
+      }),
+      v.object({ op: v.literal('remove'), at: capturePoint }),
     ]),
-    (shown, change) => controlsOf(shown).plumb(change),
+    (source, change) => controlsOf(source).plumb(change),
   ),
 }

@@ -2,10 +2,10 @@
 
 import { expectedKinds } from '../../../node/base/expected-deviations.ts'
 import type { NodeConfig } from '../../../node/config/config.ts'
-import { configured } from '../../../node/config/services.ts'
+import { configuredServices } from '../../../node/config/services.ts'
 import { currentAddresses } from '../../../node/network/live-addresses.ts'
 import type { Network } from '../../../node/network/network.ts'
-import type { PlumbedNode } from '../../../node/plumbing/joints.ts'
+import type { PlumbedNode } from '../../../node/plumbing/change-stream.ts'
 import type { Outline } from '../../../node/watch/entries.ts'
 import { hostNowUs } from '../../../node/watch/host-clock.ts'
 import { NodeWatch, type WatchedNode } from '../../../node/watch/node-watch.ts'
@@ -14,8 +14,8 @@ import { StackError } from '../../../stack/base/errors.ts'
 import type { Verdict } from '../../../stack/base/verdict.ts'
 import { verdictBetween } from '../../../stack/base/verdict-span.ts'
 import { Timeline } from '../../timeline/timeline.ts'
-import { captureOn, plumbOn } from './page-joints.ts'
-import type { SelfView, SelfViewOptions } from './shown.ts'
+import { captureOn, plumbOn } from './page-plumbing.ts'
+import type { SelfView, SelfViewOptions } from './page-source.ts'
 
 const REPORT_MS = 50
 const VERDICT_MS = 1_000
@@ -27,7 +27,7 @@ export type SelfViewedNode = WatchedNode &
 
 function outlineOf(node: SelfViewedNode): Outline {
   const { name, config } = node
-  const services = configured(node.features, config.services).map(service => service.name)
+  const services = configuredServices(node.features, config.services).map(service => service.name)
   return {
     name,
     mode: 'node',

@@ -7,10 +7,10 @@ import { StackError } from '../../../stack/base/errors.ts'
 import { parseJson } from '../../../stack/base/text/json.ts'
 import { createServer } from '../../../stack/host/node-http.ts'
 import { distFile } from '../../../stack/host/package-path.ts'
-import { admit, cookieOf, isTicket, type PageAccess } from './access.ts'
+import { admit, formatCookie, isTicket, type PageAccess } from './access.ts'
 import { withoutTickets } from './capture-tickets.ts'
-import { captureOf, ROUTES } from './routes.ts'
-import type { Shown } from './shown.ts'
+import type { PageSource } from './page-source.ts'
+import { ROUTES, startCapture } from './routes.ts'
 
 const BODY_BYTES_MAX = 16_384
 
@@ -42,7 +42,7 @@ function send(response: ServerResponse, status: number, type: string, body: stri
   response.writeHead(status, { 'content-type': `${type}; charset=utf-8`, 'content-length': length }).end(body)
 }
 
-function sendError(response: ServerResponse, error: unknown, isForPeople: boolean): void {
+function sendError(response: ServerResponse, error: unknown, isPlainText: boolean): void {
   if (response.headersSent) return void response.destroy()
   const { code, message, hint } =
     error instanceof StackError
@@ -54,11 +54,11 @@ function sendError(response: ServerResponse, error: unknown, isForPeople: boolea
           hint: undefined,
         }
   const status = code === 'ERR_INTERNAL' ? 500 : (STATUS[code] ?? 400)
-  if (isForPeople) send(response, status, 'text/plain', `${message}\n${hint ?? ''}\n`)
+  if (isPlainText) send(response, status, 'text/plain', `${message}\n${hint ?? ''}\n`)
   else send(response, status, 'application/json', JSON.stringify({ error: { code, message, hint } }))
 }
 
-async function bodyOf(request: IncomingMessage): Promise<string> {
+async function readBody(request: IncomingMessage): Promise<string> {
   if (!(Number(request.headers['content-length']) <= BODY_BYTES_MAX))
     throw new StackError('ERR_BAD_ARGUMENT', `a request needs a content-length of at most ${BODY_BYTES_MAX}`)
   return Buffer.concat(await request.toArray()).toString()
@@ -71,19 +71,19 @@ async function pageFile(name: string): Promise<Buffer> {
 }
 
 /** Sends a capture until the client goes. */
-async function sendCapture(shown: Shown, question: unknown, response: ServerResponse): Promise<void> {
-  const gone = new AbortController()
+async function sendCapture(source: PageSource, query: unknown, response: ServerResponse): Promise<void> {
+  const disconnected = new AbortController()
   // A response that waits behind another on its connection gets no `close`.
-  response.req.once('close', () => gone.abort())
-  const chunks = withoutTickets(captureOf(shown, question, gone.signal))
+  response.req.once('close', () => disconnected.abort())
+  const chunks = withoutTickets(startCapture(source, query, disconnected.signal))
   // The first chunk shows that the joint exists, while an error can still be sent.
   const first = await chunks.next()
   response.writeHead(200, { 'content-type': 'application/x-pcapng' }).write(first.value ?? '')
-  await pipeline({ [Symbol.asyncIterator]: () => chunks }, response, { signal: gone.signal })
+  await pipeline({ [Symbol.asyncIterator]: () => chunks }, response, { signal: disconnected.signal })
 }
 
-async function answer(
-  shown: () => Shown,
+async function handleRequest(
+  source: () => PageSource,
   access: PageAccess,
   request: IncomingMessage,
   response: ServerResponse,
@@ -95,27 +95,32 @@ async function answer(
   try {
     // The ticket moves into a cookie, so that it does not stand in the address bar of a presentation.
     if (path === '/' && typeof access === 'object' && isTicket(parameters.get('ticket') ?? '', access.ticket))
-      return void response.writeHead(303, { 'set-cookie': cookieOf(access.ticket), location: './' }).end()
+      return void response.writeHead(303, { 'set-cookie': formatCookie(access.ticket), location: './' }).end()
     admit(access, request.headers, file !== undefined)
     if (file !== undefined) return send(response, 200, file[1], await pageFile(file[0]))
     const name = `${request.method} ${path}`
-    const question = async (): Promise<unknown> =>
-      parseJson(request.method === 'GET' ? (parameters.get('q') ?? '{}') : await bodyOf(request))
-    if (name === 'GET /api/capture') return await sendCapture(shown(), await question(), response)
+    const readQuery = async (): Promise<unknown> =>
+      parseJson(request.method === 'GET' ? (parameters.get('q') ?? '{}') : await readBody(request))
+    if (name === 'GET /api/capture') return await sendCapture(source(), await readQuery(), response)
     if (name === 'GET /api/series')
       return await pipeline(
-        shown().timeline.seriesCsv(),
+        source().timeline.seriesCsv(),
         response.writeHead(200, { 'content-type': 'text/csv; charset=utf-8' }),
       )
     const route = ROUTES[name]
     if (route === undefined) throw new StackError('ERR_NOT_FOUND', `the web UI has no ${name.slice(0, 80)}`)
-    send(response, 200, 'application/json', JSON.stringify((await route(shown(), await question())) ?? null))
+    send(
+      response,
+      200,
+      'application/json',
+      JSON.stringify((await route(source(), await readQuery())) ?? null),
+    )
   } catch (error) {
     sendError(response, error, !path.startsWith('/api/'))
   }
 }
 
-/** @param shown - called for each question that is admitted */
-export function createPageServer(shown: () => Shown, access: PageAccess): Server {
-  return createServer((request, response) => void answer(shown, access, request, response))
+/** @param source - called for each question that is admitted */
+export function createPageServer(source: () => PageSource, access: PageAccess): Server {
+  return createServer((request, response) => void handleRequest(source, access, request, response))
 }

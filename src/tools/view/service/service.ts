@@ -5,7 +5,7 @@ import { listHostPort } from '../../../node/status/port-access.ts'
 import type { PageAccess } from './access.ts'
 import { LOOPBACK, listenOnHost, listenOnNode } from './listen.ts'
 import { admitOwnUser } from './own-user.ts'
-import type { SelfView, SelfViewOptions } from './shown.ts'
+import type { SelfView, SelfViewOptions } from './page-source.ts'
 
 /** Time without a request after which the watch ends and its events are forgotten, in ms. */
 const IDLE_MS = 120_000
@@ -28,22 +28,22 @@ export async function startView(config: ViewConfig, context: ViewContext): Promi
   const { port, address, ticket, plumb } = config
   const viewSelf = await context.loadSelfView()
   let view: SelfView | null = null
-  const forget = (): void => {
+  const closeView = (): void => {
     view?.close()
     view = null
   }
-  const idle = setTimeout(forget, IDLE_MS).unref()
-  const shown = (): SelfView => {
+  const idle = setTimeout(closeView, IDLE_MS).unref()
+  const getView = (): SelfView => {
     idle.refresh()
     return (view ??= viewSelf({ port, mayPlumb: plumb }))
   }
   const access: PageAccess = ticket !== undefined ? { ticket } : address === undefined ? 'local' : 'gate'
   const endpoint = { port, address: address ?? LOOPBACK, service: 'view' }
-  const ports = [await listenOnNode(context.network, endpoint, shown, access)]
+  const ports = [await listenOnNode(context.network, endpoint, getView, access)]
   const release = (): void => {
     clearTimeout(idle)
     for (const one of ports) one.close()
-    forget()
+    closeView()
   }
   try {
     const admits = ticket === undefined ? (socket: Socket) => admitOwnUser(socket, REFUSAL) : undefined

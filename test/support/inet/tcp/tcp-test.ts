@@ -142,10 +142,10 @@ export class TcpTest implements TcpHost, Paths {
   pathMtu = (): number => this.mtu
   linkMtu = (): number => this.mtu
   lowerPathMtu = (...path: number[]): void => this.note(`path MTU ${path.at(-1)}`, null)
-  trouble = (_tcb: Tcb, code: number): void => {
+  onSoftError = (_tcb: Tcb, code: number): void => {
     this.troubles.push(code)
   }
-  doubtPath = (): void => {
+  negativeAdvice = (): void => {
     this.pathsDoubted++
   }
   event = (_level: string, name: string): void => this.note(`event ${name}`, null)

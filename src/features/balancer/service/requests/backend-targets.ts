@@ -34,7 +34,7 @@ export class BackendTargets implements PacketService {
   set(members: readonly PacketMember[]): void {
     const before = this.all
     const turn = Math.max(0, ...before.filter(({ weight }) => weight > 0).map(each => each.turn))
-    const troubled: BackendTarget[] = []
+    const unhealthy: BackendTarget[] = []
     this.all = members.map(({ address, isDead, isDoubted: isSuspect, port, share, weight }) => {
       const known = before.find(each => each.address === address && each.port === port)
       const target = known ?? {
@@ -52,15 +52,15 @@ export class BackendTargets implements PacketService {
       // A backend that comes back does not make up for missed turns.
       if (target.weight === 0) target.turn = Math.max(target.turn, turn)
       Object.assign(target, { weight: weight * share, isDead, isSuspect })
-      if (isWorse) troubled.push(target)
+      if (isWorse) unhealthy.push(target)
       return target
     })
     for (const target of before) {
       if (this.all.includes(target)) continue
       Object.assign(target, { weight: 0, isDead: true })
-      troubled.push(target)
+      unhealthy.push(target)
     }
-    for (const target of troubled) this.onTrouble(target)
+    for (const target of unhealthy) this.onTrouble(target)
   }
 
   /**
@@ -84,7 +84,7 @@ export class BackendTargets implements PacketService {
   }
 
   /** Returns a backend that is not dead, even if it gets no new requests; null if there is none. */
-  living(may: (target: BackendTarget) => boolean): BackendTarget | null {
+  anyAlive(may: (target: BackendTarget) => boolean): BackendTarget | null {
     return this.all.find(target => !target.isDead && may(target)) ?? null
   }
 
@@ -107,4 +107,4 @@ export class BackendTargets implements PacketService {
 }
 
 /** The port at which a backend is contacted. */
-export const backendPort = ({ port }: BackendTarget, asked: number): number => port || asked
+export const backendPort = ({ port }: BackendTarget, requestedPort: number): number => port || requestedPort

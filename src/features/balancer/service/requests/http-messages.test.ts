@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest'
 import { HttpBody } from '../../../../node/services/http1/http-body.ts'
 import { HttpRequest } from './http-request.ts'
-import { responseTo } from './http-response.ts'
+import { parseResponse } from './http-response.ts'
 
 /** Here `|` stands for CR and LF. */
 const head = (text: string): string => `${text}||`.replaceAll('|', '\r\n')
@@ -58,7 +58,7 @@ describe('a request', () => {
     const bytes = Buffer.from(head(text), 'latin1')
     const body = new HttpBody({ kind: 'chunked' }, 'request')
     for (let at = 0; at < bytes.length; at++) body.pass(bytes, at, at + 1)
-    expect([body.isOver, body.isBroken]).toEqual([isValid, !isValid])
+    expect([body.isComplete, body.isMalformed]).toEqual([isValid, !isValid])
   })
 })
 
@@ -105,7 +105,10 @@ describe('a response', () => {
     'HTTP/1.1 2000',
   ])('%j is refused', given => expect(answer(given)).toBeNull())
 
-  function answer(text: string): ReturnType<typeof responseTo> {
-    return responseTo(HttpRequest.read(head('GET / HTTP/1.1|host: a'), '10.0.0.1') as HttpRequest, head(text))
+  function answer(text: string): ReturnType<typeof parseResponse> {
+    return parseResponse(
+      HttpRequest.read(head('GET / HTTP/1.1|host: a'), '10.0.0.1') as HttpRequest,
+      head(text),
+    )
   }
 })

@@ -10,13 +10,13 @@ import { HttpBody } from '../../../../node/services/http1/http-body.ts'
 import {
   EMPTY,
   type Framing,
+  formatHead,
   forwardedFields,
   type HttpField,
   type HttpRefusal,
-  headText,
   httpField,
-  isKept,
-  listOf,
+  isKeepAlive,
+  parseList,
   type RequestHead,
   readRequest,
   requestFraming,
@@ -58,7 +58,7 @@ export class HttpRequest {
     this.minor = head.minor
     this.body = body
     this.text = text
-    this.isKeepAlive = !isTunnel && isKept(head.fields, head.minor)
+    this.isKeepAlive = !isTunnel && isKeepAlive(head.fields, head.minor)
     this.upgrades = upgrades
     this.isTunnel = isTunnel
   }
@@ -89,7 +89,7 @@ export class HttpRequest {
     const upgrade = httpField(fields, 'upgrade')
     // RFC 9110 §7.8: HTTP/1.0 has no upgrades.
     const upgrades =
-      upgrade !== '' && minor === 1 && listOf(httpField(fields, 'connection')).includes('upgrade')
+      upgrade !== '' && minor === 1 && parseList(httpField(fields, 'connection')).includes('upgrade')
     const sent = [
       ...forwardedFor(withFraming(forwardedFields(fields), framingField(framing)), client, minor),
       ...(outside === undefined ? [] : [{ name: OUTSIDE_FIELD, value: outside }]),
@@ -100,7 +100,7 @@ export class HttpRequest {
           ]
         : []),
     ]
-    const out = headText(`${method} ${target} HTTP/1.${minor}`, sent)
+    const out = formatHead(`${method} ${target} HTTP/1.${minor}`, sent)
     return new HttpRequest(head, new HttpBody(framing, 'request'), out, upgrades, false)
   }
 

@@ -10,12 +10,12 @@ import {
   contentLength,
   EMPTY,
   type Framing,
+  formatHead,
   forwardedFields,
   type HttpField,
-  headText,
   httpField,
-  isKept,
-  listOf,
+  isKeepAlive,
+  parseList,
   type ResponseHead,
   readResponse,
   withFraming,
@@ -35,47 +35,48 @@ export type HttpResponse =
     }
 
 /** A body's framing, and the field that declares it; null if no field does. */
-interface Framed {
+interface BodyFraming {
   readonly framing: Framing
   readonly field: HttpField | null
 }
 
 /** @param text - a head with its empty line @returns null if it is malformed or ambiguous */
-export function responseTo(request: HttpRequest, text: string): HttpResponse | null {
+export function parseResponse(request: HttpRequest, text: string): HttpResponse | null {
   const head = readResponse(text)
   if (head === null) return null
   const { status } = head
   const first = `HTTP/1.1 ${status} ${head.reason}`
-  if (status === 101) return request.upgrades ? { kind: 'upgrade', text: headText(first, head.fields) } : null
+  if (status === 101)
+    return request.upgrades ? { kind: 'upgrade', text: formatHead(first, head.fields) } : null
   if (status < 200) {
     const fields = withFraming(forwardedFields(head.fields), null)
-    return { kind: 'interim', text: request.minor === 0 ? '' : headText(first, fields) }
+    return { kind: 'interim', text: request.minor === 0 ? '' : formatHead(first, fields) }
   }
-  const declared = framedBy(head, request.minor)
+  const declared = responseFraming(head, request.minor)
   const hasBody = request.method !== 'HEAD' && status !== 204 && status !== 304
   const framing = hasBody ? declared?.framing : EMPTY
   if (framing === undefined) return null
   const isDecoded = framing.kind === 'chunked' && request.minor === 0
-  const isComplete = framing.kind !== 'rest' && request.body.isOver
+  const isComplete = framing.kind !== 'rest' && request.body.isComplete
   // After a nonconforming head, do not reuse the backend's connection: extra bytes could pass for the next response.
-  const isSure = head.isStrict && (status !== 204 || !promisesBody(head.fields))
-  const keepsUpstream = isComplete && isSure && request.minor === 1 && isKept(head.fields, head.minor)
+  const isSure = head.isStrict && (status !== 204 || !declaresBody(head.fields))
+  const keepsUpstream = isComplete && isSure && request.minor === 1 && isKeepAlive(head.fields, head.minor)
   const keepsClient = isComplete && request.isKeepAlive && !isDecoded
   const fields = withFraming(forwardedFields(head.fields), status === 204 ? null : (declared?.field ?? null))
   if (!keepsClient) fields.push({ name: 'connection', value: 'close' })
   else if (request.minor === 0) fields.push({ name: 'connection', value: 'keep-alive' })
   const body = new HttpBody(framing, isDecoded ? 'decoded' : 'response')
-  return { kind: 'final', text: headText(first, fields), body, keepsUpstream, keepsClient }
+  return { kind: 'final', text: formatHead(first, fields), body, keepsUpstream, keepsClient }
 }
 
-const promisesBody = (fields: readonly HttpField[]): boolean =>
+const declaresBody = (fields: readonly HttpField[]): boolean =>
   httpField(fields, 'transfer-encoding') !== '' || (contentLength(fields) ?? 0) !== 0
 
 /**
  * Determines a response's body framing (RFC 9112 §6.3).
  * @returns null if it is ambiguous, or uses a coding that this client does not support
  */
-function framedBy({ fields, minor }: ResponseHead, clientMinor: number): Framed | null {
+function responseFraming({ fields, minor }: ResponseHead, clientMinor: number): BodyFraming | null {
   const bytes = contentLength(fields)
   if (!fields.some(({ name }) => name === 'transfer-encoding')) {
     if (bytes === null) return { framing: { kind: 'rest' }, field: null }
@@ -84,13 +85,14 @@ function framedBy({ fields, minor }: ResponseHead, clientMinor: number): Framed 
   }
   if (bytes !== null || minor === 0) return null
   // RFC 2616 §3.6 had `identity` for no coding.
-  const codings = listOf(httpField(fields, 'transfer-encoding')).filter(
+  const codings = parseList(httpField(fields, 'transfer-encoding')).filter(
     each => each !== '' && each !== 'identity',
   )
   const isChunked = codings.at(-1) === 'chunked'
-  const others = isChunked ? codings.slice(0, -1) : codings
+  const otherCodings = isChunked ? codings.slice(0, -1) : codings
   // Reject other codings that contain the word `chunked`: many clients would take them for chunked coding.
-  if (others.some(each => each.includes('chunked')) || (others.length > 0 && clientMinor === 0)) return null
+  if (otherCodings.some(each => each.includes('chunked')) || (otherCodings.length > 0 && clientMinor === 0))
+    return null
   const isNamed = codings.length > 0 && clientMinor === 1
   return {
     framing: { kind: isChunked ? 'chunked' : 'rest' },

@@ -4,21 +4,21 @@
  */
 
 import type { HttpBody } from '../../../../node/services/http1/http-body.ts'
-import { type HttpRefusal, headText } from '../../../../node/services/http1/http-head.ts'
+import { formatHead, type HttpRefusal } from '../../../../node/services/http1/http-head.ts'
 import { clientAt } from '../../../../stack/socket/caller-gate.ts'
-import { clientText, type ForwardedClient, type SocketEnds } from '../../../../stack/socket/forwarded.ts'
+import { type ForwardedClient, formatClient, type SocketEnds } from '../../../../stack/socket/forwarded.ts'
 import type { TcpConnection } from '../../../../stack/socket/tcp/connection.ts'
 import type { Mblk } from '../../../../stack/streams/mblk/mblk.ts'
 import { messageBytes } from '../../../../stack/streams/mblk/message.ts'
 import { readMessage } from '../../../../stack/streams/mblk/pullup.ts'
 import type { ConnectionEnd } from '../../../../stack/transport/ends.ts'
 import type { BackendTarget, BackendTargets } from './backend-targets.ts'
+import { ConnectionReader } from './connection-reader.ts'
+import { ConnectionWriter } from './connection-writer.ts'
 import { HttpRequest } from './http-request.ts'
-import { responseTo } from './http-response.ts'
-import { clientsFrame, HTTP2_HEAD, missingOfOpening } from './http2-opening.ts'
-import { Inlet } from './inlet.ts'
-import { Outlet } from './outlet.ts'
-import type { Upstream, Upstreams, UpstreamUser } from './upstream.ts'
+import { parseResponse } from './http-response.ts'
+import { clientsFrame, HTTP2_HEAD, missingPrefaceBytes } from './http2-preface.ts'
+import type { Upstream, UpstreamPool, UpstreamUser } from './upstream.ts'
 
 /** Maximum number of backends tried for one request. */
 const TRIES_MAX = 5
@@ -28,14 +28,14 @@ const KEEP_ALIVE_MS = 60_000
 const HEAD_MS = 20_000
 const CONNECT_MS = 3_000
 /** Time without a response after which the backend's health is checked, in ms. */
-const SILENT_MS = 100
+const SUSPECT_MS = 100
 /** Time that a refused client gets to read the error response, in ms. */
-const LEAVING_MS = 2_000
+const LINGER_MS = 2_000
 
 /** State shared by the sessions of one farm. */
 export interface HttpFarm {
   readonly targets: BackendTargets
-  readonly upstreams: Upstreams
+  readonly upstreams: UpstreamPool
   /** Timeout for a response head, in ms. */
   readonly answerMs: number
   /** Longest time without a byte in a body or an upgraded connection. */
@@ -53,23 +53,23 @@ export class HttpSession implements UpstreamUser {
   private phase: Phase = 'request'
   private readonly farm: HttpFarm
   private readonly client: TcpConnection
-  private readonly ends: SocketEnds
-  private readonly inlet: Inlet
-  private readonly outlet: Outlet
+  private readonly endpoints: SocketEnds
+  private readonly inlet: ConnectionReader
+  private readonly outlet: ConnectionWriter
   private request: HttpRequest | null = null
   private upstream: Upstream | null = null
   /** Body of the response that the client is receiving. */
-  private answer: HttpBody | null = null
+  private responseBody: HttpBody | null = null
   /** Whether the backend's connection, and the client's, may carry another request after this response. */
   private keepsUpstream = false
   private keepsClient = false
-  private hasShut = false
+  private hasShutDown = false
   /** When data last moved. */
-  private movedAt: number
-  private wasAsked = false
-  private readonly named: ForwardedClient
+  private activeAt: number
+  private wasReported = false
+  private readonly forwardedClient: ForwardedClient
   /** What has arrived of the opening of an HTTP/2 connection. */
-  private opening = ''
+  private preface = ''
   /** {@link undelivered} when it was last checked. */
   private lastUndelivered = 0
 
@@ -77,18 +77,18 @@ export class HttpSession implements UpstreamUser {
   constructor(farm: HttpFarm, client: TcpConnection) {
     this.farm = farm
     this.client = client
-    this.ends = { remote: client.remote, local: client.local }
-    this.named = clientAt(client.stream.runtime, client)
-    this.inlet = new Inlet(client)
-    this.outlet = new Outlet(client)
-    this.movedAt = farm.now
+    this.endpoints = { remote: client.remote, local: client.local }
+    this.forwardedClient = clientAt(client.stream.runtime, client)
+    this.inlet = new ConnectionReader(client)
+    this.outlet = new ConnectionWriter(client)
+    this.activeAt = farm.now
     client.set({ noDelay: true })
-    client.onReadable = client.onWritable = () => this.move()
+    client.onReadable = client.onWritable = () => this.pump()
     client.onEnd = () => this.clientEnded()
     client.onClosed = () => this.close()
   }
 
-  move(): void {
+  pump(): void {
     while (this.step());
     if (this.outlet.isBroken && this.phase !== 'closed') this.close()
   }
@@ -101,10 +101,10 @@ export class HttpSession implements UpstreamUser {
       case 'exchange':
         return this.exchange()
       case 'tunnel':
-        this.passAll()
+        this.pumpTunnel()
         return false
       case 'leaving':
-        this.shut()
+        this.lingerClose()
         return false
       default:
         return false
@@ -114,8 +114,8 @@ export class HttpSession implements UpstreamUser {
   private readRequest(): boolean {
     // Read no further request while the client is not reading its responses.
     if (!this.outlet.hasRoom) return false
-    if (this.opening !== '') return this.readOpening()
-    const hadBegun = this.inlet.hasBegun
+    if (this.preface !== '') return this.readPreface()
+    const hadPartialHead = this.inlet.hasPartialHead
     const text = this.inlet.head()
     if (text === null) {
       if (this.inlet.isTooLong)
@@ -123,24 +123,24 @@ export class HttpSession implements UpstreamUser {
           status: '431 Request Header Fields Too Large',
           why: 'the head of the request is too long',
         })
-      else if (!hadBegun && this.inlet.hasBegun) this.movedAt = this.farm.now
+      else if (!hadPartialHead && this.inlet.hasPartialHead) this.activeAt = this.farm.now
       return false
     }
     if (text === HTTP2_HEAD) {
-      this.opening = text
+      this.preface = text
       return true
     }
-    const { address, isOutside } = this.named
+    const { address, isOutside } = this.forwardedClient
     return this.begin(HttpRequest.read(text, this.client.remote.address, isOutside ? address : undefined))
   }
 
-  private readOpening(): boolean {
-    const missing = missingOfOpening(this.opening)
+  private readPreface(): boolean {
+    const missing = missingPrefaceBytes(this.preface)
     if (missing < 0) return this.begin({ status: '400 Bad Request', why: 'this is not HTTP/2' })
     if (missing === 0)
-      return this.begin(HttpRequest.tunnel(this.opening + clientsFrame(clientText(this.named))))
+      return this.begin(HttpRequest.tunnel(this.preface + clientsFrame(formatClient(this.forwardedClient))))
     const more = this.inlet.text(missing)
-    this.opening += more
+    this.preface += more
     return more !== ''
   }
 
@@ -151,22 +151,22 @@ export class HttpSession implements UpstreamUser {
     }
     this.request = request
     this.phase = 'exchange'
-    this.ask(request)
-    if (request.body.isOver) this.inlet.listen()
+    this.dispatch(request)
+    if (request.body.isComplete) this.inlet.watchForEnd()
     return this.upstream !== null
   }
 
   // ---- to a backend
 
-  private ask(request: HttpRequest): void {
+  private dispatch(request: HttpRequest): void {
     const { targets, upstreams } = this.farm
-    this.movedAt = this.farm.now
-    this.wasAsked = false
+    this.activeAt = this.farm.now
+    this.wasReported = false
     while (request.tried.length < TRIES_MAX) {
       const target = targets.next(each => !request.tried.includes(each))
       if (target === null) break
       try {
-        this.upstream = upstreams.take(target, this.ends, request.isTunnel, this)
+        this.upstream = upstreams.acquire(target, this.endpoints, request.isTunnel, this)
       } catch {
         request.tried.push(target)
         continue
@@ -195,11 +195,11 @@ export class HttpSession implements UpstreamUser {
         this.phase = 'tunnel'
         return true
       }
-      if (!request.body.isOver && !this.passRequest(request, upstream)) return false
+      if (!request.body.isComplete && !this.passRequest(request, upstream)) return false
     }
-    if (this.answer === null && !this.readAnswer(request, upstream)) return false
+    if (this.responseBody === null && !this.readResponse(request, upstream)) return false
     // The response may have upgraded the connection to a tunnel.
-    return this.answer === null ? true : this.passAnswer(this.answer, upstream)
+    return this.responseBody === null ? true : this.passResponse(this.responseBody, upstream)
   }
 
   /** @returns false if the exchange has ended */
@@ -207,37 +207,37 @@ export class HttpSession implements UpstreamUser {
     while (outlet.hasRoom) {
       const mp = this.inlet.body(request.body)
       if (mp === null) break
-      this.movedAt = this.farm.now
-      if (request.holds) hold(request, mp)
+      this.activeAt = this.farm.now
+      if (request.holds) bufferForRetry(request, mp)
       outlet.put(mp)
     }
-    if (request.body.isBroken) {
+    if (request.body.isMalformed) {
       this.refuse({ status: '400 Bad Request', why: 'the body does not match its headers' })
       return false
     }
     // Keep listening, to notice when the client goes away.
-    if (request.body.isOver) this.inlet.listen()
+    if (request.body.isComplete) this.inlet.watchForEnd()
     return true
   }
 
   // ---- from a backend
 
   /** Reads response heads until the final one. @returns false if it has not arrived yet, or the exchange has ended */
-  private readAnswer(request: HttpRequest, upstream: Upstream): boolean {
+  private readResponse(request: HttpRequest, upstream: Upstream): boolean {
     for (;;) {
       const text = upstream.inlet.head()
       if (text === null && !upstream.inlet.isTooLong) return false
-      const response = text === null ? null : responseTo(request, text)
+      const response = text === null ? null : parseResponse(request, text)
       if (response === null) {
         this.refuse({ status: '502 Bad Gateway', why: 'the answer of the server is not HTTP/1' })
         return false
       }
-      this.movedAt = this.farm.now
+      this.activeAt = this.farm.now
       // Drop interim responses while the client is not reading, or they could pile up without limit.
       if (response.kind !== 'interim' || this.outlet.flush()) this.outlet.write(latin1(response.text))
       if (response.kind === 'interim') continue
       if (response.kind === 'final') {
-        this.answer = response.body
+        this.responseBody = response.body
         this.keepsUpstream = response.keepsUpstream
         this.keepsClient = response.keepsClient
       } else this.phase = 'tunnel'
@@ -245,36 +245,36 @@ export class HttpSession implements UpstreamUser {
     }
   }
 
-  private passAnswer(answer: HttpBody, upstream: Upstream): boolean {
+  private passResponse(body: HttpBody, upstream: Upstream): boolean {
     while (this.outlet.hasRoom) {
-      const mp = upstream.inlet.body(answer)
+      const mp = upstream.inlet.body(body)
       if (mp === null) break
-      this.movedAt = this.farm.now
+      this.activeAt = this.farm.now
       this.outlet.put(mp)
     }
-    if (answer.isBroken) this.close()
-    return answer.isOver && this.finish()
+    if (body.isMalformed) this.close()
+    return body.isComplete && this.finish()
   }
 
   /** @returns whether the client may have more requests */
   private finish(): boolean {
-    this.leaveUpstream(this.keepsUpstream, true)
-    this.answer = this.request = null
-    this.movedAt = this.farm.now
+    this.releaseUpstream(this.keepsUpstream, true)
+    this.responseBody = this.request = null
+    this.activeAt = this.farm.now
     if (this.keepsClient && !this.client.ended) {
       this.phase = 'request'
       return true
     }
-    this.leave()
+    this.beginClose()
     return false
   }
 
-  private leaveUpstream(mayContinue: boolean, hasAnswered: boolean): void {
+  private releaseUpstream(mayContinue: boolean, hasResponded: boolean): void {
     const { upstream } = this
     if (upstream === null) return
     this.upstream = null
     upstream.target.busy--
-    if (hasAnswered) {
+    if (hasResponded) {
       upstream.target.answered++
       this.farm.targets.requests.answered++
     }
@@ -283,18 +283,18 @@ export class HttpSession implements UpstreamUser {
   }
 
   upstreamEnded(): void {
-    if (this.phase === 'tunnel') return this.move()
-    if (this.answer?.framing.kind === 'rest') this.finish()
+    if (this.phase === 'tunnel') return this.pump()
+    if (this.responseBody?.framing.kind === 'rest') this.finish()
     else this.upstreamLost()
-    this.move()
+    this.pump()
   }
 
   upstreamLost(): void {
     const { request, upstream } = this
     if (request === null || upstream === null) return
     const { isConnected, isUsed, target, seal } = upstream
-    if (this.answer !== null || (this.phase === 'tunnel' && isConnected)) return this.cut()
-    this.leaveUpstream(false, false)
+    if (this.responseBody !== null || (this.phase === 'tunnel' && isConnected)) return this.cut()
+    this.releaseUpstream(false, false)
     target.unanswered++
     // Blame the backend only if the connection was new: a reused idle connection may close at any time.
     if (!isUsed) {
@@ -302,26 +302,26 @@ export class HttpSession implements UpstreamUser {
       this.farm.targets.onSilent(target.address, target.port, seal !== null && seal.refusal !== null)
     }
     if (!isConnected || request.isRepeatable) {
-      this.ask(request)
-      return this.move()
+      this.dispatch(request)
+      return this.pump()
     }
     const reason = `the server went away, and may have done this ${request.method}`
     this.refuse({ status: '502 Bad Gateway', why: reason })
   }
 
   /** Called when a backend is dead, or did not answer another client. */
-  troubled(target: BackendTarget): void {
+  onUnhealthy(target: BackendTarget): void {
     const { request, upstream } = this
     if (upstream?.target !== target || request === null) return
     if (target.isDead) return this.upstreamLost()
-    const canMove = this.answer === null && (!upstream.isConnected || request.isRepeatable)
+    const canMove = this.responseBody === null && (!upstream.isConnected || request.isRepeatable)
     if (canMove && this.farm.targets.hasNext(each => each !== target && !request.tried.includes(each)))
       this.upstreamLost()
   }
 
   // ---- all that comes, both ways
 
-  private passAll(): void {
+  private pumpTunnel(): void {
     const { client, inlet, outlet, upstream } = this
     if (upstream === null) return
     this.passRest(inlet, upstream.outlet)
@@ -331,15 +331,15 @@ export class HttpSession implements UpstreamUser {
     if (!client.ended || !upstream.tcp.ended || !upstream.outlet.flush()) return
     // Close without a reset: the last bytes may still be in flight to the backend.
     upstream.tcp.close()
-    this.leaveUpstream(false, false)
-    this.leave()
+    this.releaseUpstream(false, false)
+    this.beginClose()
   }
 
-  private passRest(from: Inlet, to: Outlet): void {
+  private passRest(from: ConnectionReader, to: ConnectionWriter): void {
     while (to.hasRoom) {
       const mp = from.rest()
       if (mp === null) return
-      this.movedAt = this.farm.now
+      this.activeAt = this.farm.now
       to.put(mp)
     }
   }
@@ -348,45 +348,45 @@ export class HttpSession implements UpstreamUser {
 
   private clientEnded(): void {
     const { phase, request } = this
-    if (phase === 'tunnel') return this.move()
+    if (phase === 'tunnel') return this.pump()
     // A client that has half-closed still wants the response (RFC 9112 §9.6).
-    if (phase === 'exchange' && request?.body.isOver === true) return
-    if (phase === 'leaving') this.shut()
-    else if (phase === 'request') this.leave()
+    if (phase === 'exchange' && request?.body.isComplete === true) return
+    if (phase === 'leaving') this.lingerClose()
+    else if (phase === 'request') this.beginClose()
     else this.close()
   }
 
   private refuse({ status, why: reason }: HttpRefusal): void {
     // The refusal would become the end of the response that has begun.
-    if (this.answer !== null) return this.cut()
+    if (this.responseBody !== null) return this.cut()
     if (/^50[234]/.test(status)) this.farm.targets.requests.failed++
-    this.leaveUpstream(false, false)
+    this.releaseUpstream(false, false)
     const isHead = this.request?.method === 'HEAD'
     const fields = [
       { name: 'content-type', value: 'text/plain; charset=utf-8' },
       { name: 'content-length', value: String(reason.length + 1) },
       { name: 'connection', value: 'close' },
     ]
-    this.outlet.write(latin1(`${headText(`HTTP/1.1 ${status}`, fields)}${isHead ? '' : `${reason}\n`}`))
-    this.leave()
+    this.outlet.write(latin1(`${formatHead(`HTTP/1.1 ${status}`, fields)}${isHead ? '' : `${reason}\n`}`))
+    this.beginClose()
   }
 
   /** SocketEnds the session; data already written still goes out. */
-  private leave(): void {
+  private beginClose(): void {
     this.phase = 'leaving'
-    this.movedAt = this.farm.now
-    this.shut()
+    this.activeAt = this.farm.now
+    this.lingerClose()
   }
 
   /** Lingering close: closing at once would reset a client that is still sending, before it reads the response. */
-  private shut(): void {
+  private lingerClose(): void {
     this.inlet.drain()
     if (this.phase !== 'leaving' || !this.outlet.flush()) return
     if (this.client.ended && this.undelivered === 0) return this.close()
-    if (this.hasShut) return
+    if (this.hasShutDown) return
     this.client.shutdown()
-    this.hasShut = true
-    this.movedAt = this.farm.now
+    this.hasShutDown = true
+    this.activeAt = this.farm.now
   }
 
   cut(): void {
@@ -399,7 +399,7 @@ export class HttpSession implements UpstreamUser {
     // A graceful close would look like the end of a body without a length, or of an upgraded connection.
     if (this.upstream !== null || !this.outlet.flush()) this.client.abort()
     this.phase = 'closed'
-    this.leaveUpstream(false, false)
+    this.releaseUpstream(false, false)
     this.outlet.clear()
     this.client.close()
     this.farm.ended(this)
@@ -407,17 +407,17 @@ export class HttpSession implements UpstreamUser {
 
   /** Enforces the timeouts. */
   tick(now: number): void {
-    const waited = now - this.movedAt
+    const waited = now - this.activeAt
     switch (this.phase) {
       case 'request':
-        if (this.inlet.hasBegun && waited > HEAD_MS)
+        if (this.inlet.hasPartialHead && waited > HEAD_MS)
           this.refuse({ status: '408 Request Timeout', why: 'the head of the request did not come in time' })
         else if (waited > KEEP_ALIVE_MS) this.checkDeliveryTimeout(waited, KEEP_ALIVE_MS)
         return
       case 'exchange':
         return this.checkExchangeTimeouts(waited)
       case 'leaving':
-        if (waited > LEAVING_MS) this.checkDeliveryTimeout(waited, LEAVING_MS)
+        if (waited > LINGER_MS) this.checkDeliveryTimeout(waited, LINGER_MS)
         return
       default:
         if (waited > this.farm.idleMs) this.close()
@@ -437,26 +437,26 @@ export class HttpSession implements UpstreamUser {
    */
   private checkDeliveryTimeout(waited: number, limitMs: number): void {
     const { undelivered } = this
-    if (undelivered !== this.lastUndelivered) this.movedAt = this.farm.now
+    if (undelivered !== this.lastUndelivered) this.activeAt = this.farm.now
     else if (undelivered === 0 && waited > limitMs) this.close()
     else if (undelivered > 0 && waited > this.farm.idleMs) this.cut()
     this.lastUndelivered = undelivered
   }
 
   private checkExchangeTimeouts(waited: number): void {
-    const { answer, request, upstream } = this
+    const { responseBody: answer, request, upstream } = this
     if (request === null || upstream === null) return
     if (answer !== null) {
       if (waited > this.farm.idleMs) this.cut()
       return
     }
-    if (waited > SILENT_MS && !this.wasAsked) {
-      this.wasAsked = true
+    if (waited > SUSPECT_MS && !this.wasReported) {
+      this.wasReported = true
       this.farm.targets.onSilent(upstream.target.address, upstream.target.port)
     }
     if (!upstream.isConnected) {
       if (waited > CONNECT_MS) this.upstreamLost()
-    } else if (!request.body.isOver) {
+    } else if (!request.body.isComplete) {
       if (waited > this.farm.idleMs)
         this.refuse({ status: '408 Request Timeout', why: 'the body of the request did not come in time' })
     } else if (waited > this.farm.answerMs)
@@ -464,7 +464,7 @@ export class HttpSession implements UpstreamUser {
   }
 }
 
-function hold(request: HttpRequest, mp: Mblk): void {
+function bufferForRetry(request: HttpRequest, mp: Mblk): void {
   const size = messageBytes(mp)
   request.hold(size, () => {
     const bytes = new Uint8Array(size)

@@ -71,7 +71,7 @@ export class RpcReader {
   }
 
   /** The text of a call that names clients. */
-  clientsIn(mp: BorrowedMblk): string {
+  readClients(mp: BorrowedMblk): string {
     this.decoder.start(mp)
     readCall(this.decoder, this.call)
     const text = optionalText(this.decoder, CLIENTS_TEXT_MAX) ?? ''
@@ -106,14 +106,14 @@ export class RpcReader {
   }
 
   /** Whether the backend of {@link reply} does not know the session, and has not run the call. */
-  get isStranger(): boolean {
+  get isSessionUnknown(): boolean {
     const { authStatus, reply, status } = this.reply
-    const isAboutSession = authStatus === AUTH_REJECTEDCRED || authStatus === AUTH_BADCRED
-    return reply === MSG_DENIED && status === AUTH_ERROR && isAboutSession
+    const isSessionError = authStatus === AUTH_REJECTEDCRED || authStatus === AUTH_BADCRED
+    return reply === MSG_DENIED && status === AUTH_ERROR && isSessionError
   }
 
   /** Builds the "session unknown" reply that a restarted server would send. @throws XdrError `xdr-no-buffers` */
-  sessionIsGone(xid: number): Mblk {
+  sessionUnknownReply(xid: number): Mblk {
     this.encoder.start()
     writeAuthError(this.encoder, xid, AUTH_REJECTEDCRED)
     return this.encoder.finish()

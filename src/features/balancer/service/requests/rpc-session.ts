@@ -10,7 +10,7 @@ import { clientAt } from '../../../../stack/socket/caller-gate.ts'
 import {
   CLIENTS_PROGRAM,
   CLIENTS_TEXT_MAX,
-  clientText,
+  formatClient,
   type SocketEnds,
 } from '../../../../stack/socket/forwarded.ts'
 import type { SocketHost } from '../../../../stack/socket/host.ts'
@@ -19,7 +19,7 @@ import { dupmsg, freemsg } from '../../../../stack/streams/mblk/alloc.ts'
 import type { Mblk } from '../../../../stack/streams/mblk/mblk.ts'
 import { messageBytes } from '../../../../stack/streams/mblk/message.ts'
 import type { BackendTarget, BackendTargets } from './backend-targets.ts'
-import type { FrontSession } from './front.ts'
+import type { FrontendSession } from './frontend.ts'
 import { type ForwardedCall, freeRecord, type RpcReader } from './rpc-calls.ts'
 import { RpcUpstream } from './rpc-upstream.ts'
 
@@ -32,11 +32,11 @@ const HELD_BYTES_MAX = 64 * 1024
 /** Maximum number of backends tried for one call. */
 const TRIES_MAX = 5
 /** A backend whose reply is pending for this long, in ms, may be dead and should be checked. */
-const SILENT_MS = 100
+const SUSPECT_MS = 100
 /**
  * After a call is lost, the time that the client's other calls get to finish before its connection is closed, in ms.
  */
-const LEAVING_MS = 1_000
+const DRAIN_MS = 1_000
 const NULL_PROCEDURE = 0
 
 /** State shared by the sessions of one farm. */
@@ -46,37 +46,37 @@ export interface RpcFarm {
   readonly reader: RpcReader
   readonly access: ServerAccess
   /** Maps each server incarnation to the backend that holds its sessions. */
-  readonly lives: Map<string, BackendTarget>
+  readonly incarnations: Map<string, BackendTarget>
   readonly idempotent: ReadonlySet<number>
   /** Current time, in ms. */
   readonly now: number
   learn(life: string, target: BackendTarget): void
-  ended(session: RpcFrontSession): void
+  ended(session: RpcFrontendSession): void
 }
 
-export class RpcFrontSession implements FrontSession {
+export class RpcFrontendSession implements FrontendSession {
   private readonly farm: RpcFarm
   private readonly client: StreamChannel
-  private readonly ends: SocketEnds
+  private readonly endpoints: SocketEnds
   /** Names the client to the backends, and its own clients if it is a balancer. */
   private clients: string
   private readonly upstreams = new Map<BackendTarget, RpcUpstream>()
   /** A reply that the client's connection has not accepted yet. */
-  private answer: Mblk | null = null
-  /** Further replies, queued after `answer`. */
-  private readonly more: Mblk[] = []
+  private pendingReply: Mblk | null = null
+  /** Further replies, queued after `pendingReply`. */
+  private readonly queuedReplies: Mblk[] = []
   /** When the session began to drain its pending calls; -1 while it accepts new ones. */
-  private leavingSince = -1
+  private drainingSince = -1
   private isClosed = false
 
   /** @param client - owned by the session from now on */
   constructor(farm: RpcFarm, client: TcpConnection) {
     this.farm = farm
-    this.ends = { remote: client.remote, local: client.local }
-    this.clients = clientText(clientAt(farm.host.runtime, client))
+    this.endpoints = { remote: client.remote, local: client.local }
+    this.clients = formatClient(clientAt(farm.host.runtime, client))
     client.set({ noDelay: true })
-    this.client = StreamChannel.over(client)
-    this.client.onReadable = this.client.onWritable = () => this.move()
+    this.client = StreamChannel.fromConnection(client)
+    this.client.onReadable = this.client.onWritable = () => this.pump()
     this.client.onClosed = () => this.close()
   }
 
@@ -86,14 +86,14 @@ export class RpcFrontSession implements FrontSession {
     return count
   }
 
-  private move(): void {
-    for (const upstream of [...this.upstreams.values()]) this.passAnswers(upstream)
-    while (!this.isClosed && this.leavingSince < 0 && this.callCount < CALLS_MAX && this.canSend()) {
+  private pump(): void {
+    for (const upstream of [...this.upstreams.values()]) this.passReplies(upstream)
+    while (!this.isClosed && this.drainingSince < 0 && this.callCount < CALLS_MAX && this.canSend()) {
       const mp = this.client.receive()
       if (mp === null) break
-      this.take(mp)
+      this.onCall(mp)
     }
-    if (this.leavingSince >= 0 && this.callCount === 0 && this.flush()) this.close()
+    if (this.drainingSince >= 0 && this.callCount === 0 && this.flush()) this.close()
   }
 
   /** Whether more calls can be read. A blocked backend pauses the client, which bounds the queued calls. */
@@ -115,10 +115,10 @@ export class RpcFrontSession implements FrontSession {
   // ---- calls
 
   /** @param mp - consumed */
-  private take(mp: Mblk): void {
+  private onCall(mp: Mblk): void {
     const { idempotent, reader } = this.farm
     if (!reader.readCall(mp)) return freemsg(mp)
-    if (reader.call.program === CLIENTS_PROGRAM) return this.takeClients(mp)
+    if (reader.call.program === CLIENTS_PROGRAM) return this.onClientNames(mp)
     if (!this.admits()) return freemsg(mp)
     const { procedure, xid } = reader.call
     const { incarnation: life } = reader
@@ -129,10 +129,10 @@ export class RpcFrontSession implements FrontSession {
   }
 
   /** @param mp - consumed */
-  private takeClients(mp: Mblk): void {
-    this.clients += ` ${this.farm.reader.clientsIn(mp)}`
+  private onClientNames(mp: Mblk): void {
+    this.clients += ` ${this.farm.reader.readClients(mp)}`
     freemsg(mp)
-    if (this.clients.length > CLIENTS_TEXT_MAX) this.leave()
+    if (this.clients.length > CLIENTS_TEXT_MAX) this.beginDrain()
   }
 
   /** Under `trust` the backends see only the balancer's identity, so it checks each call. @returns false if it has answered */
@@ -144,25 +144,25 @@ export class RpcFrontSession implements FrontSession {
     const { credentials, program, xid } = reader.call
     try {
       if (credentials.flavor !== AUTH_TLS) {
-        const refusal = access.refusalOf(trust, client.seal, this.ends.local.port, program)
+        const refusal = access.refusalOf(trust, client.seal, this.endpoints.local.port, program)
         if (refusal === null) return true
         this.sendToClient(reader.refusalReply(xid, refusal))
-      } else if (client.seal !== null || this.callCount > 0) this.leave()
+      } else if (client.seal !== null || this.callCount > 0) this.beginDrain()
       else {
         this.sendToClient(reader.startTlsReply(xid))
-        if (this.answer === null) client.acceptTls(trust)
-        else this.leave()
+        if (this.pendingReply === null) client.acceptTls(trust)
+        else this.beginDrain()
       }
     } catch {
-      this.leave()
+      this.beginDrain()
     }
     return false
   }
 
   /** @param mp - consumed */
   private send(call: ForwardedCall, mp: Mblk): void {
-    const target = call.tried.length < TRIES_MAX || call.incarnation !== null ? this.targetOf(call) : null
-    const upstream = target === null ? null : this.upstreamOf(target, call.xid)
+    const target = call.tried.length < TRIES_MAX || call.incarnation !== null ? this.selectTarget(call) : null
+    const upstream = target === null ? null : this.ensureUpstream(target, call.xid)
     if (upstream === null) {
       freemsg(mp)
       return this.refuse(call)
@@ -171,33 +171,33 @@ export class RpcFrontSession implements FrontSession {
     if (upstream.wasOpen && !call.isIdempotent && call.incarnation === null) freeRecord(call)
   }
 
-  private targetOf({ incarnation: life, tried }: ForwardedCall): BackendTarget | null {
-    const { lives: incarnations, targets } = this.farm
+  private selectTarget({ incarnation: life, tried }: ForwardedCall): BackendTarget | null {
+    const { incarnations, targets } = this.farm
     const known = life === null ? undefined : incarnations.get(life)
     if (known !== undefined) return known.isDead || tried.includes(known) ? null : known
     // Trying any live backend is safe: one that does not know the session rejects the call without running it.
-    if (life !== null) return targets.living(each => !tried.includes(each))
+    if (life !== null) return targets.anyAlive(each => !tried.includes(each))
     const isFull = this.upstreams.size >= UPSTREAMS_MAX
     return targets.next(each => !tried.includes(each) && (!isFull || this.upstreams.has(each)))
   }
 
-  private upstreamOf(target: BackendTarget, xid: number): RpcUpstream | null {
+  private ensureUpstream(target: BackendTarget, xid: number): RpcUpstream | null {
     const known = this.upstreams.get(target)
     if (known !== undefined) return known
     let naming: Mblk | null = null
     try {
       // Another system's server answers it, so its xid lies far from those of the client.
       naming = this.farm.reader.clientsCall(xid ^ 0x8000_0000, this.clients)
-      const made = new RpcUpstream(
+      const upstream = new RpcUpstream(
         this.farm.host,
         target,
-        this.ends,
-        () => this.move(),
-        one => this.lost(one),
+        this.endpoints,
+        () => this.pump(),
+        one => this.onUpstreamLost(one),
       )
-      made.begin(naming)
-      this.upstreams.set(target, made)
-      return made
+      upstream.begin(naming)
+      this.upstreams.set(target, upstream)
+      return upstream
     } catch {
       if (naming !== null) freemsg(naming)
       return null
@@ -211,39 +211,39 @@ export class RpcFrontSession implements FrontSession {
     freeRecord(call)
     try {
       this.sendToClient(
-        call.incarnation === null ? reader.noBackendReply(call.xid) : reader.sessionIsGone(call.xid),
+        call.incarnation === null ? reader.noBackendReply(call.xid) : reader.sessionUnknownReply(call.xid),
       )
     } catch {
-      this.leave()
+      this.beginDrain()
     }
   }
 
   // ---- answers
 
-  private passAnswers(upstream: RpcUpstream): void {
+  private passReplies(upstream: RpcUpstream): void {
     while (!this.isClosed && this.flush()) {
       const mp = upstream.channel.receive()
       if (mp === null) return
-      this.takeAnswer(upstream, mp)
+      this.onReply(upstream, mp)
     }
   }
 
   /** @param mp - consumed */
-  private takeAnswer(upstream: RpcUpstream, mp: Mblk): void {
+  private onReply(upstream: RpcUpstream, mp: Mblk): void {
     const { farm } = this
     const { reader } = farm
     const call = reader.readReply(mp) ? upstream.calls.get(reader.reply.xid) : undefined
     // Drop a late reply: the call was already resent to another backend.
     if (call === undefined) return freemsg(mp)
-    upstream.forget(call)
-    upstream.askedAt = farm.now
+    upstream.removeCall(call)
+    upstream.waitingSince = farm.now
     upstream.wasReported = false
     const { target } = upstream
     const { newIncarnation } = reader
     if (newIncarnation !== null) farm.learn(newIncarnation, target)
-    if (call.incarnation !== null && !farm.lives.has(call.incarnation)) {
-      if (!reader.isStranger) farm.learn(call.incarnation, target)
-      else if (this.askAnother(call, target)) return freemsg(mp)
+    if (call.incarnation !== null && !farm.incarnations.has(call.incarnation)) {
+      if (!reader.isSessionUnknown) farm.learn(call.incarnation, target)
+      else if (this.tryNextBackend(call, target)) return freemsg(mp)
     }
     target.answered++
     farm.targets.requests.answered++
@@ -252,9 +252,9 @@ export class RpcFrontSession implements FrontSession {
   }
 
   /** @returns false if there is no other backend */
-  private askAnother(call: ForwardedCall, target: BackendTarget): boolean {
+  private tryNextBackend(call: ForwardedCall, target: BackendTarget): boolean {
     call.tried.push(target)
-    const mp = call.record === null || this.targetOf(call) === null ? null : dupmsg(call.record)
+    const mp = call.record === null || this.selectTarget(call) === null ? null : dupmsg(call.record)
     if (mp !== null) this.send(call, mp)
     return mp !== null
   }
@@ -262,40 +262,40 @@ export class RpcFrontSession implements FrontSession {
   /** @param mp - consumed; a reply for the client */
   private sendToClient(mp: Mblk): void {
     // A reply generated by the balancer may have to queue behind another. The queue holds at most one reply per call.
-    if (this.answer !== null) this.more.push(mp)
-    else this.answer = mp
+    if (this.pendingReply !== null) this.queuedReplies.push(mp)
+    else this.pendingReply = mp
     this.flush()
   }
 
   /** @returns whether the client can accept more */
   private flush(): boolean {
-    while (this.answer !== null) {
-      const mp = this.answer
-      this.answer = null
+    while (this.pendingReply !== null) {
+      const mp = this.pendingReply
+      this.pendingReply = null
       try {
         if (!this.client.send(mp)) {
-          this.answer = mp
+          this.pendingReply = mp
           return false
         }
       } catch {
         return false
       }
-      this.answer = this.more.shift() ?? null
+      this.pendingReply = this.queuedReplies.shift() ?? null
     }
     return true
   }
 
   // ---- trouble
 
-  private lost(upstream: RpcUpstream): void {
+  private onUpstreamLost(upstream: RpcUpstream): void {
     const { target, wasOpen } = upstream
     this.upstreams.delete(target)
     const calls = [...upstream.calls.values()]
-    for (const call of calls) upstream.forget(call)
+    for (const call of calls) upstream.removeCall(call)
     upstream.close()
     if (!wasOpen) this.farm.targets.onSilent(target.address, target.port)
     for (const call of calls) this.retry(call, target, wasOpen)
-    this.move()
+    this.pump()
   }
 
   /** Handles a call that a backend will not answer, retrying it if possible. */
@@ -305,7 +305,7 @@ export class RpcFrontSession implements FrontSession {
     const mp = call.record === null ? null : dupmsg(call.record)
     if (isSameServer && mp !== null) {
       // Retry on the same server: it holds the session and knows whether it ran the call.
-      const upstream = this.upstreamOf(target, call.xid)
+      const upstream = this.ensureUpstream(target, call.xid)
       if (upstream !== null) return upstream.send(call, mp, this.farm.now)
     }
     if (mp !== null && call.incarnation === null && (call.isIdempotent || !mayHaveRun)) {
@@ -315,33 +315,34 @@ export class RpcFrontSession implements FrontSession {
     if (mp !== null) freemsg(mp)
     this.farm.targets.requests.failed++
     freeRecord(call)
-    this.leave()
+    this.beginDrain()
   }
 
   /**
    * Starts closing the connection, which is how the client learns that a call's outcome is unknown. Other calls may
    * finish first.
    */
-  private leave(): void {
-    if (this.leavingSince < 0) this.leavingSince = this.farm.now
+  private beginDrain(): void {
+    if (this.drainingSince < 0) this.drainingSince = this.farm.now
   }
 
   /** Called when a backend is dead, or did not answer another client. */
-  troubled(target: BackendTarget): void {
+  onUnhealthy(target: BackendTarget): void {
     const upstream = this.upstreams.get(target)
     if (upstream === undefined) return
-    if (target.isDead || !upstream.wasOpen) return this.lost(upstream)
+    if (target.isDead || !upstream.wasOpen) return this.onUpstreamLost(upstream)
     for (const call of [...upstream.calls.values()]) {
       if (!call.isIdempotent || !this.farm.targets.hasNext(each => each !== target)) continue
-      upstream.forget(call)
+      upstream.removeCall(call)
       this.retry(call, target, true)
     }
   }
 
   tick(now: number): void {
-    if (this.leavingSince >= 0 && now - this.leavingSince > LEAVING_MS) return this.close()
+    if (this.drainingSince >= 0 && now - this.drainingSince > DRAIN_MS) return this.close()
     for (const upstream of this.upstreams.values()) {
-      if (upstream.calls.size === 0 || upstream.wasReported || now - upstream.askedAt <= SILENT_MS) continue
+      if (upstream.calls.size === 0 || upstream.wasReported || now - upstream.waitingSince <= SUSPECT_MS)
+        continue
       upstream.wasReported = true
       this.farm.targets.onSilent(upstream.target.address, upstream.target.port)
     }
@@ -354,13 +355,13 @@ export class RpcFrontSession implements FrontSession {
 
   close(): void {
     if (this.isClosed) return
-    if (this.callCount > 0 || this.answer !== null) this.client.abort()
+    if (this.callCount > 0 || this.pendingReply !== null) this.client.abort()
     this.isClosed = true
     for (const upstream of this.upstreams.values()) upstream.close()
     this.upstreams.clear()
-    if (this.answer !== null) this.more.push(this.answer)
-    for (const mp of this.more.splice(0)) freemsg(mp)
-    this.answer = null
+    if (this.pendingReply !== null) this.queuedReplies.push(this.pendingReply)
+    for (const mp of this.queuedReplies.splice(0)) freemsg(mp)
+    this.pendingReply = null
     this.client.close()
     this.farm.ended(this)
   }

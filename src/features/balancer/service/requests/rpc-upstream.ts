@@ -16,12 +16,12 @@ export class RpcUpstream {
   /** Whether the connection was ever established. If so, sent calls may have run. */
   wasOpen = false
   /** When the current wait for a reply began, in ms. */
-  askedAt = 0
+  waitingSince = 0
   wasReported = false
   /** Calls that the connection has not accepted yet. */
   private waiting: Mblk | null = null
   /** The call that names the client, until the connection has accepted it. */
-  private naming: Mblk | null = null
+  private clientsCall: Mblk | null = null
 
   /** @throws StackError as `TcpConnection.connect` */
   constructor(
@@ -45,12 +45,12 @@ export class RpcUpstream {
 
   /** Names the client. Call it before {@link send}. @param mp - consumed */
   begin(mp: Mblk): void {
-    this.naming = mp
+    this.clientsCall = mp
   }
 
   /** Sends a call. Use only after {@link flush} returned true. @param mp - consumed */
   send(call: ForwardedCall, mp: Mblk, now: number): void {
-    if (this.calls.size === 0) this.askedAt = now
+    if (this.calls.size === 0) this.waitingSince = now
     this.target.busy++
     this.calls.set(call.xid, call)
     this.waiting = mp
@@ -63,7 +63,7 @@ export class RpcUpstream {
     if (mp === null) return true
     this.waiting = null
     try {
-      if (this.sendNaming(mp) && this.channel.send(mp)) return true
+      if (this.sendClientsCall(mp) && this.channel.send(mp)) return true
       this.waiting = mp
     } catch {
       // The connection has closed, which it reports separately.
@@ -72,30 +72,30 @@ export class RpcUpstream {
   }
 
   /** @param call - freed if the connection has closed @returns whether a call may follow */
-  private sendNaming(call: Mblk): boolean {
-    const { naming } = this
+  private sendClientsCall(call: Mblk): boolean {
+    const { clientsCall: naming } = this
     if (naming === null) return true
-    this.naming = null
+    this.clientsCall = null
     try {
       if (this.channel.send(naming)) return true
     } catch (error) {
       freemsg(call)
       throw error
     }
-    this.naming = naming
+    this.clientsCall = naming
     return false
   }
 
   /** Removes a call from the pending calls. */
-  forget(call: ForwardedCall): void {
+  removeCall(call: ForwardedCall): void {
     if (this.calls.delete(call.xid)) this.target.busy--
   }
 
   close(): void {
-    if (this.naming !== null) freemsg(this.naming)
-    this.naming = null
+    if (this.clientsCall !== null) freemsg(this.clientsCall)
+    this.clientsCall = null
     for (const call of [...this.calls.values()]) {
-      this.forget(call)
+      this.removeCall(call)
       freeRecord(call)
     }
     if (this.waiting === null) return this.channel.close()

@@ -8,8 +8,8 @@ import { freemsg } from '../../../../stack/streams/mblk/alloc.ts'
 import type { Runtime } from '../../../../stack/streams/runtime.ts'
 import { FORWARDED_PROTOCOL, type Seal } from '../../../../stack/transport/trust.ts'
 import { type BackendTarget, backendPort } from './backend-targets.ts'
-import { Inlet } from './inlet.ts'
-import { Outlet } from './outlet.ts'
+import { ConnectionReader } from './connection-reader.ts'
+import { ConnectionWriter } from './connection-writer.ts'
 
 /** Most idle connections to one backend. */
 const IDLE_MAX = 64
@@ -22,7 +22,7 @@ const IDLE_MS = 2_000
 /** The owner of the request that a connection is carrying. */
 export interface UpstreamUser {
   /** Something can be read or written. */
-  move(): void
+  pump(): void
   /** The backend closed its side gracefully. */
   upstreamEnded(): void
   /** The connection was lost, or could not be established. */
@@ -34,8 +34,8 @@ export class Upstream {
   readonly port: number
   readonly tcp: TcpConnection
   readonly seal: Seal | null
-  readonly inlet: Inlet
-  readonly outlet: Outlet
+  readonly inlet: ConnectionReader
+  readonly outlet: ConnectionWriter
   user: UpstreamUser | null = null
   isConnected = false
   /** Whether this connection has served a request before. */
@@ -60,14 +60,14 @@ export class Upstream {
       settings: { noDelay: true },
     })
     this.seal = sealOrAbort(this.tcp, { address }, ['http/1.1', FORWARDED_PROTOCOL])
-    this.inlet = new Inlet(this.tcp)
-    this.outlet = new Outlet(this.tcp)
-    const move = (): void => (this.user === null ? onUnused(this) : this.user.move())
+    this.inlet = new ConnectionReader(this.tcp)
+    this.outlet = new ConnectionWriter(this.tcp)
+    const move = (): void => (this.user === null ? onUnused(this) : this.user.pump())
     this.tcp.onReadable = move
-    this.tcp.onWritable = () => this.user?.move()
+    this.tcp.onWritable = () => this.user?.pump()
     const connected = (): void => {
       this.isConnected = true
-      this.user?.move()
+      this.user?.pump()
     }
     // A backend whose certificate is refused has seen nothing of the request, so another backend may get it.
     if (this.seal === null) this.tcp.onConnect = connected
@@ -83,10 +83,10 @@ export class Upstream {
   }
 }
 
-export class Upstreams {
+export class UpstreamPool {
   private readonly runtime: Runtime
   private readonly idle = new Map<BackendTarget, Upstream[]>()
-  private readonly cleaning = new Timer(() => this.clean())
+  private readonly sweepTimer = new Timer(() => this.sweep())
 
   constructor(runtime: Runtime) {
     this.runtime = runtime
@@ -97,7 +97,7 @@ export class Upstreams {
   }
 
   /** @param isNew - require a connection that has not served a request @throws StackError as `TcpConnection.connect` */
-  take(target: BackendTarget, client: SocketEnds, isNew: boolean, user: UpstreamUser): Upstream {
+  acquire(target: BackendTarget, client: SocketEnds, isNew: boolean, user: UpstreamUser): Upstream {
     const waiting = this.idle.get(target) ?? []
     // Reuse the most recent connection: it is the warmest, and surplus ones can then expire.
     const at = isNew
@@ -106,7 +106,7 @@ export class Upstreams {
     const upstream =
       at >= 0
         ? waiting.splice(at, 1)[0]!
-        : new Upstream(this.runtime, target, client, unused => this.forget(unused))
+        : new Upstream(this.runtime, target, client, unused => this.dropIdle(unused))
     upstream.user = user
     return upstream
   }
@@ -124,17 +124,17 @@ export class Upstreams {
     upstream.idleSince = this.now
     waiting.push(upstream)
     this.idle.set(target, waiting)
-    upstream.inlet.listen()
-    if (!this.cleaning.armed) this.armCleaning()
+    upstream.inlet.watchForEnd()
+    if (!this.sweepTimer.armed) this.armSweep()
   }
 
-  private armCleaning(): void {
+  private armSweep(): void {
     const { clock, timers } = this.runtime
-    timers.arm(this.cleaning, after(clock.now(), milliseconds(IDLE_MS / 2)))
+    timers.arm(this.sweepTimer, after(clock.now(), milliseconds(IDLE_MS / 2)))
   }
 
   /** Drops an idle connection that ended or sent unsolicited data. */
-  private forget(upstream: Upstream): void {
+  private dropIdle(upstream: Upstream): void {
     const waiting = this.idle.get(upstream.target) ?? []
     const at = waiting.indexOf(upstream)
     if (at >= 0) waiting.splice(at, 1)
@@ -142,18 +142,18 @@ export class Upstreams {
     upstream.abort()
   }
 
-  private clean(): void {
+  private sweep(): void {
     const old = this.now - IDLE_MS
     for (const waiting of [...this.idle.values()])
-      for (const upstream of [...waiting]) if (upstream.idleSince <= old) this.forget(upstream)
-    if (this.idle.size > 0) this.armCleaning()
+      for (const upstream of [...waiting]) if (upstream.idleSince <= old) this.dropIdle(upstream)
+    if (this.idle.size > 0) this.armSweep()
   }
 
   /** Closes all idle connections, or only those of `target` if given. */
   close(target?: BackendTarget): void {
     for (const waiting of [...this.idle.values()])
       for (const upstream of [...waiting])
-        if (target === undefined || upstream.target === target) this.forget(upstream)
-    if (this.idle.size === 0) this.runtime.timers.cancel(this.cleaning)
+        if (target === undefined || upstream.target === target) this.dropIdle(upstream)
+    if (this.idle.size === 0) this.runtime.timers.cancel(this.sweepTimer)
   }
 }

@@ -8,8 +8,8 @@ import { printable } from '../../../../stack/base/text/printable.ts'
 import { readTextFile } from '../../../../stack/host/file/text-file.ts'
 import type { CommandRun, Invocation } from '../../../../tools/cli/command.ts'
 import { EXIT_CHECK_FAILED, EXIT_DONE, UsageError } from '../../../../tools/cli/exit-codes.ts'
-import { pairOf } from '../../../../tools/cli/parse.ts'
-import { proposalIn, shortId } from '../../service/config/approvals.ts'
+import { splitKeyValue } from '../../../../tools/cli/parse.ts'
+import { findProposal, shortId } from '../../service/config/approvals.ts'
 import { documentSchema } from '../../service/config/document.ts'
 import type { ChangeAnswer } from '../../service/config/part.ts'
 import { namesText } from '../../service/config/reach.ts'
@@ -33,7 +33,7 @@ export interface ProposalSummary {
   readonly atMs: number
 }
 
-function outcomeText({ state, number, proposal, needsApproval }: ChangeAnswer): string {
+function formatOutcome({ state, number, proposal, needsApproval }: ChangeAnswer): string {
   if (state === 'made') return `made as change ${number}`
   if (state === 'unchanged') return 'nothing to change'
   if (state === 'dry-run')
@@ -41,15 +41,15 @@ function outcomeText({ state, number, proposal, needsApproval }: ChangeAnswer): 
   return `not made yet, since it reaches nearly all nodes. A second user runs:\nputnext config approve ${shortId(proposal!)}`
 }
 
-function restartsText(services: readonly string[]): string {
+function formatRestarts(services: readonly string[]): string {
   const hasTasks = services.includes('jobs') || services.includes('mapreduce')
   const text = `restarts the service${services.length === 1 ? '' : 's'} ${services.join(', ')}`
   return hasTasks ? `${text}, so running tasks start again` : text
 }
 
-function answerText(answer: ChangeAnswer, isVerbose: boolean): string {
-  const { state, effects, restarted, known } = answer
-  if (state === 'unchanged') return outcomeText(answer)
+function formatReply(reply: ChangeAnswer, isVerbose: boolean): string {
+  const { state, effects, restarted, known } = reply
+  if (state === 'unchanged') return formatOutcome(reply)
   const names = (nodes: readonly string[]): string => namesText(nodes, isVerbose ? Infinity : undefined)
   const reached = effects.reduce((sum, { nodes }) => sum + nodes.length, 0)
   const details = effects.slice(0, isVerbose ? Infinity : EFFECTS_MAX).map(effect => {
@@ -59,31 +59,31 @@ function answerText(answer: ChangeAnswer, isVerbose: boolean): string {
     const live = keys.filter(key => !restart.includes(key))
     const parts = [
       ...(live.length === 0 ? [] : [`${names(live)} at once`]),
-      ...(services.length === 0 ? [] : [restartsText(services)]),
+      ...(services.length === 0 ? [] : [formatRestarts(services)]),
       ...(restart.length === 0 ? [] : [`${names(restart)} after a restart`]),
     ]
     return `  ${names(nodes)}: ${parts.join('; ')}`
   })
   const lines = [
-    ...answer.lines,
+    ...reply.lines,
     restarted.length > 0
       ? `restarts ${restarted.length} of ${nodesText(known)}: ${names(restarted)}`
       : `reaches ${reached} of ${nodesText(known)}`,
     ...details,
     ...(details.length < effects.length ? ['  and more: see --verbose'] : []),
   ]
-  return [...lines.map(printable), outcomeText(answer)].join('\n')
+  return [...lines.map(printable), formatOutcome(reply)].join('\n')
 }
 
 /** Prints an answer, and follows its change if asked to. */
-async function conclude(invocation: Invocation, call: CentreCall, answer: ChangeAnswer, waits: boolean) {
+async function printAndFollow(invocation: Invocation, call: CentreCall, reply: ChangeAnswer, waits: boolean) {
   const { out } = invocation
-  for (const warning of answer.warnings) out.warn(printable(warning))
-  out.line(answerText(answer, out.verbose))
-  if (answer.state !== 'made' || !waits) return { result: answer, exitCode: EXIT_DONE }
-  const { nodes, lines, isGood } = await waitForNodes(invocation, call, answer)
+  for (const warning of reply.warnings) out.warn(printable(warning))
+  out.line(formatReply(reply, out.verbose))
+  if (reply.state !== 'made' || !waits) return { result: reply, exitCode: EXIT_DONE }
+  const { nodes, lines, isGood } = await waitForNodes(invocation, call, reply)
   for (const line of lines) out.line(line)
-  return { result: { ...answer, nodes }, exitCode: isGood ? EXIT_DONE : EXIT_CHECK_FAILED }
+  return { result: { ...reply, nodes }, exitCode: isGood ? EXIT_DONE : EXIT_CHECK_FAILED }
 }
 
 const changeCommand =
@@ -92,11 +92,8 @@ const changeCommand =
     const { args, out } = invocation
     const request = { ...requestOf(args, await invocation.host.features()), message: args.string('message') }
     const call = await openCentre(invocation)
-    const answer = await call<ChangeAnswer>(
-      `config.${name}${args.flag('dry-run') ? '.dry-run' : ''}`,
-      request,
-    )
-    const { result, exitCode } = await conclude(invocation, call, answer, args.flag('wait'))
+    const reply = await call<ChangeAnswer>(`config.${name}${args.flag('dry-run') ? '.dry-run' : ''}`, request)
+    const { result, exitCode } = await printAndFollow(invocation, call, reply, args.flag('wait'))
     out.report(result)
     return exitCode
   }
@@ -106,7 +103,7 @@ const YAML_FORM = /^(?:\s*#.*\n)*\s*(?:[[{"']|[|>][+-]?\n|---\n|- |[\w.-]+:\s)/
 const YAML_WORD = /^(?:[+-]?\.?\d[\w.+-]*|[Tt]rue|TRUE|[Ff]alse|FALSE|null)$/
 
 /** All other text is taken as it is: YAML would join its lines, and drop its comments, tags and anchors. */
-function settingOf(features: Features, [key, text]: readonly string[]): [string, unknown] {
+function parseSetting(features: Features, [key, text]: readonly string[]): [string, unknown] {
   if (text!.trim() === '')
     throw new UsageError(`${key} has no value`, '"putnext config unset" removes a value')
   const isYaml = YAML_FORM.test(text!) || YAML_WORD.test(text!)
@@ -123,8 +120,10 @@ function settingOf(features: Features, [key, text]: readonly string[]): [string,
 export const configSet = changeCommand('set', (args, features) => {
   const words = args.list('SETTING')
   const pairs =
-    words.length === 2 && !words[0]!.includes('=') ? [words] : words.map(word => pairOf(word, 'KEY=VALUE'))
-  return { target: args.required('TARGET'), values: pairs.map(pair => settingOf(features, pair)) }
+    words.length === 2 && !words[0]!.includes('=')
+      ? [words]
+      : words.map(word => splitKeyValue(word, 'KEY=VALUE'))
+  return { target: args.required('TARGET'), values: pairs.map(pair => parseSetting(features, pair)) }
 })
 
 export const configUnset = changeCommand('unset', args => ({
@@ -149,15 +148,15 @@ export const configUndo = changeCommand('undo', args => {
 export const configLabel = changeCommand('label', args => {
   const words = args.list('WORD')
   const nodes = words.filter(word => !word.includes('='))
-  const pairs = words.filter(word => word.includes('=')).map(word => pairOf(word, 'LABEL=VALUE'))
+  const pairs = words.filter(word => word.includes('=')).map(word => splitKeyValue(word, 'LABEL=VALUE'))
   if (nodes.length === 0 || pairs.length === 0)
     throw new UsageError('it needs a node and a label', 'as in: putnext config label web1 role=web')
   return { nodes, labels: Object.fromEntries(pairs.map(([label, value]) => [label, value || null])) }
 })
 
-function selectOf(words: readonly string[]): Record<string, string | string[]> {
+function parseSelector(words: readonly string[]): Record<string, string | string[]> {
   const select = new Map<string, string | string[]>()
-  for (const [label, value] of words.map(word => pairOf(word, 'LABEL=VALUE')))
+  for (const [label, value] of words.map(word => splitKeyValue(word, 'LABEL=VALUE')))
     select.set(label, select.has(label) ? [select.get(label)!, value].flat() : value)
   return Object.fromEntries(select)
 }
@@ -166,7 +165,9 @@ export const configGroup = changeCommand('group', args => {
   const [select, include] = [args.strings('select'), args.strings('include')]
   const settings = {
     select:
-      select.length === 0 ? undefined : selectOf(select.flatMap(text => text.split(',')).filter(Boolean)),
+      select.length === 0
+        ? undefined
+        : parseSelector(select.flatMap(text => text.split(',')).filter(Boolean)),
     include: include.length === 0 ? undefined : include.filter(Boolean),
     priority: args.number('priority'),
   }
@@ -193,13 +194,13 @@ export const configRestart: CommandRun = async invocation => {
   const batches: ChangeAnswer[] = []
   out.report({ batches }, restarted.length === 0 ? 'nothing to change' : '')
   for (let at = 0; at < restarted.length; at += size) {
-    const answer = await call<ChangeAnswer>('config.restart', {
+    const reply = await call<ChangeAnswer>('config.restart', {
       ...request,
       only: restarted.slice(at, at + size),
     })
-    const { result, exitCode } = await conclude(invocation, call, answer, true)
+    const { result, exitCode } = await printAndFollow(invocation, call, reply, true)
     batches.push(result)
-    if (exitCode !== EXIT_DONE || answer.state === 'proposed') return exitCode
+    if (exitCode !== EXIT_DONE || reply.state === 'proposed') return exitCode
   }
   return EXIT_DONE
 }
@@ -208,14 +209,14 @@ export const configApprove: CommandRun = async invocation => {
   const { args, out } = invocation
   const call = await openCentre(invocation)
   const { proposals } = await call<{ proposals: ProposalSummary[] }>('config.proposals', {})
-  const { id, kind, by, lines } = proposalIn(proposals, args.required('ID'))
+  const { id, kind, by, lines } = findProposal(proposals, args.required('ID'))
   const approved = await call<{ result: unknown }>('config.approve', { id })
   out.line(printable(`approved for ${by}: ${lines[0]}`))
   if (kind !== 'config') {
     out.report(approved.result ?? {}, '"putnext upgrade status" shows its progress')
     return EXIT_DONE
   }
-  const { result, exitCode } = await conclude(
+  const { result, exitCode } = await printAndFollow(
     invocation,
     call,
     approved.result as ChangeAnswer,

@@ -42,8 +42,8 @@ const CHANGE_OPTIONS: Readonly<Record<string, OptionSpec>> = {
 
 const changeNumber = (summary: string, min = 1): OptionSpec => ({ type: 'integer', value: 'N', min, summary })
 
-const reading = () => import('./config-show.ts')
-const changing = () => import('./config-change.ts')
+const loadShow = () => import('./config-show.ts')
+const loadChange = () => import('./config-change.ts')
 
 export const CONFIG_COMMANDS: readonly CommandSpec[] = [
   {
@@ -59,7 +59,7 @@ export const CONFIG_COMMANDS: readonly CommandSpec[] = [
       },
       { command: 'config get role=web tcp.ecn', text: 'Show one setting of the nodes labelled role=web' },
     ],
-    load: async () => (await reading()).configGet,
+    load: async () => (await loadShow()).configGet,
   },
   {
     name: 'config set',
@@ -88,7 +88,7 @@ export const CONFIG_COMMANDS: readonly CommandSpec[] = [
         text: 'Show which nodes a change would affect',
       },
     ],
-    load: async () => (await changing()).configSet,
+    load: async () => (await loadChange()).configSet,
   },
   {
     name: 'config unset',
@@ -98,7 +98,7 @@ export const CONFIG_COMMANDS: readonly CommandSpec[] = [
     examples: [
       { command: 'config unset web1 tcp.ecn', text: 'Let web1 inherit tcp.ecn from its groups again' },
     ],
-    load: async () => (await changing()).configUnset,
+    load: async () => (await loadChange()).configUnset,
   },
   {
     name: 'config why',
@@ -109,7 +109,7 @@ export const CONFIG_COMMANDS: readonly CommandSpec[] = [
       { command: 'config why web1 tcp.ecn', text: 'Explain one setting of web1' },
       { command: 'config why web1', text: 'Explain all settings of web1' },
     ],
-    load: async () => (await reading()).configWhy,
+    load: async () => (await loadShow()).configWhy,
   },
   {
     name: 'config diff',
@@ -130,7 +130,7 @@ export const CONFIG_COMMANDS: readonly CommandSpec[] = [
       { command: 'config diff web1 web2', text: 'Compare two nodes' },
       { command: 'config diff --since 12', text: 'Show the combined effect of all changes after change 12' },
     ],
-    load: async () => (await reading()).configDiff,
+    load: async () => (await loadShow()).configDiff,
   },
   {
     name: 'config history',
@@ -155,7 +155,7 @@ export const CONFIG_COMMANDS: readonly CommandSpec[] = [
         text: 'List the changes to TCP settings in the groups that web1 belongs to',
       },
     ],
-    load: async () => (await reading()).configHistory,
+    load: async () => (await loadShow()).configHistory,
   },
   {
     name: 'config undo',
@@ -171,7 +171,7 @@ export const CONFIG_COMMANDS: readonly CommandSpec[] = [
       { command: 'config undo', text: 'Roll back the most recent change' },
       { command: 'config undo --change 12', text: 'Roll back change 12' },
     ],
-    load: async () => (await changing()).configUndo,
+    load: async () => (await loadChange()).configUndo,
   },
   {
     name: 'config label',
@@ -192,7 +192,7 @@ export const CONFIG_COMMANDS: readonly CommandSpec[] = [
         text: 'Label two nodes (this works even before they first contact the centre)',
       },
     ],
-    load: async () => (await changing()).configLabel,
+    load: async () => (await loadChange()).configLabel,
   },
   {
     name: 'config own-labels',
@@ -211,7 +211,7 @@ export const CONFIG_COMMANDS: readonly CommandSpec[] = [
     examples: [
       { command: 'config own-labels site', text: 'Let nodes choose their site label, but no other label' },
     ],
-    load: async () => (await changing()).configOwnLabels,
+    load: async () => (await loadChange()).configOwnLabels,
   },
   {
     name: 'config local',
@@ -233,7 +233,7 @@ export const CONFIG_COMMANDS: readonly CommandSpec[] = [
         text: 'Let the nodes in Berlin keep their local TCP and DNS server settings',
       },
     ],
-    load: async () => (await changing()).configLocal,
+    load: async () => (await loadChange()).configLocal,
   },
   {
     name: 'config group',
@@ -276,7 +276,7 @@ export const CONFIG_COMMANDS: readonly CommandSpec[] = [
           'base',
       },
     ],
-    load: async () => (await changing()).configGroup,
+    load: async () => (await loadChange()).configGroup,
   },
   {
     name: 'config groups',
@@ -290,7 +290,7 @@ export const CONFIG_COMMANDS: readonly CommandSpec[] = [
     ],
     options: CENTRE_OPTIONS,
     examples: [{ command: 'config groups', text: 'List each group and its number of nodes' }],
-    load: async () => (await reading()).configGroups,
+    load: async () => (await loadShow()).configGroups,
   },
   {
     name: 'config export',
@@ -302,7 +302,7 @@ export const CONFIG_COMMANDS: readonly CommandSpec[] = [
         text: 'Save the configuration, for example to keep it in Git',
       },
     ],
-    load: async () => (await reading()).configExport,
+    load: async () => (await loadShow()).configExport,
   },
   {
     name: 'config apply',
@@ -315,7 +315,7 @@ export const CONFIG_COMMANDS: readonly CommandSpec[] = [
         text: "Show how the file differs from the centre's configuration",
       },
     ],
-    load: async () => (await changing()).configApply,
+    load: async () => (await loadChange()).configApply,
   },
   {
     name: 'config restart',
@@ -337,14 +337,14 @@ export const CONFIG_COMMANDS: readonly CommandSpec[] = [
         text: 'Restart the nodes labelled role=web, five at a time',
       },
     ],
-    load: async () => (await changing()).configRestart,
+    load: async () => (await loadChange()).configRestart,
   },
   {
     name: 'config proposals',
     summary: "list the changes and upgrades that await a second user's approval",
     options: CENTRE_OPTIONS,
     examples: [{ command: 'config proposals', text: 'List the proposals and their IDs' }],
-    load: async () => (await reading()).configProposals,
+    load: async () => (await loadShow()).configProposals,
   },
   {
     name: 'config approve',
@@ -360,7 +360,7 @@ export const CONFIG_COMMANDS: readonly CommandSpec[] = [
         text: 'Approve a proposal, and wait until the nodes have applied it',
       },
     ],
-    load: async () => (await changing()).configApprove,
+    load: async () => (await loadChange()).configApprove,
   },
   {
     name: 'config reject',
@@ -370,6 +370,6 @@ export const CONFIG_COMMANDS: readonly CommandSpec[] = [
     examples: [
       { command: 'config reject 3f9a01c2', text: 'Reject a proposal, whether you or another user made it' },
     ],
-    load: async () => (await changing()).configReject,
+    load: async () => (await loadChange()).configReject,
   },
 ]

@@ -19,7 +19,7 @@ import { nodesText } from './config-wait.ts'
 
 type Queries = typeof QUERIES
 
-const ask = <Name extends keyof Queries>(invocation: Invocation, name: Name, request: object = {}) =>
+const query = <Name extends keyof Queries>(invocation: Invocation, name: Name, request: object = {}) =>
   callCentre<ReturnType<Queries[Name]>>(invocation, `config.${name}`, request)
 
 /** The library puts text with control codes in double quotes, but escapes only those below the space. */
@@ -41,17 +41,20 @@ const pairsText = (labels: Readonly<Record<string, string | readonly string[]>>)
     .map(([label, value]) => `${label}=${[value].flat().join('|')}`)
     .join(' ')
 
-const byText = ({ by, approvedBy }: { by: string; approvedBy: string | null }): string =>
+const authorText = ({ by, approvedBy }: { by: string; approvedBy: string | null }): string =>
   approvedBy === null ? by : `${by}, approved by ${approvedBy}`
 
 export const configGet: CommandRun = async invocation => {
   const { args, out } = invocation
-  const answer = await ask(invocation, 'get', { target: args.required('TARGET'), key: args.optional('KEY') })
+  const answer = await query(invocation, 'get', {
+    target: args.required('TARGET'),
+    key: args.optional('KEY'),
+  })
   out.report(answer, () => yamlText(answer.value))
 }
 
 export const configExport: CommandRun = async invocation => {
-  const { document } = await ask(invocation, 'export')
+  const { document } = await query(invocation, 'export')
   invocation.out.report(document, () => yamlText(document))
 }
 
@@ -63,15 +66,17 @@ function defaultText(features: Features, key: string): string {
 export const configWhy: CommandRun = async invocation => {
   const { args, out } = invocation
   const node = args.required('NODE')
-  const answer = await ask(invocation, 'why', { node, key: args.optional('KEY') })
+  const answer = await query(invocation, 'why', { node, key: args.optional('KEY') })
   const { labels, ignoredLabels, groups, keys, pending, refused } = answer
   const features = await invocation.host.features()
   const lines = keys.flatMap(({ key, value, sources, ignored, localBy }) => [
     value === undefined ? defaultText(features, key) : `${key} = ${valueText(value)}`,
     ...sources.map(({ source, value: given, change }, at) => {
-      const made =
-        change === null ? '' : ` (change ${change.number}, ${timeText(change.atMs)}, ${byText(change)})`
-      return at === 0 ? `  from ${source}${made}` : `  overrides ${valueText(given)} from ${source}${made}`
+      const changeNote =
+        change === null ? '' : ` (change ${change.number}, ${timeText(change.atMs)}, ${authorText(change)})`
+      return at === 0
+        ? `  from ${source}${changeNote}`
+        : `  overrides ${valueText(given)} from ${source}${changeNote}`
     }),
     ...ignored.map(source => `  ${source} is ignored: with modules.trusted, only the own file sets this key`),
     ...(localBy === null ? [] : [`  ${localBy} allows a local value`]),
@@ -95,10 +100,10 @@ export const configDiff: CommandRun = async invocation => {
       '"putnext config apply FILE --dry-run" compares with a file',
     )
   if (target === undefined) {
-    const answer = await ask(invocation, 'since', { change })
+    const answer = await query(invocation, 'since', { change })
     return out.report(answer, () => linesText(answer.lines, 'no difference'))
   }
-  const answer = await ask(invocation, 'diff', { target, other: args.optional('OTHER') })
+  const answer = await query(invocation, 'diff', { target, other: args.optional('OTHER') })
   const lines = answer.edits.map(
     ({ key, before, after }) => `${key}: ${valueText(before)} -> ${valueText(after)}`,
   )
@@ -107,14 +112,14 @@ export const configDiff: CommandRun = async invocation => {
 
 export const configHistory: CommandRun = async invocation => {
   const { args, out } = invocation
-  const answer = await ask(invocation, 'history', {
+  const answer = await query(invocation, 'history', {
     target: args.optional('TARGET'),
     key: args.optional('KEY'),
     limit: args.number('limit'),
     change: args.number('change'),
   })
   const lines = answer.changes.flatMap(change => [
-    `${change.number}  ${timeText(change.atMs)}  ${byText(change)}  ${change.summary}, for ${nodesText(change.reached)}` +
+    `${change.number}  ${timeText(change.atMs)}  ${authorText(change)}  ${change.summary}, for ${nodesText(change.reached)}` +
       (change.message === null ? '' : `: ${change.message}`),
     ...change.lines.map(line => `    ${line}`),
   ])
@@ -122,7 +127,7 @@ export const configHistory: CommandRun = async invocation => {
 }
 
 export const configGroups: CommandRun = async invocation => {
-  const answer = await ask(invocation, 'groups', { node: invocation.args.optional('NODE') })
+  const answer = await query(invocation, 'groups', { node: invocation.args.optional('NODE') })
   const rows = answer.groups.map(({ name, nodes, select, include, priority, keys, local }) =>
     [
       name,

@@ -45,13 +45,13 @@ export async function waitForNodes(
 ): Promise<WaitOutcome> {
   const names = [...effects.flatMap(({ nodes }) => nodes), ...restarted]
   const isRestart = restarted.length > 0
-  const isOpen = ({ state }: NodeProgress): boolean =>
+  const isPending = ({ state }: NodeProgress): boolean =>
     state === 'behind' || state === 'absent' || (isRestart && state === 'pending')
   const end = performance.now() + (args.number('timeout') ?? TIMEOUT_MS)
-  const ask = retryingCall(call)
+  const query = retryingCall(call)
   const latest = new Map<string, NodeProgress>()
   for (let open = names; open.length > 0; await delay(open.length > 0 ? POLL_MS : 0, undefined, { signal })) {
-    const answer = await ask<{ nodes: NodeProgress[] }>('config.progress', { nodes: open })
+    const answer = await query<{ nodes: NodeProgress[] }>('config.progress', { nodes: open })
     if (answer === null) {
       if (performance.now() >= end) throw noAnswer()
       out.progress('waiting for a centre to answer')
@@ -59,7 +59,7 @@ export async function waitForNodes(
     }
     const { nodes } = answer
     for (const node of nodes) latest.set(node.name, node)
-    open = performance.now() < end ? nodes.filter(isOpen).map(({ name }) => name) : []
+    open = performance.now() < end ? nodes.filter(isPending).map(({ name }) => name) : []
     if (open.length > 0)
       out.progress(
         `${names.length - open.length} of ${nodesText(names.length)}; waiting for ${namesText(open)}`,
@@ -73,5 +73,5 @@ export async function waitForNodes(
     const reason = found[0]!.reason === null ? '' : ` (${printable(found[0]!.reason)})`
     return `${text} ${nodesText(found.length)}: ${namesText(found.map(({ name }) => name))}${reason}`
   })
-  return { nodes, lines, isGood: !nodes.some(node => node.state === 'refused' || isOpen(node)) }
+  return { nodes, lines, isGood: !nodes.some(node => node.state === 'refused' || isPending(node)) }
 }

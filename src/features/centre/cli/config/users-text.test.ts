@@ -12,8 +12,8 @@ import { parseLab } from '../../../../entry/lab.ts'
 import { parseNodeConfig } from '../../../../entry/node.ts'
 import { Prng } from '../../../../stack/base/prng.ts'
 import { parseImpairOptions } from '../../../../stack/module/impair/impair-options.ts'
-import { firstLab } from '../../../../tools/cli/lab/lab-picture.ts'
-import { optionsOf } from '../../../../tools/cli/plumb/plumb.ts'
+import { starterLab } from '../../../../tools/cli/lab/lab-picture.ts'
+import { parseOptions } from '../../../../tools/cli/plumb/plumb.ts'
 import { valueAt } from '../../service/config/tree.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'putnext-text-'))
@@ -140,19 +140,19 @@ describe("users' text", () => {
   })
 
   it.each(['80', '007', 'true', 'null', 'office'])('%s is the name in the file of lab new', name => {
-    expect(parseLab('f', firstLab(name)).name).toBe(name)
+    expect(parseLab('f', starterLab(name)).name).toBe(name)
   })
 
   it('stays in the options of plumb, and impair still reads its numbers', () => {
     const words = ['a=1.10', 'b=1e3', 'c=12345678901234567890', 'd=80', 'e=true']
-    expect(optionsOf(words).options).toEqual({
+    expect(parseOptions(words).options).toEqual({
       a: '1.10',
       b: '1e3',
       c: '12345678901234567890',
       d: 80,
       e: true,
     })
-    const { options } = optionsOf(['loss=0.10', 'rate=1e6', 'corrupt=0.0000001'])
+    const { options } = parseOptions(['loss=0.10', 'rate=1e6', 'corrupt=0.0000001'])
     expect(parseImpairOptions(options).out).toMatchObject({ loss: 0.1, rate: 1e6, corrupt: 1e-7 })
   })
 })

@@ -10,7 +10,7 @@ import { formatPublicKey } from '../../../../distributed/trust/signatures/minisi
 import { formatSecretKey, newSigningKey } from '../../../../distributed/trust/signatures/secret-key.ts'
 import { COMMANDS, GROUPS } from '../../../../entry/commands.ts'
 import { PACKAGE_ROOT } from '../../../../stack/host/package-path.ts'
-import { titled } from '../../../../stack/host/testing/requirements.ts'
+import { titleWithSkipReason } from '../../../../stack/host/testing/requirements.ts'
 import { PackedFiles } from '../../pack/pack-files.ts'
 import { readArchive } from '../../service/package/archive.ts'
 import { readRelease } from '../../service/package/release.ts'
@@ -78,16 +78,19 @@ const FILES = [
   'web.mjs',
 ].sort()
 
-describe.skipIf(why !== '')(titled('upgrade pack', why), () => {
+describe.skipIf(why !== '')(titleWithSkipReason('upgrade pack', why), () => {
   it('packs the files of a service that run, with its dependencies', async () => {
     expect(pack('web')).toMatchObject({ status: 0, stdout: expect.stringContaining('check: loads') })
     expect(await read('me-web-1.0.0.tgz')).toMatchObject({ kind: 'service', name: '@me/web', files: FILES })
   })
 
-  it.skipIf(lacksMinisign !== '')(titled('writes a signature that minisign accepts', lacksMinisign), () => {
-    expect(pack('web/web.mjs --version 3').status).toBe(0)
-    expect(tool('minisign', '-V -p a.pub -m web-3.tgz').status).toBe(0)
-  })
+  it.skipIf(lacksMinisign !== '')(
+    titleWithSkipReason('writes a signature that minisign accepts', lacksMinisign),
+    () => {
+      expect(pack('web/web.mjs --version 3').status).toBe(0)
+      expect(tool('minisign', '-V -p a.pub -m web-3.tgz').status).toBe(0)
+    },
+  )
 
   it('packs a single file with its imports', async () => {
     expect(pack('web/web.mjs --version 2').status).toBe(0)
@@ -166,7 +169,7 @@ describe('the files of a folder', () => {
 })
 
 it.skipIf(lacksMinisign !== '')(
-  titled('an archive of npm, signed by minisign, is a package', lacksMinisign),
+  titleWithSkipReason('an archive of npm, signed by minisign, is a package', lacksMinisign),
   async () => {
     const long = `${'folder/'.repeat(20)}part.js`
     write({

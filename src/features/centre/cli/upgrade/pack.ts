@@ -5,8 +5,8 @@ import { existsSync, realpathSync, statSync } from 'node:fs'
 import { basename, parse, relative } from 'node:path'
 import { isStateMachine } from '../../../../distributed/state-machine/definition.ts'
 import { mountPackage } from '../../../../distributed/trust/signatures/memory-import.ts'
-import { keyIdText } from '../../../../distributed/trust/signatures/minisign.ts'
-import { SIGNATURE_ENDING } from '../../../../distributed/trust/signatures/signed-files.ts'
+import { formatKeyId } from '../../../../distributed/trust/signatures/minisign.ts'
+import { SIGNATURE_SUFFIX } from '../../../../distributed/trust/signatures/signed-files.ts'
 import { controlsOf, importFile, modulesOf } from '../../../../node/modules/module-loader.ts'
 import { findModuleFile, mounted } from '../../../../node/modules/module-path.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
@@ -22,7 +22,7 @@ import { checkLoaded, Recording } from '../../../trust/cli/module/module-sign.ts
 import type { PackageManifest } from '../../pack/npm-files.ts'
 import { PackedFiles, readManifest } from '../../pack/pack-files.ts'
 import { tryPutnext } from '../../pack/try-putnext.ts'
-import { contentsOf, makeArchive, type PackageContents } from '../../service/package/archive.ts'
+import { makeArchive, type PackageContents, parseContents } from '../../service/package/archive.ts'
 import { signArchive } from '../../service/package/release.ts'
 
 /** Adds the files of a folder or of one file. @returns the fields of the package's package.json */
@@ -90,7 +90,7 @@ export const upgradePack: CommandRun = async invocation => {
   for (const key of ['name', 'version']) manifest[key] = args.string(key) ?? manifest[key]
   const finish = (): PackageContents => {
     packed.add('package.json', `${JSON.stringify(manifest, null, 2)}\n`)
-    return contentsOf(
+    return parseContents(
       [...packed.files].map(([path, data]) => ({ header: { name: `package/${path}`, type: 'file' }, data })),
     )
   }
@@ -104,11 +104,11 @@ export const upgradePack: CommandRun = async invocation => {
   const { archive, release } = await signArchive(await makeArchive(files), key, claims)
   replaceFiles([
     [file, archive],
-    [file + SIGNATURE_ENDING, release.signature],
+    [file + SIGNATURE_SUFFIX, release.signature],
   ])
-  const keyId = keyIdText(key.id)
+  const keyId = formatKeyId(key.id)
   out.report(
-    { ...release, file, signature: file + SIGNATURE_ENDING, files: files.size, keyId, check: result },
+    { ...release, file, signature: file + SIGNATURE_SUFFIX, files: files.size, keyId, check: result },
     `${file}: ${kind === 'putnext' ? 'Putnext' : `${kind} ${name}`} ${version}, ${counted(files.size, 'file')}, ${decimalBytesText(archive.length)}; signed with the key ${keyId}; check: ${result}`,
   )
   return EXIT_DONE

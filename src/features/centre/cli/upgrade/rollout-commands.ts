@@ -8,13 +8,13 @@ const EXIT_CODES =
   'The exit code is 0 if the upgrade completes on every node that is online. It is 3 if the ' +
   'upgrade is rolled back. Ctrl-C only stops the command from waiting; the upgrade continues.'
 
-const WAITING: Readonly<Record<string, OptionSpec>> = {
+const WAIT_OPTIONS: Readonly<Record<string, OptionSpec>> = {
   ...CENTRE_OPTIONS,
   'no-wait': { type: 'flag', summary: 'return as soon as the centre has accepted the request' },
 }
 
-const STAGES: Readonly<Record<string, OptionSpec>> = {
-  ...WAITING,
+const STAGE_OPTIONS: Readonly<Record<string, OptionSpec>> = {
+  ...WAIT_OPTIONS,
   watch: {
     ...TIME,
     summary: 'how long each batch of nodes must stay healthy before the rollout continues',
@@ -52,7 +52,7 @@ const start: CommandSpec = {
     { name: 'PACKAGE', summary: 'package file (.tgz), whose signature must be in PACKAGE.minisig' },
   ],
   options: {
-    ...STAGES,
+    ...STAGE_OPTIONS,
     'allow-older': { type: 'flag', summary: 'allow a version that is older than the running version' },
   },
   examples: [
@@ -92,7 +92,7 @@ const status: CommandSpec = {
 const stop: CommandSpec = {
   name: 'upgrade stop',
   summary: 'stop the running upgrade and roll it back',
-  options: WAITING,
+  options: WAIT_OPTIONS,
   examples: [
     { command: 'upgrade stop', text: 'Stop the upgrade, and wait until its nodes run the old version again' },
   ],
@@ -113,7 +113,7 @@ const undo: CommandSpec = {
       optional: true,
     },
   ],
-  options: STAGES,
+  options: STAGE_OPTIONS,
   examples: [
     {
       command: 'upgrade undo shop --watch 5s',
@@ -128,7 +128,7 @@ const approve: CommandSpec = {
   summary: "approve another user's request to upgrade all nodes at once",
   description: EXIT_CODES,
   arguments: [{ name: 'ID', summary: 'ID of the proposal, as shown by "upgrade status"' }],
-  options: WAITING,
+  options: WAIT_OPTIONS,
   examples: [
     { command: 'upgrade approve 4be2a01c', text: 'Approve a proposal, which starts the upgrade immediately' },
   ],

@@ -53,19 +53,19 @@ export function historyText(history: readonly UpgradeSummary[], width: number): 
   )
 }
 
-function rowsOf({ name, version, groups }: PackageStatus, max: number): string[][] {
+function packageRows({ name, version, groups }: PackageStatus, max: number): string[][] {
   if (groups.length === 0) return version === null ? [] : [[name, version, '0', 'no node uses it']]
   const [known, unknown]: [string[][], string[][]] = [[], []]
   for (const { runs, assigned, nodes, unknownSinceMs } of groups) {
     const due = assigned === null || assigned === runs ? '' : `; is to run ${assigned}`
     if (nodes.length > 0)
       known.push([name, runs ?? 'none', String(nodes.length), namesText(nodes, max) + due])
-    const silent = Object.entries(unknownSinceMs)
+    const unresponsive = Object.entries(unknownSinceMs)
     const last = `, when it ran ${runs ?? 'none'}${due}`
-    for (const [node, ms] of silent.slice(0, max))
+    for (const [node, ms] of unresponsive.slice(0, max))
       unknown.push([name, 'unknown', '1', `${node}: unknown since ${isoTime(ms)}${last}`])
-    if (silent.length > max)
-      unknown.push([name, 'unknown', String(silent.length - max), 'further nodes; --all lists them'])
+    if (unresponsive.length > max)
+      unknown.push([name, 'unknown', String(unresponsive.length - max), 'further nodes; --all lists them'])
   }
   return [...known, ...unknown]
 }
@@ -76,7 +76,7 @@ export function statusText(
   width: number,
 ): string {
   const rows = packages
-    .flatMap(one => rowsOf(one, namesAll ? Infinity : NAMES_MAX))
+    .flatMap(one => packageRows(one, namesAll ? Infinity : NAMES_MAX))
     .map(row => row.map(printable))
   return [
     rows.length === 0

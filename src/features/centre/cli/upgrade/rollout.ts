@@ -6,7 +6,7 @@ import { printable } from '../../../../stack/base/text/printable.ts'
 import { readFileBytes, readTextFile } from '../../../../stack/host/file/text-file.ts'
 import type { CommandRun, Invocation } from '../../../../tools/cli/command.ts'
 import { EXIT_CHECK_FAILED, EXIT_DONE } from '../../../../tools/cli/exit-codes.ts'
-import { proposalIn, shortId } from '../../service/config/approvals.ts'
+import { findProposal, shortId } from '../../service/config/approvals.ts'
 import { ARCHIVE_BYTES_MAX } from '../../service/package/archive.ts'
 import { readRelease } from '../../service/package/release.ts'
 import type { UpgradeStarted, UpgradeStatus, UpgradeSummary } from '../../service/upgrade/answers.ts'
@@ -17,7 +17,7 @@ import { historyText, stageText, statusText, upgradeText } from './rollout-text.
 
 const POLL_MS = 250
 
-async function stagesOf({ args }: Invocation, call: CentreCall): Promise<UpgradeRequest> {
+async function parseStages({ args }: Invocation, call: CentreCall): Promise<UpgradeRequest> {
   const probe = args.string('probe')
   if (probe !== undefined) await call('upgrade.check-probe', { probe })
   const times = { watchMs: args.number('watch'), timeoutMs: args.number('timeout') }
@@ -30,7 +30,7 @@ async function waitForEnd(
   call: CentreCall,
   first: UpgradeSummary,
 ): Promise<UpgradeSummary> {
-  const ask = retryingCall(call)
+  const query = retryingCall(call)
   let [upgrade, shown] = [first, '']
   try {
     while (upgrade.endedMs === null) {
@@ -41,7 +41,7 @@ async function waitForEnd(
       )
       shown = stage
       await delay(POLL_MS, undefined, { signal })
-      const answer = await ask<UpgradeSummary>('upgrade.progress', { id: first.id })
+      const answer = await query<UpgradeSummary>('upgrade.progress', { id: first.id })
       upgrade = answer ?? { ...upgrade, waiting: 'waiting for a centre to answer' }
     }
     return upgrade
@@ -92,7 +92,7 @@ export const upgradeStart: CommandRun = async invocation => {
   const signature = existsSync(`${file}.minisig`) ? readTextFile(`${file}.minisig`) : ''
   const release = await readRelease(archive, signature, null)
   const call = await openCentre(invocation)
-  const options = { ...(await stagesOf(invocation, call)), isOlderAllowed: args.flag('allow-older') }
+  const options = { ...(await parseStages(invocation, call)), isOlderAllowed: args.flag('allow-older') }
   const started = await out.waitFor(`sending ${file}`, sendPackage(call, { release, archive }, options))
   return exitCodeOf(invocation, await follow(invocation, call, started))
 }
@@ -101,7 +101,7 @@ export const upgradeUndo: CommandRun = async invocation => {
   const call = await openCentre(invocation)
   const started = await call<UpgradeStarted>('upgrade.undo', {
     name: invocation.args.optional('NAME'),
-    ...(await stagesOf(invocation, call)),
+    ...(await parseStages(invocation, call)),
   })
   return exitCodeOf(invocation, await follow(invocation, call, started))
 }
@@ -109,7 +109,7 @@ export const upgradeUndo: CommandRun = async invocation => {
 export const upgradeApprove: CommandRun = async invocation => {
   const call = await openCentre(invocation)
   const proposals = await call<UpgradeStatus['proposals']>('upgrade.proposals')
-  const { id, lines } = proposalIn(proposals, invocation.args.required('ID'))
+  const { id, lines } = findProposal(proposals, invocation.args.required('ID'))
   for (const line of lines) invocation.out.note(printable(line))
   return exitCodeOf(
     invocation,

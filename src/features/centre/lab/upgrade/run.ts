@@ -1,11 +1,11 @@
 /** One run of the campaign for upgrades: a site, an upgrade, the faults of a seed during it, and the verdict. */
 
 import { judgeRecovery } from '../../../../distributed/campaign/recovery.ts'
-import { clockStep, lastingDelay } from '../../../../lab/sim/fault-kinds.ts'
+import { clockStep, permanentDelay } from '../../../../lab/sim/fault-kinds.ts'
 import type { LabEvent } from '../../../../lab/topology/topology.ts'
 import type { Features } from '../../../../node/features.ts'
 import { Prng } from '../../../../stack/base/prng.ts'
-import { drawFaults } from '../../../store/lab/campaign/faults.ts'
+import { randomStoreFaults } from '../../../store/lab/campaign/faults.ts'
 import type { UpgradeStatus, UpgradeSummary } from '../../service/upgrade/answers.ts'
 import { SHOP_FLAWS, type ShopFlaw } from './shop.ts'
 import { CENTRES, MEMBERS, NEW, OLD, UpgradeSite } from './site.ts'
@@ -35,10 +35,10 @@ const FAULTS_MS = 15_000
 const BAD_STAGES = { watchMs: 10_000, timeoutMs: 30_000 }
 const GOOD_STAGES = { watchMs: 2_000, timeoutMs: 60_000 }
 /** Time in which centres die during a good upgrade, and the longest time that one stays dead, in ms. */
-const DEATHS_MS = 50_000
-const DEAD_MS = 8_000
+const CRASH_WINDOW_MS = 50_000
+const DOWNTIME_MS_MAX = 8_000
 /** A keeper gives up an image during whose trial the node ends three times. */
-const DEATHS_PER_CENTRE = 2
+const CRASHES_PER_CENTRE = 2
 /** Longest lasting delay of a link, one way, and the largest step of a clock, in ms. */
 const DELAY_MS_MAX = 100
 const STEP_MS_MAX = 48 * 3_600_000
@@ -48,49 +48,53 @@ const RECOVERY = { withinMs: 30_000, pauseMs: 500 }
 /** Aims the faults at the nodes on which the first stage depends: among a hundred nodes, most would miss them. */
 function faultsFor({ topology, names }: UpgradeSite, seed: number): LabEvent[] {
   const [first, second] = names.slice(MEMBERS.length + CENTRES.length)
-  const among = (chosen: readonly unknown[], salt: number): LabEvent[] => {
+  const faultsOn = (chosen: readonly unknown[], salt: number): LabEvent[] => {
     const nodes = topology.nodes.filter(({ name }) => chosen.includes(name))
     const links = topology.links.filter(({ ends }) => ends.some(({ node }) => chosen.includes(node)))
-    return drawFaults({ ...topology, nodes, links }, 2 * seed + salt, FAULTS_MS)
+    return randomStoreFaults({ ...topology, nodes, links }, 2 * seed + salt, FAULTS_MS)
   }
   // Rot is a fault that only the store has to survive, and its own campaign has it.
-  return [...among([...MEMBERS, ...CENTRES], 0), ...among([first, second], 1)].filter(
+  return [...faultsOn([...MEMBERS, ...CENTRES], 0), ...faultsOn([first, second], 1)].filter(
     ({ action }) => action !== 'rot',
   )
 }
 
-function deathsOfCentres(seed: number): LabEvent[] {
+function centreCrashes(seed: number): LabEvent[] {
   const random = new Prng(seed)
   return CENTRES.flatMap(name =>
-    Array.from({ length: DEATHS_PER_CENTRE }, (): LabEvent => {
+    Array.from({ length: CRASHES_PER_CENTRE }, (): LabEvent => {
       const action = random.below(2) === 0 ? 'kill' : 'power-off'
       return {
         action,
         targets: [name],
         options: {},
-        atMs: random.below(DEATHS_MS),
-        forMs: 1 + random.below(DEAD_MS),
+        atMs: random.below(CRASH_WINDOW_MS),
+        forMs: 1 + random.below(DOWNTIME_MS_MAX),
       }
     }),
   )
 }
 
 /** Faults that stay: the link of a member or a centre has another delay, and the clock of one is wrong. */
-function lastingFaults({ topology }: UpgradeSite, seed: number, ms: number): LabEvent[] {
+function permanentFaults({ topology }: UpgradeSite, seed: number, ms: number): LabEvent[] {
   const random = new Prng(seed + 1)
-  const vital = [...MEMBERS, ...CENTRES]
-  const links = topology.links.filter(({ ends }) => ends.some(({ node }) => vital.includes(node)))
+  const critical = [...MEMBERS, ...CENTRES]
+  const links = topology.links.filter(({ ends }) => ends.some(({ node }) => critical.includes(node)))
   return [
-    lastingDelay(random, links[random.below(links.length)]!, DELAY_MS_MAX),
-    clockStep(random, vital[random.below(vital.length)]!, STEP_MS_MAX).step,
+    permanentDelay(random, links[random.below(links.length)]!, DELAY_MS_MAX),
+    clockStep(random, critical[random.below(critical.length)]!, STEP_MS_MAX).step,
   ].map(fault => ({ ...fault, atMs: random.below(ms) }))
 }
 
 /** Plays the faults from now on, and mends the site after them. @returns the upgrade once it has ended */
-async function play(site: UpgradeSite, faults: readonly LabEvent[], ms: number): Promise<UpgradeSummary> {
+async function injectFaults(
+  site: UpgradeSite,
+  faults: readonly LabEvent[],
+  ms: number,
+): Promise<UpgradeSummary> {
   for (const fault of faults) site.simulation.plan({ ...fault, atMs: site.world.nowMs + fault.atMs })
   await site.run(ms + 1)
-  await site.simulation.mend()
+  await site.simulation.repair()
   let upgrade!: UpgradeSummary
   await site.until('the upgrade ends', async () => {
     upgrade = (await site.command<UpgradeSummary[]>('upgrade.history')).at(-1)!
@@ -138,15 +142,15 @@ export async function runUpgrade(
 ): Promise<UpgradeRunResult> {
   const flaw = kind === 'good' ? null : SHOP_FLAWS[seed % SHOP_FLAWS.length]!
   const site = await UpgradeSite.open(features, options.nodes, seed, options.log ?? (() => {}))
-  const [version, faultsMs] = flaw === null ? [NEW, DEATHS_MS + DEAD_MS] : [OLD, FAULTS_MS]
-  const passing = flaw === null ? deathsOfCentres(seed) : faultsFor(site, seed)
-  const faults = [...passing, ...lastingFaults(site, seed, faultsMs)]
+  const [version, faultsMs] = flaw === null ? [NEW, CRASH_WINDOW_MS + DOWNTIME_MS_MAX] : [OLD, FAULTS_MS]
+  const transientFaults = flaw === null ? centreCrashes(seed) : faultsFor(site, seed)
+  const faults = [...transientFaults, ...permanentFaults(site, seed, faultsMs)]
   const problems: string[] = []
-  const note = (error: Error): void => void problems.push(error.message)
+  const recordProblem = (error: Error): void => void problems.push(error.message)
   let upgrade: UpgradeSummary | null = null
   try {
     await site.start(NEW, flaw, flaw === null ? GOOD_STAGES : BAD_STAGES)
-    upgrade = await play(site, faults, faultsMs)
+    upgrade = await injectFaults(site, faults, faultsMs)
     const { state, stage, reason } = upgrade
     if (state !== (flaw === null ? 'done' : 'taken-back'))
       throw new Error(`the upgrade is ${state}: ${reason}`)
@@ -158,9 +162,9 @@ export async function runUpgrade(
     if (flaw === null && upgrade.reached < site.names.length)
       problems.push(`only ${upgrade.reached} nodes got it in stages`)
   } catch (error) {
-    note(error as Error)
+    recordProblem(error as Error)
   }
   const seconds = site.world.nowMs / 1_000
-  await site.end().catch(note)
+  await site.end().catch(recordProblem)
   return { seed, flaw, problems, faults: faults.length, upgrade, seconds }
 }

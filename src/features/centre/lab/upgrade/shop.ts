@@ -17,7 +17,7 @@ const PROGRAM = 0x2000_7100
 export const SHOP = rpcProcedures(PROGRAM, 1, { version: [1, 'VERSION', xdrVoid, xdrString(), 'idempotent'] })
 
 /** A service cannot end a process in virtual time, so it logs `shop.crashes`, and the campaign ends its node. */
-const sourceOf = (version: string, flaw: ShopFlaw | null): string => `
+const shopSource = (version: string, flaw: ShopFlaw | null): string => `
 import { RpcServer, rpcProcedures, rpcService } from 'putnext/rpc'
 import { xdrString, xdrVoid } from 'putnext/xdr'
 
@@ -53,4 +53,7 @@ export const shopPackage = (
   flaw: ShopFlaw | null,
   key: SigningKey,
 ): Promise<SignedPackage> =>
-  makePackage({ kind: 'service', name: 'shop', version, files: { 'shop.mjs': sourceOf(version, flaw) } }, key)
+  makePackage(
+    { kind: 'service', name: 'shop', version, files: { 'shop.mjs': shopSource(version, flaw) } },
+    key,
+  )

@@ -11,8 +11,8 @@ import { STORE_PORT } from '../../../../distributed/store/protocol/port.ts'
 import { publicKeyWord, type SigningKey } from '../../../../distributed/trust/signatures/minisign.ts'
 import { newSigningKey } from '../../../../distributed/trust/signatures/secret-key.ts'
 import { parseLab } from '../../../../lab/file/lab-file.ts'
+import type { DiskImage } from '../../../../lab/sim/disk-image.ts'
 import { Simulation } from '../../../../lab/sim/lab.ts'
-import type { Platter } from '../../../../lab/sim/platter.ts'
 import { World } from '../../../../lab/sim/world.ts'
 import { cidrAddress } from '../../../../lab/topology/addressing.ts'
 import { nodeOf } from '../../../../lab/topology/topology.ts'
@@ -29,7 +29,7 @@ import { SHOP, SHOP_PORT, type ShopFlaw, shopPackage } from './shop.ts'
 export const MEMBERS = ['s1', 's2', 's3']
 export const CENTRES = ['c1', 'c2']
 export const [OLD, NEW] = ['1.0.0', '2.0.0']
-const DESK = 'desk'
+const OPERATOR_NODE = 'desk'
 /** A large fleet has more nodes than one node can have neighbours. */
 const NODES_PER_HUB = 50
 /** Interval between the calls to each shop, and between the tests of a condition, in ms. */
@@ -62,10 +62,13 @@ function siteLab(
     cluster: { store: MEMBERS },
     centre: { nodes: CENTRES, trusted: [publicKeyWord(key)] },
     nodes: Object.fromEntries([
-      ...[DESK, ...hubs].map(name => [name, { centre: false }]),
+      ...[OPERATOR_NODE, ...hubs].map(name => [name, { centre: false }]),
       ...names.map(name => [name, fileOf(name)]),
     ]),
-    links: [...hubs.map(hub => `${hub} -- ${DESK}`), ...names.map((name, at) => `${name} -- ${hubOf(at)}`)],
+    links: [
+      ...hubs.map(hub => `${hub} -- ${OPERATOR_NODE}`),
+      ...names.map((name, at) => `${name} -- ${hubOf(at)}`),
+    ],
   }
   return parseLab(features, 'upgrade.yaml', JSON.stringify(lab))
 }
@@ -73,7 +76,7 @@ function siteLab(
 interface InstalledSite {
   readonly count: number
   readonly key: SigningKey
-  readonly disks: ReadonlyMap<string, Platter>
+  readonly disks: ReadonlyMap<string, DiskImage>
 }
 
 /** The disks from which every run starts. Making them costs more than a run. */
@@ -109,7 +112,7 @@ export class UpgradeSite {
     this.names = [...MEMBERS, ...CENTRES, ...others.map(number => `n${String(number).padStart(3, '0')}`)]
     this.topology = siteLab(features, this.names, seed, this.key)
     this.log = log
-    this.world = new World(features, { seed, onEvent: (name, event) => this.note(name, event) })
+    this.world = new World(features, { seed, onEvent: (name, event) => this.onEvent(name, event) })
   }
 
   /** Resolves when all nodes serve the old version. @param count - number of nodes, with members and centres */
@@ -122,11 +125,11 @@ export class UpgradeSite {
     if (installed?.count !== count)
       installed = await new UpgradeSite(features, count, 0, newSigningKey(), () => {}).install()
     const site = new UpgradeSite(features, count, seed, installed.key, log)
-    for (const [name, platter] of installed.disks) site.world.machine(name).disk.platter.restore(platter)
+    for (const [name, image] of installed.disks) site.world.machine(name).disk.platter.restore(image)
     await site.boot()
     await site.until('all nodes serve the old version', () => site.notSettledOn(OLD).length === 0)
     const address = site.addressOf(MEMBERS[0]!)
-    site.store = await site.world.until(connectToStore(site.world.node(DESK), { address }))
+    site.store = await site.world.until(connectToStore(site.world.node(OPERATOR_NODE), { address }))
     return site
   }
 
@@ -134,14 +137,18 @@ export class UpgradeSite {
     const { world, topology, names, log } = this
     this.simulation = await Simulation.start(world.features, topology, { world, say: log, isSilent: true })
     for (const [at, name] of names.entries())
-      await this.keepCalling(name, (at * CALL_MS) / names.length, at < BUSY_NODES ? CALL_MS : QUIET_CALL_MS)
+      await this.callRepeatedly(
+        name,
+        (at * CALL_MS) / names.length,
+        at < BUSY_NODES ? CALL_MS : QUIET_CALL_MS,
+      )
   }
 
   /** Founds the store, and brings the old version to all nodes. */
   private async install(): Promise<InstalledSite> {
     const { world, names, key } = this
     await this.boot()
-    await this.found()
+    await this.bootstrapStore()
     await this.start(OLD, null)
     const values = [['services.own.shop', 'package:shop']]
     const { proposal } = await this.command<{ proposal: string }>('config.set', { target: 'all', values })
@@ -157,7 +164,7 @@ export class UpgradeSite {
     }
   }
 
-  private note(node: string, { name, text }: NodeEvent): void {
+  private onEvent(node: string, { name, text }: NodeEvent): void {
     this.log(`${(this.world.nowMs / 1_000).toFixed(3)} s: ${node}: ${name}: ${text}`)
     if (name === 'shop.starts' && text === NEW) this.touched.add(node)
     if (name === 'shop.crashes') this.crashing.add(node)
@@ -167,17 +174,17 @@ export class UpgradeSite {
     return cidrAddress(nodeOf(this.topology, name).addresses[0]!)
   }
 
-  private found(): Promise<unknown> {
+  private bootstrapStore(): Promise<unknown> {
     const [first, ...others] = MEMBERS.map(name => ({ address: this.addressOf(name), port: STORE_PORT }))
-    return this.world.until(foundGroup(this.world.node(DESK), [first!, ...others]))
+    return this.world.until(foundGroup(this.world.node(OPERATOR_NODE), [first!, ...others]))
   }
 
   private connect(name: string, port: number, transport: 'tcp' | 'udp'): Promise<RpcClient> {
     const options = { address: this.addressOf(name), port, transport, lazy: true, persistent: false }
-    return RpcClient.connect(this.world.node(DESK), options)
+    return RpcClient.connect(this.world.node(OPERATOR_NODE), options)
   }
 
-  private async keepCalling(name: string, delayMs: number, everyMs: number): Promise<void> {
+  private async callRepeatedly(name: string, delayMs: number, everyMs: number): Promise<void> {
     const { world } = this
     const client = await world.until(this.connect(name, SHOP_PORT, 'udp'))
     this.clients.set(name, client)

@@ -34,8 +34,7 @@ function parseEndpoint(text: string): Endpoint {
 const isSame = (a: Endpoint, b: Endpoint): boolean => a.address === b.address && a.port === b.port
 
 /** Secrets must not leave the node. The centre checks the file, so the text in their place must be valid for each. */
-const withheld = (secret: string): string =>
-  secret.includes('-----') ? '(withheld)' : 'withheld-by-the-node'
+const redact = (secret: string): string => (secret.includes('-----') ? '(withheld)' : 'withheld-by-the-node')
 
 /**
  * Opens no connection before the first call.
@@ -74,7 +73,7 @@ class RemoteCentre implements CentreLink {
       JSON.stringify({
         ...report,
         store: `${this.stores.current ?? ''}`,
-        own: own === this.sentOwn ? undefined : withoutSecrets(this.features, own, [], withheld),
+        own: own === this.sentOwn ? undefined : withoutSecrets(this.features, own, [], redact),
       })
     const send = (): Promise<CentreReply> =>
       this.call(centreV1Procedures.follow, text, signal, HOLD_MS + GRACE_MS)
@@ -143,7 +142,7 @@ class RemoteCentre implements CentreLink {
           const { id, predecessors, isBlank } = reply.store
           // A blank centre has lost its store without a backup. The node refuses its empty assignment.
           if (isBlank || this.stores.isSucceededBy([id, ...predecessors])) successor = id
-          failures.push(otherCentre(at, this.stores.current!, id))
+          failures.push(wrongCentreError(at, this.stores.current!, id))
         } else if (reply.outcome === CentreOutcome.STANDBY) {
           named = reply.active?.address ? reply.active : null
           failures.push(new StackError('ERR_BUSY', `${at} is on standby`))
@@ -161,7 +160,7 @@ class RemoteCentre implements CentreLink {
         (a, b) => Number(isSame(a, endpoint)) - Number(isSame(b, endpoint)),
       )
     }
-    if (successor === null || !mayMove) throw noCentre(failures)
+    if (successor === null || !mayMove) throw noCentreError(failures)
     this.stores.use(successor)
     return this.call(procedure, argument, signal, timeoutMs, false)
   }
@@ -192,13 +191,13 @@ class RemoteCentre implements CentreLink {
   }
 }
 
-const otherCentre = (at: string, own: bigint, found: bigint): StackError =>
+const wrongCentreError = (at: string, own: bigint, found: bigint): StackError =>
   new StackError(
     'ERR_NOT_FOUND',
     `${at} is the centre of store ${found}, not of ${own}. To follow it, restart this node, or run "putnext kv id NODE --succeeds ${own}" on that store`,
   )
 
-function noCentre(failures: readonly StackError[]): StackError {
+function noCentreError(failures: readonly StackError[]): StackError {
   const denied = failures.find(({ code }) => code === 'ERR_ACCESS')
   return new StackError(
     (denied ?? failures[0])?.code ?? 'ERR_NOT_FOUND',

@@ -48,7 +48,7 @@ export const needsApproval = (reached: number, known: number): boolean =>
 export const shortId = (id: string): string => id.slice(0, SHORT_ID_DIGITS)
 
 /** Finds a proposal by the beginning of its id. @throws StackError `ERR_NOT_FOUND` */
-export function proposalIn<T extends { readonly id: string }>(proposals: readonly T[], id: string): T {
+export function findProposal<T extends { readonly id: string }>(proposals: readonly T[], id: string): T {
   const [found, other] = proposals.filter(one => id.length >= SHORT_ID_DIGITS && one.id.startsWith(id))
   if (found !== undefined && other === undefined) return found
   throw new StackError('ERR_NOT_FOUND', `no proposal ${id} waits for approval`, {
@@ -86,7 +86,7 @@ export class Approvals {
     { kind, change, lines }: Pick<ChangeProposal, 'kind' | 'change' | 'lines'>,
     requester: AuditAsker,
   ): Promise<ChangeProposal> {
-    this.requirePerson(requester, 'propose')
+    this.requireUser(requester, 'propose')
     const { waiting } = this
     const text = canonicalText([kind, change, requester.by])
     const same = waiting.find(one => canonicalText([one.kind, one.change, one.asker.by]) === text)
@@ -111,10 +111,10 @@ export class Approvals {
 
   /** @param id - all of it, since the approver's signature must cover the content @returns the handler's result */
   async approve(id: string, approver: AuditAsker): Promise<unknown> {
-    const proposal = proposalIn(this.waiting, id)
+    const proposal = findProposal(this.waiting, id)
     if (proposal.id !== id)
       throw new StackError('ERR_BAD_ARGUMENT', 'an approval needs the whole id of its proposal')
-    this.requirePerson(approver, 'approve')
+    this.requireUser(approver, 'approve')
     if (approver.by === proposal.asker.by)
       throw new StackError('ERR_ACCESS', `${approver.by} made this proposal, and so cannot approve it`, {
         hint: `ask another user to run "putnext config approve ${shortId(id)}"${
@@ -139,7 +139,7 @@ export class Approvals {
   }
 
   async reject(id: string): Promise<ChangeProposal> {
-    const proposal = proposalIn(this.waiting, id)
+    const proposal = findProposal(this.waiting, id)
     this.requireIdle(proposal.id)
     await this.remove(proposal.id)
     return proposal
@@ -156,7 +156,7 @@ export class Approvals {
   }
 
   /** Both must be people: otherwise one person could propose as a node, and approve under the own name. */
-  private requirePerson({ by, request }: AuditAsker, verb: string): void {
+  private requireUser({ by, request }: AuditAsker, verb: string): void {
     if (trustOf(this.context.host.runtime) === null) return
     if (by.startsWith('person:') && request !== undefined) return
     throw new StackError(
@@ -172,13 +172,13 @@ export class Approvals {
   }
 }
 
-const opened = new WeakMap<ApprovalContext, Promise<Approvals>>()
+const approvalsByContext = new WeakMap<ApprovalContext, Promise<Approvals>>()
 
 /** The proposals of an active centre. All parts that have the same context share them. */
 export function approvalsOf(context: ApprovalContext): Promise<Approvals> {
   const approvals =
-    opened.get(context) ??
+    approvalsByContext.get(context) ??
     readRecords<ChangeProposal>(context.store, PREFIX).then(proposals => new Approvals(context, proposals))
-  opened.set(context, approvals)
+  approvalsByContext.set(context, approvals)
   return approvals
 }

@@ -11,17 +11,17 @@ import {
   ALL,
   type ConfigDocument,
   type ConfigTarget,
-  checked,
   documentSchema,
+  expandRanges,
   groupSchema,
   isSelector,
   nodeSettingsSchema,
   ownLabelsSchema,
+  parseOrThrow,
   parseTarget,
   targetText,
-  withoutRanges,
 } from './document.ts'
-import { type ConfigChange, type ConfigLedger, edited, type PastChange } from './ledger.ts'
+import { applyDocumentEdits, type ConfigChange, type ConfigLedger, type PastChange } from './ledger.ts'
 import { longForm } from './node-file.ts'
 import type { ConfigResolver } from './resolver.ts'
 import {
@@ -60,7 +60,7 @@ export const withRequest =
     run: (request: v.InferOutput<v.ObjectSchema<Entries, undefined>>, view: ConfigView) => Result,
   ) =>
   (request: unknown, view: ConfigView): Result =>
-    run(checked(v.object(entries), request, 'the request'), view)
+    run(parseOrThrow(v.object(entries), request, 'the request'), view)
 
 export const valueText = (value: unknown): string => {
   const text = value === undefined ? '(none)' : JSON.stringify(value)
@@ -68,7 +68,7 @@ export const valueText = (value: unknown): string => {
 }
 
 /** @param depth - the number of words of the edit's path that precede a node's file: 3 in the document */
-export const shownEdit = (features: Features, { path, before, after }: TreeEdit, depth = 3): TreeEdit => ({
+export const displayEdit = (features: Features, { path, before, after }: TreeEdit, depth = 3): TreeEdit => ({
   path,
   before: withoutSecrets(features, before, path.slice(depth)),
   after: withoutSecrets(features, after, path.slice(depth)),
@@ -77,7 +77,7 @@ export const shownEdit = (features: Features, { path, before, after }: TreeEdit,
 /** Describes edits of the document, one in each line. */
 export function editLines(features: Features, edits: readonly TreeEdit[]): string[] {
   const lines = edits.slice(0, LINES_MAX).map(edit => {
-    const { path, before, after } = shownEdit(features, edit)
+    const { path, before, after } = displayEdit(features, edit)
     const [section, name, ...rest] = path
     const key = keyText(rest[0] === 'values' ? rest.slice(1) : rest)
     const location =
@@ -91,20 +91,20 @@ export function editLines(features: Features, edits: readonly TreeEdit[]): strin
 export const documentEdits = (a: ConfigDocument, b: ConfigDocument): TreeEdit[] =>
   editsBetween(a, b).filter(({ path }) => path.length > 0)
 
-export const reversed = (edits: readonly TreeEdit[]): TreeEdit[] =>
+export const invertEdits = (edits: readonly TreeEdit[]): TreeEdit[] =>
   edits.map(({ path, before, after }) => ({ path, before: after, after: before }))
 
 /** Applies edits that were made for an earlier document. @throws StackError `ERR_CONFLICT` if one no longer fits */
-export function editedExactly(config: ConfigDocument, edits: readonly TreeEdit[]): ConfigDocument {
-  const next = edited(config, edits)
+export function applyEditsStrictly(config: ConfigDocument, edits: readonly TreeEdit[]): ConfigDocument {
+  const next = applyDocumentEdits(config, edits)
   const byKey = (all: readonly TreeEdit[]) => new Map(all.map(edit => [JSON.stringify(edit.path), edit]))
-  const [wanted, made] = [byKey(edits), byKey(documentEdits(config, next))]
+  const [wanted, applied] = [byKey(edits), byKey(documentEdits(config, next))]
   // An entry without content comes and goes with the other edits in it.
   const isEmptyEntry = ({ path, before, after }: TreeEdit): boolean =>
     path.length === 2 && isTree(before ?? after)
   const [, stale] =
-    [...wanted, ...made].find(
-      ([key, edit]) => !isEmptyEntry(edit) && !isSame(wanted.get(key), made.get(key)),
+    [...wanted, ...applied].find(
+      ([key, edit]) => !isEmptyEntry(edit) && !isSame(wanted.get(key), applied.get(key)),
     ) ?? []
   if (stale === undefined) return next
   throw new StackError('ERR_CONFLICT', `${keyText(stale.path)} has been changed since`, {
@@ -113,7 +113,7 @@ export function editedExactly(config: ConfigDocument, edits: readonly TreeEdit[]
 }
 
 /** Reads a target that must exist, unless it is a node or a list of labels. @throws StackError `ERR_NOT_FOUND` */
-export function targetIn({ ledger: { config }, nodes }: ConfigView, text: string): ConfigTarget {
+export function resolveTarget({ ledger: { config }, nodes }: ConfigView, text: string): ConfigTarget {
   const target = parseTarget(text)
   const [section, name] = target
   const isGroup = entryOf(config.groups, name) !== undefined
@@ -141,14 +141,15 @@ function entryEdits(
   const [section, name] = target
   const before = valueAt(config, target) as ValueTree | undefined
   const schema = section === 'groups' ? groupSchema : nodeSettingsSchema
-  const after = checked(schema, change(before ?? {}) ?? {}, targetText(target))
-  const stays = Object.keys(after).length > 0 || (section === 'groups' && name !== ALL && !isSelector(name))
-  return editsBetween(before, stays ? after : undefined, target)
+  const after = parseOrThrow(schema, change(before ?? {}) ?? {}, targetText(target))
+  const isRetained =
+    Object.keys(after).length > 0 || (section === 'groups' && name !== ALL && !isSelector(name))
+  return editsBetween(before, isRetained ? after : undefined, target)
 }
 
 /** As {@link entryEdits}, for a target that may be a range of nodes. */
 const targetEdits = (view: ConfigView, text: string, change: (entry: ValueTree) => unknown): TreeEdit[] =>
-  withoutRanges([text]).flatMap(one => entryEdits(view.ledger.config, targetIn(view, one), change))
+  expandRanges([text]).flatMap(one => entryEdits(view.ledger.config, resolveTarget(view, one), change))
 
 function withKey(values: unknown, path: TreePath, value: unknown): unknown {
   const list = path.findIndex((_, at) => Array.isArray(valueAt(values, path.slice(0, at))))
@@ -176,7 +177,7 @@ export function changesOf(view: ConfigView, text?: string, key?: string): PastCh
   )
 }
 
-export function changeNumbered({ history }: ConfigLedger, number: number): PastChange {
+export function changeByNumber({ history }: ConfigLedger, number: number): PastChange {
   const found = history.find(({ change }) => change.number === number)
   if (found !== undefined) return found.change
   throw new StackError('ERR_NOT_FOUND', `the history has no change ${number}`, {
@@ -245,7 +246,7 @@ export const CHANGES: Readonly<Record<string, (request: unknown, view: ConfigVie
     { nodes: v.array(v.string()), labels: byName(v.string(), v.nullable(v.string())) },
     ({ nodes, labels }, view) => ({
       summary: 'label',
-      edits: withoutRanges(nodes).flatMap(name =>
+      edits: expandRanges(nodes).flatMap(name =>
         entryEdits(view.ledger.config, parseTarget(`node:${name}`), entry =>
           Object.entries(labels).reduce<unknown>(
             (all, [label, value]) => withValue(all, ['labels', label], value ?? undefined),
@@ -265,7 +266,7 @@ export const CHANGES: Readonly<Record<string, (request: unknown, view: ConfigVie
     ({ name, remove, settings }, view) => {
       const text = `group:${name.replace(/^group:/, '')}`
       const { config } = view.ledger
-      const target = remove ? targetIn(view, text) : parseTarget(text)
+      const target = remove ? resolveTarget(view, text) : parseTarget(text)
       return {
         summary: `${remove ? 'remove ' : ''}group ${target[1]}`,
         edits: remove
@@ -287,21 +288,21 @@ export const CHANGES: Readonly<Record<string, (request: unknown, view: ConfigVie
 
   apply: withRequest({ document: v.unknown() }, ({ document }, { ledger }) => ({
     summary: 'apply',
-    edits: documentEdits(ledger.config, checked(documentSchema, document, 'the document')),
+    edits: documentEdits(ledger.config, parseOrThrow(documentSchema, document, 'the document')),
   })),
 
   undo: withRequest(
     { target: optionalText, key: optionalText, change: v.optional(v.number()) },
     ({ target, key, change }, view) => {
       const { number, edits } =
-        change === undefined ? lastToUndo(view, target, key) : changeNumbered(view.ledger, change)
+        change === undefined ? lastToUndo(view, target, key) : changeByNumber(view.ledger, change)
       if (edits.length === 0)
         throw new StackError('ERR_BAD_ARGUMENT', `change ${number} is a restart, which is final`)
       const { config } = view.ledger
       return {
         summary: `undo ${number}`,
         undoes: number,
-        edits: documentEdits(config, editedExactly(config, reversed(edits))),
+        edits: documentEdits(config, applyEditsStrictly(config, invertEdits(edits))),
       }
     },
   ),
@@ -310,7 +311,7 @@ export const CHANGES: Readonly<Record<string, (request: unknown, view: ConfigVie
     { target: v.string(), only: v.optional(v.array(v.string())) },
     ({ target, only }, view) => {
       const [wanted, allowed] = [
-        withoutRanges([target]).map(one => targetIn(view, one)),
+        expandRanges([target]).map(one => resolveTarget(view, one)),
         only && new Set(only),
       ]
       for (const one of wanted) requireMatch(view, one)

@@ -156,7 +156,7 @@ export const documentSchema = v.pipe(
 )
 
 /** @throws StackError `ERR_BAD_CONFIG` */
-export function checked<T extends v.GenericSchema>(
+export function parseOrThrow<T extends v.GenericSchema>(
   schema: T,
   value: unknown,
   subject: string,
@@ -174,7 +174,7 @@ export type ConfigTarget = readonly [section: 'groups' | 'nodes', name: string]
 export const isSelector = (name: string): boolean => name.includes('=')
 
 /** Replaces each range of nodes, as `web1..5`, with its names. @throws StackError `ERR_BAD_ARGUMENT` */
-export function withoutRanges(targets: readonly string[]): string[] {
+export function expandRanges(targets: readonly string[]): string[] {
   let left = NODES_MAX
   const all = targets.flatMap(text => {
     if (text.startsWith('group:') || isSelector(text) || !isRange(text)) return text
@@ -193,8 +193,8 @@ export function withoutRanges(targets: readonly string[]): string[] {
 export function parseTarget(text: string): ConfigTarget {
   const subject = JSON.stringify(text)
   if (text !== ALL && !text.startsWith('group:') && !isSelector(text))
-    return ['nodes', checked(nodeName, text.replace(/^node:/, ''), subject)]
-  const name = checked(groupName, text.replace(/^group:/, ''), subject)
+    return ['nodes', parseOrThrow(nodeName, text.replace(/^node:/, ''), subject)]
+  const name = parseOrThrow(groupName, text.replace(/^group:/, ''), subject)
   return ['groups', name.split(',').sort().join(',')]
 }
 

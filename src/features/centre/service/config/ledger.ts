@@ -52,7 +52,7 @@ const historyKey = (number: number): string => `${PREFIX}history/${String(number
 
 export const lastNumber = ({ history }: ConfigLedger): number => history.at(-1)?.change.number ?? 0
 
-export const edited = (config: ConfigDocument, edits: readonly TreeEdit[]): ConfigDocument =>
+export const applyDocumentEdits = (config: ConfigDocument, edits: readonly TreeEdit[]): ConfigDocument =>
   (withEdits(config, edits) ?? {}) as ConfigDocument
 
 /** @throws StackError `ERR_DAMAGED` */
@@ -87,7 +87,7 @@ export async function writeChange(
   change: PastChange,
   proposalKey?: string,
 ): Promise<ConfigLedger> {
-  const config = edited(ledger.config, change.edits)
+  const config = applyDocumentEdits(ledger.config, change.edits)
   const restarted = (change.restart ?? []).map(name => [name, change.number])
   const restarts =
     restarted.length === 0 ? ledger.restarts : { ...ledger.restarts, ...Object.fromEntries(restarted) }

@@ -32,7 +32,7 @@ function keysOf(value: unknown, [segment, ...rest]: TreePath): TreePath[] {
 export function ownKeysOf(features: Features, own: NodeFile, values: NodeFile): readonly TreePath[] {
   if (!runsOnlySigned(own)) return OWN_KEYS
   const lower = longForm(own)
-  const file = overridden(lower, longForm(values))
+  const file = applyOverrides(lower, longForm(values))
   const takesWork = optionsWith(features, 'takesWork').some(option => valueAt(lower, option))
   const options = takesWork
     ? optionsWith(features, ...UNSIGNED_ACCESS, 'choosesWork')
@@ -58,7 +58,7 @@ const mapValues = (tree: unknown, change: (value: unknown) => unknown): unknown 
 const mapItems = (list: unknown, change: (value: unknown) => unknown): unknown =>
   Array.isArray(list) ? list.map(change) : list
 
-function changedAt(file: NodeFile, path: TreePath, change: (value: unknown) => unknown): NodeFile {
+function updateAt(file: NodeFile, path: TreePath, change: (value: unknown) => unknown): NodeFile {
   const value = valueAt(file, path)
   return value === undefined ? file : (withValue(file, path, change(value)) as NodeFile)
 }
@@ -72,32 +72,32 @@ function linksByName(links: unknown): unknown {
 
 /** Turns short forms into maps, so that each value has one key: `links.eth0.mtu`, `services.echo`, `modules.files`. */
 export function longForm(file: NodeFile): NodeFile {
-  let long = changedAt(file, ['links'], linksByName)
-  long = changedAt(long, ['modules'], modules => (Array.isArray(modules) ? { files: modules } : modules))
-  long = changedAt(long, ['services'], services =>
+  let long = updateAt(file, ['links'], linksByName)
+  long = updateAt(long, ['modules'], modules => (Array.isArray(modules) ? { files: modules } : modules))
+  long = updateAt(long, ['services'], services =>
     Array.isArray(services) && services.every(name => typeof name === 'string')
       ? Object.fromEntries(services.map(name => [name, true]))
       : services,
   )
   const longEntry = (module: unknown): unknown => (typeof module === 'string' ? { module } : module)
   for (const service of HOSTING_SERVICES)
-    long = changedAt(long, ['services', service], entries => mapValues(entries, longEntry))
-  return changedAt(long, ['services', 'app'], longEntry)
+    long = updateAt(long, ['services', service], entries => mapValues(entries, longEntry))
+  return updateAt(long, ['services', 'app'], longEntry)
 }
 
 /** Maps are merged key by key; any other value replaces the lower one. */
-export function merged(lower: unknown, upper: unknown): unknown {
+export function deepMerge(lower: unknown, upper: unknown): unknown {
   if (!isTree(lower) || !isTree(upper)) return upper
-  const entries = Object.entries(upper).map(([key, value]) => [key, merged(entryOf(lower, key), value)])
+  const entries = Object.entries(upper).map(([key, value]) => [key, deepMerge(entryOf(lower, key), value)])
   return { ...lower, ...Object.fromEntries(entries) }
 }
 
-/** As {@link merged}, and null removes a key. */
-function overridden(lower: unknown, upper: unknown): unknown {
+/** As {@link deepMerge}, and null removes a key. */
+function applyOverrides(lower: unknown, upper: unknown): unknown {
   if (!isTree(upper)) return upper
   const entries = new Map(isTree(lower) ? Object.entries(lower) : [])
   for (const [key, value] of Object.entries(upper)) {
-    const next = overridden(entries.get(key), value)
+    const next = applyOverrides(entries.get(key), value)
     if (next === null) entries.delete(key)
     else entries.set(key, next)
   }
@@ -128,10 +128,10 @@ export function nodeFileOf(
   { values, local }: Pick<Assignment, 'values' | 'local'>,
 ): NodeFile {
   const [lower, upper] = [longForm(own), longForm(values)]
-  let file = overridden(lower, upper)
+  let file = applyOverrides(lower, upper)
   for (const path of local.map(parseKey)) {
     const value = valueAt(lower, path)
-    if (value !== undefined) file = withValue(file, path, merged(valueAt(file, path), value))
+    if (value !== undefined) file = withValue(file, path, deepMerge(valueAt(file, path), value))
   }
   for (const path of ownKeysOf(features, own, values)) file = withValue(file, path, valueAt(lower, path))
   const entries = Object.entries((file ?? {}) as ValueTree).flatMap(([key, value]) => {
@@ -147,26 +147,26 @@ export function nodeFileOf(
 
 /** Replaces each `package:NAME` that stands where a node file names the file of a module, a driver or a service. */
 export function withPackages(file: NodeFile, fileOf: (name: string) => string): NodeFile {
-  const named = (segment: unknown): unknown =>
+  const resolveName = (segment: unknown): unknown =>
     typeof segment === 'string' && segment.startsWith(PACKAGE_PREFIX)
       ? fileOf(segment.slice(PACKAGE_PREFIX.length))
       : segment
-  const pushed = (push: unknown): unknown =>
+  const resolvePush = (push: unknown): unknown =>
     isTree(push)
-      ? Object.fromEntries(Object.entries(push).map(([module, options]) => [named(module), options]))
-      : named(push)
-  const pushes = (list: unknown): unknown => mapItems(list, pushed)
-  const inLink = (link: unknown): unknown =>
-    isTree(link) ? changedAt(changedAt(link, ['modules'], pushes), ['driver'], pushed) : link
-  const inEntry = (entry: unknown): unknown =>
-    isTree(entry) ? changedAt(entry, ['module'], named) : named(entry)
-  let result = changedAt(file, ['modules'], modules => mapItems(modules, named))
-  result = changedAt(result, ['modules', 'files'], files => mapItems(files, named))
-  result = changedAt(result, ['links'], links => mapValues(mapItems(links, inLink), inLink))
-  result = changedAt(result, ['autopush'], drivers => mapValues(drivers, pushes))
+      ? Object.fromEntries(Object.entries(push).map(([module, options]) => [resolveName(module), options]))
+      : resolveName(push)
+  const resolvePushes = (list: unknown): unknown => mapItems(list, resolvePush)
+  const resolveLink = (link: unknown): unknown =>
+    isTree(link) ? updateAt(updateAt(link, ['modules'], resolvePushes), ['driver'], resolvePush) : link
+  const resolveEntry = (entry: unknown): unknown =>
+    isTree(entry) ? updateAt(entry, ['module'], resolveName) : resolveName(entry)
+  let result = updateAt(file, ['modules'], modules => mapItems(modules, resolveName))
+  result = updateAt(result, ['modules', 'files'], files => mapItems(files, resolveName))
+  result = updateAt(result, ['links'], links => mapValues(mapItems(links, resolveLink), resolveLink))
+  result = updateAt(result, ['autopush'], drivers => mapValues(drivers, resolvePushes))
   for (const service of HOSTING_SERVICES)
-    result = changedAt(result, ['services', service], entries => mapValues(entries, inEntry))
-  return changedAt(result, ['services', 'app'], inEntry)
+    result = updateAt(result, ['services', service], entries => mapValues(entries, resolveEntry))
+  return updateAt(result, ['services', 'app'], resolveEntry)
 }
 
 /** Lists the names of the packages that a node file, or a part of one, names. They are sorted, each once. */

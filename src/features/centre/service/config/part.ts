@@ -7,18 +7,25 @@ import { trustOf } from '../../../../stack/transport/trust.ts'
 import type { Assignment, Labels } from '../protocol/messages.ts'
 import type { CentreCommand, CentreContext, ConfigPart, KnownNode } from '../server/parts.ts'
 import { type Approval, type Approvals, approvalsOf, needsApproval, shortId } from './approvals.ts'
-import { CHANGES, type ConfigView, editedExactly, editLines } from './changes.ts'
-import { type ConfigTarget, checkDocument, checked } from './document.ts'
+import { applyEditsStrictly, CHANGES, type ConfigView, editLines } from './changes.ts'
+import { type ConfigTarget, checkDocument, parseOrThrow } from './document.ts'
 import {
+  applyDocumentEdits,
   type ConfigChange,
   type ConfigLedger,
-  edited,
   lastNumber,
   readLedger,
   writeChange,
 } from './ledger.ts'
 import { ignoredLabels, QUERIES } from './queries.ts'
-import { type ChangeChecks, type ChangeEffect, checkKey, checkValues, namesText, reachOf } from './reach.ts'
+import {
+  type ChangeChecks,
+  type ChangeEffect,
+  checkKey,
+  checkValues,
+  computeEffects,
+  namesText,
+} from './reach.ts'
 import { ConfigResolver, cached, type NodeValues } from './resolver.ts'
 import { entryOf } from './tree.ts'
 import { unmatchedWarnings } from './unmatched.ts'
@@ -58,10 +65,10 @@ export interface NodeProgress {
 const optionsSchema = v.object({ message: v.optional(v.pipe(v.string(), v.maxLength(500))) })
 const keySchema = v.object({ key: v.optional(v.string()) })
 const idSchema = v.object({ id: v.string() })
-const requested = <T extends v.GenericSchema>(schema: T, request: unknown) =>
-  checked(schema, request, 'the request')
+const parseRequest = <T extends v.GenericSchema>(schema: T, request: unknown) =>
+  parseOrThrow(schema, request, 'the request')
 
-const reachedBy = ({ effects, restarted }: ChangeAnswer): string[] => [
+const affectedNodes = ({ effects, restarted }: ChangeAnswer): string[] => [
   ...effects.flatMap(({ nodes }) => nodes),
   ...restarted,
 ]
@@ -94,12 +101,12 @@ class CentreConfiguration implements ConfigPart {
       pause: () => delay(context.host.runtime, 0),
     }
     this.adopt(ledger)
-    approvals.handle(PROPOSAL_KIND, approval => this.inTurn(() => this.makeApproved(approval)))
+    approvals.handle(PROPOSAL_KIND, approval => this.serialize(() => this.commitApproved(approval)))
     const add = (name: string, changes: boolean, run: CentreCommand['run']): void => {
       this.commands[`config.${name}`] = {
         changes,
         run: (request, requester) => {
-          const { key } = requested(keySchema, request)
+          const { key } = parseRequest(keySchema, request)
           if (key !== undefined) checkKey(key, this.checks)
           return run(request, requester)
         },
@@ -110,13 +117,15 @@ class CentreConfiguration implements ConfigPart {
     for (const [name, changeOf] of Object.entries(CHANGES)) {
       const plan = (request: unknown) => ({
         ...changeOf(request, this.view),
-        ...requested(optionsSchema, request),
+        ...parseRequest(optionsSchema, request),
       })
-      add(`${name}.dry-run`, false, request => this.inTurn(() => this.check(plan(request))))
-      add(name, true, (request, requester) => this.inTurn(() => this.makeOrPropose(plan(request), requester)))
+      add(`${name}.dry-run`, false, request => this.serialize(() => this.check(plan(request))))
+      add(name, true, (request, requester) =>
+        this.serialize(() => this.commitOrPropose(plan(request), requester)),
+      )
     }
     add('progress', false, request => ({
-      nodes: requested(v.object({ nodes: v.array(v.string()) }), request).nodes.map(name =>
+      nodes: parseRequest(v.object({ nodes: v.array(v.string()) }), request).nodes.map(name =>
         this.progressOf(name),
       ),
     }))
@@ -130,10 +139,10 @@ class CentreConfiguration implements ConfigPart {
       })),
     }))
     add('approve', true, async (request, requester) => ({
-      result: await approvals.approve(requested(idSchema, request).id, requester),
+      result: await approvals.approve(parseRequest(idSchema, request).id, requester),
     }))
     add('reject', true, async request => ({
-      id: (await approvals.reject(requested(idSchema, request).id)).id,
+      id: (await approvals.reject(parseRequest(idSchema, request).id)).id,
     }))
   }
 
@@ -188,7 +197,7 @@ class CentreConfiguration implements ConfigPart {
   }
 
   /** Runs changes one after the other, so that each is checked against the result of the one before. */
-  private inTurn<T>(work: () => Promise<T>): Promise<T> {
+  private serialize<T>(work: () => Promise<T>): Promise<T> {
     if (this.waitingCount >= WAITING_MAX)
       throw new StackError('ERR_BUSY', `${WAITING_MAX} changes are waiting already`, { hint: 'try again' })
     this.waitingCount++
@@ -200,7 +209,7 @@ class CentreConfiguration implements ConfigPart {
   /** @throws StackError `ERR_BAD_CONFIG` */
   private async check({ edits, restart = [] }: ConfigChange): Promise<ChangeAnswer> {
     const { ledger, resolver, nodes } = this.view
-    const next = this.resolverOf(edited(ledger.config, edits))
+    const next = this.resolverOf(applyDocumentEdits(ledger.config, edits))
     checkDocument(next.config)
     const changed = new Map<string, ConfigTarget>()
     for (const [section, name = '', key] of edits.map(({ path }) => path))
@@ -212,7 +221,7 @@ class CentreConfiguration implements ConfigPart {
     const isOfNodes = edits.every(({ path }) => path[0] === 'nodes')
     const names = isOfNodes ? new Set(edits.map(({ path }) => path[1]!)) : nodes.keys()
     const candidates = [...names].sort().flatMap(name => nodes.get(name) ?? [])
-    const effects = await reachOf(candidates, [resolver, next], this.checks)
+    const effects = await computeEffects(candidates, [resolver, next], this.checks)
     const reached = effects.reduce((sum, effect) => sum + effect.nodes.length, restart.length)
     return {
       state: edits.length + restart.length === 0 ? 'unchanged' : 'dry-run',
@@ -228,12 +237,12 @@ class CentreConfiguration implements ConfigPart {
     }
   }
 
-  private async makeOrPropose(change: ConfigChange, requester: AuditAsker): Promise<ChangeAnswer> {
+  private async commitOrPropose(change: ConfigChange, requester: AuditAsker): Promise<ChangeAnswer> {
     const answer = await this.check(change)
     if (answer.state === 'unchanged') return answer
-    if (!answer.needsApproval) return this.make(change, requester, answer)
+    if (!answer.needsApproval) return this.commit(change, requester, answer)
     const reason = change.message === undefined ? '' : `: ${change.message}`
-    const title = `${change.summary}, for ${reachedBy(answer).length} of ${answer.known} nodes${reason}`
+    const title = `${change.summary}, for ${affectedNodes(answer).length} of ${answer.known} nodes${reason}`
     const proposal = await this.approvals.propose(
       { kind: PROPOSAL_KIND, change, lines: [title, ...answer.lines] },
       requester,
@@ -241,13 +250,13 @@ class CentreConfiguration implements ConfigPart {
     return { ...answer, state: 'proposed', proposal: proposal.id }
   }
 
-  private async makeApproved(approval: Approval): Promise<ChangeAnswer> {
+  private async commitApproved(approval: Approval): Promise<ChangeAnswer> {
     const change = approval.proposal.change as ConfigChange
-    editedExactly(this.view.ledger.config, change.edits)
-    return this.make(change, approval.proposal.asker, await this.check(change), approval)
+    applyEditsStrictly(this.view.ledger.config, change.edits)
+    return this.commit(change, approval.proposal.asker, await this.check(change), approval)
   }
 
-  private async make(
+  private async commit(
     change: ConfigChange,
     requester: AuditAsker,
     answer: ChangeAnswer,
@@ -261,7 +270,7 @@ class CentreConfiguration implements ConfigPart {
       number,
       atMs: Math.floor(context.host.runtime.wallMs()),
       asker: requester,
-      reached: reachedBy(answer).length,
+      reached: affectedNodes(answer).length,
     }
     const approval = by && {
       approver: by.approver,
@@ -269,7 +278,7 @@ class CentreConfiguration implements ConfigPart {
       lines: by.proposal.lines,
       proposedMs: by.proposal.atMs,
     }
-    const absent = reachedBy(answer).filter(name => context.nodes.get(name)?.isPresent !== true)
+    const absent = affectedNodes(answer).filter(name => context.nodes.get(name)?.isPresent !== true)
     try {
       this.adopt(await writeChange(context.store, ledger, approval ? { ...past, approval } : past, by?.key))
     } catch (error) {

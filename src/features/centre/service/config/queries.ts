@@ -7,18 +7,18 @@ import type { NodeFile } from '../protocol/messages.ts'
 import type { KnownNode } from '../server/parts.ts'
 import {
   type ConfigView,
-  changeNumbered,
+  changeByNumber,
   changesOf,
+  displayEdit,
   documentEdits,
   editLines,
+  invertEdits,
   optionalText,
-  reversed,
-  shownEdit,
-  targetIn,
+  resolveTarget,
   withRequest,
 } from './changes.ts'
 import { ALL, type ConfigGroup, parseTarget, selectorOf, targetText } from './document.ts'
-import { edited, type PastChange } from './ledger.ts'
+import { applyDocumentEdits, type PastChange } from './ledger.ts'
 import { longForm, nodeFileOf, ownKeysOf } from './node-file.ts'
 import { fileEdits } from './reach.ts'
 import {
@@ -43,7 +43,7 @@ function nodeNamed(
 ): Pick<KnownNode, 'name' | 'groups' | 'own'> & {
   report: Pick<KnownNode['report'], 'labels' | 'pending' | 'refused'>
 } {
-  const target = targetIn(view, text)
+  const target = resolveTarget(view, text)
   const [section, name] = target
   if (section === 'groups')
     throw new StackError('ERR_BAD_ARGUMENT', `${text} is a group; name one of its nodes`)
@@ -58,14 +58,14 @@ function nodeNamed(
 
 /** The whole file of a node, or the values of a group. */
 function fileOf(view: ConfigView, text: string): NodeFile {
-  const target = targetIn(view, text)
+  const target = resolveTarget(view, text)
   requireMatch(view, target)
   if (target[0] === 'groups') return view.resolver.layerOf(target).values ?? {}
   const node = nodeNamed(view, text)
   return nodeFileOf(view.features, node.own, view.resolver.valuesOf(node))
 }
 
-const headOf = ({ number, atMs, asker: requester, approval }: PastChange) => ({
+const changeHeader = ({ number, atMs, asker: requester, approval }: PastChange) => ({
   number,
   atMs,
   by: requester.by,
@@ -77,12 +77,12 @@ function valueFor(values: unknown, [key, ...rest]: TreePath): unknown {
   return key === undefined || !isTree(values) ? values : valueFor(valueAt(values, [key]), rest)
 }
 
-function why(view: ConfigView, text: string, key: string | undefined) {
+function explainValues(view: ConfigView, text: string, key: string | undefined) {
   const { resolver } = view
   const node = nodeNamed(view, text)
   const assigned = resolver.valuesOf(node)
   const [own, file] = [longForm(node.own), longForm(nodeFileOf(view.features, node.own, assigned))]
-  const asked = key === undefined ? [] : parseKey(key)
+  const keyPath = key === undefined ? [] : parseKey(key)
   const targets = resolver.targetsOf(node).reverse()
   const ownKeys = ownKeysOf(view.features, node.own, assigned.values)
   const changes = changesOf(view)
@@ -94,7 +94,7 @@ function why(view: ConfigView, text: string, key: string | undefined) {
       const change = value === undefined ? undefined : lastChange([...target, 'values', ...path])
       return value === undefined
         ? []
-        : { source: targetText(target), value, change: change ? headOf(change) : null }
+        : { source: targetText(target), value, change: change ? changeHeader(change) : null }
     })
     const ownValue = withoutSecrets(view.features, valueFor(own, path), path)
     const ownSource = ownValue === undefined ? [] : [{ source: OWN_FILE, value: ownValue, change: null }]
@@ -116,12 +116,12 @@ function why(view: ConfigView, text: string, key: string | undefined) {
       localBy: localBy === undefined ? null : targetText(localBy),
     }
   }
-  const paths = leavesOf(valueAt(file, asked), asked).map(({ path }) => path)
+  const paths = leavesOf(valueAt(file, keyPath), keyPath).map(({ path }) => path)
   return {
     labels: resolver.labelsOf(node),
     ignoredLabels: ignoredLabels(view, node),
     groups: resolver.groupsOf(node),
-    keys: (paths.length === 0 ? [asked] : paths).map(explain),
+    keys: (paths.length === 0 ? [keyPath] : paths).map(explain),
     pending: node.report.pending,
     refused: node.report.refused,
   }
@@ -148,7 +148,9 @@ export const QUERIES = {
     })
   }),
 
-  why: withRequest({ node: v.string(), key: optionalText }, ({ node, key }, view) => why(view, node, key)),
+  why: withRequest({ node: v.string(), key: optionalText }, ({ node, key }, view) =>
+    explainValues(view, node, key),
+  ),
 
   diff: withRequest({ target: v.string(), other: optionalText }, ({ target, other }, view) => {
     const file = fileOf(view, target)
@@ -158,17 +160,17 @@ export const QUERIES = {
         : fileEdits(file, fileOf(view, other))
     return {
       edits: edits
-        .map(one => shownEdit(view.features, one, 0))
+        .map(one => displayEdit(view.features, one, 0))
         .map(({ path, ...values }) => ({ key: keyText(path), ...values })),
     }
   }),
 
   since: withRequest({ change: v.number() }, ({ change }, view) => {
     const { config } = view.ledger
-    if (change !== 0) changeNumbered(view.ledger, change)
-    else if (view.ledger.history.length > 0) changeNumbered(view.ledger, 1)
+    if (change !== 0) changeByNumber(view.ledger, change)
+    else if (view.ledger.history.length > 0) changeByNumber(view.ledger, 1)
     const later = changesOf(view).filter(({ number }) => number > change)
-    const old = later.reduce((all, { edits }) => edited(all, reversed(edits)), config)
+    const old = later.reduce((all, { edits }) => applyDocumentEdits(all, invertEdits(edits)), config)
     return { lines: editLines(view.features, documentEdits(old, config)) }
   }),
 
@@ -181,7 +183,7 @@ export const QUERIES = {
     },
     ({ target, key, limit, change }, view) => {
       const found =
-        change === undefined ? changesOf(view, target, key) : [changeNumbered(view.ledger, change)]
+        change === undefined ? changesOf(view, target, key) : [changeByNumber(view.ledger, change)]
       if (found.length === 0 && target !== undefined) {
         if (/^\d+$/.test(target) && !view.nodes.has(target))
           throw new StackError('ERR_NOT_FOUND', unknownNodesText(view, [target]), {
@@ -192,7 +194,7 @@ export const QUERIES = {
       const changes = found.slice(0, limit).map(one => {
         const lines = editLines(view.features, one.edits)
         return {
-          ...headOf(one),
+          ...changeHeader(one),
           summary: one.summary,
           message: one.message ?? null,
           reached: one.reached,
@@ -204,7 +206,7 @@ export const QUERIES = {
           record:
             change === undefined
               ? undefined
-              : { ...one, edits: one.edits.map(edit => shownEdit(view.features, edit)) },
+              : { ...one, edits: one.edits.map(edit => displayEdit(view.features, edit)) },
         }
       })
       return { changes }

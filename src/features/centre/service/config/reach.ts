@@ -1,6 +1,6 @@
 /** Finds the nodes that a change reaches, and refuses a change that would give any node a file with mistakes. */
 
-import type { FileMistake } from '../../../../node/config/yaml-reader.ts'
+import type { FilelessProblem } from '../../../../node/config/yaml-reader.ts'
 import type { Features } from '../../../../node/features.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
 import type { NodeFile } from '../protocol/messages.ts'
@@ -21,7 +21,7 @@ const [MISTAKES_MAX, REFUSING_MAX] = [10, 4]
 
 export interface ChangeChecks {
   readonly features: Features
-  findMistakes(file: NodeFile): readonly FileMistake[]
+  findMistakes(file: NodeFile): readonly FilelessProblem[]
   hasPackage(name: string): boolean
   /** Returns the differing keys that a running node cannot apply, as `arena.size` or `links`. */
   restartKeysOf(before: NodeFile, after: NodeFile): readonly string[]
@@ -58,7 +58,7 @@ function refuse(problems: ReadonlyMap<string, readonly string[]>, isPartial = fa
   })
 }
 
-const missingPackages = (file: NodeFile, checks: ChangeChecks): FileMistake[] =>
+const missingPackages = (file: NodeFile, checks: ChangeChecks): FilelessProblem[] =>
   packagesIn(file)
     .filter(name => !checks.hasPackage(name))
     .map(name => ({ text: `the centre has no package ${name}; add it with "putnext upgrade start"` }))
@@ -77,7 +77,7 @@ const driverFor = (link: ValueTree): string =>
  * Finds values that no node could accept, whatever its own file and its other groups add. The sample file has no name,
  * so its check ends before it compares keys with each other; missing keys may still come from elsewhere.
  */
-function problemsAlone(values: NodeFile, checks: ChangeChecks): FileMistake[] {
+function standaloneProblems(values: NodeFile, checks: ChangeChecks): FilelessProblem[] {
   const links = Object.entries(isTree(values['links']) ? values['links'] : {}).flatMap(([name, link]) =>
     isTree(link) ? { name, driver: driverFor(link) } : [],
   )
@@ -95,7 +95,7 @@ function problemsAlone(values: NodeFile, checks: ChangeChecks): FileMistake[] {
 /** @throws StackError `ERR_BAD_CONFIG` for a key that no node file can have */
 export function checkKey(key: string, checks: ChangeChecks): void {
   const values = withValue({}, parseKey(key), true) as NodeFile
-  const unknown = problemsAlone(values, checks).find(({ kind }) => kind === 'unknown-key')
+  const unknown = standaloneProblems(values, checks).find(({ kind }) => kind === 'unknown-key')
   if (unknown !== undefined) throw new StackError('ERR_BAD_CONFIG', unknown.text)
 }
 
@@ -109,7 +109,7 @@ export async function checkValues(
   for (const target of targets) {
     const { values = {} } = resolver.layerOf(target)
     if (done.size === done.add(JSON.stringify(values)).size) continue
-    refuse(new Map(problemsAlone(values, checks).map(({ text }) => [text, [targetText(target)]])))
+    refuse(new Map(standaloneProblems(values, checks).map(({ text }) => [text, [targetText(target)]])))
     if (done.size % CHECKS_PER_TURN === 0) await checks.pause()
   }
 }
@@ -165,7 +165,7 @@ function problemsWith({ own }: KnownNode, values: NodeValues, checks: ChangeChec
 }
 
 /** @throws StackError `ERR_BAD_CONFIG` with the mistakes and their nodes */
-export async function reachOf(
+export async function computeEffects(
   nodes: readonly KnownNode[],
   [old, next]: readonly [ConfigResolver, ConfigResolver],
   checks: ChangeChecks,

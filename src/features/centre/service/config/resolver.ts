@@ -16,7 +16,7 @@ import {
   selectorOf,
   withIncluded,
 } from './document.ts'
-import { merged } from './node-file.ts'
+import { deepMerge } from './node-file.ts'
 import { canonicalText, entryOf } from './tree.ts'
 
 /** Number of entries at which a cache begins anew. Nodes choose their labels, so the keys have no bound of their own. */
@@ -45,7 +45,7 @@ function isSelected(select: NonNullable<ConfigGroup['select']>, labels: Labels):
 
 /** @param layers - the weakest first */
 export function mergeLayers(layers: readonly ConfigLayer[]): NodeValues {
-  const values = layers.reduce<unknown>((lower, layer) => merged(lower, layer.values ?? {}), {})
+  const values = layers.reduce<unknown>((lower, layer) => deepMerge(lower, layer.values ?? {}), {})
   return {
     // Sorted, so that the assignment's id does not depend on the order in which values were set.
     values: JSON.parse(canonicalText(values)) as NodeFile,

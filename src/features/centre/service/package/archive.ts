@@ -49,7 +49,7 @@ export async function readArchive(archive: Uint8Array): Promise<PackageContents>
   let entries: readonly ArchiveEntry[]
   try {
     let count = 0
-    // Stop collecting just past the bound, which `contentsOf` then reports.
+    // Stop collecting just past the bound, which `parseContents` then reports.
     const filter = ({ type }: ArchiveEntry['header']): boolean =>
       type !== 'directory' && count++ <= PACKAGE_FILES_MAX
     const tar = gunzipSync(archive, { maxOutputLength: UNPACKED_BYTES_MAX })
@@ -58,12 +58,12 @@ export async function readArchive(archive: Uint8Array): Promise<PackageContents>
     if ((error as NodeJS.ErrnoException).code === 'ERR_BUFFER_TOO_LARGE') refuseSize()
     refuse(`is not a .tgz archive: ${(error as Error).message}`)
   }
-  return contentsOf(entries)
+  return parseContents(entries)
 }
 
 /** @throws StackError `ERR_BAD_CONFIG` */
-export function contentsOf(entries: readonly ArchiveEntry[]): PackageContents {
-  const files = filesOf(entries)
+export function parseContents(entries: readonly ArchiveEntry[]): PackageContents {
+  const files = extractFiles(entries)
   const manifest = manifestIn(files, '') ?? refuse('has no package.json with an object in it')
   const { name, version } = manifest
   if (typeof name !== 'string' || name.length > NAME_LENGTH_MAX || !PACKAGE_NAME.test(name))
@@ -78,7 +78,7 @@ export function contentsOf(entries: readonly ArchiveEntry[]): PackageContents {
   return { kind, name, version, entry, files }
 }
 
-function filesOf(entries: readonly ArchiveEntry[]): FilesInMemory {
+function extractFiles(entries: readonly ArchiveEntry[]): FilesInMemory {
   if (entries.length > PACKAGE_FILES_MAX) refuse(`has more than ${PACKAGE_FILES_MAX} files`, 'bundle them')
   const files = new Map<string, Uint8Array>()
   // `tar -C FOLDER .` has the dot in place of the one folder.

@@ -8,7 +8,7 @@ import { describe, expect, it, onTestFinished } from 'vitest'
 import { newSigningKey } from '../../../../distributed/trust/signatures/secret-key.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
 import { Prng } from '../../../../stack/base/prng.ts'
-import { type ArchiveEntry, contentsOf, PACKAGE_FILES_MAX, readArchive } from './archive.ts'
+import { type ArchiveEntry, PACKAGE_FILES_MAX, parseContents, readArchive } from './archive.ts'
 import { makePackage, openRelease, readRelease } from './release.ts'
 
 const key = newSigningKey()
@@ -69,7 +69,7 @@ describe('a package', () => {
     ['lacks the file', [manifest({ main: '../x.js' })]],
     ['lacks dist/cli/main.js', [manifest({ name: 'putnext' })]],
   ])('is refused with "%s"', (message, entries) => {
-    expect(() => contentsOf(entries)).toThrow(message)
+    expect(() => parseContents(entries)).toThrow(message)
   })
 
   it.each(['._package package', './package', '-C package .'])(

@@ -2,12 +2,12 @@
 
 import { CLAIMS_FORMAT, formatClaims } from '../../../../distributed/trust/signatures/claims.ts'
 import {
-  fitsComment,
-  fitsContent,
-  keyIdText,
+  formatKeyId,
   makeSignature,
   parseSignature,
   type SigningKey,
+  verifiesComment,
+  verifiesContent,
 } from '../../../../distributed/trust/signatures/minisign.ts'
 import { sha256 } from '../../../../distributed/trust/signatures/signed-files.ts'
 import type { SignedClaims } from '../../../../node/base/code-source.ts'
@@ -16,7 +16,7 @@ import type { Release } from '../protocol/messages.ts'
 import { makeArchive, type PackageContents, readArchive } from './archive.ts'
 
 const SIGNATURE_LENGTH_MAX = 16 * 1024
-const SIGN_IT = 'sign it with "putnext upgrade pack" or "minisign -S"'
+const SIGN_HINT = 'sign it with "putnext upgrade pack" or "minisign -S"'
 
 export interface SignedPackage {
   readonly release: Release
@@ -32,18 +32,18 @@ function refuse(message: string, hint: string): never {
  * @throws StackError `ERR_ACCESS`
  */
 function verifySignature(archive: Uint8Array, text: string, keys: readonly SigningKey[] | null): void {
-  if (text === '') refuse('the package is not signed', SIGN_IT)
-  if (text.length > SIGNATURE_LENGTH_MAX) refuse("the package's signature is larger than 16 KiB", SIGN_IT)
+  if (text === '') refuse('the package is not signed', SIGN_HINT)
+  if (text.length > SIGNATURE_LENGTH_MAX) refuse("the package's signature is larger than 16 KiB", SIGN_HINT)
   const signature = parseSignature(Buffer.from(text), "the package's signature")
   if (keys === null) return
   const named = keys.filter(({ id }) => id.equals(signature.keyId))
   if (named.length === 0)
     refuse(
-      `the package is signed by the key ${keyIdText(signature.keyId)}, which is not trusted`,
+      `the package is signed by the key ${formatKeyId(signature.keyId)}, which is not trusted`,
       "sign it with a trusted key, or add its key to centre.trusted in the node's own file",
     )
-  if (!named.some(key => fitsComment(signature, key) && fitsContent(signature, archive, key)))
-    refuse('the package does not fit its signature', `get the original, or ${SIGN_IT}`)
+  if (!named.some(key => verifiesComment(signature, key) && verifiesContent(signature, archive, key)))
+    refuse('the package does not fit its signature', `get the original, or ${SIGN_HINT}`)
 }
 
 const releaseOf = (

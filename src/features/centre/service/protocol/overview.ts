@@ -2,15 +2,15 @@
 import type { Labels } from './messages.ts'
 
 /** The ways in which a node can differ from what it should be, the worst first. */
-export const NODE_TROUBLES = [
+export const NODE_PROBLEMS = [
   ...(['twin', 'absent', 'refused', 'failing', 'crashed', 'starting'] as const),
   ...(['pending', 'behind', 'drift', 'unheard'] as const),
 ]
-export type NodeTrouble = (typeof NODE_TROUBLES)[number]
+export type NodeProblem = (typeof NODE_PROBLEMS)[number]
 
 /** The nodes that have the same trouble for the same reason. */
-export interface TroubleGroup {
-  readonly trouble: NodeTrouble
+export interface ProblemGroup {
+  readonly trouble: NodeProblem
   /** Empty if there is nothing to add. */
   readonly reason: string
   readonly count: number
@@ -27,7 +27,7 @@ export interface CentreOverview {
   readonly present: number
   /** Number of nodes without any trouble. */
   readonly healthy: number
-  readonly troubles: readonly TroubleGroup[]
+  readonly troubles: readonly ProblemGroup[]
   /** Sentences about the centre itself, its configuration and its upgrades. */
   readonly problems: readonly string[]
 }
@@ -42,7 +42,7 @@ export interface NodeOverview {
   /** Time of the last report, in ms since 1970. */
   readonly reportedMs: number
   readonly isPresent: boolean
-  readonly troubles: readonly { readonly trouble: NodeTrouble; readonly reason: string }[]
+  readonly troubles: readonly { readonly trouble: NodeProblem; readonly reason: string }[]
 }
 
 export interface NodesPage {

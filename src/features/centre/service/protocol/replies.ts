@@ -1,6 +1,6 @@
 /** Makes and reads the replies of a centre. */
 
-import { asSentRefusal, errorOfSent } from '../../../../distributed/rpc/sent-refusal.ts'
+import { asSentRefusal, fromSentRefusal } from '../../../../distributed/rpc/sent-refusal.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
 import { CentreOutcome, type CentreReply, REPLY_BYTES } from './centre-types.ts'
 
@@ -23,7 +23,7 @@ export function refusedReply(error: unknown): CentreReply {
 
 /** @throws StackError: the centre's refusal, or `ERR_PROTOCOL` */
 export function bodyOfReply(reply: CentreReply): Buffer {
-  if (reply.outcome === CentreOutcome.REFUSED) throw errorOfSent(reply.refusal)
+  if (reply.outcome === CentreOutcome.REFUSED) throw fromSentRefusal(reply.refusal)
   if (reply.outcome !== CentreOutcome.DONE)
     throw new StackError('ERR_PROTOCOL', `the centre sent the unexpected reply ${reply.outcome}`)
   return Buffer.from(reply.body.buffer, reply.body.byteOffset, reply.body.length)

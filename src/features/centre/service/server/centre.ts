@@ -11,10 +11,10 @@ import { type KernelBinding, kernelAddressOf, stackAddressOf } from '../../../..
 import { splitHostPort } from '../../../../stack/base/address/hosts.ts'
 import { BoundedMap } from '../../../../stack/base/bounded-map.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
-import { isTooOld, TooOld } from '../../../../stack/base/too-old.ts'
+import { isTooOld, PeerTooOldError } from '../../../../stack/base/too-old.ts'
 import { CallerGate, type Callers } from '../../../../stack/socket/caller-gate.ts'
 import type { SocketHost } from '../../../../stack/socket/host.ts'
-import { type AuditAsker, networkAsker, recordedAskers } from '../../../../stack/transport/audit.ts'
+import { type AuditAsker, networkRequester, recordedRequesters } from '../../../../stack/transport/audit.ts'
 import { trustOf } from '../../../../stack/transport/trust.ts'
 import { store as ownStore } from '../../../store/service/store/declaration.ts'
 import {
@@ -29,7 +29,7 @@ import type { Report } from '../protocol/messages.ts'
 import { parseJson, parseReport } from '../protocol/parse.ts'
 import { jsonReply, refusedReply } from '../protocol/replies.ts'
 import { COMMANDS_RULE, NODES_RULE } from '../protocol/settings.ts'
-import { Succession } from './succession.ts'
+import { CentreElection } from './election.ts'
 import { CentreTerm, type TermContext, type TermLimits } from './term.ts'
 
 /** Connections beside those of the nodes. */
@@ -47,7 +47,7 @@ export interface CentreOptions extends TermLimits, KernelBinding {
   readonly trusted?: readonly string[] | undefined
 }
 
-async function outsideOf(options: CentreOptions, context: ClusterServiceContext): Promise<SocketHost> {
+async function externalHost(options: CentreOptions, context: ClusterServiceContext): Promise<SocketHost> {
   if (kernelAddressOf(options) === null) return context.host
   const [host, trust] = [await context.machineSockets(), trustOf(context.host.runtime) as TlsTrust | null]
   if (trust !== null)
@@ -68,7 +68,7 @@ export class Centre implements RunningService {
   /** The versions of the nodes that were refused as too old, by name. */
   private readonly oldNodes: BoundedMap<string, string>
   private readonly server: RpcServer
-  private readonly succession: Succession
+  private readonly succession: CentreElection
   /** Null without `trust`. */
   private signedRequester: ((call: CommandCall, caller: AuditAsker) => AuditAsker | null) | null = null
 
@@ -83,7 +83,7 @@ export class Centre implements RunningService {
     const runsPower = options.power ?? !context.signedCode
     let opened: Promise<SocketHost> | undefined
     const outside = (): Promise<SocketHost> =>
-      (opened ??= outsideOf(options, context).catch(error => {
+      (opened ??= externalHost(options, context).catch(error => {
         opened = undefined
         throw error
       }))
@@ -114,7 +114,7 @@ export class Centre implements RunningService {
       return options.address ?? context.address() ?? kernel ?? ''
     }
     this.oldNodes = new BoundedMap(options.maxNodes)
-    this.succession = new Succession({
+    this.succession = new CentreElection({
       runtime: host.runtime,
       store,
       leaseMs: options.leaseMs,
@@ -144,7 +144,7 @@ export class Centre implements RunningService {
           const { store, ...report } = parseReport(text)
           const groups = this.groupsOf(call, report.name)
           if (isTooOld(report.version)) throw this.tooOld(report)
-          if (store !== undefined && store !== `${term.storeId}`) return term.otherStore(store === '')
+          if (store !== undefined && store !== `${term.storeId}`) return term.wrongStoreReply(store === '')
           return term.table.follow(report, groups, call)
         })
       },
@@ -154,13 +154,13 @@ export class Centre implements RunningService {
           return term.fetch(chunk, call)
         }),
     })
-    const forPeople = commandsV1Service({
+    const commandService = commandsV1Service({
       ask: (command, call) =>
         this.brokenReason() ?? this.serve(call, term => this.run(term, command, call, false)),
       change: (command, call) => this.serve(call, term => this.run(term, command, call, true)),
     })
     // Separate queues, so that people get an answer while all nodes call at once.
-    this.server.add(forNodes, { concurrency: options.maxNodes + SPARE_CONNECTIONS }).add(forPeople, {})
+    this.server.add(forNodes, { concurrency: options.maxNodes + SPARE_CONNECTIONS }).add(commandService, {})
   }
 
   listen(port: number, address = '::'): Promise<unknown> {
@@ -186,7 +186,7 @@ export class Centre implements RunningService {
   ): Promise<CentreReply> {
     const { succession } = this
     try {
-      const term = succession.term ?? (await succession.termSoon())
+      const term = succession.term ?? (await succession.waitForTerm())
       if (term === null) return { outcome: CentreOutcome.STANDBY, active: succession.active }
       return await action(term)
     } catch (error) {
@@ -198,8 +198,8 @@ export class Centre implements RunningService {
   }
 
   /** Logs the refusal once for each node, since the node keeps calling. */
-  private tooOld({ name, version }: Report): TooOld {
-    const error = new TooOld(`the node ${name}`, version)
+  private tooOld({ name, version }: Report): PeerTooOldError {
+    const error = new PeerTooOldError(`the node ${name}`, version)
     if (this.oldNodes.get(name) !== version)
       this.context.warn('centre.too-old', `${error.message}; ${error.hint}`)
     this.oldNodes.setNewest(name, version)
@@ -231,7 +231,7 @@ export class Centre implements RunningService {
   private requesterOf({ principal: { identity }, peer }: RpcContext, user: string): AuditAsker {
     if (!this.hasTrust)
       return { by: /^[\w.@+-]+$/.test(user) ? `person:${user}` : peer.replace(/:\d+$/, ''), proof: 'address' }
-    if (identity?.kind === 'person' || identity?.kind === 'node') return networkAsker(identity, peer)
+    if (identity?.kind === 'person' || identity?.kind === 'node') return networkRequester(identity, peer)
     throw new StackError('ERR_ACCESS', 'a centre accepts commands only from people and nodes', {
       hint: 'get a ticket with "putnext login", and call the centre without a balancer that ends TLS',
     })
@@ -247,7 +247,7 @@ export class Centre implements RunningService {
     const vouched = this.requesterOf(call, user)
     const command = term.command(name)
     if (command.changes && !isAudited) return { outcome: CentreOutcome.NEEDS_CHANGE }
-    const requester = this.signedRequester?.(given, vouched) ?? recordedAskers.get(given) ?? vouched
+    const requester = this.signedRequester?.(given, vouched) ?? recordedRequesters.get(given) ?? vouched
     this.totals.commands++
     return jsonReply(await command.run(parseJson(request, 'the request'), requester))
   }

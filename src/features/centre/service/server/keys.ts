@@ -1,7 +1,7 @@
 /** The keys in the store by which centres find each other, and learn that the store is being restored. */
 import { StackError } from '../../../../stack/base/errors.ts'
 
-export { LOADING_KEY } from '../../../../distributed/store/people/centre-keys.ts'
+export { LOADING_KEY } from '../../../../distributed/store/users/centre-keys.ts'
 
 export const LEASE_NAME = 'centre'
 /** One key for each centre that holds the lease or waits for it. */

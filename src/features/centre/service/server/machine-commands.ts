@@ -11,7 +11,7 @@ import {
   type PowerRequest,
 } from '../../../console/service/power/options.ts'
 import { nodeFileOf } from '../config/node-file.ts'
-import { checked, knownNode } from './own-commands.ts'
+import { knownNode, parseRequest } from './builtin-commands.ts'
 import type { CentreCommand, CentreContext, ConfigPart, KnownNode } from './parts.ts'
 
 const nodeRequest = v.object({ node: v.string() })
@@ -35,15 +35,18 @@ export class NodeMachines {
   }
 
   readonly commands: Readonly<Record<string, CentreCommand>> = {
-    'centre.console': { changes: false, run: request => this.consoleOf(checked(nodeRequest, request).node) },
+    'centre.console': {
+      changes: false,
+      run: request => this.consoleOf(parseRequest(nodeRequest, request).node),
+    },
     'centre.power-state': {
       changes: false,
-      run: request => this.switch(checked(nodeRequest, request).node, 'state'),
+      run: request => this.switch(parseRequest(nodeRequest, request).node, 'state'),
     },
     'centre.power': {
       changes: true,
       run: request => {
-        const { node, action } = checked(powerRequest, request)
+        const { node, action } = parseRequest(powerRequest, request)
         return this.switch(node, action)
       },
     },
@@ -54,15 +57,15 @@ export class NodeMachines {
     const node = this.centre.nodes.get(name)
     if (node === undefined || this.commandsOf(node) === undefined) return null
     const { powerOffForCycle, runPower } = await import('../../../console/service/power/run.ts')
-    if (action === 'off') return await powerOffForCycle(this.commandsOf(node), ...this.surroundingsOf(node))
-    return await runPower(this.commandsOf(node), action, ...this.surroundingsOf(node))
+    if (action === 'off') return await powerOffForCycle(this.commandsOf(node), ...this.powerArguments(node))
+    return await runPower(this.commandsOf(node), action, ...this.powerArguments(node))
   }
 
   private async switch(name: string, action: PowerRequest): Promise<unknown> {
     const node = knownNode(this.centre.nodes, name)
     const commands = this.commandsOf(node)
     const { switchPower } = await import('../../../console/service/power/run.ts')
-    return await switchPower(commands, action, ...this.surroundingsOf(node))
+    return await switchPower(commands, action, ...this.powerArguments(node))
   }
 
   /** Uses only the centre's values: a command in a node's own file must never run on this machine. */
@@ -76,7 +79,7 @@ export class NodeMachines {
     return this.context.disk instanceof HostDisk ? commands : undefined
   }
 
-  private surroundingsOf(node: KnownNode) {
+  private powerArguments(node: KnownNode) {
     return [
       { name: node.name, labels: this.config().labelsOf(node) },
       { directory: this.context.path('.'), signal: this.centre.signal },

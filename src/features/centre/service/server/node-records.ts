@@ -13,7 +13,7 @@ const NODES = 'centre/nodes/'
 const FILES = 'centre/node-files/'
 const FORMAT = 1
 /** Time for which changes are collected, and the pause after a failed write, in ms. */
-const GATHER_MS = 100
+const BATCH_DELAY_MS = 100
 const RETRY_MS = 1_000
 /** Size at which a batch is full, in bytes. */
 const BATCH_BYTES = 128 * 1024
@@ -64,7 +64,7 @@ export class NodeRecords {
   private async read<T>(prefix: string): Promise<Map<string, T>> {
     const records = new Map<string, T>()
     for (const { key, value } of (await this.store.list(prefix)).values) {
-      const record = recordIn(value)
+      const record = parseNodeRecord(value)
       if (record?.format !== FORMAT)
         throw new StackError('ERR_NOT_SUPPORTED', `the key ${key} has an unknown format`, {
           hint: 'run the version of Putnext that wrote it, or remove the key',
@@ -79,12 +79,12 @@ export class NodeRecords {
     if (before?.own !== node.own) this.unwrittenFiles.add(node.name)
     else if (!this.unwritten.has(node.name) && isUnchanged(before, node)) return
     this.unwritten.set(node.name, node)
-    this.schedule(GATHER_MS)
+    this.schedule(BATCH_DELAY_MS)
   }
 
   forget(name: string): void {
     this.unwritten.set(name, null)
-    this.schedule(GATHER_MS)
+    this.schedule(BATCH_DELAY_MS)
   }
 
   private schedule(ms: number): void {
@@ -149,7 +149,7 @@ export class NodeRecords {
   }
 }
 
-function recordIn(value: Uint8Array): { readonly format?: unknown } | null {
+function parseNodeRecord(value: Uint8Array): { readonly format?: unknown } | null {
   try {
     return JSON.parse(Buffer.from(value).toString())
   } catch {

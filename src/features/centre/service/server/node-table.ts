@@ -15,7 +15,7 @@ import type { KnownNode } from './parts.ts'
 
 const UNCHANGED = doneReply(new Uint8Array(0))
 /** Time between the reports of a node that is watched closely, in ms. */
-const CLOSE_MS = 1_000
+const WATCHED_REPORT_MS = 1_000
 /** Nodes whose assignments are computed in one turn, so that other calls are served meanwhile. */
 const NODES_PER_TURN = 128
 /** Most turns for which the next nodes wait until the stack has sent the replies before theirs. */
@@ -53,7 +53,7 @@ export class NodeTable {
   private readonly outdated = new Set<string>()
   /** Reports that wait until a change has been sent to all nodes. The server bounds its calls, and so this list. */
   private readonly deferred: (() => void)[] = []
-  private readonly reassigner = new Timer(() => this.reassignSome())
+  private readonly reassigner = new Timer(() => this.reassignBatch())
   private waitedTurns = 0
   private readonly arrivalEnd: Instant
   /** Set once the parts are open; no node is served earlier. */
@@ -64,7 +64,7 @@ export class NodeTable {
     this.records = records
     this.nodesMax = nodesMax
     this.counters = counters
-    this.arrivalEnd = this.in(ARRIVAL_MS)
+    this.arrivalEnd = this.deadlineIn(ARRIVAL_MS)
   }
 
   onNode(listener: (node: KnownNode) => void): void {
@@ -116,7 +116,7 @@ export class NodeTable {
     call.stepAside()
     // Nodes that came together, as after a fail-over, must not go on reporting together.
     const spreadMs = this.runtime.random.below(isNew ? HOLD_MS / 2 : HOLD_MS / 10)
-    this.arm(follower, this.watched.has(name) ? CLOSE_MS : HOLD_MS - spreadMs)
+    this.arm(follower, this.watched.has(name) ? WATCHED_REPORT_MS : HOLD_MS - spreadMs)
     return new Promise(resolve => {
       follower.answer = resolve
       // The connection is gone, so the node counts as absent unless it comes back soon.
@@ -140,7 +140,7 @@ export class NodeTable {
 
   /** The former life gets an error, so that it pauses if it is still alive. */
   private changeIncarnation(follower: Follower, before: KnownNode, { name, life }: Report): void {
-    if (follower.formerIncarnation === life) follower.duplicateUntil = this.in(DUPLICATE_MS)
+    if (follower.formerIncarnation === life) follower.duplicateUntil = this.deadlineIn(DUPLICATE_MS)
     follower.formerIncarnation = before.report.life
     if (follower.answer === null) return
     const hint = 'give each node its own name'
@@ -182,17 +182,17 @@ export class NodeTable {
     answer(reply)
   }
 
-  private in(ms: number): Instant {
+  private deadlineIn(ms: number): Instant {
     return after(this.runtime.clock.now(), milliseconds(ms))
   }
 
   private arm({ timer }: Follower, ms: number): void {
-    this.runtime.timers.arm(timer, this.in(ms))
+    this.runtime.timers.arm(timer, this.deadlineIn(ms))
   }
 
   reassign(names: Iterable<string> = this.followers.keys()): void {
     for (const name of names) this.outdated.add(name)
-    if (!this.reassigner.armed) this.runtime.timers.arm(this.reassigner, this.in(0))
+    if (!this.reassigner.armed) this.runtime.timers.arm(this.reassigner, this.deadlineIn(0))
   }
 
   /** Lets a report wait while a change is being sent, so that the first nodes do not delay the last ones. */
@@ -201,14 +201,14 @@ export class NodeTable {
     return new Promise(resolve => this.deferred.push(resolve))
   }
 
-  private reassignSome(): void {
+  private reassignBatch(): void {
     // A turn of the stack sends fewer replies than this makes. They would pile up, and leave late in one burst.
     if (!this.runtime.scheduler.idle && this.waitedTurns++ < WAITED_TURNS_MAX)
-      return this.runtime.timers.arm(this.reassigner, this.in(0))
+      return this.runtime.timers.arm(this.reassigner, this.deadlineIn(0))
     this.waitedTurns = 0
     let left = NODES_PER_TURN
     for (const name of this.outdated) {
-      if (left-- === 0) return this.runtime.timers.arm(this.reassigner, this.in(1))
+      if (left-- === 0) return this.runtime.timers.arm(this.reassigner, this.deadlineIn(1))
       this.outdated.delete(name)
       const follower = this.followers.get(name)
       if (follower === undefined || follower.answer === null) continue
@@ -216,7 +216,7 @@ export class NodeTable {
       if (update !== null) this.answer(follower, update)
     }
     for (const resume of this.deferred.splice(0, NODES_PER_TURN)) resume()
-    if (this.deferred.length > 0) this.runtime.timers.arm(this.reassigner, this.in(1))
+    if (this.deferred.length > 0) this.runtime.timers.arm(this.reassigner, this.deadlineIn(1))
   }
 
   watchClosely(names: Iterable<string>): () => void {
@@ -224,7 +224,8 @@ export class NodeTable {
     for (const name of watched) {
       this.watched.set(name, (this.watched.get(name) ?? 0) + 1)
       const follower = this.followers.get(name)
-      if (follower?.answer && follower.timer.at > this.in(CLOSE_MS)) this.arm(follower, CLOSE_MS)
+      if (follower?.answer && follower.timer.at > this.deadlineIn(WATCHED_REPORT_MS))
+        this.arm(follower, WATCHED_REPORT_MS)
     }
     return () => {
       for (const name of watched.splice(0)) {

@@ -6,7 +6,7 @@
 
 import type { StoreClient } from '../../../../distributed/store/client/client.ts'
 import type { SigningKey } from '../../../../distributed/trust/signatures/minisign.ts'
-import type { FileMistake } from '../../../../node/config/yaml-reader.ts'
+import type { FilelessProblem } from '../../../../node/config/yaml-reader.ts'
 import type { Features } from '../../../../node/features.ts'
 import type { SocketHost } from '../../../../stack/socket/host.ts'
 import type { AuditAsker } from '../../../../stack/transport/audit.ts'
@@ -49,7 +49,7 @@ export interface CentreContext {
   /** The assignment that a node gets now. Call it only after the parts have opened. */
   assignmentOf(node: KnownNode): Assignment
   /** Returns the mistakes that `node run --dry-run` finds without the node's disk. */
-  findMistakes(file: NodeFile): readonly FileMistake[]
+  findMistakes(file: NodeFile): readonly FilelessProblem[]
   /** Returns the differing keys that a running node cannot apply, as `arena.size`; none if a file has mistakes. */
   restartKeysOf(before: NodeFile, after: NodeFile): readonly string[]
   /** Returns the running services that a node restarts when it applies the change. */

@@ -16,7 +16,7 @@ export function signedRequesters(
   const check = new RequestCheck(ANY_CENTRE, (trustOf(runtime) as TlsTrust).credentials, runtime.wallMs)
   return ({ name, request, signature }, caller) => {
     if (signature === '' || !caller.by.startsWith('person:')) return null
-    const signer = check.requesterOf(signature, commandAction(name, request), request)
+    const signer = check.verifyRequester(signature, commandAction(name, request), request)
     if (signer.by === caller.by) return signer
     throw new StackError('ERR_ACCESS', `${caller.by} sent a command that ${signer.by} has signed`)
   }

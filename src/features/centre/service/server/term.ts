@@ -8,12 +8,12 @@ import type { NodeOverview } from '../protocol/overview.ts'
 import { doneReply } from '../protocol/replies.ts'
 import type { UpgradeSummary } from '../upgrade/answers.ts'
 import { Assignments } from './assignments.ts'
+import { type BuiltinCommands, builtinCommands } from './builtin-commands.ts'
 import { Downloads } from './downloads.ts'
 import { type MachinesContext, NodeMachines } from './machine-commands.ts'
 import { NodeRecords } from './node-records.ts'
 import { NodeTable, type TableCounters } from './node-table.ts'
 import { type CentreParts, openParts } from './open-parts.ts'
-import { type OwnCommands, ownCommands } from './own-commands.ts'
 import type { CentreCommand, CentreContext } from './parts.ts'
 
 export interface TermLimits {
@@ -40,7 +40,7 @@ export class CentreTerm {
   private readonly ended = new AbortController()
   private commands = new Map<string, CentreCommand>()
   private parts!: CentreParts
-  private own!: OwnCommands
+  private builtin!: BuiltinCommands
 
   /** @param store - refuses writes once the lease has ended */
   constructor(context: TermContext, store: StoreClient, limits: TermLimits, counters: TermCounters) {
@@ -90,7 +90,7 @@ export class CentreTerm {
     signal.throwIfAborted()
     this.parts = parts
     table.assignments = new Assignments(parts)
-    this.own = ownCommands({
+    this.builtin = builtinCommands({
       name: context.name,
       runtime: context.host.runtime,
       store,
@@ -98,14 +98,14 @@ export class CentreTerm {
       records,
       parts,
     })
-    const own = this.own.commands
+    const own = this.builtin.commands
     this.commands = new Map(
       Object.entries({ ...parts.config.commands, ...parts.upgrade.commands, ...machines.commands, ...own }),
     )
   }
 
   /** The reply to a node that follows another store's centres. @param isNew - it has followed none yet */
-  async otherStore(isNew: boolean): Promise<CentreReply> {
+  async wrongStoreReply(isNew: boolean): Promise<CentreReply> {
     const predecessors = isNew ? [] : ((await this.store.api.predecessors?.()) ?? [])
     return {
       outcome: CentreOutcome.OTHER_STORE,
@@ -116,7 +116,7 @@ export class CentreTerm {
   /** All nodes, and the upgrade that runs or else the last one. */
   fleet(): { readonly nodes: readonly NodeOverview[]; readonly upgrade: UpgradeSummary | null } {
     return {
-      nodes: this.own.overviews(this.table.nodes.values()),
+      nodes: this.builtin.overviews(this.table.nodes.values()),
       upgrade: this.parts.upgrade.runner.summary,
     }
   }

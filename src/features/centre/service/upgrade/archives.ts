@@ -33,7 +33,7 @@ export class Archives {
     if (chunk.length > ARCHIVE_CHUNK_BYTES || index >= CACHED_MAX)
       throw new StackError('ERR_MSG_TOO_LONG', `a package has at most ${ARCHIVE_BYTES_MAX >> 20} MiB`)
     const chunks = this.uploads.get(upload) ?? []
-    if (index > chunks.length) throw incomplete()
+    if (index > chunks.length) throw incompleteError()
     chunks[index] = chunk
     this.uploads.set(upload, chunks)
   }
@@ -42,7 +42,7 @@ export class Archives {
   take(upload: string, bytes: number): Uint8Array {
     const archive = Buffer.concat(this.uploads.get(upload) ?? [])
     this.uploads.delete(upload)
-    if (archive.length !== bytes) throw incomplete()
+    if (archive.length !== bytes) throw incompleteError()
     return archive
   }
 
@@ -101,7 +101,7 @@ export class Archives {
   }
 }
 
-const incomplete = (): StackError =>
+const incompleteError = (): StackError =>
   new StackError(
     'ERR_CONFLICT',
     'the centre lacks a part of the package: another centre or another upload came between',

@@ -2,25 +2,26 @@
 import { type CallCounts, type PackageUser, sumOf, type UpgradeBatch } from './upgrade.ts'
 
 /** Share of the nodes in the second stage, which has at least two. */
-const FEW_SHARE = 0.02
+const SECOND_STAGE_SHARE = 0.02
 /** Largest share of the nodes with one role that restart together. */
 const ROLE_SHARE = 0.25
 /** Most nodes of a batch, so that their baselines fit into one value of the store. */
 export const BATCH_NODES_MAX = 5_000
 /** Services on which the upgrade itself depends. Their nodes come last, and one at a time. */
-const VITAL = ['store', 'centre']
+const CRITICAL_SERVICES = ['store', 'centre']
 /** With a state machine's name, the role of its members. They need a majority, so they are treated in the same way. */
 export const MACHINE_ROLE = 'stateMachines.'
 
-const isVitalRole = (role: string): boolean => VITAL.includes(role) || role.startsWith(MACHINE_ROLE)
-export const vitalRolesOf = ({ roles }: PackageUser): string[] => roles.filter(isVitalRole)
-export const isVital = ({ roles }: PackageUser): boolean => roles.some(isVitalRole)
+const isCriticalRole = (role: string): boolean =>
+  CRITICAL_SERVICES.includes(role) || role.startsWith(MACHINE_ROLE)
+export const criticalRolesOf = ({ roles }: PackageUser): string[] => roles.filter(isCriticalRole)
+export const isCritical = ({ roles }: PackageUser): boolean => roles.some(isCriticalRole)
 
 /** The calls of the store and of the centres are left out: they would outnumber those of a quiet service. */
 export const fleetBaseline = (nodes: readonly PackageUser[]): CallCounts =>
   sumOf(
     nodes
-      .filter(node => node.isPresent && !VITAL.some(role => node.roles.includes(role)))
+      .filter(node => node.isPresent && !CRITICAL_SERVICES.some(role => node.roles.includes(role)))
       .map(({ health }) => health),
   )
 
@@ -39,19 +40,19 @@ export function chooseBatch(
   isAllAtOnce: boolean,
 ): PackageUser[] {
   const ordered = waiting.toSorted((a, b) => rankOf(a) - rankOf(b) || (a.name < b.name ? -1 : 1))
-  const ordinary = ordered.filter(node => !isVital(node))
+  const ordinary = ordered.filter(node => !isCritical(node))
   if (ordinary.length === 0) return ordered.slice(0, 1)
   if (isAllAtOnce) return ordinary.slice(0, BATCH_NODES_MAX)
 
-  const share = stage === 2 ? FEW_SHARE : ROLE_SHARE
+  const share = stage === 2 ? SECOND_STAGE_SHARE : ROLE_SHARE
   const size = stage === 1 ? 1 : Math.min(BATCH_NODES_MAX, Math.max(2, Math.ceil(present.length * share)))
-  const room = new Map<string, number>()
+  const quotaByRole = new Map<string, number>()
   for (const { roles } of present)
-    for (const role of roles) room.set(role, (room.get(role) ?? 0) + ROLE_SHARE)
+    for (const role of roles) quotaByRole.set(role, (quotaByRole.get(role) ?? 0) + ROLE_SHARE)
   const batch: PackageUser[] = []
   for (const node of ordinary) {
-    if (!node.roles.every(role => room.get(role)! > 0)) continue
-    for (const role of node.roles) room.set(role, room.get(role)! - 1)
+    if (!node.roles.every(role => quotaByRole.get(role)! > 0)) continue
+    for (const role of node.roles) quotaByRole.set(role, quotaByRole.get(role)! - 1)
     if (batch.push(node) === size) break
   }
   return batch

@@ -15,8 +15,8 @@ const TOLERATED_SHARE = 0.005
 /** Fewest errors that can prove a higher rate. */
 export const ERRORS_MIN = 3
 /** Probability of a false verdict. Thousands of nodes are tested every second, but a batch ends only once. */
-const CHANCE_ANY_TIME = 1e-6
-const CHANCE_AT_END = 1e-3
+const P_VALUE_INTERIM = 1e-6
+const P_VALUE_FINAL = 1e-3
 
 export interface RateSample extends CallCounts {
   readonly before: CallCounts
@@ -43,6 +43,6 @@ export function judgeRates(
   if (errors <= tolerated) return 'as-before'
   // Chernoff's bound on the chance of so many errors at the tolerated rate. Unlike a normal curve, it holds for few calls.
   const term = (seen: number, expected: number): number => (seen <= 0 ? 0 : seen * Math.log(seen / expected))
-  const chance = Math.exp(-term(errors, tolerated) - term(calls - errors, calls - tolerated))
-  return errors >= ERRORS_MIN && chance < (isLast ? CHANCE_AT_END : CHANCE_ANY_TIME) ? 'higher' : 'doubtful'
+  const pValue = Math.exp(-term(errors, tolerated) - term(calls - errors, calls - tolerated))
+  return errors >= ERRORS_MIN && pValue < (isLast ? P_VALUE_FINAL : P_VALUE_INTERIM) ? 'higher' : 'doubtful'
 }

@@ -109,11 +109,11 @@ export class UpgradeFleet {
   /** Asks the present nodes for a report. @returns the names of those that answered */
   async rollCall(): Promise<Set<string>> {
     const { context } = this
-    const asked = [...context.nodes.values()].filter(({ isPresent }) => isPresent).map(({ name }) => name)
+    const polled = [...context.nodes.values()].filter(({ isPresent }) => isPresent).map(({ name }) => name)
     const sinceMs = this.nowMs
     const hasAnswered = (name: string): boolean => (this.reportedAtMs.get(name) ?? -Infinity) > sinceMs
-    const end = context.watchClosely(asked)
-    while (!asked.every(hasAnswered) && this.nowMs - sinceMs < ROLL_CALL_MS)
+    const end = context.watchClosely(polled)
+    while (!polled.every(hasAnswered) && this.nowMs - sinceMs < ROLL_CALL_MS)
       await delay(context.host.runtime, COUNT_EVERY_MS)
     end()
     return new Set([...context.nodes.keys()].filter(hasAnswered))

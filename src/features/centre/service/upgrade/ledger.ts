@@ -19,9 +19,9 @@ export interface StoredPackage {
 }
 
 /** Numbers are padded, so that the store lists them in order. */
-const numbered = (prefix: string, number: number): string => prefix + String(number).padStart(9, '0')
+const numberedKey = (prefix: string, number: number): string => prefix + String(number).padStart(9, '0')
 
-export function summaryOf(
+export function summarizeUpgrade(
   upgrade: Upgrade,
   endedMs: number | null,
   waiting: string | null = null,
@@ -97,17 +97,17 @@ export class UpgradeLedger {
     let { history } = this
     if (isOver(upgrade)) {
       changes.set(RUNNING, null)
-      for (const at of batches.keys()) changes.set(numbered(BATCH, at), null)
-      const summary = summaryOf(upgrade, nowMs)
+      for (const at of batches.keys()) changes.set(numberedKey(BATCH, at), null)
+      const summary = summarizeUpgrade(upgrade, nowMs)
       changes
-        .set(numbered(PAST, upgrade.id), summary)
-        .set(numbered(PAST, Math.max(0, upgrade.id - HISTORY_MAX)), null)
+        .set(numberedKey(PAST, upgrade.id), summary)
+        .set(numberedKey(PAST, Math.max(0, upgrade.id - HISTORY_MAX)), null)
       history = [...history, summary].slice(-HISTORY_MAX)
     } else {
       changes.set(RUNNING, { ...upgrade, batches: [] })
       // A batch never changes, and all of them together may not fit into one value.
       for (let at = this.running?.batches.length ?? 0; at < batches.length; at++)
-        changes.set(numbered(BATCH, at), batches[at])
+        changes.set(numberedKey(BATCH, at), batches[at])
     }
     if (upgrade.state === 'done') {
       packages.set(name, { kind: (to ?? from)!.kind, current: to, previous: from })

@@ -4,7 +4,7 @@ import { compareVersions } from '../../../../distributed/trust/signatures/claims
 import { StackError } from '../../../../stack/base/errors.ts'
 import { counted } from '../../../../stack/base/text/counted.ts'
 import type { AuditAsker } from '../../../../stack/transport/audit.ts'
-import { type Approval, type Approvals, approvalsOf, proposalIn } from '../config/approvals.ts'
+import { type Approval, type Approvals, approvalsOf, findProposal } from '../config/approvals.ts'
 import { readRelease } from '../package/release.ts'
 import type { Release } from '../protocol/messages.ts'
 import type { CentreCommand, CentreContext, KnownNode, UpgradePart } from '../server/parts.ts'
@@ -111,7 +111,7 @@ class Upgrades implements UpgradePart {
       this.runner.exclusively(() => this.remove(name)),
     ),
     'upgrade.approve': command(true, v.object({ id: digest }), ({ id }, requester) =>
-      this.approvals.approve(proposalIn(this.proposals, id).id, requester),
+      this.approvals.approve(findProposal(this.proposals, id).id, requester),
     ),
     'upgrade.proposals': command(false, v.object({}), () => this.proposals),
     'upgrade.progress': command(false, v.object({ id: count }), ({ id }) => this.progress(id)),
@@ -126,7 +126,7 @@ class Upgrades implements UpgradePart {
     this.approvals = approvals
     this.archives = new Archives(context.store)
     this.runner = new UpgradeRunner(context, ledger, fleet, () => this.prune())
-    approvals.handle(PROPOSAL_KIND, approval => this.runner.exclusively(() => this.approved(approval)))
+    approvals.handle(PROPOSAL_KIND, approval => this.runner.exclusively(() => this.onApproved(approval)))
   }
 
   packagesOf(node: KnownNode): ReturnType<UpgradePart['packagesOf']> {
@@ -239,7 +239,7 @@ class Upgrades implements UpgradePart {
     return { proposal: (await this.approvals.propose({ kind: PROPOSAL_KIND, change, lines }, requester)).id }
   }
 
-  private approved(approval: Approval): Promise<UpgradeStarted> {
+  private onApproved(approval: Approval): Promise<UpgradeStarted> {
     const change = approval.proposal.change as VersionChange
     this.requireIdle()
     if (this.releaseOf(change.name)?.digest !== change.from?.digest)

@@ -10,7 +10,7 @@ import { trustOf } from '../../../../stack/transport/trust.ts'
 import type { CentreContext } from '../server/parts.ts'
 import { type PackageUser, type UpgradeProbeCounts, WARM_UP_MS } from './upgrade.ts'
 
-const AT_ONCE_MAX = 16
+const CONCURRENCY_MAX = 16
 
 const urlFor = (probe: string, name: string, address: string): URL | null =>
   URL.parse(
@@ -54,8 +54,8 @@ export class UpgradeProbe {
     const due = nodes
       .map(({ name }) => [name, results.get(name)!] as const)
       .sort(([, a], [, b]) => a.calls - b.calls)
-    const calls = due.slice(0, AT_ONCE_MAX).map(async ([name, result]) => {
-      const failure = await this.failureOf(probe, name).catch((error: Error) => error.message)
+    const calls = due.slice(0, CONCURRENCY_MAX).map(async ([name, result]) => {
+      const failure = await this.probeNode(probe, name).catch((error: Error) => error.message)
       if (failure !== null && result.calls === 0 && nowMs - result.sinceMs < WARM_UP_MS) return
       result.calls++
       if (failure !== null) [result.errors, result.failure] = [result.errors + 1, failure]
@@ -64,7 +64,7 @@ export class UpgradeProbe {
     this.isCalling = false
   }
 
-  private async failureOf(probe: string, name: string): Promise<string | null> {
+  private async probeNode(probe: string, name: string): Promise<string | null> {
     const { nodes, signal, outside } = this.context
     const host = await outside()
     const address = nodes.get(name)?.report.address ?? ''

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest'
 import { MemberStage, type MembersReply } from '../../../../distributed/store/protocol/store-types.ts'
-import { quorumShortfall, type StoreSightings } from './quorum.ts'
+import { quorumShortfall, type StoreObservations } from './quorum.ts'
 
 /** A letter for each of s1, s2, …: Leader, follower, silent, behind, learner, or unreached by the centre. */
-function storeOf(letters: string, device: 'none' | 'works' | 'silent'): StoreSightings {
+function storeOf(letters: string, device: 'none' | 'works' | 'silent'): StoreObservations {
   const members = [...letters].map((letter, at) => ({
     ...{ id: BigInt(at + 1), name: `s${at + 1}`, address: '', port: 0 },
     ...{

@@ -10,23 +10,23 @@ import { namesText } from './upgrade.ts'
 const BEHIND_MAX = 10_000
 
 /** The outcome of the centre's questions to one address. */
-export interface MemberSighting {
+export interface MemberObservation {
   /** The last answer; null if there has been none. */
   readonly answer: MembersReply | null
   /** The reason why the last question failed; null if it did not, or has not ended. */
   readonly failure: string | null
 }
 
-export interface StoreSightings {
+export interface StoreObservations {
   /** Of the nodes that use the package and have a replicated store, by the node's name. */
-  readonly ofNodes: ReadonlyMap<string, MemberSighting>
+  readonly ofNodes: ReadonlyMap<string, MemberObservation>
   /** Of all addresses, also those of members that the centre does not manage. */
-  readonly all: readonly MemberSighting[]
+  readonly all: readonly MemberObservation[]
 }
 
-export const NO_SIGHTINGS: StoreSightings = { ofNodes: new Map(), all: [] }
+export const NO_OBSERVATIONS: StoreObservations = { ofNodes: new Map(), all: [] }
 
-function leaderOf({ all }: StoreSightings, { cluster }: MembersReply): MembersReply | undefined {
+function leaderOf({ all }: StoreObservations, { cluster }: MembersReply): MembersReply | undefined {
   return all
     .flatMap(({ answer, failure }) =>
       failure === null && answer?.stage === MemberStage.LEADING ? answer : [],
@@ -36,7 +36,7 @@ function leaderOf({ all }: StoreSightings, { cluster }: MembersReply): MembersRe
 }
 
 /** @returns why the store cannot rely on a member; null if it can */
-function absenceOf({ all }: StoreSightings, { id, silent, behind }: MemberInfo): string | null {
+function unavailableReason({ all }: StoreObservations, { id, silent, behind }: MemberInfo): string | null {
   if (silent) return 'does not answer its leader'
   if (behind > BEHIND_MAX) return 'has not caught up'
   // A leader notices a death only after an election timeout.
@@ -47,23 +47,23 @@ function absenceOf({ all }: StoreSightings, { id, silent, behind }: MemberInfo):
 }
 
 /** Whether the centre has ever had an answer from this node's member. */
-export const isSighted = ({ ofNodes }: StoreSightings, node: string): boolean =>
+export const hasResponded = ({ ofNodes }: StoreObservations, node: string): boolean =>
   (ofNodes.get(node)?.answer ?? null) !== null
 
 /** Whether a node's member answers the centre, and its leader can rely on it. */
-export function isWorking(stores: StoreSightings, node: string): boolean {
+export function isWorking(stores: StoreObservations, node: string): boolean {
   const answer = stores.ofNodes.get(node)?.answer ?? null
   const member = answer && leaderOf(stores, answer)?.members.find(({ id }) => id === answer.self)
-  return member != null && absenceOf(stores, member) === null
+  return member != null && unavailableReason(stores, member) === null
 }
 
 /** @returns the fault that clients or the leader find with a node's member; an election is none */
-export function memberFault(stores: StoreSightings, node: string): string | null {
+export function memberFault(stores: StoreObservations, node: string): string | null {
   const { answer = null, failure = null } = stores.ofNodes.get(node) ?? {}
   if (failure !== null) return `its store does not answer the centre: ${failure}`
   const member = answer && leaderOf(stores, answer)?.members.find(({ id }) => id === answer.self)
-  const absence = member == null ? null : absenceOf(stores, member)
-  return absence && `its store ${absence}`
+  const unavailability = member == null ? null : unavailableReason(stores, member)
+  return unavailability && `its store ${unavailability}`
 }
 
 /**
@@ -71,7 +71,7 @@ export function memberFault(stores: StoreSightings, node: string): string | null
  * members without a quorum device never does, so there it is enough that the other member works.
  * @returns what is lacking; null if nothing is, or the centre cannot reach those stores
  */
-export function quorumShortfall(stores: StoreSightings, nodes: readonly string[]): string | null {
+export function quorumShortfall(stores: StoreObservations, nodes: readonly string[]): string | null {
   const answers: MembersReply[] = []
   for (const node of nodes) {
     const sighting = stores.ofNodes.get(node)
@@ -89,19 +89,21 @@ export function quorumShortfall(stores: StoreSightings, nodes: readonly string[]
 }
 
 function shortfallIn(
-  stores: StoreSightings,
+  stores: StoreObservations,
   leader: MembersReply,
   leaving: ReadonlySet<bigint>,
 ): string | null {
   const voters = leader.members.filter(({ votes }) => votes)
-  const working = voters.filter(member => absenceOf(stores, member) === null)
+  const working = voters.filter(member => unavailableReason(stores, member) === null)
   const left = working.filter(({ id }) => !leaving.has(id)).length
   const hasDevice = leader.witness !== ''
   const isHalf = 2 * left === voters.length
   const isSmall = voters.length === 1 || (voters.length === 2 && !hasDevice)
   if (left === working.length || 2 * left > voters.length) return null
   if (isSmall ? left === voters.length - 1 : isHalf && hasDevice && !leader.witnessSilent) return null
-  const absent = voters.flatMap(one => (working.includes(one) ? [] : `${one.name} ${absenceOf(stores, one)}`))
+  const absent = voters.flatMap(one =>
+    working.includes(one) ? [] : `${one.name} ${unavailableReason(stores, one)}`,
+  )
   if (isHalf && hasDevice) absent.push('the quorum device does not answer')
   return absent.length === 0 ? 'too many members would restart together' : namesText(absent)
 }

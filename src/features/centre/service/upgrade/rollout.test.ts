@@ -89,7 +89,7 @@ class Fleet {
       const { powering } = this.upgrade
       if (powering.length === 0) continue
       if (this.hasPower) this.cycled.push(...powering)
-      this.upgrade = this.core.powered(this.upgrade, this.hasPower ? powering : [], this.nowMs)
+      this.upgrade = this.core.endPowerCycles(this.upgrade, this.hasPower ? powering : [], this.nowMs)
     }
     return this.upgrade
   }

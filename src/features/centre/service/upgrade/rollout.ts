@@ -5,18 +5,18 @@
  * A shorter `--timeout` also shortens the time for which health checks may fail, and a later report must confirm them.
  */
 import { counted } from '../../../../stack/base/text/counted.ts'
-import { chooseBatch, isVital, vitalRolesOf } from './batches.ts'
+import { chooseBatch, criticalRolesOf, isCritical } from './batches.ts'
 import { BASELINE_CALLS_MIN, ERRORS_MIN, judgeRates, type RateSample } from './error-rates.ts'
 import { MemoryTrend } from './memory-trend.ts'
 import {
-  isSighted,
+  hasResponded,
   isWorking,
   memberFault,
-  NO_SIGHTINGS,
+  NO_OBSERVATIONS,
   quorumShortfall,
-  type StoreSightings,
+  type StoreObservations,
 } from './quorum.ts'
-import { BusyNodes, silentPartOf } from './traffic.ts'
+import { BusyNodes, idlePartOf } from './traffic.ts'
 import {
   type NodeBaseline,
   namesIn,
@@ -38,7 +38,7 @@ const RECONNECT_MS = 30_000
 /** A chosen node is listened to for as long as the watch, within these bounds, to see if it is busy, in ms. */
 const [LISTEN_MS_MIN, LISTEN_MS_MAX] = [10_000, 30_000]
 /** A batch with too few calls for a verdict is watched this many times longer. */
-const DOUBT_FACTOR = 3
+const INCONCLUSIVE_FACTOR = 3
 /** Share of the upgraded nodes that may vanish in the last stage, at least one: in a large fleet some always do. */
 const LOST_SHARE = 0.02
 const POWERING_MAX = 16
@@ -82,7 +82,7 @@ export class Rollout {
   /** Times at which nodes missed a roll call. They are chosen again after their next report. */
   private readonly missed = new Map<string, number>()
   private rollCall: RollCall | null = null
-  private stores = NO_SIGHTINGS
+  private stores = NO_OBSERVATIONS
   private phase = ''
   private phaseMs = 0
 
@@ -103,7 +103,7 @@ export class Rollout {
     upgrade: Upgrade,
     nodes: PackageUsers,
     nowMs: number,
-    stores: StoreSightings = NO_SIGHTINGS,
+    stores: StoreObservations = NO_OBSERVATIONS,
   ): RolloutStep {
     this.stores = stores
     const { state, given, passed, powering } = upgrade
@@ -111,13 +111,15 @@ export class Rollout {
     if (phase !== this.phase) [this.phase, this.phaseMs, this.rollCall] = [phase, nowMs, null]
     if (powering.length > 0) return { waiting: `switching ${namesText(powering)} off and on` }
     if (state === 'going-back') return this.stepRollback(upgrade, nodes, nowMs)
-    const step = this.checkGiven(upgrade, nodes, nowMs)
+    const step = this.checkUpgraded(upgrade, nodes, nowMs)
     if (step !== null) return 'next' in step ? step : this.unlessOverdue(upgrade, step.waiting, nowMs)
-    return passed < given ? this.watchBatch(upgrade, nodes, nowMs) : this.choose(upgrade, nodes, nowMs)
+    return passed < given
+      ? this.watchBatch(upgrade, nodes, nowMs)
+      : this.startNextBatch(upgrade, nodes, nowMs)
   }
 
   /** Ends the power cycles. @param switched - the nodes that have commands for it; they get the timeout once more */
-  powered(upgrade: Upgrade, switched: readonly string[], nowMs: number): Upgrade {
+  endPowerCycles(upgrade: Upgrade, switched: readonly string[], nowMs: number): Upgrade {
     for (const name of switched) this.observed.delete(name)
     if (switched.length > 0) this.phaseMs = nowMs
     return { ...upgrade, powering: [], cycled: [...upgrade.cycled, ...upgrade.powering] }
@@ -129,7 +131,7 @@ export class Rollout {
 
   /** Bounds the wait for nodes that keep changing between conditions. */
   private unlessOverdue(upgrade: Upgrade, waiting: string, nowMs: number): RolloutStep {
-    const limitMs = 2 * upgrade.timeoutMs + RECONNECT_MS + (DOUBT_FACTOR + 1) * upgrade.watchMs
+    const limitMs = 2 * upgrade.timeoutMs + RECONNECT_MS + (INCONCLUSIVE_FACTOR + 1) * upgrade.watchMs
     if (nowMs - this.phaseMs < limitMs) return { waiting }
     return {
       next: rollBack(upgrade, `the nodes did not become stable in ${seconds(limitMs)}: still ${waiting}`),
@@ -145,12 +147,12 @@ export class Rollout {
   }
 
   /** Checks all nodes that have the package, also those of earlier stages. @returns null if all are healthy */
-  private checkGiven(upgrade: Upgrade, nodes: PackageUsers, nowMs: number): RolloutStep | null {
+  private checkUpgraded(upgrade: Upgrade, nodes: PackageUsers, nowMs: number): RolloutStep | null {
     const { to, timeoutMs, watchMs } = upgrade
     const back = (reason: string): RolloutStep => ({ next: rollBack(upgrade, reason) })
     const all = baselinesOf(upgrade.batches, nodes, upgrade)
     const unready: string[] = []
-    const silent: PackageUser[] = []
+    const unresponsive: PackageUser[] = []
     for (const [node, baseline] of all) {
       const { name, isPresent, refused, health } = node
       // A node that runs the package has refused something else, such as a value. After a start, a node repeats its last refusal.
@@ -168,32 +170,33 @@ export class Rollout {
       if (leak !== null) return back(leak)
       if (condition === 'healthy') continue
       unready.push(name)
-      const patienceMs = Math.min(timeoutMs, Math.max(watchMs, WARM_UP_MS))
+      const graceMs = Math.min(timeoutMs, Math.max(watchMs, WARM_UP_MS))
       // One report shows only a moment, such as the start of a node that has recovered or died since.
-      const isConfirmed = fault !== null || node.reportedAtMs - sinceMs >= patienceMs / 2
-      if (condition === 'unhealthy' && nowMs - sinceMs >= patienceMs && isConfirmed)
+      const isConfirmed = fault !== null || node.reportedAtMs - sinceMs >= graceMs / 2
+      if (condition === 'unhealthy' && nowMs - sinceMs >= graceMs && isConfirmed)
         return back(`${name} fails its checks: ${health.problems.concat(fault ?? []).join('; ')}`)
       if (condition === 'unhealthy' || nowMs - sinceMs < timeoutMs) continue
       if (isPresent) return back(`${name} does not serve with it after ${seconds(timeoutMs)}`)
-      if (!this.isReconnecting(nowMs)) silent.push(node)
+      if (!this.isReconnecting(nowMs)) unresponsive.push(node)
     }
     const samples = samplesOf(all, upgrade)
     const worse = samples.find(sample => judgeRates([sample]) === 'higher')
     if (worse !== undefined) return back(rateText([worse]))
     if (judgeRates(samples) === 'higher') return back(rateText(samples.filter(({ errors }) => errors > 0)))
-    if (silent.length > 0) return { next: powerCycle(upgrade, silent) ?? this.giveUp(upgrade, silent) }
+    if (unresponsive.length > 0)
+      return { next: powerCycle(upgrade, unresponsive) ?? this.abandonNodes(upgrade, unresponsive) }
     return unready.length === 0
       ? null
       : { waiting: `waiting for ${namesText(unready)} to run it and be healthy` }
   }
 
   /** Goes on without a few silent nodes if enough others have shown that the package is not the cause. */
-  private giveUp(upgrade: Upgrade, silent: readonly PackageUser[]): Upgrade {
-    const names = silent.map(({ name }) => name)
+  private abandonNodes(upgrade: Upgrade, unresponsive: readonly PackageUser[]): Upgrade {
+    const names = unresponsive.map(({ name }) => name)
     const lost = [...new Set([...upgrade.lost, ...names])]
     const tolerated = Math.max(1, Math.floor(namesIn(upgrade.batches).length * LOST_SHARE))
     const isProven = upgrade.passed >= 2 && upgrade.batches.at(-1)!.stage === 3
-    if (isProven && lost.length <= tolerated && !silent.some(isVital)) return { ...upgrade, lost }
+    if (isProven && lost.length <= tolerated && !unresponsive.some(isCritical)) return { ...upgrade, lost }
     return rollBack(
       { ...upgrade, lost },
       `${namesText(names)} did not come back in ${seconds(upgrade.timeoutMs)}`,
@@ -210,7 +213,7 @@ export class Rollout {
         : batch.map(([{ name }]) => ({ name, ...UNPROBED, ...this.probed.get(name) }))
     const doubt = inconclusiveReason(samples, probes)
     const minMs = batch.some(([, { isMember }]) => isMember === true) ? MEMBER_WATCH_MS : 0
-    const neededMs = Math.max(minMs, upgrade.watchMs * (doubt === null ? 1 : DOUBT_FACTOR))
+    const neededMs = Math.max(minMs, upgrade.watchMs * (doubt === null ? 1 : INCONCLUSIVE_FACTOR))
     const ageOf = (node: PackageUser): number => node.reportedAtMs - this.observed.get(node.name)!.sinceMs
     const isWatched = batch.every(([node]) => ageOf(node) >= neededMs)
     const back = (reason: string): RolloutStep => ({ next: rollBack(upgrade, reason) })
@@ -230,19 +233,20 @@ export class Rollout {
       const { name } = node
       if (!this.observed.get(name)!.memory.hasSettled)
         return wait(`watching ${name}, because its memory grows`)
-      const silent = silentPartOf(node, baseline)
-      if (silent === null) continue
+      const idlePart = idlePartOf(node, baseline)
+      if (idlePart === null) continue
       const limitMs =
-        Math.ceil(Math.max(silent.silenceMs, DOUBT_FACTOR * upgrade.watchMs, WARM_UP_MS) / 1_000) * 1_000
-      if (ageOf(node) < limitMs) return wait(`waiting for a call to ${silent.text}`)
-      return back(`${silent.text} had calls until the upgrade, and none in ${seconds(limitMs)} with it`)
+        Math.ceil(Math.max(idlePart.silenceMs, INCONCLUSIVE_FACTOR * upgrade.watchMs, WARM_UP_MS) / 1_000) *
+        1_000
+      if (ageOf(node) < limitMs) return wait(`waiting for a call to ${idlePart.text}`)
+      return back(`${idlePart.text} had calls until the upgrade, and none in ${seconds(limitMs)} with it`)
     }
     const { calls } = sumOf(samplesOf(baselinesOf(upgrade.batches, nodes, upgrade), upgrade))
     return { next: { ...upgrade, passed: upgrade.given, hadCalls: upgrade.hadCalls === true || calls > 0 } }
   }
 
   /** Gives the package to the next batch, with baselines from reports that are new. */
-  private choose(upgrade: Upgrade, nodes: PackageUsers, nowMs: number): RolloutStep {
+  private startNextBatch(upgrade: Upgrade, nodes: PackageUsers, nowMs: number): RolloutStep {
     const { batches, isAllAtOnce } = upgrade
     // A batch whose nodes no longer use the package has shown nothing.
     const proven = batches.filter(batch => batch.nodes.some(({ name }) => nodes.has(name))).length
@@ -270,7 +274,7 @@ export class Rollout {
     const { names, sinceMs, isRepair, traffic } = this.rollCall
     const answered = names.flatMap(name => nodes.get(name) ?? []).filter(node => node.reportedAtMs > sinceMs)
     const waiting = this.unlessOverdue(upgrade, `asking ${namesText(names)} for a report`, nowMs)
-    const undecided = upgrade.isIdleAllowed === true ? [] : answered.filter(node => traffic.listen(node))
+    const undecided = upgrade.isIdleAllowed === true ? [] : answered.filter(node => traffic.observe(node))
     const listenMs = Math.min(LISTEN_MS_MAX, Math.max(LISTEN_MS_MIN, upgrade.watchMs))
     if (answered.length < names.length && nowMs - sinceMs < ROLL_CALL_MS) return waiting
     if (undecided.length > 0 && nowMs - sinceMs < listenMs)
@@ -307,10 +311,14 @@ export class Rollout {
    * goes for the members of a store that the centre cannot ask.
    */
   private absentPartnerOf(node: PackageUser, nodes: PackageUsers): PackageUser | undefined {
-    const vital = vitalRolesOf(node).filter(role => role !== 'store' || !isSighted(this.stores, node.name))
+    const criticalRoles = criticalRolesOf(node).filter(
+      role => role !== 'store' || !hasResponded(this.stores, node.name),
+    )
     const isOut = ({ isPresent, health }: PackageUser): boolean =>
       !isPresent || health.problems.length > node.health.problems.length
-    return [...nodes.values()].find(other => vital.some(role => other.roles.includes(role)) && isOut(other))
+    return [...nodes.values()].find(
+      other => criticalRoles.some(role => other.roles.includes(role)) && isOut(other),
+    )
   }
 
   /**
@@ -333,8 +341,8 @@ export class Rollout {
     const isStarting = left.some(
       ({ isPresent, serving, refused }) => isPresent && !serving && refused === null,
     )
-    const isVitalLeft = left.filter(isVital).length > 1
-    if (left.length > 0 && (mayReconnect || (isInTime && (isStarting || isVitalLeft)))) return { waiting }
+    const isCriticalLeft = left.filter(isCritical).length > 1
+    if (left.length > 0 && (mayReconnect || (isInTime && (isStarting || isCriticalLeft)))) return { waiting }
     if (2 * given.size >= Math.min(upgrade.expected, nodes.size)) {
       const members = left.map(({ name }) => name).filter(name => isWorking(this.stores, name))
       return this.awaitQuorum(upgrade, members, nowMs) ?? { next: { ...upgrade, state: 'done' } }
@@ -350,11 +358,12 @@ export class Rollout {
     const pending = baselinesOf(batches.slice(given, given + 1), nodes, upgrade)
       .map(([node]) => node)
       .filter(node => !(node.isPresent && node.isCurrent && node.serving && !runs(node, to)))
-    const silent = pending.filter(({ isPresent }) => !isPresent)
-    const isInTime = nowMs - this.phaseMs < timeoutMs || (silent.length > 0 && this.isReconnecting(nowMs))
+    const unresponsive = pending.filter(({ isPresent }) => !isPresent)
+    const isInTime =
+      nowMs - this.phaseMs < timeoutMs || (unresponsive.length > 0 && this.isReconnecting(nowMs))
     if (pending.length > 0 && isInTime)
       return { waiting: `waiting for ${namesText(pending.map(({ name }) => name))} to go back` }
-    const cycle = powerCycle(upgrade, silent)
+    const cycle = powerCycle(upgrade, unresponsive)
     if (cycle !== null || given === 0) return { next: cycle ?? { ...upgrade, state: 'taken-back' } }
     const members = baselinesOf(batches.slice(given - 1, given), nodes, upgrade)
       .filter(([node]) => runs(node, to) && memberFault(this.stores, node.name) === null)
@@ -374,10 +383,14 @@ function baselineOf(node: PackageUser, traffic: BusyNodes): NodeBaseline {
   return { name, life, calls, errors, memoryBytes, problems: problems.length, ...traffic.baselineOf(node) }
 }
 
-type Upgraded = readonly [PackageUser, NodeBaseline]
+type UpgradedNode = readonly [PackageUser, NodeBaseline]
 
 /** The nodes of some batches, but for those that were given up or no longer use the package. */
-function baselinesOf(batches: readonly UpgradeBatch[], nodes: PackageUsers, { lost }: Upgrade): Upgraded[] {
+function baselinesOf(
+  batches: readonly UpgradeBatch[],
+  nodes: PackageUsers,
+  { lost }: Upgrade,
+): UpgradedNode[] {
   return batches
     .flatMap(batch => batch.nodes)
     .flatMap(baseline => {
@@ -391,7 +404,7 @@ function baselinesOf(batches: readonly UpgradeBatch[], nodes: PackageUsers, { lo
 type NamedSample = RateSample & { readonly name: string }
 
 /** The calls that each node has handled with the new package. */
-function samplesOf(all: readonly Upgraded[], { to, fleet }: Upgrade): NamedSample[] {
+function samplesOf(all: readonly UpgradedNode[], { to, fleet }: Upgrade): NamedSample[] {
   return all
     .filter(([node]) => runs(node, to))
     .map(([{ name, life, health }, baseline]) => ({
@@ -416,8 +429,8 @@ function rateText(samples: readonly NamedSample[]): string {
 }
 
 /** @returns null if it was tried for all of these nodes */
-function powerCycle(upgrade: Upgrade, silent: readonly PackageUser[]): Upgrade | null {
+function powerCycle(upgrade: Upgrade, unresponsive: readonly PackageUser[]): Upgrade | null {
   const cycled = new Set(upgrade.cycled)
-  const powering = silent.map(({ name }) => name).filter(name => !cycled.has(name))
+  const powering = unresponsive.map(({ name }) => name).filter(name => !cycled.has(name))
   return powering.length === 0 ? null : { ...upgrade, powering: powering.slice(0, POWERING_MAX) }
 }

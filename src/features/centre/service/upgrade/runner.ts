@@ -5,7 +5,7 @@ import type { Assignment, Release } from '../protocol/messages.ts'
 import type { CentreContext, KnownNode } from '../server/parts.ts'
 import type { UpgradeSummary } from './answers.ts'
 import type { UpgradeFleet } from './fleet.ts'
-import { summaryOf, type UpgradeLedger } from './ledger.ts'
+import { summarizeUpgrade, type UpgradeLedger } from './ledger.ts'
 import { UpgradeProbe } from './probe.ts'
 import { Rollout } from './rollout.ts'
 import { StoreSurvey } from './store-survey.ts'
@@ -33,14 +33,14 @@ function batchMark({ name, to, batches, given, reason }: Upgrade, before: number
 
 export class UpgradeRunner {
   /** The reason why the last step could not be stored; null if it was. */
-  stuck: string | null = null
+  saveFailure: string | null = null
   private readonly context: CentreContext
   private readonly ledger: UpgradeLedger
   private readonly fleet: UpgradeFleet
   private readonly onEnded: () => Promise<void>
   private readonly openedMs: number
   private readonly assigned = new Map<string, AssignedPackages>()
-  private given: ReadonlySet<string> = new Set()
+  private upgraded: ReadonlySet<string> = new Set()
   private waiting: string | null = null
   private queue: Promise<unknown> = Promise.resolve()
   private isLooping = false
@@ -52,7 +52,7 @@ export class UpgradeRunner {
   } | null = null
   private watch = { names: '', end: (): void => {} }
   /** Nodes that the last centre may have left switched off. */
-  private leftOff: readonly string[]
+  private poweredOff: readonly string[]
 
   constructor(
     context: CentreContext,
@@ -65,7 +65,7 @@ export class UpgradeRunner {
     this.fleet = fleet
     this.onEnded = onEnded
     this.openedMs = fleet.nowMs
-    this.leftOff = ledger.running?.powering ?? []
+    this.poweredOff = ledger.running?.powering ?? []
     this.follow()
   }
 
@@ -73,21 +73,23 @@ export class UpgradeRunner {
   get summary(): UpgradeSummary | null {
     const { running, history } = this.ledger
     if (running === null) return history.at(-1) ?? null
-    return summaryOf(
+    return summarizeUpgrade(
       running,
       null,
-      this.stuck === null ? this.waiting : `waiting for the store: ${this.stuck}`,
+      this.saveFailure === null ? this.waiting : `waiting for the store: ${this.saveFailure}`,
     )
   }
 
   releaseFor(node: string, name: string): Release | null {
     const { running, packages } = this.ledger
-    return running?.name === name && this.given.has(node) ? running.to : (packages.get(name)?.current ?? null)
+    return running?.name === name && this.upgraded.has(node)
+      ? running.to
+      : (packages.get(name)?.current ?? null)
   }
 
   packagesOf(node: KnownNode): AssignedPackages {
     const names = this.fleet.packagesOf(node)
-    const onTrial = this.given.has(node.name) && names.includes(this.ledger.running?.name ?? '')
+    const onTrial = this.upgraded.has(node.name) && names.includes(this.ledger.running?.name ?? '')
     const packages = names.flatMap(name => this.releaseFor(node.name, name) ?? [])
     const key = `${onTrial} ${packages.map(({ digest }) => digest)}`
     if (!this.assigned.has(key)) this.assigned.set(key, { packages, onTrial })
@@ -110,14 +112,14 @@ export class UpgradeRunner {
 
   /** Stores a record, and acts on it. Call it inside {@link exclusively}. */
   async save(next: Upgrade, usedKey?: string): Promise<void> {
-    const { context, given } = this
+    const { context, upgraded: given } = this
     const last = this.ledger.running
     // After a failure, the loop finds out whether the store has the record.
     await this.ledger.save(next, context.host.runtime.wallMs(), usedKey).finally(() => this.follow())
     if (next.given !== (last?.given ?? 0))
       context.host.runtime.watcher?.mark(batchMark(next, last?.given ?? 0))
     if (next.state === 'done') context.reassign()
-    else context.reassign(namesIn(next.batches).filter(name => given.has(name) !== this.given.has(name)))
+    else context.reassign(namesIn(next.batches).filter(name => given.has(name) !== this.upgraded.has(name)))
     if (next.state !== last?.state) {
       const text = `${next.name} ${versionText(next.to)}${next.reason === null ? '' : `: ${next.reason}`}`
       context.host.runtime.event(next.reason === null ? 'info' : 'warn', `upgrade.${next.state}`, text)
@@ -128,7 +130,7 @@ export class UpgradeRunner {
   /** Follows a change of the ledger. */
   private follow(): void {
     const { running } = this.ledger
-    this.given = new Set(running === null ? [] : namesIn(running.batches.slice(0, running.given)))
+    this.upgraded = new Set(running === null ? [] : namesIn(running.batches.slice(0, running.given)))
     this.waiting = null
     if (running === null) this.assigned.clear()
     if (!this.isLooping) void this.loop()
@@ -142,16 +144,16 @@ export class UpgradeRunner {
       try {
         await this.exclusively(() => this.step())
         await this.switchPower()
-        this.stuck = null
+        this.saveFailure = null
       } catch (error) {
-        this.stuck = (error as Error).message
+        this.saveFailure = (error as Error).message
       }
     }
     this.watchOnly([])
     this.isLooping = false
   }
 
-  private coreOf({ id }: Upgrade): Rollout {
+  private rolloutFor({ id }: Upgrade): Rollout {
     if (this.rollout?.id === id) return this.rollout.core
     const probe = new UpgradeProbe(this.context)
     this.rollout = {
@@ -166,7 +168,7 @@ export class UpgradeRunner {
   private async step(): Promise<void> {
     const { running } = this.ledger
     if (running === null || this.context.signal.aborted) return
-    const core = this.coreOf(running)
+    const core = this.rolloutFor(running)
     const users = this.fleet.usersOf(running.name)
     if (running.probe !== undefined && running.state === 'running') {
       const batch = namesIn(running.batches.slice(running.passed)).flatMap(name => users.get(name) ?? [])
@@ -191,16 +193,17 @@ export class UpgradeRunner {
   private async switchPower(): Promise<void> {
     const { powering = [] } = this.ledger.running ?? {}
     if (powering.length === 0 || this.context.signal.aborted) return
-    const { leftOff } = this
+    const { poweredOff: leftOff } = this
     // If the next write fails, this runs again, and must not switch the machines off a second time.
-    this.leftOff = powering
+    this.poweredOff = powering
     const results = await Promise.all(powering.map(name => this.cycle(name, leftOff.includes(name))))
     await this.exclusively(async () => {
       const { running } = this.ledger
       const switched = powering.filter((_, at) => results[at])
-      if (running !== null) await this.save(this.coreOf(running).powered(running, switched, this.fleet.nowMs))
+      if (running !== null)
+        await this.save(this.rolloutFor(running).endPowerCycles(running, switched, this.fleet.nowMs))
     })
-    this.leftOff = []
+    this.poweredOff = []
   }
 
   /** @returns whether the machine was switched on */

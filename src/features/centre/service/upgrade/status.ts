@@ -60,7 +60,7 @@ export function packageStatuses(
 
 export function upgradeProblems({ ledger, fleet, runner }: UpgradeState, wallMs: number): string[] {
   const problems: string[] = []
-  const { summary, stuck } = runner
+  const { summary, saveFailure: stuck } = runner
   if (stuck !== null)
     problems.push(`the upgrade cannot store its next step: ${stuck}; see "putnext cluster status"`)
   const isRecent = wallMs - (summary?.endedMs ?? wallMs) < ROLLED_BACK_MS

@@ -3,16 +3,16 @@
  * not reach it, and only a leader knows which members it can rely on.
  */
 import type { SocketHost } from '../../../../distributed/rpc/index.ts'
-import { askMember } from '../../../../distributed/store/client/ask-member.ts'
 import type { MemberAddress } from '../../../../distributed/store/client/identity.ts'
 import { keyOfEndpoint } from '../../../../distributed/store/client/member-connection.ts'
+import { queryMember } from '../../../../distributed/store/client/query-member.ts'
 import type { MembersReply } from '../../../../distributed/store/protocol/store-types.ts'
-import type { StoreSightings } from './quorum.ts'
+import type { StoreObservations } from './quorum.ts'
 
 /** Least time between two questions to one member, in ms. */
-const ASK_EVERY_MS = 1_000
+const QUERY_INTERVAL_MS = 1_000
 
-interface Asked {
+interface MemberQuery {
   answer: MembersReply | null
   failure: string | null
   /** When to ask next; infinite while a question is pending. */
@@ -22,7 +22,7 @@ interface Asked {
 export class StoreSurvey {
   private readonly host: SocketHost
   /** By address. It has only the nodes of the last call, and the members in their last answers. */
-  private asked = new Map<string, Asked>()
+  private queries = new Map<string, MemberQuery>()
 
   constructor(host: SocketHost) {
     this.host = host
@@ -32,14 +32,14 @@ export class StoreSurvey {
    * Sends the questions that are due, and returns the answers so far.
    * @param endpoints - the address of each node's member, by the node's name
    */
-  poll(endpoints: ReadonlyMap<string, MemberAddress>, nowMs: number): StoreSightings {
-    const before = this.asked
-    this.asked = new Map()
-    const visit = (endpoint: MemberAddress): Asked => {
+  poll(endpoints: ReadonlyMap<string, MemberAddress>, nowMs: number): StoreObservations {
+    const before = this.queries
+    this.queries = new Map()
+    const visit = (endpoint: MemberAddress): MemberQuery => {
       const key = keyOfEndpoint(endpoint)
-      const one = this.asked.get(key) ?? before.get(key) ?? { answer: null, failure: null, dueMs: nowMs }
-      this.asked.set(key, one)
-      if (nowMs >= one.dueMs) void this.ask(endpoint, one, nowMs)
+      const one = this.queries.get(key) ?? before.get(key) ?? { answer: null, failure: null, dueMs: nowMs }
+      this.queries.set(key, one)
+      if (nowMs >= one.dueMs) void this.query(endpoint, one, nowMs)
       return one
     }
     const ofNodes = new Map([...endpoints].map(([name, endpoint]) => [name, visit(endpoint)]))
@@ -49,17 +49,17 @@ export class StoreSurvey {
       // A node with several links may report an address at which the centre does not reach its store.
       if (ofNodes.get(member.name)?.answer === null && one.answer !== null) ofNodes.set(member.name, one)
     }
-    return { ofNodes, all: [...this.asked.values()] }
+    return { ofNodes, all: [...this.queries.values()] }
   }
 
-  private async ask(endpoint: MemberAddress, asked: Asked, nowMs: number): Promise<void> {
-    asked.dueMs = Number.POSITIVE_INFINITY
+  private async query(endpoint: MemberAddress, query: MemberQuery, nowMs: number): Promise<void> {
+    query.dueMs = Number.POSITIVE_INFINITY
     try {
-      asked.answer = await askMember(this.host, endpoint, api => api.members())
-      asked.failure = null
+      query.answer = await queryMember(this.host, endpoint, api => api.members())
+      query.failure = null
     } catch (error) {
-      asked.failure = (error as Error).message
+      query.failure = (error as Error).message
     }
-    asked.dueMs = nowMs + ASK_EVERY_MS
+    query.dueMs = nowMs + QUERY_INTERVAL_MS
   }
 }

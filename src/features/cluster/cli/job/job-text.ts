@@ -11,11 +11,11 @@ export function endText({ job, waitsFor }: KnownJob): string {
   if (state === 'waiting') return `waits: ${waitsFor}`
   const nodes = job.tasks.flatMap(({ node }) => (node === '' ? [] : [node])).join(' ')
   return state === 'failed'
-    ? `${nodes}: ${howItEnded(job.tasks.find(({ exitCode }) => exitCode !== 0)!)}`
+    ? `${nodes}: ${exitText(job.tasks.find(({ exitCode }) => exitCode !== 0)!)}`
     : nodes
 }
 
-const howItEnded = ({ exitCode, trouble: problem }: Task): string =>
+const exitText = ({ exitCode, trouble: problem }: Task): string =>
   [exitCode < 0 ? '' : `exit code ${exitCode}`, problem].filter(Boolean).join(', ')
 
 export function jobText({ id, job, waitsFor, restarts }: JobReport, width: number): string {
@@ -23,7 +23,7 @@ export function jobText({ id, job, waitsFor, restarts }: JobReport, width: numbe
     const state = { [TaskState.WAITING]: 'waits', [TaskState.RUNNING]: 'runs', [TaskState.ENDED]: 'ended' }
     const starts = task.starts > 1 ? `started ${task.starts} times` : ''
     const isExplained = task.state === TaskState.WAITING && restarts[index]!.reason === task.trouble
-    const end = task.state === TaskState.RUNNING || isExplained ? '' : howItEnded(task)
+    const end = task.state === TaskState.RUNNING || isExplained ? '' : exitText(task)
     return [`task ${index}`, task.node || '-', state[task.state], [end, starts].filter(Boolean).join(', ')]
   })
   const lines = [
@@ -42,11 +42,11 @@ export function jobText({ id, job, waitsFor, restarts }: JobReport, width: numbe
 export function endOf({ job }: KnownJob): { readonly state: string; readonly why: string } | null {
   if (!hasJobEnded(job)) return null
   const failed = job.tasks.find(({ exitCode }) => exitCode !== 0)
-  return { state: stateOf(job), why: failed === undefined ? '' : howItEnded(failed) }
+  return { state: stateOf(job), why: failed === undefined ? '' : exitText(failed) }
 }
 
 /** Describes a job for `--json` output. */
-export function documentOf({ id, job, waitsFor, mayBeOld, restarts }: JobReport): object {
+export function jobDocument({ id, job, waitsFor, mayBeOld, restarts }: JobReport): object {
   const { order, submitter, submittedMs, beganMs, endedMs, tasks } = job
   const time = (ms: number): string | null => (ms === 0 ? null : new Date(ms).toISOString())
   const { name, command, nodes, cpus, memory, retries, timeoutMs, onStack } = order

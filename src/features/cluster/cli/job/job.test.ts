@@ -7,7 +7,7 @@ import { STEADY_HEARTBEAT_MS, StoreNode } from '../../../../../test/support/cli/
 import { until } from '../../../../../test/support/until.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
 import { EXIT_FAILED, exitCodeOfError } from '../../../../tools/cli/exit-codes.ts'
-import { lostSight } from './job.ts'
+import { followError } from './job.ts'
 
 const SERVICES = `, member: {cluster: shop, heartbeatMs: ${STEADY_HEARTBEAT_MS}}, jobs: {directory: jobs, cpus: 1}`
 
@@ -24,7 +24,7 @@ it('who cannot see the output of a job any more hears that it was accepted', asy
 })
 
 it('a job that was accepted and cannot be followed has failed, whatever the reason: 77 would mean that nothing was done', () => {
-  const error = lostSight(new StackError('ERR_PERMISSION', 'n2 takes no jobs from 10.0.0.1'), 'n1', 7)
+  const error = followError(new StackError('ERR_PERMISSION', 'n2 takes no jobs from 10.0.0.1'), 'n1', 7)
   expect(exitCodeOfError(error)).toBe(EXIT_FAILED)
 })
 

@@ -8,7 +8,7 @@ import { counted } from '../../../../stack/base/text/counted.ts'
 import { tableText } from '../../../../stack/base/text/table.ts'
 import type { CommandRun, Invocation } from '../../../../tools/cli/command.ts'
 import { EXIT_FAILED, ExitError, UsageError } from '../../../../tools/cli/exit-codes.ts'
-import { pairOf } from '../../../../tools/cli/parse.ts'
+import { splitKeyValue } from '../../../../tools/cli/parse.ts'
 import { nodeClient } from '../../../../tools/cli/remote/node-target.ts'
 import { throughNode } from '../../../shared/cli/remote/node-calls.ts'
 import { inLine } from '../../../shared/cli/remote/node-store.ts'
@@ -18,11 +18,11 @@ import { TaskState } from '../../service/jobs/jobs-types.ts'
 import { JOBS_PORT } from '../../service/jobs/limits.ts'
 import type { Sending } from '../../service/jobs/send-file.ts'
 import type { JobReport, JobsOverview } from '../../service/jobs/surveys.ts'
-import { documentOf, endOf, endText, jobText } from './job-text.ts'
+import { endOf, endText, jobDocument, jobText } from './job-text.ts'
 
 const HINT =
   'a node takes jobs if its file has cluster: {name: NAME, store: ADDRESS} and services: {member: true, jobs: {directory: DIRECTORY, cpus: N}}'
-const WAITS = new Set(['JOBS_SURVEY_ONE', 'JOBS_OUTPUT'])
+const LONG_POLL_CALLS = new Set(['JOBS_SURVEY_ONE', 'JOBS_OUTPUT'])
 const WAIT_MS = 20_000
 const POLL_MS = 2_000
 /** Timeout in ms for submitting a job, which includes copying its files to a second node. */
@@ -31,7 +31,7 @@ const SUBMIT_MS = 600_000
 const SENDING_SHOWN_MS = 1_000
 
 /** @param signal - aborts calls; defaults to the command's signal */
-function jobsOf(invocation: Invocation, signal = invocation.signal): Jobs {
+function openJobs(invocation: Invocation, signal = invocation.signal): Jobs {
   const node = invocation.args.required('NODE')
   const service = {
     name: 'jobs',
@@ -39,7 +39,7 @@ function jobsOf(invocation: Invocation, signal = invocation.signal): Jobs {
     port: invocation.args.number('port') ?? JOBS_PORT,
     hint: HINT,
     timeoutMs: (procedure: string) =>
-      WAITS.has(procedure) ? WAIT_MS : procedure === 'JOBS_REQUEST' ? SUBMIT_MS : undefined,
+      LONG_POLL_CALLS.has(procedure) ? WAIT_MS : procedure === 'JOBS_REQUEST' ? SUBMIT_MS : undefined,
   }
   // Pass `true`: the node is on this machine, because control ports are always local sockets.
   return new Jobs(throughNode(nodeClient(invocation), service, signal), () => {}, true)
@@ -50,7 +50,7 @@ const MAPREDUCE_ID = /^[\da-f]{12}$/
 
 const mapreduceJobs = () => import('../mapreduce/mapreduce-jobs.ts')
 
-function numberOf(text: string): number {
+function parseJobId(text: string): number {
   if (/^[1-9]\d{0,10}$/.test(text)) return Number(text)
   throw new UsageError(`${inLine(text)} is not a job number`, '"putnext job list NODE" shows them')
 }
@@ -58,12 +58,12 @@ function numberOf(text: string): number {
 /** Adds the signature of the job's program and its list of files, if they lie beside it. */
 function withSignature(files: readonly string[], command: string): string[] {
   const program = files.find(path => `./${basename(path)}` === command)
-  const beside =
+  const signatures =
     program === undefined
       ? []
-      : ['.minisig', '.sig'].map(ending => program + ending).filter(path => existsSync(path))
-  if (beside.length > 0 && existsSync(`${program}.sha256`)) beside.push(`${program}.sha256`)
-  return [...files, ...beside.filter(path => !files.some(given => basename(given) === basename(path)))]
+      : ['.minisig', '.sig'].map(suffix => program + suffix).filter(path => existsSync(path))
+  if (signatures.length > 0 && existsSync(`${program}.sha256`)) signatures.push(`${program}.sha256`)
+  return [...files, ...signatures.filter(path => !files.some(given => basename(given) === basename(path)))]
 }
 
 export const jobSubmit: CommandRun = async invocation => {
@@ -71,20 +71,20 @@ export const jobSubmit: CommandRun = async invocation => {
   const node = args.required('NODE')
   if (args.rest.length === 0)
     throw new UsageError('the command is missing', `write: putnext job submit ${node} -- COMMAND`)
-  const given = (name: string, as = name): object => {
+  const numberOption = (name: string, as = name): object => {
     const value = args.number(name) ?? args.string(name)
     return value === undefined ? {} : { [as]: value }
   }
-  const id = await submitted(invocation, {
-    ...given('key'),
-    ...given('name'),
-    ...given('nodes'),
-    ...given('cpus'),
-    ...given('retries'),
-    ...given('timeout', 'timeoutMs'),
-    ...given('memory'),
+  const id = await submitJob(invocation, {
+    ...numberOption('key'),
+    ...numberOption('name'),
+    ...numberOption('nodes'),
+    ...numberOption('cpus'),
+    ...numberOption('retries'),
+    ...numberOption('timeout', 'timeoutMs'),
+    ...numberOption('memory'),
     files: withSignature(args.strings('file'), args.rest[0]!),
-    environment: Object.fromEntries(args.strings('env').map(word => pairOf(word, 'NAME=VALUE'))),
+    environment: Object.fromEntries(args.strings('env').map(word => splitKeyValue(word, 'NAME=VALUE'))),
     onStack: args.flag('on-stack'),
     hostNetwork: args.flag('host-network'),
     isFollowed: args.flag('wait'),
@@ -92,38 +92,38 @@ export const jobSubmit: CommandRun = async invocation => {
   if (!args.flag('wait')) return void out.report({ id }, `${id}`)
   out.note(`job ${id}`)
   // Ctrl-C cancels the job but not these calls, so that its final output is still shown.
-  const patient = jobsOf(invocation, new AbortController().signal)
+  const patient = openJobs(invocation, new AbortController().signal)
   const cancel = (): void =>
     void patient.cancel(id).catch((error: Error) => out.warn(`job ${id} may still run: ${error.message}`))
   signal.addEventListener('abort', cancel, { once: true })
   if (signal.aborted) cancel()
-  const begun = new AbortController()
-  void reportWait(invocation, patient, id, begun.signal).catch(() => {})
+  const started = new AbortController()
+  void reportWait(invocation, patient, id, started.signal).catch(() => {})
   const print = printer(invocation)
   let missing = 0
   const show = (printed: Printed): Promise<void> => {
-    begun.abort()
+    started.abort()
     missing += printed.missing
     out.progressDone()
     return print(printed)
   }
   try {
-    await watchingNode(invocation, id, patient.output(id, show, { follow: true })).catch(error => {
+    await withNodeWatch(invocation, id, patient.output(id, show, { follow: true })).catch(error => {
       // The job's result says that output is lost.
       if (!(error instanceof StackError && error.code === 'ERR_DAMAGED')) throw error
     })
-    begun.abort()
+    started.abort()
     const known = await patient.wait(id)
-    return reportEnd(invocation, known) || checkWhole(invocation, known, missing)
+    return reportEnd(invocation, known) || checkComplete(invocation, known, missing)
   } catch (error) {
-    begun.abort()
-    throw error instanceof StackError ? lostSight(error, node, id) : error
+    started.abort()
+    throw error instanceof StackError ? followError(error, node, id) : error
   }
 }
 
-async function submitted(invocation: Invocation, options: JobOptions): Promise<number> {
+async function submitJob(invocation: Invocation, options: JobOptions): Promise<number> {
   const { args, out } = invocation
-  const jobs = jobsOf(invocation)
+  const jobs = openJobs(invocation)
   try {
     return await jobs.submit(args.rest, { ...options, onSending: sendProgress(invocation) })
   } finally {
@@ -151,7 +151,7 @@ function sendProgress({ out, signal }: Invocation): (sending: Sending) => void {
 /**
  * The error when a job's output cannot be followed. It says that the job was accepted, so the user does not resubmit.
  */
-export const lostSight = (cause: StackError, node: string, id: number): StackError =>
+export const followError = (cause: StackError, node: string, id: number): StackError =>
   new ExitError(
     EXIT_FAILED,
     cause.code,
@@ -164,11 +164,11 @@ export const lostSight = (cause: StackError, node: string, id: number): StackErr
   )
 
 /** Reports what a job is waiting for, if it does not start soon. */
-async function reportWait({ out }: Invocation, jobs: Jobs, id: number, begun: AbortSignal): Promise<void> {
+async function reportWait({ out }: Invocation, jobs: Jobs, id: number, started: AbortSignal): Promise<void> {
   for (;;) {
-    await delay(POLL_MS, undefined, { signal: begun })
+    await delay(POLL_MS, undefined, { signal: started })
     const { job, waitsFor, unhealthy } = await jobs.show(id)
-    if (begun.aborted) return
+    if (started.aborted) return
     if (stateOf(job) !== 'waiting') return out.progressDone()
     const note = unhealthy.length === 0 ? '' : ` (unhealthy: ${unhealthy.join(' ')})`
     if (waitsFor !== '') out.progress(`job ${id} waits: ${waitsFor}${note}`)
@@ -191,7 +191,7 @@ function printer({ out, host }: Invocation): (printed: Printed) => Promise<void>
 }
 
 /** Fails if output was lost: a user who saves it must know that it is incomplete. @returns the exit code */
-function checkWhole({ out }: Invocation, { id, job }: JobReport, missing: number): number {
+function checkComplete({ out }: Invocation, { id, job }: JobReport, missing: number): number {
   const isCut = job.tasks.some(({ trouble: problem }) => problem.includes(OUTPUT_LOST))
   if (missing === 0 && !isCut) return 0
   const message = `job ${id} succeeded, but part of its output is lost`
@@ -207,29 +207,29 @@ function reportEnd({ out }: Invocation, known: JobReport): number {
   for (const [index, { trouble: problem, node }] of tasks.entries())
     if (problem !== '' && problem !== cancelled)
       out.warn(`task ${index}${node === '' ? '' : ` on ${node}`}: ${problem}`)
-  out.report(documentOf(known))
+  out.report(jobDocument(known))
   return exitCode < 0 ? EXIT_FAILED : exitCode
 }
 
 export const jobWait: CommandRun = async invocation => {
   const job = invocation.args.required('JOB')
   if (MAPREDUCE_ID.test(job)) return (await mapreduceJobs()).waitFor(invocation, job)
-  const id = numberOf(job)
-  const ended = jobsOf(invocation).wait(id, invocation.signal)
-  return reportEnd(invocation, await watchingNode(invocation, id, ended))
+  const id = parseJobId(job)
+  const ended = openJobs(invocation).wait(id, invocation.signal)
+  return reportEnd(invocation, await withNodeWatch(invocation, id, ended))
 }
 
 /** Warns once if the node is cut off during a wait, which then cannot end. */
-async function watchingNode<T>(invocation: Invocation, id: number, wait: Promise<T>): Promise<T> {
-  const over = new AbortController()
-  const jobs = jobsOf(invocation, over.signal)
+async function withNodeWatch<T>(invocation: Invocation, id: number, wait: Promise<T>): Promise<T> {
+  const finished = new AbortController()
+  const jobs = openJobs(invocation, finished.signal)
   const watch = async (): Promise<void> => {
-    do await delay(POLL_MS, undefined, { signal: over.signal })
+    do await delay(POLL_MS, undefined, { signal: finished.signal })
     while (!(await jobs.show(id)).mayBeOld)
     warnOfNodes(invocation, { mayBeOld: true, unhealthy: [] })
   }
   watch().catch(() => {})
-  return wait.finally(() => over.abort())
+  return wait.finally(() => finished.abort())
 }
 
 function warnOfNodes({ args, out }: Invocation, { mayBeOld, unhealthy }: Omit<JobsOverview, 'jobs'>): void {
@@ -242,8 +242,8 @@ function warnOfNodes({ args, out }: Invocation, { mayBeOld, unhealthy }: Omit<Jo
 export const jobList: CommandRun = async invocation => {
   const { out } = invocation
   const [own, others] = await Promise.allSettled([
-    jobsOf(invocation).overview(),
-    mapreduceJobs().then(({ listed }) => listed(invocation)),
+    openJobs(invocation).overview(),
+    mapreduceJobs().then(({ listJobEntries }) => listJobEntries(invocation)),
   ])
   const jobs = own.status === 'fulfilled' ? own.value.jobs : []
   if (own.status === 'fulfilled') warnOfNodes(invocation, own.value)
@@ -262,26 +262,26 @@ export const jobList: CommandRun = async invocation => {
   const all = [...rows, ...listed.map(({ row }) => row)]
   if (all.length === 0 && own.status === 'fulfilled' && own.value.mayBeOld)
     throw new StackError('ERR_NOT_CONNECTED', 'the node cannot tell whether there are jobs')
-  const documents = [...jobs.map(documentOf), ...listed.map(({ document }) => document)]
+  const documents = [...jobs.map(jobDocument), ...listed.map(({ document }) => document)]
   out.report(documents, all.length === 0 ? 'no jobs' : tableText(all, out.columns, { hasHead: false }))
 }
 
 export const jobShow: CommandRun = async invocation => {
-  const asked = invocation.args.required('JOB')
-  if (MAPREDUCE_ID.test(asked)) return (await mapreduceJobs()).show(invocation, asked)
-  const known = await jobsOf(invocation).show(numberOf(asked))
+  const jobArg = invocation.args.required('JOB')
+  if (MAPREDUCE_ID.test(jobArg)) return (await mapreduceJobs()).show(invocation, jobArg)
+  const known = await openJobs(invocation).show(parseJobId(jobArg))
   warnOfNodes(invocation, known)
-  invocation.out.report(documentOf(known), jobText(known, invocation.out.columns))
+  invocation.out.report(jobDocument(known), jobText(known, invocation.out.columns))
 }
 
 export const jobLogs: CommandRun = async invocation => {
   const { args, out, signal } = invocation
   const task = args.number('task')
-  const asked = args.required('JOB')
-  if (MAPREDUCE_ID.test(asked))
+  const jobArg = args.required('JOB')
+  if (MAPREDUCE_ID.test(jobArg))
     throw new UsageError('a MapReduce job prints nothing', '"putnext job show" shows its progress')
-  const id = numberOf(asked)
-  const jobs = jobsOf(invocation)
+  const id = parseJobId(jobArg)
+  const jobs = openJobs(invocation)
   const known = await jobs.show(id)
   warnOfNodes(invocation, { mayBeOld: known.mayBeOld, unhealthy: [] })
   let missing = 0
@@ -306,7 +306,7 @@ export const jobLogs: CommandRun = async invocation => {
   }
   const options = { follow: args.flag('follow'), signal, ...(task === undefined ? {} : { task }) }
   const printed = jobs.output(id, counting(printer(invocation)), options)
-  await (known.mayBeOld ? printed : watchingNode(invocation, id, printed))
+  await (known.mayBeOld ? printed : withNodeWatch(invocation, id, printed))
   if (missing > 0)
     throw new StackError('ERR_DAMAGED', `${missing} bytes of the output of job ${id} are missing`, {
       hint: 'follow a job from its start with "job submit --wait", or let it write to a file',
@@ -315,13 +315,13 @@ export const jobLogs: CommandRun = async invocation => {
 
 export const jobCancel: CommandRun = async invocation => {
   const { args, out } = invocation
-  const asked = args.list('JOB')
-  for (const job of asked) if (!MAPREDUCE_ID.test(job)) numberOf(job)
-  const jobs = jobsOf(invocation)
+  const jobArgs = args.list('JOB')
+  for (const job of jobArgs) if (!MAPREDUCE_ID.test(job)) parseJobId(job)
+  const jobs = openJobs(invocation)
   const cancelled: (number | string)[] = []
   const ended: { readonly id: number | string; readonly state: string }[] = []
   const failures: unknown[] = []
-  for (const job of asked)
+  for (const job of jobArgs)
     try {
       const id = MAPREDUCE_ID.test(job) ? job : Number(job)
       const end =

@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest'
 import type { JobState } from '../../service/mapreduce/mapreduce-types.ts'
 import { foldNumber } from '../../service/mapreduce/steps/numbers.ts'
-import { failureOf } from './mapreduce.ts'
+import { jobError } from './mapreduce.ts'
 
 const failed = (reason: string) =>
-  failureOf({ problem: `map 1 fails at byte 7 of sales.csv, "C1,188.04": ${reason}` } as JobState)
+  jobError({ problem: `map 1 fails at byte 7 of sales.csv, "C1,188.04": ${reason}` } as JobState)
 
 const refusalOf = (fold: 'sum' | 'max', value: unknown): string => {
   try {

@@ -3,7 +3,7 @@ import { readSync, writeSync } from 'node:fs'
 import { StackError } from '../../../../stack/base/errors.ts'
 import type { CommandRun } from '../../../../tools/cli/command.ts'
 import { UsageError } from '../../../../tools/cli/exit-codes.ts'
-import { stepWith } from '../../service/mapreduce/job/given-job.ts'
+import { parseStep } from '../../service/mapreduce/job/job-spec.ts'
 import { type Step, StepKind } from '../../service/mapreduce/mapreduce-types.ts'
 import { loadSteps } from '../../service/mapreduce/steps/load-steps.ts'
 import { chunksOf } from '../../service/mapreduce/steps/program-steps.ts'
@@ -13,7 +13,7 @@ import { linesOf } from '../../service/mapreduce/task/lines.ts'
 import { Merge } from '../../service/mapreduce/task/merge.ts'
 import { TaskOutput } from '../../service/mapreduce/task/output.ts'
 
-const NOTHING = { kind: StepKind.NOTHING, what: '' }
+const NO_STEP = { kind: StepKind.NOTHING, what: '' }
 const STDIN = 0
 const STDOUT = 1
 
@@ -70,7 +70,7 @@ export const KINDS = ['map', 'combine', 'reduce']
 export const mapreduceFilter: CommandRun = async ({ args, host }) => {
   const kind = args.required('KIND')
   if (!KINDS.includes(kind)) throw new UsageError(`${kind} is not map, combine or reduce`)
-  const step = stepWith(args.required('WHAT'))
+  const step = parseStep(args.required('WHAT'))
   // Reads and writes block, so no listener for signals could run. A signal just ends this process.
   host.yieldToProgram?.()
   const stdout = new StandardOutput()
@@ -95,11 +95,11 @@ async function filterBy(
   env: Readonly<Record<string, string | undefined>>,
 ): Promise<void> {
   if (kind === 'map') {
-    const { mapper } = await loadSteps({ map: step, combine: NOTHING, reduce: NOTHING, folder: '.' })
+    const { mapper } = await loadSteps({ map: step, combine: NO_STEP, reduce: NO_STEP, folder: '.' })
     const file = env['mapreduce_map_input_file'] ?? env['map_input_file'] ?? ''
     await mapper(linesOf(INPUT, 0, INPUT.size), output, { file, input: 0 }, new Set())
   } else {
-    const { reducer } = await loadSteps({ map: NOTHING, combine: NOTHING, reduce: step, folder: '.' })
+    const { reducer } = await loadSteps({ map: NO_STEP, combine: NO_STEP, reduce: step, folder: '.' })
     await reducer(new Merge([withPlainLines(INPUT)]), output, new Set())
   }
 }

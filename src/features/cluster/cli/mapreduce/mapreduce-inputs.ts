@@ -7,18 +7,18 @@ import type { InputFile } from '../../service/mapreduce/job/splits.ts'
 const PATHS_SHOWN = 3
 
 export function inputWarnings(files: readonly InputFile[], leftOut: readonly LeftOut[]): string[] {
-  const left = (reason: LeftOut['reason']): LeftOut[] => leftOut.filter(one => one.reason === reason)
+  const skippedFor = (reason: LeftOut['reason']): LeftOut[] => leftOut.filter(one => one.reason === reason)
   const kinds = files.map(kindOf)
   const ofKind = (kind: (typeof kinds)[number]): InputFile[] => files.filter((_, at) => kinds[at] === kind)
   return [
-    ...line(left('folder'), n => `left out ${counted(n, 'subfolder')}`, '--recursive reads subfolders'),
+    ...line(skippedFor('folder'), n => `left out ${counted(n, 'subfolder')}`, '--recursive reads subfolders'),
     ...line(
-      left('name'),
+      skippedFor('name'),
       n => `left out ${counted(n, 'name')} beginning with _ or .`,
       'name each with --input',
     ),
     ...line(
-      left('special'),
+      skippedFor('special'),
       n => `left out ${counted(n, 'special file')}`,
       'pipes, broken links and names that are not UTF-8 are not read',
     ),
@@ -37,12 +37,12 @@ export function inputWarnings(files: readonly InputFile[], leftOut: readonly Lef
 
 function line(
   entries: readonly { path: string }[],
-  what: (count: number) => string,
+  describe: (count: number) => string,
   advice: string,
 ): string[] {
   if (entries.length === 0) return []
   const paths = entries.slice(0, PATHS_SHOWN).map(({ path }) => path)
   return [
-    `${what(entries.length)}: ${paths.join(', ')}${entries.length > PATHS_SHOWN ? ', ...' : ''} (${advice})`,
+    `${describe(entries.length)}: ${paths.join(', ')}${entries.length > PATHS_SHOWN ? ', ...' : ''} (${advice})`,
   ]
 }

@@ -11,7 +11,7 @@ import { type KnownJob, knownJobs } from '../../service/mapreduce/job/known-jobs
 import { cancelJob, isOver } from '../../service/mapreduce/job/submit.ts'
 import { JobPhase } from '../../service/mapreduce/mapreduce-types.ts'
 import { type FoundCluster, findClusterStore } from '../cluster-work.ts'
-import { awaitStore, failureOf, progressText, statesOf } from './mapreduce.ts'
+import { awaitStore, jobError, progressText, watchStates } from './mapreduce.ts'
 
 export interface ListedJob {
   readonly row: readonly string[]
@@ -48,14 +48,14 @@ async function find(
  * @returns null if the node is not a member of a cluster
  * @throws StackError if the store does not answer
  */
-export async function listed(invocation: Invocation): Promise<ListedJob[] | null> {
+export async function listJobEntries(invocation: Invocation): Promise<ListedJob[] | null> {
   // Time out, because listing ordinary jobs does not need the store and must not wait for it.
   const late = AbortSignal.timeout(LIST_MS)
   try {
     const cluster = await clusterOf({ ...invocation, signal: AbortSignal.any([invocation.signal, late]) })
     if (cluster === null) return null
     const found = await knownJobs(cluster.store, cluster.name)
-    return found.map(known => ({ row: rowOf(known), document: documentOf(known) }))
+    return found.map(known => ({ row: jobRow(known), document: jobDocument(known) }))
   } catch (error) {
     if (!late.aborted || invocation.signal.aborted) throw error
     throw new StackError('ERR_TIMED_OUT', "the cluster's store does not answer", {
@@ -71,17 +71,17 @@ function stateOf({ state }: KnownJob): 'waiting' | 'running' | 'done' | 'failed'
   return state.phase === JobPhase.FAILED ? 'failed' : 'running'
 }
 
-function rowOf(known: KnownJob): string[] {
+function jobRow(known: KnownJob): string[] {
   const { job, spec, state } = known
-  const how = state === null || !isOver(state) ? goingOf(known) : state.problem
-  const text = [inLine(spec.output), how].filter(Boolean).join(': ')
+  const detail = state === null || !isOver(state) ? goingOf(known) : state.problem
+  const text = [inLine(spec.output), detail].filter(Boolean).join(': ')
   return [job, stateOf(known), 'mapreduce', counted(state?.maps.length ?? spec.maps, 'map'), text]
 }
 
 const goingOf = ({ state }: KnownJob): string =>
   state === null ? 'waits for a node that leads it' : progressText(state)
 
-function documentOf(known: KnownJob): object {
+function jobDocument(known: KnownJob): object {
   const { job, spec, state } = known
   const { map, reduce, output, files } = spec
   return {
@@ -106,19 +106,21 @@ export async function show(invocation: Invocation, job: string): Promise<void> {
     ...(state === null || !isOver(state) ? [goingOf(known)] : []),
     ...(state?.progress.problems ?? []),
   ]
-  invocation.out.report(documentOf(known), lines.join('\n'))
+  invocation.out.report(jobDocument(known), lines.join('\n'))
 }
 
 /** @throws StackError if the job failed, with the reason */
 export async function waitFor(invocation: Invocation, job: string): Promise<undefined> {
-  const begunMs = performance.now()
+  const startedMs = performance.now()
   // The store may lose its leader during the first look, as during any later one.
   const listJobs: typeof knownJobs = (...which) =>
-    knownJobs(...which).catch(error => awaitStore(error, begunMs, invocation).then(() => listJobs(...which)))
+    knownJobs(...which).catch(error =>
+      awaitStore(error, startedMs, invocation).then(() => listJobs(...which)),
+    )
   const { store, name, known } = await find(invocation, job, listJobs)
-  for await (const state of statesOf({ store, name, job }, invocation)) {
-    if (state.phase === JobPhase.FAILED) throw failureOf(state)
-    if (isOver(state)) invocation.out.report(documentOf({ ...known, state }))
+  for await (const state of watchStates({ store, name, job }, invocation)) {
+    if (state.phase === JobPhase.FAILED) throw jobError(state)
+    if (isOver(state)) invocation.out.report(jobDocument({ ...known, state }))
   }
 }
 

@@ -7,14 +7,14 @@ import { STEADY_HEARTBEAT_MS, StoreNode } from '../../../../../test/support/cli/
 import { untilPasses } from '../../../../../test/support/eventually.ts'
 import { StoreRefusal } from '../../../../distributed/store/protocol/refusal.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
-import { titled } from '../../../../stack/host/testing/requirements.ts'
+import { titleWithSkipReason } from '../../../../stack/host/testing/requirements.ts'
 import { EXIT_FAILED } from '../../../../tools/cli/exit-codes.ts'
 import { NodeStoreCaller } from '../../../shared/cli/remote/node-store-caller.ts'
 
 // Tasks run in threads, from dist.
 const reason = existsSync(new URL('../../../../../dist/index.js', import.meta.url)) ? '' : 'dist is not built'
 
-describe.skipIf(reason !== '')(titled('a store that loses its leader at once', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('a store that loses its leader at once', reason), () => {
   const node = new StoreNode()
   const file = (name: string): string => join(node.directory, name)
   const mapreduce = (output: string) =>

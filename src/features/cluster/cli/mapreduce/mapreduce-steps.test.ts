@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { jobSpec } from '../../service/mapreduce/job/given-job.ts'
+import { jobSpec } from '../../service/mapreduce/job/job-spec.ts'
 import { checkSteps } from './mapreduce-steps.ts'
 
 describe('map and reduce, before a job begins', () => {

@@ -7,7 +7,7 @@ import { importFile } from '../../../../node/modules/module-loader.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
 import { isExecutable } from '../../../../stack/host/privilege.ts'
 import { type JobSpec, type Step, StepKind } from '../../service/mapreduce/mapreduce-types.ts'
-import { argumentsOf, type Functions, shellWordIn } from '../../service/mapreduce/steps/functions.ts'
+import { type Functions, shellWordIn, splitArguments } from '../../service/mapreduce/steps/functions.ts'
 import { loadSteps } from '../../service/mapreduce/steps/load-steps.ts'
 
 /**
@@ -28,7 +28,7 @@ const load = (path: string, folder: string): Promise<unknown> =>
   import(pathToFileURL(path).href).catch(() => importFile(path, folder))
 
 /** Returns the default reduce step: the map module's own `reduce` export, if it has one. */
-export async function ownReduce({ map, folder }: JobSpec): Promise<Step | null> {
+export async function defaultReduce({ map, folder }: JobSpec): Promise<Step | null> {
   if (map.kind !== StepKind.MODULE) return null
   const { reduce } = (await load(map.what, folder)) as Functions
   return reduce === undefined ? null : map
@@ -40,7 +40,7 @@ function checkProgram(command: string, folder: string): void {
     throw new StackError('ERR_BAD_ARGUMENT', `there is no shell that understands "${shellWord}"`, {
       hint: `write sh -c '${command.replaceAll("'", '"')}'`,
     })
-  const name = argumentsOf(command)[0] ?? ''
+  const name = splitArguments(command)[0] ?? ''
   const folders = (process.env['PATH'] ?? '').split(':')
   const here = resolve(folder, name)
   if (isExecutable(here) || (!name.includes('/') && folders.some(each => isExecutable(join(each, name)))))

@@ -8,14 +8,14 @@ import { StackError } from '../../../../stack/base/errors.ts'
 import { counted } from '../../../../stack/base/text/counted.ts'
 import type { CommandRun, Invocation } from '../../../../tools/cli/command.ts'
 import { UsageError } from '../../../../tools/cli/exit-codes.ts'
-import { jobSpec } from '../../service/mapreduce/job/given-job.ts'
 import type { LeftOut } from '../../service/mapreduce/job/inputs.ts'
+import { jobSpec } from '../../service/mapreduce/job/job-spec.ts'
 import { runSlurmJob } from '../../service/mapreduce/job/slurm.ts'
 import { cancelJob, isOver, submitJob, watchJob } from '../../service/mapreduce/job/submit.ts'
 import { JobPhase, type JobSpec, type JobState, StepKind } from '../../service/mapreduce/mapreduce-types.ts'
 import { findClusterStore } from '../cluster-work.ts'
 import { inputWarnings } from './mapreduce-inputs.ts'
-import { checkSteps, ownReduce } from './mapreduce-steps.ts'
+import { checkSteps, defaultReduce } from './mapreduce-steps.ts'
 
 const MIB = 1_048_576
 /** Longest store outage tolerated while a job runs, and the interval between retries, in ms. */
@@ -24,7 +24,7 @@ const POLL_MS = 500
 
 export const mapreduce: CommandRun = async invocation => {
   const leftOut: LeftOut[] = []
-  const spec = await completed(specOf(invocation, leftOut), invocation.args.flag('combine'))
+  const spec = await withDefaultReduce(parseSpec(invocation, leftOut), invocation.args.flag('combine'))
   const engine = invocation.args.string('engine') ?? 'nodes'
   if (engine === 'hadoop') {
     const { hadoopCommand } = await import('../../service/mapreduce/job/hadoop.ts')
@@ -44,9 +44,9 @@ export const mapreduce: CommandRun = async invocation => {
 }
 
 /** Uses the map module's own reduce function if the user named none. */
-async function completed(spec: JobSpec, combines: boolean): Promise<JobSpec> {
+async function withDefaultReduce(spec: JobSpec, combines: boolean): Promise<JobSpec> {
   const { reduce, combine } = spec
-  const own = reduce.kind === StepKind.NOTHING ? await ownReduce(spec) : null
+  const own = reduce.kind === StepKind.NOTHING ? await defaultReduce(spec) : null
   if (own === null) return spec
   return { ...spec, reduce: own, combine: combines && combine.kind === StepKind.NOTHING ? own : combine }
 }
@@ -76,22 +76,22 @@ async function runOnNodes(invocation: Invocation, spec: JobSpec, leftOut: readon
   await checkSteps(spec)
   // Use a separate signal: Ctrl-C cancels the job, which requires further calls.
   const calls = new AbortController()
-  const giveUp = (): void => calls.abort(signal.reason)
-  signal.addEventListener('abort', giveUp, { once: true })
+  const abort = (): void => calls.abort(signal.reason)
+  signal.addEventListener('abort', abort, { once: true })
   const { name, store } = await findClusterStore({ ...invocation, signal: calls.signal })
   const job = randomBytes(6).toString('hex')
   const given = { store, name, job, output: spec.output }
   await submit(invocation, given, spec)
-  signal.removeEventListener('abort', giveUp)
+  signal.removeEventListener('abort', abort)
   const startedAt = performance.now()
   const end = await follow(invocation, given)
   if (end === null) return out.note('the job is cancelled')
   const seconds = Math.round(performance.now() - startedAt) / 1_000
-  if (end.phase === JobPhase.FAILED) throw failureOf(end)
-  out.report({ ...documentOf(spec, end, seconds), leftOut }, () => summaryOf(spec, end, seconds))
+  if (end.phase === JobPhase.FAILED) throw jobError(end)
+  out.report({ ...resultDocument(spec, end, seconds), leftOut }, () => formatSummary(spec, end, seconds))
 }
 
-interface GivenJob {
+interface JobHandle {
   readonly store: StoreClient
   readonly name: string
   readonly job: string
@@ -99,7 +99,7 @@ interface GivenJob {
 }
 
 /** Asks again while the outcome is unknown, so that no job runs behind a failed command. The store takes an id once. */
-async function submit(invocation: Invocation, { store, name, job }: GivenJob, spec: JobSpec): Promise<void> {
+async function submit(invocation: Invocation, { store, name, job }: JobHandle, spec: JobSpec): Promise<void> {
   for (let indeterminateMs: number | null = null; ;)
     try {
       return await submitJob(store, name, job, spec)
@@ -122,7 +122,7 @@ async function submit(invocation: Invocation, { store, name, job }: GivenJob, sp
 }
 
 /** Reports a job's progress. @returns its final state, or null if the user cancelled it */
-async function follow({ args, out, signal }: Invocation, given: GivenJob): Promise<JobState | null> {
+async function follow({ args, out, signal }: Invocation, given: JobHandle): Promise<JobState | null> {
   const { store, name, job, output } = given
   const showing = `"putnext job show ${args.required('NODE')} ${job}" shows its state`
   /** @returns whether the job is certainly cancelled */
@@ -131,8 +131,8 @@ async function follow({ args, out, signal }: Invocation, given: GivenJob): Promi
       if ((await cancelJob(store, name, job)) === null) return true
       out.warn(`it is too late to cancel the job: ${showing}`)
     } catch (error) {
-      const how = error instanceof StackError && !error.mayHaveRun ? 'is not' : 'may not be'
-      out.warn(`the job ${how} cancelled, because ${(error as Error).message}: ${showing}`)
+      const certainty = error instanceof StackError && !error.mayHaveRun ? 'is not' : 'may not be'
+      out.warn(`the job ${certainty} cancelled, because ${(error as Error).message}: ${showing}`)
     }
     return false
   }
@@ -142,7 +142,7 @@ async function follow({ args, out, signal }: Invocation, given: GivenJob): Promi
   if (signal.aborted) cancel()
   let reported: readonly string[] = []
   try {
-    for await (const state of statesOf(given, { out, signal })) {
+    for await (const state of watchStates(given, { out, signal })) {
       if (!isOver(state)) out.progress(progressText(state))
       const { problems } = state.progress
       // Skip the problem that failed the job: it is reported as the job's error.
@@ -170,30 +170,31 @@ async function follow({ args, out, signal }: Invocation, given: GivenJob): Promi
  * Yields a job's states until it ends. Tolerates store outages: the job resumes once its master reaches the store
  * again.
  */
-export async function* statesOf(
-  { store, name, job }: Omit<GivenJob, 'output'>,
+export async function* watchStates(
+  { store, name, job }: Omit<JobHandle, 'output'>,
   invocation: Pick<Invocation, 'out' | 'signal'>,
 ): AsyncGenerator<JobState> {
-  for (let awayMs: number | null = null; ;)
+  for (let outageStartMs: number | null = null; ;)
     try {
       for await (const state of watchJob(store, name, job)) {
-        awayMs = null
+        outageStartMs = null
         yield state
       }
       return
     } catch (error) {
-      awayMs ??= performance.now()
-      await awaitStore(error, awayMs, invocation)
+      outageStartMs ??= performance.now()
+      await awaitStore(error, outageStartMs, invocation)
     }
 }
 
-/** Pauses before another try. @param awayMs - time of the first failure @throws the error, unless the store may return */
+/** Pauses before another try. @param outageStartMs - time of the first failure @throws the error, unless the store may return */
 export async function awaitStore(
   error: unknown,
-  awayMs: number,
+  outageStartMs: number,
   { out, signal }: Pick<Invocation, 'out' | 'signal'>,
 ): Promise<void> {
-  if (!isUnavailable(error) || signal.aborted || performance.now() - awayMs > STORE_OUTAGE_MS) throw error
+  if (!isUnavailable(error) || signal.aborted || performance.now() - outageStartMs > STORE_OUTAGE_MS)
+    throw error
   out.progress('the store does not answer; the job continues when it does')
   await delay(POLL_MS)
 }
@@ -217,24 +218,25 @@ const HINTS: readonly (readonly [problem: RegExp, hint: string])[] = [
   [/ ended with exit code \d/, 'a program has to end with 0'],
 ]
 
-export function failureOf({ problem }: JobState): StackError {
+export function jobError({ problem }: JobState): StackError {
   const found = HINTS.find(([pattern]) => pattern.test(problem))
   return new StackError('ERR_HOST', problem, found === undefined ? {} : { hint: found[1] })
 }
 
-const doneOf = (made: JobState['maps']): number => made.filter(({ attempt }) => attempt !== '').length
+const countDone = (outputs: JobState['maps']): number =>
+  outputs.filter(({ attempt }) => attempt !== '').length
 
 export function progressText({ phase, maps, reduces, progress }: JobState): string {
   const { bytes, total, running } = progress
   const share = total === 0 ? 100 : Math.floor((bytes / total) * 100)
-  const reduced = reduces.length === 0 ? '' : `, reduce ${doneOf(reduces)} of ${reduces.length}`
-  const skew = skewOf(progress, reduces.length)
+  const reduced = reduces.length === 0 ? '' : `, reduce ${countDone(reduces)} of ${reduces.length}`
+  const skew = explainSkew(progress, reduces.length)
   if (phase === JobPhase.ENDING) return 'the output appears'
-  return `map ${doneOf(maps)} of ${maps.length} (${share} %)${reduced}, ${running} running${skew === '' ? '' : `; ${skew}`}`
+  return `map ${countDone(maps)} of ${maps.length} (${share} %)${reduced}, ${running} running${skew === '' ? '' : `; ${skew}`}`
 }
 
 /** Explains why one reduce task is slower than the others. */
-function skewOf(
+function explainSkew(
   { largest, largestBytes, shuffledBytes, hottest }: JobState['progress'],
   reduces: number,
 ): string {
@@ -245,7 +247,11 @@ function skewOf(
   return parts.join(', ')
 }
 
-function documentOf(spec: JobSpec, { maps, reduces, skipped, progress }: JobState, seconds: number): object {
+function resultDocument(
+  spec: JobSpec,
+  { maps, reduces, skipped, progress }: JobState,
+  seconds: number,
+): object {
   const { total, backups, again, largest, largestBytes, shuffledBytes, hottest, problems } = progress
   return {
     output: spec.output,
@@ -267,12 +273,16 @@ function documentOf(spec: JobSpec, { maps, reduces, skipped, progress }: JobStat
   }
 }
 
-function summaryOf(spec: JobSpec, { maps, reduces, skipped, progress }: JobState, seconds: number): string {
+function formatSummary(
+  spec: JobSpec,
+  { maps, reduces, skipped, progress }: JobState,
+  seconds: number,
+): string {
   const { total, backups, again } = progress
   const lines = [
     `${spec.output}: ${(total / MIB).toFixed(1)} MiB in ${seconds.toFixed(2)} s, ${counted(maps.length, 'map')}, ${counted(reduces.length, 'reduce')}`,
   ]
-  const skew = skewOf(progress, reduces.length)
+  const skew = explainSkew(progress, reduces.length)
   if (skew !== '') lines.push(skew)
   if (backups > 0) lines.push(`${backups} second attempts at slow tasks`)
   if (again > 0) lines.push(`${again} maps done again, because their worker was gone`)
@@ -281,7 +291,7 @@ function summaryOf(spec: JobSpec, { maps, reduces, skipped, progress }: JobState
 }
 
 /** @throws UsageError, StackError */
-function specOf({ args }: Invocation, leftOut: LeftOut[]): JobSpec {
+function parseSpec({ args }: Invocation, leftOut: LeftOut[]): JobSpec {
   const map = args.string('map')
   const output = args.string('output')
   const inputs = [...args.strings('input'), ...args.list('FILE')]

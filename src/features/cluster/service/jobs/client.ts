@@ -7,8 +7,8 @@ import { checkedClient } from '../../../../distributed/rpc/client/checked-client
 import type { SocketHost } from '../../../../distributed/rpc/index.ts'
 import { RpcError } from '../../../../distributed/rpc/outcome.ts'
 import type { RpcCaller } from '../../../../distributed/rpc/stub-types.ts'
-import { checkOptions, need } from '../../../../distributed/store/client/arguments.ts'
-import { beforeSending } from '../../../../distributed/store/client/unanswered.ts'
+import { checkOptions, requireArgument } from '../../../../distributed/store/client/arguments.ts'
+import { rethrowAsNotRun } from '../../../../distributed/store/client/unanswered.ts'
 import { type ErrorCode, StackError } from '../../../../stack/base/errors.ts'
 import { isOwnHost } from './access.ts'
 import { HOST_NETWORK_VARIABLE, hasJobEnded, OUTPUT_LOST } from './job.ts'
@@ -24,7 +24,7 @@ import {
   Stream,
 } from './jobs-types.ts'
 import { JOBS_PORT, SLOW_READER_MS, WAIT_MS_MAX } from './limits.ts'
-import { firstCluster } from './own-cluster.ts'
+import { pinFirstCluster } from './own-cluster.ts'
 import { accepted } from './refusals.ts'
 import { type Sending, sendFile } from './send-file.ts'
 import { type JobReport, JobSurveys, type JobsOverview, waiting } from './surveys.ts'
@@ -157,10 +157,14 @@ const SUBMIT_MS = 600_000
 export async function connectJobs(host: SocketHost, options: JobsConnectOptions): Promise<Jobs> {
   checkOptions('connectJobs()', options, ['address', 'port'])
   const { address, port = JOBS_PORT } = options
-  need(typeof address === 'string', 'connectJobs() needs an address', 'as in { address: "10.77.1.2" }')
+  requireArgument(
+    typeof address === 'string',
+    'connectJobs() needs an address',
+    'as in { address: "10.77.1.2" }',
+  )
   const { program, version } = jobsV1Procedures.submit
   const endpoint = { address, port, program, version, atMostOnce: true, serverRule: 'jobs' } as const
-  const check = firstCluster()
+  const check = pinFirstCluster()
   let connections = 0
   const client = checkedClient(host, endpoint, async node => {
     await check(node)
@@ -190,7 +194,7 @@ export async function connectJobs(host: SocketHost, options: JobsConnectOptions)
 export class Jobs {
   private readonly api: JobsV1Client
   private readonly end: () => void
-  private readonly isHere: boolean
+  private readonly isLocal: boolean
   private readonly connections: () => number
   private readonly surveys: JobSurveys
 
@@ -205,7 +209,7 @@ export class Jobs {
     this.surveys = new JobSurveys(this.api)
     this.connections = connections
     this.end = end
-    this.isHere = isHere
+    this.isLocal = isHere
   }
 
   /** Closes the connection. Submitted jobs keep running. */
@@ -225,11 +229,15 @@ export class Jobs {
     checkOptions('submit()', options, OPTIONS)
     const isCommand =
       Array.isArray(command) && command.length > 0 && command.every(word => typeof word === 'string')
-    need(isCommand, 'submit() needs a command', 'submit(["sort", "words.txt"], { files: ["words.txt"] })')
+    requireArgument(
+      isCommand,
+      'submit() needs a command',
+      'submit(["sort", "words.txt"], { files: ["words.txt"] })',
+    )
     const { files: paths = [], environment = {}, nodes = 1, cpus = 1, memory = 0, retries = 0 } = options
     const { name = basename(command[0]!), timeoutMs = 0, onStack = false } = options
     for (const [label, value] of Object.entries({ nodes, cpus, memory, retries, timeoutMs }))
-      need(
+      requireArgument(
         Number.isSafeInteger(value) && value >= 0,
         `${label} is a whole number, not ${value}`,
         'leave it out',
@@ -237,20 +245,24 @@ export class Jobs {
     const { isFollowed = false, hostNetwork = false } = options
     const variables = { ...environment, ...(onStack && hostNetwork && { [HOST_NETWORK_VARIABLE]: '1' }) }
     const key = options.key || randomBytes(16).toString('hex')
-    need(
+    requireArgument(
       !/\p{Surrogate}/u.test(key),
       'a key has half of a character',
       'do not cut text within a surrogate pair',
     )
     for (const [label, text] of Object.entries({ name, key }))
-      need(
+      requireArgument(
         Buffer.byteLength(text) <= NAME_BYTES,
         `a ${label} has at most ${NAME_BYTES} bytes`,
         'give a shorter one',
       )
-    need(paths.length <= FILES, `a job has at most ${FILES} files`, 'pack them with tar, and send that')
+    requireArgument(
+      paths.length <= FILES,
+      `a job has at most ${FILES} files`,
+      'pack them with tar, and send that',
+    )
     const twice = paths.find((path, at) => paths.findIndex(one => basename(one) === basename(path)) !== at)
-    need(
+    requireArgument(
       twice === undefined,
       `two files are named ${basename(twice ?? '')}`,
       'the program sees only their base names: rename one',
@@ -258,7 +270,7 @@ export class Jobs {
     const files: File[] = []
     const { onSending = () => {} } = options
     for (const path of paths)
-      files.push(await sendFile(path, this.api, this.isHere, onSending).catch(beforeSending))
+      files.push(await sendFile(path, this.api, this.isLocal, onSending).catch(rethrowAsNotRun))
     const order = {
       name,
       command,
@@ -291,7 +303,7 @@ export class Jobs {
       if (!(error instanceof StackError)) throw error
       // A refusal says nothing about a copy of the call that an earlier connection carried.
       const isRepeated = this.connections() !== before && !NEVER_ACCEPTED.has(error.code)
-      if (!(isAnswered ? error.mayHaveRun || isRepeated : isUnsure(error))) throw error
+      if (!(isAnswered ? error.mayHaveRun || isRepeated : isInDoubt(error))) throw error
       throw new StackError(error.code, error.message, { cause: error, mayHaveRun: true, hint })
     }
   }
@@ -340,7 +352,7 @@ export class Jobs {
    * @throws StackError as {@link show}. If its `mayHaveRun` is true, the job may have been cancelled
    */
   async cancel(id: number): Promise<JobReport> {
-    const known = await this.show(id).catch(beforeSending)
+    const known = await this.show(id).catch(rethrowAsNotRun)
     if (hasJobEnded(known.job)) return known
     await this.change(() => this.api.cancel(BigInt(id)), `job ${id} may have been cancelled: cancel it again`)
     // The job may have finished between the two calls.
@@ -400,10 +412,11 @@ export class Jobs {
    * @param onOutput - as for {@link output}
    */
   async outputOf(id: number, start: Start, onOutput: (printed: Printed) => unknown): Promise<void> {
-    for (const stream of [Stream.STDOUT, Stream.STDERR]) await this.restOf(id, start, stream, 0, onOutput)
+    for (const stream of [Stream.STDOUT, Stream.STDERR])
+      await this.readRemaining(id, start, stream, 0, onOutput)
   }
 
-  private async restOf(
+  private async readRemaining(
     id: number,
     { task, node, number }: Start,
     stream: Stream,
@@ -432,8 +445,8 @@ export class Jobs {
     let offset = 0
     let coming: Promise<OutputChunk>
     const ask = (): void => {
-      const question = { id, task, number, stream, offset, waitMs, reader }
-      coming = this.api.output(question, waiting(signal)).then(answer => accepted(answer).chunk)
+      const request = { id, task, number, stream, offset, waitMs, reader }
+      coming = this.api.output(request, waiting(signal)).then(answer => accepted(answer).chunk)
       // A rejection is handled later, once the previous output is written.
       coming.catch(() => {})
     }
@@ -449,19 +462,19 @@ export class Jobs {
       const isLast = chunk.isEnd || (!follow && bytes.length === 0)
       if (!isLast) ask()
       // Keep polling while `onOutput` is slow: the job's program pauses for this reader only as long as it polls.
-      const asking = follow && !isLast ? setInterval(ask, SLOW_READER_MS) : undefined
+      const keepAlive = follow && !isLast ? setInterval(ask, SLOW_READER_MS) : undefined
       try {
-        if (isNewAttempt && before.number !== 0n) await this.restBefore(id, before, number, onOutput)
+        if (isNewAttempt && before.number !== 0n) await this.readPreviousRun(id, before, number, onOutput)
         if (bytes.length > 0) await onOutput({ task, number, stream: NAMES[stream], bytes, missing })
       } finally {
-        clearInterval(asking)
+        clearInterval(keepAlive)
       }
       if (isLast) return
     }
   }
 
   /** Reads the rest of a task's earlier output, if the task restarted before all of it was read. */
-  private async restBefore(
+  private async readPreviousRun(
     id: number,
     { task, stream, number, offset }: Pick<OutputRequest, 'task' | 'stream' | 'number' | 'offset'>,
     now: bigint,
@@ -469,11 +482,11 @@ export class Jobs {
   ): Promise<void> {
     for (const start of await this.earlier(id))
       if (start.task === task && start.number >= number && start.number < now)
-        await this.restOf(id, start, stream, start.number === number ? offset : 0, onOutput)
+        await this.readRemaining(id, start, stream, start.number === number ? offset : 0, onOutput)
   }
 }
 
 /** True if a call may have reached the node. An error without `mayHaveRun`, such as a control socket's, counts as unsure. */
-const isUnsure = (error: StackError): boolean =>
+const isInDoubt = (error: StackError): boolean =>
   error.mayHaveRun ||
   !(error instanceof RpcError || Object.hasOwn(error, 'mayHaveRun') || SENT_NOTHING.has(error.code))

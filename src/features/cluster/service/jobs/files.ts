@@ -11,8 +11,8 @@ import { FILE_BYTES_MAX, FILE_IDLE_MS } from './limits.ts'
 
 const PART = '.part'
 /** Maximum bytes copied from a local file in one call, and in one read. */
-const FOUND_BYTES = 64 * 1024 * 1024
-const FOUND_CHUNK_BYTES = 2 * 1024 * 1024
+const LOCAL_COPY_BYTES = 64 * 1024 * 1024
+const LOCAL_CHUNK_BYTES = 2 * 1024 * 1024
 
 /** @throws StackError `ERR_MSG_TOO_LONG` */
 export function checkSize(size: number): void {
@@ -26,7 +26,7 @@ export class JobFiles {
   private readonly directory: string
   private readonly maxBytes: number
   /** The last pending write of each file: a write waits for the ones before it. */
-  private readonly turns = new Map<string, Promise<unknown>>()
+  private readonly pendingWrites = new Map<string, Promise<unknown>>()
   /**
    * For each incoming file, the hash of its first `bytes` bytes, so that the file need not be read again at the end.
    */
@@ -60,16 +60,16 @@ export class JobFiles {
    */
   put(chunk: FileChunk): Promise<number> {
     const name = chunk.hash.toHex()
-    const done = (this.turns.get(name) ?? Promise.resolve()).then(() => this.take(name, chunk))
+    const done = (this.pendingWrites.get(name) ?? Promise.resolve()).then(() => this.writeChunk(name, chunk))
     const turn = done.catch(() => {})
-    this.turns.set(name, turn)
+    this.pendingWrites.set(name, turn)
     void turn.then(() => {
-      if (this.turns.get(name) === turn) this.turns.delete(name)
+      if (this.pendingWrites.get(name) === turn) this.pendingWrites.delete(name)
     })
     return done
   }
 
-  private async take(name: string, { size, offset, bytes }: FileChunk): Promise<number> {
+  private async writeChunk(name: string, { size, offset, bytes }: FileChunk): Promise<number> {
     const path = join(this.directory, name)
     const known = this.digests.get(name)
     if (known === undefined && (await sizeOf(path)) !== null) {
@@ -98,7 +98,7 @@ export class JobFiles {
     // Drop the cached digest first: on a full disk, the write may be partial.
     this.digests.delete(name)
     try {
-      if (have === 0) await mkdir(this.directory, { recursive: true, mode: 0o700 }).catch(refused)
+      if (have === 0) await mkdir(this.directory, { recursive: true, mode: 0o700 }).catch(throwFileError)
       await withFile(part, 'a', async file => {
         for (let done = 0; done < bytes.length;) done += (await file.write(bytes, done)).bytesWritten
       })
@@ -133,12 +133,12 @@ export class JobFiles {
    * @returns the bytes stored so far; unchanged if the file cannot be read
    * @throws StackError as {@link put}
    */
-  async takeFrom({ hash, size, path }: LocalFile): Promise<number> {
+  async copyLocal({ hash, size, path }: LocalFile): Promise<number> {
     let have = await this.put({ hash, size, offset: 0, bytes: new Uint8Array(0) })
     if ((await sizeOf(path)) !== size) return have
-    const room = Buffer.allocUnsafe(Math.min(size, FOUND_CHUNK_BYTES))
-    for (const end = Math.min(size, have + FOUND_BYTES); have < end;) {
-      const bytes = await readChunk(path, have, room).catch(() => null)
+    const buffer = Buffer.allocUnsafe(Math.min(size, LOCAL_CHUNK_BYTES))
+    for (const end = Math.min(size, have + LOCAL_COPY_BYTES); have < end;) {
+      const bytes = await readChunk(path, have, buffer).catch(() => null)
       if (bytes === null || bytes.length === 0) return have
       have = await this.put({ hash, size, offset: have, bytes: bytes.subarray(0, size - have) })
     }
@@ -173,11 +173,11 @@ async function withFile<T>(
   flags: string,
   action: (file: FileHandle) => Promise<T>,
 ): Promise<T> {
-  await using file = await open(path, flags, 0o600).catch(refused)
-  return await action(file).catch(refused)
+  await using file = await open(path, flags, 0o600).catch(throwFileError)
+  return await action(file).catch(throwFileError)
 }
 
-function refused(error: NodeJS.ErrnoException): never {
+function throwFileError(error: NodeJS.ErrnoException): never {
   if (error.code === 'ENOSPC' || error.code === 'EDQUOT')
     throw new StackError('ERR_DISK_FULL', 'the disk of the node is full', {
       cause: error,
@@ -190,15 +190,15 @@ async function sizeOf(path: string): Promise<number | null> {
   return (await stat(path).catch(() => null))?.size ?? null
 }
 
-/** @param room - buffer to read into */
+/** @param buffer - buffer to read into */
 export const readChunk = (
   path: string,
   offset: number,
-  room: Uint8Array = Buffer.allocUnsafe(CHUNK_BYTES),
+  buffer: Uint8Array = Buffer.allocUnsafe(CHUNK_BYTES),
 ): Promise<Uint8Array> =>
   withFile(path, 'r', async file => {
-    const { bytesRead } = await file.read(room, 0, room.length, offset)
-    return room.subarray(0, bytesRead)
+    const { bytesRead } = await file.read(buffer, 0, buffer.length, offset)
+    return buffer.subarray(0, bytesRead)
   })
 
 /**

@@ -54,7 +54,7 @@ export class JobNode {
 
   /** The reason why this node takes no tasks; null while it is healthy. */
   get trouble(): string | null {
-    return this.offering.trouble
+    return this.offering.fault
   }
 
   /** Checks periodically, because a change in cluster membership does not show up as a change of the jobs. */
@@ -120,7 +120,7 @@ export class JobNode {
     this.offering.withdraw()
     this.runs.drain()
     // Tasks may arrive until the offer is gone. If the store is unreachable, the wait ends with the membership.
-    while (member.incarnation !== null && (!this.offering.isGone || this.runs.isBusy))
+    while (member.incarnation !== null && (!this.offering.isDrained || this.runs.isBusy))
       await delay(time, POLL_MS)
     time.timers.cancel(this.tick)
     this.offering.close()

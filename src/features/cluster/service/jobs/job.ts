@@ -5,12 +5,12 @@
 
 import { type Job, type Order, type Task, TaskState } from './jobs-types.ts'
 
-const NOBODY = { node: '', incarnation: 0n, number: 0n }
+const UNASSIGNED = { node: '', incarnation: 0n, number: 0n }
 
 export function newJob(order: Order, submitter: string, nowMs: number, isFollowed = false): Job {
   const task: Task = {
     state: TaskState.WAITING,
-    ...NOBODY,
+    ...UNASSIGNED,
     starts: 0,
     failures: 0,
     exitCode: -1,
@@ -135,7 +135,7 @@ export function stateOf(job: Job): 'waiting' | 'running' | 'ending' | 'done' | '
 export const OUTPUT_LOST = 'the rest of its output is lost'
 
 const PROBLEM_BYTES = 1_000
-export const shortened = (text: string): string =>
+export const truncateProblem = (text: string): string =>
   Buffer.byteLength(text) <= PROBLEM_BYTES ? text : `${text.slice(0, PROBLEM_BYTES / 4)}...`
 
 /** Carries the option `hostNetwork` in an order's environment, so that stored orders keep their format. */

@@ -15,10 +15,10 @@ export const STARTS_LOST_MAX = 5
 /** Interval at which a healthy node checks that it can store a task's data, in ms. */
 export const CHECK_MS = 5_000
 /** Time for which a node takes no tasks after it has failed one, in ms. It doubles until a task runs. */
-export const REST_MS = 1_000
-export const REST_MS_MAX = 30_000
+export const BACKOFF_MS = 1_000
+export const BACKOFF_MS_MAX = 30_000
 /** Interval at which a node looks for the files that waiting jobs lack, in ms. */
-export const SEEK_MS = 2_000
+export const FILE_SEARCH_MS = 2_000
 
 /** Most retries of a job. */
 export const RETRIES_MAX = 1_000
@@ -38,7 +38,7 @@ export const READER_MS = 10_000
 /** Interval in ms at which a follower polls while busy with its output, so that it does not count as gone. */
 export const SLOW_READER_MS = 3_000
 /** Number of a task's earlier starts whose output a node keeps. */
-export const EARLIER_MAX = 4
+export const EARLIER_RUNS_MAX = 4
 /** Maximum size of one job file, in bytes. */
 export const FILE_BYTES_MAX = 4 * 1024 ** 3
 /** Time after which a file that no job needs is deleted, in ms. */

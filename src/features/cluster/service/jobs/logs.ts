@@ -21,7 +21,7 @@ import { accepted } from './refusals.ts'
 import type { JobView } from './view.ts'
 
 const POLL_MS = 50
-const NOTHING = new Uint8Array(0)
+const NO_BYTES = new Uint8Array(0)
 
 export class JobLogs {
   private readonly time: TimeSource
@@ -39,24 +39,24 @@ export class JobLogs {
     this.peers = peers
   }
 
-  async output(question: OutputRequest, context: RpcContext): Promise<OutputChunk> {
-    const { id, task: index, waitMs } = question
+  async output(request: OutputRequest, context: RpcContext): Promise<OutputChunk> {
+    const { id, task: index, waitMs } = request
     if (waitMs > 0) context.stepAside()
     // The caller may have seen a later start at another node.
-    if (question.number === 0n || question.number > (this.view.stored(id)?.tasks[index]?.number ?? 0n))
+    if (request.number === 0n || request.number > (this.view.stored(id)?.tasks[index]?.number ?? 0n))
       await this.view.find(id)
     for (let left = Math.min(waitMs, WAIT_MS_MAX); ; left -= POLL_MS) {
       const job = this.view.stored(id) ?? (await this.view.find(id)).job
       const task = job.tasks[index]
       if (task === undefined) throw new StackError('ERR_NOT_FOUND', `job ${id} has ${job.tasks.length} tasks`)
       const { number, node, state } = task
-      const offset = question.number === number ? question.offset : 0
-      const nothing = { number, offset, bytes: NOTHING, isEnd: state === TaskState.ENDED }
+      const offset = request.number === number ? request.offset : 0
+      const emptyChunk = { number, offset, bytes: NO_BYTES, isEnd: state === TaskState.ENDED }
       if (node !== '' && node !== this.node) {
-        const chunk = await this.fromPeer(node, { ...question, waitMs: left })
+        const chunk = await this.fromPeer(node, { ...request, waitMs: left })
         if (chunk !== null) return chunk
         // A follower waits for the next start. Any other caller would take an empty answer for the whole output.
-        if (nothing.isEnd || waitMs === 0)
+        if (emptyChunk.isEnd || waitMs === 0)
           throw new StackError(
             'ERR_NOT_FOUND',
             `the output of job ${id} is on ${node}, which does not answer`,
@@ -65,36 +65,35 @@ export class JobLogs {
             },
           )
       }
-      const outputChunk = node === this.node ? await this.stored(question, nothing) : nothing
+      const outputChunk = node === this.node ? await this.readLocal(request, emptyChunk) : emptyChunk
       if (outputChunk.bytes.length > 0 || outputChunk.isEnd || left <= 0) return outputChunk
       await delay(this.time, POLL_MS)
     }
   }
 
   /** @returns null if the node does not answer */
-  private async fromPeer(node: string, question: OutputRequest): Promise<OutputChunk | null> {
+  private async fromPeer(node: string, request: OutputRequest): Promise<OutputChunk | null> {
     const there = this.view.offers.get(node)
-    const answer =
-      there && (await this.peers.ask(there, peer => peer.output(question)).catch(() => undefined))
+    const answer = there && (await this.peers.ask(there, peer => peer.output(request)).catch(() => undefined))
     return answer === undefined ? null : accepted(answer).chunk
   }
 
   /** Reads from this node's disk. A task is reported as ended only after all its output is there. */
-  private async stored(question: OutputRequest, nothing: OutputChunk): Promise<OutputChunk> {
-    const { id, task, stream, reader } = question
-    const { number, offset, isEnd: isOver } = nothing
+  private async readLocal(request: OutputRequest, emptyChunk: OutputChunk): Promise<OutputChunk> {
+    const { id, task, stream, reader } = request
+    const { number, offset, isEnd: hasEnded } = emptyChunk
     const start = { id, task, number }
-    if (reader !== 0 && !isOver) this.outputs.followed(start, stream, reader, offset)
+    if (reader !== 0 && !hasEnded) this.outputs.recordReader(start, stream, reader, offset)
     const printed = await this.outputs.read(start, stream, offset).catch(error => {
       // The folder is missing until the task has begun.
-      if (isOver || !(error instanceof StackError)) throw error
-      return nothing
+      if (hasEnded || !(error instanceof StackError)) throw error
+      return emptyChunk
     })
     // Once the task has ended, its result reports the loss. A follower waits for that.
-    const cut = this.outputs.cutOf(start, stream)
-    if (cut !== null && !isOver && question.waitMs === 0 && printed.bytes.length === 0)
+    const cut = this.outputs.truncationOf(start, stream)
+    if (cut !== null && !hasEnded && request.waitMs === 0 && printed.bytes.length === 0)
       throw new StackError('ERR_DAMAGED', `task ${task} of job ${id} on ${this.node}: ${OUTPUT_LOST}: ${cut}`)
-    return { ...printed, number, isEnd: printed.isEnd && isOver }
+    return { ...printed, number, isEnd: printed.isEnd && hasEnded }
   }
 
   async earlier({ id, isOwn }: StartsRequest): Promise<JobStart[]> {

@@ -4,7 +4,7 @@ import { chmod, lstat, mkdir, open, readdir, rm, truncate, writeFile } from 'nod
 import { basename, dirname, join } from 'node:path'
 import { StackError } from '../../../../stack/base/errors.ts'
 import { CHUNK_BYTES, Stream } from './jobs-types.ts'
-import { EARLIER_MAX, SEGMENT_BYTES } from './limits.ts'
+import { EARLIER_RUNS_MAX, SEGMENT_BYTES } from './limits.ts'
 
 /** One start (run) of a task. A task that is retried has several. */
 export interface Start {
@@ -23,7 +23,7 @@ export interface OutputChunk {
 
 const NAMES = { [Stream.STDOUT]: 'stdout', [Stream.STDERR]: 'stderr' } as const
 /** Space that a healthy node has at least, in bytes. */
-const TRIAL_BYTES = 64 * 1024
+const PROBE_BYTES = 64 * 1024
 /** Most bytes that are taken from the end of an output that has filled the disk. */
 const FREED_BYTES = 1024 * 1024
 
@@ -31,10 +31,10 @@ export class Outputs {
   /** Called with the position of a reader that follows an output. */
   onFollowed: (path: string, reader: number, from: number) => void = () => {}
   readonly directory: string
-  /** Names of the folders that {@link tryWriting} is using. */
-  private readonly trials = new Set<string>()
+  /** Names of the folders that {@link probeWrite} is using. */
+  private readonly probeFolders = new Set<string>()
   /** Errors that have cut off outputs, by path. An entry lasts until its job is forgotten. */
-  private readonly cuts = new Map<string, string>()
+  private readonly truncations = new Map<string, string>()
 
   constructor(directory: string) {
     this.directory = directory
@@ -53,7 +53,7 @@ export class Outputs {
     await mkdir(this.directory, { recursive: true, mode: 0o700 })
     const earlier = (await this.starts(start.id)).filter(({ task }) => task === start.task)
     for (const [index, one] of earlier.entries()) {
-      const isOld = index < earlier.length - EARLIER_MAX
+      const isOld = index < earlier.length - EARLIER_RUNS_MAX
       // Remove old starts entirely. Newer ones only lose the working directory that a dead node left behind.
       await removeTree(isOld ? this.outputPath(one) : join(this.outputPath(one), 'work'))
     }
@@ -65,7 +65,7 @@ export class Outputs {
   async end(start: Start): Promise<void> {
     await removeTree(join(this.outputPath(start), 'work'))
     for (const stream of [Stream.STDOUT, Stream.STDERR])
-      if (this.cutOf(start, stream) !== null) await this.shorten(start, stream).catch(() => {})
+      if (this.truncationOf(start, stream) !== null) await this.shorten(start, stream).catch(() => {})
   }
 
   /** Cuts an output that has filled the disk a little earlier. Otherwise the node would stay full, and take no task. */
@@ -76,7 +76,7 @@ export class Outputs {
     )
     const sizes = await Promise.all(paths.map(async path => (await lstat(path)).size))
     let left = Math.min(FREED_BYTES, Math.floor(sizes.reduce((sum, size) => sum + size, 0) / 2))
-    if (left < TRIAL_BYTES) return
+    if (left < PROBE_BYTES) return
     for (const [at, path] of [...paths.entries()].reverse()) {
       if (sizes[at]! > left) return truncate(path, sizes[at]! - left)
       await rm(path)
@@ -85,18 +85,18 @@ export class Outputs {
   }
 
   /** @throws the error that a task would get for its folder or its output */
-  async tryWriting(): Promise<void> {
+  async probeWrite(): Promise<void> {
     const name = `trial.${randomBytes(8).toString('hex')}`
     const folder = join(this.directory, name)
-    this.trials.add(name)
+    this.probeFolders.add(name)
     try {
       await mkdir(this.directory, { recursive: true, mode: 0o700 })
       await mkdir(folder)
       // Random bytes need their space on a file system that compresses, too.
-      await writeFile(join(folder, 'data'), randomBytes(TRIAL_BYTES))
+      await writeFile(join(folder, 'data'), randomBytes(PROBE_BYTES))
     } finally {
       await removeTree(folder)
-      this.trials.delete(name)
+      this.probeFolders.delete(name)
     }
   }
 
@@ -112,17 +112,17 @@ export class Outputs {
   }
 
   /** Records that a reader has everything before `from` and will read more. The program pauses for such a reader. */
-  followed(start: Start, stream: Stream, reader: number, from: number): void {
+  recordReader(start: Start, stream: Stream, reader: number, from: number): void {
     this.onFollowed(join(this.outputPath(start), NAMES[stream]), reader, from)
   }
 
-  cut(path: string, problem: string): void {
-    this.cuts.set(path, problem)
+  markTruncated(path: string, problem: string): void {
+    this.truncations.set(path, problem)
   }
 
   /** @returns the error after which the rest of an output was discarded; null if there was none */
-  cutOf(start: Start, stream: Stream): string | null {
-    return this.cuts.get(join(this.outputPath(start), NAMES[stream])) ?? null
+  truncationOf(start: Start, stream: Stream): string | null {
+    return this.truncations.get(join(this.outputPath(start), NAMES[stream])) ?? null
   }
 
   /** @throws StackError `ERR_NOT_FOUND` */
@@ -147,10 +147,10 @@ export class Outputs {
 
   /** Removes the output of jobs that are no longer known. */
   async clean(known: (id: number) => boolean): Promise<void> {
-    for (const path of this.cuts.keys())
-      if (!known(Number.parseInt(basename(dirname(path)), 10))) this.cuts.delete(path)
+    for (const path of this.truncations.keys())
+      if (!known(Number.parseInt(basename(dirname(path)), 10))) this.truncations.delete(path)
     for (const name of await readdir(this.directory).catch(() => []))
-      if (!this.trials.has(name) && !known(Number.parseInt(name, 10)))
+      if (!this.probeFolders.has(name) && !known(Number.parseInt(name, 10)))
         await removeTree(join(this.directory, name))
   }
 }

@@ -9,10 +9,10 @@ import { StackError } from '../../../../stack/base/errors.ts'
 import { type JobCluster, JobsV1Client } from './jobs-types.ts'
 import { accepted, refuseOldNode } from './refusals.ts'
 
-export const clusterOf = async (node: RpcCaller): Promise<JobCluster> =>
+export const queryCluster = async (node: RpcCaller): Promise<JobCluster> =>
   accepted(await new JobsV1Client(node).cluster().catch(refuseOldNode)).cluster
 
-export const otherCluster = (own: Omit<JobCluster, 'predecessors'>, found: JobCluster): StackError =>
+export const wrongClusterError = (own: Omit<JobCluster, 'predecessors'>, found: JobCluster): StackError =>
   new StackError(
     'ERR_NOT_FOUND',
     `this address belongs to cluster ${found.name} of store ${found.store} now, not to ${own.name} of ${own.store}`,
@@ -20,15 +20,15 @@ export const otherCluster = (own: Omit<JobCluster, 'predecessors'>, found: JobCl
   )
 
 /** Returns a check that accepts the first node's cluster, and no other. It follows a restore of the store. */
-export function firstCluster(): (node: RpcCaller) => Promise<void> {
+export function pinFirstCluster(): (node: RpcCaller) => Promise<void> {
   const stores = new UsedStores()
   let name: string | null = null
   return async node => {
-    const found = await clusterOf(node)
+    const found = await queryCluster(node)
     name ??= found.name
     const store = stores.current ?? found.store
     if (found.name !== name || (found.store !== store && !stores.isSucceededBy(found.predecessors)))
-      throw otherCluster({ name, store }, found)
+      throw wrongClusterError({ name, store }, found)
     stores.use(found.store)
   }
 }

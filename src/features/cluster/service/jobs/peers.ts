@@ -13,7 +13,7 @@ import {
   type ResourceOffer,
 } from './jobs-types.ts'
 import { CHUNKS_IN_FLIGHT } from './limits.ts'
-import { clusterOf, otherCluster } from './own-cluster.ts'
+import { queryCluster, wrongClusterError } from './own-cluster.ts'
 import { accepted } from './refusals.ts'
 
 const TIMEOUT_MS = 10_000
@@ -27,13 +27,13 @@ export class MissingFile extends StackError {
 
 export class JobPeers {
   private readonly host: SocketHost
-  private readonly own: () => Promise<JobCluster>
+  private readonly ownCluster: () => Promise<JobCluster>
   private readonly clients = new Map<string, RpcClient>()
 
   /** @param own - returns this node's cluster */
   constructor(host: SocketHost, own: () => Promise<JobCluster>) {
     this.host = host
-    this.own = own
+    this.ownCluster = own
   }
 
   /** @throws StackError if the peer is unreachable, or belongs to another cluster; any error from `action` */
@@ -55,8 +55,8 @@ export class JobPeers {
   }
 
   private async check(peer: RpcCaller): Promise<void> {
-    const [own, found] = await Promise.all([this.own(), clusterOf(peer)])
-    if (found.name !== own.name || found.store !== own.store) throw otherCluster(own, found)
+    const [own, found] = await Promise.all([this.ownCluster(), queryCluster(peer)])
+    if (found.name !== own.name || found.store !== own.store) throw wrongClusterError(own, found)
   }
 
   /**
@@ -74,14 +74,14 @@ export class JobPeers {
         return await this.ask(offer, async peer => {
           let have = await put(0, new Uint8Array(0))
           // Fetch the next pieces while the current ones are written.
-          for (let coming = chunksOf(peer, hash, have, size); have < size;) {
+          for (let coming = fetchChunks(peer, hash, have, size); have < size;) {
             const bytes = await coming
             if (bytes.length === 0) throw new StackError('ERR_DAMAGED', `${name} is shorter there`)
             const end = have + bytes.length
-            coming = chunksOf(peer, hash, end, size)
+            coming = fetchChunks(peer, hash, end, size)
             have = await put(have, bytes)
             // Another transfer is writing the same file, so continue from the stored size.
-            if (have !== end) coming = chunksOf(peer, hash, have, size)
+            if (have !== end) coming = fetchChunks(peer, hash, have, size)
           }
         })
       } catch (error) {
@@ -97,7 +97,7 @@ export class JobPeers {
 }
 
 /** Fetches several consecutive pieces as one buffer, since one large write is faster. */
-function chunksOf(peer: JobsV1Client, hash: Hash, from: number, size: number): Promise<Uint8Array> {
+function fetchChunks(peer: JobsV1Client, hash: Hash, from: number, size: number): Promise<Uint8Array> {
   const offsets = Array.from({ length: CHUNKS_IN_FLIGHT }, (_, at) => from + at * CHUNK_BYTES)
   const chunks = Promise.all(
     offsets

@@ -16,7 +16,7 @@ export interface LiveMember {
   readonly incarnation: bigint
 }
 
-export interface Situation {
+export interface PlanInput {
   /** Jobs by number. */
   readonly jobs: ReadonlyMap<number, Job>
   readonly pasts: ReadonlyMap<number, readonly TaskHistory[]>
@@ -43,7 +43,7 @@ interface MemberCapacity extends LiveMember {
   memory: number
 }
 
-export function plan({ jobs, pasts, offers, members, revision }: Situation, nowMs: number): JobChange[] {
+export function plan({ jobs, pasts, offers, members, revision }: PlanInput, nowMs: number): JobChange[] {
   const changes = new Map<number, JobChange>()
   const present = new Set(members.map(({ incarnation }) => incarnation))
   const capacities = new Map<bigint, MemberCapacity>()
@@ -61,7 +61,7 @@ export function plan({ jobs, pasts, offers, members, revision }: Situation, nowM
     if (hasJobEnded(job)) continue
     open.push([id, history])
     for (const { state, incarnation } of job.tasks)
-      if (state === TaskState.RUNNING) take(capacities.get(incarnation), job.order)
+      if (state === TaskState.RUNNING) reserve(capacities.get(incarnation), job.order)
   }
   for (const [id, history] of open) {
     const { job } = history
@@ -83,17 +83,17 @@ function withoutLost(
   present: ReadonlySet<bigint>,
   nowMs: number,
 ): { history: JobHistory; gone: LiveMember[] } {
-  const gone: LiveMember[] = []
+  const departed: LiveMember[] = []
   let history = known
   for (const [index, { state, node, incarnation }] of known.job.tasks.entries()) {
     if (state !== TaskState.RUNNING || present.has(incarnation)) continue
-    gone.push({ name: node, incarnation })
+    departed.push({ name: node, incarnation })
     history = afterLoss(history, index, nowMs)
   }
-  return { history, gone }
+  return { history, gone: departed }
 }
 
-function take(capacity: MemberCapacity | undefined, { cpus, memory }: Order): void {
+function reserve(capacity: MemberCapacity | undefined, { cpus, memory }: Order): void {
   if (capacity === undefined) return
   capacity.cpus -= cpus
   capacity.memory -= memory
@@ -130,7 +130,7 @@ function schedule(
     // Prefer a node other than the one where the task last failed.
     const other = free.findIndex(({ name }) => name !== tasks[index]!.node)
     const [capacity] = free.splice(Math.max(0, other), 1)
-    take(capacity, order)
+    reserve(capacity, order)
     placed = taskPlaced(placed, index, capacity!, number, nowMs)
   }
   return placed

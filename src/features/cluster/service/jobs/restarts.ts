@@ -1,5 +1,5 @@
 /** Decides whether a task starts again after a run, who is to blame, and which reason its users see. */
-import { shortened, type TaskEnd, taskAbandoned, taskEnded, taskRequeued } from './job.ts'
+import { type TaskEnd, taskAbandoned, taskEnded, taskRequeued, truncateProblem } from './job.ts'
 import { type Job, SETBACKS, type TaskHistory, TaskState } from './jobs-types.ts'
 import { STARTS_LOST_MAX } from './limits.ts'
 
@@ -10,9 +10,10 @@ export interface JobHistory {
   readonly pasts: readonly TaskHistory[]
 }
 
-const NO_PAST: TaskHistory = { restarts: 0, reason: '', setbacks: 0, troubled: [], lacksFiles: false }
+const NO_HISTORY: TaskHistory = { restarts: 0, reason: '', setbacks: 0, troubled: [], lacksFiles: false }
 
-export const pastOf = (pasts: readonly TaskHistory[], index: number): TaskHistory => pasts[index] ?? NO_PAST
+export const historyOf = (pasts: readonly TaskHistory[], index: number): TaskHistory =>
+  pasts[index] ?? NO_HISTORY
 
 /** Records the end of a run. A run without an exit code was ended by its node, and uses no retry. */
 export function afterRun(before: JobHistory, index: number, end: TaskEnd, nowMs: number): JobHistory {
@@ -21,18 +22,18 @@ export function afterRun(before: JobHistory, index: number, end: TaskEnd, nowMs:
   const { exitCode, trouble: problem, setback, isFinal = false } = end
   if (isFinal || (exitCode >= 0 && setback === undefined)) {
     const reason = `it failed on ${node}: ${problem || `exit code ${exitCode}`}`
-    return noted(taskEnded(job, index, end, nowMs), pasts, index, { reason })
+    return recordRestart(taskEnded(job, index, end, nowMs), pasts, index, { reason })
   }
-  const past = pastOf(pasts, index)
-  const reason = shortened(`on ${node}, ${problem}`)
+  const past = historyOf(pasts, index)
+  const reason = truncateProblem(`on ${node}, ${problem}`)
   const setbacks = past.setbacks + 1
   if (setbacks >= SETBACKS && job.cancelled === '') {
-    const text = shortened(`nodes failed ${SETBACKS} times to run it; the last time ${reason}`)
+    const text = truncateProblem(`nodes failed ${SETBACKS} times to run it; the last time ${reason}`)
     return { job: taskAbandoned(job, index, text, nowMs), pasts }
   }
-  const troubled = setback === undefined ? past.troubled : [...past.troubled, node]
-  const more = { reason, setbacks, troubled, lacksFiles: setback === 'files' }
-  return noted(taskRequeued(job, index, reason, nowMs), pasts, index, more)
+  const failedNodes = setback === undefined ? past.troubled : [...past.troubled, node]
+  const more = { reason, setbacks, troubled: failedNodes, lacksFiles: setback === 'files' }
+  return recordRestart(taskRequeued(job, index, reason, nowMs), pasts, index, more)
 }
 
 /** Requeues a task that its node has stopped on purpose. It is not complete, whatever its exit code. */
@@ -41,18 +42,18 @@ export function afterDrain({ job, pasts }: JobHistory, index: number, nowMs: num
   const reason = `the job service of ${task.node} was stopped or restarted`
   // Planned stops may repeat without a limit, so this start does not count.
   const uncounted = { ...job, tasks: job.tasks.with(index, { ...task, starts: task.starts - 1 }) }
-  return noted(taskRequeued(uncounted, index, reason, nowMs), pasts, index, { reason })
+  return recordRestart(taskRequeued(uncounted, index, reason, nowMs), pasts, index, { reason })
 }
 
 /** Handles a task whose node is gone. That counts as the program's failure only if it happens repeatedly. */
 export function afterLoss({ job, pasts }: JobHistory, index: number, nowMs: number): JobHistory {
   const { node, starts, failures } = job.tasks[index]!
-  if (starts - failures - pastOf(pasts, index).setbacks >= STARTS_LOST_MAX && job.cancelled === '') {
+  if (starts - failures - historyOf(pasts, index).setbacks >= STARTS_LOST_MAX && job.cancelled === '') {
     const text = `${STARTS_LOST_MAX} nodes died while they ran it, ${node} the last`
     return { job: taskAbandoned(job, index, text, nowMs), pasts }
   }
   const reason = `${node} dropped out of the cluster`
-  return noted(taskRequeued(job, index, reason, nowMs), pasts, index, { reason })
+  return recordRestart(taskRequeued(job, index, reason, nowMs), pasts, index, { reason })
 }
 
 /** Lets the tasks start that waited for their files, which `node` has now. */
@@ -72,14 +73,14 @@ export const isAvoided = (pasts: readonly TaskHistory[], node: string): boolean 
   pasts.some(({ troubled }) => troubled.indexOf(node) !== troubled.lastIndexOf(node))
 
 /** Notes a restart, if the task waits for one. */
-function noted(
+function recordRestart(
   job: Job,
   pasts: readonly TaskHistory[],
   index: number,
   more: Partial<TaskHistory> & { readonly reason: string },
 ): JobHistory {
   if (job.tasks[index]!.state !== TaskState.WAITING) return { job, pasts }
-  const past = pastOf(pasts, index)
-  const now = { ...past, ...more, reason: shortened(more.reason), restarts: past.restarts + 1 }
-  return { job, pasts: job.tasks.map((_, at) => (at === index ? now : pastOf(pasts, at))) }
+  const past = historyOf(pasts, index)
+  const now = { ...past, ...more, reason: truncateProblem(more.reason), restarts: past.restarts + 1 }
+  return { job, pasts: job.tasks.map((_, at) => (at === index ? now : historyOf(pasts, at))) }
 }

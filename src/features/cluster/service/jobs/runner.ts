@@ -7,8 +7,8 @@ import { anyAborted } from '../../../../stack/base/abort.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
 import { execErrno } from '../../../../stack/host/closed-network.ts'
 import { GuardedPrograms, type ProgramEnd } from '../../../../stack/host/process/guarded-programs.ts'
-import { ClosedTasks } from './closed-tasks.ts'
-import { HOST_NETWORK_VARIABLE, OUTPUT_LOST, shortened, type TaskEnd } from './job.ts'
+import { IsolatedTasks } from './isolated-tasks.ts'
+import { HOST_NETWORK_VARIABLE, OUTPUT_LOST, type TaskEnd, truncateProblem } from './job.ts'
 import type { File, Order } from './jobs-types.ts'
 import { GRACE_MS, READER_MS, SEGMENT_BYTES, SEGMENTS_MAX } from './limits.ts'
 import type { Launch, TaskControl, TaskRunner } from './node-context.ts'
@@ -17,7 +17,7 @@ import { MissingFile } from './peers.ts'
 
 export interface JobRunnerContext {
   /** @returns the path of a file that a job has */
-  readonly need: (file: File) => Promise<string>
+  readonly ensureFile: (file: File) => Promise<string>
   readonly outputs: Outputs
   /** How long before the node's lease expires its programs are stopped, in ms. */
   readonly earlyMs: number
@@ -35,25 +35,25 @@ const INHERITED_VARIABLES = ['PATH', 'LANG', 'LC_ALL', 'TZ', 'USER', 'PUTNEXT_LA
 /** Exit codes, as shells and timeout(1) use them. */
 const NOT_FOUND = 127
 const NOT_RUNNABLE = 126
-const TOOK_TOO_LONG = 124
+const TIMED_OUT = 124
 const LIMITS = { segmentBytes: SEGMENT_BYTES, segments: SEGMENTS_MAX, readerMs: READER_MS }
 /** The errors of execve(2) that the job causes. All others, such as `EAGAIN` and `EMFILE`, are the node's. */
-const OF_PROGRAM = /^E(NOENT|ACCES|PERM|NOEXEC|NOTDIR|ISDIR|LOOP|NAMETOOLONG|2BIG|INVAL)$/
+const JOB_EXEC_ERRORS = /^E(NOENT|ACCES|PERM|NOEXEC|NOTDIR|ISDIR|LOOP|NAMETOOLONG|2BIG|INVAL)$/
 /** Time limit of the program that checks a node's health, in ms. */
-const TRIAL_MS = 30_000
+const PROBE_MS = 30_000
 const POLL_MS = 20
 const STOPPED: TaskEnd = { exitCode: -1, trouble: 'it was stopped before its program started' }
 
 export class JobRunner implements TaskRunner {
   private readonly context: JobRunnerContext
   private readonly programs: GuardedPrograms
-  private readonly closedTasks = new ClosedTasks()
+  private readonly isolatedTasks = new IsolatedTasks()
 
   constructor(context: JobRunnerContext) {
     this.context = context
     this.programs = new GuardedPrograms(context.earlyMs)
-    context.outputs.onFollowed = (...asked) => this.programs.asked(...asked)
-    this.programs.onCut = (path, problem) => context.outputs.cut(path, problem)
+    context.outputs.onFollowed = (...args) => this.programs.asked(...args)
+    this.programs.onTruncated = (path, problem) => context.outputs.markTruncated(path, problem)
   }
 
   async run(launch: Launch, control: TaskControl): Promise<TaskEnd> {
@@ -71,7 +71,7 @@ export class JobRunner implements TaskRunner {
   async check(isThorough: boolean): Promise<string | null> {
     const { outputs } = this.context
     try {
-      await outputs.tryWriting()
+      await outputs.probeWrite()
     } catch (error) {
       return `the directory for jobs cannot be written: ${(error as NodeJS.ErrnoException).code}`
     }
@@ -83,18 +83,19 @@ export class JobRunner implements TaskRunner {
         command: [process.execPath, '-e', ''],
         env: {},
         output,
-        timeoutMs: TRIAL_MS,
+        timeoutMs: PROBE_MS,
         graceMs: 0,
         warningMs: 0,
       },
-      { stop: never, kill: never, remainingMs: () => TRIAL_MS + this.context.earlyMs },
+      { stop: never, kill: never, remainingMs: () => PROBE_MS + this.context.earlyMs },
     )
     if (end.kind === 'failed') return cannotStart(end.errno)
     return end.exitCode === 0 ? null : cannotStart('a test program has failed')
   }
 
   async fetch({ files }: Order): Promise<boolean> {
-    for (const file of files) if ((await this.context.need(file).catch(() => null)) === null) return false
+    for (const file of files)
+      if ((await this.context.ensureFile(file).catch(() => null)) === null) return false
     return true
   }
 
@@ -103,15 +104,16 @@ export class JobRunner implements TaskRunner {
     const { order } = launch
     const { output, work } = await outputs.begin(launch)
     // A transfer from another node may be long. It goes on, but the task does not wait for it once it must stop.
-    const over = new AbortController()
-    await Promise.race([this.fetchAll(order), anyAborted(control.stop, control.kill, over.signal)]).finally(
-      () => over.abort(),
-    )
+    const finished = new AbortController()
+    await Promise.race([
+      this.fetchAll(order),
+      anyAborted(control.stop, control.kill, finished.signal),
+    ]).finally(() => finished.abort())
     const isStopped = (): boolean => control.stop.aborted || control.kill.aborted
     if (isStopped()) return STOPPED
     await this.stageFiles(order, work)
     const env = await this.environment(launch, work)
-    const closed = this.needsClosedNetwork(order) ? await this.closedTasks.network() : null
+    const closed = this.needsIsolation(order) ? await this.isolatedTasks.network() : null
     const errno = closed && execErrno(order.command[0]!, env['PATH'], work)
     if (errno !== null) return failedStart(errno, order)
     // After a pause of the store, the guard would end the program at once.
@@ -133,18 +135,18 @@ export class JobRunner implements TaskRunner {
     return end.kind === 'failed' ? failedStart(end.errno, order) : taskEnd(end, order)
   }
 
-  private needsClosedNetwork({ onStack, environment }: Order): boolean {
+  private needsIsolation({ onStack, environment }: Order): boolean {
     if (!onStack || this.context.hasKernelAbove === true) return false
     return !environment.some(({ name, value }) => name === HOST_NETWORK_VARIABLE && value === '1')
   }
 
   private async fetchAll({ files }: Order): Promise<void> {
-    for (const file of files) await this.context.need(file)
+    for (const file of files) await this.context.ensureFile(file)
   }
 
   /** Fills a task's new folder. Signed files are written from the memory in which they were verified. */
   private async stageFiles(order: Launch['order'], work: string): Promise<void> {
-    const { need, signedCode } = this.context
+    const { ensureFile: need, signedCode } = this.context
     const verified = signedCode
       ? await (await import('./signed-job.ts')).verifiedFiles(order, need, signedCode)
       : null
@@ -179,7 +181,7 @@ export class JobRunner implements TaskRunner {
 
   close(): void {
     this.programs.close()
-    this.closedTasks.close()
+    this.isolatedTasks.close()
   }
 }
 
@@ -192,7 +194,7 @@ function noProgram(name: string, files: Launch['order']['files']): string {
 
 const nodeProblem = (problem: string): TaskEnd => ({
   exitCode: -1,
-  trouble: shortened(problem),
+  trouble: truncateProblem(problem),
   setback: 'node',
 })
 const cannotStart = (reason: string): string => `processes cannot be started: ${reason}`
@@ -200,16 +202,20 @@ const cannotStart = (reason: string): string => `processes cannot be started: ${
 /** Converts an error of a task's preparation. */
 function notStarted(error: Error): TaskEnd {
   if (error instanceof MissingFile)
-    return { exitCode: -1, trouble: shortened(error.message), setback: 'files' }
+    return { exitCode: -1, trouble: truncateProblem(error.message), setback: 'files' }
   if (!(error instanceof StackError && error.code === 'ERR_ACCESS')) return nodeProblem(error.message)
-  const problem = shortened(error.hint === undefined ? error.message : `${error.message}; ${error.hint}`)
+  const problem = truncateProblem(
+    error.hint === undefined ? error.message : `${error.message}; ${error.hint}`,
+  )
   return { exitCode: NOT_RUNNABLE, trouble: problem, isFinal: true, isUnprompted: true }
 }
 
 function failedStart(errno: string, { command: [program], files }: Order): TaskEnd {
-  if (!OF_PROGRAM.test(errno)) return nodeProblem(cannotStart(errno))
+  if (!JOB_EXEC_ERRORS.test(errno)) return nodeProblem(cannotStart(errno))
   const isMissing = errno === 'ENOENT'
-  const problem = shortened(isMissing ? noProgram(program!, files) : `${program} cannot be run: ${errno}`)
+  const problem = truncateProblem(
+    isMissing ? noProgram(program!, files) : `${program} cannot be run: ${errno}`,
+  )
   return {
     exitCode: isMissing ? NOT_FOUND : NOT_RUNNABLE,
     trouble: problem,
@@ -230,5 +236,5 @@ function taskEnd(
     return nodeProblem('the process that watched it was ended')
   if (by !== 'timeout') return { exitCode, trouble: lost.join(), isUnprompted: by === 'itself' }
   const problem = [`it took longer than ${order.timeoutMs / 1_000} s`, ...lost].join(', and ')
-  return { exitCode: TOOK_TOO_LONG, trouble: problem, isUnprompted: true }
+  return { exitCode: TIMED_OUT, trouble: problem, isUnprompted: true }
 }

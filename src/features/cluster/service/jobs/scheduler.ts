@@ -2,7 +2,14 @@
 
 import { SerialTask } from '../../../../distributed/base/serial-task.ts'
 import { clusterKeys } from '../../../../distributed/cluster/names.ts'
-import { doIf, ifUnchanged, madeAt, put, remove, unchanged } from '../../../../distributed/cluster/steps.ts'
+import {
+  createdAt,
+  doIf,
+  ifUnchanged,
+  put,
+  remove,
+  unchanged,
+} from '../../../../distributed/cluster/steps.ts'
 import {
   Comparison,
   type Operation,
@@ -30,7 +37,7 @@ export class JobScheduler {
   reconcile(incarnation: bigint): void {
     const { board, member } = this.context
     const [first] = board.offersOf(member.view?.members ?? []).values()
-    if (first?.incarnation === incarnation) this.deciding.now()
+    if (first?.incarnation === incarnation) this.deciding.trigger()
   }
 
   close(): void {
@@ -86,7 +93,7 @@ export class JobScheduler {
     const compares = [
       unchanged(key, board.revisions.get(id)!),
       ...gone.map(({ name, incarnation }) => ({
-        ...madeAt(here(name), incarnation),
+        ...createdAt(here(name), incarnation),
         result: Comparison.NOT_EQUAL,
       })),
       ...placed.map(({ node }) => unchanged(board.offerKey(node), board.offerRevisions.get(node)!)),

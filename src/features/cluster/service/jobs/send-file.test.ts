@@ -25,7 +25,7 @@ describe('service/jobs/send-file', () => {
       sent += chunk.bytes.length
       return answer(files.put(chunk))
     },
-    find: (file: LocalFile) => answer(files.takeFrom(file)),
+    find: (file: LocalFile) => answer(files.copyLocal(file)),
   } as unknown as JobsV1Client
 
   beforeEach(async () => {

@@ -41,22 +41,22 @@ export async function sendFile(
   checkSize(size)
   const digest = await digestOf(path, bytes => onProgress({ path, step: 'read', bytes, size }))
   const hash = digest.digest()
-  const nothing = new Uint8Array(0)
-  let next = Number(accepted(await api.put({ hash, size, offset: 0, bytes: nothing })).next)
-  const sent = (bytes: number): void => onProgress({ path, step: 'sent', bytes, size })
-  if (next === size) sent(size)
+  const noBytes = new Uint8Array(0)
+  let next = Number(accepted(await api.put({ hash, size, offset: 0, bytes: noBytes })).next)
+  const reportSent = (bytes: number): void => onProgress({ path, step: 'sent', bytes, size })
+  if (next === size) reportSent(size)
   if (isHere && size - next > CHUNK_BYTES)
-    next = await haveFound(api, { hash, size, path: resolve(path) }, sent)
+    next = await copyLocally(api, { hash, size, path: resolve(path) }, reportSent)
   while (next < size) {
     const before = next
-    next = await sendChunks(api, { path, hash, size }, next, sent)
+    next = await sendChunks(api, { path, hash, size }, next, reportSent)
     if (next <= before) throw new StackError('ERR_CONFLICT', `${path} does not arrive`)
   }
   return { name: basename(path), hash, size, isProgram: (mode & 0o111) !== 0 }
 }
 
 /** @returns the bytes that the node has; fewer than all if it sees a different file system, or may not read the file */
-async function haveFound(
+async function copyLocally(
   api: JobsV1Client,
   file: LocalFile,
   onProgress: (bytes: number) => void,

@@ -8,7 +8,7 @@ import type { RpcContext } from '../../../../distributed/rpc/stub-types.ts'
 import type { StoreClient } from '../../../../distributed/store/client/client.ts'
 import { delay } from '../../../../stack/base/delay.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
-import { TooOld } from '../../../../stack/base/too-old.ts'
+import { PeerTooOldError } from '../../../../stack/base/too-old.ts'
 import { ALL_HOSTS, CallerGate } from '../../../../stack/socket/caller-gate.ts'
 import { forwardedClients, NO_CLIENTS } from '../../../../stack/socket/forwarded.ts'
 import { trustOf } from '../../../../stack/transport/trust.ts'
@@ -35,26 +35,29 @@ import { JobView } from './view.ts'
 
 /** Validates a job's command, files and resource requests. @throws StackError `ERR_BAD_ARGUMENT` */
 function checkOrder({ command, files, environment, nodes, cpus, retries, timeoutMs }: Order): void {
-  const need = (isGood: boolean, label: string): void => {
+  const ensure = (isGood: boolean, label: string): void => {
     if (!isGood) throw new StackError('ERR_BAD_ARGUMENT', label)
   }
-  need((command[0] ?? '') !== '', 'a job needs a command')
-  need(!command.some(word => word.includes('\0')), 'a command and its arguments must not contain a NUL byte')
-  need(nodes >= 1 && nodes <= TASKS, `a job runs on 1 to ${TASKS} nodes`)
-  need(cpus >= 1, 'a job needs at least one CPU')
-  need(retries <= RETRIES_MAX, `a job can be retried at most ${RETRIES_MAX} times`)
-  need(timeoutMs <= TIMEOUT_MS_MAX, 'a job may run for at most 30 days')
+  ensure((command[0] ?? '') !== '', 'a job needs a command')
+  ensure(
+    !command.some(word => word.includes('\0')),
+    'a command and its arguments must not contain a NUL byte',
+  )
+  ensure(nodes >= 1 && nodes <= TASKS, `a job runs on 1 to ${TASKS} nodes`)
+  ensure(cpus >= 1, 'a job needs at least one CPU')
+  ensure(retries <= RETRIES_MAX, `a job can be retried at most ${RETRIES_MAX} times`)
+  ensure(timeoutMs <= TIMEOUT_MS_MAX, 'a job may run for at most 30 days')
   const names = new Set<string>()
   for (const { name } of files) {
-    need(
+    ensure(
       name !== '' && name !== '.' && name !== '..' && !/[/\0]/.test(name),
       `"${name}" is not a name of a file`,
     )
-    need(!names.has(name), `two files are named ${name}`)
+    ensure(!names.has(name), `two files are named ${name}`)
     names.add(name)
   }
   for (const { name, value } of environment)
-    need(/^[^=\0]+$/.test(name) && !value.includes('\0'), `"${name}" is not a name of a variable`)
+    ensure(/^[^=\0]+$/.test(name) && !value.includes('\0'), `"${name}" is not a name of a variable`)
 }
 
 export interface JobServerOptions {
@@ -97,7 +100,7 @@ export class JobServer {
   private readonly settledMs: number
   /** This node's cluster at the store's last answer, and the query in progress. */
   private lastCluster: JobCluster | null = null
-  private asking: Promise<void> | null = null
+  private pendingQuery: Promise<void> | null = null
   private isClosed = false
 
   private constructor(host: SocketHost, options: JobServerOptions, files: JobFiles) {
@@ -126,7 +129,7 @@ export class JobServer {
       store,
       time: runtime,
       offer: { address, addresses, port, cpus, memory, submitters },
-      runner: runner(file => this.need(file), this.outputs),
+      runner: runner(file => this.ensureFile(file), this.outputs),
       onEvent: (level, name, text) => runtime.event(level, name, text),
     })
     this.view = new JobView(runtime, cluster, member, this.jobs)
@@ -146,7 +149,7 @@ export class JobServer {
   }
 
   /** The reason why this node takes no tasks; null while it is healthy. */
-  get trouble(): string | null {
+  get fault(): string | null {
     return this.jobs.trouble
   }
 
@@ -161,7 +164,7 @@ export class JobServer {
       }
     }
     const refuseOld = (_: unknown, { peer }: RpcContext) => {
-      const error = new TooOld(`the client at ${peer}`)
+      const error = new PeerTooOldError(`the client at ${peer}`)
       this.host.runtime.event('warn', 'jobs.too-old', `${error.message}; ${error.hint}`)
       return refusalFor(error)
     }
@@ -186,12 +189,12 @@ export class JobServer {
         put: (chunk, context) => answer(context, async () => ({ next: BigInt(await this.files.put(chunk)) })),
         // A client that may run programs here may also read any file that the node can read.
         find: (file, context) =>
-          answer(context, async () => ({ next: BigInt(await this.files.takeFrom(file)) })),
+          answer(context, async () => ({ next: BigInt(await this.files.copyLocal(file)) })),
         get: ({ hash, offset }, context) =>
           answer(context, async () => ({ bytes: await this.files.read(hash, offset) })),
         copy: (file, context) =>
           answer(context, async () => {
-            await this.need(file)
+            await this.ensureFile(file)
             return { next: BigInt(file.size) }
           }),
       }),
@@ -225,7 +228,7 @@ export class JobServer {
   private submitterAt(address: string): string | null {
     const { member, addresses, submitters } = this.options
     if (isOwnHost(address) || addresses.includes(address)) return ''
-    if (member.view?.members.some(seat => seat.address === address)) return ''
+    if (member.view?.members.some(entry => entry.address === address)) return ''
     if (this.view.others.some(offer => offer.addresses.includes(address))) return ''
     return submitters.length > 0 && mayRun(submitters, address) ? address : null
   }
@@ -237,15 +240,15 @@ export class JobServer {
   /** Asks the store each time, since a restore changes its id. While it is down, its last answer counts. */
   private async cluster(): Promise<JobCluster> {
     const { cluster: name, store } = this.options
-    this.asking ??= (async () => {
+    this.pendingQuery ??= (async () => {
       const { cluster } = await store.api.status()
       this.lastCluster = { name, store: cluster, predecessors: (await store.api.predecessors?.()) ?? [] }
     })()
       .catch(() => {})
       .finally(() => {
-        this.asking = null
+        this.pendingQuery = null
       })
-    await within(this.host.runtime, this.lastCluster === null ? WAIT_MS_MAX : STORE_MS, this.asking)
+    await within(this.host.runtime, this.lastCluster === null ? WAIT_MS_MAX : STORE_MS, this.pendingQuery)
     if (this.lastCluster === null) throw this.view.noStore()
     return this.lastCluster
   }
@@ -274,7 +277,7 @@ export class JobServer {
   }
 
   /** @returns the local path of a job's file, fetched from another node if necessary @throws StackError */
-  private async need(file: File): Promise<string> {
+  private async ensureFile(file: File): Promise<string> {
     const { hash, size } = file
     const found = await this.files.find(hash)
     if (found !== null) return found

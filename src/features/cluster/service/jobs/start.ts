@@ -47,7 +47,7 @@ export async function startJobs(config: JobsConfig, context: ClusterServiceConte
       // Programs end one heartbeat before the member's lease does.
       const earlyMs = options.heartbeatMs
       runner = new JobRunner({
-        need,
+        ensureFile: need,
         outputs,
         earlyMs,
         signedCode: context.signedCode ?? null,
@@ -62,7 +62,7 @@ export async function startJobs(config: JobsConfig, context: ClusterServiceConte
     throw error
   })
   return {
-    health: () => (server.trouble === null ? null : `it takes no tasks: ${server.trouble}`),
+    health: () => (server.fault === null ? null : `it takes no tasks: ${server.fault}`),
     close: () => server.close().finally(() => runner?.close()),
     abandon: () => runner?.close(),
   }

@@ -15,7 +15,7 @@ export const noJob = (id: number): StackError =>
     hint: `"putnext job list" shows those that are known; only the last ${ENDED_JOBS_MAX} finished jobs are kept`,
   })
 
-const numberIn = (value: Uint8Array | null): number =>
+const decodeNumber = (value: Uint8Array | null): number =>
   value === null ? 0 : Number(Buffer.from(value).toString())
 
 /** @returns the job's number */
@@ -34,14 +34,14 @@ export async function submitJob(
       { hint: 'put long arguments into a file, and send that with the job' },
     )
   const accepted = await store.transact(async txn => {
-    const known = await sameJob(context, txn, request)
+    const known = await findDuplicate(context, txn, request)
     if (known !== null) return known
     if (board.openCount >= OPEN_JOBS_MAX)
       throw new StackError('ERR_BUSY', `${OPEN_JOBS_MAX} jobs are already waiting or running`, {
         hint: 'try again when some have ended: "putnext job list" shows them',
       })
     // A program may still wait for a job that a restore has undone, and must not get another's result.
-    const id = Math.max(numberIn(await txn.get(board.keys.last)), board.highestId) + 1
+    const id = Math.max(decodeNumber(await txn.get(board.keys.last)), board.highestId) + 1
     txn.put(board.keys.last, `${id}`)
     if (key !== '') txn.put(board.requestKey(key), `${id}`)
     txn.put(board.jobKey(id), value)
@@ -52,12 +52,12 @@ export async function submitJob(
 }
 
 /** @returns null if the key is free, which it is as soon as its job is forgotten */
-async function sameJob(
+async function findDuplicate(
   { board, xdr }: JobNodeContext,
   txn: Transaction,
   { key, order }: Request,
 ): Promise<number | null> {
-  const id = key === '' ? 0 : numberIn(await txn.get(board.requestKey(key)))
+  const id = key === '' ? 0 : decodeNumber(await txn.get(board.requestKey(key)))
   const value = id === 0 ? null : await txn.get(board.jobKey(id))
   if (value === null) return null
   const [one, other] = [xdr.decode(jobXdr, value).order, order].map(each => xdr.encode(orderXdr, each))

@@ -2,7 +2,7 @@
 import type { JobSurvey, JobsV1Client, KnownJob } from './jobs-types.ts'
 import { WAIT_MS_MAX } from './limits.ts'
 import { accepted, refuseOldNode } from './refusals.ts'
-import { pastOf } from './restarts.ts'
+import { historyOf } from './restarts.ts'
 
 /** A job, as a node reports it. */
 export interface JobReport extends KnownJob {
@@ -23,11 +23,11 @@ export interface JobsOverview {
   readonly unhealthy: readonly string[]
 }
 
-const ANSWER_MS = 10_000
+const REPLY_TIMEOUT_MS = 10_000
 
 /** Returns the options for a call in which the node may wait. */
 export const waiting = (signal?: AbortSignal) => ({
-  timeoutMs: WAIT_MS_MAX + ANSWER_MS,
+  timeoutMs: WAIT_MS_MAX + REPLY_TIMEOUT_MS,
   stepsAside: true,
   ...(signal === undefined ? {} : { signal }),
 })
@@ -63,7 +63,7 @@ export class JobSurveys {
 const reportsOf = ({ jobs, mayBeOld, unhealthy }: JobSurvey): JobReport[] =>
   jobs.map(({ known, pasts }) => {
     const restarts = known.job.tasks.map((_, index) => {
-      const { restarts: count, reason } = pastOf(pasts, index)
+      const { restarts: count, reason } = historyOf(pasts, index)
       return { count, reason }
     })
     return { ...known, mayBeOld, restarts, unhealthy }

@@ -2,10 +2,10 @@
 
 import { SerialTask } from '../../../../distributed/base/serial-task.ts'
 import type { Piece } from '../../../../distributed/cluster/piece.ts'
-import { delay, untilAnswered } from '../../../../stack/base/delay.ts'
-import { hasJobEnded, holds, shortened, type TaskEnd } from './job.ts'
+import { delay, retryUntilSuccess } from '../../../../stack/base/delay.ts'
+import { hasJobEnded, holds, type TaskEnd, truncateProblem } from './job.ts'
 import { type Job, TaskState } from './jobs-types.ts'
-import { SEEK_MS } from './limits.ts'
+import { FILE_SEARCH_MS } from './limits.ts'
 import { endedMark, startedMark } from './marks.ts'
 import type { JobNodeContext, Launch } from './node-context.ts'
 import type { Offering } from './offering.ts'
@@ -29,14 +29,14 @@ export class TaskRuns {
   private readonly context: JobNodeContext
   private readonly offering: Offering
   private readonly runs = new Map<string, Run>()
-  private readonly seeking: SerialTask
+  private readonly fileSearch: SerialTask
   private isDraining = false
 
   constructor(context: JobNodeContext, offering: Offering) {
     this.context = context
     this.offering = offering
-    this.seeking = new SerialTask(context.time, () => this.seekFiles())
-    this.seeking.in(SEEK_MS)
+    this.fileSearch = new SerialTask(context.time, () => this.fetchMissingFiles())
+    this.fileSearch.in(FILE_SEARCH_MS)
   }
 
   /** True if the board shows a running task on this node. */
@@ -69,7 +69,7 @@ export class TaskRuns {
   /** Asks all programs to stop. Tasks that arrive later are returned without a start. */
   drain(): void {
     this.isDraining = true
-    this.seeking.end()
+    this.fileSearch.end()
     for (const { stop } of this.runs.values()) stop.abort()
   }
 
@@ -100,7 +100,11 @@ export class TaskRuns {
     const end = await runner
       .run(launch, { stop: run.stop.signal, kill, remainingMs: () => act.remainingMs })
       .catch(
-        (error: Error): TaskEnd => ({ exitCode: -1, trouble: shortened(error.message), setback: 'node' }),
+        (error: Error): TaskEnd => ({
+          exitCode: -1,
+          trouble: truncateProblem(error.message),
+          setback: 'node',
+        }),
       )
     time.watcher?.mark(endedMark(cluster, run, end))
     if (end.setback === 'node') this.offering.taskFailed(end.trouble)
@@ -122,11 +126,11 @@ export class TaskRuns {
       act.check()
       return changeJob(this.context, act.store, id, step)
     }
-    await untilAnswered(time, RETRY_MS, change, () => act.remainingMs > 0)
+    await retryUntilSuccess(time, RETRY_MS, change, () => act.remainingMs > 0)
   }
 
   /** Releases the jobs that wait for their files, once this node has the files and can pass them on. */
-  private async seekFiles(): Promise<void> {
+  private async fetchMissingFiles(): Promise<void> {
     const { board, runner, member, store } = this.context
     for (const [id, pasts] of [...board.pasts]) {
       const job = board.jobs.get(id)
@@ -140,6 +144,6 @@ export class TaskRuns {
         // The next round tries again.
       }
     }
-    this.seeking.in(SEEK_MS)
+    this.fileSearch.in(FILE_SEARCH_MS)
   }
 }

@@ -22,7 +22,7 @@ import { noJob } from './stored-jobs.ts'
 
 const POLL_MS = 50
 /** Longest wait for the store before a node answers from a copy that may be old, in ms. */
-const CURRENT_MS = 2_000
+const CATCH_UP_MS = 2_000
 /** Most bytes of jobs in one answer; a single job may exceed it. */
 const LIST_BYTES = 1024 * 1024
 
@@ -73,7 +73,7 @@ export class JobView {
     const before = this.stored(id)
     // A result is final.
     if (before !== undefined && hasJobEnded(before)) return { job: before, mayBeOld: false }
-    const isCurrent = await this.jobs.catchUp(id, before === undefined ? WAIT_MS_MAX : CURRENT_MS)
+    const isCurrent = await this.jobs.catchUp(id, before === undefined ? WAIT_MS_MAX : CATCH_UP_MS)
     const job = this.stored(id)
     if (job !== undefined) return { job, mayBeOld: !isCurrent && !hasJobEnded(job) }
     throw isCurrent
@@ -95,7 +95,7 @@ export class JobView {
   async all(last: number): Promise<JobSurvey> {
     await this.known()
     // Later pages are at least as new as the first.
-    const isCurrent = last > 0 || (await this.jobs.catchUp(null, CURRENT_MS))
+    const isCurrent = last > 0 || (await this.jobs.catchUp(null, CATCH_UP_MS))
     const { jobs, bytes, pasts } = this.jobs.board
     const found: SurveyedJob[] = []
     let left = LIST_BYTES

@@ -5,8 +5,8 @@
  * docs/distributed/cluster-services.md#mapreduce.
  */
 
-export { type GivenJob, jobSpec } from './job/given-job.ts'
 export type { InputOptions, LeftOut } from './job/inputs.ts'
+export { type GivenJob, jobSpec } from './job/job-spec.ts'
 export { removeJob, submitJob, watchJob } from './job/submit.ts'
 export type {
   BadRecord,

@@ -29,12 +29,12 @@ export class ReplyTimeout {
   async apply<T>(call: (options: { readonly timeoutMs: number }) => Promise<T>): Promise<T> {
     const { timeoutMs } = this
     const { clock } = this.runtime
-    const beganAt = clock.now()
+    const startedAt = clock.now()
     try {
       const result = await call({ timeoutMs })
-      const tookMs = (clock.now() - beganAt) / 1_000
+      const elapsedMs = (clock.now() - startedAt) / 1_000
       // A small reply says little about the next large one, so the timeout falls slowly.
-      this.set(Math.max(4 * tookMs, 0.9 * this.timeoutMs))
+      this.set(Math.max(4 * elapsedMs, 0.9 * this.timeoutMs))
       return result
     } catch (error) {
       if (error instanceof RpcError && error.code === 'ERR_TIMED_OUT')

@@ -44,12 +44,12 @@ export class MapReduceService {
       throw error
     }
     // If the store does not answer, this is sent again with the next heartbeat.
-    void member.work(GROUP, piece => leadJob(piece, given)).catch(() => {})
+    void member.work(GROUP, workItem => leadJob(workItem, given)).catch(() => {})
     return new MapReduceService(member, server, worker)
   }
 
   health(): string | null {
-    return this.worker.trouble
+    return this.worker.fault
   }
 
   /** The member stays in its cluster: other services use it too. */

@@ -5,8 +5,8 @@ import { StackError } from '../../../../stack/base/errors.ts'
 import { MAPREDUCE_PORT } from './limits.ts'
 import { type Chunk, type Made, MapreduceV1Client, type RunRequest } from './mapreduce-types.ts'
 import { ReplyTimeout, WORKER_CLIENT } from './reply-timeout.ts'
-import { WorkerTrouble } from './worker-trouble.ts'
-import type { Work, Workplace } from './workplace.ts'
+import type { TaskBackend, Work } from './task-backend.ts'
+import { WorkerTrouble } from './worker-fault.ts'
 
 /** Sorted lines in a file of this worker. */
 export interface FilePart {
@@ -17,7 +17,7 @@ export interface FilePart {
 
 interface ShuffleOptions {
   readonly host: SocketHost
-  readonly workplace: Workplace
+  readonly workplace: TaskBackend
   readonly port?: number
 }
 
@@ -27,16 +27,16 @@ interface Peer {
 }
 
 export class Shuffle {
-  private readonly given: ShuffleOptions
+  private readonly options: ShuffleOptions
   /** Clients of other workers, by address. They stay connected for the next task. */
   private readonly peers = new Map<string, Peer>()
 
   constructor(given: ShuffleOptions) {
-    this.given = given
+    this.options = given
   }
 
   private connect(address: string): Peer {
-    const { host, port = MAPREDUCE_PORT } = this.given
+    const { host, port = MAPREDUCE_PORT } = this.options
     let peer = this.peers.get(address)
     if (peer === undefined) {
       const rpc = RpcClient.connect(host, { address, port, ...WORKER_CLIENT })
@@ -74,7 +74,7 @@ export class Shuffle {
       // Fetch the next piece while this one is written.
       if (offset < total) next = ask(offset)
       if (bytes.length > 0)
-        await this.given.workplace.append(name, bytes).catch(cause => {
+        await this.options.workplace.append(name, bytes).catch(cause => {
           throw new WorkerTrouble(cause)
         })
       onProgress(bytes.length)

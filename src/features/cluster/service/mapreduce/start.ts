@@ -10,7 +10,7 @@ import type { Disk, DiskLock } from '../../../../stack/machine/disk.ts'
 import { HostDisk } from '../../../../stack/machine/disk.ts'
 import type { Callers } from '../../../../stack/socket/caller-gate.ts'
 import { member as membership } from '../member/declaration.ts'
-import { HostWorkplace } from './host/host-workplace.ts'
+import { HostTaskBackend } from './host/host-task-backend.ts'
 import { MapReduceService } from './service.ts'
 
 export interface MapReduceConfig {
@@ -33,8 +33,8 @@ export async function startMapReduce(
   const { member, store } = running
   const parent = config.directory === undefined ? tmpdir() : context.path(config.directory)
   const { own, lock } = await makeOwnFolder(disk, parent)
-  const workplace = new HostWorkplace(own, config.tasks ?? undefined, context.signedCode)
-  const closeWorkplace = async (): Promise<void> => {
+  const workplace = new HostTaskBackend(own, config.tasks ?? undefined, context.signedCode)
+  const closeBackend = async (): Promise<void> => {
     await lock?.release()
     await workplace.close()
   }
@@ -54,12 +54,12 @@ export async function startMapReduce(
       health: () => service.health(),
       async close() {
         await service.close()
-        await closeWorkplace()
+        await closeBackend()
       },
-      abandon: () => void closeWorkplace().catch(() => {}),
+      abandon: () => void closeBackend().catch(() => {}),
     }
   } catch (error) {
-    await closeWorkplace()
+    await closeBackend()
     throw error
   }
 }
@@ -72,7 +72,7 @@ export async function makeOwnFolder(
   mkdirSync(parent, { recursive: true })
   // The folders are the host's. To a simulated disk, those of all real nodes would seem unlocked.
   if (!(disk instanceof HostDisk)) return { own: mkdtempSync(join(parent, PREFIX)), lock: null }
-  await removeDead(disk, parent)
+  await removeStaleFolders(disk, parent)
   const own = mkdtempSync(join(parent, PREFIX))
   // The file gets its name once it is held. Another node would take it for that of a dead one before.
   const lock = await disk.lock(join(own, 'lock.new')).catch(() => null)
@@ -81,7 +81,7 @@ export async function makeOwnFolder(
 }
 
 /** Removes the folders that killed nodes have left: those whose lock is not held. */
-async function removeDead(disk: Disk, parent: string): Promise<void> {
+async function removeStaleFolders(disk: Disk, parent: string): Promise<void> {
   for (const name of readdirSync(parent)) {
     if (!name.startsWith(PREFIX)) continue
     const folder = join(parent, name)

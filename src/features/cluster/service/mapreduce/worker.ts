@@ -9,9 +9,9 @@ import type { StoreClient } from '../../../../distributed/store/client/client.ts
 import { isUnavailable } from '../../../../distributed/store/client/unavailable.ts'
 import { delay } from '../../../../stack/base/delay.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
-import { draftOf, draftPart, sourcesKey, specKey } from './job/job-keys.ts'
+import { draftPart, draftPath, sourcesKey, specKey } from './job/job-keys.ts'
 import { type PinnedSpec, withSources } from './job/pinned-spec.ts'
-import { splitsOf } from './job/splits.ts'
+import { computeSplits } from './job/splits.ts'
 import {
   type AttemptReport,
   AttemptState,
@@ -32,15 +32,15 @@ import { type FilePart, Shuffle } from './shuffle.ts'
 import type { StuckAt } from './steps/current-record.ts'
 import { RecordFailure } from './steps/record-failure.ts'
 import type { RunPart } from './task/records.ts'
-import { WorkerTrouble } from './worker-trouble.ts'
-import type { Workplace } from './workplace.ts'
+import type { TaskBackend } from './task-backend.ts'
+import { WorkerTrouble } from './worker-fault.ts'
 
 /** Maximum time that a progress poll waits for news, in ms. */
-const ANSWER_MS = 500
+const LONG_POLL_MS = 500
 /** Time after which a task that no master polls is stopped, in ms. */
 const ORPHAN_MS = 10_000
 /** Time for which a worker counts as unhealthy after it could not run a task, unless one succeeds, in ms. */
-const TROUBLED_MS = 60_000
+const UNHEALTHY_MS = 60_000
 /** Interval at which a worker checks its scratch space, in ms. */
 const CHECK_MS = 10_000
 /** File with which a worker checks its scratch space. The name has no dot, so it belongs to no job. */
@@ -54,7 +54,7 @@ export interface TaskWorkerContext {
   readonly cluster: string
   /** Name of this worker, as others know it. */
   readonly name: string
-  readonly workplace: Workplace
+  readonly workplace: TaskBackend
   readonly port?: number
 }
 
@@ -68,10 +68,10 @@ interface Job {
   readonly revision: bigint
   /** Number of the job's latest master. */
   number: bigint
-  readonly tries: Map<string, Try>
+  readonly tries: Map<string, WorkerAttempt>
 }
 
-interface Try {
+interface WorkerAttempt {
   readonly name: string
   readonly isMap: boolean
   readonly task: number
@@ -105,7 +105,7 @@ const reportOf = (state: AttemptState, more: Partial<AttemptReport> = {}): Attem
 const isSame = (a: Uint8Array, b: Uint8Array): boolean => Buffer.compare(a, b) === 0
 
 /** Map tasks whose output cannot be read. */
-class Missing extends Error {
+class MissingMapOutput extends Error {
   readonly tasks: readonly number[]
 
   constructor(tasks: readonly number[]) {
@@ -115,7 +115,7 @@ class Missing extends Error {
 }
 
 export class MapReduceWorker implements MapreduceV1Service {
-  private readonly given: TaskWorkerContext
+  private readonly context: TaskWorkerContext
   private readonly xdr = new XdrBytes()
   private readonly jobs = new Map<string, Promise<Job | null>>()
   private readonly shuffle: Shuffle
@@ -127,7 +127,7 @@ export class MapReduceWorker implements MapreduceV1Service {
   private isClosed = false
 
   constructor(given: TaskWorkerContext) {
-    this.given = given
+    this.context = given
     this.shuffle = new Shuffle(given)
     this.sweeps = new SerialTask(given.host.runtime, () => this.sweep())
     this.sweeps.in(ORPHAN_MS)
@@ -136,19 +136,19 @@ export class MapReduceWorker implements MapreduceV1Service {
   }
 
   private get nowMs(): number {
-    return Number(this.given.host.runtime.clock.now()) / 1_000
+    return Number(this.context.host.runtime.clock.now()) / 1_000
   }
 
   /** The reason why this worker does not do its job; null if it is healthy. */
-  get trouble(): string | null {
+  get fault(): string | null {
     const { lastProblem, scratchProblem } = this
-    if (lastProblem !== null && this.nowMs - lastProblem.atMs < TROUBLED_MS)
+    if (lastProblem !== null && this.nowMs - lastProblem.atMs < UNHEALTHY_MS)
       return `it could not run its last task: ${lastProblem.text}`
     return scratchProblem === null ? null : `it cannot store the data of tasks: ${scratchProblem}`
   }
 
   hello(): number {
-    return this.given.workplace.slots
+    return this.context.workplace.slots
   }
 
   async run(order: RunRequest, context: RpcContext): Promise<AttemptReport> {
@@ -170,7 +170,7 @@ export class MapReduceWorker implements MapreduceV1Service {
     attempt.askedMs = this.nowMs
     attempt.number = order.number
     if (attempt.report === null)
-      await Promise.race([attempt.ended, delay(this.given.host.runtime, ANSWER_MS)])
+      await Promise.race([attempt.ended, delay(this.context.host.runtime, LONG_POLL_MS)])
     // Closing has aborted the task, which must not count as its failure.
     if (this.isClosed) return reportOf(AttemptState.REFUSED, { problem: 'this worker stops' })
     const { progress, task, stuck } = attempt
@@ -180,11 +180,11 @@ export class MapReduceWorker implements MapreduceV1Service {
     return { ...report, attempt: attempt.name }
   }
 
-  private begin(job: Job, order: RunRequest): Try {
-    const { runtime } = this.given.host
+  private begin(job: Job, order: RunRequest): WorkerAttempt {
+    const { runtime } = this.context.host
     runtime.watcher?.mark(attemptMark(order, 'starts TASK', { is: 'started', after: 'placed' }))
     const controller = new AbortController()
-    const attempt: Try = {
+    const attempt: WorkerAttempt = {
       name: order.attempt,
       isMap: order.isMap,
       task: order.task,
@@ -206,7 +206,7 @@ export class MapReduceWorker implements MapreduceV1Service {
           // A task that this worker has stopped has not failed.
           attempt.report = controller.signal.aborted
             ? reportOf(AttemptState.REFUSED, { problem: 'this worker has stopped the task' })
-            : failureOf(order, error)
+            : failureReport(order, error)
         }
         const text =
           attempt.report.state === AttemptState.SUCCEEDED ? 'ends TASK' : 'ends TASK without a result'
@@ -216,37 +216,37 @@ export class MapReduceWorker implements MapreduceV1Service {
     return attempt
   }
 
-  private async map({ spec }: Job, order: RunRequest, attempt: Try): Promise<AttemptReport> {
+  private async map({ spec }: Job, order: RunRequest, attempt: WorkerAttempt): Promise<AttemptReport> {
     const { task, skipped } = order
-    const split = splitsOf(spec.files, spec.maps)[task]!
+    const split = computeSplits(spec.files, spec.maps)[task]!
     const skip = skipped.filter(bad => !bad.isKey && bad.task === task).map(({ position }) => position)
     const isOutput = spec.reduces === 0
-    const made = await this.given.workplace.map({
+    const result = await this.context.workplace.map({
       job: order.job,
       spec,
       ...split,
       skip,
       isLast: order.isLast,
       into: isOutput
-        ? `${draftOf(spec, order.job)}/${draftPart(task, order.attempt)}`
+        ? `${draftPath(spec, order.job)}/${draftPart(task, order.attempt)}`
         : fileOf(order.job, order.attempt),
       ...workOf(attempt),
     })
-    attempt.parts = made.parts
+    attempt.parts = result.parts
     const parts = Array.from({ length: spec.reduces }, () => 0)
-    for (const { partition, size } of made.parts) parts[partition]! += size
+    for (const { partition, size } of result.parts) parts[partition]! += size
     const progress = split.end - split.start
-    return reportOf(AttemptState.SUCCEEDED, { progress, size: made.size, parts, hottest: made.hottest })
+    return reportOf(AttemptState.SUCCEEDED, { progress, size: result.size, parts, hottest: result.hottest })
   }
 
-  private async reduce({ spec }: Job, order: RunRequest, attempt: Try): Promise<AttemptReport> {
+  private async reduce({ spec }: Job, order: RunRequest, attempt: WorkerAttempt): Promise<AttemptReport> {
     const { job, task } = order
-    const { workplace } = this.given
+    const { workplace } = this.context
     const inputs = `${fileOf(job, order.attempt)}from-`
     try {
       const runs = await this.gather(order, inputs, attempt)
       const skip = order.skipped.filter(bad => bad.isKey && bad.task === task).map(({ what: label }) => label)
-      const into = `${draftOf(spec, job)}/${draftPart(task, order.attempt)}`
+      const into = `${draftPath(spec, job)}/${draftPart(task, order.attempt)}`
       const { size } = await workplace.reduce({
         job,
         spec,
@@ -263,20 +263,20 @@ export class MapReduceWorker implements MapreduceV1Service {
   }
 
   /** Fetches the task's input from the workers that have it. */
-  private async gather(order: RunRequest, into: string, attempt: Try): Promise<FilePart[]> {
-    const { name } = this.given
+  private async gather(order: RunRequest, into: string, attempt: WorkerAttempt): Promise<FilePart[]> {
+    const { name } = this.context
     const found: FilePart[][] = []
     const missing: number[] = []
     const rest = [...order.maps.entries()]
     const next = async (): Promise<void> => {
       for (let one = rest.shift(); one !== undefined; one = rest.shift()) {
         attempt.controller.signal.throwIfAborted()
-        const [index, made] = one
+        const [index, mapOutput] = one
         try {
           found[index] =
-            made.worker === name
-              ? await this.own(order, made)
-              : await this.shuffle.copy(order, made, `${into}${index}`, workOf(attempt))
+            mapOutput.worker === name
+              ? await this.localParts(order, mapOutput)
+              : await this.shuffle.copy(order, mapOutput, `${into}${index}`, workOf(attempt))
         } catch (error) {
           if (error instanceof WorkerTrouble) {
             rest.length = 0
@@ -289,26 +289,26 @@ export class MapReduceWorker implements MapreduceV1Service {
     // Wait for all copies, so that none still writes when the task's files are removed.
     for (const fetched of await Promise.allSettled(Array.from({ length: FETCHES }, next)))
       if (fetched.status === 'rejected') throw fetched.reason
-    if (missing.length > 0) throw new Missing(missing)
+    if (missing.length > 0) throw new MissingMapOutput(missing)
     return found.flat()
   }
 
-  private async own({ job, task }: RunRequest, { attempt }: Made): Promise<FilePart[]> {
-    const made = (await this.jobs.get(job))?.tries.get(attempt)
-    if (made?.report?.state !== AttemptState.SUCCEEDED) throw new Missing([])
+  private async localParts({ job, task }: RunRequest, { attempt }: Made): Promise<FilePart[]> {
+    const mapAttempt = (await this.jobs.get(job))?.tries.get(attempt)
+    if (mapAttempt?.report?.state !== AttemptState.SUCCEEDED) throw new MissingMapOutput([])
     const name = fileOf(job, attempt)
-    const parts = made.parts.filter(({ partition }) => partition === task)
+    const parts = mapAttempt.parts.filter(({ partition }) => partition === task)
     const last = parts.at(-1)
     // Reading the last byte fails if the file is gone or cut off. The map task then runs again.
-    if (last !== undefined) await this.given.workplace.read(name, last.offset + last.size - 1, 1)
+    if (last !== undefined) await this.context.workplace.read(name, last.offset + last.size - 1, 1)
     return parts.map(({ offset, size }) => ({ name, offset, size }))
   }
 
   async fetch({ job, secret, attempt, part, offset }: FetchRequest): Promise<Chunk> {
-    const made = (await this.job(job, secret))?.tries.get(attempt)
-    if (made?.report?.state !== AttemptState.SUCCEEDED)
+    const mapAttempt = (await this.job(job, secret))?.tries.get(attempt)
+    if (mapAttempt?.report?.state !== AttemptState.SUCCEEDED)
       return { exists: false, runs: [], bytes: new Uint8Array(0) }
-    const parts = made.parts.filter(({ partition }) => partition === part)
+    const parts = mapAttempt.parts.filter(({ partition }) => partition === part)
     const runs = parts.map(({ size }) => size)
     let skip = offset
     for (const one of parts) {
@@ -320,7 +320,7 @@ export class MapReduceWorker implements MapreduceV1Service {
       return {
         exists: true,
         runs,
-        bytes: await this.given.workplace.read(fileOf(job, attempt), one.offset + skip, size),
+        bytes: await this.context.workplace.read(fileOf(job, attempt), one.offset + skip, size),
       }
     }
     return { exists: true, runs, bytes: new Uint8Array(0) }
@@ -335,14 +335,14 @@ export class MapReduceWorker implements MapreduceV1Service {
     one.controller.abort()
     job.tries.delete(attempt)
     await one.ended
-    await this.given.workplace.remove(fileOf(name, one.name))
+    await this.context.workplace.remove(fileOf(name, one.name))
   }
 
   private async drop(name: string, job: Job): Promise<void> {
     this.jobs.delete(name)
     for (const { controller } of job.tries.values()) controller.abort()
     await Promise.all([...job.tries.values()].map(({ ended }) => ended))
-    await Promise.all([this.given.workplace.release(name), this.given.workplace.remove(prefixOf(name))])
+    await Promise.all([this.context.workplace.release(name), this.context.workplace.remove(prefixOf(name))])
   }
 
   /** Returns a job; null if the store does not have it, or the secret does not match. */
@@ -359,7 +359,7 @@ export class MapReduceWorker implements MapreduceV1Service {
   }
 
   private async load(name: string): Promise<Job | null> {
-    const { store, cluster } = this.given
+    const { store, cluster } = this.context
     const value = await store.get(specKey(cluster, name))
     if (value === null) return null
     const sources = await store.get(sourcesKey(cluster, name))
@@ -373,12 +373,12 @@ export class MapReduceWorker implements MapreduceV1Service {
   }
 
   private async isStored(name: string, revision: bigint): Promise<boolean> {
-    const { store, cluster } = this.given
+    const { store, cluster } = this.context
     return (await store.get(specKey(cluster, name)))?.createRevision === revision
   }
 
   private async checkScratch(): Promise<void> {
-    const { workplace } = this.given
+    const { workplace } = this.context
     try {
       await workplace.append(CHECK_FILE, new Uint8Array(1)).finally(() => workplace.remove(CHECK_FILE))
       this.scratchProblem = null
@@ -413,7 +413,7 @@ export class MapReduceWorker implements MapreduceV1Service {
 }
 
 /** Finds a running attempt at the same task, started for a former master, so that it can continue for this one. */
-const inFlight = ({ tries }: Job, { isMap, task, number }: RunRequest): Try | null =>
+const inFlight = ({ tries }: Job, { isMap, task, number }: RunRequest): WorkerAttempt | null =>
   [...tries.values()].find(
     one =>
       one.isMap === isMap &&
@@ -429,7 +429,7 @@ const prefixOf = (job: string): string => `${job.replace(/[%./]/g, sign => `%${s
 /** Returns an attempt's file name prefix. The final dot keeps attempt 1 from matching attempt 10. */
 const fileOf = (job: string, attempt: string): string => `${prefixOf(job)}${attempt}.`
 
-const workOf = (attempt: Try) => ({
+const workOf = (attempt: WorkerAttempt) => ({
   signal: attempt.controller.signal,
   onProgress: (progress: number): void => {
     attempt.progress += progress
@@ -442,8 +442,9 @@ const workOf = (attempt: Try) => ({
   },
 })
 
-function failureOf({ task }: RunRequest, error: unknown): AttemptReport {
-  if (error instanceof Missing) return reportOf(AttemptState.FETCH_FAILED, { missing: [...error.tasks] })
+function failureReport({ task }: RunRequest, error: unknown): AttemptReport {
+  if (error instanceof MissingMapOutput)
+    return reportOf(AttemptState.FETCH_FAILED, { missing: [...error.tasks] })
   const reason = (error instanceof Error ? error.message : String(error)).slice(0, TEXT_SHOWN)
   if (error instanceof WorkerTrouble)
     return reportOf(AttemptState.ERROR, { problem: reason, size: WORKER_FAULT })

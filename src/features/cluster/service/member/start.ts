@@ -20,7 +20,7 @@ export interface RunningMember {
 }
 
 /** Longest time outside the cluster that still counts as healthy, in seconds. A store's election is shorter. */
-const OUTSIDE_SECONDS = 30
+const UNJOINED_SECONDS = 30
 /** The same before the member has first joined. An upgrade must notice within its watch that a member cannot join. */
 const STARTING_SECONDS = 5
 
@@ -43,8 +43,8 @@ export async function startMember(
     address: context.address() ?? '',
     onEvent(level, event, text) {
       // A member that drops out again and again is kept out of the view, and gets no work.
-      if (event === 'member.out' && member.view?.members.some(seat => seat.name === name))
-        joinBySeconds = nowSeconds() + OUTSIDE_SECONDS + lifetimeSeconds
+      if (event === 'member.out' && member.view?.members.some(entry => entry.name === name))
+        joinBySeconds = nowSeconds() + UNJOINED_SECONDS + lifetimeSeconds
       runtime.event(level, event, text)
     },
   })
@@ -54,7 +54,7 @@ export async function startMember(
     health() {
       if (member.hasLeft) return `it has left the cluster ${cluster}; restart the node to join again`
       const { incarnation, view } = member
-      const isInView = view?.members.some(seat => seat.incarnation === incarnation) === true
+      const isInView = view?.members.some(entry => entry.incarnation === incarnation) === true
       if (isInView || nowSeconds() < joinBySeconds) return null
       if (incarnation !== null)
         return `the cluster ${cluster} keeps it out, since it has dropped out too often or the cluster is full; check its link to the store`

@@ -1,17 +1,17 @@
 /** Mirrors from the store where a service runs and could run, and derives what a node must do. */
-import type { Mirrored } from '../../../../distributed/cluster/mirror.ts'
+import type { MirroredState } from '../../../../distributed/cluster/mirror.ts'
 import type { XdrBytes } from '../../../../distributed/rpc/xdr/bytes.ts'
 import type { ChangesOfRevision, KeyValue } from '../../../../distributed/store/protocol/store-types.ts'
 import type { Placement } from './moving-types.ts'
 import { readStoredPlacement, type ServiceKeys } from './stored.ts'
 
-export class ServiceBoard implements Mirrored {
+export class ServiceBoard implements MirroredState {
   readonly keys: ServiceKeys
   revision = 0n
   /** Where the service should run. */
-  home: Placement | null = null
-  /** Revision of the last change of {@link home}; 0 if there is none. */
-  homeRevision = 0n
+  desired: Placement | null = null
+  /** Revision of the last change of {@link desired}; 0 if there is none. */
+  desiredRevision = 0n
   /** The node that runs it. */
   running: Placement | null = null
   /** The lease of the key `running`: 0n if it was overwritten without one, and null if it does not exist. */
@@ -19,7 +19,7 @@ export class ServiceBoard implements Mirrored {
   /** The revision at which that key was made, which is the instance's number; 0 if it does not exist. */
   runningSince = 0n
   /** The last node that ran the service, as far as this board has seen. */
-  ranOn: string | null = null
+  lastNode: string | null = null
   /** Candidate nodes, each with its error if it failed to run the service. */
   readonly candidates = new Map<string, string>()
   private readonly xdr: XdrBytes
@@ -30,8 +30,8 @@ export class ServiceBoard implements Mirrored {
   }
 
   load(values: readonly KeyValue[], revision: bigint): void {
-    this.home = this.running = this.runningLease = null
-    this.homeRevision = this.runningSince = 0n
+    this.desired = this.running = this.runningLease = null
+    this.desiredRevision = this.runningSince = 0n
     this.candidates.clear()
     for (const value of values) this.set(value)
     this.revision = revision
@@ -49,10 +49,10 @@ export class ServiceBoard implements Mirrored {
       this.running = placement
       this.runningLease = createRevision === 0n ? null : lease
       this.runningSince = createRevision
-      if (placement?.trouble === '') this.ranOn = placement.node
+      if (placement?.trouble === '') this.lastNode = placement.node
     } else if (key === keys.home) {
-      this.home = placement
-      this.homeRevision = createRevision === 0n ? 0n : modRevision
+      this.desired = placement
+      this.desiredRevision = createRevision === 0n ? 0n : modRevision
     } else if (key.startsWith(keys.at)) {
       const node = key.slice(keys.at.length)
       if (placement === null) this.candidates.delete(node)
@@ -69,14 +69,14 @@ export class ServiceBoard implements Mirrored {
    * The node to fall back to if `node` cannot start the service: the previous node, if that is still a ready candidate.
    */
   fallbackNode(node: string): string | null {
-    const { home, ranOn } = this
+    const { desired: home, lastNode: ranOn } = this
     const isMoved = home?.node === node && ranOn !== null && ranOn !== node
     return isMoved && this.isReady(ranOn) ? ranOn : null
   }
 
   /** The node that should run it now; null if none can. */
   get next(): string | null {
-    if (this.home !== null && this.isReady(this.home.node)) return this.home.node
+    if (this.desired !== null && this.isReady(this.desired.node)) return this.desired.node
     return [...this.candidates.keys()].filter(node => this.isReady(node)).sort()[0] ?? null
   }
 }
@@ -88,14 +88,19 @@ export class ServiceBoard implements Mirrored {
  * - `keep`: the service was to move, but the target node is gone. (A target that only had an error retries, and reports
  * the result.)
  */
-export type Duty = 'begin' | 'hand-over' | 'keep' | 'none'
+export type ServiceAction = 'begin' | 'hand-over' | 'keep' | 'none'
 
 /**
  * @param runs - whether this node runs the service
  * @param isLastResort - whether this node is unhealthy, but can start the service. That is better than no instance.
  */
-export function dutyOf(board: ServiceBoard, node: string, runs: boolean, isLastResort: boolean): Duty {
-  const { home, running, next } = board
+export function nextAction(
+  board: ServiceBoard,
+  node: string,
+  runs: boolean,
+  isLastResort: boolean,
+): ServiceAction {
+  const { desired: home, running, next } = board
   if (!runs) return running === null && (next === node || (next === null && isLastResort)) ? 'begin' : 'none'
   if (home === null || home.node === node) return 'none'
   if (!board.candidates.has(home.node)) return 'keep'

@@ -5,9 +5,9 @@
 import { after, type Instant, milliseconds } from '../../../../stack/base/time.ts'
 
 /** Shortest time between two moves away from one node, in ms. */
-const STAY_MS = 10_000
+const HOLD_DOWN_MS = 10_000
 /** That time doubles with each move for a problem of the service itself, up to this, in ms. */
-const STAY_MAX_MS = 600_000
+const HOLD_DOWN_MAX_MS = 600_000
 /** Time for which an instance must be healthy before the earlier moves are forgotten, in ms. */
 const HEALTHY_MS = 60_000
 
@@ -20,17 +20,18 @@ export class FailoverLimit {
   private moves = 0
   private healthySince: Instant | null = null
 
-  /** Records a health check. @param isWell - whether an instance runs here and has passed it */
-  checked(isWell: boolean, now: Instant): void {
-    this.healthySince = isWell ? (this.healthySince ?? now) : null
+  /** Records a health check. @param isHealthy - whether an instance runs here and has passed it */
+  recordCheck(isHealthy: boolean, now: Instant): void {
+    this.healthySince = isHealthy ? (this.healthySince ?? now) : null
     if (this.healthySince !== null && now >= after(this.healthySince, milliseconds(HEALTHY_MS)))
       this.moves = 0
   }
 
   /** Returns whether the service may leave now, and if so counts the move. */
   admit(source: ProblemSource, now: Instant): boolean {
-    const stayMs = source === 'node' ? STAY_MS : Math.min(STAY_MS * 2 ** this.moves, STAY_MAX_MS)
-    if (this.lastAt !== null && now < after(this.lastAt, milliseconds(stayMs))) return false
+    const holdDownMs =
+      source === 'node' ? HOLD_DOWN_MS : Math.min(HOLD_DOWN_MS * 2 ** this.moves, HOLD_DOWN_MAX_MS)
+    if (this.lastAt !== null && now < after(this.lastAt, milliseconds(holdDownMs))) return false
     this.lastAt = now
     if (source === 'instance') this.moves++
     return true

@@ -53,7 +53,7 @@ class ServiceRoute {
   private readonly limits: { readonly maxRecordBytes?: number }
   private channel: StreamChannel | null = null
   /** Counts attempts, to try the instance's next address after a failure: not all may be reachable from here. */
-  private tries = 0
+  private attempts = 0
 
   constructor(
     host: SocketHost,
@@ -72,18 +72,19 @@ class ServiceRoute {
   open(): Promise<StreamChannel> {
     const { names, service } = this
     this.stop()
-    if (this.channel?.isOpen === false) this.tries++
+    if (this.channel?.isOpen === false) this.attempts++
     let at: { readonly number: bigint; readonly address: string } | null = null
     return new Promise((resolve, reject) => {
       this.stop = names.watch(service, instances => {
         if (at !== null) {
           const { number, address } = at
-          if (!instances.some(each => each.number === number && each.addresses.includes(address))) this.gone()
+          if (!instances.some(each => each.number === number && each.addresses.includes(address)))
+            this.onInstanceLost()
           return
         }
         const found = newest(instances)
         if (found === undefined) return
-        at = { number: found.number, address: found.addresses[this.tries % found.addresses.length]! }
+        at = { number: found.number, address: found.addresses[this.attempts % found.addresses.length]! }
         try {
           resolve(this.connect(at.address, found.port))
         } catch (error) {
@@ -101,7 +102,7 @@ class ServiceRoute {
   }
 
   /** Reports the connection as reset, since neither a dead node nor one that has lost the link closes it. */
-  private gone(): void {
+  private onInstanceLost(): void {
     this.stop()
     const reason = `this instance of ${this.service} is gone`
     this.channel?.onClosed?.(new StackError('ERR_CONN_RESET', reason))

@@ -7,9 +7,9 @@
 import { SerialTask, within } from '../../../../distributed/base/serial-task.ts'
 import { Mirror } from '../../../../distributed/cluster/mirror.ts'
 import {
+  createdAt,
   doIf,
   ifUnchanged,
-  madeAt,
   put,
   remove,
   unchanged,
@@ -23,25 +23,25 @@ import type { StoreClient } from '../../../../distributed/store/client/client.ts
 import { RenewedLease } from '../../../../distributed/store/lease/lease.ts'
 import { StoreRefusal } from '../../../../distributed/store/protocol/refusal.ts'
 import type { Operation, TxnDone } from '../../../../distributed/store/protocol/store-types.ts'
-import { untilAnswered } from '../../../../stack/base/delay.ts'
+import { retryUntilSuccess } from '../../../../stack/base/delay.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
 import { requireTime } from '../../../../stack/base/require-time.ts'
 import { callGuarded, warnOfException } from '../../../../stack/base/rethrow.ts'
 import { after, type Instant, milliseconds } from '../../../../stack/base/time.ts'
 import { checkLabel, checkServiceName } from '../../../naming/service/instance.ts'
 import { TTL_MS } from '../../../naming/service/limits.ts'
-import { dutyOf, ServiceBoard } from './board.ts'
+import { nextAction, ServiceBoard } from './board.ts'
 import { FailoverLimit } from './failover-limit.ts'
 import { errorText, type InstancePlace, ServiceInstance } from './instance.ts'
 import type { State } from './moving-types.ts'
 import type { ServiceModule } from './service.ts'
 import {
+  encodePlacement,
+  encodeSessions,
+  encodeState,
   readSessions,
   readState,
   serviceKeys,
-  storedPlacement,
-  storedSessions,
-  storedState,
 } from './stored.ts'
 
 /** The options of a {@link HostedService}. */
@@ -94,18 +94,18 @@ export class HostedService {
   private readonly task: SerialTask
   private readonly watch: HealthWatch
   /** The trouble in this node's candidacy; empty if there is none. */
-  private trouble = ''
+  private fault = ''
   /** Whether the store has confirmed the last candidacy. */
   private isReported = false
   private readonly nodeHealth: () => string | null
   private readonly failoverLimit = new FailoverLimit()
   /** The lease under which this node is a candidate. */
-  private seat: RenewedLease | null = null
+  private candidateLease: RenewedLease | null = null
   private instance: ServiceInstance | null = null
   /** An instance that may serve calls already, while the store has yet to confirm its start. */
   private opening: ServiceInstance | null = null
   /** The last module version that ran on this node. */
-  private proven: ServiceModule | null = null
+  private lastGoodModule: ServiceModule | null = null
   private retryAt: Instant | null = null
   /** Requests to move here that are older than this revision were already tried, and failed. */
   private failedRevision = 0n
@@ -113,8 +113,8 @@ export class HostedService {
   private reportedRevision = 0n
   /** Number of the last instance whose key this node has removed, which the mirror may still show. */
   private releasedNumber = 0n
-  private acting: Promise<void> = Promise.resolve()
-  private isOver = false
+  private reconciling: Promise<void> = Promise.resolve()
+  private isClosed = false
   private isAbandoned = false
 
   /** @throws StackError `ERR_BAD_ARGUMENT` */
@@ -139,8 +139,8 @@ export class HostedService {
     this.board = new ServiceBoard(serviceKeys(placement.name), this.xdr)
     this.mirror = new Mirror(store, this.time, this.board)
     this.task = new SerialTask(this.time, () => {
-      this.acting = this.act()
-      return this.acting
+      this.reconciling = this.reconcile()
+      return this.reconciling
     })
     this.watch = new HealthWatch(this.time, {
       everyMs: CHECK_MS,
@@ -150,16 +150,16 @@ export class HostedService {
           ? this.context.onEvent('info', 'service.healthy', `${placement.name} has no problem here any more`)
           : this.context.onEvent('warn', 'service.unhealthy', `${placement.name}: ${problem}`),
       onCheck: () => {
-        this.failoverLimit.checked(
+        this.failoverLimit.recordCheck(
           this.instance !== null && this.watch.problem === null,
           this.time.clock.now(),
         )
-        if (this.unfitness !== '' || this.trouble !== '') this.task.now()
+        if (this.notReadyReason !== '' || this.fault !== '') this.task.trigger()
       },
     })
-    this.mirror.listen(() => this.task.now())
+    this.mirror.listen(() => this.task.trigger())
     void this.mirror.run()
-    this.task.now()
+    this.task.trigger()
   }
 
   /** Whether this node runs the service. */
@@ -169,52 +169,58 @@ export class HostedService {
 
   /** Returns a sentence while the service is unhealthy here, or could not run here. @internal */
   health(): string | null {
-    const failure = this.retryAt === null ? null : `it does not start here: ${this.trouble}`
+    const failure = this.retryAt === null ? null : `it does not start here: ${this.fault}`
     const problem = this.watch.problem ?? failure
     return problem === null ? null : `${this.context.name}: ${problem}`
   }
 
   /** Why this node is no ready candidate; empty if it is. Only a node that runs the service sits out a brief problem. */
-  private get unfitness(): string {
-    return (this.instance === null ? this.watch.problem : this.watch.lastingProblem) ?? ''
+  private get notReadyReason(): string {
+    return (this.instance === null ? this.watch.problem : this.watch.persistentProblem) ?? ''
   }
 
   private get time() {
     return this.context.host.runtime
   }
 
-  private async act(): Promise<void> {
+  private async reconcile(): Promise<void> {
     try {
       await this.step()
     } catch (error) {
       // A refusal means that another node changed the state; the mirror will show the change.
-      if (!this.isOver)
+      if (!this.isClosed)
         this.context.onEvent('warn', 'service.waits', `${this.context.name}: ${errorText(error)}`)
       this.task.in(RETRY_MS)
     }
   }
 
   private async step(): Promise<void> {
-    if (this.seat === null || this.seat.signal.aborted) await this.enter()
+    if (this.candidateLease === null || this.candidateLease.signal.aborted) await this.registerCandidate()
     const { board, mirror, instance, context } = this
     // Wait if the local mirror does not show this node's last action yet.
-    if (this.isOver || !mirror.isKnown || (instance !== null && board.revision < instance.number)) return
-    if (instance !== null && board.runningLease !== this.seat!.grant.lease) return this.seat!.lose()
+    if (this.isClosed || !mirror.isKnown || (instance !== null && board.revision < instance.number)) return
+    if (instance !== null && board.runningLease !== this.candidateLease!.grant.lease)
+      return this.candidateLease!.lose()
     if (this.retryAt !== null) await this.retryLater(this.retryAt)
     await this.repairKeys()
     if (this.retryAt === null) await this.followHealth()
-    const duty = dutyOf(board, context.node, instance !== null, this.retryAt === null && this.trouble !== '')
+    const duty = nextAction(
+      board,
+      context.node,
+      instance !== null,
+      this.retryAt === null && this.fault !== '',
+    )
     if (duty === 'begin') await this.begin()
     else if (duty === 'hand-over') await this.move()
-    else if (duty === 'keep') await this.keep(`${board.home!.node} is gone`)
+    else if (duty === 'keep') await this.cancelMove(`${board.desired!.node} is gone`)
   }
 
   /** An unhealthy node is no ready candidate. It gives the service to a ready one, and refuses a move to itself. */
   private async followHealth(): Promise<void> {
     const { board, context, watch } = this
-    if (!this.isReported || this.trouble !== this.unfitness) await this.reportHealth()
-    const { home, homeRevision, keys, next, running } = board
-    const problem = watch.lastingProblem
+    if (!this.isReported || this.fault !== this.notReadyReason) await this.reportHealth()
+    const { desired: home, desiredRevision: homeRevision, keys, next, running } = board
+    const problem = watch.persistentProblem
     if (problem === null || home?.node !== context.node || running === null) return
     if (running.node !== context.node) return this.refuse(problem)
     if (this.instance === null || next === null || next === context.node) return
@@ -224,7 +230,7 @@ export class HostedService {
     await doIf(
       this.store,
       [unchanged(keys.home, homeRevision)],
-      [put(keys.home, storedPlacement(this.xdr, next))],
+      [put(keys.home, encodePlacement(this.xdr, next))],
     )
   }
 
@@ -233,60 +239,60 @@ export class HostedService {
     const { keys, runningLease, runningSince, candidates, revision } = this.board
     if (runningLease === 0n) await doIf(this.store, [unleased(keys.running)], [remove(keys.running)])
     if (
-      runningLease === this.seat!.grant.lease &&
+      runningLease === this.candidateLease!.grant.lease &&
       this.instance === null &&
       runningSince > this.releasedNumber
     )
-      await doIf(this.store, [madeAt(keys.running, runningSince)], [remove(keys.running)])
+      await doIf(this.store, [createdAt(keys.running, runningSince)], [remove(keys.running)])
     const isMissing = revision >= this.reportedRevision && !candidates.has(this.context.node)
     if (isMissing && this.retryAt === null) await this.reportHealth()
   }
 
   /** Registers this node as a candidate for the service. */
-  private async enter(): Promise<void> {
-    const askedAt = this.time.clock.now()
+  private async registerCandidate(): Promise<void> {
+    const requestedAt = this.time.clock.now()
     const grant = await this.store.grant({ ttlMs: this.ttlMs, savepoint: false })
-    const seat = new RenewedLease(this.store, this.time, grant, askedAt)
-    if (this.isOver) return void seat.release().catch(() => {})
-    this.seat = seat
-    seat.signal.addEventListener('abort', () => this.lost(seat))
+    const lease = new RenewedLease(this.store, this.time, grant, requestedAt)
+    if (this.isClosed) return void lease.release().catch(() => {})
+    this.candidateLease = lease
+    lease.signal.addEventListener('abort', () => this.onLeaseLost(lease))
     this.retryAt = null
     await this.reportHealth()
   }
 
   private reportHealth(): Promise<void> {
-    return this.reportProblem(this.unfitness)
+    return this.reportProblem(this.notReadyReason)
   }
 
   private async reportProblem(problem: string): Promise<void> {
     const { node } = this.context
-    const { grant } = this.seat!
-    const value = storedPlacement(this.xdr, node, problem)
+    const { grant } = this.candidateLease!
+    const value = encodePlacement(this.xdr, node, problem)
     const options = { lease: grant.lease, holder: grant }
     this.isReported = false
-    this.trouble = problem
+    this.fault = problem
     this.reportedRevision = await this.store.put(this.board.keys.at + node, value, options)
     this.isReported = true
   }
 
   /** Handles the loss of the lease: another node may run the service from now on. */
-  private lost(seat: RenewedLease): void {
+  private onLeaseLost(lease: RenewedLease): void {
     const { instance, context } = this
     this.instance = null
     // A stop that waits for the store must not keep the instance running beside the next one.
-    if (this.isOver) return void instance?.end()
+    if (this.isClosed) return void instance?.end()
     if (instance !== null) {
-      const why = seat.isRefused ? 'its lease or its key was removed' : 'the store was not reached in time'
-      context.onEvent('warn', 'service.lost', `${context.name} is stopped: ${why}`)
+      const cause = lease.isRefused ? 'its lease or its key was removed' : 'the store was not reached in time'
+      context.onEvent('warn', 'service.lost', `${context.name} is stopped: ${cause}`)
       // After the removal of its key, the next instance waits for this lease.
-      void instance.end().then(() => (seat.isRefused ? seat.leave() : undefined))
+      void instance.end().then(() => (lease.isRefused ? lease.leave() : undefined))
     }
-    this.task.now()
+    this.task.trigger()
   }
 
   /** Retries after a while, or as soon as the service is moved here: the cause of the failure may have been fixed. */
   private async retryLater(at: Instant): Promise<void> {
-    const { home, homeRevision } = this.board
+    const { desired: home, desiredRevision: homeRevision } = this.board
     const leftMs = (at - this.time.clock.now()) / 1_000
     if (home?.node === this.context.node && homeRevision > this.failedRevision) {
       this.failedRevision = homeRevision
@@ -303,31 +309,31 @@ export class HostedService {
 
   private async refuse(reason: string): Promise<void> {
     const { board, xdr } = this
-    const { keys, homeRevision, running } = board
-    this.pauseTrying()
+    const { keys, desiredRevision: homeRevision, running } = board
+    this.backOff()
     await this.reportProblem(reason)
     if (running === null) return
-    const there = storedPlacement(xdr, running.node, reason)
+    const there = encodePlacement(xdr, running.node, reason)
     await doIf(this.store, [unchanged(keys.home, homeRevision)], [put(keys.home, there)])
   }
 
-  private pauseTrying(): void {
+  private backOff(): void {
     this.retryAt = after(this.time.clock.now(), milliseconds(FAILED_MS))
     this.task.in(FAILED_MS)
   }
 
   private async begin(): Promise<void> {
     const { board, context, xdr } = this
-    const { keys, homeRevision } = board
-    const seat = this.seat!
-    const store = this.store.under(seat.grant)
+    const { keys, desiredRevision: homeRevision } = board
+    const lease = this.candidateLease!
+    const store = this.store.under(lease.grant)
     const fallbackNode = board.fallbackNode(context.node)
-    const here = storedPlacement(xdr, context.node)
-    const starting = storedPlacement(xdr, context.node, 'it starts')
+    const here = encodePlacement(xdr, context.node)
+    const starting = encodePlacement(xdr, context.node, 'it starts')
     const { revision, result } = await doIf(
       store,
       [unchanged(keys.running, 0n), unchanged(keys.home, homeRevision)],
-      [put(keys.running, starting, seat.grant.lease), put(keys.home, here)],
+      [put(keys.running, starting, lease.grant.lease), put(keys.home, here)],
     )
     if (!result.succeeded) return
     let instance: ServiceInstance | null = null
@@ -335,21 +341,21 @@ export class HostedService {
       const [state, sessions] = [await store.get(keys.state), await store.get(keys.sessions)]
       const left = state === null ? null : readState(xdr, state.value)
       // After a move, do not fall back to an older module: the user wants the current one, or the reason why it fails.
-      const former = fallbackNode === null ? this.proven : null
+      const former = fallbackNode === null ? this.lastGoodModule : null
       const begin = (module: ServiceModule): Promise<ServiceInstance> =>
-        ServiceInstance.start({ ...context, module }, store, revision, seat, left)
+        ServiceInstance.start({ ...context, module }, store, revision, lease, left)
       instance = this.opening = await this.start(begin, former)
       // Remove the saved sessions: they go stale once calls run, and an instance that dies saves no new ones.
       if (sessions !== null) await store.remove(keys.sessions)
       if (this.isAbandoned) return
       await instance.open(sessions === null ? [] : readSessions(xdr, sessions.value))
-      await store.put(keys.running, here, { lease: seat.grant.lease })
-      seat.check()
+      await store.put(keys.running, here, { lease: lease.grant.lease })
+      lease.check()
       this.instance = instance
       context.onEvent('info', 'service.begun', `${context.name} runs here, as instance ${revision}`)
     } catch (error) {
       await instance?.end()
-      if (!seat.signal.aborted) await this.failed(store, errorText(error), revision, fallbackNode)
+      if (!lease.signal.aborted) await this.onStartFailed(store, errorText(error), revision, fallbackNode)
     } finally {
       this.opening = null
     }
@@ -364,7 +370,7 @@ export class HostedService {
     try {
       module = await this.latest()
       const instance = await begin(module)
-      this.proven = module
+      this.lastGoodModule = module
       return instance
     } catch (error) {
       if (former === null || former === module) throw error
@@ -376,34 +382,34 @@ export class HostedService {
 
   /**
    * Handles a failed start; another node may succeed.
-   * @param begunAt - store revision on which the start was based
+   * @param startRevision - store revision on which the start was based
    * @param fallbackNode - the node that continues the service; null if any node may
    */
-  private async failed(
+  private async onStartFailed(
     store: StoreClient,
     reason: string,
-    begunAt: bigint,
+    startRevision: bigint,
     fallbackNode: string | null,
   ): Promise<void> {
     const { board, context, xdr } = this
     const { home, running } = board.keys
     context.onEvent('error', 'service.failed', `${context.name} does not start: ${reason}`)
-    this.failedRevision = begunAt
-    this.pauseTrying()
+    this.failedRevision = startRevision
+    this.backOff()
     await this.reportProblem(reason)
     const rollBack =
       fallbackNode === null
         ? []
-        : [ifUnchanged(home, begunAt, put(home, storedPlacement(xdr, fallbackNode, reason)))]
+        : [ifUnchanged(home, startRevision, put(home, encodePlacement(xdr, fallbackNode, reason)))]
     await doIf(store, [], [...rollBack, remove(running)])
-    this.releasedNumber = begunAt
+    this.releasedNumber = startRevision
   }
 
   private async move(): Promise<void> {
     const instance = this.instance!
     const { name, onEvent } = this.context
-    const to = this.board.home!.node
-    const sessions = await instance.shut()
+    const to = this.board.desired!.node
+    const sessions = await instance.stopAccepting()
     if (this.instance !== instance) return
     let state: State | null
     try {
@@ -411,12 +417,12 @@ export class HostedService {
     } catch (error) {
       if (this.instance !== instance) return
       await instance.open(sessions)
-      return this.keep(errorText(error))
+      return this.cancelMove(errorText(error))
     }
     try {
-      await this.giveUp(instance, state, sessions)
+      await this.handOver(instance, state, sessions)
     } catch (error) {
-      return this.unsaved(error)
+      return this.onSaveFailed(error)
     }
     onEvent('info', 'service.moved', `${name} goes to ${to}`)
   }
@@ -425,7 +431,7 @@ export class HostedService {
    * Stores the state and sessions for the next instance, closes this one, and then releases the service. The state goes
    * first, so that a `close()` that hangs or crashes cannot lose it.
    */
-  private async giveUp(
+  private async handOver(
     instance: ServiceInstance,
     state: State | null,
     sessions: readonly SavedSession[],
@@ -433,8 +439,8 @@ export class HostedService {
     const { keys } = this.board
     instance.abort()
     await this.whileRunning(instance, [
-      ...(state === null ? [] : [put(keys.state, storedState(this.xdr, state))]),
-      put(keys.sessions, storedSessions(this.xdr, sessions)),
+      ...(state === null ? [] : [put(keys.state, encodeState(this.xdr, state))]),
+      put(keys.sessions, encodeSessions(this.xdr, sessions)),
     ])
     this.instance = null
     await instance.end()
@@ -448,51 +454,51 @@ export class HostedService {
    * cannot resume. The change is retried instead, for as long as no other node can have the service.
    */
   private async whileRunning({ number }: ServiceInstance, steps: Operation[]): Promise<void> {
-    const seat = this.seat!
-    const store = this.store.under(seat.grant)
+    const lease = this.candidateLease!
+    const store = this.store.under(lease.grant)
     const send = (): Promise<TxnDone> => {
-      seat.check()
-      return doIf(store, [madeAt(this.board.keys.running, number)], steps)
+      lease.check()
+      return doIf(store, [createdAt(this.board.keys.running, number)], steps)
     }
-    const { result } = await untilAnswered(this.time, RETRY_MS, send, error => {
-      if (error instanceof StoreRefusal && error.reason === 'lease-lost') seat.lose()
-      return !seat.signal.aborted
+    const { result } = await retryUntilSuccess(this.time, RETRY_MS, send, error => {
+      if (error instanceof StoreRefusal && error.reason === 'lease-lost') lease.lose()
+      return !lease.signal.aborted
     })
     if (!result.succeeded) throw new StackError('ERR_CONFLICT', 'its key was removed from the store')
   }
 
-  private unsaved(error: unknown): void {
+  private onSaveFailed(error: unknown): void {
     const { name, onEvent } = this.context
     onEvent('error', 'service.unsaved', `the state of ${name} may be lost: ${errorText(error)}`)
   }
 
   /** Cancels a move and keeps the service on this node. */
-  private async keep(reason: string): Promise<void> {
+  private async cancelMove(reason: string): Promise<void> {
     const { board, context, xdr } = this
-    const { keys, homeRevision } = board
-    const here = storedPlacement(xdr, context.node, reason)
+    const { keys, desiredRevision: homeRevision } = board
+    const here = encodePlacement(xdr, context.node, reason)
     await doIf(this.store, [unchanged(keys.home, homeRevision)], [put(keys.home, here)])
     context.onEvent('warn', 'service.stays', `${context.name} stays here: ${reason}`)
   }
 
   /** Stops the service here. Its state stays in the store for another node, or for this node's next start. */
   async close(): Promise<void> {
-    if (this.isOver) return
-    this.stopLooking()
+    if (this.isClosed) return
+    this.stopWatching()
     // An unresponsive store must not block the node's shutdown.
     await within(this.time, CLOSE_MS, this.leave())
   }
 
   private async leave(): Promise<void> {
-    await this.acting
-    const { instance, seat } = this
+    await this.reconciling
+    const { instance, candidateLease: seat } = this
     if (instance !== null)
       try {
-        const sessions = await instance.shut()
+        const sessions = await instance.stopAccepting()
         seat!.check()
-        await this.giveUp(instance, await instance.save(), sessions)
+        await this.handOver(instance, await instance.save(), sessions)
       } catch (error) {
-        this.unsaved(error)
+        this.onSaveFailed(error)
         await instance.end()
       }
     // If the store is unreachable, the lease expires by itself.
@@ -502,13 +508,13 @@ export class HostedService {
   /** Stops as if the node's process had died. */
   abandon(): void {
     this.isAbandoned = true
-    this.stopLooking()
+    this.stopWatching()
     this.instance?.abandon()
     this.opening?.abandon()
   }
 
-  private stopLooking(): void {
-    this.isOver = true
+  private stopWatching(): void {
+    this.isClosed = true
     this.watch.end()
     this.mirror.end()
     this.task.end()

@@ -141,7 +141,7 @@ export class ServiceInstance {
   }
 
   /** Accepts no more calls. Calls already received are run and answered; clients then look for the next instance. */
-  async shut(): Promise<readonly SavedSession[]> {
+  async stopAccepting(): Promise<readonly SavedSession[]> {
     const { server, registration } = this
     // Make clients wait for the next instance. If the store is unavailable, the update is sent once the store is back.
     const leaving = registration?.update({ health: 'leaving' }).catch(() => {})
@@ -152,13 +152,13 @@ export class ServiceInstance {
   }
 
   /**
-   * Saves the service's state. Call it after {@link shut}.
+   * Saves the service's state. Call it after {@link stopAccepting}.
    * @throws any error from the service; StackError `ERR_MSG_TOO_LONG`
    */
   async save(): Promise<State | null> {
     const { started, context } = this
     if (started.save === undefined) return null
-    const bytes = await this.inTime(Promise.resolve(started.save()))
+    const bytes = await this.withSaveTimeout(Promise.resolve(started.save()))
     const { name, module } = context
     if (!(bytes instanceof Uint8Array))
       throw new StackError('ERR_BAD_ARGUMENT', `save() of ${name} returns no Uint8Array`)
@@ -172,7 +172,7 @@ export class ServiceInstance {
   }
 
   /** Limits the time for saving, because the service cannot be called meanwhile. */
-  private inTime<T>(saving: Promise<T>): Promise<T> {
+  private withSaveTimeout<T>(saving: Promise<T>): Promise<T> {
     const { clock, timers } = this.context.host.runtime
     return new Promise((resolve, reject) => {
       const late = new Timer(() =>

@@ -6,7 +6,7 @@ import type { StoreClient } from '../../../../distributed/store/client/client.ts
 import { endOfPrefix } from '../../../../distributed/store/client/text-keys.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
 import { ServiceBoard } from './board.ts'
-import { INDEXES, serviceKeys, storedPlacement } from './stored.ts'
+import { encodePlacement, INDEXES, serviceKeys } from './stored.ts'
 
 /** The current placement of a movable service: the node that runs it and the nodes that could. */
 export interface ServiceView {
@@ -52,14 +52,14 @@ export async function moveService(store: StoreClient, name: string, node: string
   board.load(range.values, revision)
   if (!board.candidates.has(node)) throw noCandidate(name, node, board)
   if (isAt(node, board)) return
-  const asked = await doIf(
+  const requested = await doIf(
     store,
-    [unchanged(keys.home, board.homeRevision)],
-    [put(keys.home, storedPlacement(xdr, node))],
+    [unchanged(keys.home, board.desiredRevision)],
+    [put(keys.home, encodePlacement(xdr, node))],
   )
-  if (!asked.result.succeeded)
+  if (!requested.result.succeeded)
     throw new StackError('ERR_CONFLICT', `another client is moving ${name}, too`, { hint: 'try again' })
-  const failure = await outcomeOf(store, board, node, asked.revision).catch(cause => {
+  const failure = await awaitMove(store, board, node, requested.revision).catch(cause => {
     if (!(cause instanceof StackError)) throw cause
     throw new StackError(cause.code, `${name} may have moved to ${node}, or move later: ${cause.message}`, {
       cause,
@@ -74,23 +74,23 @@ export async function moveService(store: StoreClient, name: string, node: string
 
 /**
  * Follows a move to its end.
- * @param askedAt - the revision of the request
+ * @param requestRevision - the revision of the request
  * @returns null once the service runs on `node`; otherwise what it does instead
  */
-async function outcomeOf(
+async function awaitMove(
   store: StoreClient,
   board: ServiceBoard,
   node: string,
-  askedAt: bigint,
+  requestRevision: bigint,
 ): Promise<string | null> {
   const { keys } = board
   // Ignore an error that the node reported before this request: its module may have been fixed.
   let reason = ''
   for await (const reported of store.watch(keys.prefix, board.revision + 1n)) {
     board.apply(reported)
-    if (reported.revision < askedAt) continue
+    if (reported.revision < requestRevision) continue
     if (isAt(node, board)) return null
-    const { candidates, home, next, running } = board
+    const { candidates, desired: home, next, running } = board
     if (reported.changes.some(({ now }) => now.key === keys.at + node))
       reason = (candidates.get(node) ?? `${node} is gone`) || reason
     if (home !== null && home.node !== node) {
@@ -103,7 +103,7 @@ async function outcomeOf(
   throw new StackError('ERR_STREAM_CLOSED', 'the watch of the store has ended')
 }
 
-const isAt = (node: string, { home, running }: ServiceBoard): boolean =>
+const isAt = (node: string, { desired: home, running }: ServiceBoard): boolean =>
   home?.node === node && running?.node === node && running.trouble === ''
 
 function noCandidate(name: string, node: string, { candidates }: ServiceBoard): StackError {

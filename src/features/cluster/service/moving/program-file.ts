@@ -7,7 +7,7 @@ import type { ServiceModule } from './service.ts'
 
 type Import = () => Promise<ImportedFile>
 
-interface Loaded {
+interface LoadedModule {
   readonly path: string
   readonly module: ServiceModule
   readonly changedMs: number | undefined
@@ -15,9 +15,9 @@ interface Loaded {
 
 export class ProgramFile {
   private readonly importFile: Import
-  private loaded: Loaded
+  private loaded: LoadedModule
 
-  private constructor(importFile: Import, loaded: Loaded) {
+  private constructor(importFile: Import, loaded: LoadedModule) {
     this.importFile = importFile
     this.loaded = loaded
   }
@@ -36,16 +36,16 @@ export class ProgramFile {
    * @throws StackError `ERR_BAD_CONFIG`
    */
   async latest(): Promise<ServiceModule> {
-    const changedMs = changeOf(this.loaded.path)
+    const changedMs = mtimeOf(this.loaded.path)
     if (changedMs !== undefined && changedMs !== this.loaded.changedMs)
       this.loaded = await load(this.importFile)
     return this.module
   }
 }
 
-const changeOf = (path: string): number | undefined => statSync(path, { throwIfNoEntry: false })?.mtimeMs
+const mtimeOf = (path: string): number | undefined => statSync(path, { throwIfNoEntry: false })?.mtimeMs
 
-async function load(importFile: Import): Promise<Loaded> {
+async function load(importFile: Import): Promise<LoadedModule> {
   const { path, exported, whereThrown } = await importFile()
   const module = (typeof exported.start === 'function' ? exported : exported.default) as
     | Partial<ServiceModule>
@@ -54,7 +54,7 @@ async function load(importFile: Import): Promise<Loaded> {
     throw new StackError('ERR_BAD_CONFIG', `the service ${path} exports no function start()`, {
       hint: 'write: export function start({ host, names, store, state }) { return { services: [...] } }',
     })
-  return { path, module: withErrorLocation(module as ServiceModule, whereThrown), changedMs: changeOf(path) }
+  return { path, module: withErrorLocation(module as ServiceModule, whereThrown), changedMs: mtimeOf(path) }
 }
 
 /** Wraps a module so that errors from its `start()` name the file and the line. */

@@ -35,22 +35,22 @@ export interface ServiceKeys {
 
 export function serviceKeys(service: string): ServiceKeys {
   const prefix = `${INDEXES}${service}/`
-  const kept = `service-state/${service}/`
+  const statePrefix = `service-state/${service}/`
   return {
     prefix,
     home: `${prefix}home`,
     running: `${prefix}running`,
     at: `${prefix}at/`,
-    state: `${kept}state`,
-    sessions: `${kept}sessions`,
+    state: `${statePrefix}state`,
+    sessions: `${statePrefix}sessions`,
   }
 }
 
-export const storedPlacement = (xdr: XdrBytes, node: string, problem = ''): Uint8Array =>
-  xdr.encode(storedPlacementXdr, { format: 1, placement: { node, trouble: cut(problem) } })
+export const encodePlacement = (xdr: XdrBytes, node: string, problem = ''): Uint8Array =>
+  xdr.encode(storedPlacementXdr, { format: 1, placement: { node, trouble: truncate(problem) } })
 
 /** Truncates an error text to fit. A character takes at most three bytes. */
-const cut = (text: string): string => text.slice(0, TROUBLE_BYTES / 3)
+const truncate = (text: string): string => text.slice(0, TROUBLE_BYTES / 3)
 
 /** @returns null if this version cannot read it */
 export function readStoredPlacement(xdr: XdrBytes, value: Uint8Array): Placement | null {
@@ -61,7 +61,7 @@ export function readStoredPlacement(xdr: XdrBytes, value: Uint8Array): Placement
   }
 }
 
-export const storedState = (xdr: XdrBytes, state: State): Uint8Array =>
+export const encodeState = (xdr: XdrBytes, state: State): Uint8Array =>
   xdr.encode(storedStateXdr, { format: 1, state })
 
 /** @throws StackError `ERR_NOT_SUPPORTED` */
@@ -75,12 +75,12 @@ export function readState(xdr: XdrBytes, value: Uint8Array): State {
 }
 
 /** Encodes the sessions that fit. A client whose session does not fit learns that its calls in flight may have run. */
-export function storedSessions(xdr: XdrBytes, saved: readonly SavedSession[]): Uint8Array {
+export function encodeSessions(xdr: XdrBytes, saved: readonly SavedSession[]): Uint8Array {
   let left = SESSIONS_BYTES
   const matching = saved.slice(0, SESSIONS).flatMap(({ calls, ...session }) => {
     const retained = calls.map(({ reply, ...call }) => {
-      const isKept = reply !== null && reply.length <= REPLY_BYTES
-      return { ...call, reply: isKept ? reply : new Uint8Array(0) }
+      const isStored = reply !== null && reply.length <= REPLY_BYTES
+      return { ...call, reply: isStored ? reply : new Uint8Array(0) }
     })
     const bytes = retained.reduce((sum, { reply }) => sum + CALL_BYTES + reply.length, SESSION_BYTES)
     if (bytes > left || retained.length > CALLS) return []

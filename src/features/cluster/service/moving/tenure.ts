@@ -1,6 +1,6 @@
 /** The right of one instance of a service to run. It ends with the instance, whereas the node's lease goes on. */
 
-import { madeAt } from '../../../../distributed/cluster/steps.ts'
+import { createdAt } from '../../../../distributed/cluster/steps.ts'
 import { StoreClient } from '../../../../distributed/store/client/client.ts'
 import type { RenewedLease } from '../../../../distributed/store/lease/lease.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
@@ -15,7 +15,7 @@ export class Tenure {
   constructor(name: string, store: StoreClient, number: bigint, lease: RenewedLease) {
     this.name = name
     this.store = StoreClient.fenced(store, lease.grant, {
-      compares: [madeAt(serviceKeys(name).running, number)],
+      compares: [createdAt(serviceKeys(name).running, number)],
       hasEnded: () => this.hasEnded,
       message: `this instance of ${name} has ended, and another one may run`,
     })

@@ -15,11 +15,11 @@ const HOLDERS_MAX = 1_024
 /** A claim that keeps an object alive for a time. */
 interface Claim {
   until: Instant
-  /** Whether the claim has already been extended once; see {@link ExportedObjects.wake}. */
+  /** Whether the claim has already been extended once; see {@link ExportedObjects.extendAfterStall}. */
   isExtended: boolean
 }
 
-interface Exported {
+interface ExportedObject {
   readonly key: Key
   readonly handlers: ReadonlyMap<string, RpcHandler>
   readonly onGone: () => void
@@ -31,13 +31,13 @@ interface Exported {
 const claim = (until: Instant): Claim => ({ until, isExtended: false })
 
 export class ExportedObjects {
-  private readonly objects = new Map<number, Exported>()
-  private readonly word: () => number
+  private readonly objects = new Map<number, ExportedObject>()
+  private readonly randomWord: () => number
   private lastId = 0
 
   /** @param word - returns 32 unpredictable bits */
   constructor(word: () => number) {
-    this.word = word
+    this.randomWord = word
   }
 
   get size(): number {
@@ -45,20 +45,29 @@ export class ExportedObjects {
   }
 
   /** @throws StackError `ERR_BUSY` */
-  add(services: readonly RpcService[], freshUntil: Instant, onGone: () => void): Key {
+  add(services: readonly RpcService[], freshUntil: Instant, onReleased: () => void): Key {
     if (this.objects.size >= OBJECTS_MAX)
       throw new StackError('ERR_BUSY', `${OBJECTS_MAX} objects are held by others`, {
         hint: 'have their holders release them',
       })
     do this.lastId = (this.lastId + 1) >>> 0
     while (this.objects.has(this.lastId))
-    const key: Key = { id: this.lastId, secret: [this.word(), this.word(), this.word(), this.word()] }
+    const key: Key = {
+      id: this.lastId,
+      secret: [this.randomWord(), this.randomWord(), this.randomWord(), this.randomWord()],
+    }
     const handlers = new Map(
       services.flatMap(({ handlers: all }) =>
         all.map(handler => [nameOf(handler.procedure), handler] as const),
       ),
     )
-    this.objects.set(key.id, { key, handlers, onGone, holders: new Map(), fresh: claim(freshUntil) })
+    this.objects.set(key.id, {
+      key,
+      handlers,
+      onGone: onReleased,
+      holders: new Map(),
+      fresh: claim(freshUntil),
+    })
     return key
   }
 
@@ -71,7 +80,7 @@ export class ExportedObjects {
     return handler
   }
 
-  private get({ id, secret }: Key): Exported | null {
+  private get({ id, secret }: Key): ExportedObject | null {
     const object = this.objects.get(id)
     return object !== undefined && isSame(object.key.secret, secret) ? object : null
   }
@@ -86,7 +95,7 @@ export class ExportedObjects {
 
   release(key: Key, holder: string, now: Instant): void {
     const object = this.get(key)
-    if (object?.holders.delete(holder)) this.endIfAlone(object, now)
+    if (object?.holders.delete(holder)) this.removeIfUnheld(object, now)
   }
 
   /**
@@ -94,7 +103,7 @@ export class ExportedObjects {
    * only once per renewal; otherwise a program that is always late would never expire any.
    * @param since - claims that had expired by then stay expired
    */
-  wake(since: Instant, until: Instant): void {
+  extendAfterStall(since: Instant, until: Instant): void {
     for (const { holders, fresh } of this.objects.values())
       for (const one of [fresh, ...holders.values()])
         if (one.until > since && !one.isExtended) {
@@ -107,11 +116,11 @@ export class ExportedObjects {
   expire(now: Instant): void {
     for (const object of [...this.objects.values()]) {
       for (const [holder, { until }] of object.holders) if (until <= now) object.holders.delete(holder)
-      this.endIfAlone(object, now)
+      this.removeIfUnheld(object, now)
     }
   }
 
-  private endIfAlone(object: Exported, now: Instant): void {
+  private removeIfUnheld(object: ExportedObject, now: Instant): void {
     if (object.holders.size > 0 || object.fresh.until > now) return
     this.objects.delete(object.key.id)
     callGuarded(() => object.onGone())

@@ -8,7 +8,7 @@ import { type Key, keyXdr, OBJECTS, OBJECTS_V1 } from './objects-types.ts'
 
 const INVOKE = 3
 /** Procedure number for idempotent procedures: their calls are not remembered. */
-const INVOKE_AGAIN = 4
+const INVOKE_IDEMPOTENT = 4
 
 /** Builds the RPC procedure that calls one procedure of one object. */
 export function invocationOf<A, R>(key: Key, procedure: RpcProcedure<A, R>): RpcProcedure<A, R> {
@@ -17,7 +17,7 @@ export function invocationOf<A, R>(key: Key, procedure: RpcProcedure<A, R>): Rpc
     ...procedure,
     program: OBJECTS,
     version: OBJECTS_V1,
-    procedure: isIdempotent ? INVOKE_AGAIN : INVOKE,
+    procedure: isIdempotent ? INVOKE_IDEMPOTENT : INVOKE,
     argument: {
       encode(xdr, value) {
         keyXdr.encode(xdr, key)
@@ -32,7 +32,7 @@ export function invocationOf<A, R>(key: Key, procedure: RpcProcedure<A, R>): Rpc
   }
 }
 
-interface Invoked {
+interface ObjectCall {
   readonly handler: RpcHandler
   /** The argument, then the result. */
   value: unknown
@@ -45,7 +45,7 @@ interface Invoked {
 export function invocations(
   find: (key: Key, program: number, version: number, procedure: number) => RpcHandler,
 ): RpcHandler[] {
-  const argument: XdrCodec<Invoked> = {
+  const argument: XdrCodec<ObjectCall> = {
     encode() {},
     decode(xdr) {
       const key = keyXdr.decode(xdr)
@@ -53,25 +53,25 @@ export function invocations(
       return { handler, value: handler.procedure.argument.decode(xdr) }
     },
   }
-  const result: XdrCodec<Invoked> = {
+  const result: XdrCodec<ObjectCall> = {
     encode: (xdr, { handler, value }) => handler.procedure.result.encode(xdr, value),
     decode: xdr => argument.decode(xdr),
   }
-  return [INVOKE, INVOKE_AGAIN].map(procedure => {
-    const isIdempotent = procedure === INVOKE_AGAIN
+  return [INVOKE, INVOKE_IDEMPOTENT].map(procedure => {
+    const isIdempotent = procedure === INVOKE_IDEMPOTENT
     const name = isIdempotent ? 'OBJECTS_INVOKE_AGAIN' : 'OBJECTS_INVOKE'
-    return rpcHandler<Invoked, Invoked>(
+    return rpcHandler<ObjectCall, ObjectCall>(
       { name, program: OBJECTS, version: OBJECTS_V1, procedure, isIdempotent, argument, result },
       (invoked, context) => {
         const done = invoked.handler.handle(invoked.value, context)
-        if (!(done instanceof Promise)) return answer(invoked, done)
-        return done.then(value => answer(invoked, value))
+        if (!(done instanceof Promise)) return withResult(invoked, done)
+        return done.then(value => withResult(invoked, value))
       },
     )
   })
 }
 
-function answer(invoked: Invoked, value: unknown): Invoked {
+function withResult(invoked: ObjectCall, value: unknown): ObjectCall {
   invoked.value = value
   return invoked
 }

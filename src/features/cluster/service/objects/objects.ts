@@ -4,7 +4,7 @@ import type { SocketHost } from '../../../../distributed/rpc/index.ts'
 import { RpcServer } from '../../../../distributed/rpc/server/server.ts'
 import type { RpcService } from '../../../../distributed/rpc/stub-types.ts'
 import { XdrBytes } from '../../../../distributed/rpc/xdr/bytes.ts'
-import { checkOptions, need } from '../../../../distributed/store/client/arguments.ts'
+import { checkOptions, requireArgument } from '../../../../distributed/store/client/arguments.ts'
 import { parseAddress } from '../../../../stack/base/address/address.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
 import { after, type Instant, milliseconds } from '../../../../stack/base/time.ts'
@@ -103,27 +103,27 @@ export class Objects {
    * @throws StackError `ERR_BAD_ARGUMENT`, or any error from the stack
    */
   static async open(host: SocketHost, options: ObjectsOptions): Promise<Objects> {
-    need(
+    requireArgument(
       host?.runtime !== undefined,
       'objects need a node, or kernelHost()',
       'Objects.open(node, { address })',
     )
     checkOptions('Objects.open()', options, ['address', 'port', 'ttlMs'])
     const { address, port = 0, ttlMs = TTL_MS } = options
-    need(
+    requireArgument(
       typeof address === 'string' && parseAddress(address) !== null,
       'objects need the address by which other nodes reach this one',
       'Objects.open(node, { address: "10.77.1.2" })',
     )
-    need(
+    requireArgument(
       Number.isInteger(ttlMs) && ttlMs >= TTL_MS_MIN && ttlMs <= TTL_MS_MAX,
       `ttlMs is a whole number from ${TTL_MS_MIN} to ${TTL_MS_MAX}`,
       `leave it out for ${TTL_MS}`,
     )
-    const made = new Objects(host, options)
-    const [at] = await made.server.listen({ port, transports: ['tcp'] })
-    made.port = at!.port
-    return made
+    const objects = new Objects(host, options)
+    const [at] = await objects.server.listen({ port, transports: ['tcp'] })
+    objects.port = at!.port
+    return objects
   }
 
   private get now(): Instant {
@@ -141,7 +141,7 @@ export class Objects {
   export(object: RpcService | readonly RpcService[], onGone: () => void = () => {}): Uint8Array {
     this.checkOpen()
     const services = Array.isArray(object) ? (object as readonly RpcService[]) : [object as RpcService]
-    need(
+    requireArgument(
       services.every(one => Array.isArray(one?.handlers)),
       'an object implements an interface',
       'export(calculatorV1Service({ ... }))',
@@ -197,7 +197,7 @@ export class Objects {
 
   private expire(now: Instant): void {
     const isLate = now > after(this.expiryTimer.at, milliseconds(this.ttlMs / CHECKS_PER_TTL))
-    if (isLate) this.exported.wake(this.checkedAt, after(now, milliseconds(this.ttlMs)))
+    if (isLate) this.exported.extendAfterStall(this.checkedAt, after(now, milliseconds(this.ttlMs)))
     this.exported.expire(now)
     if (this.exported.size > 0) this.scheduleExpiry()
   }

@@ -20,7 +20,7 @@ const RETRY_MS = 1_000
  * Number of the peer's TTLs without an answer after which its objects count as gone. The peer drops them after about
  * one TTL, but they may survive if the peer was only stalled, or if they have another holder.
  */
-const SILENT_TIMES = 3
+const DEAD_AFTER_TTLS = 3
 /** How long an unused connection is kept for the next object, in ms. */
 const IDLE_MS = 10_000
 const LOST = 'no program held it in time, or its program has ended'
@@ -29,15 +29,15 @@ export class ObjectPeer {
   private readonly client: RpcClient
   private readonly held = new Set<RemoteObject>()
   /** Keys of objects that this program is about to hold. */
-  private readonly wanted = new Set<Key>()
+  private readonly pending = new Set<Key>()
   private readonly host: SocketHost
   private readonly holder: Uint8Array
   private readonly forget: () => void
   private readonly api: ObjectsV1Client
-  private everyMs = RETRY_MS
+  private renewalMs = RETRY_MS
   /** Timer for the next renewal while objects are held, and for closing afterwards. */
-  private readonly next = new Timer(() => void (this.isIdle ? this.closeIfQuiet() : this.renew()))
-  private readonly silence = new Timer(() => this.silent())
+  private readonly next = new Timer(() => void (this.isIdle ? this.closeIfIdle() : this.renew()))
+  private readonly deadTimer = new Timer(() => this.onPeerTimeout())
 
   /** @param forget - called when this peer is closed */
   constructor(
@@ -57,7 +57,7 @@ export class ObjectPeer {
 
   /** @throws StackError `ERR_NOT_FOUND` if the object is gone; RpcError */
   async get(reference: Uint8Array, key: Key): Promise<RemoteObject> {
-    this.wanted.add(key)
+    this.pending.add(key)
     try {
       const [exists] = await this.hold([key])
       if (exists !== true) throw goneError(LOST)
@@ -66,18 +66,18 @@ export class ObjectPeer {
       this.renewSoon()
       return object
     } finally {
-      this.wanted.delete(key)
-      this.restIfIdle()
+      this.pending.delete(key)
+      this.armIdleTimer()
     }
   }
 
   private async release(object: RemoteObject): Promise<void> {
     this.held.delete(object)
-    this.restIfIdle()
+    this.armIdleTimer()
     // Yield, so that a hold that begins right after this release is seen below.
     await Promise.resolve()
     const isSame = ({ id }: Key): boolean => id === object.key.id
-    if ([...this.wanted].some(isSame) || [...this.held].some(({ key }) => isSame(key))) return
+    if ([...this.pending].some(isSame) || [...this.held].some(({ key }) => isSame(key))) return
     // If the peer misses this call, it drops the object when the claim expires.
     await this.api.release({ holder: this.holder, keys: [object.key] }).catch(() => {})
   }
@@ -86,8 +86,8 @@ export class ObjectPeer {
   private async hold(keys: readonly Key[]): Promise<readonly boolean[]> {
     const { exists: arePresent, ttlMs } = await this.api.hold({ holder: this.holder, keys })
     if (this.client.isClosed) throw new StackError('ERR_STREAM_CLOSED', 'these objects were closed')
-    this.everyMs = ttlMs / RENEWALS
-    this.arm(this.silence, SILENT_TIMES * ttlMs)
+    this.renewalMs = ttlMs / RENEWALS
+    this.arm(this.deadTimer, DEAD_AFTER_TTLS * ttlMs)
     return arePresent
   }
 
@@ -99,7 +99,7 @@ export class ObjectPeer {
 
   /** Schedules a renewal, without ever postponing one that is already scheduled. */
   private renewSoon(): void {
-    const { everyMs, host, next } = this
+    const { renewalMs: everyMs, host, next } = this
     const isSooner = after(host.runtime.clock.now(), milliseconds(everyMs)) < next.at
     if (!next.armed || isSooner) this.arm(next, everyMs)
   }
@@ -118,34 +118,34 @@ export class ObjectPeer {
     if (!this.isIdle) this.renewSoon()
   }
 
-  private silent(): void {
-    const seconds = (SILENT_TIMES * RENEWALS * this.everyMs) / 1_000
+  private onPeerTimeout(): void {
+    const seconds = (DEAD_AFTER_TTLS * RENEWALS * this.renewalMs) / 1_000
     for (const object of this.held) this.lose(object, `its node has not answered for ${seconds} s`)
   }
 
   private lose(object: RemoteObject, reason: string): void {
     if (!this.held.delete(object)) return
     object.end(reason)
-    this.restIfIdle()
+    this.armIdleTimer()
   }
 
   private get isIdle(): boolean {
-    return this.held.size === 0 && this.wanted.size === 0
+    return this.held.size === 0 && this.pending.size === 0
   }
 
-  private restIfIdle(): void {
+  private armIdleTimer(): void {
     if (this.isIdle) this.arm(this.next, IDLE_MS)
   }
 
   /** Closes unless calls are pending. Calls on a released object may still be running. */
-  private closeIfQuiet(): void {
-    if (this.client.outstanding > 0) this.restIfIdle()
+  private closeIfIdle(): void {
+    if (this.client.outstanding > 0) this.armIdleTimer()
     else this.close()
   }
 
   close(): void {
     this.client.close()
-    for (const timer of [this.next, this.silence]) this.host.runtime.timers.cancel(timer)
+    for (const timer of [this.next, this.deadTimer]) this.host.runtime.timers.cancel(timer)
     for (const object of this.held) this.lose(object, 'this program holds no objects any more')
     this.forget()
   }

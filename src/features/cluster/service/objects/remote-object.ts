@@ -20,7 +20,7 @@ export class RemoteObject implements RpcCaller {
   readonly key: Key
   private readonly client: RpcClient
   private readonly unlock: (object: RemoteObject) => Promise<void>
-  private readonly over = new AbortController()
+  private readonly controller = new AbortController()
   private readonly invocations = new Map<object, RpcProcedure<unknown, unknown>>()
 
   /** @internal */
@@ -41,7 +41,7 @@ export class RemoteObject implements RpcCaller {
    * node's `ttlMs`: 30 seconds by default.
    */
   get signal(): AbortSignal {
-    return this.over.signal
+    return this.controller.signal
   }
 
   /**
@@ -66,7 +66,7 @@ export class RemoteObject implements RpcCaller {
 
   /** Aborts the proxy, so that further calls fail. @internal */
   end(reason: string): void {
-    this.over.abort(goneError(reason))
+    this.controller.abort(goneError(reason))
   }
 
   /**

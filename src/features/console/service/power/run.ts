@@ -76,7 +76,7 @@ export async function switchPower(
   node: PoweredNode,
   options: PowerOptions = {},
 ): Promise<PowerResult> {
-  const needed = (one: PowerAction): (() => Promise<string>) => {
+  const requireCommand = (one: PowerAction): (() => Promise<string>) => {
     const command = commandOf(power, one, node, options)
     if (command !== null) return command
     throw new StackError('ERR_NOT_FOUND', `${node.name} has no command power.${one}`, {
@@ -84,18 +84,18 @@ export async function switchPower(
     })
   }
   // Find all commands first, so that a cycle cannot leave the machine off for lack of one.
-  const last = needed(action === 'cycle' ? 'on' : action)
+  const last = requireCommand(action === 'cycle' ? 'on' : action)
   if (action === 'cycle') {
-    needed('off')
+    requireCommand('off')
     await powerOffForCycle(power, node, options)
   }
   const output = await last().catch(error => {
-    throw action === 'cycle' ? leftOff(node, error) : error
+    throw action === 'cycle' ? leftOffError(node, error) : error
   })
-  return { name: node.name, action, state: action === 'state' ? powerStateOf(output) : null, output }
+  return { name: node.name, action, state: action === 'state' ? parsePowerState(output) : null, output }
 }
 
-const leftOff = ({ name }: PoweredNode, cause: unknown): unknown =>
+const leftOffError = ({ name }: PoweredNode, cause: unknown): unknown =>
   cause instanceof StackError
     ? new StackError(cause.code, `${name} was switched off, but ${cause.message}`, {
         cause,
@@ -105,7 +105,7 @@ const leftOff = ({ name }: PoweredNode, cause: unknown): unknown =>
     : cause
 
 /** Reads the output of `state`, as ipmitool, virsh and most switched sockets write it. The last such word counts. */
-function powerStateOf(output: string): 'on' | 'off' | null {
+function parsePowerState(output: string): 'on' | 'off' | null {
   const word = output
     .toLowerCase()
     .match(/\b(?:on|running|off|stopped)\b/g)
@@ -121,7 +121,7 @@ async function untilOff(
   for (let checks = 0, failures = 0; checks < OFF_CHECKS; checks++) {
     const output = state === null ? '' : await state().catch(() => null)
     failures = output === null ? failures + 1 : 0
-    const now = powerStateOf(output ?? '')
+    const now = parsePowerState(output ?? '')
     if (now === 'off') return
     await new Promise(resolve => setTimeout(resolve, OFF_PAUSE_MS))
     signal?.throwIfAborted()
@@ -142,12 +142,14 @@ function commandOf(
   const parsed = v.safeParse(powerSchema, power ?? {})
   if (!parsed.success)
     throw new StackError('ERR_BAD_CONFIG', `power of ${node.name}: ${parsed.issues[0].message}`)
-  const words = parsed.output[action]?.map(word => word.replace(PLACEHOLDER, (_, key) => filled(node, key)))
+  const words = parsed.output[action]?.map(word =>
+    word.replace(PLACEHOLDER, (_, key) => placeholderValue(node, key)),
+  )
   if (words === undefined) return null
   return () => run(action, words, node, parsed.output.timeoutMs, options)
 }
 
-function filled({ name, labels }: PoweredNode, key: string | undefined): string {
+function placeholderValue({ name, labels }: PoweredNode, key: string | undefined): string {
   if (key !== undefined && !Object.hasOwn(labels, key))
     throw new StackError('ERR_BAD_CONFIG', `power needs the label "${key}", which ${name} does not have`)
   const value = key === undefined ? name : labels[key]!
@@ -202,26 +204,26 @@ function run(
       finish(error)
     }
     const abort = (): void => kill(signal!.reason)
-    const late = (): void => {
+    const onTimeout = (): void => {
       const hint = 'check that its device can be reached, or raise power.timeoutMs'
       kill(new StackError('ERR_TIMED_OUT', `${title} did not end in ${timeoutMs} ms`, { hint, mayHaveRun }))
     }
-    const ended = (): void => {
-      const how = child.signalCode ?? `exit code ${child.exitCode}`
+    const onExit = (): void => {
+      const exitText = child.signalCode ?? `exit code ${child.exitCode}`
       const reason = (texts.stderr || texts.stdout).trim()
-      const message = `${title} failed with ${how}${reason === '' ? '' : `: ${reason}`}`
+      const message = `${title} failed with ${exitText}${reason === '' ? '' : `: ${reason}`}`
       finish(child.exitCode === 0 ? null : new StackError('ERR_HOST', message, { mayHaveRun }))
     }
-    let timer = setTimeout(late, timeoutMs)
+    let timer = setTimeout(onTimeout, timeoutMs)
     signal?.addEventListener('abort', abort)
     child.on('error', (cause: NodeJS.ErrnoException) => {
       const hint = 'install it on the machine that runs the command, or give its whole path'
       finish(new StackError('ERR_HOST', `${title} cannot start ${program}: ${cause.code}`, { cause, hint }))
     })
-    child.on('close', ended).on('exit', () => {
+    child.on('close', onExit).on('exit', () => {
       clearTimeout(timer)
       // After a stall, timers run before the pipes are read.
-      timer = setTimeout(() => setImmediate(ended), LAST_OUTPUT_MS)
+      timer = setTimeout(() => setImmediate(onExit), LAST_OUTPUT_MS)
     })
   })
 }

@@ -63,7 +63,8 @@ export async function checkExercise(part: PartName, file: string, run: ExerciseR
   try {
     const [code] = (await once(child, 'close')) as [number | null]
     run.signal.throwIfAborted()
-    if (sentence !== null) add({ sentence, failure: { message: isLate ? tooLong(run) : endedEarly(code) } })
+    if (sentence !== null)
+      add({ sentence, failure: { message: isLate ? timeoutText(run) : earlyExitText(code) } })
     return verdicts
   } finally {
     clearTimeout(timer)
@@ -71,11 +72,11 @@ export async function checkExercise(part: PartName, file: string, run: ExerciseR
   }
 }
 
-function tooLong({ timeoutMs }: ExerciseRun): string {
+function timeoutText({ timeoutMs }: ExerciseRun): string {
   return `no end after ${timeoutMs / 1_000} s: look for an endless loop, or allow more time with --timeout`
 }
 
-function endedEarly(code: number | null): string {
+function earlyExitText(code: number | null): string {
   return code === null
     ? `the process crashed: look for a loop that fills the memory (it has ${HEAP_MIB} MiB)`
     : `the process ended with exit code ${code}: an exercise returns or throws, and never calls process.exit`

@@ -7,7 +7,7 @@ import { Worker } from 'node:worker_threads'
 import { readTextFile } from '../../../../stack/host/file/text-file.ts'
 import { loadMaterial } from './material.ts'
 import { findPart, partFile } from './parts.ts'
-import { type CheckFailure, type CheckReport, EXERCISE_QUERY, failureOf, LOADS } from './verdict.ts'
+import { type CheckFailure, type CheckReport, EXERCISE_QUERY, LOADS, toCheckFailure } from './verdict.ts'
 
 /** Node's module hooks for a student's file. */
 const exerciseHooks: RegisterHooksOptions = {
@@ -43,10 +43,10 @@ function report(message: CheckReport): Promise<unknown> {
   return new Promise(resolve => send(message, resolve))
 }
 
-const describeError = (error: unknown): CheckFailure => failureOf(error, realFile)
+const describeError = (error: unknown): CheckFailure => toCheckFailure(error, realFile)
 
 /** @returns true if the sentence holds */
-async function judge(sentence: string, check: () => unknown, describe = describeError): Promise<boolean> {
+async function runCheck(sentence: string, check: () => unknown, describe = describeError): Promise<boolean> {
   await report({ begins: sentence })
   const failure = await new Promise((resolve, reject) => {
     interrupt = reject
@@ -81,8 +81,8 @@ const load = async (): Promise<void> => {
   const missing = exported.filter(name => !(name in exercise))
   if (missing.length > 0) throw new Error(`it must export ${missing.join(', ')}: change only the hole`)
 }
-if (await judge(LOADS, load, describeLoadError))
-  for (const [sentence, check] of Object.entries(checks)) await judge(sentence, () => check(exercise))
+if (await runCheck(LOADS, load, describeLoadError))
+  for (const [sentence, check] of Object.entries(checks)) await runCheck(sentence, () => check(exercise))
 await report('done')
 // The student's timers and sockets may still be open.
 process.exit(0)

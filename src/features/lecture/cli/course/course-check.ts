@@ -23,18 +23,18 @@ export const courseCheck: CommandRun = async invocation => {
   const folder = folderOf(args)
   const word = args.optional('PART')
   const wanted = word === undefined ? PARTS : [findPart(word)]
-  const begun = wanted.filter(part => folder.stateOf(part) !== 'not begun')
-  if (begun.length === 0) {
+  const started = wanted.filter(part => folder.stateOf(part) !== 'not begun')
+  if (started.length === 0) {
     const missing = word === undefined ? 'no exercise' : `no exercise ${wanted[0]}.mjs`
     throw new StackError('ERR_NOT_FOUND', `there is ${missing} in ${folder.path}`, {
       hint: `begin with "${courseLine(args, `start ${wanted[0]}`)}", or name your folder with --folder`,
     })
   }
   const parts: CheckedPart[] = []
-  for (const part of begun) parts.push(await checkPart(invocation, folder, part))
+  for (const part of started) parts.push(await checkPart(invocation, folder, part))
   out.report({ folder: folder.path, parts })
   if (parts.some(({ passed }) => !passed)) return EXIT_CHECK_FAILED
-  const next = PARTS.slice(PARTS.indexOf(begun.at(-1)!)).find(part => folder.stateOf(part) === 'not begun')
+  const next = PARTS.slice(PARTS.indexOf(started.at(-1)!)).find(part => folder.stateOf(part) === 'not begun')
   if (next !== undefined) out.note(`next: ${courseLine(args, `start ${next}`)}`)
   return EXIT_DONE
 }

@@ -10,7 +10,7 @@ import { until } from '../../../../../test/support/until.ts'
 import { COMMANDS, GROUPS } from '../../../../entry/commands.ts'
 import { packagePath } from '../../../../stack/host/package-path.ts'
 import { sendSignal, statFields } from '../../../../stack/host/process/processes.ts'
-import { titled } from '../../../../stack/host/testing/requirements.ts'
+import { titleWithSkipReason } from '../../../../stack/host/testing/requirements.ts'
 import { partFile } from './parts.ts'
 
 // A student's code runs in a process of the compiled package.
@@ -41,7 +41,7 @@ function check(text: string | Buffer, timeout = '10m'): Promise<Said> {
 const state = async (): Promise<string> =>
   JSON.parse((await course('list --json')).stdout).result.parts[2].state
 
-describe.skipIf(!compiled)(titled('cli/course', why), () => {
+describe.skipIf(!compiled)(titleWithSkipReason('cli/course', why), () => {
   it("follows an exercise from its start to its pass, and never overwrites the student's work", async () => {
     expect(await state()).toBe('not begun')
     expect((await course('start 3 --no-view')).stdout).toContain(
@@ -91,7 +91,7 @@ describe.skipIf(!compiled)(titled('cli/course', why), () => {
   })
 
   it.runIf(process.platform === 'linux')(
-    titled(
+    titleWithSkipReason(
       'leaves no endless loop behind when the command is killed',
       process.platform === 'linux' ? '' : 'not Linux',
     ),

@@ -1,5 +1,5 @@
 /** Makes the steps of a presentation from a part's README: one step for each section. */
-import type { Lesson } from '../../../../tools/timeline/answers.ts'
+import type { Lesson } from '../../../../tools/timeline/api-types.ts'
 
 const ANSWER = /<details>\s*(?:<summary>.*?<\/summary>)?(.*?)<\/details>/s
 const FENCED = /^```.*\n([\s\S]*?)^```$/m
@@ -11,25 +11,27 @@ export function parseLesson(markdown: string): Lesson {
     const [heading = '', ...lines] = section.split('\n')
     const body = lines.join('\n')
     const answer = ANSWER.exec(body)?.[1]
-    const text = paragraphsOf(body.replace(ANSWER, ''))
-    return answer === undefined ? { heading, text } : { heading, text, answer: paragraphsOf(answer) }
+    const text = splitParagraphs(body.replace(ANSWER, ''))
+    return answer === undefined ? { heading, text } : { heading, text, answer: splitParagraphs(answer) }
   })
   return { title: plainText(/^# (.*)/m.exec(head)?.[1] ?? ''), steps }
 }
 
 /** Each line of code, each item of a list and each row of a table becomes a paragraph. */
-function paragraphsOf(markdown: string): string[] {
+function splitParagraphs(markdown: string): string[] {
   return markdown
     .split(FENCED)
-    .flatMap((piece, index) => (index % 2 === 0 ? piece.split(/\n\s*\n/).flatMap(proseOf) : codeOf(piece)))
+    .flatMap((segment, index) =>
+      index % 2 === 0 ? segment.split(/\n\s*\n/).flatMap(proseParagraphs) : codeLines(segment),
+    )
     .filter(paragraph => paragraph !== '')
 }
 
-function codeOf(block: string): string[] {
+function codeLines(block: string): string[] {
   return block.split('\n').flatMap(line => (line.trim() === '' ? [] : `\`${line.replaceAll('`', "'")}\``))
 }
 
-function proseOf(block: string): string[] {
+function proseParagraphs(block: string): string[] {
   const text = block.trim()
   if (!text.startsWith('|')) return text.split(ITEM).map(item => plainText(item.replace(/^[-*] /, '• ')))
   const [, , ...rows] = text.split('\n')

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs'
 import { pathToFileURL } from 'node:url'
 import { StackError } from '../../../../stack/base/errors.ts'
-import type { Lesson, Opening } from '../../../../tools/timeline/answers.ts'
+import type { Lesson, Opening } from '../../../../tools/timeline/api-types.ts'
 import { parseLesson } from './lesson.ts'
 import { type PartName, partFile } from './parts.ts'
 

@@ -3,7 +3,7 @@
 import { createHash } from 'node:crypto'
 import { existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { textOfFile, withImports } from '../../../../node/modules/imported-paths.ts'
+import { readTextOrEmpty, withImports } from '../../../../node/modules/imported-paths.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
 import { replaceFile } from '../../../../stack/host/file/replace-file.ts'
 import { readTextFile } from '../../../../stack/host/file/text-file.ts'
@@ -54,7 +54,7 @@ export class StudentFolder {
   /** A hash of the student's text and of the files that it imports, which does not depend on their line ends. */
   fingerprint(part: PartName): string {
     const path = this.exercisePath(part)
-    const texts = [readTextFile(path), ...withImports([path]).slice(1).map(textOfFile)]
+    const texts = [readTextFile(path), ...withImports([path]).slice(1).map(readTextOrEmpty)]
     return createHash('sha256').update(texts.join('\0').replaceAll('\r\n', '\n')).digest('hex')
   }
 
@@ -67,7 +67,7 @@ export class StudentFolder {
   /** The fingerprints of the files that passed, by part. */
   private readPassed(): Readonly<Record<string, unknown>> {
     if (!existsSync(this.progressPath)) return {}
-    const passed = passedIn(readTextFile(this.progressPath))
+    const passed = parseProgress(readTextFile(this.progressPath))
     if (passed !== null) return passed
     throw new StackError('ERR_BAD_CONFIG', `${this.progressPath} is damaged, or from a later Putnext`, {
       hint: 'remove it, and run "putnext course check": your exercises are in the other files',
@@ -76,7 +76,7 @@ export class StudentFolder {
 }
 
 /** @returns null unless the text is a progress file of this version */
-function passedIn(text: string): Record<string, unknown> | null {
+function parseProgress(text: string): Record<string, unknown> | null {
   try {
     const { version, passed } = JSON.parse(text)
     return version === VERSION && typeof passed === 'object' ? passed : null

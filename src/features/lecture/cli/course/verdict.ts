@@ -30,7 +30,7 @@ const MESSAGE_MAX = 2_000
 const CAUSES_MAX = 8
 
 /** Describes a thrown value, with the innermost line that it passed in `file`, the real path of the exercise. */
-export function failureOf(thrown: unknown, file: string): CheckFailure {
+export function toCheckFailure(thrown: unknown, file: string): CheckFailure {
   if (!(thrown instanceof Error)) return { message: `it threw ${inspect(thrown)}`.slice(0, MESSAGE_MAX) }
   const isLanguageError = /^(Type|Reference|Range|Syntax)Error$/.test(thrown.name)
   const message = (isLanguageError ? String(thrown) : thrown.message).slice(0, MESSAGE_MAX)

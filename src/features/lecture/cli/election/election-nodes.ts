@@ -8,9 +8,9 @@ import {
   type Step,
 } from '../../../../distributed/lecture/election/election-types.ts'
 import { ELECTION_PORT } from '../../../../distributed/lecture/election/settings.ts'
-import { stepDocument, stepText } from '../../../../distributed/lecture/election/step-reports.ts'
+import { formatStep, stepDocument } from '../../../../distributed/lecture/election/step-reports.ts'
 import { ElectionTimeline } from '../../../../distributed/lecture/election/timeline.ts'
-import { NOBODY } from '../../../../distributed/lecture/election/votes.ts'
+import { NO_MEMBER } from '../../../../distributed/lecture/election/votes.ts'
 import { resolveNode } from '../../../../node/base/find-node.ts'
 import { ControlClient } from '../../../../node/control/client.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
@@ -21,20 +21,20 @@ import { throughNode } from '../../../shared/cli/remote/node-calls.ts'
 const WAIT_MS = 30_000
 const POLL_MS = 100
 /** Timeout in ms after which a node counts as stalled. */
-const ANSWER_MS = 1_000
+const REPLY_TIMEOUT_MS = 1_000
 /** Time in ms allowed for all members to learn the winner after it is elected. */
 const PROPAGATION_MS = 2_000
 const HINT = 'a node is a member if its file has services: {election: {members: {n1: ADDRESS, n2: ADDRESS}}}'
 
-type Answers = ReadonlyMap<string, ProgressReply>
+type Replies = ReadonlyMap<string, ProgressReply>
 
 export async function electAmongNodes(invocation: Invocation): Promise<number> {
   const { args, out, host, signal } = invocation
   const path = resolveNode(args.required('WHERE'), host.env)
   const port = args.number('port') ?? ELECTION_PORT
   const memberAt = (socket: string): ElectionV1Client => {
-    const service = { name: 'member of elections', port, hint: HINT, timeoutMs: () => ANSWER_MS }
-    return new ElectionV1Client(throughNode(new ControlClient(socket, ANSWER_MS), service, signal))
+    const service = { name: 'member of elections', port, hint: HINT, timeoutMs: () => REPLY_TIMEOUT_MS }
+    return new ElectionV1Client(throughNode(new ControlClient(socket, REPLY_TIMEOUT_MS), service, signal))
   }
   const first = memberAt(path)
   const number = args.flag('last') ? null : await first.call()
@@ -46,11 +46,11 @@ export async function electAmongNodes(invocation: Invocation): Promise<number> {
   const watch = new Watch(new Map(sockets.map(([name, socket]) => [name, [socket, memberAt(socket)]])))
   const wanted = number ?? election
   const steps: Step[] = []
-  const answers = await watch.until(wanted, args.number('wait') ?? WAIT_MS, signal, step => {
+  const replies = await watch.until(wanted, args.number('wait') ?? WAIT_MS, signal, step => {
     steps.push(step)
-    out.line(stepText(step, names))
+    out.line(formatStep(step, names))
   })
-  return report(invocation, wanted, names, answers, steps)
+  return report(invocation, wanted, names, replies, steps)
 }
 
 class Watch {
@@ -67,39 +67,39 @@ class Watch {
     waitMs: number,
     signal: AbortSignal,
     onStep: (step: Step) => void,
-  ): Promise<Answers> {
+  ): Promise<Replies> {
     let endsAt = performance.now() + waitMs
     for (let isWon = false; ;) {
-      const answers = await this.poll()
-      for (const step of this.timeline.take(answers)) if (step.election === election) onStep(step)
-      const all = [...answers.values()]
-      const knows = (one: ProgressReply): boolean => one.election > election || one.winner !== NOBODY
+      const replies = await this.poll()
+      for (const step of this.timeline.merge(replies)) if (step.election === election) onStep(step)
+      const all = [...replies.values()]
+      const knows = (one: ProgressReply): boolean => one.election > election || one.winner !== NO_MEMBER
       const isKnown = all.some(one => one.election >= election && knows(one))
       if (isKnown && !isWon) endsAt = Math.min(endsAt, performance.now() + PROPAGATION_MS)
       isWon ||= isKnown
-      const isOver = all.length > 0 && all.every(one => one.election >= election && knows(one))
+      const isFinished = all.length > 0 && all.every(one => one.election >= election && knows(one))
       const lateMs = performance.now() - endsAt
       // Keep polling while the timeline holds back its latest steps, which it does until the next round of queries.
       const isReported = !this.timeline.isWaiting || lateMs >= PROPAGATION_MS
-      if (signal.aborted || ((isOver || lateMs >= 0) && isReported)) return answers
-      if (!isOver) await delay(POLL_MS, undefined, { signal }).catch(() => {})
+      if (signal.aborted || ((isFinished || lateMs >= 0) && isReported)) return replies
+      if (!isFinished) await delay(POLL_MS, undefined, { signal }).catch(() => {})
     }
   }
 
-  private async poll(): Promise<Answers> {
-    const question = this.timeline.ask()
-    const answers = new Map<string, ProgressReply>()
+  private async poll(): Promise<Replies> {
+    const request = this.timeline.beginQuery()
+    const replies = new Map<string, ProgressReply>()
     await Promise.all(
       [...this.members].map(async ([name, [socket, member]]) => {
         if (!existsSync(socket)) return
         try {
-          answers.set(name, await member.progress(question(name)))
+          replies.set(name, await member.progress(request(name)))
         } catch {
           // The node is down or stalled. Continue with the others.
         }
       }),
     )
-    return answers
+    return replies
   }
 }
 
@@ -107,18 +107,18 @@ function report(
   { out }: Invocation,
   election: number,
   names: readonly string[],
-  answers: Answers,
+  replies: Replies,
   steps: readonly Step[],
 ): number {
   const stateOf = (name: string): string => {
-    const answer = answers.get(name)
-    if (answer === undefined) return 'does not answer'
-    return answer.election === election && answer.winner !== NOBODY
+    const reply = replies.get(name)
+    if (reply === undefined) return 'does not answer'
+    return reply.election === election && reply.winner !== NO_MEMBER
       ? 'knows the winner'
       : 'does not know the winner'
   }
-  const winners = [...answers.values()].filter(one => one.election === election && one.winner !== NOBODY)
-  const winner = names[winners[0]?.winner ?? NOBODY] ?? null
+  const winners = [...replies.values()].filter(one => one.election === election && one.winner !== NO_MEMBER)
+  const winner = names[winners[0]?.winner ?? NO_MEMBER] ?? null
   const members = names.map(name => ({ name, state: stateOf(name) }))
   const others = members.filter(({ state }) => state !== 'knows the winner')
   const lines = [

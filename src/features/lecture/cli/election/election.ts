@@ -26,8 +26,8 @@ function withElection(file: string, topology: Topology): Topology {
       `no node of ${file} is a member of elections`,
       'give its nodes services: {election: {members: {n1: ADDRESS, n2: ADDRESS}}}',
     )
-  const begins: LabEvent = { atMs: 1_000, action: 'elect', targets: [first.name], options: {} }
-  return { ...topology, events: [...events, begins] }
+  const startEvent: LabEvent = { atMs: 1_000, action: 'elect', targets: [first.name], options: {} }
+  return { ...topology, events: [...events, startEvent] }
 }
 
 async function electInSimulation({ host, args, out }: Invocation, file: string): Promise<number> {

@@ -8,7 +8,7 @@ import { u16 } from '../../../../stack/base/bytes.ts'
 import { Prng } from '../../../../stack/base/prng.ts'
 import { Arena } from '../../../../stack/streams/mblk/arena.ts'
 import type { Instance } from '../instance.ts'
-import { DnsAnswers, DROP, ELSEWHERE } from './answers.ts'
+import { DnsAnswers, DROP, FORWARD } from './answers.ts'
 import { Zone } from './zone.ts'
 
 const instance = (name: string, more: Partial<Instance> = {}): Instance => ({
@@ -167,7 +167,7 @@ describe('naming/dns/answers', () => {
 
   it('others are asked what is not here, or nobody', () => {
     expect(server([]).find('example.org', TYPE.A).rcode).toBe(RCODE.REFUSED)
-    expect(server([], true).ask(query('example.org', TYPE.A))).toBe(ELSEWHERE)
+    expect(server([], true).ask(query('example.org', TYPE.A))).toBe(FORWARD)
   })
 
   it('services are unknown while their store does not answer; hosts are not', () => {
@@ -234,9 +234,7 @@ describe('naming/dns/answers', () => {
       const noise = good.slice(0, 12 + random.below(good.length - 11))
       for (let n = random.below(5); n > 0; n--) noise[random.below(noise.length)] = random.below(256)
       const length = answers.answer(noise, 0, noise.length, into, 0, 1_232)
-      expect(length === DROP || length === ELSEWHERE || (length >= HEADER_BYTES && length <= 1_232)).toBe(
-        true,
-      )
+      expect(length === DROP || length === FORWARD || (length >= HEADER_BYTES && length <= 1_232)).toBe(true)
     }
   })
 })

@@ -18,9 +18,9 @@ const PREPARED_MAX = 4_096
 /** The result of {@link DnsAnswers.answer} if there is nothing to send. */
 export const DROP = 0
 /** Result meaning that the query should be forwarded to other servers. */
-export const ELSEWHERE = -1
+export const FORWARD = -1
 
-interface Prepared {
+interface PreparedAnswer {
   /** Name in lower case, type and class. */
   readonly question: Uint8Array
   /** The whole message, and a short form without the records that were not asked for. */
@@ -33,7 +33,7 @@ interface Prepared {
   readonly recordCount: number
   first: number
   /** Next entry with the same hash. */
-  readonly next: Prepared | null
+  readonly next: PreparedAnswer | null
 }
 
 const ADDRESS_RECORD_BYTES: Readonly<Record<number, number>> = { [TYPE.A]: 16, [TYPE.AAAA]: 28 }
@@ -43,7 +43,7 @@ export class DnsAnswers {
   private readonly copies: CopyContext
   /** Whether queries for other names are forwarded. */
   private readonly forwards: boolean
-  private readonly prepared = new Map<number, Prepared>()
+  private readonly prepared = new Map<number, PreparedAnswer>()
   readonly question = new DnsQuestion()
 
   /** @param copies - the arena in which copies are counted */
@@ -54,16 +54,16 @@ export class DnsAnswers {
   }
 
   /** Discards all prepared answers after the zone has changed. */
-  forget(): void {
+  invalidate(): void {
     this.prepared.clear()
-    this.zone.forget()
+    this.zone.invalidate()
   }
 
   /**
    * Answers the query from `at` to `end`.
-   * @param into - has room for `room` bytes from `to` on
-   * @param isStream - the query came over TCP, so only `room` limits the answer
-   * @returns the answer's size in bytes; or {@link DROP}, {@link ELSEWHERE}
+   * @param into - has room for `capacity` bytes from `to` on
+   * @param isStream - the query came over TCP, so only `capacity` limits the answer
+   * @returns the answer's size in bytes; or {@link DROP}, {@link FORWARD}
    */
   answer(
     query: Uint8Array,
@@ -71,26 +71,25 @@ export class DnsAnswers {
     end: number,
     into: Uint8Array,
     to: number,
-    room: number,
+    capacity: number,
     isStream = false,
   ): number {
-    if (this.zone.isOld) this.forget()
+    if (this.zone.isStale) this.invalidate()
     const { question } = this
     const rcode = question.read(query, at, end)
     if (rcode < 0) return DROP
     if (rcode !== RCODE.NOERROR) return this.refuse(query, at, into, to, rcode)
     const known = this.find(query) ?? this.prepare(query, at, end)
-    if (known === ELSEWHERE)
-      return this.forwards ? ELSEWHERE : this.refuse(query, at, into, to, RCODE.REFUSED)
+    if (known === FORWARD) return this.forwards ? FORWARD : this.refuse(query, at, into, to, RCODE.REFUSED)
     if (typeof known === 'number') return this.refuse(query, at, into, to, known)
-    const limit = (isStream ? room : Math.min(room, question.udpBytes, UDP_BYTES)) - question.ownBytes
+    const limit = (isStream ? capacity : Math.min(capacity, question.udpBytes, UDP_BYTES)) - question.optBytes
     if (known.short.length > limit) return this.truncate(query, at, into, to)
     const message = known.whole.length > limit ? known.short : known.whole
     this.write(known, message, into, to)
     return this.finish(query, at, into, to, message.length, 0)
   }
 
-  private find(query: Uint8Array): Prepared | null {
+  private find(query: Uint8Array): PreparedAnswer | null {
     const { hash, nameAt, end } = this.question
     let found = this.prepared.get(hash) ?? null
     for (; found !== null; found = found.next) if (isSame(query, nameAt, end, found.question)) return found
@@ -98,7 +97,7 @@ export class DnsAnswers {
   }
 
   /** Copies a message, rotating its addresses by one. */
-  private write(known: Prepared, message: Uint8Array, into: Uint8Array, to: number): void {
+  private write(known: PreparedAnswer, message: Uint8Array, into: Uint8Array, to: number): void {
     const { recordBytes, recordCount } = known
     if (recordBytes === 0) return copyBytes(this.copies, 'edge', into, to, message, 0, message.length)
     const from = HEADER_BYTES + known.question.length
@@ -127,9 +126,9 @@ export class DnsAnswers {
     into[to + 2] = into[to + 2]! | (query[at + 2]! & (FLAG.RD >> 8))
     if (this.forwards) into[to + 3] = into[to + 3]! | FLAG.RA
     // Echo the question's case: many resolvers randomize it, and accept only an answer that matches.
-    const asked = question.end - question.nameAt
-    if (length >= HEADER_BYTES + asked)
-      copyBytes(this.copies, 'edge', into, to + HEADER_BYTES, query, question.nameAt, asked)
+    const questionBytes = question.end - question.nameAt
+    if (length >= HEADER_BYTES + questionBytes)
+      copyBytes(this.copies, 'edge', into, to + HEADER_BYTES, query, question.nameAt, questionBytes)
     return question.hasEdns ? appendOpt(into, to, length, question.isSecure, extended) : length
   }
 
@@ -157,21 +156,21 @@ export class DnsAnswers {
     return this.finish(query, at, into, to, HEADER_BYTES + end - nameAt, 0)
   }
 
-  /** @returns the prepared answer; or an `RCODE` to send without records, or {@link ELSEWHERE} */
-  private prepare(query: Uint8Array, at: number, end: number): Prepared | number {
+  /** @returns the prepared answer; or an `RCODE` to send without records, or {@link FORWARD} */
+  private prepare(query: Uint8Array, at: number, end: number): PreparedAnswer | number {
     const { nameAt, end: questionEnd, type, hash } = this.question
     const name = readName(query, nameAt, at, end)?.name
     if (name === undefined) return RCODE.FORMERR
     const found = this.zone.find(name, type)
-    if (found === null) return ELSEWHERE
+    if (found === null) return FORWARD
     if (found.rcode === RCODE.SERVFAIL) return RCODE.SERVFAIL
     const question = query.slice(nameAt, questionEnd).map(byte => LOWER[byte]!)
-    const whole = this.encode(name, question, found, found.additional)
-    const short = found.additional.length === 0 ? whole : this.encode(name, question, found, [])
-    const recordCount = u16(whole, 6)
-    const made: Prepared = {
+    const full = this.encode(name, question, found, found.additional)
+    const short = found.additional.length === 0 ? full : this.encode(name, question, found, [])
+    const recordCount = u16(full, 6)
+    const prepared: PreparedAnswer = {
       question,
-      whole,
+      whole: full,
       short,
       recordCount,
       recordBytes: recordCount > 1 ? (ADDRESS_RECORD_BYTES[type] ?? 0) : 0,
@@ -179,10 +178,10 @@ export class DnsAnswers {
       next: this.prepared.get(hash) ?? null,
     }
     // Do not cache failures: a client can ask for any number of nonexistent names.
-    if (found.rcode !== RCODE.NOERROR) return made
+    if (found.rcode !== RCODE.NOERROR) return prepared
     if (this.prepared.size >= PREPARED_MAX) this.prepared.clear()
-    this.prepared.set(hash, made)
-    return made
+    this.prepared.set(hash, prepared)
+    return prepared
   }
 
   /** Encodes as many answers as fit in one message. The first ones matter most. */
@@ -194,7 +193,7 @@ export class DnsAnswers {
   ): Uint8Array {
     const { answers, rcode } = found
     const writer = new DnsWriter()
-    writer.asked(question)
+    writer.copyQuestion(question)
     const write = (records: ZoneAnswer['answers']): number =>
       records.filter(each => !writer.isFull && writer.record(each)).length
     const answered = write(answers)

@@ -18,14 +18,14 @@ import {
   TALLY,
 } from '../../../../stack/base/counter-classes.ts'
 import type { Counters } from '../../../../stack/base/counters.ts'
-import { dropAnswersAfterHangup, UdpEndpoint } from '../../../../stack/socket/endpoint.ts'
+import { dropRepliesAfterHangup, UdpEndpoint } from '../../../../stack/socket/endpoint.ts'
 import type { SocketHost } from '../../../../stack/socket/host.ts'
 import { allocb, freemsg } from '../../../../stack/streams/mblk/alloc.ts'
 import { HEADROOM_BYTES } from '../../../../stack/streams/mblk/arena.ts'
 import type { Mblk } from '../../../../stack/streams/mblk/mblk.ts'
 import { pullupmsg } from '../../../../stack/streams/mblk/pullup.ts'
 import { FLAGS, REMOTE_PORT, UD_NOT_UNICAST } from '../../../../stack/transport/unitdata.ts'
-import { DnsAnswers, DROP, ELSEWHERE } from './answers.ts'
+import { DnsAnswers, DROP, FORWARD } from './answers.ts'
 import type { Zone } from './zone.ts'
 
 export interface DnsServerOptions {
@@ -69,8 +69,8 @@ export class DnsServer {
       if (tlsPort !== null) this.streams.push(new DnsStreams(runtime, { port: tlsPort }, answer))
       if (port === null) return
       this.endpoint = UdpEndpoint.open(runtime, { bind: { port } }, 'dns')
-      dropAnswersAfterHangup(this.endpoint)
-      this.endpoint.onMessage = mp => this.take(mp)
+      dropRepliesAfterHangup(this.endpoint)
+      this.endpoint.onMessage = mp => this.receive(mp)
       this.streams.push(new DnsStreams(runtime, { port, service: null }, answer))
     } catch (error) {
       this.close()
@@ -79,11 +79,11 @@ export class DnsServer {
   }
 
   /** Discards the prepared answers after the zone has changed. */
-  forget(): void {
-    this.answers.forget()
+  invalidate(): void {
+    this.answers.invalidate()
   }
 
-  private take(mp: Mblk): void {
+  private receive(mp: Mblk): void {
     const { words } = mp.dblk.arena
     const at = mp.rptr >> 2
     // Source addresses are easily forged, so never answer broadcast or multicast queries.
@@ -95,7 +95,7 @@ export class DnsServer {
     if (query === null || reply === null) return this.drop(mp, 'no-buffers')
     const { bytes } = query.dblk
     const length = this.answers.answer(bytes, query.rptr, query.wptr, reply.dblk.bytes, reply.wptr, UDP_BYTES)
-    if (length === ELSEWHERE) return this.forward(mp, query, reply)
+    if (length === FORWARD) return this.forward(mp, query, reply)
     if (length === DROP) {
       freemsg(reply)
       return this.drop(mp, 'dropped')
@@ -119,11 +119,11 @@ export class DnsServer {
   /** Forwards a query, keeping its control block until the answer arrives. @param reply - block for the answer */
   private forward(mp: Mblk, query: Mblk, reply: Mblk): void {
     // Copy explicitly: on the kernel's sockets the bytes are a Buffer, whose `slice` makes no copy.
-    const asked = new Uint8Array(query.dblk.bytes.subarray(query.rptr, query.wptr))
+    const queryBytes = new Uint8Array(query.dblk.bytes.subarray(query.rptr, query.wptr))
     const limit = Math.min(this.answers.question.udpBytes, UDP_BYTES)
     freemsg(query)
     mp.cont = reply
-    void this.elsewhere(asked, limit).then(answer => {
+    void this.queryUpstream(queryBytes, limit).then(answer => {
       if (this.endpoint!.stream.isClosed) return freemsg(mp)
       reply.dblk.bytes.set(answer, reply.wptr)
       reply.wptr += answer.length
@@ -131,10 +131,10 @@ export class DnsServer {
     })
   }
 
-  private async elsewhere(query: Uint8Array, limit: number): Promise<Uint8Array> {
+  private async queryUpstream(query: Uint8Array, limit: number): Promise<Uint8Array> {
     this.counters.forwarded++
-    const answer = await this.forwarder!.ask(query, limit)
-    if (answer !== null) return this.keepingOwnNames(answer)
+    const answer = await this.forwarder!.forward(query, limit)
+    if (answer !== null) return this.fixAncestorNxdomain(answer)
     this.counters['forward-failed']++
     const failed = new Uint8Array(UDP_BYTES)
     this.answers.question.read(query, 0, query.length)
@@ -145,7 +145,7 @@ export class DnsServer {
    * Turns a forwarded NXDOMAIN into NOERROR if the name is an ancestor of one of our hosts. Upstream servers do not
    * know our hosts, and NXDOMAIN would deny all names below it (RFC 8020).
    */
-  private keepingOwnNames(answer: Uint8Array): Uint8Array {
+  private fixAncestorNxdomain(answer: Uint8Array): Uint8Array {
     if ((answer[3]! & 15) !== RCODE.NXDOMAIN || u16(answer, 6) !== 0) return answer
     const name = readName(answer, HEADER_BYTES, 0, answer.length)?.name
     if (name !== undefined && this.zone.hasNamesBelow(name)) answer[3] = (answer[3]! & ~15) | RCODE.NOERROR
@@ -161,7 +161,7 @@ export class DnsServer {
       return null
     }
     this.counters.answered++
-    return length === ELSEWHERE ? this.elsewhere(query, MESSAGE_BYTES_MAX) : into.subarray(0, length)
+    return length === FORWARD ? this.queryUpstream(query, MESSAGE_BYTES_MAX) : into.subarray(0, length)
   }
 
   close(): void {

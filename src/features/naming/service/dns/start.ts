@@ -34,9 +34,9 @@ export function startDns(
   })
   const hidden = new Set<string>()
   const stopWatching = names?.watchAll(changed => {
-    server.forget()
+    server.invalidate()
     for (const service of changed) {
-      if (hidden.has(service) || !zone.hides(service) || !names.services.has(service)) continue
+      if (hidden.has(service) || !zone.isShadowed(service) || !names.services.has(service)) continue
       hidden.add(service)
       const text = `${service}.${domain} is a host, which hides the service of this name: give the service another one`
       warn('dns.hidden', text)

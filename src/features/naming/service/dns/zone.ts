@@ -8,7 +8,7 @@ import type { Hosts } from '../../../../stack/socket/host.ts'
 import type { Instance } from '../instance.ts'
 
 /** The service lookup that a zone needs; `Names` implements it. */
-export interface ServiceBook {
+export interface ServiceLookup {
   readonly isValid: boolean
   readonly services: ReadonlyMap<string, readonly Instance[]>
 }
@@ -18,7 +18,7 @@ export interface ZoneOptions {
   readonly domain: string
   /** TTL of answers, in seconds. */
   readonly ttl: number
-  readonly names: ServiceBook | null
+  readonly names: ServiceLookup | null
   readonly hosts: () => Hosts
   /** Addresses of the server itself. */
   readonly addresses: () => readonly string[]
@@ -59,7 +59,7 @@ function firstChoice(instances: readonly Instance[]): readonly Instance[] {
 }
 
 /** One instance for each distinct text, so that no record is repeated. */
-const eachText = (instances: readonly Instance[]): readonly Instance[] => [
+const distinctByText = (instances: readonly Instance[]): readonly Instance[] => [
   ...new Map(instances.map(each => [JSON.stringify(each.text), each])).values(),
 ]
 
@@ -76,14 +76,14 @@ export class Zone {
 
   constructor(options: ZoneOptions) {
     this.options = options
-    this.forget()
+    this.invalidate()
   }
 
   /**
-   * Whether the hosts, or the validity of the service list, changed since the last {@link forget}. Changes to
+   * Whether the hosts, or the validity of the service list, changed since the last {@link invalidate}. Changes to
    * individual services are reported to the zone's owner instead.
    */
-  get isOld(): boolean {
+  get isStale(): boolean {
     return this.hostsRead !== this.options.hosts() || this.wasValid !== this.isValid
   }
 
@@ -92,7 +92,7 @@ export class Zone {
   }
 
   /** Discards cached data after a change. */
-  forget(): void {
+  invalidate(): void {
     this.owners = null
     this.wasValid = this.isValid
     this.hostsRead = this.options.hosts()
@@ -108,12 +108,12 @@ export class Zone {
   find(name: string, type: number): ZoneAnswer | null {
     const { domain } = this.options
     const addresses = this.hostAddresses(name)
-    if (addresses !== null) return this.some(name, type, this.addressRecords(name, addresses))
-    if (name === domain) return this.some(name, type, [this.soa, this.ns])
+    if (addresses !== null) return this.selectRecords(name, type, this.addressRecords(name, addresses))
+    if (name === domain) return this.selectRecords(name, type, [this.soa, this.ns])
     if (!this.has(name)) return name.endsWith('.arpa') ? this.reverse(name, type) : null
     const labels = name.slice(0, -domain.length - 1).split('.')
     if (labels.length === 1 && labels[0] === 'ns')
-      return this.some(name, type, this.addressRecords(name, this.options.addresses()))
+      return this.selectRecords(name, type, this.addressRecords(name, this.options.addresses()))
     if (!this.isValid) return { rcode: RCODE.SERVFAIL, answers: NONE, additional: NONE }
     const found = this.service(name, labels, type)
     if (found !== null) return found
@@ -171,7 +171,7 @@ export class Zone {
   }
 
   /** Selects a name's records of the requested type. */
-  private some(
+  private selectRecords(
     name: string,
     type: number,
     records: readonly DnsRecord[],
@@ -194,7 +194,7 @@ export class Zone {
   }
 
   /** Whether a host has the name of a service; the host takes precedence. */
-  hides(service: string): boolean {
+  isShadowed(service: string): boolean {
     return this.hostAddresses(`${service}.${this.options.domain}`) !== null
   }
 
@@ -219,7 +219,7 @@ export class Zone {
   private service(name: string, labels: readonly string[], type: number): ZoneAnswer | null {
     const { services = new Map<string, readonly Instance[]>() } = this.options.names ?? {}
     const last = labels.at(-1)!
-    if (labels.join('.') === BROWSING) return this.kinds(name, type, services)
+    if (labels.join('.') === BROWSING) return this.serviceTypes(name, type, services)
     if (last === '_tcp' || last === '_udp') return this.byProtocol(name, labels, type, services)
     const found = services.get(last)
     if (found === undefined || labels.length > 2) return null
@@ -233,9 +233,9 @@ export class Zone {
     )
     const more = [
       ...eligible.map(each => this.srv(name, each)),
-      ...eachText(eligible).map(each => this.txt(name, each)),
+      ...distinctByText(eligible).map(each => this.txt(name, each)),
     ]
-    return this.some(name, type, [...addresses, ...more], this.targets(eligible))
+    return this.selectRecords(name, type, [...addresses, ...more], this.targets(eligible))
   }
 
   /** Answers for names like `_web._tcp` (RFC 2782), and for their instances when browsing (RFC 6763). */
@@ -243,10 +243,10 @@ export class Zone {
     name: string,
     labels: readonly string[],
     type: number,
-    services: ServiceBook['services'],
+    services: ServiceLookup['services'],
   ): ZoneAnswer | null {
     const protocol = labels.at(-1) === '_udp' ? 'udp' : 'tcp'
-    if (labels.length === 1) return this.some(name, type, NONE)
+    if (labels.length === 1) return this.selectRecords(name, type, NONE)
     const service = labels.at(-2)!
     if (!service.startsWith('_') || labels.length > 3) return null
     const found = (services.get(service.slice(1)) ?? NONE).filter(each => each.protocol === protocol)
@@ -264,11 +264,11 @@ export class Zone {
             ttl,
             write: writer => writer.name(`${each.name}.${name}`),
           }))
-    return this.some(name, type, [...srv, ...more], this.targets(chosen))
+    return this.selectRecords(name, type, [...srv, ...more], this.targets(chosen))
   }
 
   /** Lists the service types available for browsing (RFC 6763 §9). */
-  private kinds(name: string, type: number, services: ServiceBook['services']): ZoneAnswer {
+  private serviceTypes(name: string, type: number, services: ServiceLookup['services']): ZoneAnswer {
     const { domain, ttl } = this.options
     const kinds = [...services].flatMap(([service, instances]) =>
       instances.map(({ protocol }) => `_${service}._${protocol}.${domain}`),
@@ -279,7 +279,7 @@ export class Zone {
       ttl,
       write: (writer: Parameters<DnsRecord['write']>[0]) => writer.name(kind),
     }))
-    return this.some(name, type, records)
+    return this.selectRecords(name, type, records)
   }
 
   private nameOf({ name, service }: Instance): string {
@@ -327,7 +327,7 @@ export class Zone {
       ttl,
       write: (writer: Parameters<DnsRecord['write']>[0]) => writer.name(owner),
     }))
-    return this.some(name, type, records)
+    return this.selectRecords(name, type, records)
   }
 
   private findOwners(): Map<string, string[]> {

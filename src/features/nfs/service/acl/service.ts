@@ -29,7 +29,7 @@ export function aclProcedures(site: NfsSite, leases: CacheLeases): AclV3Service 
         context,
         async file => ({
           status: 0,
-          found: { attributes: attributesOf(file), lists: await listsOf(file, mask) },
+          found: { attributes: attributesOf(file), lists: await readLists(file, mask) },
         }),
         refuse,
       ),
@@ -47,7 +47,7 @@ function attributesOf(file: CallTarget): Uint8Array | null {
   return found.attributesFollow ? xdrBytes.encode(fattr3Xdr, found.attributes) : null
 }
 
-async function listsOf(file: CallTarget, mask: number): Promise<AclLists> {
+async function readLists(file: CallTarget, mask: number): Promise<AclLists> {
   if ((mask & ~ALL_PARTS) !== 0) throw new NfsFailure(Nfsstat3.NFS3ERR_INVAL)
   const stats = file.stats()
   const owners: Record<number, bigint> = { [TAG.owner]: stats.uid, [TAG.owningGroup]: stats.gid }
@@ -71,7 +71,7 @@ async function listsOf(file: CallTarget, mask: number): Promise<AclLists> {
 
 async function set(file: CallTarget, { mask, access, defaults }: AclLists): Promise<AclSetResult> {
   await file.locate()
-  file.needChangeable()
+  file.requireChangeable()
   file.begin()
   if (mask & HAS_ACCESS) await writeAcl(file.caller, file.fd, 'access', fromWire(access))
   // Linux removes a default list by leaving it out.

@@ -34,7 +34,7 @@ export class CacheLeaseTable {
   }
 
   /** Earliest time at which a session expires unless renewed; null if there is none. */
-  get nextEnd(): Instant | null {
+  get nextExpiry(): Instant | null {
     let first: Instant | null = null
     for (const { endsAt } of this.sessions.values()) if (first === null || endsAt < first) first = endsAt
     return first
@@ -44,8 +44,8 @@ export class CacheLeaseTable {
   begin(id: string, endsAt: Instant): boolean {
     if (this.sessions.size >= SESSIONS_MAX) return false
     const reported = { number: 0, keys: [] }
-    const nobody = { wake: () => {}, listeners: 0 }
-    this.sessions.set(id, { endsAt, holds: new Map(), wanted: new Set(), reported, ...nobody })
+    const noListener = { wake: () => {}, listeners: 0 }
+    this.sessions.set(id, { endsAt, holds: new Map(), wanted: new Set(), reported, ...noListener })
     return true
   }
 
@@ -72,7 +72,7 @@ export class CacheLeaseTable {
   }
 
   /** Releases the leases of the last recall, once the client has dropped those files. */
-  giveBack(session: CacheSession): void {
+  releaseRecalled(session: CacheSession): void {
     const { keys, number } = session.reported
     session.reported = { number, keys: [] }
     for (const key of keys) this.release(session, key)
@@ -106,16 +106,16 @@ export class CacheLeaseTable {
     session.wake()
   }
 
-  endSilent(now: Instant): void {
+  expireSessions(now: Instant): void {
     for (const [id, { endsAt }] of this.sessions) if (endsAt <= now) this.end(id)
   }
 
-  /** A change of these files begins: no lease on them is granted until {@link changed}. */
+  /** A change of these files begins: no lease on them is granted until {@link endChange}. */
   change(keys: readonly string[]): void {
     for (const key of keys) this.changing.set(key, (this.changing.get(key) ?? 0) + 1)
   }
 
-  changed(keys: readonly string[]): void {
+  endChange(keys: readonly string[]): void {
     for (const key of keys) {
       const count = this.changing.get(key)! - 1
       if (count === 0) this.changing.delete(key)

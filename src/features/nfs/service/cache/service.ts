@@ -12,8 +12,8 @@ import type { RpcContext, RpcService } from '../../../../distributed/rpc/stub-ty
 import { after, type Instant, milliseconds } from '../../../../stack/base/time.ts'
 import { Timer } from '../../../../stack/base/timers.ts'
 import { LEASES_FILE } from '../export-key.ts'
-import type { Exported } from '../exported.ts'
-import { exportIdIn } from '../handle.ts'
+import { parseExportId } from '../handle.ts'
+import type { NfsExport } from '../nfs-export.ts'
 import { Createmode3, type NfsFh3, Nfsstat3, type NfsV3Service } from '../protocol/nfs3-types.ts'
 import type { NfsSite } from '../site.ts'
 import {
@@ -37,15 +37,15 @@ export class CacheLeases implements CacheV1Service {
   private readonly unmarker = new Timer(() => this.unmark())
   private unmarking: Promise<unknown> = Promise.resolve()
   private readonly table = new CacheLeaseTable()
-  private readonly timer = new Timer(now => this.timeIsUp(now))
-  private readonly markedAt = new Map<Exported, Instant>()
+  private readonly timer = new Timer(now => this.onTimer(now))
+  private readonly markedAt = new Map<NfsExport, Instant>()
   private waiting: (() => void)[] = []
   /**
    * Number of running changes that began while leases were unused. Their files are unknown, so no lease is granted
    * meanwhile.
    */
-  private unnamed = 0
-  private quietUntil: Instant
+  private untrackedChanges = 0
+  private graceUntil: Instant
   private isClosed = false
 
   /** @param isShared - the previous server may have run on another node, by another clock */
@@ -53,7 +53,7 @@ export class CacheLeases implements CacheV1Service {
     this.isShared = isShared
     this.site = site
     this.termMs = termMs
-    this.quietUntil = this.in(termMs)
+    this.graceUntil = this.deadlineIn(termMs)
     this.table.onChange = () => this.wakeAll()
     this.arm()
     void this.awaitFormerLeases()
@@ -68,9 +68,9 @@ export class CacheLeases implements CacheV1Service {
     const isOld = (mark: Stats | null): boolean =>
       mark === null || (!this.isShared && Math.abs(now - mark.mtimeMs) > 2 * this.termMs)
     if ((await Promise.all(marks)).every(isOld)) {
-      this.quietUntil = this.in(0)
+      this.graceUntil = this.deadlineIn(0)
       this.wakeAll()
-    } else if (this.isShared && !this.isClosed) this.site.runtime.timers.arm(this.unmarker, this.quietUntil)
+    } else if (this.isShared && !this.isClosed) this.site.runtime.timers.arm(this.unmarker, this.graceUntil)
   }
 
   private unmark(): void {
@@ -95,33 +95,33 @@ export class CacheLeases implements CacheV1Service {
 
   begin(context: RpcContext): BeginReply {
     const session = randomBytes(16)
-    const isTaken = this.site.serves(context) && this.table.begin(idOf(session), this.in(this.termMs))
+    const isTaken = this.site.serves(context) && this.table.begin(idOf(session), this.deadlineIn(this.termMs))
     this.arm()
     return { session, termMs: isTaken ? this.termMs : 0 }
   }
 
   async hold(session: Uint8Array, handle: Handle, context: RpcContext): Promise<boolean> {
-    const exported = this.site.exports.get(exportIdIn(handle) ?? -1)
+    const exported = this.site.exports.get(parseExportId(handle) ?? -1)
     const key = await this.keyOf(handle, context)
     if (exported === undefined || key === null || !this.site.admission.admits(exported, context)) return false
     await this.mark(exported)
     const holder = this.table.find(idOf(session))
-    return holder !== null && this.unnamed === 0 && this.table.hold(holder, key, handle)
+    return holder !== null && this.untrackedChanges === 0 && this.table.hold(holder, key, handle)
   }
 
   async listen(id: Uint8Array, number: number, context: RpcContext): Promise<RecallReply> {
     const session = this.table.find(idOf(id))
     if (session === null) return { isKnown: false, number: 0, files: [] }
-    session.endsAt = this.in(this.termMs)
+    session.endsAt = this.deadlineIn(this.termMs)
     const turn = ++session.listeners
     session.wake()
     for (const exported of this.markedAt.keys()) await this.mark(exported)
     const isGivenBack = number === session.reported.number
     if (isGivenBack) {
-      this.table.giveBack(session)
+      this.table.releaseRecalled(session)
       if (session.wanted.size === 0) {
         context.stepAside()
-        await this.wanted(session)
+        await this.waitForRecall(session)
       }
     }
     if (turn !== session.listeners) return { isKnown: true, number, files: [] }
@@ -131,7 +131,7 @@ export class CacheLeases implements CacheV1Service {
   /**
    * Waits until another client wants to change a file that this session holds, at most for a third of the lease term.
    */
-  private wanted(session: { wake: () => void }): Promise<void> {
+  private waitForRecall(session: { wake: () => void }): Promise<void> {
     const { timers } = this.site.runtime
     return new Promise(resolve => {
       const done = (): void => {
@@ -141,7 +141,7 @@ export class CacheLeases implements CacheV1Service {
       }
       const timer = new Timer(done)
       session.wake = done
-      timers.arm(timer, this.in(this.termMs / 3))
+      timers.arm(timer, this.deadlineIn(this.termMs / 3))
     })
   }
 
@@ -152,7 +152,7 @@ export class CacheLeases implements CacheV1Service {
   // ---- changes
 
   /** Wraps the procedures so that each waits before it changes a file that a client holds. */
-  around(inner: NfsV3Service): NfsV3Service {
+  wrap(inner: NfsV3Service): NfsV3Service {
     return {
       ...inner,
       setattr: (args, context) => this.change([args.object], context, () => inner.setattr(args, context)),
@@ -180,25 +180,25 @@ export class CacheLeases implements CacheV1Service {
 
   /** Runs a change once no client holds these files. */
   async change<R>(files: readonly NfsFh3[], context: RpcContext, action: () => R | Promise<R>): Promise<R> {
-    if (!this.table.isUsed && this.isQuietOver) {
-      this.unnamed++
+    if (!this.table.isUsed && this.isPastGrace) {
+      this.untrackedChanges++
       try {
         return await action()
       } finally {
-        this.unnamed--
+        this.untrackedChanges--
       }
     }
     const found = await Promise.all(files.map(({ data }) => this.keyOf(data, context)))
     const keys = found.filter(key => key !== null)
     this.table.change(keys)
     try {
-      while (!this.isQuietOver || !this.table.isFree(keys)) {
+      while (!this.isPastGrace || !this.table.isFree(keys)) {
         if (this.isClosed) throw RpcStatusError.accepted(SYSTEM_ERR)
         await new Promise<void>(resolve => this.waiting.push(resolve))
       }
       return await action()
     } finally {
-      this.table.changed(keys)
+      this.table.endChange(keys)
     }
   }
 
@@ -207,7 +207,7 @@ export class CacheLeases implements CacheV1Service {
    * be opened.
    */
   private async keyOf(data: Handle, context: RpcContext): Promise<string | null> {
-    const exported = this.site.exports.get(exportIdIn(data) ?? -1)
+    const exported = this.site.exports.get(parseExportId(data) ?? -1)
     const parts = exported?.handles.read(data) ?? null
     if (parts === null || !this.site.serves(context, data)) return null
     if (!parts.isFormer) return `${exported!.id} ${parts.key}`
@@ -219,8 +219,8 @@ export class CacheLeases implements CacheV1Service {
     )
   }
 
-  private get isQuietOver(): boolean {
-    return this.site.runtime.clock.now() >= this.quietUntil
+  private get isPastGrace(): boolean {
+    return this.site.runtime.clock.now() >= this.graceUntil
   }
 
   private wakeAll(): void {
@@ -229,26 +229,26 @@ export class CacheLeases implements CacheV1Service {
     for (const wake of waiting) wake()
   }
 
-  private timeIsUp(now: Instant): void {
-    this.table.endSilent(now)
+  private onTimer(now: Instant): void {
+    this.table.expireSessions(now)
     this.wakeAll()
     this.arm()
   }
 
   private arm(): void {
     const { timers, clock } = this.site.runtime
-    const next = this.isQuietOver ? this.table.nextEnd : this.quietUntil
+    const next = this.isPastGrace ? this.table.nextExpiry : this.graceUntil
     if (next !== null && !this.isClosed) timers.arm(this.timer, Math.max(next, clock.now()) as Instant)
   }
 
-  private in(ms: number): Instant {
+  private deadlineIn(ms: number): Instant {
     return after(this.site.runtime.clock.now(), milliseconds(ms))
   }
 
   /** Touches the leases file. Failure is harmless: an unwritable directory has no changes to delay. */
-  private async mark(exported: Exported): Promise<void> {
+  private async mark(exported: NfsExport): Promise<void> {
     const last = this.markedAt.get(exported)
-    const now = this.in(0)
+    const now = this.deadlineIn(0)
     if (last !== undefined && now < after(last, milliseconds(this.termMs / 2))) return
     this.markedAt.set(exported, now)
     await this.unmarking

@@ -44,7 +44,7 @@ export async function readBlocks(
     freemsg(head)
     throw error
   }
-  return { mp: trimmed(head, length), length }
+  return { mp: truncateChain(head, length), length }
 }
 
 function readInto(location: ThreadChoice, fd: number, chunks: Uint8Array[], offset: number): Promise<number> {
@@ -96,7 +96,7 @@ function views(mp: Mblk): Uint8Array[] {
 }
 
 /** @param mp - consumed @returns its first `length` bytes */
-function trimmed(mp: Mblk, length: number): Mblk | null {
+function truncateChain(mp: Mblk, length: number): Mblk | null {
   let left = length
   let last: Mblk | null = null
   for (let bp: Mblk | null = mp; bp !== null && left > 0; bp = bp.cont) {
@@ -136,12 +136,12 @@ export async function writeChunks(
     }
     if (bytes === 0) break
     written += bytes
-    rest = behind(rest, bytes)
+    rest = skipBytes(rest, bytes)
   }
   return written
 }
 
-function behind(chunks: Uint8Array[], bytes: number): Uint8Array[] {
+function skipBytes(chunks: Uint8Array[], bytes: number): Uint8Array[] {
   let skip = bytes
   let at = 0
   while (at < chunks.length && skip >= chunks[at]!.length) skip -= chunks[at++]!.length

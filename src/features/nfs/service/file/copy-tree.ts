@@ -8,7 +8,7 @@
 import { type BigIntStats, constants, openSync } from 'node:fs'
 import { copyFile, link, lstat, mkdir, open, readdir, symlink, unlink } from 'node:fs/promises'
 import { type FileTime, fileCalls, nullIf, O_PATH, OWN_IDENTITY } from '../../../../stack/host/file/calls.ts'
-import { betweenHoles, dataAfter } from './holes.ts'
+import { dataAfter, dataExtents } from './holes.ts'
 import { PATH_FLAGS, procPath, statsOf, syncPathDescriptor, withFile } from './host-files.ts'
 
 const CHUNK = 1024 * 1024
@@ -29,7 +29,7 @@ async function copySparse(source: Buffer, target: Buffer, check: () => void): Pr
     size = await dataAfter(from, size)
     const { bytesRead } = await from.read(chunk, 0, CHUNK, size)
     if (bytesRead === 0) break
-    for (const { begin, end } of betweenHoles(chunk.subarray(0, bytesRead), BLOCK))
+    for (const { begin, end } of dataExtents(chunk.subarray(0, bytesRead), BLOCK))
       for (let at = begin; at < end;) at += (await to.write(chunk, at, end - at, size + at)).bytesWritten
     size += bytesRead
   }
@@ -102,11 +102,12 @@ class Copier {
     if (stats.isSymbolicLink()) {
       await symlink(Buffer.from(await fileCalls.readlink(from).later(), 'latin1'), to)
       await copyAttributes(from, to, stats)
-    } else if (stats.isFile() && !(await this.shares(stats, to, earlier))) await this.file(from, to, stats)
+    } else if (stats.isFile() && !(await this.linkIfUnchanged(stats, to, earlier)))
+      await this.file(from, to, stats)
   }
 
   /** @returns whether the earlier copy is still current, and has been linked to `to` */
-  private async shares(stats: BigIntStats, to: Buffer, earlier: Buffer | null): Promise<boolean> {
+  private async linkIfUnchanged(stats: BigIntStats, to: Buffer, earlier: Buffer | null): Promise<boolean> {
     const { earlierNs } = this
     if (earlier === null || earlierNs === null || stats.ctimeNs >= earlierNs - TICK_NS) return false
     const copy = await lstat(earlier, { bigint: true }).catch(() => null)
@@ -135,11 +136,11 @@ class Copier {
   private async content(from: Buffer, to: Buffer, { size, blocks }: BigIntStats): Promise<void> {
     const hasHoles = blocks * BLOCK_UNIT < size
     if (!hasHoles) await copyFile(from, to, constants.COPYFILE_FICLONE)
-    else if (!(await isCloned(from, to))) await copySparse(from, to, this.check)
+    else if (!(await tryClone(from, to))) await copySparse(from, to, this.check)
   }
 }
 
-function isCloned(from: Buffer, to: Buffer): Promise<boolean> {
+function tryClone(from: Buffer, to: Buffer): Promise<boolean> {
   return copyFile(from, to, constants.COPYFILE_FICLONE_FORCE).then(
     () => true,
     () => false,

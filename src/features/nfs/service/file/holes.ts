@@ -6,13 +6,13 @@ const STEP_MAX = 64 * 1024
 const ZEROS = Buffer.alloc(STEP_MAX)
 
 /** A range of bytes that has to be written. */
-export interface Written {
+export interface DataExtent {
   readonly begin: number
   readonly end: number
 }
 
 /** @param step - the smallest hole, up to 64 KiB @returns the parts between holes, in order */
-export function* betweenHoles(bytes: Uint8Array, step: number): Generator<Written> {
+export function* dataExtents(bytes: Uint8Array, step: number): Generator<DataExtent> {
   let begin = 0
   for (let at = 0; at < bytes.length; at += step) {
     const end = Math.min(at + step, bytes.length)

@@ -8,8 +8,8 @@ export const PATH_FLAGS = O_PATH | constants.O_NOFOLLOW
  * Flags for reading. Opening fails instead of blocking the node if a local program holds a lease on the file
  * (fcntl(2)).
  */
-export const READING = constants.O_RDONLY | constants.O_NONBLOCK
-export const WRITING = constants.O_WRONLY | constants.O_NONBLOCK
+export const READ_FLAGS = constants.O_RDONLY | constants.O_NONBLOCK
+export const WRITE_FLAGS = constants.O_WRONLY | constants.O_NONBLOCK
 const OWNER_READS_AND_WRITES = 0o600
 
 /** Returns a path to an open file that works even after a rename. */
@@ -22,15 +22,15 @@ export const statsOf = (fd: number): BigIntStats => fstatSync(fd, { bigint: true
 export function reopen(fd: number, flags: number): number {
   const open: FileCall = fileCalls.open(OWN_IDENTITY, fd, '', flags)
   try {
-    return open.now()
+    return open.runSync()
   } catch (error) {
     const { uid, mode } = fstatSync(fd)
     if (!hasCode(error, 'EACCES') || uid !== process.geteuid!()) throw error
-    fileCalls.chmod(OWN_IDENTITY, fd, mode | OWNER_READS_AND_WRITES).now()
+    fileCalls.chmod(OWN_IDENTITY, fd, mode | OWNER_READS_AND_WRITES).runSync()
     try {
-      return open.now()
+      return open.runSync()
     } finally {
-      fileCalls.chmod(OWN_IDENTITY, fd, mode).now()
+      fileCalls.chmod(OWN_IDENTITY, fd, mode).runSync()
     }
   }
 }
@@ -44,14 +44,14 @@ export async function withFile<T>(fd: number, use: (fd: number) => Promise<T>): 
   }
 }
 
-const finished = (call: typeof fsync | typeof fdatasync, fd: number): Promise<void> =>
+const runSync = (call: typeof fsync | typeof fdatasync, fd: number): Promise<void> =>
   new Promise((resolve, reject) => call(fd, error => (error === null ? resolve() : reject(error))))
 
 /** Writes a file to stable storage, with all attributes. */
-export const sync = (fd: number): Promise<void> => finished(fsync, fd)
+export const sync = (fd: number): Promise<void> => runSync(fsync, fd)
 export const syncPath = async (path: string): Promise<void> => withFile(openSync(path, 'r'), sync)
 /** Writes a file's data to stable storage, with only the metadata needed to read it. */
-export const syncData = (fd: number): Promise<void> => finished(fdatasync, fd)
+export const syncData = (fd: number): Promise<void> => runSync(fdatasync, fd)
 
 /**
  * Like `sync`, for an `O_PATH` descriptor. Skips links, sockets and devices, which cannot be opened for syncing; the
@@ -59,5 +59,5 @@ export const syncData = (fd: number): Promise<void> => finished(fdatasync, fd)
  */
 export async function syncPathDescriptor(fd: number): Promise<void> {
   const stats = fstatSync(fd)
-  if (stats.isFile() || stats.isDirectory()) await withFile(reopen(fd, READING), sync)
+  if (stats.isFile() || stats.isDirectory()) await withFile(reopen(fd, READ_FLAGS), sync)
 }

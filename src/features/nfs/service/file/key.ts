@@ -52,7 +52,7 @@ export class Mount {
 /**
  * Returns a file's key for format 1 handles: inode number and birth time. Null if the file system has no birth time.
  */
-export function formerKeyOf({ ino, birthtimeNs }: BigIntStats): string | null {
+export function legacyKeyOf({ ino, birthtimeNs }: BigIntStats): string | null {
   if (birthtimeNs === 0n) return null
   const key = Buffer.alloc(KEY_BYTES)
   key.writeBigUInt64BE(ino)

@@ -3,7 +3,7 @@
  * its address or machine name in the store, and the server refuses all other clients.
  */
 
-import { Mirror, type Mirrored } from '../../../../distributed/cluster/mirror.ts'
+import { Mirror, type MirroredState } from '../../../../distributed/cluster/mirror.ts'
 import { doIf, put, unchanged } from '../../../../distributed/cluster/steps.ts'
 import type { RpcContext } from '../../../../distributed/rpc/stub-types.ts'
 import { XdrBytes } from '../../../../distributed/rpc/xdr/bytes.ts'
@@ -14,13 +14,13 @@ import { keyAsText } from '../../../../distributed/store/protocol/key-text.ts'
 import { StoreRefusal } from '../../../../distributed/store/protocol/refusal.ts'
 import type { ChangesOfRevision, KeyValue } from '../../../../distributed/store/protocol/store-types.ts'
 import { delay } from '../../../../stack/base/delay.ts'
-import type { Exported } from '../exported.ts'
 import { NfsFailure } from '../failure.ts'
 import { clientAddress } from '../former-clients.ts'
 import { CALLERS, type FileLock, storedCallersXdr, storedLockXdr } from '../locks-types.ts'
+import type { NfsExport } from '../nfs-export.ts'
 import { toWireName } from '../protocol/names.ts'
 import { Nfsstat3 } from '../protocol/nfs3-types.ts'
-import type { Changing, ExportPath } from '../site.ts'
+import type { ExportPath, PendingChange } from '../site.ts'
 
 export const LOCKS = 'nfs-lock/'
 export const LOCK_CALLERS = 'nfs-callers/'
@@ -32,17 +32,17 @@ const RETRY_MS = 200
 type StoredLock = Omit<KeyValue, 'changes'>
 const REMOVED = { value: new Uint8Array(0), createRevision: 0n, modRevision: 0n, lease: 0n } as const
 
-interface Known {
+interface LockEntry {
   readonly lock: FileLock
   readonly revision: bigint
   readonly lease: bigint
 }
 
-export class FileLocks implements Mirrored {
+export class FileLocks implements MirroredState {
   readonly keys = { prefix: LOCKS }
   revision = 0n
   /** Changes in progress. */
-  readonly changing = new Set<Changing>()
+  readonly changing = new Set<PendingChange>()
   /** Addresses from which clients have called; null if that is not known yet. */
   callers: () => readonly string[] | null = () => null
   private readonly store: StoreClient
@@ -50,7 +50,7 @@ export class FileLocks implements Mirrored {
   private readonly mirror: Mirror
   private readonly xdr = new XdrBytes()
   /** Locks by `EXPORT/PATH`, in wire form. */
-  private readonly locks = new Map<string, Known>()
+  private readonly locks = new Map<string, LockEntry>()
   /** Export names in wire form, as clients mount them. */
   private readonly exports: readonly string[]
   private readonly loaded = Promise.withResolvers<void>()
@@ -85,7 +85,7 @@ export class FileLocks implements Mirrored {
    * @param isComplete - whether everything below the path must be unlocked too
    * @throws NfsFailure NFS3ERR_JUKEBOX if another client holds a lock; clients retry later
    */
-  admit(exported: Exported, names: ExportPath, isComplete: boolean, context: RpcContext): void {
+  admit(exported: NfsExport, names: ExportPath, isComplete: boolean, context: RpcContext): void {
     if (this.locks.size === 0) return
     let path = toWireName(exported.name)
     this.admitPath(path, context)
@@ -106,29 +106,29 @@ export class FileLocks implements Mirrored {
     const found = new Set(values.map(({ key }) => key))
     for (const path of [...this.locks.keys()]) {
       const key = LOCKS + keyAsText(path)
-      if (!found.has(key)) this.take({ ...REMOVED, key })
+      if (!found.has(key)) this.applyStored({ ...REMOVED, key })
     }
-    for (const value of values) this.take(value)
+    for (const value of values) this.applyStored(value)
     this.revision = revision
     this.loaded.resolve()
   }
 
   apply({ revision, changes }: ChangesOfRevision): void {
-    for (const { now } of changes) this.take(now)
+    for (const { now } of changes) this.applyStored(now)
     this.revision = revision
   }
 
   /** @param stored - has `createRevision` 0 if the lock was deleted */
-  private take(stored: StoredLock): void {
+  private applyStored(stored: StoredLock): void {
     const path = keyOf(stored.key.slice(LOCKS.length))
     const known = this.locks.get(path)
     const isRevoked = known !== undefined && known.lease !== 0n && known.lease !== stored.lease
-    if (isRevoked && this.isOurs(path)) void this.restore(path, { ...known }, stored)
+    if (isRevoked && this.isExported(path)) void this.restore(path, { ...known }, stored)
     else this.accept(path, stored)
   }
 
   /** A lock ends only with its lease. So it stays in force until the store refuses to put it back for that reason. */
-  private async restore(path: string, known: Known, stored: StoredLock): Promise<void> {
+  private async restore(path: string, known: LockEntry, stored: StoredLock): Promise<void> {
     const { key, createRevision, modRevision } = stored
     const isSame = unchanged(key, createRevision === 0n ? 0n : modRevision)
     const value = this.xdr.encode(storedLockXdr, { format: 1, lock: known.lock })
@@ -143,7 +143,7 @@ export class FileLocks implements Mirrored {
       }
   }
 
-  private isOurs(path: string): boolean {
+  private isExported(path: string): boolean {
     return this.exports.some(name => `${path}/`.startsWith(`${name}/`))
   }
 
@@ -159,14 +159,14 @@ export class FileLocks implements Mirrored {
     }
     const known = { lock, revision: modRevision, lease }
     this.locks.set(path, known)
-    if (!lock.isGranted && this.isOurs(path)) void this.grant(path, known)
+    if (!lock.isGranted && this.isExported(path)) void this.grant(path, known)
   }
 
   /**
    * Grants a lock. Other clients are refused from now on; the lock takes effect once their changes in progress have
    * finished.
    */
-  private async grant(path: string, { lock, revision, lease }: Known): Promise<void> {
+  private async grant(path: string, { lock, revision, lease }: LockEntry): Promise<void> {
     const before = this.changesOf(path, lock)
     while (before.some(change => this.changing.has(change))) await delay(this.time, POLL_MS)
     if (this.locks.get(path)?.revision !== revision) return
@@ -183,7 +183,7 @@ export class FileLocks implements Mirrored {
   }
 
   /** Other clients' changes that may affect a path: a change of a directory may move or remove the files below it. */
-  private changesOf(path: string, lock: FileLock): Changing[] {
+  private changesOf(path: string, lock: FileLock): PendingChange[] {
     return [...this.changing].filter(({ exported, path: names, context }) => {
       const own = `${[toWireName(exported.name), ...(names ?? [])].join('/')}/`
       return (own.startsWith(`${path}/`) || `${path}/`.startsWith(own)) && !isFrom(lock, context)

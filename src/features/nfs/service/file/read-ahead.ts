@@ -9,12 +9,12 @@ import { freemsg } from '../../../../stack/streams/mblk/alloc.ts'
 import type { Runtime } from '../../../../stack/streams/runtime.ts'
 import type { CallTarget } from '../site.ts'
 import { type ReadBytes, readBlocks } from './blocks.ts'
-import { READING, withFile } from './host-files.ts'
+import { READ_FLAGS, withFile } from './host-files.ts'
 
 /** Maximum files with a read-ahead piece, one each. The most recently read files are kept. */
 const FILES_MAX = 8
 
-interface Ahead {
+interface Prefetch {
   readonly offset: number
   readonly count: number
   /** The file's mtime, ctime and size when the piece was read. */
@@ -25,7 +25,7 @@ interface Ahead {
 export class ReadAhead {
   private readonly runtime: Runtime
   /** By {@link CallTarget.id}. */
-  private readonly chunks = new Map<string, Ahead>()
+  private readonly chunks = new Map<string, Prefetch>()
 
   constructor(runtime: Runtime) {
     this.runtime = runtime
@@ -34,7 +34,7 @@ export class ReadAhead {
   /** @returns owned blocks, as `readBlocks` */
   read(target: CallTarget, offset: number, count: number): Promise<ReadBytes> {
     const { id, use, exported } = target
-    return withFile(target.openContent(READING), async fd => {
+    return withFile(target.openContent(READ_FLAGS), async fd => {
       const ahead = this.chunks.get(id)
       const isNext = ahead === undefined ? offset === 0 : ahead.offset === offset
       this.chunks.delete(id)
@@ -44,7 +44,7 @@ export class ReadAhead {
         result === null ||
         !isNext ||
         ahead?.count !== count ||
-        ahead.mark !== markOf(target.stats()) ||
+        ahead.mark !== versionStamp(target.stats()) ||
         use.changes !== changes
       ) {
         free(result)
@@ -54,9 +54,9 @@ export class ReadAhead {
       const now = target.stats()
       // Read ahead only for a lone call on an unchanging file. A client that requests several pieces at once gains
       // nothing.
-      const isQuiet = use.calls === 1 && use.changing === 0 && !this.runtime.arena.isLow
-      if (isNext && isQuiet && result.length === count && next < Number(now.size))
-        this.begin(target, next, count, markOf(now))
+      const isUncontended = use.calls === 1 && use.changing === 0 && !this.runtime.arena.isLow
+      if (isNext && isUncontended && result.length === count && next < Number(now.size))
+        this.begin(target, next, count, versionStamp(now))
       return result
     })
   }
@@ -76,8 +76,8 @@ export class ReadAhead {
 
   private begin(target: CallTarget, offset: number, count: number, mark: string): void {
     const read = async (): Promise<ReadBytes> =>
-      withFile(target.openContent(READING), async fd => {
-        await this.answered()
+      withFile(target.openContent(READ_FLAGS), async fd => {
+        await this.afterReplySent()
         return readBlocks(this.runtime, target.exported.reads, fd, offset, count)
       })
     this.forget(target.id)
@@ -86,12 +86,12 @@ export class ReadAhead {
   }
 
   /** Resolves once the stack has sent its pending output, so that the client gets its reply first. */
-  private answered(): Promise<void> {
+  private afterReplySent(): Promise<void> {
     return delay(this.runtime, 0)
   }
 }
 
-function markOf({ mtimeNs, ctimeNs, size }: BigIntStats): string {
+function versionStamp({ mtimeNs, ctimeNs, size }: BigIntStats): string {
   return `${mtimeNs} ${ctimeNs} ${size}`
 }
 

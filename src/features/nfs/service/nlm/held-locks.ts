@@ -6,7 +6,7 @@ import { closeSync, constants, readFileSync } from 'node:fs'
 import { conflictingLock, fileCalls, hasCode, type LockType } from '../../../../stack/host/file/calls.ts'
 import { mayAccess } from '../caller.ts'
 import { NfsFailure } from '../failure.ts'
-import { READING, reopen, WRITING } from '../file/host-files.ts'
+import { READ_FLAGS, reopen, WRITE_FLAGS } from '../file/host-files.ts'
 import { Nfsstat3 } from '../protocol/nfs3-types.ts'
 import type { CallTarget } from '../site.ts'
 import type { LockHolder, RangeLock } from './nlm-types.ts'
@@ -44,9 +44,9 @@ export class HeldLocks {
     isExclusive: boolean,
     state: number,
   ): LockOwner | null {
-    const isWritable = !target.exported.isReadOnly && !target.isFrozen
+    const isWritable = !target.exported.isReadOnly && !target.isInSnapshot
     if (isExclusive && !isWritable) throw new NfsFailure(Nfsstat3.NFS3ERR_ROFS)
-    closeSync(target.openContent(isExclusive ? WRITING : READING))
+    closeSync(target.openContent(isExclusive ? WRITE_FLAGS : READ_FLAGS))
     const key = ownerKey(address, lock)
     let owner = this.owners.get(key)
     if (owner !== undefined) return owner
@@ -55,10 +55,10 @@ export class HeldLocks {
     const mayWrite = isExclusive || (isWritable && mayAccess(target.caller, target.fd, constants.W_OK))
     let fd: number
     try {
-      fd = reopen(target.fd, mayWrite ? constants.O_RDWR | constants.O_NONBLOCK : READING)
+      fd = reopen(target.fd, mayWrite ? constants.O_RDWR | constants.O_NONBLOCK : READ_FLAGS)
     } catch (error) {
       if (isExclusive || !hasCode(error, 'ETXTBSY')) throw error
-      fd = reopen(target.fd, READING)
+      fd = reopen(target.fd, READ_FLAGS)
     }
     owner = { key, fd, address, hostName: lock.callerName, state, waiting: 0, requests: 0 }
     this.owners.set(key, owner)
@@ -68,7 +68,7 @@ export class HeldLocks {
   /** @returns false if another owner holds a conflicting lock */
   set(owner: LockOwner, type: LockType, lock: RangeLock): boolean {
     try {
-      fileCalls.lock(owner.fd, type, ...rangeOf(lock)).now()
+      fileCalls.lock(owner.fd, type, ...rangeOf(lock)).runSync()
       return true
     } catch (error) {
       if (hasCode(error, 'EAGAIN', 'EACCES')) return false
@@ -78,7 +78,7 @@ export class HeldLocks {
 
   /** @returns a conflicting lock, if any; the kernel does not report its owner */
   test(target: CallTarget, address: string, lock: RangeLock, isExclusive: boolean): LockHolder | null {
-    const fd = target.openContent(READING)
+    const fd = target.openContent(READ_FLAGS)
     try {
       const own = this.owners.get(ownerKey(address, lock))?.fd ?? fd
       const found = conflictingLock(own, isExclusive ? 'exclusive' : 'shared', ...rangeOf(lock))

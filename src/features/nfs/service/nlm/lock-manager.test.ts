@@ -9,7 +9,7 @@ import { TestAuthority } from '../../../../../test/support/trust.ts'
 import { until } from '../../../../../test/support/until.ts'
 import { RpcbindClient, RpcRegistration, RpcServer } from '../../../../distributed/rpc/index.ts'
 import { fileCalls } from '../../../../stack/host/file/calls.ts'
-import { titled } from '../../../../stack/host/testing/requirements.ts'
+import { titleWithSkipReason } from '../../../../stack/host/testing/requirements.ts'
 import { setPlainPeers } from '../../../../stack/socket/trusted.ts'
 import { NfsServer } from '../server.ts'
 import {
@@ -148,7 +148,7 @@ describe('nlm/lock-manager', () => {
 
   it('a request that waits is granted by a call back, also after the lock of a local program', async () => {
     const local = openSync(path, 'r+')
-    fileCalls.lock(local, 'exclusive', 0n, 0n).now()
+    fileCalls.lock(local, 'exclusive', 0n, 0n).runSync()
     for (const process of [1, 2, 3]) expect(await lock(range(process), { block: true })).toBe(S.BLOCKED)
     await nlm.cancel({ cookie, block: true, exclusive: true, lock: range(2) })
     closeSync(local)
@@ -188,7 +188,7 @@ describe('nlm/lock-manager', () => {
   })
 
   it.runIf(process.getuid?.() === 0)(
-    titled(
+    titleWithSkipReason(
       'an exclusive lock takes the right to write, and a file',
       process.getuid?.() === 0 ? '' : 'not root',
     ),

@@ -99,7 +99,7 @@ export class LockManager implements NlmV4Service, StatusV1Service {
 
   async test({ cookie, exclusive, lock }: nlm.TestArgs, context: RpcContext): Promise<nlm.TestResult> {
     let holder: nlm.LockHolder | null = null
-    const status = await this.about(lock, context, false, target => {
+    const status = await this.withTarget(lock, context, false, target => {
       holder = this.held.test(target, clientAddress(context.peer), lock, exclusive)
       return LockStatus.GRANTED
     })
@@ -111,7 +111,7 @@ export class LockManager implements NlmV4Service, StatusV1Service {
     const { cookie, block, exclusive, lock, reclaim, state } = args
     const address = clientAddress(context.peer)
     const { local } = callOrigin(context)
-    const status = await this.about(lock, context, reclaim, async target => {
+    const status = await this.withTarget(lock, context, reclaim, async target => {
       const server = local === null ? '' : formatAddress(local).replace(/^::ffff:/, '')
       if (!(await this.hosts.add({ address, server })) || this.isClosed) return LockStatus.DENIED_NOLOCKS
       this.dropEarlierIncarnations(address, lock.callerName, state)
@@ -169,7 +169,7 @@ export class LockManager implements NlmV4Service, StatusV1Service {
     if (this.site.serves(context)) this.dropEarlierIncarnations(clientAddress(context.peer), name, state)
   }
 
-  private about(
+  private withTarget(
     { handle }: nlm.RangeLock,
     context: RpcContext,
     isReclaim: boolean,
@@ -181,7 +181,7 @@ export class LockManager implements NlmV4Service, StatusV1Service {
       { data: handle },
       context,
       action,
-      why => STATUS_OF_FAILURE.get(why) ?? LockStatus.FAILED,
+      status => STATUS_OF_FAILURE.get(status) ?? LockStatus.FAILED,
     )
   }
 
@@ -231,12 +231,12 @@ export class LockManager implements NlmV4Service, StatusV1Service {
   private async reportGrant(key: string, waiter: Waiter): Promise<void> {
     const { owner, request } = waiter
     const { requests } = owner
-    const answer = await this.call(owner.address, NLM_PROGRAM, NLM_V4, client =>
+    const reply = await this.call(owner.address, NLM_PROGRAM, NLM_V4, client =>
       new NlmV4Client(client).granted(request),
     )
-    if (answer === null || this.isClosed || this.waiters.get(key) !== waiter) return
+    if (reply === null || this.isClosed || this.waiters.get(key) !== waiter) return
     this.stopWaiting(key)
-    if (answer.status !== LockStatus.GRANTED && owner.requests === requests) this.release(owner, request.lock)
+    if (reply.status !== LockStatus.GRANTED && owner.requests === requests) this.release(owner, request.lock)
   }
 
   /** Calls a program on a client, found through the client's rpcbind. @returns null on failure */
@@ -267,7 +267,7 @@ export class LockManager implements NlmV4Service, StatusV1Service {
   }
 
   private forgetIdleHosts(): Promise<void> {
-    return this.hosts.keepOnly(new Set([...this.held.owners.values()].map(({ address }) => address)))
+    return this.hosts.retainOnly(new Set([...this.held.owners.values()].map(({ address }) => address)))
   }
 
   private arm(timer: Timer, ms: number): void {

@@ -4,7 +4,7 @@
  */
 
 import { readFile } from 'node:fs/promises'
-import { replaceWhole } from '../../../../distributed/base/whole-file.ts'
+import { replaceFile } from '../../../../distributed/base/whole-file.ts'
 import { XdrBytes } from '../../../../distributed/rpc/xdr/bytes.ts'
 import { HostDisk } from '../../../../stack/machine/disk.ts'
 import { HOSTS, type LockingHost, storedHostsXdr } from './nlm-types.ts'
@@ -46,7 +46,7 @@ export class LockingHosts {
   }
 
   /** Forgets the hosts that hold no lock. */
-  keepOnly(addresses: ReadonlySet<string>): Promise<void> {
+  retainOnly(addresses: ReadonlySet<string>): Promise<void> {
     const idle = [...this.hosts.keys()].filter(address => !addresses.has(address))
     for (const address of idle) this.hosts.delete(address)
     if (idle.length > 0) this.write()
@@ -58,11 +58,7 @@ export class LockingHosts {
     const { file, state } = this
     const store = async (): Promise<void> => {
       const known = { state, hosts: [...this.hosts.values()] }
-      await replaceWhole(
-        new HostDisk(null),
-        file,
-        new XdrBytes().encode(storedHostsXdr, { format: 1, known }),
-      )
+      await replaceFile(new HostDisk(null), file, new XdrBytes().encode(storedHostsXdr, { format: 1, known }))
     }
     this.written = this.written.then(store).catch(() => {})
   }

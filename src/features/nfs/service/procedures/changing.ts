@@ -23,7 +23,7 @@ export function changingProcedures(
     isDir: boolean,
   ) => {
     const action = async (directory: CallTarget): Promise<{ dirWcc: nfs.WccData }> => {
-      directory.needName(name, onDots, true)
+      directory.requireValidName(name, onDots, true)
       directory.begin()
       await fileCalls.unlink(directory.caller, directory.fd, name, isDir).later()
       await afterChange(syncPathDescriptor(directory.fd))
@@ -44,7 +44,7 @@ export function changingProcedures(
     rmdir: ({ object }, context) =>
       unlink(object, context, object.name === '.' ? Nfsstat3.NFS3ERR_INVAL : Nfsstat3.NFS3ERR_EXIST, true),
     rename: ({ from, to }, context) => {
-      const both = (source: CallTarget | null, target: CallTarget | null) => ({
+      const renameWcc = (source: CallTarget | null, target: CallTarget | null) => ({
         fromdirWcc: wccOf(source),
         todirWcc: wccOf(target),
       })
@@ -52,12 +52,12 @@ export function changingProcedures(
         site.result(
           to.dir,
           context,
-          target => move(source, from.name, target, to.name).then(() => both(source, target)),
-          target => both(source, target),
+          target => move(source, from.name, target, to.name).then(() => renameWcc(source, target)),
+          target => renameWcc(source, target),
         )
       return site.answer(from.dir, context, action, (status, source) => ({
         status,
-        resfail: both(source, null),
+        resfail: renameWcc(source, null),
       }))
     },
   }
@@ -71,7 +71,7 @@ async function setattr(
   const { seconds, nseconds } = nfsTimeOf(file.stats().ctimeNs)
   if (guard.check && (guard.objCtime.seconds !== seconds || guard.objCtime.nseconds !== nseconds))
     throw new NfsFailure(Nfsstat3.NFS3ERR_NOT_SYNC)
-  file.needChangeable()
+  file.requireChangeable()
   file.begin()
   await setAttributes(file, newAttributes)
   await afterChange(syncPathDescriptor(file.fd))
@@ -80,15 +80,15 @@ async function setattr(
 
 async function move(source: CallTarget, from: string, target: CallTarget, to: string): Promise<void> {
   if (source.exported !== target.exported) throw new NfsFailure(Nfsstat3.NFS3ERR_XDEV)
-  const isWithin = source.id === target.id
-  source.needName(from, Nfsstat3.NFS3ERR_INVAL, true)
-  target.needName(to, Nfsstat3.NFS3ERR_INVAL, true)
+  const isSameDirectory = source.id === target.id
+  source.requireValidName(from, Nfsstat3.NFS3ERR_INVAL, true)
+  target.requireValidName(to, Nfsstat3.NFS3ERR_INVAL, true)
   source.begin()
-  if (!isWithin) target.begin()
+  if (!isSameDirectory) target.begin()
   await fileCalls.rename(source.caller, source.fd, from, target.fd, to).later()
   // Look up the new name so that the tree remembers it, which saves a search. Another call may have removed it already.
   const moved = await target.lookUp(to, OWN_IDENTITY).catch(() => null)
   moved?.release()
   await afterChange(syncPathDescriptor(target.fd))
-  if (!isWithin) await afterChange(syncPathDescriptor(source.fd))
+  if (!isSameDirectory) await afterChange(syncPathDescriptor(source.fd))
 }

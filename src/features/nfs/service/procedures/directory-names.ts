@@ -23,7 +23,7 @@ const SELF = 1
 const PARENT = 2
 const FIRST = 3
 
-export interface Named {
+export interface HashedName {
   readonly name: string
   /** Unique in its directory. */
   readonly hash: number
@@ -32,11 +32,11 @@ export interface Named {
 interface CachedNames {
   /** When the directory last changed; empty if that was too recent to rule out a further change. */
   readonly stamp: string
-  readonly names: Promise<readonly Named[]>
+  readonly names: Promise<readonly HashedName[]>
 }
 
 interface ListingCursor {
-  readonly names: readonly Named[]
+  readonly names: readonly HashedName[]
   /** Index of the first name that is not listed yet. */
   readonly from: number
   /** For {@link cookieAt}; 0 until the listing meets a change. */
@@ -49,7 +49,7 @@ export class DirectoryNames {
   private lastOffset = 0
 
   /** Finds where a listing goes on. @param cookie - 0 begins a listing */
-  async behind(directory: CallTarget, cookie: bigint): Promise<ListingCursor> {
+  async seek(directory: CallTarget, cookie: bigint): Promise<ListingCursor> {
     const { id } = directory
     const { mtimeNs, ctimeNs } = directory.stats()
     const stamp = `${mtimeNs} ${ctimeNs}`
@@ -73,13 +73,13 @@ export class DirectoryNames {
 }
 
 /** A cookie stays below the next name's hash, so any server can go on from it. */
-export function cookieAt(names: readonly Named[], index: number, offset: number): bigint {
+export function cookieAt(names: readonly HashedName[], index: number, offset: number): bigint {
   const { hash } = names[index]!
   const next = names[index + 1]?.hash ?? Number.POSITIVE_INFINITY
   return BigInt(hash + offset < next ? hash + offset : hash)
 }
 
-function cursorAfter(names: readonly Named[], cookie: bigint): ListingCursor {
+function cursorAfter(names: readonly HashedName[], cookie: bigint): ListingCursor {
   let [from, high] = [0, names.length]
   while (from < high) {
     const middle = (from + high) >> 1
@@ -90,7 +90,7 @@ function cursorAfter(names: readonly Named[], cookie: bigint): ListingCursor {
   return { names, from, offset: offset <= OFFSET_MAX ? offset : 0 }
 }
 
-async function readNames({ exported, file, fd }: CallTarget): Promise<Named[]> {
+async function readNames({ exported, file, fd }: CallTarget): Promise<HashedName[]> {
   const names = await readdir(procPath(fd), { encoding: 'latin1' })
   const named = names
     .filter(name => exported.isListed(file, name))

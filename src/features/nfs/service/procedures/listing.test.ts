@@ -2,7 +2,7 @@ import { rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
 import { type FileClient, FileSite } from '../../../../../test/support/nfs/file-site.ts'
-import { Exported } from '../exported.ts'
+import { NfsExport } from '../nfs-export.ts'
 import { type NfsFh3, Nfsstat3 } from '../protocol/nfs3-types.ts'
 
 const FILES = Array.from({ length: 600 }, (_, i) => `file${i}`)
@@ -50,7 +50,7 @@ async function list(afterPart: (count: number) => void = () => {}) {
 const oldOnes = (names: string[]): string[] => names.filter(name => name.startsWith('file')).sort()
 
 it('reads a directory that changes all the time twice for a listing, not once for each part', async () => {
-  const isListed = vi.spyOn(Exported.prototype, 'isListed')
+  const isListed = vi.spyOn(NfsExport.prototype, 'isListed')
   const { names, cookies } = await list(count => add(`new${count}`))
   expect(cookies.length).toBeGreaterThan(15)
   expect(oldOnes(names)).toEqual(FILES.toSorted())

@@ -8,7 +8,7 @@ import { NfsFailure } from '../failure.ts'
 import type * as nfs from '../protocol/nfs3-types.ts'
 import { Nfsstat3 } from '../protocol/nfs3-types.ts'
 import { attributesIn, type CallTarget, type NfsSite } from '../site.ts'
-import { cookieAt, DirectoryNames, type Named } from './directory-names.ts'
+import { cookieAt, DirectoryNames, type HashedName } from './directory-names.ts'
 import { transferBytesOf } from './queries.ts'
 
 /** Maximum files opened in one turn of the event loop. */
@@ -16,7 +16,7 @@ const CONCURRENT_OPENS = 32
 const VERIFIER = new Uint8Array(8)
 // XDR sizes in a reply, in bytes: the parts around the entries; an entry without its name; attributes and handle of an
 // entry.
-const AROUND_BYTES = 104 + 8 + 8
+const OVERHEAD_BYTES = 104 + 8 + 8
 const ENTRY_BYTES = 24
 const PLUS_BYTES = 88 + 8 + 64
 
@@ -36,7 +36,7 @@ export class Listings {
     const fits = (names: number, bytes: number): boolean =>
       bytes <= maxcount && (names <= dircount || dircount === 0)
     const action = async (directory: CallTarget): Promise<nfs.READDIRPLUS3resok> => {
-      const reply = await this.part(directory, args.cookie, fits, more)
+      const reply = await this.page(directory, args.cookie, fits, more)
       return { dirAttributes: directory.attributes(), cookieverf: VERIFIER, reply }
     }
     return this.site.result(args.dir, context, action, directory => ({
@@ -49,7 +49,7 @@ export class Listings {
    * @param fits - whether a reply may have this many bytes of names, and this many in total
    * @param more - bytes per entry in addition to its name
    */
-  private async part(
+  private async page(
     target: CallTarget,
     cookie: bigint,
     fits: (names: number, bytes: number) => boolean,
@@ -61,10 +61,10 @@ export class Listings {
     // Handles and attributes are only for callers who could look the names up.
     const isPlus = more > 0 && mayAccess(caller, fd, constants.X_OK)
     const bytesMax = transferBytesOf(context)
-    const { names, from, offset } = await this.directories.behind(target, cookie)
+    const { names, from, offset } = await this.directories.seek(target, cookie)
     let end = from
     let nameBytes = 0
-    let bytes = AROUND_BYTES
+    let bytes = OVERHEAD_BYTES
     for (; end < names.length; end++) {
       const own = ENTRY_BYTES + ((names[end]!.name.length + 3) & ~3)
       nameBytes += own
@@ -81,7 +81,7 @@ export class Listings {
     }
     const eof = end === names.length
     // All these files are gone. Clients take a reply without entries for the end of the directory.
-    if (entries.length === 0 && !eof) return this.part(target, cookieAt(names, end - 1, offset), fits, more)
+    if (entries.length === 0 && !eof) return this.page(target, cookieAt(names, end - 1, offset), fits, more)
     return { entries, eof }
   }
 }
@@ -89,7 +89,7 @@ export class Listings {
 /** @returns null if the file is gone by now; its name alone if it cannot be reached */
 async function entryOf(
   directory: CallTarget,
-  { name, hash }: Named,
+  { name, hash }: HashedName,
   cookie: bigint,
   isPlus: boolean,
 ): Promise<nfs.Entryplus3 | null> {
@@ -108,7 +108,7 @@ async function entryOf(
       nameHandle: { handleFollows: false },
     }
   }
-  return found.during(({ file: { stats } }) => ({
+  return found.runAndRelease(({ file: { stats } }) => ({
     fileid: stats.ino,
     name,
     cookie,

@@ -6,8 +6,8 @@
 import { AUTH_SYS } from '../../../../distributed/rpc/auth.ts'
 import type { RpcContext } from '../../../../distributed/rpc/stub-types.ts'
 import { BoundedMap } from '../../../../stack/base/bounded-map.ts'
-import type { Exported } from '../exported.ts'
 import { NfsFailure, nfsStatusOf } from '../failure.ts'
+import type { NfsExport } from '../nfs-export.ts'
 import {
   type Exports,
   type Mountbody,
@@ -19,7 +19,7 @@ import {
 import { toWireName } from '../protocol/names.ts'
 import { Nfsstat3 } from '../protocol/nfs3-types.ts'
 import { CallTarget, type NfsSite } from '../site.ts'
-import { targetOf } from './queries.ts'
+import { readLinkTarget } from './queries.ts'
 
 /** Maximum mounts remembered. Beyond it, the oldest are forgotten. */
 const MOUNTS_MAX = 1_024
@@ -27,7 +27,7 @@ const MOUNTS_MAX = 1_024
 const LINKS_MAX = 40
 const KNOWN_STATUS = new Set<number>(Object.values(Mountstat3))
 
-export class Mounting implements MountV3Service {
+export class MountService implements MountV3Service {
   private readonly site: NfsSite
   private readonly mounts = new BoundedMap<string, Mountbody>(MOUNTS_MAX)
 
@@ -72,7 +72,7 @@ export class Mounting implements MountV3Service {
         if (each === '..' && target.file.key === tree.root.key) throw new NfsFailure(Nfsstat3.NFS3ERR_ACCES)
         const next = await target.lookUp(each)
         if (next.stats().isSymbolicLink()) {
-          const link = await next.during(targetOf)
+          const link = await next.runAndRelease(readLinkTarget)
           if (link.startsWith('/') || ++links > LINKS_MAX) throw new NfsFailure(Nfsstat3.NFS3ERR_ACCES)
           names.unshift(...link.split('/').filter(name => name !== '' && name !== '.'))
           continue
@@ -102,7 +102,7 @@ export class Mounting implements MountV3Service {
   }
 
   export(): Exports {
-    return [...this.site.exports.values()].map((exported: Exported) => ({
+    return [...this.site.exports.values()].map((exported: NfsExport) => ({
       exDir: `/${toWireName(exported.name)}`,
       exGroups: (exported.hasHosts ? exported.hostNames : exported.unlistedNames()).map(grName => ({
         grName,

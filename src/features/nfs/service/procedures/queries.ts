@@ -44,18 +44,23 @@ export function transferBytesOf(context: RpcContext): number {
 }
 
 /** Returns a symbolic link's target. @throws NfsFailure NFS3ERR_INVAL for any other file */
-export function targetOf({ file, fd }: CallTarget): Promise<string> {
+export function readLinkTarget({ file, fd }: CallTarget): Promise<string> {
   if (!file.stats.isSymbolicLink()) throw new NfsFailure(Nfsstat3.NFS3ERR_INVAL)
   return fileCalls.readlink(fd).later()
 }
 
 type Procedure = 'getattr' | 'lookup' | 'access' | 'readlink' | 'fsstat' | 'fsinfo' | 'pathconf'
 
-export function lookingProcedures(site: NfsSite): Pick<NfsV3Service, Procedure> {
+export function queryProcedures(site: NfsSite): Pick<NfsV3Service, Procedure> {
   /** Adds the file's attributes to a result. */
   const report = <T>(file: NfsFh3, context: RpcContext, action: (target: CallTarget) => Promise<T> | T) => {
-    const own = (target: CallTarget | null) => ({ objAttributes: attributesIn(target) })
-    return site.result(file, context, async target => ({ ...(await action(target)), ...own(target) }), own)
+    const objectAttributes = (target: CallTarget | null) => ({ objAttributes: attributesIn(target) })
+    return site.result(
+      file,
+      context,
+      async target => ({ ...(await action(target)), ...objectAttributes(target) }),
+      objectAttributes,
+    )
   }
   return {
     getattr: ({ object }, context) =>
@@ -70,7 +75,7 @@ export function lookingProcedures(site: NfsSite): Pick<NfsV3Service, Procedure> 
         what.dir,
         context,
         async directory =>
-          (await directory.lookUp(what.name)).during(found => ({
+          (await directory.lookUp(what.name)).runAndRelease(found => ({
             object: found.handle,
             objAttributes: found.attributes(found.file.stats),
             dirAttributes: directory.attributes(),
@@ -81,11 +86,11 @@ export function lookingProcedures(site: NfsSite): Pick<NfsV3Service, Procedure> 
       site.result(
         symlink,
         context,
-        async link => ({ data: await targetOf(link), symlinkAttributes: link.attributes() }),
+        async link => ({ data: await readLinkTarget(link), symlinkAttributes: link.attributes() }),
         link => ({ symlinkAttributes: attributesIn(link) }),
       ),
     access: ({ object, access }, context) =>
-      report(object, context, file => ({ access: allowed(file, access) })),
+      report(object, context, file => ({ access: grantedAccess(file, access) })),
     fsstat: ({ fsroot }, context) =>
       report(fsroot, context, async ({ fd }) => {
         const { bsize, blocks, bfree, bavail, files, ffree } = await statfs(procPath(fd))
@@ -120,12 +125,15 @@ export function lookingProcedures(site: NfsSite): Pick<NfsV3Service, Procedure> 
 }
 
 /** Asks the kernel which of the wanted rights the caller has. */
-function allowed({ exported, file, fd, caller, isFrozen }: CallTarget, wanted: number): number {
+function grantedAccess(
+  { exported, file, fd, caller, isInSnapshot: isFrozen }: CallTarget,
+  wanted: number,
+): number {
   const { R_OK, W_OK, X_OK } = constants
   const isDirectory = file.stats.isDirectory()
-  const ask = (rights: number, mode: number): number =>
+  const probe = (rights: number, mode: number): number =>
     (wanted & rights) !== 0 && mayAccess(caller, fd, mode) ? wanted & rights : 0
-  const reading = ask(ACCESS3_READ, R_OK) | ask(isDirectory ? ACCESS3_LOOKUP : ACCESS3_EXECUTE, X_OK)
+  const reading = probe(ACCESS3_READ, R_OK) | probe(isDirectory ? ACCESS3_LOOKUP : ACCESS3_EXECUTE, X_OK)
   if (exported.isReadOnly || isFrozen) return reading
-  return reading | ask(ACCESS3_MODIFY | ACCESS3_EXTEND | (isDirectory ? ACCESS3_DELETE : 0), W_OK)
+  return reading | probe(ACCESS3_MODIFY | ACCESS3_EXTEND | (isDirectory ? ACCESS3_DELETE : 0), W_OK)
 }

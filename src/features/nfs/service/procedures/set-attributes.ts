@@ -1,7 +1,7 @@
 /** Sets size, owner, mode and times of a file (`sattr3`) as the caller. */
 import { type FileTime, fileCalls, TIME_NOW, TIME_UNCHANGED } from '../../../../stack/host/file/calls.ts'
 import { NfsFailure } from '../failure.ts'
-import { WRITING, withFile } from '../file/host-files.ts'
+import { WRITE_FLAGS, withFile } from '../file/host-files.ts'
 import { Nfsstat3, type Nfstime3, type Sattr3, TimeHow } from '../protocol/nfs3-types.ts'
 import type { CallTarget } from '../site.ts'
 
@@ -21,7 +21,7 @@ export async function setAttributes(target: CallTarget, wanted: Sattr3): Promise
   const accessed = 'atime' in atime ? timeOf(atime.atime) : serverTime(atime.setIt)
   let modified = 'mtime' in mtime ? timeOf(mtime.mtime) : serverTime(mtime.setIt)
   if (size.setIt) {
-    await withFile(target.openContent(WRITING), writer =>
+    await withFile(target.openContent(WRITE_FLAGS), writer =>
       fileCalls.truncate(caller, writer, size.size).later(),
     )
     // Setting the size has already updated the time. Setting the time alone again would require owning the file.

@@ -6,7 +6,7 @@ import type { RpcContext } from '../../../../distributed/rpc/stub-types.ts'
 import { XdrOpaque } from '../../../../distributed/rpc/xdr/index.ts'
 import { NfsFailure } from '../failure.ts'
 import { writeChunks } from '../file/blocks.ts'
-import { READING, reopen, sync, syncData, WRITING, withFile } from '../file/host-files.ts'
+import { READ_FLAGS, reopen, sync, syncData, WRITE_FLAGS, withFile } from '../file/host-files.ts'
 import { ReadAhead } from '../file/read-ahead.ts'
 import type * as nfs from '../protocol/nfs3-types.ts'
 import { Nfsstat3, StableHow } from '../protocol/nfs3-types.ts'
@@ -54,10 +54,10 @@ export class NfsTransfer {
       async target => {
         if (count !== data.length) throw new NfsFailure(Nfsstat3.NFS3ERR_INVAL)
         await target.locate()
-        target.needChangeable()
+        target.requireChangeable()
         const { verifier } = this
         // Open the file for writing only during this call: while it is open, it cannot be executed (ETXTBSY).
-        const written = await withFile(target.openContent(WRITING), async fd => {
+        const written = await withFile(target.openContent(WRITE_FLAGS), async fd => {
           target.begin()
           const bytes = await writeChunks(
             target.exported.writes,
@@ -83,7 +83,7 @@ export class NfsTransfer {
       async target => {
         if (!target.stats().isFile()) throw new NfsFailure(Nfsstat3.NFS3ERR_INVAL)
         const { verifier } = this
-        await withFile(reopen(target.fd, READING), fd => this.stabilize(sync(fd)))
+        await withFile(reopen(target.fd, READ_FLAGS), fd => this.stabilize(sync(fd)))
         return { fileWcc: target.wcc, verf: verifier }
       },
       target => ({ fileWcc: wccOf(target) }),

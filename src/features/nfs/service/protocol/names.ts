@@ -14,10 +14,10 @@ export function fromWireName(name: string): string {
 const REPLACED = toWireName('\ufffd')
 
 /** Whether a name contains U+FFFD, and so may stand for a name that is not valid UTF-8. */
-export const isVague = (name: string): boolean => name.includes(REPLACED)
+export const isLossyName = (name: string): boolean => name.includes(REPLACED)
 
 /** @returns the entries whose names decode to the same text as `name` */
-export function alike<T extends { readonly name: string }>(name: string, all: readonly T[]): T[] {
-  const shown = fromWireName(name)
-  return all.filter(one => fromWireName(one.name) === shown)
+export function lossyMatches<T extends { readonly name: string }>(name: string, all: readonly T[]): T[] {
+  const decoded = fromWireName(name)
+  return all.filter(one => fromWireName(one.name) === decoded)
 }

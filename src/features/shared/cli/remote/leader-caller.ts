@@ -49,7 +49,7 @@ export async function leaderCaller(search: LeaderQuery): Promise<NodeService | n
       }
   }
   const isOther = ({ address, port }: NodeService): boolean => address !== home.address || port !== home.port
-  const giveUp = async (): Promise<never> => {
+  const timeOut = async (): Promise<never> => {
     await delay(search.limitMs, undefined, { signal })
     const follower = `${home.address} port ${home.port} is a follower of the ${named.name}`
     const message = `${follower}, and this machine does not reach ${leader} at ${named.address} port ${named.port}`
@@ -59,7 +59,7 @@ export async function leaderCaller(search: LeaderQuery): Promise<NodeService | n
     })
   }
   try {
-    return await Promise.race([...[named, home, ...given.filter(isOther)].map(poll), giveUp()])
+    return await Promise.race([...[named, home, ...given.filter(isOther)].map(poll), timeOut()])
   } catch (error) {
     search.signal.throwIfAborted()
     throw error

@@ -8,12 +8,12 @@ import type { FoundStore } from '../../../../distributed/store/client/identity.t
 import type { ControlClient } from '../../../../node/control/client.ts'
 import type { RpcCallLine } from '../../../../node/control/rpc-messages.ts'
 import { type ErrorCode, StackError, type StackErrorOptions } from '../../../../stack/base/errors.ts'
-import { calledName, chooseAddress } from '../../../../tools/cli/remote/dial.ts'
+import { chooseAddress, serverNameOption } from '../../../../tools/cli/remote/dial.ts'
 import { loadRpcDescriber } from '../../../audit/rpc-describer.ts'
 import type { rpcRoute } from '../../../rpc/control-rpc.ts'
 
 /** The node's own address, as seen from its stack. */
-const HERE = '127.0.0.1'
+const LOOPBACK = '127.0.0.1'
 /** Longest wait for an answer, in ms. */
 export const CALL_MS = 10_000
 
@@ -42,8 +42,8 @@ export function throughNode(control: ControlClient, service: NodeService, signal
   return {
     call: async ({ program, version, procedure, argument, result, name }, value) => {
       const request = {
-        address: await chooseAddress(control, service.address ?? HERE, service.port, 0, true),
-        ...calledName(service.address ?? HERE),
+        address: await chooseAddress(control, service.address ?? LOOPBACK, service.port, 0, true),
+        ...serverNameOption(service.address ?? LOOPBACK),
         ...(service.store && { store: `${service.store.cluster}` }),
         port: service.port,
         transport: 'tcp' as const,
@@ -59,7 +59,7 @@ export function throughNode(control: ControlClient, service: NodeService, signal
       try {
         for await (const reported of control.rpc(request, signal)) line = reported
       } catch (error) {
-        if (isBrokenOff(error))
+        if (isDisconnected(error))
           throw new UnansweredCall(error.code, error.message, {
             cause: error,
             ...(error.hint && { hint: error.hint }),
@@ -89,7 +89,7 @@ export class UnansweredCall extends StackError {
 }
 
 /** Whether the node that made the call went away. An error that the node reports itself has no cause. */
-export const isBrokenOff = (error: unknown): error is StackError =>
+export const isDisconnected = (error: unknown): error is StackError =>
   error instanceof StackError && error.cause !== undefined && ['ERR_HANGUP', 'ERR_HOST'].includes(error.code)
 
 function withoutService(error: unknown, { name, node = 'this node', port, hint }: NodeService): unknown {

@@ -5,9 +5,9 @@
 
 import { setTimeout as delay } from 'node:timers/promises'
 import type { RpcCaller, RpcProcedure } from '../../../../distributed/rpc/stub-types.ts'
-import { asTooOld } from '../../../../distributed/rpc/unknown-procedure.ts'
+import { asOldPeerError } from '../../../../distributed/rpc/unknown-procedure.ts'
 import type { LeaderCaller } from '../../../../distributed/store/client/group.ts'
-import { notDone } from '../../../../distributed/store/client/unanswered.ts'
+import { asNotRun } from '../../../../distributed/store/client/unanswered.ts'
 import { isNotLeading, isUnavailable } from '../../../../distributed/store/client/unavailable.ts'
 import {
   type Change,
@@ -21,12 +21,12 @@ import { isReadOnly } from '../../../../distributed/store/state/execute.ts'
 import type { ControlClient } from '../../../../node/control/client.ts'
 import { isLoopback, parseAddress } from '../../../../stack/base/address/address.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
-import { TooOld } from '../../../../stack/base/too-old.ts'
+import { PeerTooOldError } from '../../../../stack/base/too-old.ts'
 import type { CommandHost } from '../../../../tools/cli/command-host.ts'
-import { chooseAmong, STAGGER_MS } from './given-addresses.ts'
+import { chooseEndpoint, STAGGER_MS } from './choose-endpoint.ts'
 import { leaderCaller } from './leader-caller.ts'
 import { CALL_MS, type NodeService, throughNode, UnansweredCall } from './node-calls.ts'
-import { Misdirected, OwnStore } from './own-store.ts'
+import { Misdirected, PinnedStore } from './pinned-store.ts'
 import { type StoreAddress, throughKernel } from './store-address.ts'
 
 /** Timeout in ms of a watch call. Longer than the time for which the store holds a watch open. */
@@ -36,9 +36,9 @@ const PAUSE_MS = 100
 const LEADERLESS_MS = 5_000
 /** Interval between queries for the leader while a watch waits for changes, and the timeout of each. */
 const POLL_MS = 1_000
-const SILENT_MS = 3_000
+const POLL_TIMEOUT_MS = 3_000
 /** Shorter timeout in ms for a renewal if other members are known, so that a ten-second lease survives the failover. */
-const SILENT_RENEWAL_MS = 1_000
+const RENEWAL_TIMEOUT_MS = 1_000
 
 /** What differs between the groups that a command can call. */
 export interface CalledGroup extends Pick<NodeService, 'name' | 'hint' | 'timeoutMs'> {
@@ -66,13 +66,13 @@ export class NodeStoreCaller implements RpcCaller {
   private readonly env: CommandHost['env']
   private readonly endpoints: readonly NodeService[]
   /** The member that is asked first: the named node, or the first listed member that answered. */
-  private home: NodeService
+  private seed: NodeService
   /** Whether one of several members has answered. */
-  private isFound: boolean
+  private hasSeed: boolean
   /** The leader as of the last query; null means `home`. */
   private leader: NodeService | null = null
   private readonly group: CalledGroup
-  private readonly own = new OwnStore()
+  private readonly pinned = new PinnedStore()
   /** Duration of a call with its connection, in ms. One slow call at most doubles it. */
   private callMs = 0
 
@@ -98,18 +98,18 @@ export class NodeStoreCaller implements RpcCaller {
             ...(typeof one === 'string' ? { address: one, port: target.port } : one),
           }))
         : [{ ...this.group, ...target }]
-    this.home = this.endpoints[0]!
-    this.isFound = this.endpoints.length === 1
+    this.seed = this.endpoints[0]!
+    this.hasSeed = this.endpoints.length === 1
   }
 
   async call<A, R>(procedure: RpcProcedure<A, R>, value: A): Promise<R> {
     try {
       return await this.atLeader(procedure, value)
     } catch (cause) {
-      const { name, address, node = 'this node' } = this.leader ?? this.home
-      const error = asTooOld(cause, `the ${name} at ${address ?? node}`)
-      if (error instanceof TooOld) throw error
-      if (!changesStore(procedure, value)) throw notDone(error)
+      const { name, address, node = 'this node' } = this.leader ?? this.seed
+      const error = asOldPeerError(cause, `the ${name} at ${address ?? node}`)
+      if (error instanceof PeerTooOldError) throw error
+      if (!changesStore(procedure, value)) throw asNotRun(error)
       if (!(error instanceof UnansweredCall && error.mayHaveRun)) throw error
       const hint = `the change may have been done: read what it changes before you repeat it${error.hint ? `; ${error.hint}` : ''}`
       throw new UnansweredCall(error.code, error.message, { cause: error, hint })
@@ -119,9 +119,9 @@ export class NodeStoreCaller implements RpcCaller {
   private async atLeader<A, R>(procedure: RpcProcedure<A, R>, value: A): Promise<R> {
     for (let end: number | null = null, left = this.endpoints.length; ; left--) {
       try {
-        const answer = await this.once(procedure, value)
+        const reply = await this.once(procedure, value)
         end ??= performance.now() + LEADERLESS_MS
-        if (!isNotLeading(answer) || performance.now() >= end) return answer
+        if (!isNotLeading(reply) || performance.now() >= end) return reply
       } catch (error) {
         this.resume(error, isRepeatable(procedure), left > 0)
       }
@@ -140,7 +140,7 @@ export class NodeStoreCaller implements RpcCaller {
     if (isFinal || !isUnavailable(error) || this.signal.aborted) throw error
     if (this.leader === null) {
       if (!mayMove || this.endpoints.length === 1) throw error
-      this.isFound = false
+      this.hasSeed = false
     }
     this.leader = null
   }
@@ -162,11 +162,11 @@ export class NodeStoreCaller implements RpcCaller {
   }
 
   /**
-   * True if a member replies, also with a denial. It gets only {@link SILENT_MS} if the member that listed it, which knows
+   * True if a member replies, also with a denial. It gets only {@link POLL_TIMEOUT_MS} if the member that listed it, which knows
    * their round trip, finds it silent.
    */
-  answers({ address, port, silent }: MemberInfo): Promise<boolean> {
-    return this.at({ ...this.group, address, port }, this.silence(silent ? SILENT_MS : CALL_MS))
+  isReachable({ address, port, silent }: MemberInfo): Promise<boolean> {
+    return this.at({ ...this.group, address, port }, this.timeoutSignal(silent ? POLL_TIMEOUT_MS : CALL_MS))
       .call(this.group.leader, undefined)
       .then(
         () => true,
@@ -176,7 +176,7 @@ export class NodeStoreCaller implements RpcCaller {
 
   /** False too if the member does not answer soon, or is too old to tell. */
   hasHungDisk({ address, port }: MemberInfo): Promise<boolean> {
-    return this.at({ ...this.group, address, port }, this.silence(POLL_MS))
+    return this.at({ ...this.group, address, port }, this.timeoutSignal(POLL_MS))
       .call(diskProcedures.hangs, undefined)
       .catch(() => false)
   }
@@ -189,7 +189,7 @@ export class NodeStoreCaller implements RpcCaller {
     })
     if (address !== '' && address !== this.leader?.address) {
       const named = { ...this.group, address, port }
-      this.leader = this.isIndirect(address) ? await this.wayTo(named) : named
+      this.leader = this.isIndirect(address) ? await this.routeTo(named) : named
       if (this.leader !== null) return
     }
     // Forget the cached leader and ask `home` next: a member that was removed never learns the new leader.
@@ -199,27 +199,27 @@ export class NodeStoreCaller implements RpcCaller {
 
   /** Whether `home` is not a member's own address, but may be a published port or a tunnel. */
   private isIndirect(leader: string): boolean {
-    const { address, port } = this.home
+    const { address, port } = this.seed
     if (this.control !== null || address === undefined) return false
     if (isOnLoopback(address)) return !isOnLoopback(leader)
-    return parseAddress(address) !== null && this.own.lacks({ address, port })
+    return parseAddress(address) !== null && this.pinned.lacks({ address, port })
   }
 
-  private wayTo(named: NodeService): Promise<NodeService | null> {
+  private routeTo(named: NodeService): Promise<NodeService | null> {
     return leaderCaller({
-      ...{ named, given: this.endpoints, home: this.home, signal: this.signal },
+      ...{ named, given: this.endpoints, home: this.seed, signal: this.signal },
       limitMs: Math.max(LEADERLESS_MS, 2 * this.callMs),
       members: (endpoint, signal) => this.group.apiOf(this.at(endpoint, signal)).members(),
     })
   }
 
   /** Aborts after `ms`, or later if the store is so far away that calls take about as long. */
-  private silence(ms: number): AbortSignal {
+  private timeoutSignal(ms: number): AbortSignal {
     return AbortSignal.timeout(Math.ceil(Math.max(ms, 2 * this.callMs)))
   }
 
   private at(endpoint: NodeService, until: AbortSignal): RpcCaller {
-    return this.through(this.group === STORE ? this.own.checked(endpoint) : endpoint, until)
+    return this.through(this.group === STORE ? this.pinned.withStoreCheck(endpoint) : endpoint, until)
   }
 
   private through(endpoint: NodeService, until: AbortSignal): RpcCaller {
@@ -233,7 +233,7 @@ export class NodeStoreCaller implements RpcCaller {
   private async choose(): Promise<void> {
     const chosen = new AbortController()
     try {
-      const { endpoint, found } = await chooseAmong(
+      const { endpoint, found } = await chooseEndpoint(
         this.endpoints.map(endpoint => ({ ...endpoint, address: endpoint.address! })),
         (endpoint, onFound) =>
           this.through({ ...endpoint, store: { cluster: 0n, onFound } }, chosen.signal).call(
@@ -241,9 +241,9 @@ export class NodeStoreCaller implements RpcCaller {
             undefined,
           ),
       )
-      if (found !== null) this.own.checked(endpoint).store!.onFound(found)
-      this.home = endpoint
-      this.isFound = true
+      if (found !== null) this.pinned.withStoreCheck(endpoint).store!.onFound(found)
+      this.seed = endpoint
+      this.hasSeed = true
     } finally {
       chosen.abort()
     }
@@ -252,14 +252,14 @@ export class NodeStoreCaller implements RpcCaller {
   /** Selects the first member that answers, so that later calls do not wait for one that is down. */
   private async find(): Promise<void> {
     const found = new AbortController()
-    const answers = this.endpoints.map(async (endpoint, index) => {
+    const replies = this.endpoints.map(async (endpoint, index) => {
       await delay(index * STAGGER_MS, undefined, { signal: found.signal })
       await this.at(endpoint, found.signal).call(this.group.leader, undefined)
       return endpoint
     })
     try {
-      this.home = await Promise.any(answers)
-      this.isFound = true
+      this.seed = await Promise.any(replies)
+      this.hasSeed = true
     } catch (error) {
       const { errors } = error as AggregateError
       throw errors.find(one => one instanceof Misdirected) ?? errors[0]
@@ -272,37 +272,39 @@ export class NodeStoreCaller implements RpcCaller {
   private async once<A, R>(procedure: RpcProcedure<A, R>, value: A): Promise<R> {
     const startedAt = performance.now()
     try {
-      const answer = await this.send(procedure, value)
+      const reply = await this.send(procedure, value)
       this.callMs = Math.min(performance.now() - startedAt, 2 * this.callMs || CALL_MS)
-      return answer
+      return reply
     } catch (error) {
       if (!(error instanceof Misdirected)) throw error
     }
     const searched = new AbortController()
     try {
-      this.home = await this.own.search(this.endpoints, endpoint => this.through(endpoint, searched.signal))
+      this.seed = await this.pinned.search(this.endpoints, endpoint =>
+        this.through(endpoint, searched.signal),
+      )
     } finally {
       searched.abort()
     }
-    this.isFound = true
+    this.hasSeed = true
     this.leader = null
     return this.send(procedure, value)
   }
 
   private async send<A, R>(procedure: RpcProcedure<A, R>, value: A): Promise<R> {
-    if (!this.isFound) await (this.own.isKnown || this.group !== STORE ? this.find() : this.choose())
-    const endpoint = this.leader ?? this.home
+    if (!this.hasSeed) await (this.pinned.isKnown || this.group !== STORE ? this.find() : this.choose())
+    const endpoint = this.leader ?? this.seed
     const leave = new AbortController()
     const caller = this.at(endpoint, leave.signal)
     if (!isRepeatable(procedure) || endpoint.address === undefined) return caller.call(procedure, value)
     const isRenewal = procedure.name === storeV1Procedures.renew.name
-    const looking = setInterval(() => void this.pollLeader(endpoint, leave, isRenewal), POLL_MS)
+    const pollTimer = setInterval(() => void this.pollLeader(endpoint, leave, isRenewal), POLL_MS)
     try {
       return await caller.call(procedure, value)
     } catch (error) {
       throw leave.signal.aborted ? leave.signal.reason : error
     } finally {
-      clearInterval(looking)
+      clearInterval(pollTimer)
     }
   }
 
@@ -311,17 +313,20 @@ export class NodeStoreCaller implements RpcCaller {
    * leader with nothing to report.
    */
   private async pollLeader(endpoint: NodeService, leave: AbortController, isRenewal: boolean): Promise<void> {
-    const { home } = this
-    const isAlone = this.endpoints.length === 1
-    const reported = await this.at(home, this.silence(isRenewal && !isAlone ? SILENT_RENEWAL_MS : SILENT_MS))
+    const { seed: home } = this
+    const isOnlyEndpoint = this.endpoints.length === 1
+    const reported = await this.at(
+      home,
+      this.timeoutSignal(isRenewal && !isOnlyEndpoint ? RENEWAL_TIMEOUT_MS : POLL_TIMEOUT_MS),
+    )
       .call(storeV1Procedures.leader, undefined)
       .catch(error => {
-        if (home === endpoint && isAlone && error instanceof StackError && error.code === 'ERR_ACCESS')
+        if (home === endpoint && isOnlyEndpoint && error instanceof StackError && error.code === 'ERR_ACCESS')
           leave.abort(error)
         return null
       })
-    if (reported === null && !isAlone) this.isFound = false
-    if (reported === null && (home === endpoint || !isAlone))
+    if (reported === null && !isOnlyEndpoint) this.hasSeed = false
+    if (reported === null && (home === endpoint || !isOnlyEndpoint))
       leave.abort(
         new StackError('ERR_CONN_ABORTED', `the ${this.group.name} does not answer`, { hint: home.hint }),
       )

@@ -30,24 +30,24 @@ export function storeApi(invocation: Invocation, signal = invocation.signal): St
 
 /**
  * @param node - the node to call; defaults to the NODE argument
- * @param called - the port, and the group if it is not a store
+ * @param target - the port, and the group if it is not a store
  */
 export function storeCallerOf(
   invocation: Invocation,
   signal = invocation.signal,
   node = invocation.args.required('NODE'),
-  called: Pick<StoreTarget, 'port' | 'group'> = { port: invocation.args.number('port') ?? STORE_PORT },
+  target: Pick<StoreTarget, 'port' | 'group'> = { port: invocation.args.number('port') ?? STORE_PORT },
 ): NodeStoreCaller {
-  const addresses = storeAddresses(node, called.port, invocation.host.env)
+  const addresses = storeAddresses(node, target.port, invocation.host.env)
   const through = invocation.args.string('node')
   if (addresses === null && through !== undefined)
     throw new UsageError(`${node} is not an address`, '--node goes with the address of a store')
   if (addresses === null)
-    return new NodeStoreCaller(nodeClient(invocation, node), { node, ...called }, signal)
+    return new NodeStoreCaller(nodeClient(invocation, node), { node, ...target }, signal)
   const control = through === undefined ? null : nodeClient(invocation, through)
   return new NodeStoreCaller(
     control,
-    { addresses, ...called, hint: ADDRESS_HINT },
+    { addresses, ...target, hint: ADDRESS_HINT },
     signal,
     invocation.host.env,
   )
@@ -91,7 +91,12 @@ export function inLine(text: string, separator?: string): string {
  * Finds the single item whose id starts with `id`.
  * @throws StackError `ERR_NOT_FOUND`
  */
-export function chosen<T>(things: readonly T[], idOf: (thing: T) => string, id: string, list: string): T {
+export function findByIdPrefix<T>(
+  things: readonly T[],
+  idOf: (thing: T) => string,
+  id: string,
+  list: string,
+): T {
   const [found, ...more] = things.filter(thing => idOf(thing).startsWith(id.toLowerCase()))
   const hint = `"putnext ${list}" lists them`
   if (found === undefined) throw new StackError('ERR_NOT_FOUND', `nothing has the id ${id}`, { hint })

@@ -1,7 +1,7 @@
 /** Lets a command that follows a store wait for an election or a restart, and say that it does. */
 import { setTimeout as delay } from 'node:timers/promises'
 import type { RpcCaller } from '../../../../distributed/rpc/stub-types.ts'
-import { notDone } from '../../../../distributed/store/client/unanswered.ts'
+import { asNotRun } from '../../../../distributed/store/client/unanswered.ts'
 import { answered, isUnavailable } from '../../../../distributed/store/client/unavailable.ts'
 import { StoreRefusal } from '../../../../distributed/store/protocol/refusal.ts'
 import { storeV1Procedures } from '../../../../distributed/store/protocol/store-types.ts'
@@ -18,7 +18,7 @@ export interface StoreFollower {
 }
 
 /** Repeats reads while the store is away. A store that has never answered is not waited for: it may not exist. */
-export function retrying(caller: RpcCaller, { out, signal }: StoreFollower, awayMs = OUTAGE_MS): RpcCaller {
+export function retrying(caller: RpcCaller, { out, signal }: StoreFollower, outageMs = OUTAGE_MS): RpcCaller {
   let hasAnswered = false
   return {
     call: async (procedure, value) => {
@@ -27,19 +27,19 @@ export function retrying(caller: RpcCaller, { out, signal }: StoreFollower, away
         try {
           // A request that waits for changes would hide the store's return for as long.
           const isProbe = since !== null && procedure.name === storeV1Procedures.changes.name
-          const answer = answered(await caller.call(procedure, isProbe ? { ...value, waitMs: 0 } : value))
+          const reply = answered(await caller.call(procedure, isProbe ? { ...value, waitMs: 0 } : value))
           if (since !== null) out.note('the store answers again')
           hasAnswered = true
-          return answer
+          return reply
         } catch (error) {
           if (signal.aborted || !isUnavailable(error) || !(hasAnswered || error instanceof StoreRefusal))
             throw error
-          const { code, message } = notDone(error) as StackError
-          const seconds = awayMs / 1_000
+          const { code, message } = asNotRun(error) as StackError
+          const seconds = outageMs / 1_000
           if (since === null)
             out.note(`waiting up to ${seconds} s for the store, so what is shown may be old: ${message}`)
           since ??= performance.now()
-          if (performance.now() - since >= awayMs)
+          if (performance.now() - since >= outageMs)
             throw new StackError(code, `the store was away for ${seconds} s: ${message}`, {
               hint: '"putnext cluster members" shows which members of the store answer',
             })

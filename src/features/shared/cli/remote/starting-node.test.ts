@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
 import { StackError } from '../../../../stack/base/errors.ts'
-import { findSoon } from './starting-node.ts'
+import { retryDuringStartup } from './starting-node.ts'
 
 const { signal } = new AbortController()
 const missing = new StackError('ERR_NOT_FOUND', 'nobody has joined')
@@ -17,20 +17,24 @@ function appearing(): { poll: () => Promise<string>; looks: () => number } {
 
 it('what a young node does not have yet is looked for again', async () => {
   const { poll, looks } = appearing()
-  expect(await findSoon({ uptimeSeconds: 0, signal }, poll)).toBe('there')
+  expect(await retryDuringStartup({ uptimeSeconds: 0, signal }, poll)).toBe('there')
   expect(looks()).toBe(3)
 })
 
 it('an old node is asked once, unless it is about to join', async () => {
   const { poll, looks } = appearing()
-  await expect(findSoon({ uptimeSeconds: 60, signal }, poll)).rejects.toBe(missing)
+  await expect(retryDuringStartup({ uptimeSeconds: 60, signal }, poll)).rejects.toBe(missing)
   expect(looks()).toBe(1)
-  expect(await findSoon({ uptimeSeconds: 60, signal, leastMs: 10_000 }, poll)).toBe('there')
+  expect(await retryDuringStartup({ uptimeSeconds: 60, signal, leastMs: 10_000 }, poll)).toBe('there')
 })
 
 it('other errors are told at once, and so is what is missing when the user gives up', async () => {
   const refused = new StackError('ERR_CONN_REFUSED', 'no store')
-  await expect(findSoon({ uptimeSeconds: 0, signal }, () => Promise.reject(refused))).rejects.toBe(refused)
+  await expect(retryDuringStartup({ uptimeSeconds: 0, signal }, () => Promise.reject(refused))).rejects.toBe(
+    refused,
+  )
   const { poll } = appearing()
-  await expect(findSoon({ uptimeSeconds: 0, signal: AbortSignal.abort() }, poll)).rejects.toBe(missing)
+  await expect(retryDuringStartup({ uptimeSeconds: 0, signal: AbortSignal.abort() }, poll)).rejects.toBe(
+    missing,
+  )
 })

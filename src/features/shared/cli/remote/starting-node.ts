@@ -18,7 +18,7 @@ export interface StartupWait {
 }
 
 /** Retries `poll` while its target is missing but may appear soon. @throws any error from `poll` */
-export async function findSoon<T>(
+export async function retryDuringStartup<T>(
   { uptimeSeconds, signal, leastMs: minMs = 0 }: StartupWait,
   poll: () => Promise<T>,
 ): Promise<T> {

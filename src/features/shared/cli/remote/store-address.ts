@@ -1,6 +1,6 @@
 /** Calls a store by address over this machine's sockets, so no local node is needed. */
 
-import { ServerIsNoNode, ServerWithoutTls } from '../../../../distributed/rpc/channel/tls-refusals.ts'
+import { ServerNotNode, ServerWithoutTls } from '../../../../distributed/rpc/channel/tls-refusals.ts'
 import type { RpcCaller } from '../../../../distributed/rpc/stub-types.ts'
 import { expectStore, type FoundStore } from '../../../../distributed/store/client/identity.ts'
 import { RAFT_RULE } from '../../../../distributed/store/protocol/port.ts'
@@ -106,6 +106,6 @@ function accessHint({ cause, hint }: StackError, env: CommandHost['env']): strin
   if (existingTicketPaths(env) === null) return 'get a ticket: "putnext login ADDRESS --root FINGERPRINT"'
   if (cause instanceof ServerWithoutTls)
     return 'you are logged in, so commands use only TLS; PUTNEXT_TICKET_DIR=none calls in plain text'
-  if (cause instanceof ServerIsNoNode) return "check the address, or give the store a node's certificate"
+  if (cause instanceof ServerNotNode) return "check the address, or give the store a node's certificate"
   return hint ?? '"putnext whoami" checks your ticket'
 }

@@ -4,11 +4,11 @@ import { join } from 'node:path'
 import type { Arm } from '../../../../tools/bench/harness/harness.ts'
 import { residentBytes } from '../../../../tools/bench/harness/heap.ts'
 import type { BenchSite } from '../../../../tools/bench/harness/site.ts'
-import type { MemberEndpoints, StoreQuestion } from '../store-end.ts'
+import type { MemberEndpoints, StoreBenchRequest } from '../store-end.ts'
 import { StoreProcess } from '../store-process.ts'
 import { ETCD_PORT, etcdProcess, memberSite, type SuspendedProcess, stackOf } from './members-arms.ts'
 
-export const AGAIN = 'ms until it answers again'
+export const RECOVERY = 'ms until it answers again'
 export const RESIDENT = 'MB resident'
 /** Timeout in ms for writing all keys, or for reloading them. */
 const LONG_MS = 600_000
@@ -44,17 +44,17 @@ interface Candidate {
 }
 
 function keysArm(name: string, title: string, { store, caller, endpoints, keys }: Candidate): Arm {
-  const ask = (question: StoreQuestion): Promise<unknown> => caller.ask(question, LONG_MS)
+  const request = (command: StoreBenchRequest): Promise<unknown> => caller.ask(command, LONG_MS)
   let isFilled = false
   const run = async (): Promise<Readonly<Record<string, number>>> => {
-    if (!isFilled) await ask({ ask: 'grpc-fill', keys, ...endpoints })
+    if (!isFilled) await request({ ask: 'grpc-fill', keys, ...endpoints })
     isFilled = true
     await store.stop()
     const start = performance.now()
     await store.start()
-    await ask({ ask: 'grpc-get', key: keys - 1, ...endpoints })
+    await request({ ask: 'grpc-get', key: keys - 1, ...endpoints })
     const ms = performance.now() - start
-    return { [AGAIN]: ms, [RESIDENT]: residentBytes(store.pid) * 1e-6 }
+    return { [RECOVERY]: ms, [RESIDENT]: residentBytes(store.pid) * 1e-6 }
   }
   return { name, title, parts: [store, caller], run }
 }

@@ -11,13 +11,13 @@ import {
   type Arm,
   type ArmProcess,
   type LoadTimes,
-  limitMsOf,
+  loadTimeoutMs,
 } from '../../../../tools/bench/harness/harness.ts'
-import type { FlightResult } from '../../../../tools/bench/harness/loads.ts'
+import type { ThroughputResult } from '../../../../tools/bench/harness/loads.ts'
 import type { PeerSite } from '../../../../tools/bench/harness/peers.ts'
 import { DaemonProcess } from '../../../../tools/bench/harness/processes.ts'
 import type { BenchSite } from '../../../../tools/bench/harness/site.ts'
-import type { MemberEndpoints, StoreEndOptions, StoreQuestion } from '../store-end.ts'
+import type { MemberEndpoints, StoreBenchRequest, StoreEndOptions } from '../store-end.ts'
 import { StoreProcess } from '../store-process.ts'
 
 /** Time in which resumed processes handle their overdue timers, in ms. */
@@ -105,12 +105,12 @@ export function memberSite(site: BenchSite, label: string): PeerSite {
 function commitsArm(
   { members, caller, endpoints }: Members,
   { name, title }: Pick<Arm, 'name' | 'title'>,
-  ask: 'members' | 'machine' | 'grpc' | 'etcd',
+  kind: 'members' | 'machine' | 'grpc' | 'etcd',
   counts: readonly number[] = CLIENTS,
 ): Arm {
   const perSecond = async (clients: number, seconds: number, warmupSeconds = 0, isTrial = true) => {
-    const question = { ask, ...endpoints, clients, seconds, warmupSeconds, isTrial } as StoreQuestion
-    return (await caller.ask<FlightResult>(question, limitMsOf({ seconds, warmupSeconds }) + READY_MS))
+    const request = { ask: kind, ...endpoints, clients, seconds, warmupSeconds, isTrial } as StoreBenchRequest
+    return (await caller.ask<ThroughputResult>(request, loadTimeoutMs({ seconds, warmupSeconds }) + READY_MS))
       .perSecond
   }
   const run = async (
@@ -137,7 +137,7 @@ export interface Members {
 }
 
 /** Our members, each on its own stack, and their clients on a separate stack. */
-export function storesOf(site: BenchSite, label: string, more: Partial<StoreEndOptions> = {}): Members {
+export function createMembers(site: BenchSite, label: string, more: Partial<StoreEndOptions> = {}): Members {
   const peerSite = memberSite(site, label)
   const folder = (number: number): string => join(site.directory, `${label}${number}`)
   const members = NUMBERS.map(number => {
@@ -153,18 +153,18 @@ export function storesOf(site: BenchSite, label: string, more: Partial<StoreEndO
 }
 
 export const membersArm = (site: BenchSite): Arm =>
-  commitsArm(storesOf(site, 'ofstore'), { name: 'store', title: 'Putnext stores' }, 'members')
+  commitsArm(createMembers(site, 'ofstore'), { name: 'store', title: 'Putnext stores' }, 'members')
 
 /** The store, and a state machine that keeps the same keys and values. */
 export const machineArms = (site: BenchSite): Arm[] => [
   commitsArm(
-    storesOf(site, 'ofputs'),
+    createMembers(site, 'ofputs'),
     { name: 'store', title: 'Putnext stores' },
     'members',
     MACHINE_CLIENTS,
   ),
   commitsArm(
-    storesOf(site, 'ofmachine', { machineMembers: ADDRESSES }),
+    createMembers(site, 'ofmachine', { machineMembers: ADDRESSES }),
     { name: 'machine', title: 'a state machine' },
     'machine',
     MACHINE_CLIENTS,
@@ -174,7 +174,7 @@ export const machineArms = (site: BenchSite): Arm[] => [
 const SLOW_SYNC_MS = 2
 export const slowMembersArm = (site: BenchSite): Arm =>
   commitsArm(
-    storesOf(site, 'ofslow', { syncMs: SLOW_SYNC_MS }),
+    createMembers(site, 'ofslow', { syncMs: SLOW_SYNC_MS }),
     { name: 'slow', title: `with ${SLOW_SYNC_MS} ms more for each sync` },
     'members',
     CLIENTS.slice(-1),
@@ -183,23 +183,23 @@ export const slowMembersArm = (site: BenchSite): Arm =>
 /** The arm that uses our members through etcd's gRPC API. */
 export const grpcArm = (site: BenchSite): Arm =>
   commitsArm(
-    storesOf(site, 'ofgrpc'),
+    createMembers(site, 'ofgrpc'),
     { name: 'grpc', title: 'Putnext stores, by the interface of etcd' },
     'grpc',
   )
 
 /** The arm that repeatedly stops the leader. */
 export const failoverArm = (site: BenchSite, name: string, title: string): Arm =>
-  endingLeaders(storesOf(site, `lost${name}`), name, title)
+  leaderKillArm(createMembers(site, `lost${name}`), name, title)
 
 /** Like `failoverArm`, with more trials. @param electionMs - as in `services.store` */
 export const quickFailoverArm = (site: BenchSite, name: string, title: string, electionMs: number): Arm =>
-  endingLeaders(storesOf(site, `lost${name}`, { electionMs }), name, title, QUICK_TRIALS)
+  leaderKillArm(createMembers(site, `lost${name}`, { electionMs }), name, title, QUICK_TRIALS)
 
 export const etcdFailoverArm = (site: BenchSite): Arm =>
-  endingLeaders(etcdsOf(site, 'lostetcd'), 'etcd', 'etcd')
+  leaderKillArm(createEtcdMembers(site, 'lostetcd'), 'etcd', 'etcd')
 
-function endingLeaders(
+function leaderKillArm(
   { members, caller, endpoints }: Members,
   name: string,
   title: string,
@@ -243,7 +243,7 @@ export function etcdProcess(site: PeerSite, number: number, folder: string, coun
 }
 
 /** Debian's etcd on the kernel's loopback, driven by a gRPC client fast enough to saturate it. */
-function etcdsOf(site: BenchSite, label: string): Members {
+function createEtcdMembers(site: BenchSite, label: string): Members {
   const peerSite = memberSite(site, label)
   const numbers = Array.from({ length: MEMBERS }, (_, i) => i)
   // Keep etcd's files between rounds, as for our stores.
@@ -255,4 +255,4 @@ function etcdsOf(site: BenchSite, label: string): Members {
 }
 
 export const etcdArm = (site: BenchSite): Arm =>
-  commitsArm(etcdsOf(site, 'etcd'), { name: 'etcd', title: 'etcd' }, 'etcd')
+  commitsArm(createEtcdMembers(site, 'etcd'), { name: 'etcd', title: 'etcd' }, 'etcd')

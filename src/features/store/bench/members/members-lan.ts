@@ -8,15 +8,15 @@ import {
   type Arm,
   type ArmProcess,
   type LoadTimes,
-  limitMsOf,
+  loadTimeoutMs,
 } from '../../../../tools/bench/harness/harness.ts'
-import type { FlightResult } from '../../../../tools/bench/harness/loads.ts'
+import type { ThroughputResult } from '../../../../tools/bench/harness/loads.ts'
 import type { PeerSite } from '../../../../tools/bench/harness/peers.ts'
 import { NodeProcess } from '../../../../tools/bench/harness/processes.ts'
 import type { BenchSite } from '../../../../tools/bench/harness/site.ts'
 import { cable } from '../../../../tools/bench/tcp/wire-arms.ts'
 import { StoreProcess } from '../store-process.ts'
-import { commitsBy, memberSite, stackOf, storesOf } from './members-arms.ts'
+import { commitsBy, createMembers, memberSite, stackOf } from './members-arms.ts'
 
 const CLIENTS = 256
 export const LAN_FIGURE = commitsBy(CLIENTS)
@@ -30,7 +30,7 @@ const FAR_ROUTER = '10.79.2.254'
 const ADDRESSES = ['10.79.1.1', '10.79.1.2', '10.79.2.3'] as const
 const SEGMENT_ADDRESSES = ['10.79.1.1', '10.79.1.2', '10.79.1.3'] as const
 const CLIENT = '10.79.1.9'
-const ONE_BEHIND = 'one behind a Putnext node that routes'
+const ROUTED_TITLE = 'one behind a Putnext node that routes'
 
 async function commits(
   caller: StoreProcess,
@@ -38,9 +38,9 @@ async function commits(
   times: LoadTimes,
 ): Promise<number> {
   const { seconds, warmupSeconds, isTrial } = times
-  const limitMs = limitMsOf({ seconds, warmupSeconds }) + READY_MS
-  const question = { ask: 'members', addresses, clients: CLIENTS, seconds, warmupSeconds, isTrial } as const
-  return (await caller.ask<FlightResult>(question, limitMs)).perSecond
+  const limitMs = loadTimeoutMs({ seconds, warmupSeconds }) + READY_MS
+  const request = { ask: 'members', addresses, clients: CLIENTS, seconds, warmupSeconds, isTrial } as const
+  return (await caller.ask<ThroughputResult>(request, limitMs)).perSecond
 }
 
 function armOf(
@@ -64,7 +64,7 @@ function armOf(
 }
 
 export function tunMembersArm(site: BenchSite): Arm {
-  const { members, caller, endpoints } = storesOf(site, 'oftun')
+  const { members, caller, endpoints } = createMembers(site, 'oftun')
   const addresses = 'addresses' in endpoints ? endpoints.addresses : []
   return armOf('tun', 'three stores over TUN devices', members, caller, addresses)
 }
@@ -75,10 +75,10 @@ export function tunMembersArm(site: BenchSite): Arm {
  */
 export function routedTunMembersArm(site: BenchSite): Arm {
   const near = memberSite(site, 'tunnear')
-  const behind = memberSite(site, 'tunbehind')
+  const routedSite = memberSite(site, 'tunbehind')
   const links = [
     tunTo(near, 'near', '10.78.8', '10.78.3.0/24'),
-    tunTo(behind, 'behind', '10.78.9', '10.78.0.0/16'),
+    tunTo(routedSite, 'behind', '10.78.9', '10.78.0.0/16'),
   ]
   const router = new NodeProcess({
     directory: site.directoryOf('tunrouter'),
@@ -95,7 +95,7 @@ export function routedTunMembersArm(site: BenchSite): Arm {
   })
   const numbers = [1, 2, 3]
   const members = numbers.map(number => {
-    const stack = stackOf(number === 3 ? behind : near, number)
+    const stack = stackOf(number === 3 ? routedSite : near, number)
     return new StoreProcess(null, {
       folder: join(site.directory, `tunrouted${number}`),
       stack,
@@ -105,7 +105,7 @@ export function routedTunMembersArm(site: BenchSite): Arm {
   const folder = join(site.directory, 'tunrouted')
   const caller = new StoreProcess(null, { folder, stack: stackOf(near, 0), hasNoStore: true })
   const addresses = numbers.map(number => `10.78.${number}.2`)
-  return armOf('tunrouted', `over TUN devices, ${ONE_BEHIND}`, [router, ...members], caller, addresses)
+  return armOf('tunrouted', `over TUN devices, ${ROUTED_TITLE}`, [router, ...members], caller, addresses)
 }
 
 /**
@@ -176,8 +176,8 @@ export function segmentMembersArm(site: BenchSite): Arm {
 export function lanMembersArm(site: BenchSite): Arm {
   const segment = new Segment(site, 'lan')
   const router = segment.siteOf('router')
-  const behind = site.namespace('lanbehind')
-  const { near, far } = cable(site, behind, router, 0, 'behind')
+  const routedSite = site.namespace('lanbehind')
+  const { near, far } = cable(site, routedSite, router, 0, 'behind')
   const common = { driver: 'ethernet' as const, netns: router.namespace }
   const links = [
     { ...common, name: DEVICE, addresses: [`${NEAR_ROUTER}/24`] },
@@ -190,9 +190,9 @@ export function lanMembersArm(site: BenchSite): Arm {
   const stacks = [
     onLan(segment.siteOf('one'), ADDRESSES[0]),
     onLan(segment.siteOf('two'), ADDRESSES[1]),
-    { ...onLan(behind, ADDRESSES[2], FAR_ROUTER), memory: near },
+    { ...onLan(routedSite, ADDRESSES[2], FAR_ROUTER), memory: near },
   ]
   const members = stacks.map((stack, i) => segment.member(i, stack))
-  const title = `on an Ethernet segment, ${ONE_BEHIND}`
+  const title = `on an Ethernet segment, ${ROUTED_TITLE}`
   return armOf('lan', title, [routing, ...members], segment.caller(), ADDRESSES)
 }

@@ -22,11 +22,11 @@ const VALUE_BYTES = 256
 export const VALUE = new Uint8Array(VALUE_BYTES).fill(0x78)
 export const KEYS = 10_000
 /** Number of clients that share a connection. */
-const CLIENTS_A_CONNECTION = 100
+const CLIENTS_PER_CONNECTION = 100
 const RETRY_MS = 20
 const TRIES_MAX = 20_000
 /** When filling a store: changes per transaction, and concurrent transactions. */
-const FILLED_AT_ONCE = 100
+const FILL_BATCH = 100
 const FILLERS = 8
 /** A member counts as caught up if it lags by fewer entries than this. */
 const BEHIND_MAX = 1_000
@@ -40,8 +40,8 @@ export async function memberLeader(host: SocketHost, addresses: readonly string[
 }
 
 /** Makes the first member the leader. */
-export async function leadByFirst(host: SocketHost, addresses: readonly string[]): Promise<void> {
-  await foundMembers(host, addresses)
+export async function makeFirstLeader(host: SocketHost, addresses: readonly string[]): Promise<void> {
+  await bootstrapMembers(host, addresses)
   const group = await Group.at(host, { address: addresses[0]!, port: STORE_PORT })
   const { members } = await group.members()
   const first = members.find(({ address }) => address === addresses[0])!
@@ -50,7 +50,7 @@ export async function leadByFirst(host: SocketHost, addresses: readonly string[]
 }
 
 export async function memberPuts(host: SocketHost, addresses: readonly string[]): Promise<OneCall> {
-  await foundMembers(host, addresses)
+  await bootstrapMembers(host, addresses)
   const store = await connectStore(host, { address: addresses[0]!, others: addresses.slice(1) })
   return putter(store, KEYS, VALUE_BYTES)
 }
@@ -61,12 +61,12 @@ export async function fillMembers(
   addresses: readonly string[],
   { keys, valueBytes }: { readonly keys: number; readonly valueBytes: number },
 ): Promise<void> {
-  await foundMembers(host, addresses)
+  await bootstrapMembers(host, addresses)
   const store = await connectStore(host, { address: addresses[0]!, others: addresses.slice(1) })
   const value = new Uint8Array(valueBytes).fill(0x78)
-  for (let first = 0; first < keys; first += FILLED_AT_ONCE)
+  for (let first = 0; first < keys; first += FILL_BATCH)
     await store.transact(txn => {
-      for (let i = first; i < Math.min(keys, first + FILLED_AT_ONCE); i++) txn.put(`filled/${i}`, value)
+      for (let i = first; i < Math.min(keys, first + FILL_BATCH); i++) txn.put(`filled/${i}`, value)
     })
   await store.close()
 }
@@ -85,7 +85,7 @@ export async function hasAll(
 }
 
 /** Founds a store with these members, unless it already exists. */
-export async function foundMembers(host: SocketHost, addresses: readonly string[]): Promise<void> {
+export async function bootstrapMembers(host: SocketHost, addresses: readonly string[]): Promise<void> {
   const [first, ...others] = addresses.map(address => ({ address, port: STORE_PORT }))
   try {
     await foundGroup(host, [first!, ...others])
@@ -146,7 +146,7 @@ export async function grpcPuts(
   clients: number,
 ): Promise<OneCall> {
   const endpoint = await grpcLeader(host, members)
-  const count = Math.ceil(clients / CLIENTS_A_CONNECTION)
+  const count = Math.ceil(clients / CLIENTS_PER_CONNECTION)
   const connections = await Promise.all(
     Array.from({ length: count }, () => GrpcClient.connect(host, endpoint)),
   )
@@ -175,8 +175,8 @@ export async function grpcFill(
   const fill = async (): Promise<void> => {
     while (next < keys) {
       const first = next
-      next += FILLED_AT_ONCE
-      const success = Array.from({ length: Math.min(FILLED_AT_ONCE, keys - first) }, (_, i) =>
+      next += FILL_BATCH
+      const success = Array.from({ length: Math.min(FILL_BATCH, keys - first) }, (_, i) =>
         grpcPut(keyOf(first + i)),
       )
       await client.call(kvMethods.txn, { success })

@@ -6,7 +6,6 @@ import { XdrBytes } from '../../../../distributed/rpc/xdr/bytes.ts'
 import { fileName, refuseIncomplete } from '../../../../distributed/store/journal/files.ts'
 import { recover, recoveredEntries } from '../../../../distributed/store/journal/recover.ts'
 import { readSnapshot } from '../../../../distributed/store/journal/snapshot.ts'
-import { peopleChangeText } from '../../../../distributed/store/people/commands.ts'
 import {
   type Change,
   type Command,
@@ -15,6 +14,7 @@ import {
   type Operation,
   OperationKind,
 } from '../../../../distributed/store/protocol/store-types.ts'
+import { describeAuthChange } from '../../../../distributed/store/users/commands.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
 import { HostDisk } from '../../../../stack/machine/disk.ts'
 import type { CommandRun } from '../../../../tools/cli/command.ts'
@@ -123,7 +123,7 @@ function describe(command: Command): string {
     case CommandKind.SUCCEED:
       return `${name} ${command.predecessors.join(', ') || 'no store'}`
     case CommandKind.PEOPLE:
-      return `${name} ${peopleChangeText(command.people.change)}`
+      return `${name} ${describeAuthChange(command.people.change)}`
     default:
       return `${name} ${command.forgotten.toHex()}`
   }

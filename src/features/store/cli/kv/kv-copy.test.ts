@@ -11,7 +11,7 @@ import { openStore } from '../../../../distributed/store/server/open.ts'
 import { STORE_WORDING } from '../../../../distributed/store/server/wording.ts'
 import { missing, skipFor } from '../../../../stack/host/testing/requirements.ts'
 import { HostMachine } from '../../../../stack/machine/host.ts'
-import { timersOf } from '../../../../stack/machine/timers.ts'
+import { createTimers } from '../../../../stack/machine/timers.ts'
 import { makeBackup, openBackup } from '../../backup/backup.ts'
 
 const node = new StoreNode()
@@ -29,9 +29,12 @@ it('kv save and load: thousands of keys, large ones, and those of a lease', asyn
   for (let i = 0; i < 5; i++)
     await own.put(`large${i}`, new Uint8Array(i === 3 ? 1_572_864 : 700_000).fill(i))
   const machine = new HostMachine()
-  const lease = await new Leases(own, { clock: machine.clock, timers: timersOf(machine) }).acquire('held', {
-    ttlMs: 600_000,
-  })
+  const lease = await new Leases(own, { clock: machine.clock, timers: createTimers(machine) }).acquire(
+    'held',
+    {
+      ttlMs: 600_000,
+    },
+  )
   await own.put('of the lease', 'x', { lease: lease.holder.lease })
   await own.close()
   expect((await run(['kv', 'load', 'n1', join(node.directory, 'source')])).stderr).toContain(

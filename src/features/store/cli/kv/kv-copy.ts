@@ -4,7 +4,7 @@ import { counted } from '../../../../stack/base/text/counted.ts'
 import type { CommandRun } from '../../../../tools/cli/command.ts'
 import { UsageError } from '../../../../tools/cli/exit-codes.ts'
 import { storeApi } from '../../../shared/cli/remote/node-store.ts'
-import { makeBackup, openBackup, openSurvivor } from '../../backup/backup.ts'
+import { makeBackup, openBackup, openMemberDirectory } from '../../backup/backup.ts'
 import { copyStore, loadBackup, sourceOf } from '../../backup/copy.ts'
 import { storeIds } from './kv-id.ts'
 
@@ -16,7 +16,7 @@ export const kvSave: CommandRun = async invocation => {
   if (args.string('machine') !== undefined) return (await import('./kv-machine.ts')).machineSave(invocation)
   const { keys } = await makeBackup(folder, async copy => {
     const source = args.flag('survivor')
-      ? await openSurvivor(args.required('NODE'), text => out.warn(text))
+      ? await openMemberDirectory(args.required('NODE'), text => out.warn(text))
       : await sourceOf(storeApi(invocation), out)
     return { stores: source.stores, ...(await copyStore(source, copy, out, invocation.signal)) }
   })

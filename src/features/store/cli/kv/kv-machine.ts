@@ -8,7 +8,7 @@ import {
 } from '../../../../distributed/state-machine/backup/transfer.ts'
 import { MachineV1Client } from '../../../../distributed/state-machine/machine-types.ts'
 import { survivorRisk } from '../../../../distributed/store/journal/survivor.ts'
-import { giveToSudoUser } from '../../../../stack/host/file/private-file.ts'
+import { chownToSudoUser } from '../../../../stack/host/file/private-file.ts'
 import { HostDisk } from '../../../../stack/machine/disk.ts'
 import type { Invocation } from '../../../../tools/cli/command.ts'
 import { UsageError } from '../../../../tools/cli/exit-codes.ts'
@@ -35,8 +35,8 @@ export async function machineSave(invocation: Invocation): Promise<void> {
   const [machine, file] = [args.string('machine')!, args.required('FOLDER')]
   if (args.flag('survivor'))
     out.warn(survivorRisk(await saveSurvivor(DISK, args.required('NODE'), machine, file)))
-  else await onGroup(chosen => saveGroup(transferOf(chosen)))(invocation)
-  giveToSudoUser(file)
+  else await onGroup(group => saveGroup(transferOf(group)))(invocation)
+  chownToSudoUser(file)
   out.report({ machine, file }, `${machine} saved in ${file}`)
 }
 
@@ -45,6 +45,6 @@ export async function machineLoad(invocation: Invocation): Promise<void> {
   const [machine, file] = [args.string('machine')!, args.required('FOLDER')]
   if ((args.string('succeeds') ?? args.number('lease-ttl')) !== undefined)
     throw new UsageError('--succeeds and --lease-ttl are for a store', 'leave them out with --machine')
-  await onGroup(chosen => loadGroup(transferOf(chosen), args.flag('replace')))(invocation)
+  await onGroup(group => loadGroup(transferOf(group), args.flag('replace')))(invocation)
   out.report({ machine, file }, `${machine} loaded from ${file}`)
 }

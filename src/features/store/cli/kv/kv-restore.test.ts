@@ -5,8 +5,8 @@ import { join } from 'node:path'
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
 import { StoreNode } from '../../../../../test/support/cli/store-node.ts'
 import { until } from '../../../../../test/support/until.ts'
-import { CENTRE_MARK } from '../../../../distributed/store/people/centre-keys.ts'
 import { openStore } from '../../../../distributed/store/server/open.ts'
+import { CENTRE_MARK } from '../../../../distributed/store/users/centre-keys.ts'
 
 let node: StoreNode
 const stops: (() => Promise<unknown>)[] = []

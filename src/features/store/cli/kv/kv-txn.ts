@@ -1,7 +1,7 @@
 /** `putnext kv txn`: atomically compares and changes keys in a node's store. */
 import type { WithKeyBytes } from '../../../../distributed/store/client/text-keys.ts'
 import { storedValue } from '../../../../distributed/store/protocol/bytes.ts'
-import { EVERYTHING } from '../../../../distributed/store/protocol/requests.ts'
+import { FULL_RANGE } from '../../../../distributed/store/protocol/requests.ts'
 import {
   type Compare,
   CompareTarget,
@@ -32,7 +32,7 @@ const TARGETS: Readonly<Record<string, CompareTarget>> = {
 const CONDITION = /^(?:(value|create|mod|changes)\((.+)\)|(".+?(?<!\\)"|\S+)) (=|!=|>|<) (.*)$/s
 const STEP = /^(get|put|remove) (".+?(?<!\\)"|\S+)(?: (.*))?$/s
 
-function plain(word: string): string {
+function unquote(word: string): string {
   if (!word.startsWith('"')) return word
   try {
     return String(JSON.parse(word))
@@ -41,7 +41,7 @@ function plain(word: string): string {
   }
 }
 
-function compareOf(text: string): Compare {
+function parseCompare(text: string): Compare {
   const [, target = 'value', inner, bare = '', sign = '', right = ''] = CONDITION.exec(text) ?? []
   const result = COMPARISONS[sign]
   if (result === undefined)
@@ -49,7 +49,7 @@ function compareOf(text: string): Compare {
       `"${text}" is not a condition`,
       'write "KEY = VALUE", or "mod(KEY) > 5"; also create and changes',
     )
-  const key = plain(inner ?? bare)
+  const key = unquote(inner ?? bare)
   const isValue = target === 'value'
   if (!isValue && !/^\d{1,18}$/.test(right))
     throw new UsageError(`"${right}" is not a revision`, 'it is a whole number')
@@ -63,11 +63,11 @@ function compareOf(text: string): Compare {
   }
 }
 
-function operationOf(text: string): Operation {
+function parseOperation(text: string): Operation {
   const [, label, word = '', value] = STEP.exec(text) ?? []
-  const key = plain(word)
+  const key = unquote(word)
   if (label === 'get' && value === undefined)
-    return { kind: OperationKind.RANGE, range: { ...EVERYTHING, key } }
+    return { kind: OperationKind.RANGE, range: { ...FULL_RANGE, key } }
   if (label === 'remove' && value === undefined)
     return { kind: OperationKind.REMOVE, remove: { key, end: '', previous: false } }
   if (label === 'put' && value !== undefined) {
@@ -80,7 +80,7 @@ function operationOf(text: string): Operation {
   )
 }
 
-function shown(result: WithKeyBytes<OperationResult>): object {
+function resultDocument(result: WithKeyBytes<OperationResult>): object {
   switch (result.kind) {
     case OperationKind.RANGE: {
       const [found] = result.range.values
@@ -98,14 +98,14 @@ function shown(result: WithKeyBytes<OperationResult>): object {
 export const kvTxn: CommandRun = async invocation => {
   const { args, out } = invocation
   const [compares, success, failure] = [
-    args.strings('if').map(compareOf),
-    args.strings('do').map(operationOf),
-    args.strings('else').map(operationOf),
+    args.strings('if').map(parseCompare),
+    args.strings('do').map(parseOperation),
+    args.strings('else').map(parseOperation),
   ]
   if (success.length + failure.length === 0)
     throw new UsageError('there is nothing to do', 'write --do "put KEY VALUE"')
   const { revision, result } = await storeOf(invocation).txn({ compares, success, failure })
-  const results = result.results.map(shown)
+  const results = result.results.map(resultDocument)
   out.report({ succeeded: result.succeeded, revision: `${revision}`, results }, () =>
     [
       result.succeeded ? 'the conditions hold' : 'a condition does not hold',

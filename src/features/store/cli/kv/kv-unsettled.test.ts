@@ -13,9 +13,9 @@ import { type Grant, StoreV1Client } from '../../../../distributed/store/protoco
 import { openStore } from '../../../../distributed/store/server/open.ts'
 import { StoreService } from '../../../../distributed/store/server/service.ts'
 import { Store } from '../../../../distributed/store/server/store.ts'
-import { replyOf } from '../../../../distributed/store/state/replies.ts'
+import { toTxnReply } from '../../../../distributed/store/state/replies.ts'
 import { HostMachine } from '../../../../stack/machine/host.ts'
-import { timersOf } from '../../../../stack/machine/timers.ts'
+import { createTimers } from '../../../../stack/machine/timers.ts'
 import { allKeys, committedKeys, type SavedKey } from '../../backup/keys.ts'
 
 const node = new StoreNode()
@@ -109,7 +109,7 @@ it('a backup has one revision, although savepoints grow and end between its page
 it('a backup waits for a transaction in doubt, and that of a survivor warns of it', async () => {
   const machine = new HostMachine()
   const { disk, identity: random } = machine.beginLife()
-  const time = { clock: machine.clock, timers: timersOf(machine) }
+  const time = { clock: machine.clock, timers: createTimers(machine) }
   const store = await Store.open({ disk, folder: path('doubt'), name: 'store', found: true, random, ...time })
   const txn = new Transaction(() => Promise.reject(), null)
   txn.put('paid', 'yes')
@@ -119,7 +119,7 @@ it('a backup waits for a transaction in doubt, and that of a survivor warns of i
   const { stderr } = await node.run(['kv', 'save', '--survivor', path('doubt'), path('undecided')])
   expect(stderr).toContain('1 transaction in doubt')
   expect(await saved('undecided')).toEqual({})
-  const reader = new StoreClient({ txn: change => store.change(change).then(replyOf) } as StoreApi)
+  const reader = new StoreClient({ txn: change => store.change(change).then(toTxnReply) } as StoreApi)
   const texts = textsOf(committedKeys(reader, store))
   await store.joint.decide({ ...part, isCommitted: true, byHand: false })
   expect(await texts).toEqual({ paid: 'yes' })

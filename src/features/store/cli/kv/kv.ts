@@ -17,8 +17,8 @@ import {
 export const kvGet: CommandRun = async invocation => {
   const { args, out } = invocation
   const key = args.required('KEY')
-  const found = await storeOf(invocation).get(givenKey(invocation))
-  if (found === null) throw missing(invocation)
+  const found = await storeOf(invocation).get(keyArgument(invocation))
+  if (found === null) throw missingKeyError(invocation)
   const { value, modRevision } = found
   out.report({ key, value: valueText(value), revision: `${modRevision}` })
   if (!out.json) await out.bytes(Buffer.concat([value, Buffer.from('\n')]))
@@ -30,13 +30,13 @@ export const kvPut: CommandRun = async invocation => {
   // Require an explicit source, so that an empty shell variable does not store an empty value.
   if ((given === undefined) !== args.flag('stdin')) throw new UsageError('give either VALUE or --stdin')
   const value = given ?? (await valueFrom(host.stdin))
-  const revision = await storeOf(invocation).put(givenKey(invocation), value)
+  const revision = await storeOf(invocation).put(keyArgument(invocation), value)
   out.report({ revision: `${revision}` }, `revision ${revision}`)
 }
 
 export const kvRemove: CommandRun = async invocation => {
   const key = invocation.args.required('KEY')
-  if (!(await storeOf(invocation).remove(givenKey(invocation)))) throw missing(invocation)
+  if (!(await storeOf(invocation).remove(keyArgument(invocation)))) throw missingKeyError(invocation)
   invocation.out.report({ key }, `removed ${key}`)
 }
 
@@ -85,7 +85,7 @@ async function valueFrom(stdin: CommandHost['stdin']): Promise<Uint8Array> {
 
 const BASE64 = 'base64:'
 
-function givenKey({ args }: Invocation): Bytes {
+function keyArgument({ args }: Invocation): Bytes {
   const key = args.required('KEY')
   if (!args.flag('base64')) return key
   const bytes = Buffer.from(key.slice(BASE64.length), 'base64')
@@ -96,7 +96,7 @@ function givenKey({ args }: Invocation): Bytes {
   )
 }
 
-function missing({ args }: Invocation): StackError {
+function missingKeyError({ args }: Invocation): StackError {
   const key = args.required('KEY')
   const isListed = key.startsWith(BASE64) && !args.flag('base64')
   const hint = 'if "kv list" shows it so, add --base64'

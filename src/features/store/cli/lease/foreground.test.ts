@@ -11,7 +11,7 @@ import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest'
 import { until } from '../../../../../test/support/until.ts'
 import { findProgram } from '../../../../stack/host/privilege.ts'
 import { descendantsOf, sendSignal } from '../../../../stack/host/process/processes.ts'
-import { missing, titled } from '../../../../stack/host/testing/requirements.ts'
+import { missing, titleWithSkipReason } from '../../../../stack/host/testing/requirements.ts'
 
 const MAIN = fileURLToPath(new URL('../../../../../dist/cli/main.js', import.meta.url))
 const reason = missing('shim') || (existsSync(MAIN) ? '' : 'dist is not built')
@@ -20,7 +20,7 @@ const reason = missing('shim') || (existsSync(MAIN) ? '' : 'dist is not built')
 const STUBBORN = `trap '' TERM; daemon=$(setsid sleep 60 >/dev/null 2>&1 & echo $!); echo $$ $daemon >pids; exec sleep 60`
 const COUNT_LIVING = 'n=0; for pid in $(cat pids); do kill -0 $pid 2>/dev/null && n=$((n + 1)); done; exit $n'
 
-describe.skipIf(reason !== '')(titled('programs in the foreground', reason), () => {
+describe.skipIf(reason !== '')(titleWithSkipReason('programs in the foreground', reason), () => {
   const directory = mkdtempSync(join(tmpdir(), 'putnext-foreground-'))
   const options = {
     cwd: directory,
@@ -123,7 +123,10 @@ describe.skipIf(reason !== '')(titled('programs in the foreground', reason), () 
   })
 
   it.skipIf(findProgram(['script']) === null)(
-    titled('the program of lease run has the terminal', findProgram(['script']) === null ? 'no script' : ''),
+    titleWithSkipReason(
+      'the program of lease run has the terminal',
+      findProgram(['script']) === null ? 'no script' : '',
+    ),
     async () => {
       const line = `'${process.execPath}' '${MAIN}' lease run n1 tty -- sh -c 'read word </dev/tty; echo "<$word>"'`
       const { child, code } = start('script', '-qec', line, '/dev/null')

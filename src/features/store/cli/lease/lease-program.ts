@@ -2,7 +2,7 @@
 
 import type { Lease } from '../../../../distributed/store/lease/lease.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
-import { SignalWitness } from '../../../../stack/host/process/foreground.ts'
+import { GroupSignalDetector } from '../../../../stack/host/process/foreground.ts'
 import { GuardedPrograms } from '../../../../stack/host/process/guarded-programs.ts'
 import type { Invocation } from '../../../../tools/cli/command.ts'
 import { cannotRun } from '../../../../tools/cli/run/child.ts'
@@ -34,12 +34,12 @@ export async function runLeased({ args, out, signal }: Invocation, leases: HeldL
   const { ttlMs, named, running } = leases
   const earlyMs = Math.min(GRACE_MS, ttlMs * EARLY_SHARE)
   const programs = new GuardedPrograms(earlyMs, [0, out.json ? 2 : 1, 2])
-  const witness = new SignalWitness()
+  const witness = new GroupSignalDetector()
   const missed = new AbortController()
   try {
     await programs.ready()
     signal.throwIfAborted()
-    const onBegan = (pid: number): void => {
+    const onStarted = (pid: number): void => {
       const pass = async (): Promise<void> => {
         if (!(await witness.reached(pid))) missed.abort()
       }
@@ -59,7 +59,7 @@ export async function runLeased({ args, out, signal }: Invocation, leases: HeldL
         stop: named.signal,
         kill: running.signal,
         interrupt: missed.signal,
-        onBegan,
+        onBegan: onStarted,
         remainingMs: () => Math.min(running.remainingMs, named.signal.aborted ? ttlMs : named.remainingMs),
       },
     )

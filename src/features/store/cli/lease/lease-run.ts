@@ -6,7 +6,7 @@ import type { Lease, LeaseTime } from '../../../../distributed/store/lease/lease
 import { type LeaseOptions, Leases, TTL_MS } from '../../../../distributed/store/lease/leases.ts'
 import type { GrantRequest } from '../../../../distributed/store/protocol/store-types.ts'
 import { HostMachine } from '../../../../stack/machine/host.ts'
-import { timersOf } from '../../../../stack/machine/timers.ts'
+import { createTimers } from '../../../../stack/machine/timers.ts'
 import type { CommandRun, Invocation } from '../../../../tools/cli/command.ts'
 import { UsageError } from '../../../../tools/cli/exit-codes.ts'
 import { storeApi } from '../../../shared/cli/remote/node-store.ts'
@@ -14,7 +14,7 @@ import { runLeased } from './lease-program.ts'
 import { RunningLeases } from './running-leases.ts'
 
 /** Time without an answer after which `--wait` takes the store for down, in ms. A command's call first connects. */
-const SILENCE_MS = 5_000
+const STORE_TIMEOUT_MS = 5_000
 
 export const leaseRun: CommandRun = invocation => {
   const { args } = invocation
@@ -35,12 +35,12 @@ export const fsLock: CommandRun = invocation => {
   if (args.rest.length === 0) throw new UsageError('the command is missing', usage)
   return runUnderLease(invocation, `files/${path}`, async (store, time, options) => {
     const { lockFile } = await import('../../../nfs/client/lock-file.ts')
-    const onStranger = (callers: readonly string[]): void => {
+    const onUnknownClient = (callers: readonly string[]): void => {
       const known =
         callers.length === 0 ? 'no client has called yet' : `clients call from ${callers.join(', ')}`
       invocation.out.warn(`no client of the file server has called from ${address} yet: ${known}`)
     }
-    return lockFile(store, time, path, { ...options, address, onStranger })
+    return lockFile(store, time, path, { ...options, address, onStranger: onUnknownClient })
   })
 }
 
@@ -54,7 +54,7 @@ async function runUnderLease(
   const { args, out, signal } = invocation
   await out.beginDaemon(true)
   const machine = new HostMachine()
-  const time = { clock: machine.clock, timers: timersOf(machine) }
+  const time = { clock: machine.clock, timers: createTimers(machine) }
   const store = retryingClient(invocation)
   const [ttlMs = TTL_MS, waitMs] = [args.number('ttl'), args.number('wait')]
   const held: Lease[] = []
@@ -90,7 +90,7 @@ function retryingClient(invocation: Invocation): StoreClient {
   let hasAnswered = false
   return new StoreClient(
     Object.assign(api, {
-      silenceMs: SILENCE_MS,
+      silenceMs: STORE_TIMEOUT_MS,
       isAway: (error: unknown) => hasAnswered && isUnavailable(error),
       grant: async (request: GrantRequest) => {
         const reply = await grant(request)

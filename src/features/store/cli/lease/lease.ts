@@ -3,7 +3,7 @@
 import { StoreRefusal } from '../../../../distributed/store/protocol/refusal.ts'
 import type { LeaseSummary } from '../../../../distributed/store/protocol/store-types.ts'
 import type { CommandRun } from '../../../../tools/cli/command.ts'
-import { chosen, inLine, keyText, leaderApi } from '../../../shared/cli/remote/node-store.ts'
+import { findByIdPrefix, inLine, keyText, leaderApi } from '../../../shared/cli/remote/node-store.ts'
 import { RUNNING_ROOT } from './running-leases.ts'
 
 const idOf = ({ lease }: LeaseSummary): string => lease.toString(16).padStart(16, '0')
@@ -33,7 +33,7 @@ export const leaseRevoke: CommandRun = async invocation => {
   const { args, out } = invocation
   const store = await leaderApi(invocation)
   const { leases } = await store.leases()
-  const lease = chosen(
+  const lease = findByIdPrefix(
     leases.filter(isListed),
     idOf,
     args.required('ID'),

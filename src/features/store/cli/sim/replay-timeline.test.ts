@@ -6,7 +6,7 @@ import { afterAll, expect, it } from 'vitest'
 import { runLine } from '../../../../../test/support/cli/run-line.ts'
 import { showPage } from '../../../../../test/support/cli/show-page.ts'
 import { COMMANDS, GROUPS } from '../../../../entry/commands.ts'
-import type { LabAnswer, WhyAnswer } from '../../../../tools/timeline/answers.ts'
+import type { LabReply, WhyReply } from '../../../../tools/timeline/api-types.ts'
 
 const PROGRAM = { commands: COMMANDS, groups: GROUPS }
 const folder = mkdtempSync(join(tmpdir(), 'pn-view-'))
@@ -25,8 +25,8 @@ it('shows the seed of a campaign that has lost data, at the first wrong answer',
   expect((await runLine(PROGRAM, `sim run ${file} --seeds 3 --seconds 0.3`, { env })).code).toBe(3)
   const page = await showPage(PROGRAM, 'sim replay 3 --view', env)
   await page.when(({ findings }) => findings.length > 0)
-  const { opening } = await page.ask<LabAnswer>('lab')
-  const why = await page.ask<WhyAnswer>(`why?q={"id":${opening.selected}}`)
+  const { opening } = await page.ask<LabReply>('lab')
+  const why = await page.ask<WhyReply>(`why?q={"id":${opening.selected}}`)
   expect(why.event).toMatchObject({ isProblem: true, key: opening.filter!.key })
   expect(JSON.stringify(why)).toContain('restore s')
   expect(why.event.text).not.toContain('undefined')

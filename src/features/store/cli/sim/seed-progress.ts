@@ -4,26 +4,26 @@ import type { Output } from '../../../../tools/cli/output.ts'
 
 /** Progress intervals in ms. A terminal redraws the line; other outputs get a new line each time. */
 const TERMINAL_MS = 500
-const ELSEWHERE_MS = 30_000
+const NON_TERMINAL_MS = 30_000
 
 export class SeedProgress {
   private readonly out: Output
   private readonly total: number
-  private readonly everyMs: number
-  private readonly beganMs = performance.now()
-  private shownMs = this.beganMs
+  private readonly intervalMs: number
+  private readonly startedMs = performance.now()
+  private shownMs = this.startedMs
 
   constructor(out: Output, { stderr }: CommandHost, total: number) {
     this.out = out
     this.total = total
-    this.everyMs = stderr.isTTY === true ? TERMINAL_MS : ELSEWHERE_MS
+    this.intervalMs = stderr.isTTY === true ? TERMINAL_MS : NON_TERMINAL_MS
   }
 
   show(runs: number, failed: number): void {
     const nowMs = performance.now()
-    if (runs === 0 || nowMs - this.shownMs < this.everyMs) return
+    if (runs === 0 || nowMs - this.shownMs < this.intervalMs) return
     this.shownMs = nowMs
-    const leftSeconds = Math.ceil((((nowMs - this.beganMs) / runs) * (this.total - runs)) / 1_000)
+    const leftSeconds = Math.ceil((((nowMs - this.startedMs) / runs) * (this.total - runs)) / 1_000)
     const left = leftSeconds < 120 ? `${leftSeconds} s` : `${Math.ceil(leftSeconds / 60)} min`
     this.out.progress(`${runs} of ${this.total} runs, ${failed} failed, ${left} left`)
   }

@@ -13,14 +13,14 @@ import { stateDirectory } from '../../../../node/base/state-dir.ts'
 import type { Features } from '../../../../node/features.ts'
 import { unlessAborted } from '../../../../stack/base/abort.ts'
 import { counted } from '../../../../stack/base/text/counted.ts'
-import { forShell } from '../../../../stack/base/text/shell.ts'
+import { quoteIfNeeded } from '../../../../stack/base/text/shell.ts'
 import { replaceFile } from '../../../../stack/host/file/replace-file.ts'
 import { checkWritable } from '../../../../stack/host/file/write-error.ts'
 import { makeStateDirectory } from '../../../../stack/host/socket-file.ts'
 import type { CommandRun, Invocation } from '../../../../tools/cli/command.ts'
 import type { CommandHost } from '../../../../tools/cli/command-host.ts'
 import { EXIT_CHECK_FAILED, EXIT_DONE, UsageError } from '../../../../tools/cli/exit-codes.ts'
-import { variablesOf } from '../../../../tools/cli/lab/set-option.ts'
+import { parseVariables } from '../../../../tools/cli/lab/set-option.ts'
 import type { Output } from '../../../../tools/cli/output.ts'
 import { faultsOfRun } from '../../lab/campaign/faults.ts'
 import { type CampaignResult, runCampaign } from '../../lab/campaign/run.ts'
@@ -71,7 +71,7 @@ interface Campaign {
   readonly settings: readonly string[]
 }
 
-function campaignOf(
+function loadCampaign(
   features: Features,
   { args, out }: Invocation,
   file: string,
@@ -81,7 +81,7 @@ function campaignOf(
   const settings = args.strings('set').length > 0 ? args.strings('set') : before
   const topology = readLab(features, file, {
     mode: 'sim',
-    variables: variablesOf(settings),
+    variables: parseVariables(settings),
     warn: text => out.warn(text),
   })
   return { file, topology, settings, seconds: args.number('seconds') ?? seconds }
@@ -113,13 +113,13 @@ const command = (name: string, { file, seconds, settings }: Campaign, seed: numb
   [
     `putnext sim ${name} ${file} ${seed}`,
     ...(seconds === SECONDS ? [] : [`--seconds ${seconds}`]),
-    ...settings.map(setting => `--set ${forShell(setting)}`),
+    ...settings.map(setting => `--set ${quoteIfNeeded(setting)}`),
   ].join(' ')
 
 export async function runLab(invocation: Invocation, file: string, seeds: SeedList): Promise<number> {
   const { args, out, signal, host } = invocation
   const features = await invocation.host.features()
-  const campaign = campaignOf(features, invocation, file)
+  const campaign = loadCampaign(features, invocation, file)
   const { topology, seconds } = campaign
   const path = args.string('history')
   if (path !== undefined) checkWritable(path)
@@ -199,12 +199,12 @@ async function showReplay(
 
 export const simReplay: CommandRun = async invocation => {
   const { args, out, host } = invocation
-  const seed = seedOf(args.required('SEED'))
+  const seed = parseSeed(args.required('SEED'))
   const given = args.optional('LAB')
   const last = given === undefined ? lastFailure(host) : { file: given, seconds: SECONDS, settings: [] }
   if (given === undefined) out.note(`the last "sim run" that failed had ${last.file}`)
   const features = await invocation.host.features()
-  const campaign = campaignOf(features, invocation, last.file, last.seconds, last.settings)
+  const campaign = loadCampaign(features, invocation, last.file, last.seconds, last.settings)
   const faults = faultsOf(campaign, seed, args.string('faults'))
   const { topology, seconds } = campaign
   const path = args.string('history')
@@ -226,8 +226,8 @@ export const simReplay: CommandRun = async invocation => {
 export const simShrink: CommandRun = async invocation => {
   const { args, out, signal } = invocation
   const features = await invocation.host.features()
-  const campaign = campaignOf(features, invocation, args.required('LAB'))
-  const seed = seedOf(args.required('SEED'))
+  const campaign = loadCampaign(features, invocation, args.required('LAB'))
+  const seed = parseSeed(args.required('SEED'))
   const { topology, seconds } = campaign
   const all = faultsOfRun(topology, seed, seconds * 1_000)
   let problems: readonly string[] = []
@@ -258,7 +258,7 @@ export const simShrink: CommandRun = async invocation => {
   return EXIT_CHECK_FAILED
 }
 
-function seedOf(text: string): number {
+function parseSeed(text: string): number {
   if (/^\d{1,10}$/.test(text)) return Number(text)
   throw new UsageError(`"${text}" is not a seed`, 'the last argument is a number, as "sim run" shows it')
 }

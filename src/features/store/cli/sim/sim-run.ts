@@ -1,7 +1,7 @@
 /** `putnext sim run`: runs simulations by seed. */
 
 import { existsSync } from 'node:fs'
-import { parseSeeds, type SeedList, seedsIn, shardOf } from '../../../../lab/sim/seeds.ts'
+import { parseSeeds, type SeedList, seedsIn, selectShard } from '../../../../lab/sim/seeds.ts'
 import { similarFileHint } from '../../../../stack/host/file/text-file.ts'
 import type { CommandRun, Invocation } from '../../../../tools/cli/command.ts'
 import { UsageError } from '../../../../tools/cli/exit-codes.ts'
@@ -36,7 +36,7 @@ function seedsOf({ args, host: { env }, out }: Invocation): SeedList {
   const given = args.string('seeds')
   try {
     const all = (given === undefined && seedsIn(env)) || parseSeeds(given ?? '1-20', '--seeds ')
-    const own = shardOf(all, env)
+    const own = selectShard(all, env)
     if (own.length < all.length)
       out.note(`shard ${env['PUTNEXT_SHARD']}: ${own.length} of ${all.length} seeds`)
     return own

@@ -4,7 +4,7 @@ import { StoreNode } from '../../../../../test/support/cli/store-node.ts'
 import { Transaction } from '../../../../distributed/store/client/transaction.ts'
 import { Store } from '../../../../distributed/store/server/store.ts'
 import { HostMachine } from '../../../../stack/machine/host.ts'
-import { timersOf } from '../../../../stack/machine/timers.ts'
+import { createTimers } from '../../../../stack/machine/timers.ts'
 
 const node = new StoreNode()
 const run = node.run.bind(node)
@@ -13,7 +13,7 @@ const run = node.run.bind(node)
 beforeAll(async () => {
   const machine = new HostMachine()
   const { disk, identity: random } = machine.beginLife()
-  const time = { clock: machine.clock, timers: timersOf(machine) }
+  const time = { clock: machine.clock, timers: createTimers(machine) }
   const store = await Store.open({ disk, folder: node.folder, name: 'n1', found: true, random, ...time })
   for (const number of [1, 2]) {
     const txn = new Transaction(() => Promise.reject(), null)

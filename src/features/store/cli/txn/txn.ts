@@ -7,7 +7,7 @@ import { splitHostPort } from '../../../../stack/base/address/hosts.ts'
 import type { CommandRun } from '../../../../tools/cli/command.ts'
 import { UsageError } from '../../../../tools/cli/exit-codes.ts'
 import { parsePort } from '../../../../tools/cli/remote/dial.ts'
-import { chosen, inLine, keyText, leaderApi } from '../../../shared/cli/remote/node-store.ts'
+import { findByIdPrefix, inLine, keyText, leaderApi } from '../../../shared/cli/remote/node-store.ts'
 
 const STAGES: Readonly<Record<OpenStage, string>> = {
   [OpenStage.IN_DOUBT]: 'in doubt',
@@ -27,7 +27,7 @@ export const txnList: CommandRun = async invocation => {
     state: STAGES[txn.stage],
     ...(txn.stage === OpenStage.IN_DOUBT ? {} : { decision: txn.isCommitted ? 'commit' : 'abort' }),
     ageSeconds: txn.ageMs / 1_000,
-    ...(txn.stage === OpenStage.NOTIFYING ? {} : { coordinator: endpointOf(txn) }),
+    ...(txn.stage === OpenStage.NOTIFYING ? {} : { coordinator: formatCoordinator(txn) }),
     keys: txn.keys.map(keyText),
     keyCount: txn.keyCount,
     evidence: txn.evidence,
@@ -45,10 +45,10 @@ export const txnList: CommandRun = async invocation => {
 }
 
 /** Formats the coordinator. A replicated store has a name but no single address. */
-const endpointOf = ({ coordinator: { name, address, port } }: OpenTxn): string =>
+const formatCoordinator = ({ coordinator: { name, address, port } }: OpenTxn): string =>
   address === '' ? name : `${name} (${address}:${port})`
 
-interface Shown {
+interface TxnDocument {
   readonly id: string
   readonly state: string
   readonly decision?: string
@@ -68,7 +68,7 @@ function formatTransaction({
   keys,
   keyCount,
   evidence,
-}: Shown): string {
+}: TxnDocument): string {
   const more = keyCount > keys.length ? ` and ${keyCount - keys.length} more` : ''
   return [
     `${id} ${state}${decision === undefined ? '' : ` (${decision})`}, ${Math.round(ageSeconds)} s old`,
@@ -100,7 +100,7 @@ export const txnResolve: CommandRun = async invocation => {
     throw new UsageError(`"${decision}" is not a decision`, 'write commit or abort')
   const store = await leaderApi(invocation)
   const open = (await store.openTxns()).filter(({ stage }) => stage === OpenStage.IN_DOUBT)
-  const txn = chosen(open, idOf, args.required('ID'), `txn list ${args.required('NODE')} --in-doubt`)
+  const txn = findByIdPrefix(open, idOf, args.required('ID'), `txn list ${args.required('NODE')} --in-doubt`)
   const { cluster } = await store.status()
   const refusal = await store.decide({
     id: txn.id,

@@ -45,7 +45,7 @@ export const TIMEOUT_MS = 1_000
 /** Average pause between a program's operations, in ms. */
 const PAUSE_MS = 20
 
-function unlessFounded(error: unknown): void {
+function ignoreAlreadyBootstrapped(error: unknown): void {
   if (!(error instanceof StoreRefusal && error.reason === 'founded-before')) throw error
 }
 
@@ -60,16 +60,16 @@ export class Clients {
   private readonly users = new Map<SocketHost, NodeClients>()
   private isOver = false
   /** Replicated stores that not all of their members have joined yet. */
-  private readonly unfounded: Set<CampaignStore>
+  private readonly unbootstrapped: Set<CampaignStore>
 
   constructor(options: ClientsOptions) {
     this.options = options
-    this.unfounded = new Set(options.stores.filter(({ isWaiting }) => isWaiting === true))
+    this.unbootstrapped = new Set(options.stores.filter(({ isWaiting }) => isWaiting === true))
   }
 
   /** Starts the client programs on a node; call it each time the node starts. The programs end with the node. */
   begin(node: SocketHost): NodeClients {
-    for (const store of this.unfounded) void this.found(node, store)
+    for (const store of this.unbootstrapped) void this.bootstrap(node, store)
     const stores = new Map(this.options.stores.map(store => [store.name, this.connect(node, store)]))
     const ended = Promise.all(stores.values()).then(all =>
       Promise.all(PROGRAMS.map(work => this.run(this.worker(node, all), work))),
@@ -79,20 +79,20 @@ export class Clients {
   }
 
   /** Whether all members have joined their store. */
-  get isFounded(): boolean {
-    return this.unfounded.size === 0
+  get isBootstrapped(): boolean {
+    return this.unbootstrapped.size === 0
   }
 
   /** Joins several nodes into one store, retrying through any faults. */
-  private async found(node: SocketHost, store: CampaignStore): Promise<void> {
+  private async bootstrap(node: SocketHost, store: CampaignStore): Promise<void> {
     const [first, ...others] = store.endpoints as [MemberAddress, ...MemberAddress[]]
-    while (this.unfounded.has(store))
+    while (this.unbootstrapped.has(store))
       try {
         const group = await Group.at(node, first)
-        await group.found().catch(unlessFounded)
+        await group.bootstrap().catch(ignoreAlreadyBootstrapped)
         for (const other of others) await group.add(other)
         group.close()
-        this.unfounded.delete(store)
+        this.unbootstrapped.delete(store)
       } catch {
         await delay(node.runtime, TIMEOUT_MS)
       }
@@ -144,12 +144,13 @@ export class Clients {
     await Promise.all(users.map(node => this.users.get(node)!.ended))
     for (const node of users) {
       const stores = await Promise.all(this.users.get(node)!.stores.values())
-      for (const work of [readLists, count, useRegister]) await this.succeed(work, this.worker(node, stores))
+      for (const work of [readLists, count, useRegister])
+        await this.retryUntilSuccess(work, this.worker(node, stores))
       for (const store of stores) await store.close()
     }
   }
 
-  private async succeed(work: Work, worker: CampaignWorker): Promise<void> {
+  private async retryUntilSuccess(work: Work, worker: CampaignWorker): Promise<void> {
     for (;;)
       try {
         return await work(worker)

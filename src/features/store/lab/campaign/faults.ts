@@ -3,11 +3,11 @@
  * faults, and a user can read, change and replay them.
  */
 
-import { drawPassingFaults } from '../../../../distributed/campaign/draw-faults.ts'
+import { randomTransientFaults } from '../../../../distributed/campaign/random-faults.ts'
 import { FAULT_KINDS } from '../../../../lab/sim/fault-kinds.ts'
 import type { LabEvent, Topology } from '../../../../lab/topology/topology.ts'
 import { membersOf } from './lab-stores.ts'
-import { drawLastingFaults } from './lasting-faults.ts'
+import { randomPermanentFaults } from './permanent-faults.ts'
 
 /** Minimum members for a majority to remain when one is damaged. */
 const MEMBERS_MIN = 3
@@ -20,15 +20,15 @@ const KINDS: typeof FAULT_KINDS = {
 
 /** All faults of a seed's run: those that pass, and then those that last. */
 export const faultsOfRun = (topology: Topology, seed: number, ms: number): LabEvent[] => [
-  ...drawFaults(topology, seed, ms),
-  ...drawLastingFaults(topology, seed, ms),
+  ...randomStoreFaults(topology, seed, ms),
+  ...randomPermanentFaults(topology, seed, ms),
 ]
 
 /**
  * Generates random faults for a lab from a seed. A run of `runCampaign` has these, and may add some that last.
  * @returns faults in time order, all of which are over by `ms`
  */
-export function drawFaults(topology: Topology, seed: number, ms: number): LabEvent[] {
+export function randomStoreFaults(topology: Topology, seed: number, ms: number): LabEvent[] {
   const mayRot = membersOf(topology).length >= MEMBERS_MIN
-  return drawPassingFaults(topology, seed, ms, mayRot ? KINDS : FAULT_KINDS)
+  return randomTransientFaults(topology, seed, ms, mayRot ? KINDS : FAULT_KINDS)
 }

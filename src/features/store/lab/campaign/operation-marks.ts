@@ -23,9 +23,10 @@ const stepText = ([f, key, value]: Step): string =>
 
 export function operationMark({ type, process, f, key, value }: Omit<HistoryEvent, 'time'>): Mark {
   const given = type === 'ok' && value !== undefined ? `→ ${JSON.stringify(value)}` : jsonOf(value)
-  const whole =
+  const fullText =
     key === undefined ? (value as readonly Step[]).map(stepText).join(', ') : `${f} ${key} ${given}`
-  const operation = whole.length > CHARACTERS_MAX ? `${whole.slice(0, CHARACTERS_MAX)}…` : whole.trimEnd()
+  const operation =
+    fullText.length > CHARACTERS_MAX ? `${fullText.slice(0, CHARACTERS_MAX)}…` : fullText.trimEnd()
   const name = `operation of client ${process}`
   return {
     kind: 'call',

@@ -4,8 +4,8 @@ import { describe, expect, it } from 'vitest'
 import { FEATURES } from '../../../../entry/features.ts'
 import { parseLab, readLab } from '../../../../entry/lab.ts'
 import { eventText, readEvent } from '../../../../lab/file/events/events.ts'
-import { drawFaults } from './faults.ts'
-import { drawLastingFaults } from './lasting-faults.ts'
+import { randomStoreFaults } from './faults.ts'
+import { randomPermanentFaults } from './permanent-faults.ts'
 import { runCampaign } from './run.ts'
 
 const STORES = readLab(
@@ -14,7 +14,7 @@ const STORES = readLab(
 
 describe('sim/campaign', () => {
   it('a seed stands for its faults, which a lab file can say, and for its run', async () => {
-    const faults = drawFaults(STORES, 7, 3_000)
+    const faults = randomStoreFaults(STORES, 7, 3_000)
     for (const fault of faults) {
       const [when = '', label = ''] = eventText(fault).split(/: (.*)/)
       expect(readEvent(FEATURES, when, label, STORES)).toEqual(fault)
@@ -35,7 +35,7 @@ describe('sim/campaign', () => {
       return parseLab('f', text, { mode: 'sim' })
     }
     const drawnFor = (lab: typeof STORES) =>
-      Array.from({ length: 150 }, (_, seed) => drawLastingFaults(lab, seed, 1_000)).flat()
+      Array.from({ length: 150 }, (_, seed) => randomPermanentFaults(lab, seed, 1_000)).flat()
 
     it.each([
       [MESH, 500, 50, ['a--b', 'b--c', 'c--a']],

@@ -19,7 +19,7 @@ import { Clients, TIMEOUT_MS } from './clients.ts'
 import { faultsOfRun } from './faults.ts'
 import { judgeHistory } from './judge.ts'
 import { electionTimesOf, hasOnlyStores, membersOf, roundTripMsMax, storesOf } from './lab-stores.ts'
-import { bearableCut } from './lasting-faults.ts'
+import { tolerableCut } from './permanent-faults.ts'
 import { memberSurvivors, survivorsOn } from './survivors.ts'
 
 /** The options of one fault-injection run (a campaign) against a simulated store. */
@@ -117,7 +117,7 @@ export async function runCampaign(
   )
   await simulation.runTo(Math.max(simulation.lastMs, seconds * 1_000))
   log('the world has settled')
-  const found = await recover(simulation, clients, survivors, bearableCut(topology, faults))
+  const found = await recover(simulation, clients, survivors, tolerableCut(topology, faults))
   const problems = found.map(problem => `after the faults: ${problem}`)
   const trace = await simulation.end().then(
     report => report.trace,
@@ -144,12 +144,12 @@ async function recover(
   const withinMs = Math.max(RECOVERY_MS, RECOVERY_ELECTIONS * Math.max(...electionTimesOf(topology)))
   const bounds = { withinMs, pauseMs: PAUSE_MS }
   const problems: string[] = []
-  const note = (error: Error): void => void problems.push(error.message)
-  await simulation.mend().catch(note)
+  const recordProblem = (error: Error): void => void problems.push(error.message)
+  await simulation.repair().catch(recordProblem)
   const lateEndMs = world.nowMs + LATE_MS
   const nodes = lab.names.map(name => lab.node(name))
   // A member cannot join without its link to the leader.
-  const lostLink = clients.isFounded ? cut?.targets[0] : undefined
+  const lostLink = clients.isBootstrapped ? cut?.targets[0] : undefined
   if (lostLink !== undefined) await lab.play(cut!)
   clients.stop()
   const used = nodes.flatMap(({ name }) => survivors.get(name) ?? [])
@@ -158,8 +158,9 @@ async function recover(
   const members = nodes.filter(node => membersOf(topology).some(({ name }) => name === node.name))
   problems.push(...(await judgeRecovery(world, memberSurvivors(members), bounds)))
   await world.run(Math.max(0, lateEndMs - world.nowMs))
-  if (problems.length === 0) await world.until(clients.finish(nodes), withinMs).catch(note)
+  if (problems.length === 0) await world.until(clients.finish(nodes), withinMs).catch(recordProblem)
   await simulation.runWorkloads()
-  for (const pair of await world.until(traffic.silence())) problems.push(`no ping from ${pair} is answered`)
+  for (const pair of await world.until(traffic.findUnreachable()))
+    problems.push(`no ping from ${pair} is answered`)
   return problems
 }

@@ -12,7 +12,7 @@ import type { NodeClients } from './clients.ts'
 import { LEASE } from './work.ts'
 
 /** A watch that waits through all faults for a change of its key. The error that ends it asks for a new watch. */
-export class StandingWatch implements Survivor {
+export class LongLivedWatch implements Survivor {
   readonly name: string
   readonly replacement = {
     isAskedBy: (error: unknown): boolean => error instanceof StackError && error === this.end,
@@ -33,16 +33,16 @@ export class StandingWatch implements Survivor {
   }
 
   private async restart(): Promise<void> {
-    const begun = this.client.then(async client => {
+    const started = this.client.then(async client => {
       const { revision } = await client.look({ key: this.key })
       this.changes = client.watch(this.key, revision + 1n)
     })
-    this.expect(begun)
-    await begun
+    this.expect(started)
+    await started
   }
 
-  private expect(begun?: Promise<void>): void {
-    this.next = Promise.resolve(begun).then(async () => (await this.changes!.next()).value.revision)
+  private expect(started?: Promise<void>): void {
+    this.next = Promise.resolve(started).then(async () => (await this.changes!.next()).value.revision)
     this.next.catch(error => {
       this.end = error
     })
@@ -66,7 +66,7 @@ export function survivorsOn(node: NodeHost, { stores, ended }: NodeClients, ttlM
       name: `the client of ${name} for the store ${store}`,
       use: async () => (await client).put(`written/${name}`, ''),
     },
-    new StandingWatch(`the watch of ${name} on the store ${store}`, client, `watched/${name}/`),
+    new LongLivedWatch(`the watch of ${name} on the store ${store}`, client, `watched/${name}/`),
   ])
   const [first] = stores.values()
   const hold = async (): Promise<unknown> =>

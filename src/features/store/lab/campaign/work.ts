@@ -86,7 +86,7 @@ export async function useRegister({
   if (kind !== 1 || before === null) return
   await client.do(
     { ...location, f: 'cas', value: [before, value] },
-    () => exchange(store, key, before, value),
+    () => compareAndSwap(store, key, before, value),
     hasFailed,
   )
 }
@@ -105,7 +105,12 @@ async function writeAll(
   await Promise.all(Array.from({ length: REGISTERS }, (_, number) => write(number)))
 }
 
-async function exchange(store: StoreClient, key: string, before: string, value: string): Promise<boolean> {
+async function compareAndSwap(
+  store: StoreClient,
+  key: string,
+  before: string,
+  value: string,
+): Promise<boolean> {
   const [expected, next] = [before, value].map(one => new TextEncoder().encode(one))
   const compare = { key, end: '', result: Comparison.EQUAL, target: CompareTarget.COMPARE_VALUE, number: 0n }
   const put = { key, value: next!, lease: 0n, previous: false, keepValue: false, keepLease: false }

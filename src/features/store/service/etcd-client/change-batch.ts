@@ -8,13 +8,13 @@ import type {
 } from '../../../../distributed/store/protocol/store-types.ts'
 import { weightOf } from '../../../../distributed/store/protocol/weight.ts'
 import type { EventMessage } from '../etcd/messages/kv.ts'
-import { given, keyValueOf } from './results.ts'
+import { given, toKeyValue } from './results.ts'
 
 /** Size limit of one answer in bytes; it may be exceeded by one change. */
-const ANSWER_BYTES = 256 * 1024
+const REPLY_BYTES = 256 * 1024
 
 /** Reads a key at a past revision. Gives null if it did not exist, or if that revision is compacted. */
-type ReadPast = (key: string, revision: bigint) => Promise<KeyValue | null>
+type ReadAtRevision = (key: string, revision: bigint) => Promise<KeyValue | null>
 
 export class ChangeBatch {
   private readonly revisions: { readonly revision: bigint; readonly changes: ChangeOfKey[] }[] = []
@@ -22,7 +22,7 @@ export class ChangeBatch {
   private readonly skip: number
   private bytes = 0
   /** Whether the last revision may be incomplete. */
-  private isCut = false
+  private isPartial = false
 
   /** @param skip - number of changes in revision `since` that were already reported */
   constructor(since: bigint, skip: number) {
@@ -33,14 +33,14 @@ export class ChangeBatch {
   /** @param isPart - etcd's flag that the response continues in another fragment */
   add(events: readonly EventMessage[], isPart: boolean): void {
     for (const { kv, prevKv } of events) {
-      const now = keyValueOf(given(kv))
-      const before = prevKv === null ? null : keyValueOf(prevKv)
+      const now = toKeyValue(given(kv))
+      const before = prevKv === null ? null : toKeyValue(prevKv)
       this.bytes += weightOf(now) + (before === null ? 0 : weightOf(before))
       if (this.revisions.at(-1)?.revision !== now.modRevision)
         this.revisions.push({ revision: now.modRevision, changes: [] })
       this.revisions.at(-1)!.changes.push({ now, before })
     }
-    this.isCut = isPart
+    this.isPartial = isPart
   }
 
   get isEmpty(): boolean {
@@ -48,23 +48,23 @@ export class ChangeBatch {
   }
 
   /** Whether there is enough for an answer. An incomplete revision does not count. */
-  get isEnough(): boolean {
-    return !this.isEmpty && (!this.isCut || (this.bytes >= ANSWER_BYTES && this.revisions.length > 1))
+  get isReady(): boolean {
+    return !this.isEmpty && (!this.isPartial || (this.bytes >= REPLY_BYTES && this.revisions.length > 1))
   }
 
   /**
-   * Builds the reply. Call only if `isEnough`. etcd starts a watch before it notes the watch's options, so an event
+   * Builds the reply. Call only if `isReady`. etcd starts a watch before it notes the watch's options, so an event
    * from that moment lacks its previous value. `read` supplies it.
    */
-  async answer(read: ReadPast): Promise<ChangesTold> {
-    const whole = this.revisions.slice(0, this.isCut ? -1 : undefined)
+  async answer(read: ReadAtRevision): Promise<ChangesTold> {
+    const complete = this.revisions.slice(0, this.isPartial ? -1 : undefined)
     const revisions: ChangesOfRevision[] = []
     let bytes = 0
-    for (const { revision, changes } of whole) {
+    for (const { revision, changes } of complete) {
       const first = revision === this.since ? this.skip : 0
-      if (bytes >= ANSWER_BYTES) return { next: revision, skip: first, revisions }
+      if (bytes >= REPLY_BYTES) return { next: revision, skip: first, revisions }
       let end = first
-      for (; end < changes.length && bytes < ANSWER_BYTES; end++) {
+      for (; end < changes.length && bytes < REPLY_BYTES; end++) {
         const { now, before } = changes[end]!
         if (before === null && now.changes !== 1n)
           changes[end] = { now, before: await read(now.key, revision - 1n) }
@@ -74,7 +74,7 @@ export class ChangeBatch {
       if (end > first) revisions.push({ revision, changes: changes.slice(first, end), more })
       if (more) return { next: revision, skip: end, revisions }
     }
-    return { next: whole.at(-1)!.revision + 1n, skip: 0, revisions }
+    return { next: complete.at(-1)!.revision + 1n, skip: 0, revisions }
   }
 }
 

@@ -15,11 +15,11 @@ import { after, type Instant, milliseconds } from '../../../../stack/base/time.t
 import { Timer } from '../../../../stack/base/timers.ts'
 import { kvMethods, rangeRequest } from '../etcd/messages/kv.ts'
 import { ChangeBatch } from './change-batch.ts'
+import { ChangesQuery, type ChangesRange, type Compacted } from './changes-query.ts'
 import type { EtcdLink } from './link.ts'
-import { ChangesQuery, type ChangesRange, type Compacted } from './question.ts'
-import { etcdRefusal, isForLater, reasonOf } from './refusals.ts'
-import { holderKey, rangeOf } from './reserved.ts'
-import { keyValueOf } from './results.ts'
+import { etcdRefusal, isRetryable, reasonOf } from './refusals.ts'
+import { holderKey, toEtcdRange } from './reserved.ts'
+import { toKeyValue } from './results.ts'
 import type { EtcdSession } from './session.ts'
 
 /** Maximum time that a query waits, in ms. */
@@ -32,7 +32,7 @@ const RETRY_MS = 50
  * Number of landmarks to wait for: extra watches on a known key, whose events show that earlier events have arrived. A
  * lagging watch catches up in the same round as the first landmark, and so before the second.
  */
-const LANDMARKS = 2
+const SENTINELS = 2
 
 export class EtcdChanges {
   private readonly link: EtcdLink
@@ -51,7 +51,7 @@ export class EtcdChanges {
     signal: AbortSignal | null = null,
   ): Promise<ChangesTold> {
     const { clock } = this.link.host.runtime
-    const range = rangeOf(key, end)
+    const range = toEtcdRange(key, end)
     const lateAt = after(clock.now(), milliseconds(Math.min(waitMs, WAIT_MS_MAX)))
     const next = since > 0n ? since : (await this.link.revision()) + 1n
     if (since === 0n && waitMs === 0) return { next, skip: 0, revisions: [] }
@@ -67,25 +67,25 @@ export class EtcdChanges {
   /** Returns the revision before which history is compacted; 0 if none is. */
   async compacted(): Promise<bigint> {
     const key = holderKey(await this.session.lease())
-    const asked = { key, rangeEnd: '', since: 1n, skip: 0 }
-    const found = await this.find(asked, this.link.host.runtime.clock.now())
+    const range = { key, rangeEnd: '', since: 1n, skip: 0 }
+    const found = await this.find(range, this.link.host.runtime.clock.now())
     return 'compacted' in found ? found.compacted : 0n
   }
 
   /** Asks until a member answers. @throws StackError as `EtcdLink.ask` */
   private async find(
-    asked: ChangesRange,
+    range: ChangesRange,
     lateAt: Instant,
     signal: AbortSignal | null = null,
   ): Promise<ChangesTold | Compacted> {
     for (;;)
       try {
         const client = await this.link.client()
-        const found = await this.ask(client, asked, lateAt, signal)
+        const found = await this.query(client, range, lateAt, signal)
         if (!(found instanceof ChangeBatch)) return found
-        return await found.answer((key, revision) => this.readPast(client, key, revision))
+        return await found.answer((key, revision) => this.readAtRevision(client, key, revision))
       } catch (error) {
-        if (error instanceof GrpcError && !isForLater(error)) throw etcdRefusal(error)
+        if (error instanceof GrpcError && !isRetryable(error)) throw etcdRefusal(error)
         if (!(error instanceof GrpcError || error instanceof StackError) || this.link.isClosed) throw error
         await delay(this.link.host.runtime, RETRY_MS)
         // Throws if the whole cluster stays unreachable.
@@ -93,33 +93,33 @@ export class EtcdChanges {
       }
   }
 
-  private async ask(
+  private async query(
     client: GrpcClient,
-    asked: ChangesRange,
+    range: ChangesRange,
     lateAt: Instant,
     signal: AbortSignal | null,
   ): Promise<ChangeBatch | ChangesTold | Compacted> {
     const { timers } = this.link.host.runtime
-    const question = new ChangesQuery(this.link, client, asked)
+    const query = new ChangesQuery(this.link, client, range)
     const { promise: late, resolve } = Promise.withResolvers<null>()
     const stop = (): void => resolve(null)
     const timer = new Timer(stop)
     timers.arm(timer, lateAt)
     signal?.addEventListener('abort', stop)
     try {
-      const found = await Promise.race([question.found, late])
-      return found ?? (await Promise.race([question.found, this.upToNow(client, question, asked.since)]))
+      const found = await Promise.race([query.result, late])
+      return found ?? (await Promise.race([query.result, this.confirmUnchanged(client, query, range.since)]))
     } finally {
       timers.cancel(timer)
       signal?.removeEventListener('abort', stop)
-      question.end()
+      query.end()
     }
   }
 
-  private async readPast(client: GrpcClient, key: string, revision: bigint): Promise<KeyValue | null> {
+  private async readAtRevision(client: GrpcClient, key: string, revision: bigint): Promise<KeyValue | null> {
     try {
       const { kvs } = await this.link.once(client, kvMethods.range, make(rangeRequest, { key, revision }))
-      return kvs[0] === undefined ? null : keyValueOf(kvs[0])
+      return kvs[0] === undefined ? null : toKeyValue(kvs[0])
     } catch (error) {
       if (error instanceof GrpcError && reasonOf(error) === 'compacted') return null
       throw error
@@ -127,16 +127,20 @@ export class EtcdChanges {
   }
 
   /** Confirms that nothing has changed up to the current revision. */
-  private async upToNow(client: GrpcClient, question: ChangesQuery, since: bigint): Promise<ChangesTold> {
+  private async confirmUnchanged(
+    client: GrpcClient,
+    query: ChangesQuery,
+    since: bigint,
+  ): Promise<ChangesTold> {
     const lease = await this.session.lease()
     const request = make(rangeRequest, { key: holderKey(lease) })
     const { header, kvs } = await this.link.once(client, kvMethods.range, request)
     const revision = header?.revision ?? 0n
     if (kvs.length === 0) {
-      this.session.lost(lease)
+      this.session.markLost(lease)
       throw new GrpcError('UNAVAILABLE', 'the session with etcd has ended')
     }
-    for (let i = 0; i < LANDMARKS; i++) await question.pass(kvs[0]!)
+    for (let i = 0; i < SENTINELS; i++) await query.barrier(kvs[0]!)
     return { next: revision >= since ? revision + 1n : since, skip: 0, revisions: [] }
   }
 }

@@ -8,7 +8,7 @@ import { checkOptions } from '../../../../distributed/store/client/arguments.ts'
 import { type StoreApi, StoreClient } from '../../../../distributed/store/client/client.ts'
 import { ETCD_STORE } from '../../../../distributed/store/client/status.ts'
 import { isUnavailable } from '../../../../distributed/store/client/unavailable.ts'
-import { requesterOf } from '../../../../distributed/store/protocol/queue.ts'
+import { parseTurnQuery } from '../../../../distributed/store/protocol/queue.ts'
 import {
   type RefusalReason,
   refusalOr,
@@ -34,12 +34,12 @@ import { milliseconds } from '../../../../stack/base/time.ts'
 import { compactionRequest, kvMethods, rangeRequest } from '../etcd/messages/kv.ts'
 import { savepointsMethod } from '../etcd/messages/savepoints.ts'
 import { EtcdChanges } from './changes.ts'
-import { endpointsOf } from './endpoints.ts'
+import { parseEtcdEndpoints } from './endpoints.ts'
 import { EtcdLeases } from './leases.ts'
 import { EtcdLink } from './link.ts'
 import { EtcdQueues } from './queues.ts'
 import { etcdRefusal } from './refusals.ts'
-import { rangeOf } from './reserved.ts'
+import { toEtcdRange } from './reserved.ts'
 import { EtcdSession } from './session.ts'
 import { Transactions } from './transactions.ts'
 
@@ -94,7 +94,7 @@ export class EtcdApi implements StoreApi {
   /** @throws StackError `ERR_BAD_ARGUMENT` */
   constructor(host: SocketHost, url: string, timeoutMs = TIMEOUT_MS) {
     const { runtime } = host
-    this.link = new EtcdLink(host, endpointsOf(url), milliseconds(timeoutMs))
+    this.link = new EtcdLink(host, parseEtcdEndpoints(url), milliseconds(timeoutMs))
     this.client = new StoreClient(this)
     this.session = new EtcdSession(() => this.client, runtime)
     this.transactions = new Transactions(this.link, this.session)
@@ -104,9 +104,9 @@ export class EtcdApi implements StoreApi {
   }
 
   async txn(change: Change): Promise<TxnReply> {
-    const requester = change.holder === null ? requesterOf(change.txn) : null
+    const requester = change.holder === null ? parseTurnQuery(change.txn) : null
     const done = await this.refusalOr(() =>
-      requester === null ? this.transactions.do(change) : this.queues.answer(requester),
+      requester === null ? this.transactions.execute(change) : this.queues.answer(requester),
     )
     return typeof done === 'string' ? { isDone: false, refusal: done } : { isDone: true, done }
   }
@@ -151,7 +151,7 @@ export class EtcdApi implements StoreApi {
     signal: AbortSignal | null = request.signal ?? null,
   ): Promise<ChangesReply> {
     const reported = await refusalOr(async () =>
-      this.watches.answer(await this.queues.limited(request), signal),
+      this.watches.answer(await this.queues.limitWait(request), signal),
     )
     return typeof reported === 'string'
       ? { isTold: false, refusal: reported }
@@ -159,7 +159,7 @@ export class EtcdApi implements StoreApi {
   }
 
   async status(): Promise<StoreStatus> {
-    const everything = make(rangeRequest, { ...rangeOf('', '\0'), countOnly: true })
+    const everything = make(rangeRequest, { ...toEtcdRange('', '\0'), countOnly: true })
     const { header, count } = await this.link.call(kvMethods.range, everything)
     const { clusterId = 0n, revision = 0n } = header ?? {}
     return {

@@ -17,7 +17,7 @@ const CLIENT_PORT = 2_379
 const ENDPOINTS_MAX = 64
 
 /** @param text - `etcd://10.0.0.5:2379,10.0.0.6:2379` @throws StackError `ERR_BAD_ARGUMENT` */
-export function endpointsOf(text: string): readonly EtcdEndpoint[] {
+export function parseEtcdEndpoints(text: string): readonly EtcdEndpoint[] {
   const endpoints = parse(text)
   if (endpoints !== null) return endpoints
   throw new StackError('ERR_BAD_ARGUMENT', `"${text}" does not say where etcd is`, {
@@ -29,12 +29,12 @@ export const isEtcdUrl = (text: string): boolean => parse(text) !== null
 
 function parse(text: unknown): readonly EtcdEndpoint[] | null {
   if (typeof text !== 'string' || !text.startsWith(SCHEME)) return null
-  const endpoints = text.slice(SCHEME.length).split(',').map(endpointOf)
+  const endpoints = text.slice(SCHEME.length).split(',').map(parseEndpoint)
   const known = endpoints.filter(endpoint => endpoint !== null)
   return known.length === endpoints.length && known.length <= ENDPOINTS_MAX ? known : null
 }
 
-function endpointOf(text: string): EtcdEndpoint | null {
+function parseEndpoint(text: string): EtcdEndpoint | null {
   const [address = '', given = CLIENT_PORT] = splitHostPort(text.trim().replace(/\/$/, ''))
   const port = Number(given)
   return parseAddress(address) === null || !isPort(port) ? null : { address, port }

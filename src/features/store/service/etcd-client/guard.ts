@@ -25,12 +25,12 @@ import {
   type TxnRequest,
   type TxnResponse,
 } from '../etcd/messages/kv.ts'
-import { txnRequestOf } from './requests.ts'
+import { toTxnRequest } from './requests.ts'
 import { doneKey, holderKey, settledEnd, settledKey } from './reserved.ts'
 import { given } from './results.ts'
 
 /** The marker keys of answered changes are deleted once every this many changes. */
-const SWEPT_EVERY = 64
+const SWEEP_INTERVAL = 64
 const VALUE = 3
 const CREATE = 1
 const LEASE = 4
@@ -61,27 +61,27 @@ const isAbsent = (key: string, rangeEnd = ''): Compare => make(compare, { target
  * @param isUnsure - the change was sent before, so write the marker even if nothing changes, to stop a late duplicate
  * @param entry - the holder's entry in the queue of its lease, if that is known
  */
-export function guarded(
+export function guardChange(
   { txn, holder }: Change,
   request: Request | null,
   isUnsure: boolean,
   entry?: LeaseEntry,
 ): TxnRequest {
-  const inner = txnRequestOf(txn)
+  const inner = toTxnRequest(txn)
   const guards: Compare[] =
     holder === null
       ? []
       : [make(compare, { target: VALUE, key: holderKey(holder.lease), value: holder.cookie })]
-  const whyNot = holder === null ? [] : [read(holderKey(holder.lease))]
+  const holderReads = holder === null ? [] : [read(holderKey(holder.lease))]
   if (holder !== null && entry !== undefined) {
     guards.push(
       make(compare, { target: LEASE, key: entry.key, lease: holder.lease }),
       make(compare, { target: CREATE, key: entry.key, createRevision: entry.number }),
     )
-    whyNot.push(read(entry.key))
+    holderReads.push(read(entry.key))
   }
   if (request === null)
-    return { compare: guards, success: [make(requestOp, { requestTxn: inner })], failure: whyNot }
+    return { compare: guards, success: [make(requestOp, { requestTxn: inner })], failure: holderReads }
   const { session, number } = request
   const key = doneKey(session, number)
   const marked = (list: 'success' | 'failure'): readonly RequestOp[] =>
@@ -90,7 +90,7 @@ export function guarded(
   return {
     compare: [isAbsent(key), isAbsent(settledKey(session, number + 1), settledEnd(session)), ...guards],
     success: [make(requestOp, { requestTxn }), ...sweep(request)],
-    failure: [read(key), ...whyNot],
+    failure: [read(key), ...holderReads],
   }
 }
 
@@ -99,7 +99,7 @@ export function guarded(
  * either its marker or that key.
  */
 function sweep({ session, number, settled }: Request): readonly RequestOp[] {
-  if (number % SWEPT_EVERY !== 0) return []
+  if (number % SWEEP_INTERVAL !== 0) return []
   return [
     removeAll(doneKey(session, 0), doneKey(session, settled)),
     removeAll(settledKey(session, 0), settledKey(session, settled)),
@@ -107,7 +107,7 @@ function sweep({ session, number, settled }: Request): readonly RequestOp[] {
   ]
 }
 
-export interface DoneBefore {
+export interface PriorAttempt {
   readonly txn: Txn
   readonly revision: bigint
   readonly succeeded: boolean
@@ -115,7 +115,7 @@ export interface DoneBefore {
 
 /** The outcome: the transaction's response, or the marker left by an earlier attempt. */
 export type Guarded =
-  { readonly kind: 'answer'; readonly response: TxnResponse } | ({ readonly kind: 'before' } & DoneBefore)
+  { readonly kind: 'answer'; readonly response: TxnResponse } | ({ readonly kind: 'before' } & PriorAttempt)
 
 /** @throws StoreRefusal `lease-lost`, `settled` */
 export function readGuarded(

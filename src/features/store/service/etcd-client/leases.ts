@@ -26,7 +26,7 @@ import {
 } from '../etcd/messages/lease.ts'
 import type { EtcdLink } from './link.ts'
 import { etcdRefusal } from './refusals.ts'
-import { holderKey, rangeOf } from './reserved.ts'
+import { holderKey, toEtcdRange } from './reserved.ts'
 import type { Transactions } from './transactions.ts'
 
 const SECOND_MS = 1_000
@@ -78,8 +78,8 @@ export class EtcdLeases {
     const reply = await this.link.ask(leaseMethods.revoke, () => make(leaseRevokeRequest, { id }))
     if (reply.isDone) return
     const refusal = etcdRefusal(reply.error)
-    const isGone = refusal instanceof StoreRefusal && refusal.reason === 'lease-missing'
-    if (!(isGone && reply.isUnsure)) throw refusal
+    const isMissing = refusal instanceof StoreRefusal && refusal.reason === 'lease-missing'
+    if (!(isMissing && reply.isUnsure)) throw refusal
   }
 
   async count(): Promise<number> {
@@ -106,7 +106,7 @@ export class EtcdLeases {
       lease: id,
       ttlMs: Number(grantedTtl) * SECOND_MS,
       leftMs: Math.max(0, Number(ttl)) * SECOND_MS,
-      ...reportedKeys(new Set(keys.filter(key => key < rangeOf('\0', '\0').rangeEnd))),
+      ...reportedKeys(new Set(keys.filter(key => key < toEtcdRange('\0', '\0').rangeEnd))),
     }
   }
 }

@@ -4,7 +4,7 @@
  */
 
 import { GrpcClient } from '../../../../distributed/grpc/client.ts'
-import type { ClientProgram, GrpcClientCall } from '../../../../distributed/grpc/client-call.ts'
+import type { ClientCallHandlers, GrpcClientCall } from '../../../../distributed/grpc/client-call.ts'
 import type { GrpcMethod } from '../../../../distributed/grpc/exchange.ts'
 import { GrpcError } from '../../../../distributed/grpc/status.ts'
 import { make } from '../../../../distributed/protobuf/fields.ts'
@@ -18,7 +18,7 @@ import { Timer } from '../../../../stack/base/timers.ts'
 import { kvMethods, type ResponseHeader, rangeRequest, responseHeader } from '../etcd/messages/kv.ts'
 import { predecessorsMethod } from '../etcd/messages/predecessors.ts'
 import type { EtcdEndpoint } from './endpoints.ts'
-import { etcdRefusal, isForLater } from './refusals.ts'
+import { etcdRefusal, isRetryable } from './refusals.ts'
 import { holderKey } from './reserved.ts'
 
 /**
@@ -51,7 +51,7 @@ export class EtcdLink {
   private connected: GrpcClient | null = null
   private readonly connectMs = new Map<EtcdEndpoint, number>()
   private watching = 0
-  private isLooking = false
+  private isChecking = false
   isClosed = false
 
   /** @param timeout - maximum time to keep retrying a call */
@@ -81,7 +81,7 @@ export class EtcdLink {
     const { clock } = runtime
     const deadline = after(clock.now(), this.timeout)
     let isUnsure = false
-    for (let patienceMs = TIMEOUT_MS; ;) {
+    for (let timeoutMs = TIMEOUT_MS; ;) {
       let client: GrpcClient | null = null
       const request = requestFor(isUnsure)
       const leftMs = Math.max(1, (deadline - clock.now()) / 1_000)
@@ -89,28 +89,28 @@ export class EtcdLink {
         client = await this.client()
         return {
           isDone: true,
-          answer: await this.once(client, method, request, Math.min(patienceMs, leftMs)),
+          answer: await this.once(client, method, request, Math.min(timeoutMs, leftMs)),
         }
       } catch (error) {
-        if (error instanceof GrpcError && !isForLater(error)) return { isDone: false, error, isUnsure }
-        if (error instanceof StoreRefusal) throw isUnsure ? this.lost(true, error) : error
+        if (error instanceof GrpcError && !isRetryable(error)) return { isDone: false, error, isUnsure }
+        if (error instanceof StoreRefusal) throw isUnsure ? this.noReplyError(true, error) : error
         if (!(error instanceof GrpcError || error instanceof StackError)) throw error
         isUnsure ||= client !== null
-        if (error instanceof GrpcError && error.status === 'DEADLINE_EXCEEDED') patienceMs *= 2
+        if (error instanceof GrpcError && error.status === 'DEADLINE_EXCEEDED') timeoutMs *= 2
         if (this.isClosed || runtime.gone !== null || clock.now() >= deadline)
-          throw this.lost(isUnsure, error)
+          throw this.noReplyError(isUnsure, error)
         if (client !== null) this.leave(client)
         await delay(this.host.runtime, RETRY_MS)
       }
     }
   }
 
-  private lost(isUnsure: boolean, cause: Error): RpcError {
-    const why = this.isClosed ? 'the connection to etcd was closed' : 'no member of etcd answered in time'
+  private noReplyError(isUnsure: boolean, cause: Error): RpcError {
+    const reason = this.isClosed ? 'the connection to etcd was closed' : 'no member of etcd answered in time'
     const hint = isUnsure
       ? 'it may have been done: read what it changes before you do it again'
       : 'nothing was done: check the addresses, and whether etcd runs there'
-    return new RpcError(isUnsure ? 'unknown' : 'refused', 'ERR_TIMED_OUT', `${why}: ${cause.message}`, {
+    return new RpcError(isUnsure ? 'unknown' : 'refused', 'ERR_TIMED_OUT', `${reason}: ${cause.message}`, {
       hint,
       cause,
     })
@@ -121,18 +121,18 @@ export class EtcdLink {
     client: GrpcClient,
     method: GrpcMethod<Q, A>,
     request: Partial<Q>,
-    patienceMs = TIMEOUT_MS,
+    timeoutMs = TIMEOUT_MS,
   ): Promise<A> {
     return new Promise((resolve, reject) => {
       const { clock, timers } = this.host.runtime
-      let answer: A | null = null
+      let response: A | null = null
       const call = client.open(method, {
         onAnswer: given => {
-          answer = given
+          response = given
         },
         onEnd: error => {
           timers.cancel(timer)
-          if (error === null && answer !== null) resolve(answer)
+          if (error === null && response !== null) resolve(response)
           else reject(error ?? new GrpcError('INTERNAL', 'etcd gave no answer'))
         },
       })
@@ -140,7 +140,7 @@ export class EtcdLink {
         call.cancel()
         reject(new GrpcError('DEADLINE_EXCEEDED', 'a member of etcd does not answer'))
       })
-      timers.arm(timer, after(clock.now(), milliseconds(patienceMs)))
+      timers.arm(timer, after(clock.now(), milliseconds(timeoutMs)))
       call.send(request, true)
     })
   }
@@ -149,7 +149,7 @@ export class EtcdLink {
   watch<Q, A extends object>(
     client: GrpcClient,
     method: GrpcMethod<Q, A>,
-    program: ClientProgram<A>,
+    program: ClientCallHandlers<A>,
   ): { readonly call: GrpcClientCall<Q, A>; readonly end: () => void } {
     const call = client.open(method, program)
     this.watching++
@@ -168,18 +168,18 @@ export class EtcdLink {
    * Checks the member while watches are open: one that is cut off from its cluster would leave them waiting forever.
    */
   private async checkMember(): Promise<void> {
-    if (this.isLooking) return
-    this.isLooking = true
+    if (this.isChecking) return
+    this.isChecking = true
     while (this.watching > 0 && !this.isClosed) {
       await delay(this.host.runtime, POLL_MS)
       if (this.watching > 0 && !this.isClosed) await this.revision().catch(() => {})
     }
-    this.isLooking = false
+    this.isChecking = false
   }
 
   /** Returns the cluster's ID and current revision. */
   async header(): Promise<ResponseHeader> {
-    return (await this.call(kvMethods.range, NOTHING_THERE)).header ?? responseHeader.none
+    return (await this.call(kvMethods.range, PROBE_REQUEST)).header ?? responseHeader.none
   }
 
   async revision(): Promise<bigint> {
@@ -197,17 +197,17 @@ export class EtcdLink {
   private async connect(mayMove = true): Promise<GrpcClient> {
     let failure: unknown = null
     let successor: bigint | null = null
-    for (let tried = 0; tried < this.endpoints.length; tried++, this.at++) {
+    for (let attempts = 0; attempts < this.endpoints.length; attempts++, this.at++) {
       let client: GrpcClient | null = null
       try {
-        const made = (client = await this.connectTo(this.endpoints[this.at % this.endpoints.length]!))
-        const id = await this.clusterAt(made)
+        const connection = (client = await this.connectTo(this.endpoints[this.at % this.endpoints.length]!))
+        const id = await this.clusterAt(connection)
         if (this.clusters.current === null && id !== null) this.clusters.use(id)
         if (id === this.clusters.current && !this.isClosed) {
-          made.onEnd = () => this.leave(made)
-          return (this.connected = made)
+          connection.onEnd = () => this.leave(connection)
+          return (this.connected = connection)
         }
-        if (this.clusters.isSucceededBy(await this.predecessorsAt(made))) successor = id
+        if (this.clusters.isSucceededBy(await this.predecessorsAt(connection))) successor = id
       } catch (error) {
         failure = error
       }
@@ -224,10 +224,10 @@ export class EtcdLink {
   /** @returns null if no cluster is known yet, and this one refuses the read: each call then gets its own error */
   private async clusterAt(client: GrpcClient): Promise<bigint | null> {
     try {
-      const { header } = await this.once(client, kvMethods.range, { ...NOTHING_THERE, serializable: true })
+      const { header } = await this.once(client, kvMethods.range, { ...PROBE_REQUEST, serializable: true })
       if (header?.clusterId) return BigInt.asIntN(64, header.clusterId)
     } catch (error) {
-      if (this.clusters.current === null && error instanceof GrpcError && !isForLater(error)) return null
+      if (this.clusters.current === null && error instanceof GrpcError && !isRetryable(error)) return null
       throw error
     }
     throw new GrpcError('UNAVAILABLE', 'the member does not know its cluster yet')
@@ -254,8 +254,8 @@ export class EtcdLink {
       GrpcClient.connect(this.host, endpoint).then(
         client => {
           timers.cancel(timer)
-          const tookMs = (clock.now() - startedAt) / 1_000
-          this.connectMs.set(endpoint, Math.max(CONNECT_MS, Math.min(CONNECT_MS_MAX, 2 * tookMs)))
+          const elapsedMs = (clock.now() - startedAt) / 1_000
+          this.connectMs.set(endpoint, Math.max(CONNECT_MS, Math.min(CONNECT_MS_MAX, 2 * elapsedMs)))
           if (isLate || this.isClosed) client.close()
           resolve(client)
         },
@@ -282,4 +282,4 @@ export class EtcdLink {
 }
 
 /** A read of a key that never exists, used to get the revision from the response. */
-const NOTHING_THERE = make(rangeRequest, { key: holderKey(0n), keysOnly: true })
+const PROBE_REQUEST = make(rangeRequest, { key: holderKey(0n), keysOnly: true })

@@ -8,17 +8,17 @@ import { keyBytes } from '../../../../distributed/store/protocol/bytes.ts'
 import {
   awaitsEntry,
   entryWaitMs,
-  foundIn,
-  isInLine,
+  isQueued,
+  keyInTurnReply,
   type LeaseEntry,
-  leaseIn,
-  OUT_OF_LINE,
+  NOT_QUEUED,
+  parseLeaseId,
   queueOf,
-  turnAnswer,
-  turnQuestion,
+  turnQuery,
+  turnReply,
 } from '../../../../distributed/store/protocol/queue.ts'
 import { StoreRefusal } from '../../../../distributed/store/protocol/refusal.ts'
-import { EVERYTHING } from '../../../../distributed/store/protocol/requests.ts'
+import { FULL_RANGE } from '../../../../distributed/store/protocol/requests.ts'
 import {
   type ChangesRequest,
   CompareTarget,
@@ -52,15 +52,15 @@ export class EtcdQueues {
 
   /** Answers an entry that asks for its turn. */
   async answer(requester: LeaseEntry): Promise<TxnDone> {
-    const lease = leaseIn(requester.key)!
+    const lease = parseLeaseId(requester.key)!
     for (let before = requester.number; ;) {
-      const question = turnQuestion(requester, before)
-      const isAttached = { ...question.compares[0]!, target: COMPARE_LEASE, number: lease }
-      const done = await this.transactions.read({ ...question, compares: [...question.compares, isAttached] })
+      const query = turnQuery(requester, before)
+      const isAttached = { ...query.compares[0]!, target: COMPARE_LEASE, number: lease }
+      const done = await this.transactions.read({ ...query, compares: [...query.compares, isAttached] })
       if (done.result.succeeded) this.transactions.entries.set(lease, requester)
       else await this.disown(requester.key, lease)
-      const found = foundIn(done.result)
-      if (!done.result.succeeded || (found !== null && isInLine(found))) return done
+      const found = keyInTurnReply(done.result)
+      if (!done.result.succeeded || (found !== null && isQueued(found))) return done
       if (found === null) return { ...done, result: await this.takeTurn(requester.key, lease) }
       before = found.createRevision
     }
@@ -75,10 +75,10 @@ export class EtcdQueues {
     })
     try {
       const other = (await this.link.call(kvMethods.txn, request)).responses[0]?.responseRange?.kvs[0]
-      if (other === undefined || other.lease === lease) return turnAnswer(null)
-      return turnAnswer({ key: Buffer.from(other.value).toString('latin1'), number: other.createRevision })
+      if (other === undefined || other.lease === lease) return turnReply(null)
+      return turnReply({ key: Buffer.from(other.value).toString('latin1'), number: other.createRevision })
     } catch (error) {
-      if (error instanceof StoreRefusal && error.reason === 'lease-missing') return OUT_OF_LINE
+      if (error instanceof StoreRefusal && error.reason === 'lease-missing') return NOT_QUEUED
       throw error
     }
   }
@@ -101,10 +101,10 @@ export class EtcdQueues {
   }
 
   /** Shortens the wait of a request for the changes of a displaced entry. */
-  async limited(request: ChangesRequest): Promise<ChangesRequest> {
+  async limitWait(request: ChangesRequest): Promise<ChangesRequest> {
     if (!awaitsEntry(request)) return request
-    const success = [{ kind: OperationKind.RANGE, range: { ...EVERYTHING, key: request.key } } as const]
+    const success = [{ kind: OperationKind.RANGE, range: { ...FULL_RANGE, key: request.key } } as const]
     const { result } = await this.transactions.read({ compares: [], success, failure: [] })
-    return { ...request, waitMs: entryWaitMs(request, foundIn(result)) }
+    return { ...request, waitMs: entryWaitMs(request, keyInTurnReply(result)) }
   }
 }

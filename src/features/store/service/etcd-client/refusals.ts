@@ -26,10 +26,16 @@ const NO_ACCESS: readonly GrpcStatus[] = ['UNAUTHENTICATED', 'PERMISSION_DENIED'
 const TOO_BUSY = 'etcdserver: too many requests'
 
 /** Statuses after which a retry may succeed, on this member or another. */
-const LATER: readonly GrpcStatus[] = ['UNAVAILABLE', 'DEADLINE_EXCEEDED', 'CANCELLED', 'ABORTED', 'UNKNOWN']
+const RETRYABLE: readonly GrpcStatus[] = [
+  'UNAVAILABLE',
+  'DEADLINE_EXCEEDED',
+  'CANCELLED',
+  'ABORTED',
+  'UNKNOWN',
+]
 
-export const isForLater = ({ status, message }: GrpcError): boolean =>
-  LATER.includes(status) || message === TOO_BUSY
+export const isRetryable = ({ status, message }: GrpcError): boolean =>
+  RETRYABLE.includes(status) || message === TOO_BUSY
 
 /** Error texts of an answer that is too long: for etcd to send, or for `GrpcClient` with its 64 MiB. */
 const ANSWER_TOO_LONG = /trying to send message larger|vs\. 67108864\)$/

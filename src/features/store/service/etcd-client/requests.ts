@@ -22,24 +22,24 @@ import {
   requestOp,
   type TxnRequest,
 } from '../etcd/messages/kv.ts'
-import { rangeOf } from './reserved.ts'
+import { toEtcdRange } from './reserved.ts'
 
 /** Keys per page of a paginated read. etcd limits by keys, not bytes. */
 export const PAGE_KEYS = 1_000n
 
 /** @throws StoreRefusal if etcd does not support the transaction */
-export function txnRequestOf({ compares, success, failure }: Txn): TxnRequest {
+export function toTxnRequest({ compares, success, failure }: Txn): TxnRequest {
   return {
-    compare: compares.map(compareOf),
-    success: success.map(operationOf),
-    failure: failure.map(operationOf),
+    compare: compares.map(toCompare),
+    success: success.map(toRequestOp),
+    failure: failure.map(toRequestOp),
   }
 }
 
 /** Converts a comparison. Comparisons with past revisions must have been rewritten first; see `unchanged.ts`. */
-function compareOf({ key, end, target, result, number, value }: Compare): EtcdCompare {
+function toCompare({ key, end, target, result, number, value }: Compare): EtcdCompare {
   refuseIf(target === CompareTarget.COMPARE_CHANGED, 'etcd-compare')
-  const comparison = { ...rangeOf(key, end), result, target: target as number }
+  const comparison = { ...toEtcdRange(key, end), result, target: target as number }
   switch (target) {
     case CompareTarget.COMPARE_CHANGES:
       return make(compare, { ...comparison, version: number })
@@ -56,32 +56,32 @@ function compareOf({ key, end, target, result, number, value }: Compare): EtcdCo
   }
 }
 
-function operationOf(operation: Operation): RequestOp {
+function toRequestOp(operation: Operation): RequestOp {
   switch (operation.kind) {
     case OperationKind.RANGE:
-      return make(requestOp, { requestRange: rangeRequestOf(operation.range) })
+      return make(requestOp, { requestRange: toRangeRequest(operation.range) })
     case OperationKind.PUT: {
       const { key, value, lease, previous, keepValue, keepLease } = operation.put
       refuseIf(key === '', 'key-empty')
       const more = { value, lease, prevKv: previous, ignoreValue: keepValue, ignoreLease: keepLease }
-      return make(requestOp, { requestPut: make(putRequest, { key: rangeOf(key, '').key, ...more }) })
+      return make(requestOp, { requestPut: make(putRequest, { key: toEtcdRange(key, '').key, ...more }) })
     }
     case OperationKind.REMOVE: {
       const { key, end, previous } = operation.remove
-      const requestDeleteRange = make(deleteRangeRequest, { ...rangeOf(key, end), prevKv: previous })
+      const requestDeleteRange = make(deleteRangeRequest, { ...toEtcdRange(key, end), prevKv: previous })
       return make(requestOp, { requestDeleteRange })
     }
     case OperationKind.TXN:
-      return make(requestOp, { requestTxn: txnRequestOf(operation.txn) })
+      return make(requestOp, { requestTxn: toTxnRequest(operation.txn) })
     default:
       return unreachable(operation)
   }
 }
 
-export function rangeRequestOf(range: Range): RangeRequest {
+export function toRangeRequest(range: Range): RangeRequest {
   const { key, end, limit, order, target, ...same } = range
   return make(rangeRequest, {
-    ...rangeOf(key, end),
+    ...toEtcdRange(key, end),
     limit: isPaged(range) && (limit === 0n || limit > PAGE_KEYS) ? PAGE_KEYS : limit,
     revision: same.revision,
     sortOrder: order,

@@ -6,27 +6,27 @@ import { refuseIf } from '../../../../distributed/store/protocol/refusal.ts'
 
 /** Prefix of the reserved keys. The byte 0xff never occurs in UTF-8. */
 const RESERVED = '\xff\xff'
-const OURS = `${RESERVED}putnext/`
+const PUTNEXT_PREFIX = `${RESERVED}putnext/`
 const ID_DIGITS = 16
 /** Hexadecimal digits of a safe integer in JavaScript. */
 const NUMBER_DIGITS = 14
-const EVERYTHING_BEHIND = '\0'
+const OPEN_RANGE_END = '\0'
 
 const idText = (id: bigint): string => BigInt.asUintN(64, id).toString(16).padStart(ID_DIGITS, '0')
 const numberText = (number: number): string => number.toString(16).padStart(NUMBER_DIGITS, '0')
 
 /** Key that holds the cookie of a lease's holder. */
-export const holderKey = (lease: bigint): string => `${OURS}lease/${idText(lease)}`
+export const holderKey = (lease: bigint): string => `${PUTNEXT_PREFIX}lease/${idText(lease)}`
 /** Key that names the entry of a queue whose turn it is. */
-export const turnKey = (queue: string): string => `${OURS}turn/${queue}`
+export const turnKey = (queue: string): string => `${PUTNEXT_PREFIX}turn/${queue}`
 /** Key that exists if a session's change was applied. */
 export const doneKey = (session: bigint, number: number): string =>
-  `${OURS}done/${idText(session)}/${numberText(number)}`
+  `${PUTNEXT_PREFIX}done/${idText(session)}/${numberText(number)}`
 /** Key that exists if a session's client no longer waits for any change below `number`. */
 export const settledKey = (session: bigint, number: number): string =>
-  `${OURS}settled/${idText(session)}/${numberText(number)}`
+  `${PUTNEXT_PREFIX}settled/${idText(session)}/${numberText(number)}`
 /** End of the range of a session's settled keys. */
-export const settledEnd = (session: bigint): string => `${OURS}settled/${idText(session)}0`
+export const settledEnd = (session: bigint): string => `${PUTNEXT_PREFIX}settled/${idText(session)}0`
 
 export interface EtcdRange {
   readonly key: string
@@ -34,9 +34,9 @@ export interface EtcdRange {
 }
 
 /** Converts a range for etcd, excluding the reserved keys. @throws StoreRefusal `key-empty`, `etcd-key` */
-export function rangeOf(key: string, end: string): EtcdRange {
+export function toEtcdRange(key: string, end: string): EtcdRange {
   refuseIf(key === '' && end === '', 'key-empty')
   refuseIf(key >= RESERVED, 'etcd-key')
-  const isOpen = end === EVERYTHING_BEHIND || end > RESERVED
+  const isOpen = end === OPEN_RANGE_END || end > RESERVED
   return { key: key === '' ? '\0' : key, rangeEnd: isOpen ? RESERVED : end }
 }

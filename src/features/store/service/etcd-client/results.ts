@@ -17,26 +17,26 @@ import type { KeyValueMessage, RangeResponse, ResponseOp, TxnResponse } from '..
 import { isPaged } from './requests.ts'
 
 /** @param txn - the original transaction; responses beyond its operations are ignored */
-export function txnResultOf({ success, failure }: Txn, { succeeded, responses }: TxnResponse): TxnResult {
-  const asked = succeeded ? success : failure
-  return { succeeded, results: asked.map((operation, i) => resultOf(operation, responses[i])) }
+export function toTxnResult({ success, failure }: Txn, { succeeded, responses }: TxnResponse): TxnResult {
+  const operations = succeeded ? success : failure
+  return { succeeded, results: operations.map((operation, i) => toOperationResult(operation, responses[i])) }
 }
 
-function resultOf(operation: Operation, response: ResponseOp | undefined): OperationResult {
+function toOperationResult(operation: Operation, response: ResponseOp | undefined): OperationResult {
   const { kind } = operation
   switch (kind) {
     case OperationKind.RANGE:
-      return { kind, range: rangeResultOf(operation.range, given(response?.responseRange)) }
+      return { kind, range: toRangeResult(operation.range, given(response?.responseRange)) }
     case OperationKind.PUT: {
       const { prevKv } = given(response?.responsePut)
-      return { kind, put: { previous: prevKv === null ? null : keyValueOf(prevKv) } }
+      return { kind, put: { previous: prevKv === null ? null : toKeyValue(prevKv) } }
     }
     case OperationKind.REMOVE: {
       const { deleted, prevKvs } = given(response?.responseDeleteRange)
-      return { kind, remove: { removed: deleted, previous: prevKvs.map(keyValueOf) } }
+      return { kind, remove: { removed: deleted, previous: prevKvs.map(toKeyValue) } }
     }
     case OperationKind.TXN:
-      return { kind, txn: txnResultOf(operation.txn, given(response?.responseTxn)) }
+      return { kind, txn: toTxnResult(operation.txn, given(response?.responseTxn)) }
     default:
       return unreachable(operation)
   }
@@ -47,8 +47,8 @@ export function given<T>(part: T | null | undefined): T {
   throw new StackError('ERR_PROTOCOL', 'etcd sent an answer that does not match the request')
 }
 
-export function rangeResultOf(range: Range, { kvs, more, count }: RangeResponse): RangeResult {
-  const values = kvs.map(keyValueOf)
+export function toRangeResult(range: Range, { kvs, more, count }: RangeResponse): RangeResult {
+  const values = kvs.map(toKeyValue)
   if (!isPaged(range)) return { values, more, count }
   let [bytes, end] = [0, 0]
   while (end < values.length && bytes < range.bytes) bytes += weightOf(values[end++]!, range.keysOnly)
@@ -56,4 +56,4 @@ export function rangeResultOf(range: Range, { kvs, more, count }: RangeResponse)
   return isCut ? { values: values.slice(0, end), more: true, count: BigInt(end) } : { values, more, count }
 }
 
-export const keyValueOf = ({ version, ...same }: KeyValueMessage): KeyValue => ({ ...same, changes: version })
+export const toKeyValue = ({ version, ...same }: KeyValueMessage): KeyValue => ({ ...same, changes: version })

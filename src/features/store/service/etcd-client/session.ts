@@ -4,7 +4,7 @@
  */
 
 import type { StoreClient } from '../../../../distributed/store/client/client.ts'
-import { notDone } from '../../../../distributed/store/client/unanswered.ts'
+import { asNotRun } from '../../../../distributed/store/client/unanswered.ts'
 import { RenewedLease } from '../../../../distributed/store/lease/lease.ts'
 import type { Request } from '../../../../distributed/store/protocol/store-types.ts'
 import type { Runtime } from '../../../../stack/streams/runtime.ts'
@@ -27,7 +27,7 @@ export class EtcdSession {
     this.runtime = runtime
   }
 
-  async numbered<T>(action: (request: Request) => Promise<T>): Promise<T> {
+  async withRequestId<T>(action: (request: Request) => Promise<T>): Promise<T> {
     const session = await this.lease()
     const number = this.next++
     this.open.add(number)
@@ -45,23 +45,23 @@ export class EtcdSession {
   }
 
   private async begin(): Promise<RenewedLease> {
-    const askedAt = this.runtime.clock.now()
+    const requestedAt = this.runtime.clock.now()
     const client = this.client()
     try {
       const grant = await client.grant({ ttlMs: SESSION_MS, savepoint: false })
-      const lease = new RenewedLease(client, this.runtime, grant, askedAt)
-      lease.signal.addEventListener('abort', () => this.lost(grant.lease))
+      const lease = new RenewedLease(client, this.runtime, grant, requestedAt)
+      lease.signal.addEventListener('abort', () => this.markLost(grant.lease))
       this.latestLease = grant.lease
       return lease
     } catch (error) {
       this.renewedLease = null
       // The change that waits for the session was not sent.
-      throw notDone(error)
+      throw asNotRun(error)
     }
   }
 
   /** Marks the session as lost. The next change starts a new one. */
-  lost(lease: bigint): void {
+  markLost(lease: bigint): void {
     if (this.latestLease === lease) this.renewedLease = null
   }
 

@@ -8,12 +8,9 @@
 import { within } from '../../../../distributed/base/serial-task.ts'
 import { RpcServer, type SocketHost } from '../../../../distributed/rpc/index.ts'
 import type { RpcContext } from '../../../../distributed/rpc/stub-types.ts'
-import { CENTRE_MARK, hasCentreKeys } from '../../../../distributed/store/people/centre-keys.ts'
-import { People } from '../../../../distributed/store/people/people.ts'
-import { Permit } from '../../../../distributed/store/people/permit.ts'
+import { decodeChangeBatch } from '../../../../distributed/store/protocol/change-batch.ts'
 import { CENTRE_KEYS_RULE, STORE_PORT } from '../../../../distributed/store/protocol/port.ts'
 import { type RefusalReason, StoreRefusal } from '../../../../distributed/store/protocol/refusal.ts'
-import { readSeveral } from '../../../../distributed/store/protocol/several.ts'
 import {
   type Change,
   type ChangesReply,
@@ -36,6 +33,9 @@ import {
 } from '../../../../distributed/store/protocol/store-types.ts'
 import { weightOfResult } from '../../../../distributed/store/protocol/weight.ts'
 import { isReadOnly } from '../../../../distributed/store/state/execute.ts'
+import { AuthTable } from '../../../../distributed/store/users/auth-table.ts'
+import { CENTRE_MARK, hasCentreKeys } from '../../../../distributed/store/users/centre-keys.ts'
+import { Permit } from '../../../../distributed/store/users/permit.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
 import { CallerGate, NODE_FILE } from '../../../../stack/socket/caller-gate.ts'
 import { trustOf } from '../../../../stack/transport/trust.ts'
@@ -67,7 +67,7 @@ const UNAVAILABLE = 'etcd-away' satisfies RefusalReason
 const CENTRE_KEYS = 'centre-keys' satisfies RefusalReason
 
 /** Permits all but a centre's keys. */
-const BARRED = new Permit(People.NONE, null, () => [], { isBarred: true })
+const RESTRICTED_PERMIT = new Permit(AuthTable.NONE, null, () => [], { isBarred: true })
 
 /** Only the first keys of a lease are listed, so one with more may have any. */
 const mayHaveCentreKeys = ({ keys, keyCount }: LeaseSummary): boolean =>
@@ -149,7 +149,7 @@ class EtcdStoreService implements StoreV1Service {
   }
 
   async txn(change: Change, context: RpcContext): Promise<TxnReply> {
-    const refusal = BARRED.mayRun(change.txn) ? '' : await this.centreRefusal(context)
+    const refusal = RESTRICTED_PERMIT.mayRun(change.txn) ? '' : await this.centreRefusal(context)
     if (refusal !== '') return { isDone: false, refusal }
     const reply = await unlessUnavailable(this.api.txn(change), { isDone: false, refusal: UNAVAILABLE })
     const isLong = reply.isDone && weightOfResult(reply.done.result) > ANSWER_BYTES_MAX
@@ -158,7 +158,7 @@ class EtcdStoreService implements StoreV1Service {
   }
 
   changeAll(command: Uint8Array, context: RpcContext): Promise<TxnReply[]> {
-    return Promise.all(readSeveral(command).map(change => this.txn(change, context)))
+    return Promise.all(decodeChangeBatch(command).map(change => this.txn(change, context)))
   }
 
   grant(request: GrantRequest): Promise<GrantReply> {
@@ -269,14 +269,14 @@ class EtcdStoreService implements StoreV1Service {
 }
 
 /**
- * Returns `away` if etcd times out. The client then resends its change with the same number, so it takes effect once.
+ * Returns `fallback` if etcd times out. The client then resends its change with the same number, so it takes effect once.
  */
-async function unlessUnavailable<T>(answer: Promise<T>, away: T): Promise<T> {
+async function unlessUnavailable<T>(reply: Promise<T>, fallback: T): Promise<T> {
   try {
-    return await answer
+    return await reply
   } catch (error) {
     if (error instanceof StackError && !(error instanceof StoreRefusal) && error.code === 'ERR_TIMED_OUT')
-      return away
+      return fallback
     throw error
   }
 }

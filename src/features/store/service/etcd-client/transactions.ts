@@ -4,7 +4,7 @@ import type { GrpcError } from '../../../../distributed/grpc/status.ts'
 import { make } from '../../../../distributed/protobuf/fields.ts'
 import { RpcError } from '../../../../distributed/rpc/index.ts'
 import { stopIfAborted, type WithSignal } from '../../../../distributed/store/client/abortable.ts'
-import { beforeSending, maybeDone } from '../../../../distributed/store/client/unanswered.ts'
+import { asMayHaveRun, rethrowAsNotRun } from '../../../../distributed/store/client/unanswered.ts'
 import type { LeaseEntry } from '../../../../distributed/store/protocol/queue.ts'
 import { type RefusalReason, StoreRefusal } from '../../../../distributed/store/protocol/refusal.ts'
 import type {
@@ -18,13 +18,13 @@ import type {
 import { isReadOnly } from '../../../../distributed/store/state/execute.ts'
 import { BoundedMap } from '../../../../stack/base/bounded-map.ts'
 import { kvMethods, rangeRequest, type TxnResponse } from '../etcd/messages/kv.ts'
-import { type DoneBefore, guarded, readGuarded } from './guard.ts'
+import { guardChange, type PriorAttempt, readGuarded } from './guard.ts'
 import type { EtcdLink } from './link.ts'
-import * as lostAnswer from './lost-answer.ts'
+import * as lostAnswer from './lost-response.ts'
 import { etcdRefusal, mayFollowChange } from './refusals.ts'
-import { txnRequestOf } from './requests.ts'
+import { toTxnRequest } from './requests.ts'
 import { holderKey } from './reserved.ts'
-import { txnResultOf } from './results.ts'
+import { toTxnResult } from './results.ts'
 import type { EtcdSession } from './session.ts'
 import * as unchanged from './unchanged.ts'
 
@@ -46,23 +46,28 @@ export class Transactions {
   }
 
   /** @throws StackError; nothing was changed, unless the error's `mayHaveRun` is true */
-  async do({ txn, holder, request, signal }: WithSignal<Change>): Promise<TxnDone> {
-    const change = { txn: await this.withoutPast(txn).catch(beforeSending), holder, request, signal }
+  async execute({ txn, holder, request, signal }: WithSignal<Change>): Promise<TxnDone> {
+    const change = {
+      txn: await this.rewriteHistoricCompares(txn).catch(rethrowAsNotRun),
+      holder,
+      request,
+      signal,
+    }
     if (isReadOnly(txn)) return holder === null ? this.read(change.txn) : this.send(change, null)
     // The client may already have sent this change over another connection.
     if (request !== null) return this.send(change, request, true).catch(unavailableIfIndeterminate)
     for (let attempt = 1; ; attempt++)
       try {
-        return await this.session.numbered(own => this.send(change, own))
+        return await this.session.withRequestId(own => this.send(change, own))
       } catch (error) {
-        const isOver = error instanceof SessionOver
-        if (isOver) this.session.lost(error.session)
-        if (!isOver || error.mayHaveRun || attempt === SESSIONS_MAX) throw error
+        const isExpired = error instanceof SessionExpired
+        if (isExpired) this.session.markLost(error.session)
+        if (!isExpired || error.mayHaveRun || attempt === SESSIONS_MAX) throw error
       }
   }
 
   async read(txn: Txn): Promise<TxnDone> {
-    return doneOf(txn, await this.link.call(kvMethods.txn, txnRequestOf(txn)))
+    return doneOf(txn, await this.link.call(kvMethods.txn, toTxnRequest(txn)))
   }
 
   private async ranges(operations: readonly Operation[]): Promise<TxnDone['result']> {
@@ -73,11 +78,11 @@ export class Transactions {
    * Rewrites comparisons with past revisions, which etcd lacks.
    * @throws StoreRefusal `conflict` if the revision to compare with was compacted
    */
-  private async withoutPast(txn: Txn): Promise<Txn> {
-    const past = txn.compares.filter(unchanged.isAboutPast)
+  private async rewriteHistoricCompares(txn: Txn): Promise<Txn> {
+    const past = txn.compares.filter(unchanged.isHistoric)
     if (past.length === 0) return txn
-    const others = txn.compares.filter(compare => !unchanged.isAboutPast(compare))
-    const found = await this.ranges(unchanged.comparedReads(past)).catch(insteadOfCompacted('conflict'))
+    const others = txn.compares.filter(compare => !unchanged.isHistoric(compare))
+    const found = await this.ranges(unchanged.comparedReads(past)).catch(rethrowCompactedAs('conflict'))
     return { ...txn, compares: [...others, ...unchanged.comparesFrom(past, found)] }
   }
 
@@ -86,33 +91,33 @@ export class Transactions {
     const entry = this.entries.get(change.holder?.lease ?? 0n)
     const requestFor = (isUnsure: boolean) => {
       stopIfAborted(change)
-      return guarded(change, request, isUnsure || isCopy, entry)
+      return guardChange(change, request, isUnsure || isCopy, entry)
     }
     const reply = await this.link.ask(kvMethods.txn, requestFor)
     if (!reply.isDone)
-      throw await this.refused(
+      throw await this.refusalError(
         reply.error,
         request !== null && (reply.isUnsure || mayFollowChange(reply.error)),
         request,
       )
     const found = readGuarded(change, request, reply.answer, entry)
-    return found.kind === 'answer' ? doneOf(change.txn, found.response) : this.answerOf(found)
+    return found.kind === 'answer' ? doneOf(change.txn, found.response) : this.recoverResponse(found)
   }
 
-  private async answerOf(before: DoneBefore): Promise<TxnDone> {
+  private async recoverResponse(before: PriorAttempt): Promise<TxnDone> {
     // The change is done, whatever keeps its answer from being read.
-    const found = await this.ranges(lostAnswer.lostAnswerReads(before)).catch(error => {
-      throw error instanceof StoreRefusal ? new StoreRefusal('answer-lost') : maybeDone(error)
+    const found = await this.ranges(lostAnswer.lostResponseReads(before)).catch(error => {
+      throw error instanceof StoreRefusal ? new StoreRefusal('answer-lost') : asMayHaveRun(error)
     })
-    return { revision: before.revision, result: lostAnswer.answerFrom(before, found) }
+    return { revision: before.revision, result: lostAnswer.rebuildResponse(before, found) }
   }
 
   /** Returns the error for a refused change. A refused retry does not prove that earlier attempts had no effect. */
-  private async refused(error: GrpcError, isUnsure: boolean, request: Request | null): Promise<Error> {
+  private async refusalError(error: GrpcError, isUnsure: boolean, request: Request | null): Promise<Error> {
     const refusal = etcdRefusal(error)
     const isLease = refusal instanceof StoreRefusal && refusal.reason === 'lease-missing'
-    if (isLease && request !== null && !(await this.lasts(request.session).catch(() => true)))
-      return new SessionOver(request.session, isUnsure)
+    if (isLease && request !== null && !(await this.isSessionAlive(request.session).catch(() => true)))
+      return new SessionExpired(request.session, isUnsure)
     if (!isUnsure) return refusal
     return new RpcError('unknown', refusal.code, `etcd answered late: ${refusal.message}`, {
       hint: 'it may have been done: read what it changes before you do it again',
@@ -120,7 +125,7 @@ export class Transactions {
     })
   }
 
-  private async lasts(session: bigint): Promise<boolean> {
+  private async isSessionAlive(session: bigint): Promise<boolean> {
     const request = make(rangeRequest, { key: holderKey(session), countOnly: true })
     return (await this.link.call(kvMethods.range, request)).count > 0n
   }
@@ -133,7 +138,7 @@ export class Transactions {
 }
 
 /** A session's lease has expired, and with it the cluster's record of the session's changes. */
-class SessionOver extends StoreRefusal {
+class SessionExpired extends StoreRefusal {
   readonly session: bigint
 
   /** @param isUnsure - an earlier attempt may have taken effect */
@@ -145,15 +150,15 @@ class SessionOver extends StoreRefusal {
 
 /** A client takes `session-lost` to mean that this attempt had no effect, and sends the change in a new session. */
 function unavailableIfIndeterminate(error: unknown): never {
-  throw error instanceof SessionOver && error.mayHaveRun ? new StoreRefusal('etcd-away') : error
+  throw error instanceof SessionExpired && error.mayHaveRun ? new StoreRefusal('etcd-away') : error
 }
 
 const doneOf = (txn: Txn, response: TxnResponse): TxnDone => ({
   revision: response.header?.revision ?? 0n,
-  result: txnResultOf(txn, response),
+  result: toTxnResult(txn, response),
 })
 
-const insteadOfCompacted =
+const rethrowCompactedAs =
   (reason: RefusalReason) =>
   (error: unknown): never => {
     throw error instanceof StoreRefusal && error.reason === 'compacted' ? new StoreRefusal(reason) : error

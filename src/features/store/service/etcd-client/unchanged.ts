@@ -4,7 +4,7 @@
  */
 
 import { refuseIf } from '../../../../distributed/store/protocol/refusal.ts'
-import { EVERYTHING } from '../../../../distributed/store/protocol/requests.ts'
+import { FULL_RANGE } from '../../../../distributed/store/protocol/requests.ts'
 import {
   type Compare,
   CompareTarget,
@@ -15,7 +15,7 @@ import {
   type TxnResult,
 } from '../../../../distributed/store/protocol/store-types.ts'
 
-export const isAboutPast = ({ target }: Compare): boolean => target === CompareTarget.COMPARE_CHANGED
+export const isHistoric = ({ target }: Compare): boolean => target === CompareTarget.COMPARE_CHANGED
 
 /**
  * For each comparison with a past revision, reads the keys that existed at that revision. @throws StoreRefusal
@@ -24,7 +24,7 @@ export const isAboutPast = ({ target }: Compare): boolean => target === CompareT
 export const comparedReads = (compares: readonly Compare[]): readonly Operation[] =>
   compares.map(({ key, end, result, number }) => {
     refuseIf(result !== Comparison.LESS || number < 2n, 'etcd-compare')
-    const range = { ...EVERYTHING, key, end, revision: number - 1n, keysOnly: true }
+    const range = { ...FULL_RANGE, key, end, revision: number - 1n, keysOnly: true }
     return { kind: OperationKind.RANGE, range }
   })
 

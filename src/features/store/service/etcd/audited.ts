@@ -1,8 +1,8 @@
 /** Records the calls of etcd's interface that may change something. Its clients cannot sign, so the node vouches for them. */
 
-import type { Served } from '../../../../distributed/grpc/exchange.ts'
+import type { MethodHandler } from '../../../../distributed/grpc/exchange.ts'
 import { GrpcError } from '../../../../distributed/grpc/status.ts'
-import { factsOf, writesOf } from '../../../../node/control/signing/control-actions.ts'
+import { pickFields, writtenKeys } from '../../../../node/control/signing/control-actions.ts'
 import type { Runtime } from '../../../../stack/streams/runtime.ts'
 import { type AuditAction, auditOf } from '../../../../stack/transport/audit.ts'
 import type { EtcdCallers } from './callers.ts'
@@ -14,7 +14,7 @@ const READS = new Set(
   ),
 )
 /** Fields of requests that hold no value or password. */
-const FACTS = new Set(
+const AUDITED_FIELDS = new Set(
   'name user role key rangeEnd permType lease ID TTL id ttl revision isLearner targetID'.split(' '),
 )
 
@@ -22,13 +22,13 @@ function actionOf(method: string, request: unknown): AuditAction | null {
   const asTxn = { Txn: request, Put: { requestPut: request }, DeleteRange: { requestDeleteRange: request } }[
     method
   ]
-  if (asTxn === undefined) return { action: `etcd.${method}`, detail: factsOf(request, FACTS, 1) }
-  const detail = writesOf(asTxn)
+  if (asTxn === undefined) return { action: `etcd.${method}`, detail: pickFields(request, AUDITED_FIELDS, 1) }
+  const detail = writtenKeys(asTxn)
   return detail === null ? null : { action: 'etcd.write', detail }
 }
 
 /** Streams are left as they are: they only watch, renew leases and read snapshots. */
-export function audited(served: Served, runtime: Runtime, callers: EtcdCallers): Served {
+export function audited(served: MethodHandler, runtime: Runtime, callers: EtcdCallers): MethodHandler {
   const audit = auditOf(runtime)
   const method = served.method.path.slice(served.method.path.lastIndexOf('/') + 1)
   if (audit === null || served.kind === 'many' || READS.has(method)) return served

@@ -26,7 +26,7 @@ const PAGE_SIZES = [4_096, 8_192, 16_384, 32_768, 65_536]
 const BUCKET_HEAD_BYTES = 16
 const DEPTH_MAX = 64
 
-function need(condition: boolean, fault: string): void {
+function ensure(condition: boolean, fault: string): void {
   if (!condition) throw new BoltFault(fault)
 }
 
@@ -41,7 +41,7 @@ export class BoltReader {
     // The later of the two meta pages counts, unless it is damaged.
     const metas = [0, ...PAGE_SIZES].flatMap(position => this.metaAt(position) ?? [])
     const [latest] = metas.sort((a, b) => Number(b.readBigUInt64LE(48) - a.readBigUInt64LE(48)))
-    need(latest !== undefined, 'it does not begin as one')
+    ensure(latest !== undefined, 'it does not begin as one')
     this.pageBytes = latest!.readUInt32LE(8)
     this.root = latest!.readBigUInt64LE(16)
   }
@@ -59,7 +59,7 @@ export class BoltReader {
     const seen = new Set<bigint>()
     for (const { key, value } of this.entries(this.page(this.root, seen), seen, DEPTH_MAX)) {
       if (!Buffer.from(name).equals(key)) continue
-      need(value.length >= BUCKET_HEAD_BYTES, 'a bucket is cut off')
+      ensure(value.length >= BUCKET_HEAD_BYTES, 'a bucket is cut off')
       const root = value.readBigUInt64LE(0)
       return yield* this.entries(
         root === 0n ? value.subarray(BUCKET_HEAD_BYTES) : this.page(root, seen),
@@ -73,13 +73,13 @@ export class BoltReader {
   private page(number: bigint, seen: Set<bigint>): Buffer {
     const { file, pageBytes } = this
     const position = Number(number) * pageBytes
-    need(!seen.has(number), `page ${number} is used twice`)
+    ensure(!seen.has(number), `page ${number} is used twice`)
     seen.add(number)
-    need(position + pageBytes <= file.size, 'it is cut off')
+    ensure(position + pageBytes <= file.size, 'it is cut off')
     const first = file.read(position, pageBytes)
     const length = (first.readUInt32LE(12) + 1) * pageBytes
-    need(first.readBigUInt64LE(0) === number, `page ${number} is damaged`)
-    need(position + length <= file.size, 'it is cut off')
+    ensure(first.readBigUInt64LE(0) === number, `page ${number} is damaged`)
+    ensure(position + length <= file.size, 'it is cut off')
     return length === pageBytes ? first : file.read(position, length)
   }
 
@@ -88,10 +88,10 @@ export class BoltReader {
     seen: Set<bigint>,
     depth: number,
   ): Generator<{ key: Buffer; value: Buffer }> {
-    need(depth > 0 && page.length >= PAGE_HEAD_BYTES, 'a page is damaged')
+    ensure(depth > 0 && page.length >= PAGE_HEAD_BYTES, 'a page is damaged')
     const type = page.readUInt16LE(8)
     const end = PAGE_HEAD_BYTES + page.readUInt16LE(10) * ELEMENT_BYTES
-    need((type === BRANCH || type === LEAF) && end <= page.length, 'a page is damaged')
+    ensure((type === BRANCH || type === LEAF) && end <= page.length, 'a page is damaged')
     for (let at = PAGE_HEAD_BYTES; at < end; at += ELEMENT_BYTES) {
       if (type === BRANCH) {
         yield* this.entries(this.page(page.readBigUInt64LE(at + 8), seen), seen, depth - 1)
@@ -100,7 +100,7 @@ export class BoltReader {
       const keyAt = at + page.readUInt32LE(at + 4)
       const valueAt = keyAt + page.readUInt32LE(at + 8)
       const valueEnd = valueAt + page.readUInt32LE(at + 12)
-      need(valueEnd <= page.length, 'an entry is cut off')
+      ensure(valueEnd <= page.length, 'an entry is cut off')
       yield { key: page.subarray(keyAt, valueAt), value: page.subarray(valueAt, valueEnd) }
     }
   }

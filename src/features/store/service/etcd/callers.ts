@@ -1,12 +1,12 @@
 /** Identifies the caller of an etcd call, by its token or else by its certificate. */
 
 import type { CallHeaders } from '../../../../distributed/grpc/exchange.ts'
-import type { People } from '../../../../distributed/store/people/people.ts'
-import { Permit, type StoreCaller } from '../../../../distributed/store/people/permit.ts'
+import type { AuthTable } from '../../../../distributed/store/users/auth-table.ts'
+import { Permit, type StoreCaller } from '../../../../distributed/store/users/permit.ts'
 import type { Runtime } from '../../../../stack/streams/runtime.ts'
-import { type AuditAsker, networkAsker } from '../../../../stack/transport/audit.ts'
+import { type AuditAsker, networkRequester } from '../../../../stack/transport/audit.ts'
 import { trustOf } from '../../../../stack/transport/trust.ts'
-import { isBarred } from '../store/centre-access.ts'
+import { isDeniedCentreKeys } from '../store/centre-access.ts'
 import { etcdError, failIf } from './errors.ts'
 import type { EtcdStore } from './etcd-store.ts'
 import { userOfToken } from './tokens.ts'
@@ -33,7 +33,7 @@ export class EtcdCallers {
     const { people } = store
     const caller = this.callerOf(people, call, atMs)
     failIf(caller === null && people.isEnforced, 'user-empty')
-    const context = { hasTrust: this.hasTrust, isBarred: this.isBarred(call) }
+    const context = { hasTrust: this.hasTrust, isBarred: this.isRestricted(call) }
     return new Permit(people, caller, lease => store.logged(lease)?.keys ?? [], context)
   }
 
@@ -43,21 +43,22 @@ export class EtcdCallers {
   }
 
   /** Whether a centre's keys are closed to the certificate of a call. */
-  private isBarred({ peer }: CallHeaders): boolean {
+  private isRestricted({ peer }: CallHeaders): boolean {
     if (!this.hasTrust) return false
     const { history, membership } = this.store
-    return isBarred(trustOf(this.runtime), { history, isReplicated: membership !== null }, peer)
+    return isDeniedCentreKeys(trustOf(this.runtime), { history, isReplicated: membership !== null }, peer)
   }
 
   /** Returns the current permit of a stream's caller. The stream outlives its token, but not a change of its user. */
   follow(call: CallHeaders): () => Permit {
-    const beganMs = this.runtime.wallMs()
-    let last: { readonly people: People; readonly isBarred: boolean; readonly permit: Permit } | null = null
+    const startedMs = this.runtime.wallMs()
+    let last: { readonly people: AuthTable; readonly isBarred: boolean; readonly permit: Permit } | null =
+      null
     return () => {
       const { people } = this.store
-      const isBarred = this.isBarred(call)
-      if (last?.people !== people || last.isBarred !== isBarred)
-        last = { people, isBarred, permit: this.permitOf(call, beganMs) }
+      const isRestricted = this.isRestricted(call)
+      if (last?.people !== people || last.isBarred !== isRestricted)
+        last = { people, isBarred: isRestricted, permit: this.permitOf(call, startedMs) }
       return last.permit
     }
   }
@@ -66,19 +67,21 @@ export class EtcdCallers {
   requesterOf(call: CallHeaders): AuditAsker {
     const token = this.tokenOf(this.store.people, call)
     const name = token === '' ? null : userOfToken(this.store.people, token, this.runtime.wallMs())
-    return name === null ? networkAsker(call.peer, 'anonymous') : { by: `person:${name}`, proof: 'password' }
+    return name === null
+      ? networkRequester(call.peer, 'anonymous')
+      : { by: `person:${name}`, proof: 'password' }
   }
 
-  private tokenOf(people: People, call: CallHeaders): string {
-    return people.isEnforced
+  private tokenOf(auth: AuthTable, call: CallHeaders): string {
+    return auth.isEnforced
       ? (call.header('token') || call.header('authorization')).replace(/^Bearer (?=.)/, '')
       : ''
   }
 
-  private callerOf(people: People, call: CallHeaders, atMs: number): StoreCaller | null {
-    const token = this.tokenOf(people, call)
+  private callerOf(auth: AuthTable, call: CallHeaders, atMs: number): StoreCaller | null {
+    const token = this.tokenOf(auth, call)
     if (token === '') return call.peer
-    const name = userOfToken(people, token, atMs)
+    const name = userOfToken(auth, token, atMs)
     if (name === null) throw etcdError('invalid-token')
     return { kind: 'person', name }
   }

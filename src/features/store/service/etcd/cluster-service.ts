@@ -1,34 +1,34 @@
 /** etcd's Cluster service: lists and changes the members. */
 import { isIP } from 'node:net'
-import { answers, type Served } from '../../../../distributed/grpc/exchange.ts'
+import { answers, type MethodHandler } from '../../../../distributed/grpc/exchange.ts'
 import { GrpcError } from '../../../../distributed/grpc/status.ts'
 import { StoreRefusal } from '../../../../distributed/store/protocol/refusal.ts'
-import { headerOf } from './answers.ts'
 import { asEtcdError, etcdError, failIf } from './errors.ts'
 import { type EtcdMember, type EtcdMembership, type EtcdStore, urlOf } from './etcd-store.ts'
 import { clusterMethods } from './messages/cluster.ts'
+import { headerOf } from './responses.ts'
 
 const PEER_URL = /^https?:\/\/([^/]+):(\d+)$/
 
-export function clusterService(store: EtcdStore): Served[] {
+export function clusterService(store: EtcdStore): MethodHandler[] {
   /** This member's own list may be out of date. */
   const latest = async (): Promise<readonly EtcdMember[]> =>
-    store.membership === null ? store.members : askMembership(() => membership().latest())
+    store.membership === null ? store.members : withMembershipErrors(() => membership().latest())
   const membership = (): EtcdMembership => {
     if (store.membership !== null) return store.membership
     throw refusal('one node has this store alone; "putnext cluster found" makes one of several nodes')
   }
-  const listOf = (members: readonly EtcdMember[]) => ({ header: headerOf(store, 0n), members })
+  const membersResponse = (members: readonly EtcdMember[]) => ({ header: headerOf(store, 0n), members })
   return [
     answers(clusterMethods.list, async ({ linearizable }) =>
-      listOf(linearizable ? await latest() : store.members),
+      membersResponse(linearizable ? await latest() : store.members),
     ),
     answers(clusterMethods.add, async ({ peerUrls, isLearner }) => {
       failIf(peerUrls.length === 0 || peerUrls.some(url => !PEER_URL.test(url)), 'member-bad-urls')
       const endpoint = parseEndpoint(peerUrls[0]!)
       const url = urlOf(endpoint.address, endpoint.port)
       const before = (await latest()).filter(one => one.peerUrls.includes(url))
-      const id = await askMembership(() =>
+      const id = await withMembershipErrors(() =>
         membership()
           .add(endpoint, isLearner)
           .catch(error => {
@@ -46,33 +46,33 @@ export function clusterService(store: EtcdStore): Served[] {
       )
       // The node was added, even if the leader has been lost since.
       const members = await latest().catch(() => store.members)
-      return { ...listOf(members), member: memberIn(members, id) }
+      return { ...membersResponse(members), member: requireMember(members, id) }
     }),
     answers(clusterMethods.remove, async ({ id }) => {
       const members = await latest()
-      memberIn(members, id)
+      requireMember(members, id)
       failIf(members.length === 1, 'not-enough-members')
-      await askMembership(() => membership().remove(id))
-      return listOf(members.filter(one => one.id !== id))
+      await withMembershipErrors(() => membership().remove(id))
+      return membersResponse(members.filter(one => one.id !== id))
     }),
     answers(clusterMethods.update, async ({ id, peerUrls }) => {
       const members = await latest()
-      const { peerUrls: before, name } = memberIn(members, id)
+      const { peerUrls: before, name } = requireMember(members, id)
       if (peerUrls.length === before.length && peerUrls.every(url => before.includes(url)))
-        return listOf(members)
+        return membersResponse(members)
       throw refusal(
         `the address of ${name} is that of its first link: change it there, start the node again, and take it in with "putnext cluster add"`,
       )
     }),
     answers(clusterMethods.promote, async ({ id }) => {
-      failIf(!memberIn(await latest(), id).isLearner, 'not-learner')
+      failIf(!requireMember(await latest(), id).isLearner, 'not-learner')
       // Always refuse: a learner is promoted automatically once it has caught up, so this one is still behind.
       throw etcdError('learner-behind')
     }),
   ]
 }
 
-function memberIn(members: readonly EtcdMember[], id: bigint): EtcdMember {
+function requireMember(members: readonly EtcdMember[], id: bigint): EtcdMember {
   const member = members.find(one => one.id === id)
   if (member === undefined) throw etcdError('member-not-found')
   return member
@@ -88,7 +88,7 @@ function parseEndpoint(url: string): { readonly address: string; readonly port: 
 }
 
 /** Converts the errors of a call on the members to those that clients get. */
-export async function askMembership<T>(action: () => Promise<T>): Promise<T> {
+export async function withMembershipErrors<T>(action: () => Promise<T>): Promise<T> {
   try {
     return await action()
   } catch (error) {

@@ -66,17 +66,17 @@ export const etcd = declareService({
       : null,
   async start(config, { host, name, address, find }) {
     const { startEtcd } = await import('./start.ts')
-    const kept = find(store)!
-    const { name: own = name, electionMs, from } = kept.options as StoreConfig
-    const stored = kept.running.server as StoreServer
+    const storeService = find(store)!
+    const { name: own = name, electionMs, from } = storeService.options as StoreConfig
+    const stored = storeService.running.server as StoreServer
     const gate = new CallerGate(host, {
       noun: 'the service etcd',
       place: config.from === undefined ? 'services.store' : 'services.etcd',
       from: config.from ?? from,
       members: () => stored.memberAddresses(),
     })
-    const place = { name: own, address: address() ?? '127.0.0.1', config, electionMs, gate }
-    const server = await startEtcd(host, stored, place)
+    const startOptions = { name: own, address: address() ?? '127.0.0.1', config, electionMs, gate }
+    const server = await startEtcd(host, stored, startOptions)
     const close = (): void => server.close()
     return { close, abandon: close }
   },

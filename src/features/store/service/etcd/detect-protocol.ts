@@ -10,9 +10,9 @@ import { linkb, messageBytes } from '../../../../stack/streams/mblk/message.ts'
 import { readMessage } from '../../../../stack/streams/mblk/pullup.ts'
 
 /** Number of bytes to inspect. HTTP/2 starts with `PRI`, and no HTTP/1.1 method does. */
-const WORD_BYTES = 3
+const PEEK_BYTES = 3
 /** A client that sends nothing for this long, in ms, is disconnected. */
-const SILENCE_MS = 10_000
+const IDLE_MS = 10_000
 
 export type HttpVersion = 'http1' | 'http2'
 
@@ -24,7 +24,7 @@ export function detectProtocol(
   const { clock, timers } = tcp.stream.runtime
   let held: Mblk | null = null
   const settle = (version: HttpVersion | null): void => {
-    timers.cancel(silence)
+    timers.cancel(idleTimer)
     tcp.onReadable = tcp.onEnd = tcp.onClosed = null
     const mp = held
     held = null
@@ -34,17 +34,17 @@ export function detectProtocol(
     } else tcp.unread(mp!)
     onDetected(version)
   }
-  const silence = new Timer(() => settle(null))
-  timers.arm(silence, after(clock.now(), milliseconds(SILENCE_MS)))
+  const idleTimer = new Timer(() => settle(null))
+  timers.arm(idleTimer, after(clock.now(), milliseconds(IDLE_MS)))
   tcp.onEnd = tcp.onClosed = () => settle(null)
   tcp.onReadable = () => {
     for (let mp = tcp.getmsg(); mp !== null; mp = tcp.getmsg()) {
       if (held === null) held = mp
       else linkb(held, mp)
-      if (messageBytes(held) < WORD_BYTES) continue
-      const word = Buffer.alloc(WORD_BYTES)
-      readMessage(held, 0, word, 0, WORD_BYTES, 'edge')
-      return settle(word.equals(PREFACE.subarray(0, WORD_BYTES)) ? 'http2' : 'http1')
+      if (messageBytes(held) < PEEK_BYTES) continue
+      const word = Buffer.alloc(PEEK_BYTES)
+      readMessage(held, 0, word, 0, PEEK_BYTES, 'edge')
+      return settle(word.equals(PREFACE.subarray(0, PEEK_BYTES)) ? 'http2' : 'http1')
     }
   }
   return () => settle(null)

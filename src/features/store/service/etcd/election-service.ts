@@ -1,14 +1,19 @@
 /** Elections and locks that the server runs for its clients: the owner of the first key in a queue leads, or has the lock. */
 
-import { answers, type Exchange, exchanges, type Served } from '../../../../distributed/grpc/exchange.ts'
+import {
+  answers,
+  type Exchange,
+  type MethodHandler,
+  streamingHandler,
+} from '../../../../distributed/grpc/exchange.ts'
 import { GrpcError } from '../../../../distributed/grpc/status.ts'
-import type { Permit } from '../../../../distributed/store/people/permit.ts'
 import { type KeyValue, OperationKind } from '../../../../distributed/store/protocol/store-types.ts'
-import { headerOf, messageOf } from './answers.ts'
+import type { Permit } from '../../../../distributed/store/users/permit.ts'
 import type { EtcdCallers } from './callers.ts'
 import { asEtcdError, etcdError, failIf } from './errors.ts'
 import type { EtcdStore } from './etcd-store.ts'
 import { done } from './kv-service.ts'
+import { changeIfSame, queueHead, removeIfSame, waitInQueue } from './lock-queue.ts'
 import {
   electionMethods,
   type LeaderKey,
@@ -18,41 +23,41 @@ import {
 } from './messages/concurrency.ts'
 import { queueOf } from './permissions.ts'
 import { single } from './requests.ts'
-import { changeIfSame, firstOf, removeIfSame, waitInRow } from './waiting.ts'
+import { headerOf, toKeyValueMessage } from './responses.ts'
 
-export const electionService = (store: EtcdStore, callers: EtcdCallers): Served[] => [
+export const electionService = (store: EtcdStore, callers: EtcdCallers): MethodHandler[] => [
   answers(electionMethods.campaign, async ({ name, lease: given, value }, context) => {
     const {
       key,
       revision: rev,
       lease,
       header,
-    } = await waitInRow(store, name, { lease: given, value }, context)
+    } = await waitInQueue(store, name, { lease: given, value }, context)
     return { header: headerOf(store, header), leader: { name, key, rev, lease } }
   }),
   answers(electionMethods.proclaim, async ({ leader, value }) => {
-    const { key, rev, lease } = needed(leader)
+    const { key, rev, lease } = requireLeaderKey(leader)
     const { revision, result } = await done(store, changeIfSame(key, rev, value, lease))
     if (!result.succeeded) throw new GrpcError('UNKNOWN', 'election: not leader')
     return { header: headerOf(store, revision) }
   }),
   answers(electionMethods.leader, async ({ name }) => {
-    const { value, revision } = await firstOf(store, `${name}/`)
+    const { value, revision } = await queueHead(store, `${name}/`)
     if (value === null) throw new GrpcError('UNKNOWN', 'election: no leader')
-    return { header: headerOf(store, revision), kv: messageOf(value) }
+    return { header: headerOf(store, revision), kv: toKeyValueMessage(value) }
   }),
-  exchanges(electionMethods.observe, exchange => {
+  streamingHandler(electionMethods.observe, exchange => {
     const permit = callers.follow(exchange)
     exchange.onRequest = ({ name }) => observe(store, name, exchange, permit)
   }),
   answers(electionMethods.resign, async ({ leader }) => {
-    const { key, rev } = needed(leader)
+    const { key, rev } = requireLeaderKey(leader)
     const { revision } = await done(store, removeIfSame(key, rev))
     return { header: headerOf(store, revision) }
   }),
 ]
 
-function needed(leader: LeaderKey | null): LeaderKey {
+function requireLeaderKey(leader: LeaderKey | null): LeaderKey {
   if (leader !== null) return leader
   throw new GrpcError('UNKNOWN', '"leader" field must be provided')
 }
@@ -68,11 +73,11 @@ function observe(
   let reported: KeyValue | null = null
   let last: Promise<void> = Promise.resolve()
   const poll = async (): Promise<void> => {
-    const { value, revision } = await firstOf(store, queue.key)
+    const { value, revision } = await queueHead(store, queue.key)
     failIf(!permit().mayRead(queue), 'denied')
     if (value === null || value.modRevision === reported?.modRevision) return
     reported = value
-    exchange.send({ header: headerOf(store, revision), kv: messageOf(value) })
+    exchange.send({ header: headerOf(store, revision), kv: toKeyValueMessage(value) })
   }
   const fail = (error: unknown): void => {
     stop()
@@ -99,9 +104,9 @@ function observe(
   pollSoon()
 }
 
-export const lockService = (store: EtcdStore): Served[] => [
+export const lockService = (store: EtcdStore): MethodHandler[] => [
   answers(lockMethods.lock, async ({ name, lease }, context) => {
-    const { key, header } = await waitInRow(store, name, { lease }, context)
+    const { key, header } = await waitInQueue(store, name, { lease }, context)
     return { header: headerOf(store, header), key }
   }),
   answers(lockMethods.unlock, async ({ key }) => {

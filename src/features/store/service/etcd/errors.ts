@@ -4,7 +4,7 @@ import { GrpcError, type GrpcStatus } from '../../../../distributed/grpc/status.
 import { XdrError } from '../../../../distributed/rpc/xdr/index.ts'
 import { StoreRefusal } from '../../../../distributed/store/protocol/refusal.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
-import { TooManyAttempts } from '../../../trust/service/people/password-verifier.ts'
+import { TooManyAttempts } from '../../../trust/service/users/password-verifier.ts'
 
 const ERRORS = {
   'empty-key': ['INVALID_ARGUMENT', 'key is not provided'],

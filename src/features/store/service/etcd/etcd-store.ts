@@ -2,7 +2,6 @@
 
 import type { Awaitable } from '../../../../distributed/rpc/stub-types.ts'
 import { batching } from '../../../../distributed/store/client/change-batcher.ts'
-import type { People } from '../../../../distributed/store/people/people.ts'
 import type {
   AuthCommand,
   SavepointsSeen,
@@ -11,11 +10,12 @@ import type {
   Undo,
   UndoCounts,
 } from '../../../../distributed/store/protocol/store-types.ts'
-import type { LeaseLogged, LeaseTimed } from '../../../../distributed/store/server/leases-by-id.ts'
+import type { LoggedLease, TimedLease } from '../../../../distributed/store/server/leases-by-id.ts'
 import type { Store } from '../../../../distributed/store/server/store.ts'
 import type { Watch } from '../../../../distributed/store/server/watches.ts'
 import type { History } from '../../../../distributed/store/state/history.ts'
-import { doneIn, refusalReply, replyOf } from '../../../../distributed/store/state/replies.ts'
+import { refusalReply, toTxnReply, unwrapTxnReply } from '../../../../distributed/store/state/replies.ts'
+import type { AuthTable } from '../../../../distributed/store/users/auth-table.ts'
 import { joinHostPort } from '../../../../stack/base/address/hosts.ts'
 import type { SocketHost } from '../../../../stack/socket/host.ts'
 import { trustOf } from '../../../../stack/transport/trust.ts'
@@ -66,19 +66,19 @@ export interface EtcdStore {
   /** Whether this member was taken out of its store. Null if one node has the store alone. */
   readonly removal: MemberRemoval | null
   /** Why this member of a replicated store does not do its job; null if it does. */
-  memberTrouble(): string | null
+  memberFault(): string | null
   readonly revision: bigint
   readonly compactedRevision: bigint
   /** The last log command that this member has applied. */
   readonly applied: { readonly index: number; readonly term: number }
   /** The store's history; read-only. */
   readonly history: History
-  readonly people: People
+  readonly people: AuthTable
   /** Whether {@link people} is recent enough to permit a call that the leader will serve. */
-  readonly hasRecentPeople: boolean
+  readonly hasFreshAuth: boolean
   /** Resolves when {@link people} has all changes that were made before the call. */
-  updatePeople(): Promise<void>
-  changePeople(command: AuthCommand): Promise<void>
+  syncAuth(): Promise<void>
+  changeAuth(command: AuthCommand): Promise<void>
   txn(txn: Txn): Promise<TxnDone>
   /** Reads from this member's local copy. */
   read(txn: Txn): TxnDone
@@ -89,8 +89,8 @@ export interface EtcdStore {
   grant(ttlMs: number, id: bigint): Promise<bigint>
   revoke(lease: bigint): Promise<void>
   renew(lease: bigint): Awaitable<number | null>
-  timeToLive(lease: bigint): Awaitable<LeaseTimed | null>
-  logged(lease: bigint): LeaseLogged | null
+  timeToLive(lease: bigint): Awaitable<TimedLease | null>
+  logged(lease: bigint): LoggedLease | null
   readonly leases: readonly bigint[]
   savepoints(known: UndoCounts): SavepointsSeen
   /** The undo entries of all open savepoints. */
@@ -112,7 +112,7 @@ export class SingleStore implements EtcdStore {
   private readonly clientUrls: () => readonly string[]
   /** Applies a change. Changes made in the same event-loop turn share one log entry. */
   private readonly change = batching(
-    change => this.current().change(change).then(replyOf, refusalReply),
+    change => this.current().change(change).then(toTxnReply, refusalReply),
     async changes => this.current().changeAll(changes),
   )
 
@@ -160,22 +160,22 @@ export class SingleStore implements EtcdStore {
     return this.current().history
   }
 
-  get people(): People {
+  get people(): AuthTable {
     return this.current().people
   }
 
-  get hasRecentPeople(): boolean {
+  get hasFreshAuth(): boolean {
     return true
   }
 
-  async updatePeople(): Promise<void> {}
+  async syncAuth(): Promise<void> {}
 
-  changePeople(command: AuthCommand): Promise<void> {
+  changeAuth(command: AuthCommand): Promise<void> {
     return this.current().changePeople(command)
   }
 
   async txn(txn: Txn): Promise<TxnDone> {
-    return doneIn(await this.change({ txn, holder: null, request: null }))
+    return unwrapTxnReply(await this.change({ txn, holder: null, request: null }))
   }
 
   read(txn: Txn): TxnDone {
@@ -204,11 +204,11 @@ export class SingleStore implements EtcdStore {
     return this.current().leasesById.renew(lease)
   }
 
-  timeToLive(lease: bigint): Awaitable<LeaseTimed | null> {
+  timeToLive(lease: bigint): Awaitable<TimedLease | null> {
     return this.current().leasesById.timeToLive(lease)
   }
 
-  logged(lease: bigint): LeaseLogged | null {
+  logged(lease: bigint): LoggedLease | null {
     return this.current().leasesById.logged(lease)
   }
 
@@ -216,7 +216,7 @@ export class SingleStore implements EtcdStore {
     return this.current().leasesById.ids
   }
 
-  memberTrouble(): string | null {
+  memberFault(): string | null {
     return null
   }
 

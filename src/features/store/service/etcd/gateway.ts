@@ -1,8 +1,8 @@
 /** etcd's JSON gateway: each gRPC method as a POST over HTTP/1.1. */
 
 import type { IncomingMessage, Server, ServerResponse } from 'node:http'
-import { AnswerQueue, type AnswerSink } from '../../../../distributed/grpc/answer-queue.ts'
-import type { CallContext, Exchange, Served } from '../../../../distributed/grpc/exchange.ts'
+import type { CallContext, Exchange, MethodHandler } from '../../../../distributed/grpc/exchange.ts'
+import { ResponseQueue, type ResponseSink } from '../../../../distributed/grpc/response-queue.ts'
 import { asGrpcError } from '../../../../distributed/grpc/server-call.ts'
 import { GrpcError, type GrpcStatus, statusNumber } from '../../../../distributed/grpc/status.ts'
 import { jsonInSteps } from '../../../../distributed/protobuf/in-steps.ts'
@@ -29,7 +29,7 @@ export interface JsonGatewayOptions {
 }
 
 /** Prefix of HTTP headers that carry gRPC metadata for the call. */
-const OF_CALL = 'grpc-metadata-'
+const METADATA_PREFIX = 'grpc-metadata-'
 
 /** HTTP status for each gRPC status, as in etcd's gateway. All others map to 500. */
 const HTTP_STATUSES: Partial<Readonly<Record<GrpcStatus, number>>> = {
@@ -50,8 +50,8 @@ const HTTP_STATUSES: Partial<Readonly<Record<GrpcStatus, number>>> = {
 }
 const httpStatus = (status: GrpcStatus): number => HTTP_STATUSES[status] ?? 500
 
-export function createGateway(served: readonly Served[], options: JsonGatewayOptions): Server {
-  const calls = new Map<string, Served>()
+export function createGateway(served: readonly MethodHandler[], options: JsonGatewayOptions): Server {
+  const calls = new Map<string, MethodHandler>()
   for (const one of served)
     for (const path of one.method.httpPaths ?? []) if (!calls.has(path)) calls.set(path, one)
   return createServer((request, response) => {
@@ -83,27 +83,27 @@ const errorPage = ({ status, message }: GrpcError): StatusPage =>
 const JSON_TYPE = { 'content-type': 'application/json' }
 
 /** A call over JSON; if it has many responses, each is one line. */
-class JsonCall implements Exchange<unknown, unknown>, CallContext, AnswerSink {
+class JsonCall implements Exchange<unknown, unknown>, CallContext, ResponseSink {
   onRequest: (request: unknown) => void = () => {}
   onRequestsEnd: () => void = () => {}
   onGone: () => void = () => {}
   onDrain: () => void = () => {}
   requestBytes = 0
   readonly peer: PeerIdentity | null
-  private readonly served: Served
+  private readonly served: MethodHandler
   private readonly request: IncomingMessage
   private readonly response: ServerResponse
-  private readonly answers: AnswerQueue
-  private readonly around: readonly [before: string, behind: string]
+  private readonly responses: ResponseQueue
+  private readonly envelope: readonly [before: string, behind: string]
   private isEnded = false
 
-  constructor(served: Served, request: IncomingMessage, response: ServerResponse, pacer: Pacer) {
+  constructor(served: MethodHandler, request: IncomingMessage, response: ServerResponse, pacer: Pacer) {
     this.peer = peerOf(request.socket)
     this.served = served
     this.request = request
     this.response = response
-    this.answers = new AnswerQueue(served.method.response, this, pacer)
-    this.around = served.kind === 'many' ? ['{"result":', '}\n'] : ['', '']
+    this.responses = new ResponseQueue(served.method.response, this, pacer)
+    this.envelope = served.kind === 'many' ? ['{"result":', '}\n'] : ['', '']
     response.on('drain', () => this.onDrain())
     response.on('close', () => {
       // A unary handler may have set `onGone` to null.
@@ -114,16 +114,16 @@ class JsonCall implements Exchange<unknown, unknown>, CallContext, AnswerSink {
   async run(maxBytes: number): Promise<void> {
     const { served } = this
     try {
-      const body = await bodyOf(this.request, maxBytes)
+      const body = await readBody(this.request, maxBytes)
       this.requestBytes = body.length
-      const asked = requestOf(served, body)
+      const parsed = parseRequest(served, body)
       if (served.kind === 'one') {
-        this.send((await served.answer(asked, this)) as object)
+        this.send((await served.answer(parsed, this)) as object)
         return this.end(null)
       }
       served.begin(this)
-      if (this.isOver) return
-      this.onRequest(asked)
+      if (this.isClosed) return
+      this.onRequest(parsed)
       this.onRequestsEnd()
     } catch (error) {
       if (this.response.headersSent) this.end(asGrpcError(error))
@@ -138,44 +138,44 @@ class JsonCall implements Exchange<unknown, unknown>, CallContext, AnswerSink {
   header(name: string): string {
     // As in etcd's gateway, this header needs no prefix.
     if (name === 'authorization') return this.request.headers.authorization ?? ''
-    return [this.request.headers[`${OF_CALL}${name}`] ?? []].flat()[0] ?? ''
+    return [this.request.headers[`${METADATA_PREFIX}${name}`] ?? []].flat()[0] ?? ''
   }
 
   get isBehind(): boolean {
-    return this.answers.isBusy || this.response.writableNeedDrain
+    return this.responses.isBusy || this.response.writableNeedDrain
   }
 
   get isGone(): boolean {
     return this.response.destroyed
   }
 
-  get isOver(): boolean {
+  get isClosed(): boolean {
     return this.isEnded || this.isGone
   }
 
-  send(answer: object): void {
-    if (this.isOver) return
+  send(message: object): void {
+    if (this.isClosed) return
     if (!this.response.headersSent) this.response.writeHead(200, JSON_TYPE)
-    this.answers.send(answer)
+    this.responses.send(message)
   }
 
-  write(answer: object): void {
-    const [before, behind] = this.around
-    this.response.write(before + JSON.stringify(toJson(this.served.method.response, answer)) + behind)
+  write(message: object): void {
+    const [before, suffix] = this.envelope
+    this.response.write(before + JSON.stringify(toJson(this.served.method.response, message)) + suffix)
   }
 
-  *writeInSteps(answer: object): Steps<void> {
+  *writeInSteps(message: object): Steps<void> {
     // Convert to bytes now: queued strings would all be converted later, in a single turn.
     const write = (text: string): void => void this.response.write(Buffer.from(text))
-    write(this.around[0])
-    yield* jsonInSteps(this.served.method.response, answer, write)
-    write(this.around[1])
+    write(this.envelope[0])
+    yield* jsonInSteps(this.served.method.response, message, write)
+    write(this.envelope[1])
   }
 
   end(error: GrpcError | null): void {
-    if (this.isOver) return
+    if (this.isClosed) return
     this.isEnded = true
-    this.answers.end(error)
+    this.responses.end(error)
   }
 
   finish(error: GrpcError | null): void {
@@ -187,7 +187,7 @@ class JsonCall implements Exchange<unknown, unknown>, CallContext, AnswerSink {
 }
 
 /** @throws GrpcError */
-async function bodyOf(request: IncomingMessage, maxBytes: number): Promise<string> {
+async function readBody(request: IncomingMessage, maxBytes: number): Promise<string> {
   const parts: Buffer[] = []
   let bytes = 0
   for await (const part of request as AsyncIterable<Buffer>) {
@@ -200,12 +200,12 @@ async function bodyOf(request: IncomingMessage, maxBytes: number): Promise<strin
 }
 
 /** @throws GrpcError */
-function requestOf(served: Served, text: string): unknown {
+function parseRequest(served: MethodHandler, text: string): unknown {
   try {
     return fromJson(served.method.request, text.trim() === '' ? {} : parseJson(text))
   } catch (error) {
-    const isOurs = error instanceof JsonFault || error instanceof SyntaxError
-    throw isOurs ? new GrpcError('INVALID_ARGUMENT', error.message) : error
+    const isParseError = error instanceof JsonFault || error instanceof SyntaxError
+    throw isParseError ? new GrpcError('INVALID_ARGUMENT', error.message) : error
   }
 }
 

@@ -3,7 +3,7 @@
 import { GrpcError } from '../../../../distributed/grpc/status.ts'
 import type { SocketHost } from '../../../../distributed/rpc/index.ts'
 import { Group, type LeaderCaller } from '../../../../distributed/store/client/group.ts'
-import { memberIdText } from '../../../../distributed/store/protocol/member-names.ts'
+import { formatMemberId } from '../../../../distributed/store/protocol/member-names.ts'
 import type { MemberInfo } from '../../../../distributed/store/protocol/store-types.ts'
 import { delay } from '../../../../stack/base/delay.ts'
 import { after, milliseconds } from '../../../../stack/base/time.ts'
@@ -18,25 +18,27 @@ const TIMEOUT_MS = 4_000
 const POLL_MS = 20
 
 /** Resolves when this member's view of the members satisfies `is`, or on timeout. */
-type Known = (is: (members: readonly EtcdMember[], self: bigint) => boolean) => Promise<boolean> | true
+type WaitForMembers = (
+  is: (members: readonly EtcdMember[], self: bigint) => boolean,
+) => Promise<boolean> | true
 
 type Describe = (members: readonly MemberInfo[]) => readonly EtcdMember[]
 
 export class GroupMembership implements EtcdMembership {
   private readonly host: SocketHost
   private readonly link: LeaderForwarder
-  private readonly known: Known
+  private readonly waitForMembers: WaitForMembers
   private readonly describe: Describe
 
-  constructor(host: SocketHost, link: LeaderForwarder, known: Known, describe: Describe) {
+  constructor(host: SocketHost, link: LeaderForwarder, known: WaitForMembers, describe: Describe) {
     this.host = host
     this.link = link
-    this.known = known
+    this.waitForMembers = known
     this.describe = describe
   }
 
   async latest(): Promise<readonly EtcdMember[]> {
-    return this.describe((await this.withGroup(group => group.leadersMembers())).members)
+    return this.describe((await this.withGroup(group => group.membersFromLeader())).members)
   }
 
   /**
@@ -52,7 +54,7 @@ export class GroupMembership implements EtcdMembership {
       await this.withGroup(async group => {
         const added = new NewMemberProbe(this.host, await group.addLearner(endpoint))
         probe = added
-        if (!asLearner) await group.untilJoined(added.member, member => added.see(member))
+        if (!asLearner) await group.untilJoined(added.member, member => added.observe(member))
       })
     } catch (error) {
       if (probe === null || !(error instanceof GrpcError)) throw error
@@ -60,14 +62,14 @@ export class GroupMembership implements EtcdMembership {
       return probe.member.id
     }
     const { id, votes } = probe!.member
-    await this.known(members => members.some(one => one.id === id && !(votes && one.isLearner)))
+    await this.waitForMembers(members => members.some(one => one.id === id && !(votes && one.isLearner)))
     return id
   }
 
   async remove(id: bigint): Promise<void> {
     await this.withGroup(group => group.remove(id))
     // Do not wait if this member removed itself: it never receives the log entry that removes it.
-    await this.known((members, self) => id === self || members.every(one => one.id !== id))
+    await this.waitForMembers((members, self) => id === self || members.every(one => one.id !== id))
   }
 
   lead(id: bigint): Promise<void> {
@@ -80,7 +82,7 @@ export class GroupMembership implements EtcdMembership {
     const timer = new Timer(() => late.abort(etcdError('timed-out')))
     timers.arm(timer, after(clock.now(), milliseconds(TIMEOUT_MS)))
     try {
-      return await this.link.ask(({ ask }) => {
+      return await this.link.forward(({ callLeader: ask }) => {
         const link: LeaderCaller = {
           call: (_, call) => ask(call),
           // Any member lists the members, but only the leader has a status, so asking for that finds the leader.
@@ -99,5 +101,5 @@ export class GroupMembership implements EtcdMembership {
 const downError = ({ id, name }: MemberInfo): GrpcError =>
   new GrpcError(
     'UNAVAILABLE',
-    `etcdserver: ${name} was added as member ${memberIdText(id)}, but does not answer, and has no vote: start it, or remove it`,
+    `etcdserver: ${name} was added as member ${formatMemberId(id)}, but does not answer, and has no vote: start it, or remove it`,
   )

@@ -12,12 +12,12 @@ import {
   type Txn,
   type TxnDone,
 } from '../../../../distributed/store/protocol/store-types.ts'
-import { type LeaseTimed, leaseTime } from '../../../../distributed/store/server/leases-by-id.ts'
+import { leaseTime, type TimedLease } from '../../../../distributed/store/server/leases-by-id.ts'
 import type { StoreServer } from '../../../../distributed/store/server/server.ts'
 import type { Store } from '../../../../distributed/store/server/store.ts'
 import { isReadOnly } from '../../../../distributed/store/state/execute.ts'
 import { after, type Instant, milliseconds } from '../../../../stack/base/time.ts'
-import { CatchingUp, holds } from './catching-up.ts'
+import { CatchUpWaiters, holds } from './catch-up-waiters.ts'
 import { etcdError } from './errors.ts'
 import { type EtcdMember, type EtcdMembership, SingleStore, schemeOf, urlOf } from './etcd-store.ts'
 import { GroupMembership } from './group-membership.ts'
@@ -35,23 +35,23 @@ export interface GroupStoreOptions {
 }
 
 /** Refusals meaning that nothing was done here, and the request should go to the leader. */
-const ELSEWHERE: ReadonlySet<string> = new Set<RefusalReason>(['not-leader', 'reopening'])
+const FORWARD_REFUSALS: ReadonlySet<string> = new Set<RefusalReason>(['not-leader', 'reopening'])
 const NO_TXN: Txn = { compares: [], success: [], failure: [] }
 /** Longest time for which a follower uses its users and roles without asking the leader, in ms. */
-const PEOPLE_RECENT_MS = 1_000
+const AUTH_FRESH_MS = 1_000
 
 export class GroupStore extends SingleStore {
   override readonly membership: EtcdMembership
   override readonly removal: RemovalCheck
   private readonly options: GroupStoreOptions
   private readonly link: LeaderForwarder
-  private readonly catchingUp: CatchingUp
+  private readonly waiters: CatchUpWaiters
   /** Asks the leader for the current revision. */
-  private readonly latest = shared(
-    async () => (await this.link.ask(({ client }) => client.txn(NO_TXN))).revision,
+  private readonly latest = singleFlight(
+    async () => (await this.link.forward(({ client }) => client.txn(NO_TXN))).revision,
   )
-  private readonly followPeople = shared(() => this.catchUpWithPeople())
-  private peopleRecent: { readonly store: Store; readonly until: Instant } | null = null
+  private readonly refreshAuth = singleFlight(() => this.catchUpAuth())
+  private authFreshness: { readonly store: Store; readonly until: Instant } | null = null
 
   constructor(options: GroupStoreOptions) {
     const { host, server, name, clientUrls } = options
@@ -71,7 +71,7 @@ export class GroupStore extends SingleStore {
       }
     })
     this.removal = new RemovalCheck(host, () => this.memberState)
-    this.catchingUp = new CatchingUp(host.runtime, check => {
+    this.waiters = new CatchUpWaiters(host.runtime, check => {
       try {
         server.own().onApplied = check
       } catch (error) {
@@ -82,8 +82,8 @@ export class GroupStore extends SingleStore {
     this.membership = new GroupMembership(
       host,
       this.link,
-      is => this.catchingUp.until(() => is(this.members, this.member)),
-      members => this.described(members),
+      is => this.waiters.until(() => is(this.members, this.member)),
+      members => this.toEtcdMembers(members),
     )
   }
 
@@ -91,7 +91,7 @@ export class GroupStore extends SingleStore {
     return this.options.server.members()!
   }
 
-  override memberTrouble(): string | null {
+  override memberFault(): string | null {
     return this.options.server.health()
   }
 
@@ -104,10 +104,10 @@ export class GroupStore extends SingleStore {
   }
 
   override get members(): readonly EtcdMember[] {
-    return this.described(this.memberState.members)
+    return this.toEtcdMembers(this.memberState.members)
   }
 
-  private described(members: MembersReply['members']): readonly EtcdMember[] {
+  private toEtcdMembers(members: MembersReply['members']): readonly EtcdMember[] {
     const { clientUrls, host, port } = this.options
     const self = this.member
     return members.map(({ id, name, address, port: peerPort, votes }) => ({
@@ -120,19 +120,19 @@ export class GroupStore extends SingleStore {
   }
 
   /** Runs `here` if this member is the leader, otherwise `there`, which forwards to the leader. */
-  private async led<T>(here: (store: Store) => T | Promise<T>, there: () => Promise<T>): Promise<T> {
+  private async onLeader<T>(here: (store: Store) => T | Promise<T>, there: () => Promise<T>): Promise<T> {
     try {
       const store = this.current()
       if (store.isLeading) return await here(store)
     } catch (error) {
-      if (!(error instanceof StoreRefusal && ELSEWHERE.has(error.reason))) throw error
+      if (!(error instanceof StoreRefusal && FORWARD_REFUSALS.has(error.reason))) throw error
     }
     return there()
   }
 
   override txn(txn: Txn): Promise<TxnDone> {
     if (isReadOnly(txn)) return this.readAsLeader(txn)
-    return this.led(
+    return this.onLeader(
       async store => {
         const done = await super.txn(txn)
         // Announce the commit now: clients may be watching on the followers.
@@ -140,8 +140,8 @@ export class GroupStore extends SingleStore {
         return done
       },
       async () => {
-        const done = await this.link.ask(({ client }) => client.txn(txn))
-        await this.reaches(done.revision)
+        const done = await this.link.forward(({ client }) => client.txn(txn))
+        await this.waitForRevision(done.revision)
         return done
       },
     )
@@ -149,17 +149,17 @@ export class GroupStore extends SingleStore {
 
   /** Does a linearizable read. It needs only the current revision from the leader. */
   private readAsLeader(txn: Txn): Promise<TxnDone> {
-    return this.led(
+    return this.onLeader(
       () => super.txn(txn),
       async () => {
-        if (!(await this.reaches(await this.latest()))) throw etcdError('timed-out')
+        if (!(await this.waitForRevision(await this.latest()))) throw etcdError('timed-out')
         return this.read(txn)
       },
     )
   }
 
-  private reaches(revision: bigint): Promise<boolean> | true {
-    return this.catchingUp.until(() => this.hasReached(revision))
+  private waitForRevision(revision: bigint): Promise<boolean> | true {
+    return this.waiters.until(() => this.hasReached(revision))
   }
 
   private hasReached(revision: bigint): boolean {
@@ -172,55 +172,55 @@ export class GroupStore extends SingleStore {
   }
 
   /** The leader trusts what a follower forwards, so a follower that is new or far behind must not decide alone. */
-  override get hasRecentPeople(): boolean {
-    const recent = this.peopleRecent
+  override get hasFreshAuth(): boolean {
+    const recent = this.authFreshness
     return this.holds(
       store =>
         store.isLeading || (recent?.store === store && this.options.host.runtime.clock.now() < recent.until),
     )
   }
 
-  override updatePeople(): Promise<void> {
-    return this.led(async store => void (await store.confirm()), this.followPeople)
+  override syncAuth(): Promise<void> {
+    return this.onLeader(async store => void (await store.confirm()), this.refreshAuth)
   }
 
-  private async catchUpWithPeople(): Promise<void> {
-    const revision = await this.link.ask(({ ask }) =>
+  private async catchUpAuth(): Promise<void> {
+    const revision = await this.link.forward(({ callLeader: ask }) =>
       ask(api => api.people(this.people.revision)).then(seen => {
         if (seen.refusal !== '') throw new StoreRefusal(seen.refusal)
         return seen.revision
       }),
     )
-    const until = after(this.options.host.runtime.clock.now(), milliseconds(PEOPLE_RECENT_MS))
-    if (!(await this.catchingUp.until(() => this.holds(({ people }) => people.revision >= revision))))
+    const until = after(this.options.host.runtime.clock.now(), milliseconds(AUTH_FRESH_MS))
+    if (!(await this.waiters.until(() => this.holds(({ people }) => people.revision >= revision))))
       throw etcdError('timed-out')
-    this.peopleRecent = { store: this.current(), until }
+    this.authFreshness = { store: this.current(), until }
   }
 
-  override changePeople(command: AuthCommand): Promise<void> {
-    return this.led(
+  override changeAuth(command: AuthCommand): Promise<void> {
+    return this.onLeader(
       store => store.changePeople(command),
       async () => {
-        const refusal = await this.link.ask(async ({ client }) => client.api.changePeople!(command))
+        const refusal = await this.link.forward(async ({ client }) => client.api.changePeople!(command))
         if (refusal !== '') throw new StoreRefusal(refusal)
-        await this.followPeople()
+        await this.refreshAuth()
       },
     )
   }
 
   override compact(revision: bigint): Promise<void> {
-    return this.led(
+    return this.onLeader(
       store => store.compact(revision),
       async () => {
-        const refusal = await this.link.ask(async ({ client }) => client.api.compact(revision))
+        const refusal = await this.link.forward(async ({ client }) => client.api.compact(revision))
         if (refusal !== '') throw new StoreRefusal(refusal)
-        await this.catchingUp.until(() => this.compactedRevision >= revision)
+        await this.waiters.until(() => this.compactedRevision >= revision)
       },
     )
   }
 
   override grant(ttlMs: number, id: bigint): Promise<bigint> {
-    return this.led(
+    return this.onLeader(
       () => super.grant(ttlMs, id),
       async () => {
         const { identity: random } = this.options.host.runtime
@@ -228,45 +228,45 @@ export class GroupStore extends SingleStore {
         const cookie = bytes(COOKIE_BYTES)
         const lease = id === 0n ? bytes(8).readBigInt64BE() & MAX_ID || 1n : id
         const grant = { lease, ttlMs, cookie, savepoint: false }
-        const reply = await this.link.ask(({ ask }) => ask(api => api.grantAs(grant)))
+        const reply = await this.link.forward(({ callLeader: ask }) => ask(api => api.grantAs(grant)))
         if (!reply.isGranted) throw new StoreRefusal(reply.refusal)
-        await this.catchingUp.until(() => this.logged(lease) !== null)
+        await this.waiters.until(() => this.logged(lease) !== null)
         return lease
       },
     )
   }
 
   override revoke(lease: bigint): Promise<void> {
-    return this.led(
+    return this.onLeader(
       store => store.revoke(lease),
       async () => {
-        const refusal = await this.link.ask(async ({ client }) => client.api.revoke!(lease))
+        const refusal = await this.link.forward(async ({ client }) => client.api.revoke!(lease))
         if (refusal !== '') throw new StoreRefusal(refusal)
-        await this.catchingUp.until(() => this.logged(lease) === null)
+        await this.waiters.until(() => this.logged(lease) === null)
       },
     )
   }
 
   override async renew(lease: bigint): Promise<number | null> {
-    return (await this.ask(lease, true))?.ttlMs ?? null
+    return (await this.queryLease(lease, true))?.ttlMs ?? null
   }
 
-  override async timeToLive(lease: bigint): Promise<LeaseTimed | null> {
-    const seen = await this.ask(lease, false)
+  override async timeToLive(lease: bigint): Promise<TimedLease | null> {
+    const seen = await this.queryLease(lease, false)
     if (seen === null) return null
-    if (!(await this.reaches(seen.revision))) throw etcdError('timed-out')
+    if (!(await this.waitForRevision(seen.revision))) throw etcdError('timed-out')
     return { ...seen, keys: this.logged(lease)?.keys ?? new Set() }
   }
 
   /** Queries or renews a lease. Only the leader knows a lease's remaining time. */
-  private async ask(
+  private async queryLease(
     lease: bigint,
     renews: boolean,
   ): Promise<{ readonly ttlMs: number; readonly leftMs: number; readonly revision: bigint } | null> {
-    const seen = await this.led(
+    const seen = await this.onLeader(
       store => leaseTime(store, lease, renews),
       async () => {
-        const { refusal, ...time } = await this.link.ask(({ ask }) =>
+        const { refusal, ...time } = await this.link.forward(({ callLeader: ask }) =>
           ask(api => api.lease({ lease, renews })),
         )
         if (refusal !== '') throw new StoreRefusal(refusal)
@@ -279,21 +279,21 @@ export class GroupStore extends SingleStore {
   override close(): void {
     this.removal.close()
     this.link.close()
-    this.catchingUp.close()
+    this.waiters.close()
   }
 }
 
 /** Runs one query at a time. All callers that arrive before a query is sent share it. */
-function shared<T>(query: () => Promise<T>): () => Promise<T> {
-  let asked: Promise<T> | null = null
+function singleFlight<T>(query: () => Promise<T>): () => Promise<T> {
+  let inFlight: Promise<T> | null = null
   let next: Promise<T> | null = null
-  const ask = async (): Promise<T> => {
-    await asked?.catch(() => {})
-    asked = next
+  const run = async (): Promise<T> => {
+    await inFlight?.catch(() => {})
+    inFlight = next
     next = null
     return query()
   }
-  return () => (next ??= ask())
+  return () => (next ??= run())
 }
 
 /** Largest ID: clients expect IDs to be positive. */

@@ -1,6 +1,6 @@
 /** etcd's KV service: reads, writes and transactions. */
 
-import { answers, type CallContext, type Served } from '../../../../distributed/grpc/exchange.ts'
+import { answers, type CallContext, type MethodHandler } from '../../../../distributed/grpc/exchange.ts'
 import {
   OperationKind,
   type OperationResult,
@@ -9,12 +9,12 @@ import {
 } from '../../../../distributed/store/protocol/store-types.ts'
 import { isReadOnly } from '../../../../distributed/store/state/execute.ts'
 import type { Pacer } from '../../../../stack/base/steps.ts'
-import { headerOf, messageOf, rangeResponse, txnResponse } from './answers.ts'
 import { asEtcdError, failIf } from './errors.ts'
 import type { EtcdStore } from './etcd-store.ts'
 import { hasRanges, LargeReads } from './large-reads.ts'
 import { kvMethods, type ResponseHeader } from './messages/kv.ts'
-import { putOperation, rangeOperation, single, txnOf } from './requests.ts'
+import { parseTxn, putOperation, rangeOperation, single } from './requests.ts'
+import { headerOf, rangeResponse, toKeyValueMessage, txnResponse } from './responses.ts'
 
 export interface KvLimits {
   /** Most operations in each list of a transaction. */
@@ -27,16 +27,16 @@ export interface KvLimits {
 export function kvService(
   store: EtcdStore,
   { maxTxnOperations, maxRequestBytes, pacer }: KvLimits,
-): Served[] {
+): MethodHandler[] {
   const large = new LargeReads(store, pacer)
   const first = ({ revision, result }: TxnDone): { header: ResponseHeader; result: OperationResult } => ({
     header: headerOf(store, revision),
     result: result.results[0]!,
   })
   /** Does a transaction of one operation. */
-  const one = async (txn: Txn): Promise<ReturnType<typeof first>> => first(await done(store, txn))
+  const runOne = async (txn: Txn): Promise<ReturnType<typeof first>> => first(await done(store, txn))
   /** Reads this member's own copy, even if it is behind the others or there is no leader. */
-  const oneHere = (txn: Txn): ReturnType<typeof first> => {
+  const readLocal = (txn: Txn): ReturnType<typeof first> => {
     try {
       return first(store.read(txn))
     } catch (error) {
@@ -52,26 +52,26 @@ export function kvService(
         request.rangeEnd !== ''
           ? first(await large.read(txn, request.serializable, context).catch(rethrow))
           : request.serializable
-            ? oneHere(txn)
-            : await one(txn)
+            ? readLocal(txn)
+            : await runOne(txn)
       return result.kind === OperationKind.RANGE ? rangeResponse(result.range, header) : {}
     }),
     answers(kvMethods.put, async (request, context) => {
       checkSize(context)
-      const { header, result } = await one(single(putOperation(request)))
+      const { header, result } = await runOne(single(putOperation(request)))
       const previous = result.kind === OperationKind.PUT ? result.put.previous : null
-      return { header, prevKv: previous === null ? null : messageOf(previous) }
+      return { header, prevKv: previous === null ? null : toKeyValueMessage(previous) }
     }),
     answers(kvMethods.deleteRange, async (request, context) => {
       checkSize(context)
       const { header, result } = first(await large.remove(request, context).catch(rethrow))
       if (result.kind !== OperationKind.REMOVE) return {}
       const { removed: deleted, previous } = result.remove
-      return { header, deleted, prevKvs: previous.map(messageOf) }
+      return { header, deleted, prevKvs: previous.map(toKeyValueMessage) }
     }),
     answers(kvMethods.txn, async (request, context) => {
       checkSize(context)
-      const txn = txnOf(request, maxTxnOperations)
+      const txn = parseTxn(request, maxTxnOperations)
       const { revision, result } = await (hasRanges(txn) && isReadOnly(txn)
         ? large.read(txn, false, context).catch(rethrow)
         : done(store, txn))

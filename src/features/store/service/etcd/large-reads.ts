@@ -2,7 +2,7 @@
 
 import type { CallContext } from '../../../../distributed/grpc/exchange.ts'
 import { StoreRefusal } from '../../../../distributed/store/protocol/refusal.ts'
-import { EVERYTHING } from '../../../../distributed/store/protocol/requests.ts'
+import { FULL_RANGE } from '../../../../distributed/store/protocol/requests.ts'
 import {
   type Operation,
   OperationKind,
@@ -68,7 +68,7 @@ export class LargeReads {
       const [removal] = result.results
       if (removal?.kind !== OperationKind.REMOVE || removal.remove.removed === 0n) return done
       failIf(history.revision < revision, 'timed-out')
-      const range = { ...EVERYTHING, key: request.key, end: request.rangeEnd }
+      const range = { ...FULL_RANGE, key: request.key, end: request.rangeEnd }
       const { values } = await this.pacer.run(
         rangeInSteps(history, range, revision - 1n),
         () => context.isGone,

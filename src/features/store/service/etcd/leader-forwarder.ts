@@ -11,14 +11,14 @@ import {
 } from '../../../../distributed/store/client/remote.ts'
 import { isTemporary } from '../../../../distributed/store/client/unanswered.ts'
 import { type RefusalReason, StoreRefusal } from '../../../../distributed/store/protocol/refusal.ts'
-import { untilAnswered } from '../../../../stack/base/delay.ts'
+import { retryUntilSuccess } from '../../../../stack/base/delay.ts'
 import { after, milliseconds } from '../../../../stack/base/time.ts'
 import { etcdError, failIf } from './errors.ts'
 
 /** Timeout in ms; equal to etcdctl's. */
 export const TIMEOUT_MS = 5_000
 /** Maximum concurrent requests. The leader accepts no more from one member; see `CLIENT_LIMITS`. */
-const AT_ONCE = 1_000
+const IN_FLIGHT_MAX = 1_000
 const WAITING_MAX = 50_000
 /** Delay before retrying when the leader is too busy for this member, in ms. */
 const BUSY_MS = 10
@@ -43,9 +43,9 @@ export class LeaderForwarder {
   }
 
   /** @throws StoreRefusal if the leader refuses; GrpcError if no leader was found in time */
-  async ask<T>(action: (link: StoreConnection) => Promise<T>): Promise<T> {
+  async forward<T>(action: (link: StoreConnection) => Promise<T>): Promise<T> {
     failIf(this.waiting.length >= WAITING_MAX, 'too-many-requests')
-    if (this.inFlight < AT_ONCE) this.inFlight++
+    if (this.inFlight < IN_FLIGHT_MAX) this.inFlight++
     else await new Promise<void>(resolve => this.waiting.push(resolve))
     try {
       return await this.retrying(action)
@@ -63,7 +63,7 @@ export class LeaderForwarder {
     const deadline = after(runtime.clock.now(), milliseconds(TIMEOUT_MS))
     const isBusy = (error: unknown): boolean =>
       error instanceof StoreRefusal && BUSY.has(error.reason) && runtime.clock.now() < deadline
-    return untilAnswered(runtime, BUSY_MS, async () => action(await this.connected()), isBusy)
+    return retryUntilSuccess(runtime, BUSY_MS, async () => action(await this.connected()), isBusy)
   }
 
   private connected(): Promise<StoreConnection> {
@@ -72,8 +72,8 @@ export class LeaderForwarder {
     const link = connectToStore(this.host, { ...endpoints, timeoutMs: TIMEOUT_MS }, cluster || undefined)
     this.link = link
     link.then(
-      made => {
-        if (this.isClosed) made.abandon()
+      connection => {
+        if (this.isClosed) connection.abandon()
       },
       () => {
         this.link = null

@@ -1,11 +1,11 @@
 /** etcd's Lease service. Times are in seconds. */
 
-import { answers, exchanges, type Served } from '../../../../distributed/grpc/exchange.ts'
-import type { LeaseTimed } from '../../../../distributed/store/server/leases-by-id.ts'
-import { headerOf } from './answers.ts'
+import { answers, type MethodHandler, streamingHandler } from '../../../../distributed/grpc/exchange.ts'
+import type { TimedLease } from '../../../../distributed/store/server/leases-by-id.ts'
 import { asEtcdError, failIf } from './errors.ts'
 import type { EtcdStore } from './etcd-store.ts'
 import { leaseMethods } from './messages/lease.ts'
+import { headerOf } from './responses.ts'
 
 /** Minimum TTL, as in etcd, so that a lease outlasts an election. */
 const TTL_SECONDS_MIN = 2n
@@ -13,7 +13,7 @@ const TTL_SECONDS_MAX = 9_000_000_000n
 
 const inSeconds = (ms: number): bigint => BigInt(Math.floor(ms / 1_000))
 
-async function seenOf(store: EtcdStore, id: bigint): Promise<LeaseTimed | null> {
+async function leaseTimeToLive(store: EtcdStore, id: bigint): Promise<TimedLease | null> {
   try {
     return await store.timeToLive(id)
   } catch (error) {
@@ -21,11 +21,11 @@ async function seenOf(store: EtcdStore, id: bigint): Promise<LeaseTimed | null> 
   }
 }
 
-export function leaseService(store: EtcdStore): Served[] {
+export function leaseService(store: EtcdStore): MethodHandler[] {
   return [
-    answers(leaseMethods.grant, async ({ ttl: asked, id }) => {
-      failIf(asked > TTL_SECONDS_MAX, 'ttl-too-large')
-      const ttl = asked < TTL_SECONDS_MIN ? TTL_SECONDS_MIN : asked
+    answers(leaseMethods.grant, async ({ ttl: requestedTtl, id }) => {
+      failIf(requestedTtl > TTL_SECONDS_MAX, 'ttl-too-large')
+      const ttl = requestedTtl < TTL_SECONDS_MIN ? TTL_SECONDS_MIN : requestedTtl
       try {
         return { id: await store.grant(Number(ttl) * 1_000, id), ttl, header: headerOf(store) }
       } catch (error) {
@@ -40,7 +40,7 @@ export function leaseService(store: EtcdStore): Served[] {
       }
       return { header: headerOf(store) }
     }),
-    exchanges(leaseMethods.keepAlive, exchange => {
+    streamingHandler(leaseMethods.keepAlive, exchange => {
       let inFlight = 0
       let hasAll = false
       const check = (): void => {
@@ -72,7 +72,7 @@ export function leaseService(store: EtcdStore): Served[] {
       }
     }),
     answers(leaseMethods.timeToLive, async ({ id, keys }) => {
-      const seen = await seenOf(store, id)
+      const seen = await leaseTimeToLive(store, id)
       const header = headerOf(store)
       if (seen === null) return { header, id, ttl: -1n }
       return {

@@ -1,24 +1,29 @@
 /** Maintenance requests from an operator to a member. */
 import { createHash } from 'node:crypto'
-import { answers, type Exchange, exchanges, type Served } from '../../../../distributed/grpc/exchange.ts'
+import {
+  answers,
+  type Exchange,
+  type MethodHandler,
+  streamingHandler,
+} from '../../../../distributed/grpc/exchange.ts'
 import { XdrBytes } from '../../../../distributed/rpc/xdr/bytes.ts'
 import { savepointsSeenXdr, undoCountsXdr } from '../../../../distributed/store/protocol/store-types.ts'
 import { Budget, type Pacer, type Steps } from '../../../../stack/base/steps.ts'
-import { headerOf } from './answers.ts'
 import type { BoltFile } from './bolt-file.ts'
-import { askMembership } from './cluster-service.ts'
+import { withMembershipErrors } from './cluster-service.ts'
 import { asEtcdError, failIf } from './errors.ts'
 import type { EtcdStore } from './etcd-store.ts'
 import { maintenanceMethods, type snapshotResponse } from './messages/cluster.ts'
 import { savepointsMethod } from './messages/savepoints.ts'
+import { headerOf } from './responses.ts'
 import { ETCD_VERSION } from './settings.ts'
-import { snapshotOf } from './snapshot.ts'
-import { hashOf } from './stored-revisions.ts'
+import { buildSnapshot } from './snapshot.ts'
+import { hashHistory } from './stored-revisions.ts'
 
 /** Bytes of a snapshot in one message, as in etcd. */
 const BLOB_BYTES = 32 * 1024
 
-export function maintenanceService(store: EtcdStore, pacer: Pacer): Served[] {
+export function maintenanceService(store: EtcdStore, pacer: Pacer): MethodHandler[] {
   return [
     answers(maintenanceMethods.status, () => {
       const { leader, applied, history } = store
@@ -48,19 +53,22 @@ export function maintenanceService(store: EtcdStore, pacer: Pacer): Served[] {
     }),
     answers(maintenanceMethods.hash, async (_, context) => ({
       header: headerOf(store),
-      hash: await pacer.run(hashOf(store.history, store.revision), () => context.isGone),
+      hash: await pacer.run(hashHistory(store.history, store.revision), () => context.isGone),
     })),
-    answers(maintenanceMethods.hashKv, async ({ revision: asked }, context) => {
+    answers(maintenanceMethods.hashKv, async ({ revision: requestedRevision }, context) => {
       const { revision, compactedRevision, history } = store
-      failIf(asked > 0n && asked <= compactedRevision, 'compacted')
-      failIf(asked > revision, 'future')
+      failIf(requestedRevision > 0n && requestedRevision <= compactedRevision, 'compacted')
+      failIf(requestedRevision > revision, 'future')
       return {
         header: headerOf(store),
-        hash: await pacer.run(hashOf(history, asked > 0n ? asked : revision), () => context.isGone),
+        hash: await pacer.run(
+          hashHistory(history, requestedRevision > 0n ? requestedRevision : revision),
+          () => context.isGone,
+        ),
         compactRevision: compactedRevision === 0n ? -1n : compactedRevision,
       }
     }),
-    exchanges(maintenanceMethods.snapshot, exchange => {
+    streamingHandler(maintenanceMethods.snapshot, exchange => {
       exchange.onRequest = () => {
         exchange.onRequest = () => {}
         sendSnapshot(store, exchange, pacer).catch(error => exchange.end(asEtcdError(error)))
@@ -81,7 +89,7 @@ export function maintenanceService(store: EtcdStore, pacer: Pacer): Served[] {
       failIf(store.leader !== store.member, 'not-leader')
       const target = store.members.find(({ id }) => id === targetId)
       failIf(target === undefined || target.isLearner, 'bad-transferee')
-      if (targetId !== store.member) await askMembership(() => store.membership!.lead(targetId))
+      if (targetId !== store.member) await withMembershipErrors(() => store.membership!.lead(targetId))
       return { header: headerOf(store) }
     }),
   ]
@@ -91,10 +99,10 @@ type SnapshotCall = Exchange<object, typeof snapshotResponse.none>
 
 /** Makes the pages of the file as fast as the client reads them. */
 async function sendSnapshot(store: EtcdStore, exchange: SnapshotCall, pacer: Pacer): Promise<void> {
-  const isOver = (): boolean => exchange.isOver
-  const messages = messagesOf(await pacer.run(snapshotOf(store), isOver))
+  const isClosed = (): boolean => exchange.isClosed
+  const messages = snapshotMessages(await pacer.run(buildSnapshot(store), isClosed))
   const budget = new Budget()
-  function* sendSome(): Steps<void> {
+  function* sendUntilBlocked(): Steps<void> {
     while (!exchange.isBehind) {
       const { done, value } = messages.next()
       if (done === true) return exchange.end(null)
@@ -102,9 +110,9 @@ async function sendSnapshot(store: EtcdStore, exchange: SnapshotCall, pacer: Pac
       if (budget.spend(value.blob.length)) yield
     }
   }
-  while (!exchange.isOver) {
-    await pacer.runLater(sendSome(), isOver)
-    if (exchange.isBehind && !exchange.isOver)
+  while (!exchange.isClosed) {
+    await pacer.runLater(sendUntilBlocked(), isClosed)
+    if (exchange.isBehind && !exchange.isClosed)
       await new Promise<void>(resolve => {
         exchange.onDrain = exchange.onGone = resolve
       })
@@ -112,7 +120,7 @@ async function sendSnapshot(store: EtcdStore, exchange: SnapshotCall, pacer: Pac
 }
 
 /** Yields the file's bytes, followed by their hash. */
-function* messagesOf({ size, pages }: BoltFile): Generator<typeof snapshotResponse.none> {
+function* snapshotMessages({ size, pages }: BoltFile): Generator<typeof snapshotResponse.none> {
   const hash = createHash('sha256')
   let left = size
   for (let next = 0; next < pages.length;) {

@@ -1,7 +1,7 @@
 /** Tells a new member that is down from one that is only slow, while a call waits for its vote. */
 
 import type { SocketHost } from '../../../../distributed/rpc/index.ts'
-import { askMember } from '../../../../distributed/store/client/ask-member.ts'
+import { queryMember } from '../../../../distributed/store/client/query-member.ts'
 import type { MemberInfo } from '../../../../distributed/store/protocol/store-types.ts'
 import { after, type Instant, milliseconds } from '../../../../stack/base/time.ts'
 
@@ -14,31 +14,31 @@ export class NewMemberProbe {
   /** The member as the leader last listed it. */
   member: MemberInfo
   private readonly host: SocketHost
-  private seenAt: Instant
-  private heardAt: Instant
+  private observedAt: Instant
+  private respondedAt: Instant
   private calledAt: Instant
 
   constructor(host: SocketHost, member: MemberInfo) {
     this.host = host
     this.member = member
-    this.seenAt = this.heardAt = this.calledAt = host.runtime.clock.now()
+    this.observedAt = this.respondedAt = this.calledAt = host.runtime.clock.now()
   }
 
   get isDown(): boolean {
-    return this.seenAt >= after(this.heardAt, milliseconds(DOWN_MS))
+    return this.observedAt >= after(this.respondedAt, milliseconds(DOWN_MS))
   }
 
-  see(member: MemberInfo): void {
+  observe(member: MemberInfo): void {
     const { clock } = this.host.runtime
     this.member = member
-    this.seenAt = clock.now()
-    if (!member.silent) this.heardAt = this.seenAt
-    if (!member.silent || this.seenAt < after(this.calledAt, milliseconds(CALL_MS))) return
+    this.observedAt = clock.now()
+    if (!member.silent) this.respondedAt = this.observedAt
+    if (!member.silent || this.observedAt < after(this.calledAt, milliseconds(CALL_MS))) return
     // The leader also hears nothing from a member that waits for its disk, or opens a large store.
-    this.calledAt = this.seenAt
-    askMember(this.host, member, api => api.leader()).then(
+    this.calledAt = this.observedAt
+    queryMember(this.host, member, api => api.leader()).then(
       () => {
-        this.heardAt = clock.now()
+        this.respondedAt = clock.now()
       },
       () => {},
     )

@@ -5,10 +5,10 @@
  * leader for them, unless the user is `root`.
  */
 
-import type { Exchange, GrpcMethod, Served } from '../../../../distributed/grpc/exchange.ts'
-import type { Permit } from '../../../../distributed/store/people/permit.ts'
-import type { KeySpan } from '../../../../distributed/store/people/rights.ts'
+import type { Exchange, GrpcMethod, MethodHandler } from '../../../../distributed/grpc/exchange.ts'
 import { prefixEnd } from '../../../../distributed/store/protocol/bytes.ts'
+import type { Permit } from '../../../../distributed/store/users/permit.ts'
+import type { KeySpan } from '../../../../distributed/store/users/rights.ts'
 import type { EtcdCallers } from './callers.ts'
 import { asEtcdError, etcdError, failIf } from './errors.ts'
 import type { EtcdStore } from './etcd-store.ts'
@@ -19,10 +19,10 @@ import { kvMethods } from './messages/kv.ts'
 import { leaseMethods } from './messages/lease.ts'
 import { savepointsMethod } from './messages/savepoints.ts'
 import { watchMethods } from './messages/watch.ts'
-import { putOperation, single, txnOf } from './requests.ts'
+import { parseTxn, putOperation, single } from './requests.ts'
 
 /** Most keep-alives of one stream that wait for the leader. A client may renew all its leases at once. */
-const HELD_REQUESTS_MAX = 65_536
+const QUEUED_REQUESTS_MAX = 65_536
 
 type CallRule<Q> = (permit: Permit, request: Q) => boolean
 
@@ -42,7 +42,7 @@ const RULES = new Map([
   rule(kvMethods.deleteRange, (permit, { key, rangeEnd, prevKv }) =>
     permit.mayWrite({ key, end: rangeEnd }, prevKv),
   ),
-  rule(kvMethods.txn, (permit, request) => permit.mayRun(txnOf(request, Number.MAX_SAFE_INTEGER))),
+  rule(kvMethods.txn, (permit, request) => permit.mayRun(parseTxn(request, Number.MAX_SAFE_INTEGER))),
   rule(leaseMethods.grant, (permit, { id }) => permit.mayGrant(id)),
   rule(leaseMethods.revoke, (permit, { id }) => permit.mayUseLease(id)),
   rule(leaseMethods.keepAlive, (permit, { id }) => permit.mayUseLease(id)),
@@ -78,7 +78,11 @@ const HARMLESS = pathsOf(
 )
 
 /** Wraps a handler so that it serves only requests that their caller may make. */
-export function withPermissions(served: Served, store: EtcdStore, callers: EtcdCallers): Served {
+export function withPermissions(
+  served: MethodHandler,
+  store: EtcdStore,
+  callers: EtcdCallers,
+): MethodHandler {
   const { path } = served.method
   if (UNCHECKED.has(path)) return served
   const may = RULES.get(path)
@@ -91,7 +95,7 @@ export function withPermissions(served: Served, store: EtcdStore, callers: EtcdC
       if (callers.areUnchecked) return true
       const permit = permitOf()
       const { leaseReads } = permit
-      const isFree = HARMLESS.has(path) ? permit.mayAll : permit.hasAllKeys
+      const isFree = HARMLESS.has(path) ? permit.isUnrestricted : permit.hasAllKeys
       failIf(!isFree && may?.(permit, request) !== true, 'denied')
       return permit.leaseReads === leaseReads || store.membership === null
     } catch (error) {
@@ -138,21 +142,21 @@ export function withPermissions(served: Served, store: EtcdStore, callers: EtcdC
       }
       if (isLocal(request)) return answer()
       // Ask the leader before a refusal too: the permission may have been granted a moment ago.
-      if (store.hasRecentPeople && passes(checkCall)) return serve()
+      if (store.hasFreshAuth && passes(checkCall)) return serve()
       return catchUp(store, () => passes(checkCall)).then(answer, error => Promise.reject(asEtcdError(error)))
     },
   }
 }
 
 function fail(exchange: Exchange<unknown, unknown>, error: unknown): void {
-  if (exchange.isOver) return
+  if (exchange.isClosed) return
   exchange.onGone()
   exchange.end(asEtcdError(error))
 }
 
 /** Brings this member's users up to date, and its keys too unless the users alone permit the request. */
 async function catchUp(store: EtcdStore, isPermitted: () => boolean): Promise<void> {
-  await store.updatePeople()
+  await store.syncAuth()
   if (!isPermitted()) await store.txn({ compares: [], success: [], failure: [] })
 }
 
@@ -166,17 +170,17 @@ function awaitLeader(
   const held: unknown[] = []
   let hasAll = false
   const release = async (): Promise<void> => {
-    while (held.length > 0 && !exchange.isOver) {
+    while (held.length > 0 && !exchange.isClosed) {
       // Requests that arrive meanwhile need a later answer of the leader.
       const requests = held.slice()
       await catchUp(store, () => requests.every(isPermitted))
-      for (const request of held.splice(0, requests.length)) if (!exchange.isOver) onRequest(request)
+      for (const request of held.splice(0, requests.length)) if (!exchange.isClosed) onRequest(request)
     }
-    if (hasAll && !exchange.isOver) onRequestsEnd()
+    if (hasAll && !exchange.isClosed) onRequestsEnd()
   }
   exchange.onRequest = request => {
-    if (held.length === 0 && store.hasRecentPeople && isPermitted(request)) return onRequest(request)
-    if (held.length >= HELD_REQUESTS_MAX) return fail(exchange, etcdError('too-many-requests'))
+    if (held.length === 0 && store.hasFreshAuth && isPermitted(request)) return onRequest(request)
+    if (held.length >= QUEUED_REQUESTS_MAX) return fail(exchange, etcdError('too-many-requests'))
     if (held.push(request) === 1) release().catch(error => fail(exchange, error))
   }
   exchange.onRequestsEnd = () => {

@@ -17,7 +17,7 @@ import { Timer } from '../../../../stack/base/timers.ts'
 /** Interval between checks for a leader, in ms. */
 const CHECK_MS = 200
 /** Longest wait for another member, in ms. It includes the four round trips of a new connection with TLS. */
-const ASK_MS = 5_000
+const QUERY_MS = 5_000
 
 export class RemovalCheck {
   /**
@@ -29,7 +29,7 @@ export class RemovalCheck {
   private readonly host: SocketHost
   private readonly members: () => MembersReply
   private readonly timer = new Timer(() => this.check())
-  private readonly asked = new Set<bigint>()
+  private readonly querying = new Set<bigint>()
   private wasLeaderless = false
 
   /** @param members - returns this member's view of the members; throws while its store is being reopened */
@@ -63,27 +63,27 @@ export class RemovalCheck {
     // answered.
     if (own !== null && this.wasLeaderless && !this.isRemoved)
       for (const other of own.members)
-        if (other.id !== own.self && !this.asked.has(other.id)) void this.ask(other)
+        if (other.id !== own.self && !this.querying.has(other.id)) void this.query(other)
     this.wasLeaderless = own !== null
   }
 
-  private async ask({ id, address, port }: MemberInfo): Promise<void> {
-    this.asked.add(id)
+  private async query({ id, address, port }: MemberInfo): Promise<void> {
+    this.querying.add(id)
     let client: RpcClient | null = null
     try {
-      const endpoint = { address, port, timeoutMs: ASK_MS, serverRule: RAFT_RULE }
+      const endpoint = { address, port, timeoutMs: QUERY_MS, serverRule: RAFT_RULE }
       client = await RpcClient.connect(this.host, {
         ...endpoint,
         transport: 'tcp',
         lazy: true,
         persistent: false,
       })
-      this.judge(await new StoreV1Client(client).members())
+      this.evaluate(await new StoreV1Client(client).members())
     } catch {
       // Retry at the next check.
     } finally {
       client?.close()
-      this.asked.delete(id)
+      this.querying.delete(id)
     }
   }
 
@@ -91,7 +91,7 @@ export class RemovalCheck {
    * Decides from another member's member list whether this member was removed. Ignores followers, and leaders of
    * earlier terms: they may not know yet that this member was added.
    */
-  private judge({ stage, cluster, term, members }: MembersReply): void {
+  private evaluate({ stage, cluster, term, members }: MembersReply): void {
     const own = this.withoutLeader()
     if (own === null || this.isRemoved || !this.timer.armed) return
     // After a restart without a leader, this member may not know its cluster ID.

@@ -27,12 +27,12 @@ import type {
   TxnRequest,
 } from './messages/kv.ts'
 
-const NOTHING: readonly never[] = []
+const NONE: readonly never[] = []
 
 export const single = (operation: Operation): Txn => ({
-  compares: NOTHING,
+  compares: NONE,
   success: [operation],
-  failure: NOTHING,
+  failure: NONE,
 })
 
 export function rangeOperation(request: RangeRequest): Operation {
@@ -79,10 +79,10 @@ function checkKey(key: string): void {
 }
 
 /** @param maxOperations - maximum length of each list, including in nested transactions */
-export function txnOf(request: TxnRequest, maxOperations: number): Txn {
+export function parseTxn(request: TxnRequest, maxOperations: number): Txn {
   const txn = toTxn(request, maxOperations)
-  checkTwice(txn.success)
-  checkTwice(txn.failure)
+  checkDuplicateKeys(txn.success)
+  checkDuplicateKeys(txn.failure)
   return txn
 }
 
@@ -91,15 +91,15 @@ function toTxn({ compare, success, failure }: TxnRequest, max: number): Txn {
   failIf(count > max, 'too-many-operations')
   for (const { key } of compare) checkKey(key)
   // Nested operations share the remainder of the limit.
-  const toOperation = (one: RequestOp): Operation => operationOf(one, max - count)
+  const toOperation = (one: RequestOp): Operation => toStoreOperation(one, max - count)
   return {
-    compares: compare.map(compareOf),
+    compares: compare.map(toStoreCompare),
     success: success.map(toOperation),
     failure: failure.map(toOperation),
   }
 }
 
-function operationOf(request: RequestOp, max: number): Operation {
+function toStoreOperation(request: RequestOp, max: number): Operation {
   const { requestRange, requestPut, requestDeleteRange, requestTxn } = request
   if (requestRange !== null) return rangeOperation(requestRange)
   if (requestPut !== null) return putOperation(requestPut)
@@ -108,7 +108,7 @@ function operationOf(request: RequestOp, max: number): Operation {
   throw etcdError('key-not-found')
 }
 
-function compareOf(given: Compare): StoreCompare {
+function toStoreCompare(given: Compare): StoreCompare {
   const { key, rangeEnd: end, value } = given
   const target = clamp(given.target, CompareTarget.COMPARE_LEASE as CompareTarget)
   const number = {
@@ -122,14 +122,14 @@ function compareOf(given: Compare): StoreCompare {
   return { key, end, result: clamp(given.result, Comparison.NOT_EQUAL as Comparison), target, number, value }
 }
 
-interface Touched {
+interface WriteSet {
   readonly puts: Set<string>
   readonly removed: { readonly key: string; readonly end: string | null }[]
 }
 
 /** @throws GrpcError if a key could be changed twice, on any branch of the nested transactions */
-function checkTwice(operations: readonly Operation[]): Touched {
-  const touched: Touched = { puts: new Set(), removed: [] }
+function checkDuplicateKeys(operations: readonly Operation[]): WriteSet {
+  const touched: WriteSet = { puts: new Set(), removed: [] }
   for (const operation of operations)
     if (operation.kind === OperationKind.REMOVE) {
       const { key, end } = operation.remove
@@ -139,7 +139,7 @@ function checkTwice(operations: readonly Operation[]): Touched {
     if (operation.kind !== OperationKind.TXN) continue
     const { success, failure } = operation.txn
     // Only one branch runs, so both may change the same keys.
-    const branches = [checkTwice(success), checkTwice(failure)]
+    const branches = [checkDuplicateKeys(success), checkDuplicateKeys(failure)]
     for (const branch of branches) for (const key of branch.puts) checkPut(touched, key)
     for (const { puts, removed } of branches) {
       for (const key of puts) touched.puts.add(key)
@@ -154,7 +154,7 @@ function checkTwice(operations: readonly Operation[]): Touched {
   return touched
 }
 
-function checkPut({ puts, removed }: Touched, put: string): void {
+function checkPut({ puts, removed }: WriteSet, put: string): void {
   const isRemoved = removed.some(({ key, end }) => put >= key && (end === null || put < end))
   failIf(puts.has(put) || isRemoved, 'duplicate-key')
 }

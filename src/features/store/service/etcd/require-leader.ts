@@ -2,7 +2,7 @@
  * Handles calls that require the member to have a leader (clientv3.WithRequireLeader). A partitioned member refuses
  * such calls and ends their streams, so that clients switch to another member.
  */
-import type { CallHeaders, Exchange, Served } from '../../../../distributed/grpc/exchange.ts'
+import type { CallHeaders, Exchange, MethodHandler } from '../../../../distributed/grpc/exchange.ts'
 import { etcdError, failIf } from './errors.ts'
 import type { EtcdStore } from './etcd-store.ts'
 
@@ -12,7 +12,7 @@ import type { EtcdStore } from './etcd-store.ts'
  */
 const LEADER_WAIT_TIMEOUTS = 3
 
-const isWanted = (call: CallHeaders): boolean => call.header('hasleader') === 'true'
+const requiresLeader = (call: CallHeaders): boolean => call.header('hasleader') === 'true'
 
 export function hasLeader(store: EtcdStore): boolean {
   try {
@@ -29,7 +29,7 @@ export class RequireLeader {
   private readonly streams = new Set<Exchange<unknown, unknown>>()
   /** Election timeouts without a leader. */
   private missed = 0
-  private stopLooking: (() => void) | null = null
+  private stopPolling: (() => void) | null = null
 
   /** @param everyTimeout - calls a function once per election timeout; returns a function that stops it */
   constructor(store: EtcdStore, everyTimeout: RequireLeader['everyTimeout']) {
@@ -38,22 +38,22 @@ export class RequireLeader {
   }
 
   /** Wraps a handler so that calls that require a leader are served only while there is one. */
-  guard(served: Served): Served {
+  guard(served: MethodHandler): MethodHandler {
     if (served.kind === 'one')
       return {
         ...served,
         answer: (request, context) => {
-          failIf(isWanted(context) && !hasLeader(this.store), 'no-leader')
+          failIf(requiresLeader(context) && !hasLeader(this.store), 'no-leader')
           return served.answer(request, context)
         },
       }
     return {
       ...served,
       begin: exchange => {
-        if (isWanted(exchange)) {
+        if (requiresLeader(exchange)) {
           if (!hasLeader(this.store)) return exchange.end(etcdError('no-leader'))
           this.streams.add(exchange)
-          this.stopLooking ??= this.everyTimeout(() => this.check())
+          this.stopPolling ??= this.everyTimeout(() => this.check())
         }
         served.begin(exchange)
       },
@@ -63,9 +63,9 @@ export class RequireLeader {
   private check(): void {
     this.missed = hasLeader(this.store) ? 0 : this.missed + 1
     for (const stream of this.streams) {
-      if (!stream.isOver && this.missed < LEADER_WAIT_TIMEOUTS) continue
+      if (!stream.isClosed && this.missed < LEADER_WAIT_TIMEOUTS) continue
       this.streams.delete(stream)
-      if (stream.isOver) continue
+      if (stream.isClosed) continue
       stream.onGone()
       stream.end(etcdError('no-leader'))
     }
@@ -73,8 +73,8 @@ export class RequireLeader {
   }
 
   close(): void {
-    this.stopLooking?.()
-    this.stopLooking = null
+    this.stopPolling?.()
+    this.stopPolling = null
     this.missed = 0
   }
 }

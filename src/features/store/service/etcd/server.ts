@@ -1,7 +1,7 @@
 /** Serves a store through the etcd API: gRPC, and JSON over HTTP/1.1, on one port. */
 
 import type { Server } from 'node:http'
-import { answers, type Served } from '../../../../distributed/grpc/exchange.ts'
+import { answers, type MethodHandler } from '../../../../distributed/grpc/exchange.ts'
 import { GrpcServer } from '../../../../distributed/grpc/server.ts'
 import { ELECTION_MS } from '../../../../distributed/store/replication/replica.ts'
 import { RefusedConnections } from '../../../../node/services/admission.ts'
@@ -62,7 +62,7 @@ export class EtcdServer {
   private readonly grpc: GrpcServer
   private readonly gateway: Server
   /** Cancel functions for the connections that have sent nothing yet. */
-  private readonly silent = new Set<() => void>()
+  private readonly undetected = new Set<() => void>()
   private readonly sockets = new Set<{ destroy(): unknown }>()
   private readonly limit: ServiceLimit
   private readonly refused = new RefusedConnections()
@@ -74,10 +74,10 @@ export class EtcdServer {
     const { port, address, maxRequestBytes = REQUEST_BYTES_MAX, reportLimit } = options
     this.store = store
     this.gate = options.gate ?? new CallerGate(host, { noun: 'the service etcd', place: 'services.etcd' })
-    const every = repeating(host)
+    const every = intervalTimer(host)
     this.requireLeader = new RequireLeader(store, action => every(options.electionMs ?? ELECTION_MS, action))
     const pacer = Pacer.of(host.runtime)
-    const served = servicesOf(host, store, options, every).map(one => this.requireLeader.guard(one))
+    const served = createServices(host, store, options, every).map(one => this.requireLeader.guard(one))
     const maxBytes = maxRequestBytes + OVERHEAD_BYTES
     this.host = host
     this.grpc = new GrpcServer(served, { maxBytes, gate: this.gate })
@@ -88,12 +88,12 @@ export class EtcdServer {
       statusPage: target => statusPage(store, target),
       refusal: () => (this.isRemoved ? etcdError('removed') : null),
     })
-    if (store.removal !== null) store.removal.onRemoved = () => this.removed()
+    if (store.removal !== null) store.removal.onRemoved = () => this.onRemoved()
     const text = `${CONNECTIONS_MAX} connections to port ${port} are open, which is the most; others are refused`
     this.limit = new ServiceLimit(reportLimit, 'etcd.full', text)
     this.listener = TcpListener.open(host.runtime, { port, ...(address === undefined ? {} : { address }) })
     this.listener.onConnection = () => {
-      for (let tcp = this.listener.accept(); tcp !== null; tcp = this.listener.accept()) this.take(tcp)
+      for (let tcp = this.listener.accept(); tcp !== null; tcp = this.listener.accept()) this.accept(tcp)
     }
     // This event starts node:http's check for idle connections, as if it were listening itself.
     this.gateway.emit('listening')
@@ -122,7 +122,7 @@ export class EtcdServer {
    * Handles this member's removal. gRPC clients fail over only when the connection closes; returning errors would just
    * fail each of their calls.
    */
-  private removed(): void {
+  private onRemoved(): void {
     const text =
       'this member was removed from its store, and refuses clients of etcd. To add it again, start it with a new directory'
     this.host.runtime.event('warn', 'etcd.removed', text)
@@ -134,8 +134,8 @@ export class EtcdServer {
     for (const socket of [...this.sockets]) socket.destroy()
   }
 
-  private take(tcp: TcpConnection): void {
-    if (this.silent.size + this.sockets.size + this.grpc.connectionCount >= CONNECTIONS_MAX) {
+  private accept(tcp: TcpConnection): void {
+    if (this.undetected.size + this.sockets.size + this.grpc.connectionCount >= CONNECTIONS_MAX) {
       this.limit.refuse()
       return tcp.abort()
     }
@@ -144,12 +144,12 @@ export class EtcdServer {
     if (refusal !== null) this.refused.add(tcp, refusal)
     tcp.set({ noDelay: true, keepAlive: true })
     const giveUp = detectProtocol(tcp, version => {
-      this.silent.delete(giveUp)
+      this.undetected.delete(giveUp)
       if (version === 'http2' && this.isRemoved) tcp.abort()
       else if (version === 'http2') this.grpc.serve(tcp)
       else if (version === 'http1') this.serveHttp1(tcp)
     })
-    this.silent.add(giveUp)
+    this.undetected.add(giveUp)
   }
 
   private serveHttp1(tcp: TcpConnection): void {
@@ -170,7 +170,7 @@ export class EtcdServer {
 
   close(): void {
     this.listener.close()
-    for (const giveUp of [...this.silent]) giveUp()
+    for (const giveUp of [...this.undetected]) giveUp()
     this.gateway.close()
     this.endConnections()
     this.requireLeader.close()
@@ -179,9 +179,9 @@ export class EtcdServer {
 }
 
 /** Calls `action` every `ms` milliseconds. Returns a function that stops it. */
-type Every = (ms: number, action: () => void) => () => void
+type SetInterval = (ms: number, action: () => void) => () => void
 
-function repeating({ runtime }: SocketHost): Every {
+function intervalTimer({ runtime }: SocketHost): SetInterval {
   const { clock, timers } = runtime
   return (ms, action) => {
     const arm = (): void => timers.arm(timer, after(clock.now(), milliseconds(ms)))
@@ -194,12 +194,12 @@ function repeating({ runtime }: SocketHost): Every {
   }
 }
 
-function servicesOf(
+function createServices(
   { runtime }: SocketHost,
   store: EtcdStore,
   options: EtcdServerOptions,
-  every: Every,
-): Served[] {
+  every: SetInterval,
+): MethodHandler[] {
   const pacer = Pacer.of(runtime)
   const callers = new EtcdCallers(store, runtime)
   const { maxRequestBytes = REQUEST_BYTES_MAX, maxTxnOps: maxTxnOperations = TXN_OPERATIONS_MAX } = options

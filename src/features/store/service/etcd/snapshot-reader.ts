@@ -16,8 +16,8 @@ const READ_BYTES = 1024 * 1024
 const REVISION_KEY_BYTES = 17
 
 /** The bucket and key of our users and roles. A new format needs a new key. */
-export const PEOPLE_BUCKET = 'putnext'
-export const PEOPLE_KEY = 'people-1'
+export const AUTH_BUCKET = 'putnext'
+export const AUTH_KEY = 'people-1'
 
 export const storedLease = messageType('leasepb.Lease', { id: int64(1, 'ID'), ttl: int64(2, 'TTL') })
 
@@ -41,9 +41,9 @@ export class SnapshotReader {
 
   /** Users and roles, if a store of ours wrote the file. @throws BoltFault */
   people(): PeopleRecords | null {
-    for (const { key, value } of this.bolt.bucket(PEOPLE_BUCKET, true))
+    for (const { key, value } of this.bolt.bucket(AUTH_BUCKET, true))
       try {
-        if (Buffer.from(PEOPLE_KEY).equals(key)) return new XdrBytes().decode(peopleRecordsXdr, value)
+        if (Buffer.from(AUTH_KEY).equals(key)) return new XdrBytes().decode(peopleRecordsXdr, value)
       } catch (error) {
         throw error instanceof XdrError ? new BoltFault('its users are damaged') : error
       }

@@ -6,7 +6,7 @@ import { type KeyValue, peopleRecordsXdr } from '../../../../distributed/store/p
 import type { Steps } from '../../../../stack/base/steps.ts'
 import { type BoltBucket, type BoltFile, boltFile } from './bolt-file.ts'
 import type { EtcdStore } from './etcd-store.ts'
-import { PEOPLE_BUCKET, PEOPLE_KEY, storedLease } from './snapshot-reader.ts'
+import { AUTH_BUCKET, AUTH_KEY, storedLease } from './snapshot-reader.ts'
 import { revisionKey, storedRevisions } from './stored-revisions.ts'
 
 const encoder = new Encoder()
@@ -15,16 +15,16 @@ const encoder = new Encoder()
 const EMPTY = ['alarm', 'auth', 'authRoles', 'authUsers', 'cluster', 'members', 'members_removed']
 
 /** Builds a snapshot of the store as it is at the generator's first step. */
-export function* snapshotOf(store: EtcdStore): Steps<BoltFile> {
+export function* buildSnapshot(store: EtcdStore): Steps<BoltFile> {
   const { history, compactedRevision, applied, people } = store
   const buckets = new Map<string, BoltBucket>(EMPTY.map(name => [name, []]))
-  buckets.set('lease', leasesOf(store))
+  buckets.set('lease', leaseBucket(store))
   // etcd cannot check our password hashes, so users go into a bucket that only `kv load` reads.
   if (people.revision > 0n) {
     const value = Buffer.from(new XdrBytes().encode(peopleRecordsXdr, people.saved.records))
-    buckets.set(PEOPLE_BUCKET, [{ key: Buffer.from(PEOPLE_KEY), value }])
+    buckets.set(AUTH_BUCKET, [{ key: Buffer.from(AUTH_KEY), value }])
   }
-  buckets.set('key', yield* storedRevisions(history, store.revision, rollbackOf(store)))
+  buckets.set('key', yield* storedRevisions(history, store.revision, rollbackChanges(store)))
   const meta = [{ key: Buffer.from('consistent_index'), value: uint64(BigInt(applied.index)) }]
   if (compactedRevision > 0n)
     for (const name of ['finishedCompactRev', 'scheduledCompactRev'])
@@ -34,7 +34,7 @@ export function* snapshotOf(store: EtcdStore): Steps<BoltFile> {
 }
 
 /** The changes that would roll back all open savepoints, as one more revision. A snapshot cannot keep them open. */
-function rollbackOf(store: EtcdStore): KeyValue[] {
+function rollbackChanges(store: EtcdStore): KeyValue[] {
   const modRevision = store.revision + 1n
   const removed = { value: new Uint8Array(0), createRevision: 0n, modRevision, changes: 0n, lease: 0n }
   return store.undone.flatMap(({ key, before }) => {
@@ -47,7 +47,7 @@ function rollbackOf(store: EtcdStore): KeyValue[] {
   })
 }
 
-function leasesOf(store: EtcdStore): BoltBucket {
+function leaseBucket(store: EtcdStore): BoltBucket {
   const ids = BigUint64Array.from(store.leases).sort()
   const ttlsMs = Array.from(ids, id => store.logged(BigInt.asIntN(64, id))!.ttlMs)
   return {

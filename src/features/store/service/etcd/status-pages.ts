@@ -32,7 +32,7 @@ const CHECKS = {
   serializable_read: (store: EtcdStore) => store.read(NO_TXN),
   linearizable_read: (store: EtcdStore) => {
     failIf(!hasLeader(store), 'no-leader')
-    const problem = store.memberTrouble()
+    const problem = store.memberFault()
     if (problem !== null) throw new Error(problem)
     return store.txn(NO_TXN)
   },
@@ -57,7 +57,7 @@ export async function statusPage(store: EtcdStore, target: string): Promise<Stat
   if (checks.length === 0) return textPage(404, '404 page not found')
   const excluded = query.getAll('exclude')
   const wanted = checks.filter(check => !excluded.includes(check))
-  const failures = await Promise.all(wanted.map(check => failureOf(store, check)))
+  const failures = await Promise.all(wanted.map(check => runCheck(store, check)))
   const lines = wanted.map((check, i) =>
     failures[i] === null ? `[+]${check} ok` : `[-]${check} failed: ${failures[i]}`,
   )
@@ -66,7 +66,7 @@ export async function statusPage(store: EtcdStore, target: string): Promise<Stat
 }
 
 /** @returns null if the check passes */
-async function failureOf(store: EtcdStore, check: Check): Promise<string | null> {
+async function runCheck(store: EtcdStore, check: Check): Promise<string | null> {
   try {
     await CHECKS[check](store)
     return null
@@ -78,7 +78,7 @@ async function failureOf(store: EtcdStore, check: Check): Promise<string | null>
 async function health(store: EtcdStore, isSerializable: boolean): Promise<StatusPage> {
   if (!isSerializable && !hasLeader(store))
     return jsonPage(503, { health: 'false', reason: 'RAFT NO LEADER' })
-  const failure = await failureOf(store, isSerializable ? 'serializable_read' : 'linearizable_read')
+  const failure = await runCheck(store, isSerializable ? 'serializable_read' : 'linearizable_read')
   if (failure !== null) return jsonPage(503, { health: 'false', reason: `RANGE ERROR:${failure}` })
   return jsonPage(200, { health: 'true', reason: '' })
 }

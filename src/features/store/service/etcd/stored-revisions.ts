@@ -5,9 +5,9 @@ import type { KeyValue } from '../../../../distributed/store/protocol/store-type
 import { exists, type History } from '../../../../distributed/store/state/history.ts'
 import { crc32c } from '../../../../stack/base/crc32c.ts'
 import { Budget, type Steps, sortInSteps } from '../../../../stack/base/steps.ts'
-import { messageOf } from './answers.ts'
 import type { BoltBucket, BoltEntry } from './bolt-file.ts'
 import { keyValue } from './messages/kv.ts'
+import { toKeyValueMessage } from './responses.ts'
 
 const encoder = new Encoder()
 
@@ -50,15 +50,15 @@ export function* storedRevisions(
       values.push(value)
       positions.push(i)
     }
-    return { length: values.length, at: i => stored(values[i]!, positions[i]!) }
+    return { length: values.length, at: i => toBoltEntry(values[i]!, positions[i]!) }
   } finally {
     release()
   }
 }
 
-function stored(value: KeyValue, position: number): BoltEntry {
+function toBoltEntry(value: KeyValue, position: number): BoltEntry {
   const isDeletion = !exists(value)
-  const written = isDeletion ? { key: value.key } : messageOf(value)
+  const written = isDeletion ? { key: value.key } : toKeyValueMessage(value)
   return {
     key: revisionKey(value.modRevision, position, isDeletion),
     value: encoder.encode(keyValue, written),
@@ -75,7 +75,7 @@ export function revisionKey(revision: bigint, position: number, isDeletion = fal
 }
 
 /** Computes the same hash as an etcd with the same history. */
-export function* hashOf(history: History, revision: bigint): Steps<number> {
+export function* hashHistory(history: History, revision: bigint): Steps<number> {
   const entries = yield* storedRevisions(history, revision)
   const budget = new Budget()
   let sum = crc32c(Buffer.from('key'))

@@ -10,11 +10,11 @@ import { weightOf } from '../../../../distributed/store/protocol/weight.ts'
 import { rangeTest } from '../../../../distributed/store/server/watches.ts'
 import type { KeyRevision } from '../../../../distributed/store/state/history.ts'
 import type { Budget, Steps } from '../../../../stack/base/steps.ts'
-import { eventOf, headerOf } from './answers.ts'
 import { etcdError } from './errors.ts'
 import type { EtcdStore } from './etcd-store.ts'
 import type { EventMessage } from './messages/kv.ts'
 import { FILTER_DELETE, FILTER_PUT, type WatchCreateRequest, type WatchResponse } from './messages/watch.ts'
+import { eventOf, headerOf } from './responses.ts'
 
 export interface WatchListener {
   readonly send: (answer: Partial<WatchResponse>) => void
@@ -32,7 +32,7 @@ export interface WatchListener {
 /**
  * Target size of a response built from the history, in bytes. The revision that crosses this size is the last included.
  */
-const ANSWER_BYTES = 256 * 1024
+const RESPONSE_BYTES = 256 * 1024
 
 /** The events of one answer, in fragments if the watch allows them. */
 class Events {
@@ -40,7 +40,7 @@ class Events {
   bytes = 0
   private readonly request: WatchCreateRequest
   private readonly fragmentBytes: number
-  private room = 0
+  private freeBytes = 0
 
   constructor(request: WatchCreateRequest, fragmentBytes: number) {
     this.request = request
@@ -52,12 +52,12 @@ class Events {
     const { now, before } = change
     if (filters.includes(now.changes > 0n ? FILTER_PUT : FILTER_DELETE)) return
     const bytes = weightOf(now) + (prevKv && before !== null ? weightOf(before) : 0)
-    if (bytes > this.room) {
+    if (bytes > this.freeBytes) {
       this.fragments.push([])
-      this.room = this.fragmentBytes
+      this.freeBytes = this.fragmentBytes
     }
     this.fragments.at(-1)!.push(eventOf(change, prevKv))
-    this.room -= bytes
+    this.freeBytes -= bytes
     this.bytes += bytes
   }
 }
@@ -69,7 +69,7 @@ export class WatchCursor {
   /** The first revision that may have changes that were not sent. */
   private next: bigint
   /** Whether the watch has caught up, so that new changes are sent immediately. */
-  private isLive = false
+  private isSynced = false
   private stop: (() => void) | null = null
   private hasSent = false
 
@@ -85,13 +85,13 @@ export class WatchCursor {
     this.stop = this.store.watch({
       key,
       end,
-      onChanges: (revision, changes) => this.changed(revision, changes),
+      onChanges: (revision, changes) => this.onChanges(revision, changes),
       onBehind: revision => this.fallBehind(revision),
       // Report `leader-changed`, which makes the client reopen the watch from its current position.
       onEnd: () => this.listener.onEnd(etcdError('leader-changed')),
     })
-    this.isLive = this.next > this.store.revision
-    if (!this.isLive) this.listener.onLate()
+    this.isSynced = this.next > this.store.revision
+    if (!this.isSynced) this.listener.onLate()
   }
 
   end(): void {
@@ -104,7 +104,7 @@ export class WatchCursor {
    * revision: a client that reconnects resumes after the last revision it received, and would start too early.
    */
   get isCurrent(): boolean {
-    return this.isLive && this.next <= this.store.revision + 1n
+    return this.isSynced && this.next <= this.store.revision + 1n
   }
 
   /** Whether the watch requested periodic progress notifications, and was sent nothing since the last call. */
@@ -114,8 +114,8 @@ export class WatchCursor {
     return isDue
   }
 
-  private changed(revision: bigint, changes: readonly KeyRevision[]): void {
-    if (!this.isLive || revision < this.next) return
+  private onChanges(revision: bigint, changes: readonly KeyRevision[]): void {
+    if (!this.isSynced || revision < this.next) return
     if (this.listener.isBehind()) return this.fallBehind(revision)
     this.next = revision + 1n
     const events = new Events(this.request, this.listener.fragmentBytes)
@@ -124,9 +124,9 @@ export class WatchCursor {
   }
 
   private fallBehind(revision: bigint): void {
-    if (!this.isLive) return
+    if (!this.isSynced) return
     if (revision > this.next) this.next = revision
-    this.isLive = false
+    this.isSynced = false
     this.listener.onLate()
   }
 
@@ -137,8 +137,8 @@ export class WatchCursor {
       if (this.stop === null) return
       const { revision } = this.store
       this.send(events, revision)
-      this.isLive = this.next > revision
-      if (!this.isLive) this.listener.onLate()
+      this.isSynced = this.next > revision
+      if (!this.isSynced) this.listener.onLate()
       if (budget.spend(events.bytes)) yield
     } catch (error) {
       if (this.stop === null) return
@@ -156,7 +156,7 @@ export class WatchCursor {
     const last = history.revision
     const release = history.hold()
     try {
-      for (; this.next <= last && events.bytes < ANSWER_BYTES && this.stop !== null; this.next++) {
+      for (; this.next <= last && events.bytes < RESPONSE_BYTES && this.stop !== null; this.next++) {
         for (const position of history.positionsAt(this.next)) {
           if (isInRange(history.keyOf(position))) events.add(history.changeOf(position))
           if (budget.spend()) yield

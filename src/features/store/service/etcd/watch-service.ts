@@ -1,10 +1,9 @@
 /** etcd's Watch service. One call carries many watches, each with a range, filters and a position in the history. */
 
-import { type Exchange, exchanges, type Served } from '../../../../distributed/grpc/exchange.ts'
+import { type Exchange, type MethodHandler, streamingHandler } from '../../../../distributed/grpc/exchange.ts'
 import type { GrpcError, GrpcStatus } from '../../../../distributed/grpc/status.ts'
-import type { Permit } from '../../../../distributed/store/people/permit.ts'
+import type { Permit } from '../../../../distributed/store/users/permit.ts'
 import { Budget, type Pacer, type Steps } from '../../../../stack/base/steps.ts'
-import { headerOf } from './answers.ts'
 import type { EtcdCallers } from './callers.ts'
 import { asEtcdError, etcdError } from './errors.ts'
 import type { EtcdStore } from './etcd-store.ts'
@@ -14,6 +13,7 @@ import {
   type WatchResponse,
   watchMethods,
 } from './messages/watch.ts'
+import { headerOf } from './responses.ts'
 import { WatchCursor } from './watch-cursor.ts'
 
 export interface WatchLimits {
@@ -38,8 +38,8 @@ const NO_WATCH = -1n
 const goNameOf = (status: GrpcStatus): string =>
   status.replace(/([A-Z])([A-Z]*)_?/g, (_, first: string, rest: string) => first + rest.toLowerCase())
 
-export const watchService = (store: EtcdStore, limits: WatchLimits): Served[] => [
-  exchanges(watchMethods.watch, exchange => {
+export const watchService = (store: EtcdStore, limits: WatchLimits): MethodHandler[] => [
+  streamingHandler(watchMethods.watch, exchange => {
     new WatchCall(store, exchange, limits)
   }),
 ]
@@ -51,7 +51,7 @@ class WatchCall {
   private readonly permit: () => Permit
   private readonly watches = new Map<bigint, WatchCursor>()
   /** Watches that wait, in this order, for the client to read the data already sent. */
-  private readonly late = new Set<WatchCursor>()
+  private readonly unsynced = new Set<WatchCursor>()
   private readonly budget = new Budget()
   private isCatchingUp = false
   /** Progress requests that wait until all watches have caught up. */
@@ -82,7 +82,7 @@ class WatchCall {
 
   /** Answers progress requests, but only once every watch of this call has been sent all changes up to the revision. */
   private answerProgress(): void {
-    if (this.progressRequests === 0 || this.late.size > 0 || this.exchange.isBehind) return
+    if (this.progressRequests === 0 || this.unsynced.size > 0 || this.exchange.isBehind) return
     try {
       for (const watch of this.watches.values()) if (!watch.isCurrent) return
     } catch (error) {
@@ -97,15 +97,15 @@ class WatchCall {
     this.send({ watchId, created: true, canceled: refusal !== null, cancelReason: refusal ?? '' })
     if (refusal !== null) return
     const watch = new WatchCursor(this.store, request, {
-      send: answer => {
+      send: response => {
         // The permission may have been revoked since the watch began.
         const denial = this.denialOf(request)
-        if (denial === null) this.exchange.send({ ...answer, watchId })
+        if (denial === null) this.exchange.send({ ...response, watchId })
         else this.end(denial)
       },
       isBehind: () => this.exchange.isBehind,
       onLate: () => {
-        this.late.add(watch)
+        this.unsynced.add(watch)
         this.catchUpLater()
       },
       fragmentBytes: this.limits.fragmentBytes,
@@ -155,7 +155,7 @@ class WatchCall {
     const watch = this.watches.get(watchId)
     if (watch === undefined) return
     watch.end()
-    this.late.delete(watch)
+    this.unsynced.delete(watch)
     this.watches.delete(watchId)
     this.send({ watchId, canceled: true })
   }
@@ -166,9 +166,9 @@ class WatchCall {
     })
   }
 
-  private send(answer: Partial<WatchResponse>): void {
+  private send(response: Partial<WatchResponse>): void {
     try {
-      this.exchange.send({ header: headerOf(this.store), ...answer })
+      this.exchange.send({ header: headerOf(this.store), ...response })
     } catch (error) {
       this.end(error)
     }
@@ -179,16 +179,17 @@ class WatchCall {
    * watches.
    */
   private catchUpLater(): void {
-    if (this.isCatchingUp || this.exchange.isBehind || this.late.size + this.progressRequests === 0) return
+    if (this.isCatchingUp || this.exchange.isBehind || this.unsynced.size + this.progressRequests === 0)
+      return
     this.isCatchingUp = true
     this.limits.pacer.runLater(this.catchUp()).catch(error => this.end(error))
   }
 
   private *catchUp(): Steps<void> {
-    for (const watch of this.late) {
+    for (const watch of this.unsynced) {
       if (this.exchange.isBehind) break
       // If the watch is still behind afterwards, it rejoins at the end of the line.
-      this.late.delete(watch)
+      this.unsynced.delete(watch)
       yield* watch.catchUp(this.budget)
     }
     this.isCatchingUp = false
@@ -204,7 +205,7 @@ class WatchCall {
     this.stopReporting?.()
     for (const watch of this.watches.values()) watch.end()
     this.watches.clear()
-    this.late.clear()
+    this.unsynced.clear()
     this.progressRequests = 0
   }
 }

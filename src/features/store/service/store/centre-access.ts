@@ -1,8 +1,8 @@
 /** Applies a node's rules to the keys that its store reserves for a centre. */
 
-import { CENTRE_MARK } from '../../../../distributed/store/people/centre-keys.ts'
 import { CENTRE_KEYS_RULE, RAFT_RULE } from '../../../../distributed/store/protocol/port.ts'
 import type { History } from '../../../../distributed/store/state/history.ts'
+import { CENTRE_MARK } from '../../../../distributed/store/users/centre-keys.ts'
 import type { PeerIdentity, Trust } from '../../../../stack/transport/trust.ts'
 
 /** Callers that only a wildcard admits. */
@@ -14,7 +14,7 @@ const WILDCARD_CALLERS = (['node', 'person', 'host'] as const).map(
  * Decides whether the centre's keys are closed to a caller. `Permit` also admits the users in the group root.
  * @param peer - null for a caller without a certificate
  */
-export function isBarred(
+export function isDeniedCentreKeys(
   trust: Trust | null,
   { history, isReplicated }: { readonly history: History; readonly isReplicated: boolean },
   peer: PeerIdentity | null,

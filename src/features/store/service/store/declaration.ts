@@ -194,7 +194,7 @@ async function open(
   const { StoreServer } = await import('../../../../distributed/store/server/server.ts')
   const { THREE_PHASE } = await import('../../../../distributed/lecture/commit/protocol.ts')
   const { mac } = await import('./mac.ts')
-  const { isBarred } = await import('./centre-access.ts')
+  const { isDeniedCentreKeys } = await import('./centre-access.ts')
   const { replicated, electionMs, ...rest } = given
   const member = replicated === true ? { replicated: { address: address() ?? '127.0.0.1', electionMs } } : {}
   return StoreServer.start(host, {
@@ -208,6 +208,7 @@ async function open(
     threePhase: THREE_PHASE,
     mac,
     callerOf: trustOf(host.runtime) === null ? undefined : ({ principal }) => principal.identity ?? null,
-    isBarred: (store, { principal }) => isBarred(trustOf(host.runtime), store, principal.identity ?? null),
+    isBarred: (store, { principal }) =>
+      isDeniedCentreKeys(trustOf(host.runtime), store, principal.identity ?? null),
   })
 }

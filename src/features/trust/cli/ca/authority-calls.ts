@@ -40,33 +40,34 @@ async function authorityClient(invocation: Invocation): Promise<ControlClient> {
 
 /** A line for the nodes that owe a receipt, and one for those that have never sent any. */
 function unconfirmedLines(nodes: readonly UnconfirmedNode[] = []): string[] {
-  const [owing, silent] = [true, false].map(sends =>
+  const [owing, neverAcked] = [true, false].map(sends =>
     namesText(nodes.filter(({ sendsReceipts }) => sendsReceipts === sends).map(({ name }) => name)),
   )
   return [
     owing && `the latest revocation is not confirmed yet by ${owing}`,
-    silent && `no revocation list was ever confirmed by ${silent}: not started, or without trust.authority`,
+    neverAcked &&
+      `no revocation list was ever confirmed by ${neverAcked}: not started, or without trust.authority`,
   ].flatMap(line => line || [])
 }
 
 export const caCode: CommandRun = async invocation => {
   const { args, out } = invocation
-  const listed = (option: string): string[] =>
+  const listOption = (option: string): string[] =>
     args.strings(option).flatMap(text => text.split(',').map(one => one.trim()))
   const request = {
     name: args.required('NAME'),
-    groups: listed('group'),
-    names: listed('for'),
+    groups: listOption('group'),
+    names: listOption('for'),
     lifetimeMs: args.number('lifetime'),
   }
   const client = await authorityClient(invocation)
-  const made = await client.json<JoinCode & { root: string; authority: string }>(
+  const created = await client.json<JoinCode & { root: string; authority: string }>(
     'POST',
     '/authority/code',
     request,
   )
-  out.note(`The code works once, until ${timeText(made.untilMs)}. On the machine of ${made.name}, run:`)
-  out.report(made, `putnext node join ${made.authority} --root ${made.root} --code ${made.code}`)
+  out.note(`The code works once, until ${timeText(created.untilMs)}. On the machine of ${created.name}, run:`)
+  out.report(created, `putnext node join ${created.authority} --root ${created.root} --code ${created.code}`)
 }
 
 export const caList: CommandRun = async invocation => {

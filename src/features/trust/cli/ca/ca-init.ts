@@ -22,8 +22,8 @@ export const caInit: CommandRun = async ({ args, out }) => {
   const directory = args.optional('DIRECTORY') ?? 'ca'
   const given = args.string('name')
   if (given !== undefined && !NAME.test(given)) throw new UsageError('--name must have 1 to 40 characters')
-  const usual = holderFiles(directory, 'root')
-  const rootFiles = { ...usual, key: args.string('root-key') ?? usual.key }
+  const defaults = holderFiles(directory, 'root')
+  const rootFiles = { ...defaults, key: args.string('root-key') ?? defaults.key }
   const files = holderFiles(directory, 'authority')
   const isRenewal = args.flag('renew')
   const taken = [rootFiles, files].flatMap(one => [one.certificate, one.key]).find(existsSync)

@@ -32,8 +32,8 @@ const LIFETIME_MS = 90 * DAY_MS
 
 export const caIssue: CommandRun = async invocation => {
   const { args, out } = invocation
-  const subject = subjectOf(invocation)
-  const { roots, authority, nowMs } = await authorityOf(invocation)
+  const subject = parseSubject(invocation)
+  const { roots, authority, nowMs } = await loadAuthority(invocation)
   const requestFile = args.string('request')
   const request = requestFile === undefined ? null : parseRequest(readPemOrDer(requestFile), requestFile)
   const key = request?.publicKey ?? newKey()
@@ -103,14 +103,14 @@ function isAuthorityFile(path: string): boolean {
 
 export const KINDS = ['node', 'person', 'host'] as const
 
-function subjectOf({ args }: Invocation): CertificateSubject {
+function parseSubject({ args }: Invocation): CertificateSubject {
   const [word, name] = [args.required('KIND'), args.required('NAME')]
   const kind = KINDS.find(known => known === word)
   if (kind === undefined)
     throw new UsageError(`"${word}" is not a kind of certificate holder`, 'write node, person or host')
-  const listed = (option: string) =>
+  const listOption = (option: string) =>
     args.strings(option).flatMap(text => text.split(',').map(one => one.trim()))
-  const names = listed('for')
+  const names = listOption('for')
   if (kind === 'person' && names.length > 0)
     throw new UsageError(
       "a user's certificate cannot be used by a server",
@@ -119,12 +119,12 @@ function subjectOf({ args }: Invocation): CertificateSubject {
   return {
     kind,
     name,
-    groups: listed('group'),
+    groups: listOption('group'),
     names: kind === 'node' && isCertifiable(name) ? [name, ...names] : names,
   }
 }
 
-async function authorityOf({
+async function loadAuthority({
   args,
   host,
 }: Invocation): Promise<StoredAuthority & { readonly nowMs: number }> {

@@ -3,9 +3,9 @@
 import { existsSync } from 'node:fs'
 import {
   type Certificate,
-  holderOf,
   identityOf,
   parseCertificates,
+  quoteHolder,
 } from '../../../../distributed/trust/certificates/certificate.ts'
 import { hasIssued } from '../../../../distributed/trust/certificates/chain.ts'
 import { readPemOrDer } from '../../../../distributed/trust/certificates/files.ts'
@@ -89,7 +89,7 @@ function showRevocations(data: string | Uint8Array, file: string): [unknown, str
 
 function showChain(invocation: Invocation, chain: readonly Certificate[], serverName?: string): number {
   const { certificates, text, ...verdict } = verdictOn(invocation, chain, serverName)
-  const parts = certificates.map((one, at) => explained(one, at, certificates))
+  const parts = certificates.map((one, at) => explainCertificate(one, at, certificates))
   invocation.out.report(
     { ...verdict, verdict: text, certificates: certificates.map(fieldsOf) },
     [paragraph(INTRODUCTION), ...parts, paragraph(text)].join('\n\n'),
@@ -133,7 +133,7 @@ function useText({ isAuthority, pathLength, purposes, nameConstraints }: Certifi
   return roles.length === 0 ? 'not be used for TLS' : `prove its identity as a ${roles.join(' and as a ')}`
 }
 
-function explained(one: Certificate, at: number, all: readonly Certificate[]): string {
+function explainCertificate(one: Certificate, at: number, all: readonly Certificate[]): string {
   const { kind, groups } = identityOf(one)
   const isOwnSigner = hasIssued(one, one)
   const signer = all.findIndex(other => hasIssued(other, one))
@@ -156,5 +156,5 @@ function explained(one: Certificate, at: number, all: readonly Certificate[]): s
   const lines = rows
     .filter(([, text]) => text !== '')
     .map(([label, text]) => paragraph(text, `   ${label.padEnd(13)}`))
-  return [`${at + 1}. The ${role} ${holderOf(one)}`, ...lines].join('\n')
+  return [`${at + 1}. The ${role} ${quoteHolder(one)}`, ...lines].join('\n')
 }

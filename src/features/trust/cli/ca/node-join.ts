@@ -19,9 +19,9 @@ import type { CommandRun, Invocation } from '../../../../tools/cli/command.ts'
 import { UsageError } from '../../../../tools/cli/exit-codes.ts'
 import { rootFingerprint } from '../../../shared/cli/remote/root-fingerprint.ts'
 import type { JoinedFiles } from '../../control-authority.ts'
-import { joinedPlace } from '../../lab/lab-renewal.ts'
+import { joinedPaths } from '../../lab/lab-renewal.ts'
 import { type JoinRequest, joinAuthority } from '../../service/authority/client/join.ts'
-import { joinCodeOf } from './join-code.ts'
+import { readJoinCode } from './join-code.ts'
 
 /** Longest wait for a node that joins, in ms: each of its seven requests may take ten seconds. */
 const JOIN_MS = 75_000
@@ -84,15 +84,15 @@ export const nodeJoin: CommandRun = async invocation => {
 }
 
 /** @returns null unless --node names a node of a lab, which has no node file to edit */
-function labTargetOf({ args, host }: Invocation): ReturnType<typeof joinedPlace> | null {
+function labTargetOf({ args, host }: Invocation): ReturnType<typeof joinedPaths> | null {
   const node = args.string('node')
   if (node === undefined) return null
   const control = resolveNode(node, host.env)
-  return dirname(dirname(control)) === stateDirectory(host.env) ? joinedPlace(control) : null
+  return dirname(dirname(control)) === stateDirectory(host.env) ? joinedPaths(control) : null
 }
 
 function requestOf({ args, host }: Invocation): JoinRequest {
-  const [root, code] = [args.string('root'), joinCodeOf(args, host)]
+  const [root, code] = [args.string('root'), readJoinCode(args, host)]
   const hint = '"putnext ca code NAME" on the machine of the CA prints the whole command'
   if (root === undefined)
     throw new UsageError('--root is missing: without it, any server could pose as the CA', hint)

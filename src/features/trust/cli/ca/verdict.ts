@@ -5,8 +5,8 @@ import { rootCertificates } from 'node:tls'
 import { ROOT_FILE } from '../../../../distributed/trust/certificates/authority-files.ts'
 import {
   type Certificate,
-  holderOf,
   parseCertificate,
+  quoteHolder,
 } from '../../../../distributed/trust/certificates/certificate.ts'
 import { checkUse, trustedPath, validityError } from '../../../../distributed/trust/certificates/chain.ts'
 import { encode } from '../../../../distributed/trust/certificates/der.ts'
@@ -64,7 +64,7 @@ export function verdictOn(
       'Not checked: this chain does not come from a public CA. Name the root that you trust with --root FILE.'
     return { certificates, isTrusted: false, fault: 'no-root', text }
   }
-  const root = `${holderOf(certificates.at(-1)!)} ${file === undefined ? '(a public root)' : `of ${file}`}`
+  const root = `${quoteHolder(certificates.at(-1)!)} ${file === undefined ? '(a public root)' : `of ${file}`}`
   const named = serverName === undefined ? '' : `, and it is valid for ${serverName}`
   const text = `Trusted: the signatures lead to the root ${root}, every certificate is within its time${named}. Revocation was not checked.`
   return { certificates, isTrusted: true, fault: null, text }

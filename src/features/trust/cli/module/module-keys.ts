@@ -4,8 +4,8 @@ import { existsSync, mkdirSync } from 'node:fs'
 import { homedir } from 'node:os'
 import { dirname, join } from 'node:path'
 import {
+  formatKeyId,
   formatPublicKey,
-  keyIdText,
   publicKeyWord,
   type SigningKey,
 } from '../../../../distributed/trust/signatures/minisign.ts'
@@ -18,7 +18,7 @@ import { StackError } from '../../../../stack/base/errors.ts'
 import { replaceFiles } from '../../../../stack/host/file/replace-file.ts'
 import { readTextFile } from '../../../../stack/host/file/text-file.ts'
 import type { CommandRun, Invocation } from '../../../../tools/cli/command.ts'
-import { readNewPassword, readPassword } from '../people/password.ts'
+import { readNewPassword, readPassword } from '../users/password.ts'
 
 /** The place where minisign looks for a secret key. */
 export function defaultKeyPath({ host: { env } }: Invocation): string {
@@ -52,7 +52,7 @@ export const moduleKeygen: CommandRun = async invocation => {
   ])
   const publicKey = publicKeyWord(key)
   out.report(
-    { keyId: keyIdText(key.id), publicKey, secretFile, publicFile },
+    { keyId: formatKeyId(key.id), publicKey, secretFile, publicFile },
     `secret key: ${secretFile}\npublic key: ${publicFile}\nfor node and lab files: modules: { trusted: [${publicKey}] }`,
   )
 }

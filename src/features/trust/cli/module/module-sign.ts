@@ -6,18 +6,18 @@ import { basename, dirname, join, relative } from 'node:path'
 import { CLAIMS_FORMAT, formatClaims, isVersion } from '../../../../distributed/trust/signatures/claims.ts'
 import { prepareImport } from '../../../../distributed/trust/signatures/memory-import.ts'
 import {
-  keyIdText,
+  formatKeyId,
   makeSignature,
   makeSignedChecksums,
 } from '../../../../distributed/trust/signatures/minisign.ts'
 import { locateBeside } from '../../../../distributed/trust/signatures/signed-code.ts'
 import {
-  CHECKSUMS_ENDING,
+  CHECKSUMS_SUFFIX,
   formatFileList,
-  LIST_ENDING,
+  LIST_SUFFIX,
   readPublicKey,
   readSignedFiles,
-  SIGNATURE_ENDING,
+  SIGNATURE_SUFFIX,
   SIGNED_BYTES_MAX,
   SIGNED_FILES_MAX,
   sha256,
@@ -31,7 +31,7 @@ import { replaceFile } from '../../../../stack/host/file/replace-file.ts'
 import { readTextFile } from '../../../../stack/host/file/text-file.ts'
 import type { CommandRun, Invocation } from '../../../../tools/cli/command.ts'
 import { EXIT_CHECK_FAILED, EXIT_DONE, UsageError } from '../../../../tools/cli/exit-codes.ts'
-import { keptText } from '../../../../tools/cli/module/check-report.ts'
+import { passedText } from '../../../../tools/cli/module/check-report.ts'
 import { checkExports, hasRules, seededChecks, tryImport } from '../../../../tools/cli/module/module-check.ts'
 import { inLine } from '../../../shared/cli/remote/node-store.ts'
 import { defaultKeyPath, publicPathOf, readSecretKey } from './module-keys.ts'
@@ -132,7 +132,7 @@ export async function checkLoaded(
     results.push(...(await seeded(invocation, path)))
   if (results.length === 0) return 'loads'
   const broken = results.filter(({ ok }) => !ok).length
-  if (broken === 0) return keptText(results)
+  if (broken === 0) return passedText(results)
   invocation.out.report(
     { file: path, results, broken },
     `${broken} of ${results.length} rules broken: not signed`,
@@ -140,10 +140,10 @@ export async function checkLoaded(
   return null
 }
 
-const summaryOf = ({ name, version, check }: SignedClaims, others: number): string =>
+const formatSummary = ({ name, version, check }: SignedClaims, extraFileCount: number): string =>
   [
     ...(name === undefined ? [] : [version === undefined ? name : `${name} ${version}`]),
-    ...(others === 0 ? [] : [`with ${counted(others, 'more file')}`]),
+    ...(extraFileCount === 0 ? [] : [`with ${counted(extraFileCount, 'more file')}`]),
     ...(check === undefined ? [] : [`check: ${check}`]),
   ]
     .map(part => `; ${inLine(part)}`)
@@ -161,8 +161,8 @@ export const moduleSign: CommandRun = async invocation => {
   if (result === null) return EXIT_CHECK_FAILED
   const key = await openKey()
   const content = recording.bytesOf(real)
-  const others = [...recording.files.keys()].filter(one => one !== real).sort()
-  const listed = others.map(one => [relative(dirname(real), one), recording.bytesOf(one)] as const)
+  const extraFiles = [...recording.files.keys()].filter(one => one !== real).sort()
+  const listed = extraFiles.map(one => [relative(dirname(real), one), recording.bytesOf(one)] as const)
   const list = formatFileList(listed)
   const claims: SignedClaims = {
     timestamp: `${Math.floor(Date.now() / 1_000)}`,
@@ -173,18 +173,18 @@ export const moduleSign: CommandRun = async invocation => {
     check: result,
     ...(list === '' ? {} : { files: sha256(list) }),
   }
-  if (list !== '') replaceFile(path + LIST_ENDING, list)
-  else if (readIfExists(path + SIGNATURE_ENDING).includes('\tfiles:'))
-    rmSync(path + LIST_ENDING, { force: true })
+  if (list !== '') replaceFile(path + LIST_SUFFIX, list)
+  else if (readIfExists(path + SIGNATURE_SUFFIX).includes('\tfiles:'))
+    rmSync(path + LIST_SUFFIX, { force: true })
   replaceFile(
-    path + SIGNATURE_ENDING,
+    path + SIGNATURE_SUFFIX,
     makeSignature(content, key, formatClaims(claims), !args.flag('legacy')),
   )
-  replaceFile(path + CHECKSUMS_ENDING, makeSignedChecksums([[basename(path), content], ...listed], key))
-  const keyId = keyIdText(key.id)
+  replaceFile(path + CHECKSUMS_SUFFIX, makeSignedChecksums([[basename(path), content], ...listed], key))
+  const keyId = formatKeyId(key.id)
   out.report(
-    { file: path, signature: path + SIGNATURE_ENDING, keyId, claims, files: others },
-    `${relative('.', path)}${SIGNATURE_ENDING}: signed with the key ${keyId}${summaryOf(claims, others.length)}`,
+    { file: path, signature: path + SIGNATURE_SUFFIX, keyId, claims, files: extraFiles },
+    `${relative('.', path)}${SIGNATURE_SUFFIX}: signed with the key ${keyId}${formatSummary(claims, extraFiles.length)}`,
   )
   return EXIT_DONE
 }
@@ -204,6 +204,6 @@ export const moduleVerify: CommandRun = async invocation => {
   out.detail(`trusted comment: ${inLine(comment)}`)
   out.report(
     { file: path, keyId, comment, claims, files: [...contents.keys()].slice(1) },
-    `${shown}: signed with the key ${keyId}${summaryOf(claims, contents.size - 1)}`,
+    `${shown}: signed with the key ${keyId}${formatSummary(claims, contents.size - 1)}`,
   )
 }

@@ -10,13 +10,13 @@ import {
   type TlsMessage,
   tlsMessages,
 } from '../../../../distributed/trust/explain/records.ts'
-import { type HandshakeStory, handshakeStory } from '../../../../distributed/trust/explain/steps.ts'
+import { describeHandshake, type HandshakeTranscript } from '../../../../distributed/trust/explain/steps.ts'
 import { splitHostPort } from '../../../../stack/base/address/hosts.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
 import { printable } from '../../../../stack/base/text/printable.ts'
 import type { Invocation } from '../../../../tools/cli/command.ts'
 import { UsageError } from '../../../../tools/cli/exit-codes.ts'
-import { dialKernel, dialNode, findHost, parsePort, rpcQuery } from '../../../../tools/cli/remote/dial.ts'
+import { dialKernel, dialNode, parsePort, resolveHost, rpcQuery } from '../../../../tools/cli/remote/dial.ts'
 import { nodeClient } from '../../../../tools/cli/remote/node-target.ts'
 
 const TIMEOUT_MS = 5_000
@@ -25,7 +25,7 @@ const RECORDED_BYTES_MAX = 256 * 1024
 const HTTPS_PORT = 443
 const PROTOCOLS = ['h2', 'http/1.1', 'dot']
 
-export interface RecordedHandshake extends HandshakeStory {
+export interface RecordedHandshake extends HandshakeTranscript {
   /** The name or address that the server's certificate must contain. */
   readonly name: string
   readonly place: string
@@ -42,7 +42,7 @@ export interface RecordedHandshake extends HandshakeStory {
 }
 
 /** Parses `HOST`, `HOST:PORT`, `[ADDRESS]:PORT` or a URL. */
-function targetOf(text: string): { host: string; port: number } {
+function parseTarget(text: string): { host: string; port: number } {
   const bare = text.replace(/^\w+:\/\/([^/]*).*/, '$1')
   if (isIP(bare) !== 0) return { host: bare, port: HTTPS_PORT }
   const [host, port] = splitHostPort(bare, 'anyPort')
@@ -54,10 +54,11 @@ function targetOf(text: string): { host: string; port: number } {
 async function dial(invocation: Invocation, host: string, port: number, timeoutMs: number): Promise<Duplex> {
   const node = invocation.args.string('node')
   const client = node === undefined ? null : nodeClient(invocation, node)
-  const found = await findHost(client, host)
+  const found = await resolveHost(client, host)
   if (client !== null) {
-    const over = invocation.args.string('rpc') === undefined ? {} : await rpcQuery(client)
-    return (await dialNode(client, found, { toPort: port, timeoutMs, ...over }, invocation.signal)).socket
+    const transportQuery = invocation.args.string('rpc') === undefined ? {} : await rpcQuery(client)
+    return (await dialNode(client, found, { toPort: port, timeoutMs, ...transportQuery }, invocation.signal))
+      .socket
   }
   try {
     return (
@@ -130,7 +131,7 @@ function recorder(socket: Duplex, recording: RecordedBytes[]): Duplex {
 }
 
 /** Ends the connection after the handshake. A server in TLS 1.3 judges the client only then, so wait for its end. */
-function converse(tls: TLSSocket, socket: Duplex, timeoutMs: number, signal: AbortSignal) {
+function runHandshake(tls: TLSSocket, socket: Duplex, timeoutMs: number, signal: AbortSignal) {
   return new Promise<Pick<RecordedHandshake, 'agreed' | 'failure'>>(resolve => {
     let agreed: RecordedHandshake['agreed'] = null
     const finish = (failure: string | null): void => {
@@ -159,7 +160,7 @@ function converse(tls: TLSSocket, socket: Duplex, timeoutMs: number, signal: Abo
 /** @throws StackError if there is no connection, or the server does not speak TLS */
 export async function recordHandshake(invocation: Invocation, target: string): Promise<RecordedHandshake> {
   const { args, out, signal } = invocation
-  const { host, port } = targetOf(target)
+  const { host, port } = parseTarget(target)
   const endpoint = `${host} port ${port}`
   const name = args.string('name') ?? host
   const timeoutMs = args.number('timeout') ?? TIMEOUT_MS
@@ -190,12 +191,12 @@ export async function recordHandshake(invocation: Invocation, target: string): P
       ...(own === null ? {} : { key: own.key, cert: own.chain }),
     })
     tls.on('keylog', line => keyLog.push(line.toString()))
-    const outcome = await out.waitFor(`waiting for ${endpoint}`, converse(tls, socket, timeoutMs, signal))
+    const outcome = await out.waitFor(`waiting for ${endpoint}`, runHandshake(tls, socket, timeoutMs, signal))
     tls.destroy()
     signal.throwIfAborted()
     const messages = tlsMessages(recording, keyLog)
     if (!messages.some(({ from }) => from === 'server')) throw notTls(endpoint, recording, outcome.failure)
-    return { ...handshakeStory(messages), ...outcome, name, place: endpoint, recording, messages }
+    return { ...describeHandshake(messages), ...outcome, name, place: endpoint, recording, messages }
   } finally {
     socket.destroy()
   }

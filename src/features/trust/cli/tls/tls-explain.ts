@@ -15,7 +15,7 @@ export const tlsExplain: CommandRun = async invocation => {
   const handshake = await recordHandshake(invocation, args.required('HOST:PORT'))
   const { steps, chains, agreed, group, name, alert, failure } = handshake
   const verdict = chains.server.length === 0 ? null : verdictOn(invocation, chains.server, name)
-  const seen = eavesdropped(handshake)
+  const seen = eavesdropperView(handshake)
   const refusal = alert ?? failure
   const server =
     verdict === null || agreed === null
@@ -92,13 +92,13 @@ function keyText(
 }
 
 /** Searches the recorded bytes, so that each statement is about this very connection. */
-function eavesdropped({ recording, messages, chains, name }: RecordedHandshake) {
+function eavesdropperView({ recording, messages, chains, name }: RecordedHandshake) {
   const bytesOf = (side: TlsSide) =>
     Buffer.concat(recording.filter(({ from }) => from === side).map(({ bytes }) => bytes))
   const wire = { client: bytesOf('client'), server: bytesOf('server') }
   // With its length in front, as in ClientHello: a short name alone could occur by chance.
-  const asked = Buffer.concat([Buffer.from([0, 0, name.length]), Buffer.from(name)])
-  const readable = wire.client.includes(asked) ? [`the name "${name}" that the client asked for`] : []
+  const sniBytes = Buffer.concat([Buffer.from([0, 0, name.length]), Buffer.from(name)])
+  const readable = wire.client.includes(sniBytes) ? [`the name "${name}" that the client asked for`] : []
   const hidden: string[] = []
   for (const side of ['server', 'client'] as const)
     for (const { der } of chains[side].slice(0, 1))

@@ -4,9 +4,9 @@ import type { KeyObject } from 'node:crypto'
 import {
   type Certificate,
   certificatesPem,
-  holderOf,
   identityOf,
   parseCertificates,
+  quoteHolder,
 } from '../../../../distributed/trust/certificates/certificate.ts'
 import { checkUse, hasIssued, trustedPath } from '../../../../distributed/trust/certificates/chain.ts'
 import {
@@ -119,7 +119,7 @@ export class Issuer {
     const before = records.nodes.get(name)?.earliestMs
     const replaces = recordAsLast(records, certificate, wallMs())
     const wasRevoked = records.certificatesOf('node', name).some(({ revoked }) => revoked !== null)
-    if (wasRevoked && records.nodes.get(name)!.earliestMs !== before) this.lists.outdate()
+    if (wasRevoked && records.nodes.get(name)!.earliestMs !== before) this.lists.invalidate()
     return replaces
   }
 
@@ -180,7 +180,7 @@ export class Issuer {
     if (kind !== 'node')
       throw new StackError(
         'ERR_ACCESS',
-        `the certificate of ${holderOf(certificate)} is a ${kind}'s, not a node's`,
+        `the certificate of ${quoteHolder(certificate)} is a ${kind}'s, not a node's`,
         {
           hint: 'only nodes renew with their certificate; make one with "putnext ca code NAME"',
         },
@@ -230,9 +230,13 @@ export class Issuer {
     const former = chains.find(([first]) => first !== undefined && hasIssued(first, certificate))
     if (former !== undefined && hasUniqueSerial(certificate) && !certificate.isAuthority)
       return this.findRecord(trustedPath([certificate, ...former], roots)[0]!)
-    throw new StackError('ERR_NOT_FOUND', `the certificate of ${holderOf(certificate)} is not from this CA`, {
-      hint: '"putnext ca show FILE" names its issuer',
-    })
+    throw new StackError(
+      'ERR_NOT_FOUND',
+      `the certificate of ${quoteHolder(certificate)} is not from this CA`,
+      {
+        hint: '"putnext ca show FILE" names its issuer',
+      },
+    )
   }
 
   /**
@@ -240,10 +244,10 @@ export class Issuer {
    * @param reason - of RFC 5280 §5.3.1
    * @returns the records that were not revoked before
    */
-  revoke(chosen: readonly CertificateRecord[], reason: number, by: DecisionCause): CertificateRecord[] {
+  revoke(targets: readonly CertificateRecord[], reason: number, by: DecisionCause): CertificateRecord[] {
     const { records, report } = this.setup
     const atMs = this.readClocks()
-    const valid = chosen.filter(({ revoked }) => revoked === null)
+    const valid = targets.filter(({ revoked }) => revoked === null)
     // No bound of a table may prevent a revocation.
     for (const record of valid) records.certificates.set(record.serial, record)
     const nodes = new Set(valid.filter(({ kind }) => kind === 'node').map(({ name }) => name))
@@ -253,7 +257,7 @@ export class Issuer {
     for (const record of revoked) recordAsRevoked(records, record, atMs, reason)
     records.changes++
     if (revoked.length > 0) {
-      this.lists.outdate()
+      this.lists.invalidate()
       this.revocationAcks.expectReceipts()
     }
     for (const { serial, kind, name } of revoked) report('revoked', `${serial} of ${kind}:${name}`, by)

@@ -15,8 +15,8 @@ import { parseJson } from '../../../../stack/base/text/json.ts'
 import { after, milliseconds } from '../../../../stack/base/time.ts'
 import { Timer } from '../../../../stack/base/timers.ts'
 import type { Runtime } from '../../../../stack/streams/runtime.ts'
-import { networkAsker } from '../../../../stack/transport/audit.ts'
-import { PasswordVerifier, TooManyAttempts } from '../people/password-verifier.ts'
+import { networkRequester } from '../../../../stack/transport/audit.ts'
+import { PasswordVerifier, TooManyAttempts } from '../users/password-verifier.ts'
 import type { Issuer } from './issuer.ts'
 import type { CertificateRecord } from './records.ts'
 import { REVOCATION_REASONS } from './settings.ts'
@@ -27,7 +27,7 @@ const TICKET_MS = 12 * 3_600_000
 /** Interval at which open tickets are compared with the store's users, in ms. */
 const REVIEW_MS = 5_000
 /** Start of the account of a certificate that a login ordered. */
-const OF_LOGIN = 'login:'
+const LOGIN_PREFIX = 'login:'
 
 const LOGIN = v.object({
   name: v.string(),
@@ -55,7 +55,7 @@ export function parseLogin(body: string) {
 
 /** Changes with each new password, also if a user is removed and added again. */
 const accountOf = ({ password }: UserRecord): string =>
-  OF_LOGIN +
+  LOGIN_PREFIX +
   createHash('sha256')
     .update(password?.salt ?? '')
     .digest('hex')
@@ -80,7 +80,7 @@ export class Logins {
   }
 
   login(request: WebRequest): Promise<WebReply> {
-    return answer(request, async () => {
+    return handlePost(request, async () => {
       const {
         name,
         password,
@@ -89,7 +89,7 @@ export class Logins {
         newPassword,
       } = parseLogin(request.body.toString())
       const { address } = request
-      const verifier = PasswordVerifier.of(this.runtime)
+      const verifier = PasswordVerifier.forRuntime(this.runtime)
       let user = await verifier.check({ name, password, address }, async () =>
         (await this.source.users()).get(name),
       )
@@ -128,7 +128,7 @@ export class Logins {
 
   /** Revokes the ticket with which the caller has connected. */
   logout(request: WebRequest): Promise<WebReply> {
-    return answer(request, async () => {
+    return handlePost(request, async () => {
       const { peer, address } = request
       const ticket = this.tickets.find(({ serial, name }) => serial === peer?.serial && name === peer.name)
       if (ticket === undefined)
@@ -137,7 +137,7 @@ export class Logins {
         })
       this.issuer.revoke([ticket], REVOCATION_REASONS.retired, {
         cause: `a logout from ${address}`,
-        asker: networkAsker(peer, address),
+        asker: networkRequester(peer, address),
       })
       await this.save()
       return { status: 204 }
@@ -148,7 +148,7 @@ export class Logins {
     const { records } = this.issuer.setup
     const nowMs = this.issuer.readClocks()
     return [...records.certificates.values()].filter(
-      one => one.account?.startsWith(OF_LOGIN) && one.revoked === null && !records.isOver(one, nowMs),
+      one => one.account?.startsWith(LOGIN_PREFIX) && one.revoked === null && !records.isExpired(one, nowMs),
     )
   }
 
@@ -190,7 +190,7 @@ export class Logins {
 }
 
 /** Answers a POST. Errors have the form of RFC 9457, as those of ACME do. */
-async function answer({ method }: WebRequest, action: () => Promise<WebReply>): Promise<WebReply> {
+async function handlePost({ method }: WebRequest, action: () => Promise<WebReply>): Promise<WebReply> {
   if (method !== 'POST') return { status: 405, headers: { allow: 'POST' } }
   try {
     return await action()

@@ -6,7 +6,7 @@ import * as v from 'valibot'
 import { type Certificate, parseCertificate } from '../../../../distributed/trust/certificates/certificate.ts'
 import type { KeyHolder } from '../../../../distributed/trust/certificates/issue.ts'
 import { checkSignature, type FlattenedJws, jsonOf, readJws, signJws } from './acme/jws.ts'
-import { AcmeProblem, shaped } from './acme/problem.ts'
+import { AcmeProblem, parseShape } from './acme/problem.ts'
 import type { ListReceipt } from './revocation-lists.ts'
 
 export const RECEIPT_PATH = '/receipt'
@@ -14,7 +14,7 @@ export const RECEIPT_PATH = '/receipt'
 export const RECEIPT_FIELD = 'putnext-receipts'
 export const RECEIPT_VERSION = 1
 
-const WHAT = 'the receipt'
+const LABEL = 'the receipt'
 const RECEIPT = v.object({
   version: v.literal(RECEIPT_VERSION),
   applied: v.nullable(v.string()),
@@ -29,11 +29,11 @@ export const signReceipt = ({ key, chain }: KeyHolder, receipt: ListReceipt): Fl
 
 /** Verifies the signature, but not the chain. @throws AcmeProblem, StackError */
 export function readReceipt(body: Buffer): { readonly chain: Certificate[]; readonly receipt: ListReceipt } {
-  const jws = readJws(jsonOf(body, WHAT), WHAT)
+  const jws = readJws(jsonOf(body, LABEL), LABEL)
   const { url, x5c } = jws.header
   if (url !== RECEIPT_PATH || x5c === undefined)
-    throw new AcmeProblem('malformed', `${WHAT} needs the URL ${RECEIPT_PATH}, and a certificate in "x5c"`)
+    throw new AcmeProblem('malformed', `${LABEL} needs the URL ${RECEIPT_PATH}, and a certificate in "x5c"`)
   const chain = x5c.map(text => parseCertificate(Buffer.from(text, 'base64'), 'the certificate in "x5c"'))
-  checkSignature(jws, chain[0]!.publicKey, WHAT)
-  return { chain, receipt: shaped(RECEIPT, jws.payload, WHAT) }
+  checkSignature(jws, chain[0]!.publicKey, LABEL)
+  return { chain, receipt: parseShape(RECEIPT, jws.payload, LABEL) }
 }

@@ -66,7 +66,7 @@ export interface CertificateRecord extends Omit<PeerIdentity, 'names'>, NodeGran
 /** A record as commands show it. */
 export type ShownCertificate = Omit<CertificateRecord, 'account' | 'endRunMs' | 'coversMs'>
 
-export function shownOf(record: CertificateRecord): ShownCertificate {
+export function toShownCertificate(record: CertificateRecord): ShownCertificate {
   const { account: _account, endRunMs: _end, coversMs: _covers, ...shown } = record
   return shown
 }
@@ -103,7 +103,8 @@ export interface SavedRecords {
   readonly receipts?: readonly (readonly [node: string, state: ReceiptState])[]
 }
 
-const full = (message: string, hint: string): StackError => new StackError('ERR_BUSY', message, { hint })
+const tableFullError = (message: string, hint: string): StackError =>
+  new StackError('ERR_BUSY', message, { hint })
 
 /** Every machine has these, so they identify no node. */
 function isLocal(name: string): boolean {
@@ -162,7 +163,7 @@ export class AuthorityRecords {
   }
 
   /** Whether a certificate has expired even if the clock is ahead. */
-  isOver({ untilMs, endRunMs = 0 }: CertificateRecord, nowMs: number): boolean {
+  isExpired({ untilMs, endRunMs = 0 }: CertificateRecord, nowMs: number): boolean {
     return untilMs < nowMs && endRunMs <= this.runMs
   }
 
@@ -217,10 +218,10 @@ export class AuthorityRecords {
   /** Replaces the node's earlier codes and accounts. @throws StackError `ERR_BUSY` */
   addCode(code: CodeRecord, nowMs: number): void {
     if (this.openCodes(nowMs).length >= CODES_MAX)
-      throw full(`${CODES_MAX} codes are open`, 'wait until some are used or expire')
+      throw tableFullError(`${CODES_MAX} codes are open`, 'wait until some are used or expire')
     for (const { id, status, untilMs } of this.codes.values()) {
-      const isOver = status !== 'open' || untilMs <= nowMs
-      if (isOver && (this.codes.size >= CODES_MAX || untilMs + OLD_CODE_MS < nowMs)) this.codes.delete(id)
+      const isSpent = status !== 'open' || untilMs <= nowMs
+      if (isSpent && (this.codes.size >= CODES_MAX || untilMs + OLD_CODE_MS < nowMs)) this.codes.delete(id)
     }
     this.withdraw(code.grant.name)
     this.codes.set(code.id, code)
@@ -229,14 +230,17 @@ export class AuthorityRecords {
   /** A node keeps its newest account of each binding. @throws StackError `ERR_BUSY` */
   addAccount(account: AccountRecord): void {
     const { grant, boundBy } = account
-    const alike = [...this.accounts.values()].filter(
+    const sameBinding = [...this.accounts.values()].filter(
       one => one.boundBy === boundBy && one.grant?.name === grant?.name,
     )
-    if (alike.length >= (grant === null ? HOST_ACCOUNTS_MAX : 1)) {
+    if (sameBinding.length >= (grant === null ? HOST_ACCOUNTS_MAX : 1)) {
       const inUse = new Set([...this.certificates.values()].map(one => one.account))
-      const idle = alike.find(({ id }) => grant !== null || !inUse.has(id))
+      const idle = sameBinding.find(({ id }) => grant !== null || !inUse.has(id))
       if (idle === undefined)
-        throw full(`${HOST_ACCOUNTS_MAX} accounts have certificates`, 'use one account for several names')
+        throw tableFullError(
+          `${HOST_ACCOUNTS_MAX} accounts have certificates`,
+          'use one account for several names',
+        )
       this.accounts.delete(idle.id)
     }
     this.accounts.set(account.id, account)
@@ -245,7 +249,7 @@ export class AuthorityRecords {
 
   /** @throws StackError `ERR_BUSY` */
   addCertificate(record: CertificateRecord, nowMs: number): void {
-    this.forget(one => {
+    this.prune(one => {
       const retentionMs = one.revoked === null || one.kind === 'node' ? 0 : OLD_REVOCATION_MS
       return one.untilMs < nowMs && (one.endRunMs ?? 0) + retentionMs <= this.runMs
     })
@@ -257,21 +261,21 @@ export class AuthorityRecords {
   }
 
   private refusalOf({ kind, name }: CertificateRecord): StackError | null {
-    const alike = [...this.certificates.values()].filter(one => one.kind === kind)
-    const own = alike.filter(one => one.name === name)
+    const sameKind = [...this.certificates.values()].filter(one => one.kind === kind)
+    const own = sameKind.filter(one => one.name === name)
     const hint = 'wait until some expire'
     if (own.length >= CERTIFICATES_PER_HOLDER_MAX)
-      return full(`the ${kind} ${name} has ${CERTIFICATES_PER_HOLDER_MAX} certificates`, hint)
+      return tableFullError(`the ${kind} ${name} has ${CERTIFICATES_PER_HOLDER_MAX} certificates`, hint)
     // A known node may always renew.
-    if (alike.length >= CERTIFICATES_PER_KIND_MAX && !(kind === 'node' && own.length > 0))
-      return full(`the CA has ${CERTIFICATES_PER_KIND_MAX} certificates of the kind ${kind}`, hint)
+    if (sameKind.length >= CERTIFICATES_PER_KIND_MAX && !(kind === 'node' && own.length > 0))
+      return tableFullError(`the CA has ${CERTIFICATES_PER_KIND_MAX} certificates of the kind ${kind}`, hint)
     return null
   }
 
   /** In a full table, the clock alone ends a certificate, unless it is revoked. */
   private makeRoom({ kind, name, untilMs }: CertificateRecord, nowMs: number): void {
-    this.forget(
-      one => one.kind === kind && (one.revoked === null ? one.untilMs < nowMs : this.isOver(one, nowMs)),
+    this.prune(
+      one => one.kind === kind && (one.revoked === null ? one.untilMs < nowMs : this.isExpired(one, nowMs)),
     )
     if (kind !== 'node') return
     // Those from a clock that was ahead must not keep a node from renewing. A revocation covers them by the node's name.
@@ -280,7 +284,7 @@ export class AuthorityRecords {
   }
 
   /** Keeps each node's last certificate, which reserves its addresses, and its last revoked one. */
-  private forget(isOld: (record: CertificateRecord) => boolean): void {
+  private prune(isOld: (record: CertificateRecord) => boolean): void {
     const seen = new Set<string>()
     for (const record of [...this.certificates.values()].reverse()) {
       const { kind, name, serial, revoked } = record

@@ -70,7 +70,7 @@ export class RevocationAcks {
     )
     if (late.size === 0) return []
     const valid = [...records.certificates.values()].filter(
-      one => one.kind === 'node' && late.has(one.name) && !records.isOver(one, nowMs),
+      one => one.kind === 'node' && late.has(one.name) && !records.isExpired(one, nowMs),
     )
     return [...new Set(valid.map(({ name }) => name))].sort()
   }

@@ -64,7 +64,7 @@ export class RevocationLists {
   }
 
   /** Call this when the entries have changed. */
-  outdate(): void {
+  invalidate(): void {
     this.list = null
   }
 
@@ -88,7 +88,7 @@ export class RevocationLists {
     return [...records.certificates.values()].flatMap((record): Revocation | [] => {
       const { kind, name, serial, revoked } = record
       if (revoked === null) return []
-      if (kind !== 'node') return records.isOver(record, nowMs) ? [] : { serial, ...revoked }
+      if (kind !== 'node') return records.isExpired(record, nowMs) ? [] : { serial, ...revoked }
       const atMs = listedTimeOf(record, admitted.has(name) ? records.nodes.get(name) : undefined)
       return { serial, ...revoked, atMs, holder: `putnext:node:${name}` }
     })
@@ -103,7 +103,7 @@ export class RevocationLists {
     if (list.number < records.listNumber || !isListOf(list, signer.chain[0]!)) return false
     if (this.list !== null && !isOlderList(parseRevocationList(this.list.der), list)) return false
     records.listNumber = list.number
-    this.outdate()
+    this.invalidate()
     return false
   }
 }

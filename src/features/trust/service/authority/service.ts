@@ -40,7 +40,12 @@ import type { FetchedList } from './client/renewal.ts'
 import { type CertificateOrder, Issuer, type JoinCode } from './issuer.ts'
 import { Logins } from './logins.ts'
 import { RECEIPT_FIELD, RECEIPT_PATH, RECEIPT_VERSION, readReceipt } from './receipts.ts'
-import { type CertificateRecord, type NodeGrant, type ShownCertificate, shownOf } from './records.ts'
+import {
+  type CertificateRecord,
+  type NodeGrant,
+  type ShownCertificate,
+  toShownCertificate,
+} from './records.ts'
 import { openRecords, type RecordsFile } from './records-file.ts'
 import { namesText, type UnconfirmedNode } from './revocation-acks.ts'
 import type { ListReceipt, SignedList } from './revocation-lists.ts'
@@ -87,7 +92,7 @@ export class AuthorityService {
   private readonly receiptTimer = new Timer(() => this.reviewReceipts())
   private loggedOverdue: string | null = null
   private readonly closing = new AbortController()
-  private readonly counted = { code: 0, joined: 0, issued: 0, revoked: 0, acmeProblems: 0 }
+  private readonly totals = { code: 0, joined: 0, issued: 0, revoked: 0, acmeProblems: 0 }
 
   private constructor(
     config: AuthorityConfig,
@@ -114,7 +119,7 @@ export class AuthorityService {
       random: runtime.identity,
       report: (action, text, by) => {
         const { cause, asker: requester } = typeof by === 'string' ? { cause: by, asker: undefined } : by
-        this.counted[action]++
+        this.totals[action]++
         runtime.event('info', `authority.${action}`, `${text}; by ${cause}`)
         if (action === 'issued' || action === 'revoked')
           runtime.watcher?.mark({
@@ -127,7 +132,7 @@ export class AuthorityService {
         )
         if (entry !== undefined) this.entries.push(entry)
         entry?.catch(() => {})
-        if (action === 'issued') this.warnOfEnd(signer.chain[0]!.untilMs)
+        if (action === 'issued') this.warnOfExpiry(signer.chain[0]!.untilMs)
         if (action !== 'revoked') return
         this.reviewReceiptsLater()
         callGuarded(() => this.onRevoked?.())
@@ -152,7 +157,7 @@ export class AuthorityService {
     )
     this.publish('/crl.pem', { ...PEM, ...ofList }, async () => (await this.durableList()).pem)
     this.web = new WebServer(runtime, { port }, trust, request => this.answer(request))
-    this.logins = new Logins(context, this.issuer, () => this.saved(undefined))
+    this.logins = new Logins(context, this.issuer, () => this.afterSave(undefined))
     this.route('/login', request => this.logins.login(request))
     this.route('/logout', request => this.logins.logout(request))
     this.route(RECEIPT_PATH, request => this.answerReceipt(request))
@@ -174,7 +179,7 @@ export class AuthorityService {
     }
   }
 
-  private warnOfEnd(untilMs: number): void {
+  private warnOfExpiry(untilMs: number): void {
     const nowMs = this.context.host.runtime.wallMs()
     if (untilMs - nowMs > WARNING_MS || Math.abs(nowMs - this.warnedMs) < DAY_MS) return
     this.warnedMs = nowMs
@@ -185,7 +190,7 @@ export class AuthorityService {
   }
 
   get counters(): Readonly<Record<string, number>> {
-    const { code: codes, ...others } = this.counted
+    const { code: codes, ...others } = this.totals
     return { ...this.web.counters, codes, ...others }
   }
 
@@ -292,9 +297,9 @@ export class AuthorityService {
     if (!request.target.startsWith(`${ACME_PATH}/`))
       return textReply(404, `this CA serves ${[`${ACME_PATH}/directory`, ...this.routes.keys()].join(', ')}`)
     const reply = this.acme.answer(request)
-    if (reply.status >= 400) this.counted.acmeProblems++
+    if (reply.status >= 400) this.totals.acmeProblems++
     try {
-      return await this.saved(reply)
+      return await this.afterSave(reply)
     } catch (error) {
       this.context.warn('authority.not-saved', (error as Error).message)
       return problemReply(new AcmeProblem('serverInternal', 'the CA cannot write to its disk'))
@@ -302,7 +307,7 @@ export class AuthorityService {
   }
 
   /** No result leaves before the change that caused it is durable, and in the audit log. */
-  private async saved<T>(result: T): Promise<T> {
+  private async afterSave<T>(result: T): Promise<T> {
     await Promise.all([this.file.save(), ...this.entries.splice(0)]).catch(cause => {
       if (!(cause instanceof StackError)) throw cause
       throw new StackError(cause.code, cause.message, {
@@ -321,12 +326,12 @@ export class AuthorityService {
    * @throws StackError `ERR_BAD_ARGUMENT`, `ERR_BUSY`
    */
   async issue(order: CertificateOrder, by: string): Promise<Certificate[]> {
-    return this.saved(this.issuer.issue(order, by))
+    return this.afterSave(this.issuer.issue(order, by))
   }
 
   /** @param replaces - see `CodeRecord.replaces` @throws StackError `ERR_ALREADY` */
   async makeCode(grant: NodeGrant, by: string, lifetimeMs?: number, replaces = false): Promise<JoinCode> {
-    return this.saved(this.issuer.makeCode(grant, by, lifetimeMs, replaces))
+    return this.afterSave(this.issuer.makeCode(grant, by, lifetimeMs, replaces))
   }
 
   /**
@@ -335,9 +340,9 @@ export class AuthorityService {
    * @throws StackError `ERR_NOT_FOUND`, `ERR_ALREADY`, `ERR_BAD_ARGUMENT`
    */
   async revoke(target: string, reason: RevocationReason, by: string): Promise<CertificateRecord[]> {
-    const chosen = this.recordsOf(target)
+    const targets = this.recordsOf(target)
     if (
-      chosen.some(
+      targets.some(
         ({ kind, name, revoked }) => kind === 'node' && name === this.context.name && revoked === null,
       )
     )
@@ -348,11 +353,11 @@ export class AuthorityService {
           hint: 'if its key was stolen, so was that of the CA: begin anew with "putnext ca init"',
         },
       )
-    const revoked = this.issuer.revoke(chosen, REVOCATION_REASONS[reason], by)
+    const revoked = this.issuer.revoke(targets, REVOCATION_REASONS[reason], by)
     if (revoked.length > 0 || this.file.state.withdraw(target.replace(/^node:/, '')))
-      return this.saved(revoked)
+      return this.afterSave(revoked)
     await this.file.save()
-    if (chosen.length > 0)
+    if (targets.length > 0)
       throw new StackError('ERR_ALREADY', `${isPem(target) ? 'the certificate' : target} is revoked already`)
     throw new StackError('ERR_NOT_FOUND', `the CA knows no certificate or code of ${target}`, {
       hint: '"putnext ca list" shows them; for one that was issued by hand, or after a restored backup was made, give its file',
@@ -365,11 +370,11 @@ export class AuthorityService {
       return [this.issuer.recordFor(certificate!, ...above)]
     }
     const serial = target.replaceAll(':', '').toUpperCase()
-    const chosen = [...this.file.state.certificates.values()].filter(
+    const matches = [...this.file.state.certificates.values()].filter(
       one => one.serial === serial || one.name === target || `${one.kind}:${one.name}` === target,
     )
-    const holders = [...new Set(chosen.map(({ kind, name }) => `${kind}:${name}`))]
-    if (holders.length <= 1) return chosen
+    const holders = [...new Set(matches.map(({ kind, name }) => `${kind}:${name}`))]
+    if (holders.length <= 1) return matches
     throw new StackError('ERR_BAD_ARGUMENT', `several holders have the name ${target}`, {
       hint: `write ${holders.join(' or ')}`,
     })
@@ -384,14 +389,16 @@ export class AuthorityService {
     return {
       root: this.root.fingerprint,
       nowMs,
-      certificates: all.filter(one => one.untilMs >= nowMs || last.get(one.name) === one).map(shownOf),
+      certificates: all
+        .filter(one => one.untilMs >= nowMs || last.get(one.name) === one)
+        .map(toShownCertificate),
       codes: records.openCodes(nowMs).map(({ grant, untilMs }) => ({ ...grant, untilMs })),
       ...(unconfirmed.length > 0 && { unconfirmed }),
     }
   }
 
   async register({ chain }: KeyHolder): Promise<void> {
-    await this.saved(this.issuer.admit(chain))
+    await this.afterSave(this.issuer.admit(chain))
   }
 
   async renew({ chain }: KeyHolder): Promise<Certificate[]> {
@@ -445,9 +452,9 @@ function readSigner(
   { path }: ClusterServiceContext,
 ): KeyHolder {
   if (certificate === undefined && key === undefined) return readAuthority(path(directory)).authority
-  const usual = holderFiles(directory, 'authority')
+  const defaults = holderFiles(directory, 'authority')
   const label = (source: string): string => (isPem(source) ? source : path(source))
-  return readKeyHolder(label(certificate ?? usual.certificate), label(key ?? usual.key))
+  return readKeyHolder(label(certificate ?? defaults.certificate), label(key ?? defaults.key))
 }
 
 function rootOf({ chain }: KeyHolder, roots: readonly Certificate[], nowMs: number): Certificate {

@@ -5,15 +5,14 @@ import { unquoted } from './tokens.ts'
 /** A comment, a text in quotes, a word, or a sign. */
 const TOKEN = /#[^\n]*|"[^"\n]*"|[$@]?[\w.-]+\*?|[!=]=|[^\s\\]/g
 /** After these words, a name is not that of a link. */
-const NAMING = 'table inet ip ip6 chain jump goto set map counter name comment prefix define redefine'.split(
-  ' ',
-)
+const NON_LINK_KEYWORDS =
+  'table inet ip ip6 chain jump goto set map counter name comment prefix define redefine'.split(' ')
 const SELECTORS = ['iif', 'oif', 'iifname', 'oifname']
 
 export const withoutComments = (rules: string): string =>
   rules.replace(TOKEN, token => (token.startsWith('#') ? '' : token))
 
-function meansFormerLink(word: string, links: readonly string[]): boolean {
+function matchesFormerLink(word: string, links: readonly string[]): boolean {
   if (!word.endsWith('*')) return word === FORMER_LINK
   const start = word.slice(0, -1)
   return FORMER_LINK.startsWith(start) && !links.some(link => link.startsWith(start))
@@ -38,7 +37,7 @@ export function renameInRules(rules: string, links: readonly string[]): string |
   let renamed = ''
   let done = 0
   for (const [i, { 0: text, index }] of tokens.entries()) {
-    if (!meansFormerLink(unquoted(text), links) || NAMING.includes(textAt(i - 1))) continue
+    if (!matchesFormerLink(unquoted(text), links) || NON_LINK_KEYWORDS.includes(textAt(i - 1))) continue
     const names = replacement(i)
     if (names === null) return null
     renamed += rules.slice(done, index) + names

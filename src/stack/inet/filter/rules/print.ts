@@ -1,7 +1,7 @@
 /** Prints a rule set as text that both nft(8) and this filter read. */
 import { PRIORITIES } from './read-chain.ts'
 import type { FilterChain, FilterRule, FilterTable, NamedSet, RuleSet } from './rule-set.ts'
-import { type RuleCounts, type RuleTally, type ShownState, shownState } from './tally.ts'
+import { type ListingState, listingState, type RuleCounts, type RuleTally } from './tally.ts'
 import { elementText } from './values.ts'
 
 /** Longest list of elements that is printed on one line, in characters. */
@@ -16,18 +16,18 @@ const block = (head: string, lines: readonly string[]): string[] => [
   '}',
 ]
 
-/** @param shown - adds the values of counters */
-export function ruleText({ statements, comment }: FilterRule, shown?: ShownState): string {
+/** @param state - adds the values of counters */
+export function ruleText({ statements, comment }: FilterRule, state?: ListingState): string {
   const words = statements.map(one =>
-    shown !== undefined && one.kind === 'counter' && one.name === undefined
-      ? `counter ${countsText(shown.counts(one.counter))}`
+    state !== undefined && one.kind === 'counter' && one.name === undefined
+      ? `counter ${countsText(state.counts(one.counter))}`
       : one.text,
   )
   return [...words.filter(text => text !== ''), ...commentLines(comment)].join(' ')
 }
 
-function setLines(set: NamedSet, shown: ShownState): string[] {
-  const texts = shown.elements(set).map(elementText)
+function setLines(set: NamedSet, state: ListingState): string[] {
+  const texts = state.elements(set).map(elementText)
   const line = texts.join(', ')
   const elements =
     line.length <= LINE_CHARACTERS
@@ -44,26 +44,26 @@ function setLines(set: NamedSet, shown: ShownState): string[] {
 
 function chainLines(
   { name, base, policy, comment, rules }: FilterChain,
-  shown: ShownState,
+  state: ListingState,
   hasHandles: boolean,
 ): string[] {
   const priority = base?.priority === PRIORITIES.filter ? 'filter' : base?.priority
   return block(`chain ${name}`, [
     ...commentLines(comment),
     ...(base === null ? [] : [`type ${base.type} hook ${base.hook} priority ${priority}; policy ${policy};`]),
-    ...rules.map(rule => ruleText(rule, shown) + (hasHandles ? ` # handle ${rule.handle}` : '')),
+    ...rules.map(rule => ruleText(rule, state) + (hasHandles ? ` # handle ${rule.handle}` : '')),
   ])
 }
 
-function tableLines(table: FilterTable, shown: ShownState, hasHandles: boolean): string[] {
+function tableLines(table: FilterTable, state: ListingState, hasHandles: boolean): string[] {
   const parts = [
     [...commentLines(table.comment), ...(table.isDormant ? ['flags dormant'] : [])],
     ...[...table.counters].map(([name, counter]) =>
-      block(`counter ${name}`, [countsText(shown.counts(counter))]),
+      block(`counter ${name}`, [countsText(state.counts(counter))]),
     ),
     ...[...table.limits].map(([name, { text }]) => block(`limit ${name}`, [text])),
-    ...[...table.sets.values()].map(set => (set.isMeter ? [] : setLines(set, shown))),
-    ...[...table.chains.values()].map(chain => chainLines(chain, shown, hasHandles)),
+    ...[...table.sets.values()].map(set => (set.isMeter ? [] : setLines(set, state))),
+    ...[...table.chains.values()].map(chain => chainLines(chain, state, hasHandles)),
   ]
   const lines = parts.flatMap(part => (part.length === 0 ? [] : ['', ...part]))
   return block(`table ${table.family} ${table.name}`, lines.slice(1))
@@ -91,8 +91,8 @@ export function ruleSetText(
   rules: RuleSet,
   nowUs: number,
   hasHandles: boolean,
-  others: readonly RuleTally[] = [],
+  otherTallies: readonly RuleTally[] = [],
 ): string {
-  const shown = shownState(rules, nowUs, others)
-  return [...rules.values()].map(table => `${tableLines(table, shown, hasHandles).join('\n')}\n`).join('')
+  const state = listingState(rules, nowUs, otherTallies)
+  return [...rules.values()].map(table => `${tableLines(table, state, hasHandles).join('\n')}\n`).join('')
 }

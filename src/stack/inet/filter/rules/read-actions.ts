@@ -28,7 +28,7 @@ const ICMPX = {
   'host-unreachable': { code4: 1, code6: 3 },
 } as const
 
-const keyOf = <Key extends string>(tokens: RuleTokens, table: Readonly<Record<Key, unknown>>): Key =>
+const readKeyword = <Key extends string>(tokens: RuleTokens, table: Readonly<Record<Key, unknown>>): Key =>
   tokens.expect(...(Object.keys(table) as Key[]))
 
 /** Reads the optional `packets N bytes N`. */
@@ -43,9 +43,9 @@ export function readLimit(tokens: RuleTokens): RateLimiter {
   const isOver = tokens.take('over')
   if (!isOver) tokens.take('until')
   const count = tokens.integer(1, 2 ** 32 - 1)
-  const unit = Object.hasOwn(BYTES, tokens.peek()) ? keyOf(tokens, BYTES) : null
+  const unit = Object.hasOwn(BYTES, tokens.peek()) ? readKeyword(tokens, BYTES) : null
   tokens.expect('/')
-  const period = keyOf(tokens, SECONDS)
+  const period = readKeyword(tokens, SECONDS)
   const seconds = SECONDS[period]
   const lead = `rate ${isOver ? 'over ' : ''}${count}${unit === null ? '' : ` ${unit}`}/${period}`
   const given = tokens.take('burst') ? tokens.integer(0, 2 ** 32 - 1) : null
@@ -54,7 +54,7 @@ export function readLimit(tokens: RuleTokens): RateLimiter {
     const burst = given || BURST_PACKETS
     return new RateLimiter({ rate: count, seconds, burst, isOver, text: `${lead} burst ${burst} packets` })
   }
-  const burstUnit = given === null ? 'bytes' : keyOf(tokens, BYTES)
+  const burstUnit = given === null ? 'bytes' : readKeyword(tokens, BYTES)
   const rate = count * BYTES[unit]
   const text = given === null ? lead : `${lead} burst ${given} ${burstUnit}`
   // As in Linux, the bucket holds the bytes of one period in addition to the burst.
@@ -81,7 +81,7 @@ export function readLog(tokens: RuleTokens): RuleStatement {
   let level: keyof typeof LEVELS = 'warn'
   for (;;) {
     if (tokens.take('prefix')) prefix = tokens.expand(tokens.string())
-    else if (tokens.take('level')) level = keyOf(tokens, LEVELS)
+    else if (tokens.take('level')) level = readKeyword(tokens, LEVELS)
     else if (tokens.take('flags')) flags += ` flags ${readLogFlags(tokens)}`
     else if (tokens.peek() === 'group')
       tokens.fail('"group" is not supported', "remove it: the log is the node's events")
@@ -108,7 +108,7 @@ export function readRejection(tokens: RuleTokens): RuleStatement & { kind: 'reje
   if (protocol === 'tcp') return { kind, rejection: tokens.expect('reset'), text: 'reject with tcp reset' }
   tokens.take('type')
   if (protocol === 'icmpx') {
-    const name = keyOf(tokens, ICMPX)
+    const name = readKeyword(tokens, ICMPX)
     return { kind, rejection: ICMPX[name], text: `reject with icmpx ${name}` }
   }
   const type = protocol === 'icmp' ? ICMP_CODE : ICMP6_CODE

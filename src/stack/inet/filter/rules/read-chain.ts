@@ -1,6 +1,6 @@
 /** Reads the body of a chain, and checks the jumps between the chains of a table. */
 import { type RuleContext, readRule } from './read-rule.ts'
-import { type ChainBase, FILTER_HOOKS, type FilterChain, type FilterTable, targetsOf } from './rule-set.ts'
+import { type ChainBase, FILTER_HOOKS, type FilterChain, type FilterTable, jumpTargets } from './rule-set.ts'
 import { refuseWord } from './selectors.ts'
 import type { RuleTokens } from './tokens.ts'
 
@@ -64,7 +64,7 @@ export function readVariable(tokens: RuleTokens): boolean {
   return true
 }
 
-export interface JumpMistake {
+export interface JumpError {
   /** The chain that is jumped to. */
   readonly target: string
   readonly message: string
@@ -72,28 +72,28 @@ export interface JumpMistake {
 }
 
 /** Finds a jump to a chain that is missing or has a hook, a loop, or jumps that nest too deeply. */
-export function jumpMistakeOf(table: FilterTable): JumpMistake | null {
+export function findJumpError(table: FilterTable): JumpError | null {
   const known = new Map<string, { depth: number; visits: number }>()
-  const visit = (chain: FilterChain, path: readonly string[]): JumpMistake | null => {
+  const visit = (chain: FilterChain, path: readonly string[]): JumpError | null => {
     const own = { depth: 1, visits: chain.rules.length }
     for (const rule of chain.rules) {
       let most = 0
-      for (const target of targetsOf(table, { ...chain, rules: [rule] })) {
-        const wrong = (message: string, hint: string): JumpMistake => ({ target, message, hint })
+      for (const target of jumpTargets(table, { ...chain, rules: [rule] })) {
+        const jumpError = (message: string, hint: string): JumpError => ({ target, message, hint })
         const next = table.chains.get(target)
         if (next === undefined)
-          return wrong(`there is no chain ${target}`, 'declare it in this table, or remove the jump')
-        if (next.base !== null) return wrong(`${target} has a hook`, 'jump only to chains without one')
+          return jumpError(`there is no chain ${target}`, 'declare it in this table, or remove the jump')
+        if (next.base !== null) return jumpError(`${target} has a hook`, 'jump only to chains without one')
         if (path.includes(target))
-          return wrong(`a loop: ${[...path, target].join(' -> ')}`, 'remove one of these jumps')
+          return jumpError(`a loop: ${[...path, target].join(' -> ')}`, 'remove one of these jumps')
         if (path.length + (known.get(target)?.depth ?? 1) > JUMPS_MAX)
-          return wrong(`jumps nest deeper than ${JUMPS_MAX} chains`, 'join some of the chains')
-        const mistake = known.has(target) ? null : visit(next, [...path, target])
-        if (mistake !== null) return mistake
+          return jumpError(`jumps nest deeper than ${JUMPS_MAX} chains`, 'join some of the chains')
+        const error = known.has(target) ? null : visit(next, [...path, target])
+        if (error !== null) return error
         own.depth = Math.max(own.depth, known.get(target)!.depth + 1)
         most = Math.max(most, known.get(target)!.visits)
         if (own.visits + most > VISITS_MAX)
-          return wrong(
+          return jumpError(
             `a packet could meet more than ${VISITS_MAX} rules`,
             'use fewer jumps, or a verdict map',
           )
@@ -104,8 +104,8 @@ export function jumpMistakeOf(table: FilterTable): JumpMistake | null {
     return null
   }
   for (const chain of table.chains.values()) {
-    const mistake = known.has(chain.name) ? null : visit(chain, [chain.name])
-    if (mistake !== null) return mistake
+    const error = known.has(chain.name) ? null : visit(chain, [chain.name])
+    if (error !== null) return error
   }
   return null
 }

@@ -2,7 +2,7 @@ import { existsSync, readFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
 import { ROUTER_RULES, SPELLINGS } from '../../../../../test/support/inet/filter/samples.ts'
 import type { StackError } from '../../../base/errors.ts'
-import { titled } from '../../../host/testing/requirements.ts'
+import { titleWithSkipReason } from '../../../host/testing/requirements.ts'
 import { ruleSetText } from './print.ts'
 import { readCommands } from './read-commands.ts'
 
@@ -41,7 +41,7 @@ describe('filter/rules', () => {
       'workstation inet-filter ipv4-filter ipv6-filter ipv4-mangle ipv6-mangle ipv4-raw ipv6-raw overview sets_and_maps'.split(
         ' ',
       ),
-    )(titled("reads Debian's example %s", existsSync(EXAMPLES) ? '' : 'no nft'), name => {
+    )(titleWithSkipReason("reads Debian's example %s", existsSync(EXAMPLES) ? '' : 'no nft'), name => {
     // One example begins by deleting this table.
     const text = listed(`table filter\n${readFileSync(`${EXAMPLES}/${name}.nft`, 'utf8')}`)
     expect(text).toContain('chain')

@@ -1,6 +1,6 @@
 /** Reads a text of nft(8) commands, and applies it to a copy of a rule set. */
 import { readCounts, readLimit } from './read-actions.ts'
-import { jumpMistakeOf, readChainBody, readVariable } from './read-chain.ts'
+import { findJumpError, readChainBody, readVariable } from './read-chain.ts'
 import { readRule } from './read-rule.ts'
 import { changeElements, readSet, type SetContext } from './read-set.ts'
 import {
@@ -71,9 +71,8 @@ class CommandReader {
       for (const set of table.sets.values()) elements += set.dynamic === null ? 0 : set.size
       if (count > RULES_MAX)
         tokens.fail(`there are more than ${RULES_MAX} rules`, 'put addresses and ports into sets')
-      const mistake = jumpMistakeOf(table)
-      if (mistake !== null)
-        tokens.fail(mistake.message, mistake.hint, this.mentions.get(`${key} ${mistake.target}`))
+      const error = findJumpError(table)
+      if (error !== null) tokens.fail(error.message, error.hint, this.mentions.get(`${key} ${error.target}`))
     }
     if (elements > DYNAMIC_ELEMENTS_MAX)
       tokens.fail(
@@ -111,7 +110,7 @@ class CommandReader {
   /** Whether the object that the next words name exists. */
   private exists(): boolean {
     const { tokens } = this
-    return tokens.ahead(() => {
+    return tokens.lookAhead(() => {
       const kind = tokens.expect('table', ...DECLARATIONS)
       const table = this.rules.get(`${this.family() ?? 'ip'} ${tokens.name('a table')}`)
       return table !== undefined && (kind === 'table' || table[OBJECTS[kind]].has(tokens.name(`a ${kind}`)))
@@ -160,7 +159,7 @@ class CommandReader {
     table.isDormant = false
     if (!tokens.take('{')) return
     // Rules may use the sets, counters and limits that are declared behind them.
-    tokens.ahead(() => this.tableBody(table, false))
+    tokens.lookAhead(() => this.tableBody(table, false))
     if (!tokens.inBlock(() => this.tableBody(table, true)))
       tokens.fail(`the table ${name} has no end`, 'close it with "}"', start)
   }
@@ -205,7 +204,8 @@ class CommandReader {
       tokens.skip('\n', ';')
     }
     // Rules hold the objects themselves, so a second declaration keeps the first, as in nft.
-    const keep = <T>(among: Map<string, T>, made: T): void => void among.set(name, among.get(name) ?? made)
+    const keep = <T>(among: Map<string, T>, created: T): void =>
+      void among.set(name, among.get(name) ?? created)
     skipComment()
     if (kind === 'counter') keep(counters, readCounts(tokens))
     else keep(limits, readLimit(tokens))
@@ -233,8 +233,8 @@ class CommandReader {
     const table = this.table()
     const chain = this.find('chain', table.chains)
     const { rules } = chain
-    const isPlaced = verb === 'replace' || ['handle', 'position', 'index'].includes(this.tokens.peek())
-    const at = isPlaced ? this.position(chain) : verb === 'add' ? rules.length - 1 : 0
+    const hasPosition = verb === 'replace' || ['handle', 'position', 'index'].includes(this.tokens.peek())
+    const at = hasPosition ? this.position(chain) : verb === 'add' ? rules.length - 1 : 0
     const context = this.context(table)
     if (verb === 'replace') rules[at] = readRule(context, rules[at]!.handle)
     else rules.splice(verb === 'add' ? at + 1 : at, 0, readRule(context, ++table.lastHandle))

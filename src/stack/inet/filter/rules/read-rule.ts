@@ -8,11 +8,11 @@ import type { FilterRule, FilterTable, KeyPart, NamedSet, RuleStatement, SetRefe
 import { isSelector, readSelector, refuseWord, selectorText } from './selectors.ts'
 import { type RuleVerdict, type SetElement, type ValueRange, verdictText } from './set-element.ts'
 import type { RuleToken, RuleTokens } from './tokens.ts'
-import { largestOf, NF_PROTOCOL, PROTOCOL, type RuleValueType } from './value-types.ts'
+import { maxValue, NF_PROTOCOL, PROTOCOL, type RuleValueType } from './value-types.ts'
 import {
-  conflictOf,
   durationText,
   elementText,
+  findConflict,
   readDuration,
   readElements,
   readKey,
@@ -41,11 +41,11 @@ export interface RuleContext {
   readonly defer: (change: (nowUs: number) => void) => void
 }
 
-const only = (...range: ValueRange): SetElement[] => [{ ranges: [range], text: '' }]
+const singletonSet = (...range: ValueRange): SetElement[] => [{ ranges: [range], text: '' }]
 const typeNames = (types: readonly RuleValueType[]): string => types.map(({ name }) => name).join(' . ')
 
 function impliedMatch(word: number, type: RuleValueType, low: number, high = low): RuleStatement {
-  const set = only(BigInt(low), BigInt(high))
+  const set = singletonSet(BigInt(low), BigInt(high))
   return { kind: 'match', key: [{ word, type, text: '' }], set, not: false, text: '' }
 }
 
@@ -75,7 +75,7 @@ class RuleReader {
 
   read(handle: number): FilterRule {
     const { tokens, statements } = this
-    const place = tokens.locationOf(tokens.token)
+    const location = tokens.locationOf(tokens.token)
     do {
       const last = statements.at(-1)
       if (last?.kind === 'verdict' || last?.kind === 'reject')
@@ -86,7 +86,12 @@ class RuleReader {
       if (statements.length >= STATEMENTS_MAX) tokens.fail('this rule is too long', 'split it, with "jump"')
       statements.push(this.statement())
     } while (!tokens.isAtEndOfStatement && tokens.peek() !== 'comment')
-    return { handle, place, statements, comment: tokens.take('comment') ? tokens.string() : undefined }
+    return {
+      handle,
+      place: location,
+      statements,
+      comment: tokens.take('comment') ? tokens.string() : undefined,
+    }
   }
 
   private statement(): RuleStatement {
@@ -100,12 +105,12 @@ class RuleReader {
     }
     if (tokens.take('counter')) {
       if (!tokens.take('name')) return { kind: 'counter', counter: readCounts(tokens), text: 'counter' }
-      const [name, counter] = this.declared('counter', table.counters)
+      const [name, counter] = this.readDeclared('counter', table.counters)
       return { kind: 'counter', counter, name, text: `counter name "${name}"` }
     }
     if (tokens.take('limit')) {
       const [name, limiter] = tokens.take('name')
-        ? this.declared('limit', table.limits)
+        ? this.readDeclared('limit', table.limits)
         : [null, readLimit(tokens)]
       return name === null
         ? { kind: 'limit', limiter, text: `limit ${limiter.text}` }
@@ -116,14 +121,14 @@ class RuleReader {
       const { family, ...statement } = readRejection(tokens)
       // As in nft, the match that a rejection implies comes first in the rule.
       const protocol = statement.rejection === 'reset' ? IPPROTO_TCP : undefined
-      this.statements.unshift(...this.implied(family, protocol, token))
+      this.statements.unshift(...this.impliedMatches(family, protocol, token))
       return statement
     }
     if (['add', 'update', 'delete', 'meter'].includes(token.text)) return this.setChange()
     return refuseWord(tokens, 'a match, as "tcp dport 22", or a statement, as "accept"')
   }
 
-  private declared<T>(kind: string, among: ReadonlyMap<string, T>): [string, T] {
+  private readDeclared<T>(kind: string, among: ReadonlyMap<string, T>): [string, T] {
     const { token } = this.tokens
     const name = this.tokens.name(`a ${kind}`)
     const found = among.get(name)
@@ -146,7 +151,7 @@ class RuleReader {
         token,
       )
     for (const { family, protocol, word, type } of key) {
-      this.statements.push(...this.implied(family, protocol, token))
+      this.statements.push(...this.impliedMatches(family, protocol, token))
       // A packet without a connection has no direction, and so fails even a test for "not equal".
       if (word === F_CT_DIRECTION) this.statements.push(impliedMatch(word, type, 0, 1))
     }
@@ -154,7 +159,11 @@ class RuleReader {
   }
 
   /** Matches that make sure that a packet has a header, unless earlier ones did. */
-  private implied(family: Family | undefined, protocol: number | undefined, at: RuleToken): RuleStatement[] {
+  private impliedMatches(
+    family: Family | undefined,
+    protocol: number | undefined,
+    at: RuleToken,
+  ): RuleStatement[] {
     const matches: RuleStatement[] = []
     if (family !== undefined && family !== this.family) {
       if (this.family !== undefined)
@@ -201,7 +210,7 @@ class RuleReader {
         return {
           kind: 'match',
           key: [{ ...part, mask: one.ranges[0]![0] }],
-          set: only(0n, 0n),
+          set: singletonSet(0n, 0n),
           not: true,
           text: `${lead} ${text}`,
         }
@@ -214,12 +223,12 @@ class RuleReader {
     )
     if (tokens.peek() === ',') tokens.fail('a list needs braces', 'write it as { 22, 80 }')
     const [low, high] = element.ranges[0]!
-    if (!not && low === high && part.mask === undefined) this.noteFixed(part, Number(low))
+    if (!not && low === high && part.mask === undefined) this.recordFixedField(part, Number(low))
     const right = key.length > 1 ? `{ ${element.text} }` : element.text
     return { kind: 'match', key, set: [element], not, text: `${lead} ${right}` }
   }
 
-  private noteFixed({ word }: KeyPart, value: number): void {
+  private recordFixedField({ word }: KeyPart, value: number): void {
     if (word === F_PROTOCOL) this.protocol ??= value
     if (word === F_NF_PROTOCOL) this.family ??= value === NF_IPV4 ? 4 : value === NF_IPV6 ? 6 : undefined
   }
@@ -229,7 +238,8 @@ class RuleReader {
     if (key.length > 1 || type.isInterface)
       this.tokens.fail(`"${operator}" needs a number`, 'use "==" or "!="')
     const value = readValue(this.tokens, type)
-    const set = operator === '<=' || operator === '>' ? only(0n, value) : only(value, largestOf(type))
+    const set =
+      operator === '<=' || operator === '>' ? singletonSet(0n, value) : singletonSet(value, maxValue(type))
     return {
       kind: 'match',
       key,
@@ -242,7 +252,7 @@ class RuleReader {
   /** Without an operator or a mask, any of the flags must be set; with `!`, none. `a / a,b` compares under a mask. */
   private flags(part: KeyPart, operator: string): RuleStatement {
     const { tokens } = this
-    const { type, mask = largestOf(type) } = part
+    const { type, mask = maxValue(type) } = part
     const list = (): bigint => {
       let bits = readValue(tokens, type)
       while (tokens.take(',')) bits |= readValue(tokens, type)
@@ -254,20 +264,26 @@ class RuleReader {
     if (operator !== '!' && tokens.take('/')) {
       const under = list()
       const text = `${part.text} ${not ? '!= ' : ''}${commas(value)} / ${commas(under)}`
-      return { kind: 'match', key: [{ ...part, mask: mask & under }], set: only(value, value), not, text }
+      return {
+        kind: 'match',
+        key: [{ ...part, mask: mask & under }],
+        set: singletonSet(value, value),
+        not,
+        text,
+      }
     }
     if (operator === '!' || (operator === '' && part.mask === undefined)) {
       const text = `${part.text} ${operator === '' ? '' : '! '}${commas(value)}`
       return {
         kind: 'match',
         key: [{ ...part, mask: mask & value }],
-        set: only(0n, 0n),
+        set: singletonSet(0n, 0n),
         not: operator === '',
         text,
       }
     }
     const text = `${part.text} ${operator || '=='} ${valueText(value, type)}`
-    return { kind: 'match', key: [part], set: only(value, value), not, text }
+    return { kind: 'match', key: [part], set: singletonSet(value, value), not, text }
   }
 
   private set(key: readonly KeyPart[], isMap: boolean): { set: SetReference; text: string } {
@@ -287,7 +303,7 @@ class RuleReader {
     const types = key.map(({ type }) => type)
     const set = readElements(tokens, { types, verdict: isMap ? () => readMapped(this.context) : undefined })
     if (set.length === 0) tokens.fail('this set is empty', 'give it an element, or use a named set', token)
-    const conflict = conflictOf(set, types)
+    const conflict = findConflict(set, types)
     if (conflict !== null) tokens.fail(...conflict, token)
     return { set, text: `{ ${[...new Set(set.map(elementText))].join(', ')} }` }
   }

@@ -7,7 +7,7 @@ import { checkKeyLength, readSelector, refuseWord, selectorText } from './select
 import type { SetElement } from './set-element.ts'
 import type { RuleTokens } from './tokens.ts'
 import { type RuleValueType, SET_TYPES } from './value-types.ts'
-import { conflictOf, durationText, readDuration, readElements } from './values.ts'
+import { durationText, findConflict, readDuration, readElements } from './values.ts'
 
 const ELEMENTS_MAX = 2 ** 20
 
@@ -122,14 +122,17 @@ export function readSet(context: SetContext, isMap: boolean): void {
   }
   const set = declare()
   table.sets.set(name, set)
-  const mistake =
-    elements.map(one => mistakeOf(set, one)).find(Boolean) ?? addElements(context, set, elements)
-  if (mistake !== null) tokens.fail(...mistake, token)
+  const error =
+    elements.map(one => elementError(set, one)).find(Boolean) ?? addElements(context, set, elements)
+  if (error !== null) tokens.fail(...error, token)
 }
 
-type Mistake = readonly [message: string, hint: string] | null
+type ElementError = readonly [message: string, hint: string] | null
 
-function mistakeOf(set: NamedSet, { ranges, text, timeoutMs, expiresMs, hasLimit }: SetElement): Mistake {
+function elementError(
+  set: NamedSet,
+  { ranges, text, timeoutMs, expiresMs, hasLimit }: SetElement,
+): ElementError {
   if (set.data !== null && set.data !== 'verdict')
     return ['only maps of verdicts can have elements', 'remove them']
   if (!set.isInterval && ranges.some(([low, high]) => low !== high))
@@ -141,9 +144,16 @@ function mistakeOf(set: NamedSet, { ranges, text, timeoutMs, expiresMs, hasLimit
   return null
 }
 
-function addElements({ defer, nowUs }: SetContext, set: NamedSet, elements: readonly SetElement[]): Mistake {
+function addElements(
+  { defer, nowUs }: SetContext,
+  set: NamedSet,
+  elements: readonly SetElement[],
+): ElementError {
   const { dynamic } = set
-  const full: Mistake = [`${set.name} holds at most ${set.size} elements`, 'declare it with a larger "size"']
+  const full: ElementError = [
+    `${set.name} holds at most ${set.size} elements`,
+    'declare it with a larger "size"',
+  ]
   if (dynamic !== null) {
     const added = elements.filter(one => !dynamic.hasElement(one, nowUs))
     if (dynamic.count + added.length > set.size) return full
@@ -161,7 +171,7 @@ function addElements({ defer, nowUs }: SetContext, set: NamedSet, elements: read
     all.set(one.text, leftMs === 0 ? one : timed)
   }
   set.elements = all
-  return all.size > set.size ? full : conflictOf([...all.values()], set.types)
+  return all.size > set.size ? full : findConflict([...all.values()], set.types)
 }
 
 /** Reads the `{ … }` of `add element` or `delete element`. */
@@ -169,7 +179,7 @@ export function changeElements(context: SetContext, set: NamedSet, isAdded: bool
   const { tokens, defer } = context
   const { token } = tokens
   const { types, dynamic } = set
-  const isThere = (one: SetElement): boolean =>
+  const exists = (one: SetElement): boolean =>
     dynamic === null ? set.elements.has(one.text) : dynamic.hasElement(one, context.nowUs)
   const elements = readElements(tokens, {
     types,
@@ -177,15 +187,15 @@ export function changeElements(context: SetContext, set: NamedSet, isAdded: bool
     verdict: () =>
       set.data !== null && (isAdded || tokens.peek() === ':') ? readMapped(context) : undefined,
     check: one =>
-      mistakeOf(set, one) ??
-      (isAdded || isThere(one) ? null : [`${one.text} is not in ${set.name}`, 'write it as "list" shows it']),
+      elementError(set, one) ??
+      (isAdded || exists(one) ? null : [`${one.text} is not in ${set.name}`, 'write it as "list" shows it']),
   })
   if (isAdded) {
-    const mistake = addElements(context, set, elements)
-    if (mistake !== null) tokens.fail(...mistake, token)
+    const error = addElements(context, set, elements)
+    if (error !== null) tokens.fail(...error, token)
   } else if (dynamic !== null) for (const one of elements) defer(() => dynamic.deleteElement(one))
   else {
-    const gone = new Set(elements.map(({ text }) => text))
-    set.elements = new Map([...set.elements].filter(([text]) => !gone.has(text)))
+    const deleted = new Set(elements.map(({ text }) => text))
+    set.elements = new Map([...set.elements].filter(([text]) => !deleted.has(text)))
   }
 }

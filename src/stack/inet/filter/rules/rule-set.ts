@@ -133,12 +133,12 @@ function copySet(set: NamedSet, nowUs: number): NamedSet {
 
 /** Leaves out the elements that have expired. */
 export function copyRuleSet(rules: RuleSet, nowUs: number): RuleSet {
-  const each = <T>(map: Map<string, T>, copy: (value: T) => T): Map<string, T> =>
+  const copyMap = <T>(map: Map<string, T>, copy: (value: T) => T): Map<string, T> =>
     new Map([...map].map(([name, value]) => [name, copy(value)]))
-  return each(rules, table => ({
+  return copyMap(rules, table => ({
     ...table,
-    chains: each(table.chains, chain => ({ ...chain, rules: [...chain.rules] })),
-    sets: each(table.sets, set => copySet(set, nowUs)),
+    chains: copyMap(table.chains, chain => ({ ...chain, rules: [...chain.rules] })),
+    sets: copyMap(table.sets, set => copySet(set, nowUs)),
     counters: new Map(table.counters),
     limits: new Map(table.limits),
   }))
@@ -149,7 +149,7 @@ export function elementsOf(table: FilterTable, set: SetReference): readonly SetE
 }
 
 /** Names of the chains that a chain jumps or goes to. */
-export function targetsOf(table: FilterTable, chain: FilterChain): Set<string> {
+export function jumpTargets(table: FilterTable, chain: FilterChain): Set<string> {
   const targets = new Set<string>()
   for (const { statements } of chain.rules)
     for (const one of statements)

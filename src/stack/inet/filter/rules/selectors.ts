@@ -77,7 +77,7 @@ const HEADERS: Readonly<Record<string, Header>> = {
   },
 }
 /** Fields of `meta` that may be written without that word. */
-const BARE = ['iif', 'oif', 'iifname', 'oifname', 'pkttype']
+const BARE_META_KEYS = ['iif', 'oif', 'iifname', 'oifname', 'pkttype']
 
 const ADVICE: readonly (readonly [words: string, hint: string])[] = [
   [
@@ -102,16 +102,16 @@ const ADVICE: readonly (readonly [words: string, hint: string])[] = [
 ]
 
 /** Refuses the next token: as a known feature of nftables if it is one, else as unexpected. */
-export function refuseWord(tokens: RuleTokens, wanted: string): never {
+export function refuseWord(tokens: RuleTokens, expected: string): never {
   const word = tokens.peek()
   const advice = ADVICE.find(([words]) => words.split(' ').includes(word))
   return advice === undefined
-    ? tokens.unexpected(wanted)
+    ? tokens.unexpected(expected)
     : tokens.fail(`"${word}" is not supported`, advice[1])
 }
 
 export const isSelector = (word: string): boolean =>
-  Object.hasOwn(HEADERS, word) || BARE.includes(word) || word === '@th'
+  Object.hasOwn(HEADERS, word) || BARE_META_KEYS.includes(word) || word === '@th'
 
 /** Reads `@th,OFFSET,16`, as older versions of nft name the ports. */
 function readRawPort(tokens: RuleTokens): string {
@@ -124,7 +124,7 @@ function readRawPort(tokens: RuleTokens): string {
 function readPart(tokens: RuleTokens): KeyPart {
   if (!isSelector(tokens.peek())) refuseWord(tokens, 'a field, as "ip saddr" or "tcp dport"')
   const port = tokens.peek() === '@th' ? readRawPort(tokens) : null
-  const header = port !== null ? 'th' : BARE.includes(tokens.peek()) ? 'meta' : tokens.next().text
+  const header = port !== null ? 'th' : BARE_META_KEYS.includes(tokens.peek()) ? 'meta' : tokens.next().text
   const { fields, ...needs } = HEADERS[header]!
   if (!Object.hasOwn(fields, port ?? tokens.peek()))
     refuseWord(tokens, `one of ${Object.keys(fields).join(', ')}`)
@@ -135,8 +135,14 @@ function readPart(tokens: RuleTokens): KeyPart {
   if (type.isInterface || !tokens.take('&', 'and')) return { ...needs, word, type, text }
   const mask = readOperand(tokens, type)
   if (tokens.peek() === '|') tokens.fail('"&" binds more tightly than "|"', 'put the mask in parentheses')
-  const shown = valueText(mask, type)
-  return { ...needs, word, type, mask, text: `${text} & ${shown.includes('|') ? `(${shown})` : shown}` }
+  const maskText = valueText(mask, type)
+  return {
+    ...needs,
+    word,
+    type,
+    mask,
+    text: `${text} & ${maskText.includes('|') ? `(${maskText})` : maskText}`,
+  }
 }
 
 /** Reads one field, or several joined by dots. */
@@ -153,7 +159,7 @@ export function readSelector(tokens: RuleTokens): KeyPart[] {
 }
 
 export function checkKeyLength(tokens: RuleTokens, parts: readonly types.RuleValueType[]): void {
-  if (parts.reduce((sum, type) => sum + types.wordsOf(type), 0) > field.KEY_WORDS_MAX)
+  if (parts.reduce((sum, type) => sum + types.wordCount(type), 0) > field.KEY_WORDS_MAX)
     tokens.fail(`this key is longer than ${4 * field.KEY_WORDS_MAX} bytes`, 'join fewer fields')
 }
 

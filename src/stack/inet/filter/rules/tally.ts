@@ -10,12 +10,12 @@ export interface RuleTally {
 }
 
 /** The values that a listing shows. */
-export interface ShownState {
+export interface ListingState {
   counts(counter: RuleCounter): RuleCounts
   elements(set: NamedSet): readonly SetElement[]
 }
 
-const countersOf = (rules: RuleSet): RuleCounter[] =>
+const allCounters = (rules: RuleSet): RuleCounter[] =>
   [...rules.values()].flatMap(({ counters, chains }) => [
     ...counters.values(),
     ...[...chains.values()]
@@ -23,21 +23,25 @@ const countersOf = (rules: RuleSet): RuleCounter[] =>
       .flatMap(one => (one.kind === 'counter' && one.name === undefined ? one.counter : [])),
   ])
 
-export function tallyOf(rules: RuleSet): RuleTally {
+export function tallyRules(rules: RuleSet): RuleTally {
   return {
-    counts: countersOf(rules).map(({ packets, bytes, given }) => ({
+    counts: allCounters(rules).map(({ packets, bytes, given }) => ({
       packets: packets - given.packets,
       bytes: bytes - given.bytes,
     })),
   }
 }
 
-/** @param others - the tallies of the same rules on other processors */
-export function shownState(rules: RuleSet, nowUs: number, others: readonly RuleTally[]): ShownState {
-  const indexes = new Map(countersOf(rules).map((one, at) => [one, at]))
+/** @param otherTallies - the tallies of the same rules on other processors */
+export function listingState(
+  rules: RuleSet,
+  nowUs: number,
+  otherTallies: readonly RuleTally[],
+): ListingState {
+  const indexes = new Map(allCounters(rules).map((one, at) => [one, at]))
   return {
     counts: counter =>
-      others
+      otherTallies
         .flatMap(({ counts }) => counts[indexes.get(counter)!] ?? [])
         .reduce(
           (sum, one) => ({ packets: sum.packets + one.packets, bytes: sum.bytes + one.bytes }),

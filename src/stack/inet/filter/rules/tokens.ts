@@ -30,22 +30,22 @@ const TOKEN = new RegExp(
 export const isName = (text: string): boolean => /^[A-Za-z_][\w.-]{0,254}$/.test(text)
 export const unquoted = (text: string): string => (text.startsWith('"') ? text.slice(1, -1) : text)
 
-const ENDS = ['\n', ';', '}', '']
-const nestingOf = (text: string): number => (text === '{' ? 1 : text === '}' ? -1 : 0)
+const STATEMENT_ENDS = ['\n', ';', '}', '']
+const nestingDelta = (text: string): number => (text === '{' ? 1 : text === '}' ? -1 : 0)
 
 export class RuleTokens {
   private readonly text: string
   private readonly source: string
   private readonly variables = new Map<string, readonly RuleToken[]>()
   /** For each definition in the open blocks, the value that it hides. */
-  private readonly hidden: [name: string, value: readonly RuleToken[] | undefined][] = []
+  private readonly shadowed: [name: string, value: readonly RuleToken[] | undefined][] = []
   /** Variables whose block has ended. They may be defined again, and keep their value until then. */
-  private readonly ended = new Set<string>()
+  private readonly outOfScope = new Set<string>()
   /** Tokens that were read ahead or come from a variable, the next one last. */
   private pending: RuleToken[] = []
   private position = 0
   private expanded = 0
-  private counted = { at: 0, line: 1, lineAt: 0 }
+  private lineCursor = { at: 0, line: 1, lineAt: 0 }
 
   /** @param source - name of the text in messages, such as its file */
   constructor(text: string, source: string) {
@@ -94,8 +94,8 @@ export class RuleTokens {
     return this.next().text as Word
   }
 
-  name(of: string): string {
-    if (!isName(unquoted(this.peek()))) this.unexpected(`the name of ${of}`)
+  name(kind: string): string {
+    if (!isName(unquoted(this.peek()))) this.unexpected(`the name of ${kind}`)
     return unquoted(this.next().text)
   }
 
@@ -116,7 +116,7 @@ export class RuleTokens {
   }
 
   get isAtEndOfStatement(): boolean {
-    return ENDS.includes(this.peek())
+    return STATEMENT_ENDS.includes(this.peek())
   }
 
   skip(...words: readonly string[]): void {
@@ -127,15 +127,15 @@ export class RuleTokens {
   skipStatement(): void {
     for (let depth = 0; ;) {
       const token = this.pending.pop() ?? this.scan()
-      if (token.text === '' || (depth === 0 && ENDS.includes(token.text)))
+      if (token.text === '' || (depth === 0 && STATEMENT_ENDS.includes(token.text)))
         return void this.pending.push(token)
-      depth += nestingOf(token.text)
+      depth += nestingDelta(token.text)
       if (depth === 0 && token.text === '}') return
     }
   }
 
   /** Reads ahead, and goes back. */
-  ahead<Result>(read: () => Result): Result {
+  lookAhead<Result>(read: () => Result): Result {
     const [position, pending] = [this.position, [...this.pending]]
     const result = this.inBlock(read)
     this.position = position
@@ -145,10 +145,10 @@ export class RuleTokens {
 
   /** Reads a block, whose definitions end with it. */
   inBlock<Result>(read: () => Result): Result {
-    const { length } = this.hidden
+    const { length } = this.shadowed
     const result = read()
-    for (const [name, value] of this.hidden.splice(length).reverse())
-      if (value === undefined) this.ended.add(name)
+    for (const [name, value] of this.shadowed.splice(length).reverse())
+      if (value === undefined) this.outOfScope.add(name)
       else this.variables.set(name, value)
     return result
   }
@@ -157,25 +157,25 @@ export class RuleTokens {
   define(mayExist: boolean): void {
     const { token } = this
     const name = this.name('a variable')
-    if (this.hide(name) && !mayExist) this.fail(`$${name} is defined already`, 'use "redefine"', token)
+    if (this.shadow(name) && !mayExist) this.fail(`$${name} is defined already`, 'use "redefine"', token)
     this.expect('=')
     const value: RuleToken[] = []
     for (let depth = 0; depth > 0 ? this.peek() !== '' : !this.isAtEndOfStatement; value.push(this.next()))
-      depth += nestingOf(this.peek())
+      depth += nestingDelta(this.peek())
     if (value.length === 0) this.unexpected('a value')
     this.variables.set(name, value)
   }
 
   undefine(): void {
     const name = this.name('a variable')
-    this.hide(name)
+    this.shadow(name)
     this.variables.delete(name)
   }
 
   /** @returns whether the variable is in force */
-  private hide(name: string): boolean {
-    const value = this.ended.delete(name) ? undefined : this.variables.get(name)
-    this.hidden.push([name, value])
+  private shadow(name: string): boolean {
+    const value = this.outOfScope.delete(name) ? undefined : this.variables.get(name)
+    this.shadowed.push([name, value])
     return value !== undefined
   }
 
@@ -190,16 +190,16 @@ export class RuleTokens {
     return text.replace(/\$(\w+)/g, expandVariable).slice(0, 128)
   }
 
-  unexpected(wanted: string): never {
+  unexpected(expected: string): never {
     const text = this.peek()
     const found = text === '' ? 'end of the rules' : text === '\n' ? 'end of the line' : `"${unquoted(text)}"`
-    return this.fail(`unexpected ${found}`, `write ${wanted} here`)
+    return this.fail(`unexpected ${found}`, `write ${expected} here`)
   }
 
   /** `SOURCE:LINE:COLUMN`. Counting goes on from the last call, so that a long text is read only once. */
   locationOf({ at }: RuleToken): string {
-    if (at < this.counted.at) this.counted = { at: 0, line: 1, lineAt: 0 }
-    const { counted, text } = this
+    if (at < this.lineCursor.at) this.lineCursor = { at: 0, line: 1, lineAt: 0 }
+    const { lineCursor: counted, text } = this
     for (; counted.at < at; counted.at++) {
       if (text[counted.at] !== '\n') continue
       counted.line++
@@ -212,7 +212,7 @@ export class RuleTokens {
   fail(message: string, hint: string, token: RuleToken = this.token): never {
     const { at } = token
     const location = this.locationOf(token)
-    const before = this.text.slice(this.counted.lineAt, at)
+    const before = this.text.slice(this.lineCursor.lineAt, at)
     const lead = before.slice(-EXCERPT_CHARACTERS).trimStart()
     const line = (lead + this.text.slice(at, at + EXCERPT_CHARACTERS).split('\n')[0]).replace(/\p{Cc}/gu, ' ')
     const excerpt = `  ${line.trimEnd()}\n  ${' '.repeat(lead.length)}^`

@@ -16,7 +16,7 @@ export interface RuleValueType {
 }
 
 /** @param list - `name=number`, separated by white space */
-function named(name: string, bits: number, list: string): RuleValueType {
+function enumType(name: string, bits: number, list: string): RuleValueType {
   const pairs = list.split(/\s+/).map(pair => pair.split('=') as [string, string])
   const names = new Map(pairs.map(([word, value]) => [word, Number(value)]))
   const some = [...names.keys()].slice(0, 8).join(', ')
@@ -53,7 +53,7 @@ export const integerType = (bits: number): RuleValueType => ({
 })
 
 /** The table is fixed, so that rules mean the same on every host and in simulations. */
-export const SERVICE = named(
+export const SERVICE = enumType(
   'inet_service',
   16,
   `ssh=22 http=80 https=443 domain=53 smtp=25 ntp=123 imaps=993 nfs=2049 echo=7 discard=9 daytime=13 chargen=19
@@ -68,21 +68,21 @@ export const SERVICE = named(
   amqps=5671 amqp=5672 x11=6000 redis=6379 ircd=6667 ircs-u=6697 http-alt=8080 webcache=8080 puppet=8140 git=9418
   zabbix-agent=10050 zabbix-trapper=10051`,
 )
-export const PROTOCOL = named(
+export const PROTOCOL = enumType(
   'inet_proto',
   8,
   `tcp=6 udp=17 icmp=1 icmpv6=58 ipv6-icmp=58 igmp=2 gre=47 esp=50 ah=51 hopopt=0 ipencap=4 egp=8 dccp=33 ipv6=41
   ipv6-route=43 ipv6-frag=44 rsvp=46 ipv6-nonxt=59 ipv6-opts=60 eigrp=88 ospf=89 ipip=94 pim=103 comp=108 vrrp=112
   l2tp=115 sctp=132 mobility-header=135 udplite=136`,
 )
-export const ICMP_TYPE = named(
+export const ICMP_TYPE = enumType(
   'icmp_type',
   8,
   `echo-request=8 echo-reply=0 destination-unreachable=3 time-exceeded=11 parameter-problem=12 source-quench=4
   redirect=5 router-advertisement=9 router-solicitation=10 timestamp-request=13 timestamp-reply=14 info-request=15
   info-reply=16 address-mask-request=17 address-mask-reply=18`,
 )
-export const ICMP6_TYPE = named(
+export const ICMP6_TYPE = enumType(
   'icmpv6_type',
   8,
   `echo-request=128 echo-reply=129 destination-unreachable=1 packet-too-big=2 time-exceeded=3 parameter-problem=4
@@ -90,34 +90,34 @@ export const ICMP6_TYPE = named(
   mld-listener-reduction=132 nd-router-solicit=133 nd-router-advert=134 nd-redirect=137 router-renumbering=138
   ind-neighbor-solicit=141 ind-neighbor-advert=142 mld2-listener-report=143`,
 )
-export const ICMP_CODE = named(
+export const ICMP_CODE = enumType(
   'icmp_code',
   8,
   `net-unreachable=0 host-unreachable=1 prot-unreachable=2 port-unreachable=3 frag-needed=4 net-prohibited=9
   host-prohibited=10 admin-prohibited=13`,
 )
-export const ICMP6_CODE = named(
+export const ICMP6_CODE = enumType(
   'icmpv6_code',
   8,
   'no-route=0 admin-prohibited=1 addr-unreachable=3 port-unreachable=4 policy-fail=5 reject-route=6',
 )
 export const TCP_FLAG: RuleValueType = {
-  ...named('tcp_flag', 8, 'fin=1 syn=2 rst=4 psh=8 ack=16 urg=32 ecn=64 cwr=128'),
+  ...enumType('tcp_flag', 8, 'fin=1 syn=2 rst=4 psh=8 ack=16 urg=32 ecn=64 cwr=128'),
   isFlags: true,
 }
 export const CT_STATE: RuleValueType = {
-  ...named(
+  ...enumType(
     'ct_state',
     8,
     `new=${CT_NEW} established=${CT_ESTABLISHED} related=${CT_RELATED} invalid=${CT_INVALID} untracked=${CT_UNTRACKED}`,
   ),
   isFlags: true,
 }
-export const CT_DIRECTION = named('ct_dir', 8, 'original=0 reply=1')
-export const NF_PROTOCOL = named('nf_proto', 8, 'ipv4=2 ipv6=10')
-export const ETHER_TYPE = named('ether_type', 16, 'ip=2048 ip6=34525 arp=2054 vlan=33024')
-export const PACKET_TYPE = named('pkt_type', 8, 'host=0 unicast=0 broadcast=1 multicast=2 other=3')
-export const DSCP = named(
+export const CT_DIRECTION = enumType('ct_dir', 8, 'original=0 reply=1')
+export const NF_PROTOCOL = enumType('nf_proto', 8, 'ipv4=2 ipv6=10')
+export const ETHER_TYPE = enumType('ether_type', 16, 'ip=2048 ip6=34525 arp=2054 vlan=33024')
+export const PACKET_TYPE = enumType('pkt_type', 8, 'host=0 unicast=0 broadcast=1 multicast=2 other=3')
+export const DSCP = enumType(
   'dscp',
   6,
   `cs0=0 cs1=8 cs2=16 cs3=24 cs4=32 cs5=40 cs6=48 cs7=56 be=0 ef=46 af11=10 af12=12 af13=14 af21=18 af22=20 af23=22
@@ -131,5 +131,5 @@ export const SET_TYPES: readonly RuleValueType[] = [
 ]
 
 /** Number of 32-bit words that a value takes in a key. */
-export const wordsOf = (type: RuleValueType): number => Math.ceil(type.bits / 32)
-export const largestOf = (type: RuleValueType): bigint => (1n << BigInt(type.bits)) - 1n
+export const wordCount = (type: RuleValueType): number => Math.ceil(type.bits / 32)
+export const maxValue = (type: RuleValueType): bigint => (1n << BigInt(type.bits)) - 1n

@@ -6,10 +6,10 @@ import { type RuleTokens, unquoted } from './tokens.ts'
 import {
   INTERFACE_INDEX,
   INTERFACE_NAME,
-  largestOf,
+  maxValue,
   type RuleValueType,
   SERVICE,
-  wordsOf,
+  wordCount,
 } from './value-types.ts'
 
 /** Deepest nesting of braces and parentheses in a value. */
@@ -36,11 +36,11 @@ function literal(text: string, type: RuleValueType): bigint | null {
     // The stack reads a mapped address as IPv4, but a rule for IPv6 means all 128 bits.
     const address =
       text.includes(':') === (type.family === 6) ? parseAddress(text.replace(/^\[(.*)\]$/, '$1')) : null
-    return address === null ? null : joinWords(address.words.slice(-wordsOf(type)))
+    return address === null ? null : joinWords(address.words.slice(-wordCount(type)))
   }
   // A leading zero is refused, since nft reads such a number as octal.
   const value = /^(0|[1-9]\d{0,9}|0x[0-9a-f]{1,8})$/i.test(text) ? Number(text) : type.names?.get(text)
-  return value === undefined || value > largestOf(type) ? null : BigInt(value)
+  return value === undefined || value > maxValue(type) ? null : BigInt(value)
 }
 
 /** Reads one value. Flags may be joined by `|`. */
@@ -67,7 +67,7 @@ export function readOperand(tokens: RuleTokens, type: RuleValueType, depth = 0):
 }
 
 export function valueText(value: bigint, type: RuleValueType): string {
-  const words = splitWords(value, wordsOf(type)) as [number, number, number, number]
+  const words = splitWords(value, wordCount(type)) as [number, number, number, number]
   if (type.family !== undefined) return type.family === 4 ? formatV4Word(words[0]) : formatV6Words(...words)
   if (type.isInterface) {
     const codes = words.flatMap(word => [24, 16, 8, 0].map(shift => (word >>> shift) & 0xff))
@@ -84,7 +84,7 @@ export function valueText(value: bigint, type: RuleValueType): string {
 export function readRange(tokens: RuleTokens, type: RuleValueType): { range: ValueRange; text: string } {
   const { token } = tokens
   const prefix = (value: bigint, bits: number): ValueRange => {
-    const rest = largestOf(type) >> BigInt(bits)
+    const rest = maxValue(type) >> BigInt(bits)
     return [value & ~rest, value | rest]
   }
   const stem = type === INTERFACE_NAME ? /^(.+)\*$/.exec(unquoted(token.text))?.[1] : undefined
@@ -184,8 +184,8 @@ function readElement(tokens: RuleTokens, syntax: ElementSyntax): SetElement {
   if (syntax.hasTimeouts && tokens.take('expires')) element = { ...element, expiresMs: readDuration(tokens) }
   element = syntax.state?.(element) ?? element
   if (tokens.take('comment')) element = { ...element, comment: tokens.string() }
-  const mistake = syntax.check?.(element) ?? null
-  return mistake === null ? element : tokens.fail(...mistake, token)
+  const error = syntax.check?.(element) ?? null
+  return error === null ? element : tokens.fail(...error, token)
 }
 
 export function elementText({ text, timeoutMs, expiresMs, comment, verdict }: SetElement): string {
@@ -210,7 +210,7 @@ export function sortedRanges(
   types: readonly RuleValueType[],
 ): { low: bigint; high: bigint; index: number }[] {
   const end = ({ ranges }: SetElement, side: 0 | 1): bigint =>
-    ranges.reduce((key, range, i) => (key << BigInt(32 * wordsOf(types[i]!))) | range[side], 0n)
+    ranges.reduce((key, range, i) => (key << BigInt(32 * wordCount(types[i]!))) | range[side], 0n)
   return elements
     .flatMap((element, index) =>
       isBox(element) ? [] : { low: end(element, 0), high: end(element, 1), index },
@@ -222,7 +222,7 @@ export function sortedRanges(
 const BOXES_MAX = 1_024
 
 /** The reason why elements cannot be one set or map, and the remedy; null if they can. */
-export function conflictOf(
+export function findConflict(
   elements: readonly SetElement[],
   types: readonly RuleValueType[],
 ): readonly [string, string] | null {

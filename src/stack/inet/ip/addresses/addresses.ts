@@ -99,7 +99,7 @@ function checkAddress(owner: IpInterface, prefix: Prefix): void {
 
 export class AddressTable {
   private list: OwnAddress[] = []
-  /** The addresses by each of their {@link keysOf}, in the order of the list. Null until it is needed again. */
+  /** The addresses by each of their {@link indexKeys}, in the order of the list. Null until it is needed again. */
   private index: Index | null = null
 
   get all(): readonly OwnAddress[] {
@@ -108,11 +108,11 @@ export class AddressTable {
 
   /** The addresses of one interface. */
   on(link: IpInterface): readonly OwnAddress[] {
-    return this.under(link)
+    return this.byKey(link)
   }
 
-  private under(key: Key): readonly OwnAddress[] {
-    this.index ??= this.list.reduce(enter, new Map())
+  private byKey(key: Key): readonly OwnAddress[] {
+    this.index ??= this.list.reduce(addToIndex, new Map())
     return this.index.get(key) ?? NONE
   }
 
@@ -138,7 +138,7 @@ export class AddressTable {
       throw new StackError('ERR_NO_BUFFERS', `a stack has at most ${ADDRESSES_MAX} addresses`)
     const own = { interface: owner, prefix, role }
     this.list.push(own)
-    if (this.index !== null) enter(this.index, own)
+    if (this.index !== null) addToIndex(this.index, own)
     return own
   }
 
@@ -200,7 +200,7 @@ export class AddressTable {
     if (isMulticastV4(word)) return word === (0xe0000001 | 0) ? KIND_JOINED_GROUP : KIND_MULTICAST
     // 240.0.0.0/4 is reserved (RFC 1112 §4), but Linux routes it, and private networks use it.
     if (isThisNetworkV4(word)) return KIND_INVALID
-    for (const { prefix } of this.under(keyOf4(word))) {
+    for (const { prefix } of this.byKey(keyOf4(word))) {
       if (prefix.address.family === 4 && prefix.address.words[3] === word) return KIND_LOCAL
     }
     return this.subnetOf(word) === null ? KIND_UNICAST : KIND_BROADCAST
@@ -211,7 +211,7 @@ export class AddressTable {
    * zeros (RFC 1122 §3.3.6). Two-host subnets have no broadcast address (RFC 3021).
    */
   subnetOf(word: number): OwnAddress | null {
-    for (const own of this.under(keyOf4(word))) {
+    for (const own of this.byKey(keyOf4(word))) {
       const { address } = own.prefix
       const length = own.interface.lanLength ?? own.prefix.length
       if (address.family !== 4 || length > 30 || own.interface.loopback || own.interface.isTunnel) continue
@@ -231,7 +231,7 @@ export class AddressTable {
 
   /** Finds the interface that has an IPv6 address. For a link-local address without a zone, returns the first match. */
   ownerOf(w0: number, w1: number, w2: number, w3: number): IpInterface | null {
-    for (const own of this.under(keyOf(w0, w1, w2, w3))) {
+    for (const own of this.byKey(keyOf(w0, w1, w2, w3))) {
       const { family, words } = own.prefix.address
       if (family !== 6 || words[3] !== w3 || words[2] !== w2 || words[0] !== w0) continue
       if (words[1] === w1 || (w0 === LINK_LOCAL_WORD && own.interface.zone === w1)) return own.interface
@@ -246,7 +246,7 @@ export class AddressTable {
    */
   isAnycast(w0: number, w1: number, w2: number, w3: number, link: IpInterface | null = null): boolean {
     if ((w3 & 3) !== 0) return false
-    for (const own of this.under(keyOf(w0, w1, w2, w3))) {
+    for (const own of this.byKey(keyOf(w0, w1, w2, w3))) {
       const { address, length } = own.prefix
       const { words } = address
       if (!hasAnycast(own.prefix) || (link !== null && own.interface !== link)) continue
@@ -283,15 +283,15 @@ const keyOf = (w0: number, w1: number, w2: number, w3: number): number =>
 const keyOf4 = (word: number): number => keyOf(0, 0, MAPPED_WORD, word)
 
 /** An address is found by its interface, by itself, and by its subnet's broadcast or anycast addresses. */
-function keysOf({ interface: link, prefix }: OwnAddress): Key[] {
+function indexKeys({ interface: link, prefix }: OwnAddress): Key[] {
   const { family, words } = prefix.address
   if (family === 6) return [link, keyOf(...words), keyOf(...network(prefix).address.words)]
   const mask = maskWord(link.lanLength ?? prefix.length)
   return [link, ...[words[3], words[3] & mask, words[3] | ~mask].map(keyOf4)]
 }
 
-function enter(index: Index, own: OwnAddress): Index {
-  for (const key of new Set(keysOf(own))) if (!index.get(key)?.push(own)) index.set(key, [own])
+function addToIndex(index: Index, own: OwnAddress): Index {
+  for (const key of new Set(indexKeys(own))) if (!index.get(key)?.push(own)) index.set(key, [own])
   return index
 }
 

@@ -5,15 +5,15 @@ import { StackError } from '../../../base/errors.ts'
 import type { GroupChoice } from '../../../transport/groups.ts'
 import type { Ip } from '../ip.ts'
 import { DEST_INTERFACE } from '../routing/destinations.ts'
-import { type JoinedGroup, sourcesOf } from './groups.ts'
+import { type JoinedGroup, mergedSources } from './groups.ts'
 import type { IpInterface } from './interfaces.ts'
-import { lanOr } from './lan.ts'
+import { lanOrLink } from './lan.ts'
 
 export function groupsOf(ip: Ip): GroupChoice {
   const notify = (joined: JoinedGroup | undefined): void => {
     if (joined === undefined) return
     ip.destinations.invalidate()
-    ip.interfaces[joined.link]?.announcer?.groupChanged(joined.words, sourcesOf(joined))
+    ip.interfaces[joined.link]?.announcer?.groupChanged(joined.words, mergedSources(joined))
   }
   return {
     linkFor: (group, at) => linkFor(ip, group, at).index,
@@ -32,7 +32,7 @@ function linkFor(ip: Ip, group: IpAddress, at = ''): IpInterface {
     : percent < 0
       ? ip.addresses.interfaceOf(at)
       : ip.interfaces.find(each => each?.zone === readZone(at.slice(percent + 1)))
-  if (found) return lanOr(ip, found)
+  if (found) return lanOrLink(ip, found)
   const known = ip.interfaces.flatMap(each => (each === null ? [] : [each.name]))
   throw new StackError('ERR_DEVICE_GONE', `this stack has no link that matches ${JSON.stringify(at)}`, {
     hint: `give an address of the link, or ::% and its name: ${known.join(', ')}`,

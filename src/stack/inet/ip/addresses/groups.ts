@@ -75,7 +75,7 @@ export class GroupTable {
  * The sources from which a link must accept datagrams to a group: null for all, empty if the group has no members (RFC
  * 3376 §3.2).
  */
-export function sourcesOf({ members }: JoinedGroup): readonly AddressWords[] | null {
+export function mergedSources({ members }: JoinedGroup): readonly AddressWords[] | null {
   const wanted: AddressWords[] = []
   for (const { sources } of members) {
     if (sources === null) return null

@@ -58,7 +58,7 @@ export interface AddressAnnouncer {
 }
 
 /** What the DHCP server and the IPv6 routers of a link have said, apart from addresses and routes. */
-export interface Advertised {
+export interface AdvertisedSettings {
   /** 0 for none, as are the next two. */
   readonly mtu4: number
   readonly mtu6: number
@@ -88,12 +88,12 @@ export class IpInterface {
   mtu4: number
   /** The same for IPv6, which a router may lower (RFC 4861 §6.3.4). */
   mtu6: number
-  advertised: Advertised = { mtu4: 0, mtu6: 0, hopLimit: 0, sources: [] }
+  advertised: AdvertisedSettings = { mtu4: 0, mtu6: 0, hopLimit: 0, sources: [] }
   /** `LINK_*` bits. */
   capabilities = 0
   up = true
   /** Whether it leads to a kernel above the stack, and so to no other host. @internal */
-  leadsUp = false
+  isKernelLink = false
   /** Null on a link without neighbours. */
   announcer: AddressAnnouncer | null = null
   /** Prefix length for broadcasts, if this link stands for a LAN. Its addresses have no route to their subnet. */
@@ -123,7 +123,7 @@ export class IpInterface {
   }
 
   /** Routes have to be looked up again after this. */
-  advertise(advertised: Advertised): void {
+  advertise(advertised: AdvertisedSettings): void {
     this.advertised = advertised
     this.mtu4 = Math.min(this.mtu, advertised.mtu4 || MTU_MAX)
     this.mtu6 = Math.min(this.mtu, advertised.mtu6 || MTU_MAX)
@@ -146,7 +146,7 @@ export class IpInterface {
   }
 
   /** Applies the properties that the link reports. @returns whether routes have to be looked up again */
-  learn(mtu: number, capabilities: number, up: boolean): boolean {
+  applyLinkInfo(mtu: number, capabilities: number, up: boolean): boolean {
     this.linkMtu = Math.min(Math.max(mtu, MTU_MIN), MTU_MAX)
     const before = this.mtu
     const wasUp = this.up

@@ -20,5 +20,5 @@ export function makeLan(ip: Ip, name: string, length: number): void {
 }
 
 /** Returns the LAN if a link is a part of it, and otherwise the link. */
-export const lanOr = ({ lan }: Ip, link: IpInterface): IpInterface =>
+export const lanOrLink = ({ lan }: Ip, link: IpInterface): IpInterface =>
   lan === null || link.loopback || link.isTunnel ? link : lan

@@ -200,8 +200,8 @@ function checkHeaderChain(mp: BorrowedMblk, fields: FragmentFields): FragmentFau
   for (let count = 0; count <= EXTENSION_HEADERS_MAX; count++) {
     const size = extensionSize(mp, fields.headerBytes + at, next)
     if (size === 0) {
-      const whole = transportFits(mp, fields.headerBytes + at, fields.end - at, next)
-      return whole ? null : 'fragment-header-chain'
+      const isComplete = transportFits(mp, fields.headerBytes + at, fields.end - at, next)
+      return isComplete ? null : 'fragment-header-chain'
     }
     // Every extension header has at least 8 bytes, and only the first 8 are read.
     if (at + size > fields.end) return 'fragment-header-chain'

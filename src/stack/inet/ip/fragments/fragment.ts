@@ -42,7 +42,7 @@ const OPTION_NOP = 1
 const OPTION_COPIED = 0x80
 
 /** How the current packet is fragmented. One instance is reused for all packets. */
-class Plan {
+class FragmentPlan {
   family: 4 | 6 = 4
   identification = 0
   /** Bytes of header at the front of the packet. */
@@ -62,7 +62,7 @@ class Plan {
   position = 0
 }
 
-const plan = new Plan()
+const plan = new FragmentPlan()
 
 /**
  * Splits a packet into fragments that fit a link, and emits them in order. A packet that fits is emitted unchanged,
@@ -87,7 +87,7 @@ export function fragment(mp: Mblk, family: 4 | 6, mtu: number, id: number, emit:
   if (family === 4) planFragments4(mp)
   else planFragments6(mp)
   plan.payloadBytes = total - plan.headerBytes - plan.oldFragmentBytes
-  const first = cut(mp, mtu)
+  const first = buildFragments(mp, mtu)
   freemsg(mp)
   return first === null ? 0 : emitAll(first, emit)
 }
@@ -138,16 +138,16 @@ function planRefragmenting6({ bytes, rptr }: BorrowedMblk, at: number, nextHeade
 }
 
 /** Builds all fragments before any is sent. @returns the fragments, linked by `next`, or null on failure */
-function cut(mp: BorrowedMblk, mtu: number): Mblk | null {
+function buildFragments(mp: BorrowedMblk, mtu: number): Mblk | null {
   let first: Mblk | null = null
   let last: Mblk | null = null
   rewind(mp)
   for (let done = 0; done < plan.payloadBytes;) {
     const header = makeHeader(mp, plan.firstOffset + done > 0)
-    const room = header === null ? 0 : (mtu - (header.wptr - header.rptr)) & ~7
+    const maxPayloadBytes = header === null ? 0 : (mtu - (header.wptr - header.rptr)) & ~7
     const rest = plan.payloadBytes - done
     const left = header === null ? 0 : mtu - (header.wptr - header.rptr)
-    const part = rest <= left ? rest : room
+    const part = rest <= left ? rest : maxPayloadBytes
     if (header === null || part <= 0 || !appendViews(header, part)) {
       if (header !== null) freemsg(header)
       freeAll(first)
@@ -214,14 +214,14 @@ function appendViews(header: Mblk, length: number): boolean {
 }
 
 /** Allocates one fragment's header, with the lengths still unset. @returns null if no block is free */
-function makeHeader(mp: BorrowedMblk, later: boolean): UniqueMblk | null {
+function makeHeader(mp: BorrowedMblk, isNonFirst: boolean): UniqueMblk | null {
   const arena = mp.dblk.arena
   const header = allocb(arena, plan.headerBytes + FRAGMENT_HEADER_SIZE, HEADROOM_BYTES)
   if (header === null) return null
   copyHead(header, mp)
   header.offload = 0
   const to = header.dblk.bytes
-  if (plan.family === 4 && later && plan.headerBytes > IPV4_HEADER_SIZE) {
+  if (plan.family === 4 && isNonFirst && plan.headerBytes > IPV4_HEADER_SIZE) {
     copyBytes(arena, 'stack', to, header.wptr, mp.bytes, mp.rptr, IPV4_HEADER_SIZE)
     header.wptr += IPV4_HEADER_SIZE
     copyOptions(mp.bytes, mp.rptr + IPV4_HEADER_SIZE, mp.rptr + plan.headerBytes, header)

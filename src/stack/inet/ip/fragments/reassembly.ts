@@ -23,7 +23,7 @@ import {
   IPV6_PAYLOAD_LENGTH,
   PACKET_BYTES_MAX,
 } from '../../../base/wire.ts'
-import { UnaskedDrops } from '../../../streams/health/drops.ts'
+import { UnintendedDrops } from '../../../streams/health/drops.ts'
 import { freemsg } from '../../../streams/mblk/alloc.ts'
 import { FRAME_BLOCK_BYTES } from '../../../streams/mblk/arena.ts'
 import { type Mblk, OFFLOAD_CSUM_NEEDED } from '../../../streams/mblk/mblk.ts'
@@ -137,7 +137,7 @@ export const REASSEMBLY_LIMITS: ReassemblyLimits = {
 export interface ReassemblyOptions {
   readonly limits?: Partial<ReassemblyLimits>
   /** Those of the stack, if there is one. @internal */
-  readonly drops?: UnaskedDrops
+  readonly drops?: UnintendedDrops
   /** The size of the arena, with which the default limits of memory grow. */
   readonly arenaBytes?: number
   /** A secret number that becomes part of each key, in addition to the secret of V8's hash. */
@@ -203,14 +203,14 @@ export class Reassembly {
   /** Datagrams by key, oldest first. All have the same timeout, so they also expire in this order. */
   private readonly waiting = new Map<string, Datagram>()
   private readonly senders = new Map<string, Sender>()
-  private readonly drops: UnaskedDrops
+  private readonly drops: UnintendedDrops
   private readonly salt: string
   private readonly options: ReassemblyOptions
   private pinned = 0
 
   /** @throws StackError `ERR_BAD_CONFIG` for invalid limits */
   constructor(options: ReassemblyOptions) {
-    this.drops = options.drops ?? new UnaskedDrops(() => 0)
+    this.drops = options.drops ?? new UnintendedDrops(() => 0)
     this.counters = this.drops.counters(COUNTERS, 'ip')
     this.limits = withDefaults(options.limits, options.arenaBytes)
     const { seed = 0 } = options
@@ -269,7 +269,7 @@ export class Reassembly {
       if (pieces.length > 0) this.counters['datagrams-expired']++
       this.counters['fragments-expired'] += pieces.length
       const first = pieces[0]?.fields.start === 0 ? pieces.shift() : undefined
-      this.forget(datagram)
+      this.remove(datagram)
       if (first !== undefined) this.options.onExpire(first.mp)
     }
   }
@@ -303,7 +303,7 @@ export class Reassembly {
   }
 
   /** Frees the pieces that a datagram still has, and removes it. */
-  private forget(datagram: Datagram): void {
+  private remove(datagram: Datagram): void {
     const { sender } = datagram
     this.freeFragments(datagram)
     this.waiting.delete(datagram.key)
@@ -419,7 +419,7 @@ export class Reassembly {
 
   private evict(datagram: Datagram): void {
     this.counters['fragments-evicted'] += datagram.pieces.length
-    this.forget(datagram)
+    this.remove(datagram)
   }
 
   /**
@@ -451,13 +451,13 @@ export class Reassembly {
     if (head === null) {
       this.counters['fragment-no-buffers']++
       this.discard(datagram)
-      this.forget(datagram)
+      this.remove(datagram)
       return null
     }
     this.counters['fragments-reassembled'] += 1 + pieces.length
     this.counters['datagrams-reassembled']++
     chainFragments(head, pieces.splice(0))
-    this.forget(datagram)
+    this.remove(datagram)
     return (family === 4 ? repairHeader4 : repairHeader6)(head, first, end, codepoint)
   }
 

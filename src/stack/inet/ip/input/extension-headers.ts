@@ -73,7 +73,7 @@ export function walkHeaders(
     if (next !== NH_HOP_BY_HOP && (hopByHopOnly || (next !== NH_ROUTING && next !== NH_DESTINATION)))
       return null
     if (next === NH_HOP_BY_HOP && offset !== IPV6_HEADER_SIZE) {
-      return complain(walk, ERROR_NEXT_HEADER, nextHeaderAt, 'ipv6-header-order')
+      return setWalkError(walk, ERROR_NEXT_HEADER, nextHeaderAt, 'ipv6-header-order')
     }
     if (at + offset + 8 > end) return 'ipv6-headers-truncated'
     const size = (bytes[at + offset + HEADER_LENGTH]! + 1) << 3
@@ -90,7 +90,7 @@ export function walkHeaders(
   }
 }
 
-function complain(walk: HeaderWalk, error: number, pointer: number, counter: IpCounter): IpCounter {
+function setWalkError(walk: HeaderWalk, error: number, pointer: number, counter: IpCounter): IpCounter {
   walk.error = error
   walk.pointer = pointer
   return counter
@@ -99,7 +99,7 @@ function complain(walk: HeaderWalk, error: number, pointer: number, counter: IpC
 /** RFC 8200 §4.4 and RFC 5095: no routing type is supported. A header with no segments left is skipped. */
 function checkRouting(bytes: ReadonlyBytes, at: number, offset: number, walk: HeaderWalk): IpCounter | null {
   if (bytes[at + offset + SEGMENTS_LEFT] === 0) return null
-  return complain(walk, ERROR_PARAMETER, offset + ROUTING_TYPE, 'ipv6-routing-header')
+  return setWalkError(walk, ERROR_PARAMETER, offset + ROUTING_TYPE, 'ipv6-routing-header')
 }
 
 function checkOptions(
@@ -122,7 +122,7 @@ function checkOptions(
       // RFC 8200 §4.2: the two top bits select the action for an unknown option.
       const action = option >> 6
       if (action === 1 || (action === 3 && toMulticast)) return 'ipv6-option-unknown'
-      if (action !== 0) return complain(walk, ERROR_OPTION, i, 'ipv6-option-unknown')
+      if (action !== 0) return setWalkError(walk, ERROR_OPTION, i, 'ipv6-option-unknown')
     }
     i += 2 + bytes[at + i + 1]!
   }

@@ -31,10 +31,10 @@ import {
   setIpv6HopLimit,
 } from '../../wire/ipv6.ts'
 import type { IpInterface } from '../addresses/interfaces.ts'
-import { atFront } from '../front.ts'
 import type { Ip } from '../ip.ts'
 import { makeWritable, offloadFits } from '../output/checksum-offload.ts'
 import { largestPacket, transmitUnfiltered } from '../output/transmit.ts'
+import { pullUpOrDrop } from '../pullup.ts'
 import { DEST_INTERFACE, HOP_BLACKHOLE, isLinkScoped, nextHopOf } from '../routing/destinations.ts'
 import { drop } from './deliver.ts'
 import { HEADERS_BYTES_MAX, walkHeaders } from './extension-headers.ts'
@@ -53,19 +53,19 @@ export function forward(
 ): void {
   if (!ip.forwarding || from.loopback) return drop(ip, mp, 'not-ours')
   if (isLinkScopedPacket(mp, family)) return drop(ip, mp, 'forward-not-allowed')
-  const front = family === 4 ? mp : checkHopByHop(ip, mp, size)
-  if (front === null) return
-  if (front.offload !== 0 && !offloadCanPass(front, family, headerBytes, size))
-    return drop(ip, front, 'offload-mismatch')
+  const pulledUp = family === 4 ? mp : checkHopByHop(ip, mp, size)
+  if (pulledUp === null) return
+  if (pulledUp.offload !== 0 && !offloadCanPass(pulledUp, family, headerBytes, size))
+    return drop(ip, pulledUp, 'offload-mismatch')
   const { table } = ip.destinations
-  const at = findDestination(ip, front, family)
+  const at = findDestination(ip, pulledUp, family)
   const shared = ip.destinations.sharedAt(at)
-  const route = shared === null ? null : ip.multipath!.forPacket(shared, front)
+  const route = shared === null ? null : ip.multipath!.forPacket(shared, pulledUp)
   const out = route === null ? (ip.numbered[table[at + DEST_INTERFACE]!] ?? null) : route.interface
   const nextHop = route === null ? nextHopOf(table, at) : route.nextHop
-  if (!mayPass(ip, front, family, headerBytes, size, out, false, from)) return
-  if (ip.filter !== null && !ip.filter.forward(front, size, from, out!)) return
-  const writable = makeWritable(front, headerBytes)
+  if (!mayForward(ip, pulledUp, family, headerBytes, size, out, false, from)) return
+  if (ip.filter !== null && !ip.filter.forward(pulledUp, size, from, out!)) return
+  const writable = makeWritable(pulledUp, headerBytes)
   if (writable === null) ip.counters['no-buffers']++
   else pass(ip, writable, family, size, out!, nextHop)
 }
@@ -76,7 +76,7 @@ export function forward(
  * @param wasCut - it arrived in fragments, so it may leave in fragments
  * @param from - if given, a super-packet whose segments need fragmenting is consumed, and they are forwarded one by one
  */
-export function mayPass(
+export function mayForward(
   ip: Ip,
   mp: Mblk,
   family: number,
@@ -90,8 +90,8 @@ export function mayPass(
   if (out === null) refuseUnrouted(ip, mp, family)
   else if (hops <= 1) refuse(ip, mp, 'forward-hop-limit', ERROR_HOP_LIMIT, 0)
   else if (wasCut || largestPacket(mp, headerBytes, size) <= out.mtuOf(family)) return true
-  else if (mayCut(mp, family) && (mp.offload & OFFLOAD_GSO) === 0) return true
-  else if (mayCut(mp, family) && from !== undefined) forwardSegments(ip, from, mp, headerBytes, size)
+  else if (mayFragment(mp, family) && (mp.offload & OFFLOAD_GSO) === 0) return true
+  else if (mayFragment(mp, family) && from !== undefined) forwardSegments(ip, from, mp, headerBytes, size)
   else refuse(ip, mp, 'forward-too-big', ERROR_TOO_BIG, out.mtuOf(family))
   return false
 }
@@ -103,7 +103,7 @@ function forwardSegments(ip: Ip, from: IpInterface, mp: Mblk, headerBytes: numbe
   if (count === 0) ip.counters['no-buffers']++
 }
 
-/** Forwards a packet that {@link mayPass} has accepted. @param mp - consumed; its IP header is unshared */
+/** Forwards a packet that {@link mayForward} has accepted. @param mp - consumed; its IP header is unshared */
 export function pass(
   ip: Ip,
   mp: Mblk,
@@ -150,13 +150,13 @@ function isLinkScopedPacket(mp: Mblk, family: number): boolean {
 /** RFC 8200 §4: the hop-by-hop options are the only extension header that routers process. */
 function checkHopByHop(ip: Ip, mp: Mblk, size: number): Mblk | null {
   if (ipv6NextHeader(mp.bytes, mp.rptr) !== NH_HOP_BY_HOP) return mp
-  const front = atFront(ip, mp, Math.min(size, IPV6_HEADER_SIZE + HEADERS_BYTES_MAX))
-  if (front === null) return null
-  const end = Math.min(front.wptr, front.rptr + size)
-  const fault = walkHeaders(front.bytes, front.rptr, end, true, false, ip.walk)
-  if (fault === null) return front
+  const pulledUp = pullUpOrDrop(ip, mp, Math.min(size, IPV6_HEADER_SIZE + HEADERS_BYTES_MAX))
+  if (pulledUp === null) return null
+  const end = Math.min(pulledUp.wptr, pulledUp.rptr + size)
+  const fault = walkHeaders(pulledUp.bytes, pulledUp.rptr, end, true, false, ip.walk)
+  if (fault === null) return pulledUp
   ip.counters[fault]++
-  sendIcmpError(ip, front, ip.walk.error, ip.walk.pointer)
+  sendIcmpError(ip, pulledUp, ip.walk.error, ip.walk.pointer)
   return null
 }
 
@@ -179,7 +179,7 @@ export function offloadCanPass(mp: Mblk, family: number, headerBytes: number, si
   return mp.csumStart >= headerBytes && mp.csumStart + mp.csumOffset + 2 <= size
 }
 
-function mayCut(mp: Mblk, family: number): boolean {
+function mayFragment(mp: Mblk, family: number): boolean {
   return family === 4 && (ipv4FragmentField(mp.bytes, mp.rptr) & IPV4_DF) === 0
 }
 

@@ -27,7 +27,7 @@ export function reject(ip: Ip, mp: Mblk): void {
   const at = mp.rptr >> 2
   const headerBytes = words[at + HEADER_SIZE_FIELD]!
   const error = words[at + ERROR_CODE]!
-  if (!headerIsThere(words, at, data, headerBytes)) return drop(ip, mp, 'reject-header-lost')
+  if (!hasIpHeader(words, at, data, headerBytes)) return drop(ip, mp, 'reject-header-lost')
   const zone = words[at + REMOTE] === LINK_LOCAL_WORD ? words[at + REMOTE + 1]! : 0
   mp.cont = null
   freeb(mp)
@@ -37,7 +37,7 @@ export function reject(ip: Ip, mp: Mblk): void {
 }
 
 /** Whether the IP header still precedes the data. If a module moved the datagram, those bytes could be anything. */
-function headerIsThere(words: Int32Array, at: number, data: Mblk, headerBytes: number): boolean {
+function hasIpHeader(words: Int32Array, at: number, data: Mblk, headerBytes: number): boolean {
   const family = words[at + FAMILY]!
   const least = family === 4 ? IPV4_HEADER_SIZE : IPV6_HEADER_SIZE
   const { bytes } = data

@@ -28,9 +28,9 @@ import { sumMessage } from '../../../streams/mblk/sum.ts'
  * @returns null when no block is left (`mp` is freed)
  */
 export function makeWritable(mp: Mblk, size: number): Mblk | null {
-  const whole = mp.wptr - mp.rptr >= size ? mp : pullupmsg(mp, size)
-  if (whole === null || whole.dblk.ref === 1) return whole
-  return unshare(whole)
+  const pulledUp = mp.wptr - mp.rptr >= size ? mp : pullupmsg(mp, size)
+  if (pulledUp === null || pulledUp.dblk.ref === 1) return pulledUp
+  return unshare(pulledUp)
 }
 
 /**

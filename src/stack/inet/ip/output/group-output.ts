@@ -4,17 +4,17 @@
  */
 import { dupmsg, freemsg } from '../../../streams/mblk/alloc.ts'
 import type { Mblk } from '../../../streams/mblk/mblk.ts'
-import { UD_GROUP_NO_LOOP, UD_GROUP_STAYS } from '../../../transport/unitdata.ts'
+import { UD_GROUP_LOCAL, UD_GROUP_NO_LOOP } from '../../../transport/unitdata.ts'
 import { KIND_BROADCAST, KIND_JOINED_GROUP } from '../addresses/addresses.ts'
 import type { IpInterface } from '../addresses/interfaces.ts'
-import { lanOr } from '../addresses/lan.ts'
+import { lanOrLink } from '../addresses/lan.ts'
 import type { Ip } from '../ip.ts'
 import { DEST_KIND } from '../routing/destinations.ts'
 import { transmitUnfiltered } from './transmit.ts'
 
 /** @param mp - consumed: the packet that `ip.request` describes, past the filter; @param size - its bytes */
-export function transmitToMany(ip: Ip, link: IpInterface, mp: Mblk, size: number): void {
-  const out = lanOr(ip, link)
+export function transmitNonUnicast(ip: Ip, link: IpInterface, mp: Mblk, size: number): void {
+  const out = lanOrLink(ip, link)
   const { destinations, loopback, request } = ip
   const { family, flags, mtu, remote0, remote1, remote2, remote3 } = request
   // Make no extra copy on the loopback, where a sent datagram is received anyway.
@@ -23,7 +23,7 @@ export function transmitToMany(ip: Ip, link: IpInterface, mp: Mblk, size: number
     const kind = destinations.table[at + DEST_KIND]
     if (kind === KIND_JOINED_GROUP || kind === KIND_BROADCAST) loopBack(ip, loopback, out, mp, family, size)
   }
-  if ((flags & UD_GROUP_STAYS) !== 0 && !out.loopback) freemsg(mp)
+  if ((flags & UD_GROUP_LOCAL) !== 0 && !out.loopback) freemsg(mp)
   else if (out === ip.lan) flood(ip, mp, family, size, mtu)
   else transmitUnfiltered(ip, out, mp, family, size, mtu)
 }
@@ -31,7 +31,7 @@ export function transmitToMany(ip: Ip, link: IpInterface, mp: Mblk, size: number
 /** Sends a copy on each link of the LAN. @param mp - consumed */
 function flood(ip: Ip, mp: Mblk, family: number, size: number, mtu: number): void {
   for (const link of ip.interfaces) {
-    if (link === null || link === ip.lan || !link.up || lanOr(ip, link) !== ip.lan) continue
+    if (link === null || link === ip.lan || !link.up || lanOrLink(ip, link) !== ip.lan) continue
     const copy = dupmsg(mp)
     if (copy === null) ip.counters['no-buffers']++
     else transmitUnfiltered(ip, link, copy, family, size, Math.min(mtu, link.mtuOf(family)))
@@ -58,9 +58,9 @@ function loopBack(
 }
 
 /**
- * The interface on which a packet counts as received. For a copy looped back by {@link transmitToMany}, that is the
+ * The interface on which a packet counts as received. For a copy looped back by {@link transmitNonUnicast}, that is the
  * outgoing link.
  */
-export function arrivedOn(ip: Ip, from: IpInterface, mp: Mblk): IpInterface {
-  return from.loopback && mp.nextHop > 0 ? (ip.interfaces[mp.nextHop] ?? from) : lanOr(ip, from)
+export function arrivalInterface(ip: Ip, from: IpInterface, mp: Mblk): IpInterface {
+  return from.loopback && mp.nextHop > 0 ? (ip.interfaces[mp.nextHop] ?? from) : lanOrLink(ip, from)
 }

@@ -20,7 +20,7 @@ import {
 } from '../../../streams/link-info.ts'
 import { freemsg } from '../../../streams/mblk/alloc.ts'
 import type { Mblk } from '../../../streams/mblk/mblk.ts'
-import { turnUp } from '../../../streams/mblk/only-sent.ts'
+import { clearSendOnly } from '../../../streams/mblk/only-sent.ts'
 import { M_CTL, M_DATA, M_FLUSH, M_IOCTL } from '../../../streams/mblk/types.ts'
 import type { DriverInfo } from '../../../streams/module.ts'
 import { putnext, qreply } from '../../../streams/putnext.ts'
@@ -64,7 +64,7 @@ function writeService(q: Queue<null>): void {
     passed += cost
     if (!fitsRead(passed, cost)) break
     const mp = getq(q)!
-    turnUp(mp)
+    clearSendOnly(mp)
     qreply(q, mp)
   }
   const mp = getq(q)

@@ -11,7 +11,7 @@ import { isMapped, isMulticastV4, LIMITED_BROADCAST } from '../../../base/addres
 import { hasZone, LINK_LOCAL_WORD } from '../../../base/address/zone.ts'
 import { putU16 } from '../../../base/bytes.ts'
 import { fold } from '../../../base/checksum.ts'
-import { partsOf } from '../../../base/quotient.ts'
+import { ceilDiv } from '../../../base/quotient.ts'
 import {
   IPPROTO_ICMP,
   IPPROTO_TCP,
@@ -91,7 +91,7 @@ import {
 } from '../routing/destinations.ts'
 import { PATH_MTU_MIN4 } from '../routing/path-mtu.ts'
 import { makeWritable } from './checksum-offload.ts'
-import { transmitToMany } from './group-output.ts'
+import { transmitNonUnicast } from './group-output.ts'
 import type { OutputRequest } from './output-request.ts'
 import { transmitWithRoom } from './transmit.ts'
 
@@ -132,7 +132,7 @@ export function output(ip: Ip, q: AnyQueue, mp: Mblk): boolean {
   if (!canputnext(out.out)) return false
   const fitError = checkSize(ip, data, flags, table[at + DEST_MTU]!)
   if (fitError !== 0) return refuse(ip, q, mp, fitError, table[at + DEST_MTU]!)
-  if (!takePath(ip, at, out)) return refuse(ip, q, mp, ERROR_SOURCE_NOT_OURS, 0)
+  if (!applyRoute(ip, at, out)) return refuse(ip, q, mp, ERROR_SOURCE_NOT_OURS, 0)
   mp.cont = null
   send(ip, q, mp, data, out, kind === KIND_BROADCAST)
   return true
@@ -202,28 +202,28 @@ function checkSuperPacket(request: OutputRequest, data: Mblk, headerBytes: numbe
   const payload = request.payloadBytes - transport
   if (transport === 0 || payload <= 0 || data.gsoSize <= 0 || (data.offload & OFFLOAD_CSUM_NEEDED) === 0)
     return ERROR_MALFORMED
-  request.segments = partsOf(payload, data.gsoSize)
+  request.segments = ceilDiv(payload, data.gsoSize)
   if ((data.offload & OFFLOAD_GSO_UDP) !== 0 && request.segments > UDP_SEGMENTS_MAX) return ERROR_MALFORMED
   request.largestBytes = headerBytes + transport + Math.min(data.gsoSize, payload)
   return request.largestBytes > mtu ? ERROR_TOO_BIG : 0
 }
 
 /** Chooses or checks the source address, and assigns the identification. @returns false if the source is not ours */
-function takePath(ip: Ip, at: number, out: IpInterface): boolean {
+function applyRoute(ip: Ip, at: number, out: IpInterface): boolean {
   const { request, destinations } = ip
   const { table } = destinations
   table[at + DEST_HOP]! |= SENT
   request.id = table[at + DEST_ID]! & 0xffff
   table[at + DEST_ID] = request.id + request.segments
   const source3 = table[at + DEST_SOURCE + 3]!
-  const chosen =
+  const sourceBits =
     source3 | table[at + DEST_SOURCE]! | table[at + DEST_SOURCE + 1]! | table[at + DEST_SOURCE + 2]!
   if ((request.local0 | request.local1 | request.local2 | request.local3) === 0) {
     request.local0 = table[at + DEST_SOURCE]!
     request.local1 = table[at + DEST_SOURCE + 1]!
     request.local2 = table[at + DEST_SOURCE + 2]!
     request.local3 = source3
-    return chosen !== 0
+    return sourceBits !== 0
   }
   if (
     request.local3 === source3 &&
@@ -265,12 +265,12 @@ function send(ip: Ip, q: AnyQueue, mp: Mblk, data: Mblk, out: IpInterface, isBro
   const { family, mtu } = request
   const isToMany = isBroadcast || (request.flags & UD_GROUP) !== 0
   if (ip.filter !== null && !ip.filter.output(packet, size, out)) return
-  if (isToMany) transmitToMany(ip, out, packet, size)
+  if (isToMany) transmitNonUnicast(ip, out, packet, size)
   else transmitWithRoom(ip, out, packet, family, size, mtu)
 }
 
 /** The path may be narrower than the lowest MTU that IP believes. TCP would stall there with DF, so it gives DF up. */
-const insistsOnDf = ({ flags, protocol }: Ip['request']): boolean =>
+const forcesDf = ({ flags, protocol }: Ip['request']): boolean =>
   (flags & UD_DONT_FRAGMENT) !== 0 && protocol !== IPPROTO_TCP
 
 function emitHeader4(ip: Ip, packet: UniqueMblk): void {
@@ -280,7 +280,7 @@ function emitHeader4(ip: Ip, packet: UniqueMblk): void {
   const size = IPV4_HEADER_SIZE + request.payloadBytes
   // RFC 1191: set DF on a packet that fits the path. Any other packet may be fragmented again on its way, and gets an
   // unpredictable identification (RFC 7739).
-  const fits = request.largestBytes <= request.mtu && (request.mtu > PATH_MTU_MIN4 || insistsOnDf(request))
+  const fits = request.largestBytes <= request.mtu && (request.mtu > PATH_MTU_MIN4 || forcesDf(request))
   const fragment = fits ? IPV4_DF : 0
   const id = fits ? request.id : ip.random.int32() & 0xffff
   const { local3, remote3, protocol } = request
@@ -318,18 +318,18 @@ function emitHeader6(ip: Ip, packet: UniqueMblk, out: IpInterface): void {
 function addressSum(request: OutputRequest): number {
   const { local0, local1, local2, local3, remote0, remote1, remote2, remote3 } = request
   return (
-    halves(local0) +
-    (local0 === LINK_LOCAL_WORD ? 0 : halves(local1)) +
-    halves(local2) +
-    halves(local3) +
-    halves(remote0) +
-    (hasZone(remote0) ? 0 : halves(remote1)) +
-    halves(remote2) +
-    halves(remote3)
+    sumHalves(local0) +
+    (local0 === LINK_LOCAL_WORD ? 0 : sumHalves(local1)) +
+    sumHalves(local2) +
+    sumHalves(local3) +
+    sumHalves(remote0) +
+    (hasZone(remote0) ? 0 : sumHalves(remote1)) +
+    sumHalves(remote2) +
+    sumHalves(remote3)
   )
 }
 
-const halves = (word: number): number => (word >>> 16) + (word & 0xffff)
+const sumHalves = (word: number): number => (word >>> 16) + (word & 0xffff)
 
 /** The checksum field gets the pseudo-header's sum, which is included when the checksum is finished. */
 function putPseudoSum(packet: UniqueMblk, sum: number): void {

@@ -1,6 +1,6 @@
 /** The last step of every packet: checksum, segments, fragments, then down the link. */
 
-import { partsOf } from '../../../base/quotient.ts'
+import { ceilDiv } from '../../../base/quotient.ts'
 import { TCP_CSUM_OFFSET, UDP_CSUM_OFFSET } from '../../../base/wire.ts'
 import { LINK_CSUM, LINK_SPLITS, LINK_TSO4, LINK_TSO6, LINK_USO } from '../../../streams/link-info.ts'
 import { freemsg } from '../../../streams/mblk/alloc.ts'
@@ -108,14 +108,14 @@ export function transmitWithRoom(
     } else if ((out.capabilities & gsoCapability(gso)) !== 0) return sendOut(ip, out, mp)
     else return transmitSegments(ip, out, mp, size)
   }
-  const finished = finishFor(ip, out, mp, size, size > mtu)
+  const finished = finishChecksumFor(ip, out, mp, size, size > mtu)
   if (finished === null) return
   if (size <= mtu) return sendOut(ip, out, finished)
   ip.counters['datagrams-fragmented']++
-  ip.pieceOut = out
+  ip.splitOut = out
   // IPv6 gets an unpredictable identification (RFC 7739). An IPv4 packet already has one in its header.
   const id = family === 4 ? ipv4Id(finished.bytes, finished.rptr) : ip.random.int32()
-  const count = fragment(finished, family as 4 | 6, mtu, id, ip.emitPiece)
+  const count = fragment(finished, family as 4 | 6, mtu, id, ip.emitSplit)
   ip.counters['fragments-out'] += count
   if (count === 0) ip.counters['no-buffers']++
 }
@@ -130,7 +130,7 @@ function isOneSegment(mp: Mblk, size: number): boolean {
 }
 
 /** Finishes the checksum here if the link does not. @returns null when no block is left */
-function finishFor(ip: Ip, out: IpInterface, mp: Mblk, size: number, always: boolean): Mblk | null {
+function finishChecksumFor(ip: Ip, out: IpInterface, mp: Mblk, size: number, always: boolean): Mblk | null {
   if ((mp.offload & OFFLOAD_CSUM_NEEDED) === 0) return mp
   const byLink = mp.csumOffset === UDP_CSUM_OFFSET || mp.csumOffset === TCP_CSUM_OFFSET
   if (!always && byLink && (out.capabilities & LINK_CSUM) !== 0) return mp
@@ -145,14 +145,14 @@ function transmitSegments(ip: Ip, out: IpInterface, mp: Mblk, size: number): voi
   // A module or a watcher must see the segments that leave.
   const isBare = out.out.next?.next === null && ip.runtime.watcher === null
   if ((out.capabilities & LINK_SPLITS) !== 0 && isBare && (mp.offload & OFFLOAD_GSO_UDP) === 0)
-    return leaveToDriver(ip, out, mp, size)
-  ip.pieceOut = out
-  if (segment(mp, 0, size, ip.emitPiece) === 0) ip.counters['no-buffers']++
+    return transmitTso(ip, out, mp, size)
+  ip.splitOut = out
+  if (segment(mp, 0, size, ip.emitSplit) === 0) ip.counters['no-buffers']++
 }
 
 /** Sends a TCP super-segment that the driver splits, and counts its segments. */
-function leaveToDriver(ip: Ip, out: IpInterface, mp: Mblk, size: number): void {
-  const segments = partsOf(size - mp.csumStart - segmentHeaderBytes(mp, mp.csumStart), mp.gsoSize)
+function transmitTso(ip: Ip, out: IpInterface, mp: Mblk, size: number): void {
+  const segments = ceilDiv(size - mp.csumStart - segmentHeaderBytes(mp, mp.csumStart), mp.gsoSize)
   ip.counters['checksums-in-software'] += segments
   ip.counters['packets-out'] += segments
   out.packetsOut += segments
@@ -160,11 +160,11 @@ function leaveToDriver(ip: Ip, out: IpInterface, mp: Mblk, size: number): void {
 }
 
 /** Sends one piece produced by `fragment` or `segment`. @param mp - consumed; @param size - 0 for a fragment */
-export function emitPiece(ip: Ip, mp: Mblk, size: number): void {
-  const out = ip.pieceOut!
-  const finished = size === 0 ? mp : finishFor(ip, out, mp, size, false)
+export function emitSplit(ip: Ip, mp: Mblk, size: number): void {
+  const out = ip.splitOut!
+  const finished = size === 0 ? mp : finishChecksumFor(ip, out, mp, size, false)
   if (finished === null) return
   sendOut(ip, out, finished)
-  // Restore `pieceOut`: a synchronous link may have re-entered this code and changed it.
-  ip.pieceOut = out
+  // Restore `splitOut`: a synchronous link may have re-entered this code and changed it.
+  ip.splitOut = out
 }

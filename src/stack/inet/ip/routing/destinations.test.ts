@@ -3,7 +3,7 @@ import { afterEach, describe, expect, it } from 'vitest'
 import { IpFixture } from '../../../../../test/support/inet/ip-fixture.ts'
 import { MAPPED_WORD } from '../../../base/address/address.ts'
 import { KIND_UNICAST } from '../addresses/addresses.ts'
-import { addRoute, doubtPath } from '../control.ts'
+import { addRoute, negativeAdvice } from '../control.ts'
 import { DEST_INTERFACE, DEST_KIND, DEST_MTU } from './destinations.ts'
 
 let fixture: IpFixture
@@ -50,9 +50,9 @@ describe('ip/destinations', () => {
     const mtu = (word: number): number => destinations.table[destinations.find4(word) + DEST_MTU]!
     expect([mtu(0x0a000001), mtu(0x0a000003)]).toEqual([1_000, 1_500])
     const before = destinations.misses
-    doubtPath(ip, 0, 0, MAPPED_WORD, 0x0a000001)
+    negativeAdvice(ip, 0, 0, MAPPED_WORD, 0x0a000001)
     // Of an address that nobody sent to there is nothing to forget.
-    doubtPath(ip, 0, 0, MAPPED_WORD, 0x0a000009)
+    negativeAdvice(ip, 0, 0, MAPPED_WORD, 0x0a000009)
     expect([mtu(0x0a000001), mtu(0x0a000003)]).toEqual([1_000, 1_500])
     expect([destinations.misses - before, ip.counters['paths-doubted']]).toEqual([1, 2])
   })

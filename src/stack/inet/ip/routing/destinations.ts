@@ -32,7 +32,7 @@ import type { GroupTable } from '../addresses/groups.ts'
 import type { IpInterface } from '../addresses/interfaces.ts'
 import type { EqualRoutes, Multipath } from './multipath.ts'
 import type { PathMtuCache } from './path-mtu.ts'
-import type { PlacedRoute, RouteTable } from './routes.ts'
+import type { InstalledRoute, RouteTable } from './routes.ts'
 import { selectAmongAll, selectForPath } from './source-selection.ts'
 
 const ENTRIES = 4_096
@@ -88,7 +88,7 @@ export const nextHopOf = (table: Int32Array, at: number): number => table[at + D
 export const HOP_BLACKHOLE = -3
 
 /** Notes that an IPv4 packet is sent to a destination. @returns its identification */
-export function takeId(table: Int32Array, at: number): number {
+export function nextIpId(table: Int32Array, at: number): number {
   const id = table[at + DEST_ID]! & 0xffff
   table[at + DEST_ID] = id + 1
   table[at + DEST_HOP]! |= SENT
@@ -104,14 +104,14 @@ export class Destinations {
   private readonly tables: RoutingTables
   private readonly seed: number
   /** The address that is being looked up, without its zone. */
-  private readonly wanted: [number, number, number, number] = [0, 0, 0, 0]
-  /** The next hop that {@link way} found. */
+  private readonly target: [number, number, number, number] = [0, 0, 0, 0]
+  /** The next hop that {@link findEgress} found. */
   private hop = 0
   private gateway: AddressWords | null = null
   /** With multipath: the routes of each entry that has several, and those equal to each route that was found. */
-  private readonly shared = new Map<number, EqualRoutes | null>()
-  private readonly equals = new Map<PlacedRoute, EqualRoutes | null>()
-  /** The addresses of {@link noteInput4}, and the generation in which they were looked up. */
+  private readonly multipathByEntry = new Map<number, EqualRoutes | null>()
+  private readonly equalRoutes = new Map<InstalledRoute, EqualRoutes | null>()
+  /** The addresses of {@link cacheInput4}, and the generation in which they were looked up. */
   private inputSource = 0
   private inputDestination = 0
   private inputGeneration = 0
@@ -142,7 +142,7 @@ export class Destinations {
     if (this.tables.routes.owner.deferred?.isOpening) return
     this.generation = (this.generation + 1) | 0 || 1
     this.edits++
-    this.equals.clear()
+    this.equalRoutes.clear()
     for (const watcher of this.watchers) callGuarded(watcher)
   }
 
@@ -177,17 +177,17 @@ export class Destinations {
    * them with its source, for packets that belong to no flow, and the lowest MTU of all.
    */
   sharedAt(at: number): EqualRoutes | null {
-    return this.tables.multipath === null ? null : (this.shared.get(at) ?? null)
+    return this.tables.multipath === null ? null : (this.multipathByEntry.get(at) ?? null)
   }
 
   /** Remembers that IPv4 packets with these addresses come from another host, and are for this one. */
-  noteInput4(source: number, destination: number): void {
+  cacheInput4(source: number, destination: number): void {
     this.inputSource = source
     this.inputDestination = destination
     this.inputGeneration = this.generation
   }
 
-  /** True if these are the addresses of the last {@link noteInput4}, and nothing has changed since. */
+  /** True if these are the addresses of the last {@link cacheInput4}, and nothing has changed since. */
   isLastInput4(source: number, destination: number): boolean {
     return (
       source === this.inputSource &&
@@ -226,7 +226,7 @@ export class Destinations {
   }
 
   /** Drops an address's unscoped entry, so that the next packet is routed afresh. */
-  forget(w0: number, w1: number, w2: number, w3: number): void {
+  evict(w0: number, w1: number, w2: number, w3: number): void {
     const at = this.slot(w0, w1, w2, w3, 0)
     const { table } = this
     const holds =
@@ -277,8 +277,8 @@ export class Destinations {
     table[at + MTU_EXPIRES] = 0
     table.fill(0, at + DEST_SOURCE, at + DEST_ID)
     table[at + DEST_ID] = tables.random.int32() & 0xffff
-    if (tables.multipath !== null) this.shared.set(at, null)
-    const { wanted } = this
+    if (tables.multipath !== null) this.multipathByEntry.set(at, null)
+    const { target: wanted } = this
     const zone = hasZone(w0) ? w1 : 0
     wanted[0] = w0
     wanted[1] = zone === 0 ? w1 : 0
@@ -292,7 +292,7 @@ export class Destinations {
     }
     const family: Family = isMapped(w0, w1, w2) ? 4 : 6
     const kind = this.kindOf(w0, w0 === LINK_LOCAL_WORD ? w1 : wanted[1], w2, w3, scope)
-    const out = this.way(at, kind, family, scope === 0 && link !== null ? link.index : scope)
+    const out = this.findEgress(at, kind, family, scope === 0 && link !== null ? link.index : scope)
     table[at + DEST_HOP] = this.hop << 1
     const unrouted = w0 === LINK_LOCAL_WORD || this.hop === HOP_BLACKHOLE ? KIND_UNREACHABLE : this.unrouted
     table[at + DEST_KIND] = kind === KIND_UNICAST && out === null ? unrouted : kind
@@ -315,8 +315,8 @@ export class Destinations {
   }
 
   /** Finds the outgoing interface for `wanted`, or null. */
-  private way(at: number, kind: number, family: Family, scope: number): IpInterface | null {
-    const { tables, wanted } = this
+  private findEgress(at: number, kind: number, family: Family, scope: number): IpInterface | null {
+    const { tables, target: wanted } = this
     this.hop = kind === KIND_BROADCAST ? NEXT_HOP_ALL : 0
     this.gateway = null
     const only = scope === 0 ? null : (tables.interfaces[scope] ?? null)
@@ -333,7 +333,9 @@ export class Destinations {
           return null
         }
         const route =
-          tables.multipath === null || only !== null ? best : this.share(at, best, tables.multipath)
+          tables.multipath === null || only !== null
+            ? best
+            : this.recordEqualRoutes(at, best, tables.multipath)
         this.hop = route.nextHop
         this.gateway = route.gateway?.words ?? null
         return route.interface
@@ -353,22 +355,22 @@ export class Destinations {
   }
 
   /** Notes the routes that are as good as `best`. @returns the one for the entry itself */
-  private share(at: number, best: PlacedRoute, multipath: Multipath): PlacedRoute {
-    let routes = this.equals.get(best)
+  private recordEqualRoutes(at: number, best: InstalledRoute, multipath: Multipath): InstalledRoute {
+    let routes = this.equalRoutes.get(best)
     if (routes === undefined) {
       const equal = this.tables.routes.equalTo(best)
       routes = equal.length > 1 ? multipath.share(equal) : null
-      this.equals.set(best, routes)
+      this.equalRoutes.set(best, routes)
     }
-    this.shared.set(at, routes)
-    return routes === null ? best : multipath.choose(routes, this.wanted[2] ^ this.wanted[3])
+    this.multipathByEntry.set(at, routes)
+    return routes === null ? best : multipath.choose(routes, this.target[2] ^ this.target[3])
   }
 
   /** The interface for 255.255.255.255 if none is given and no route leads there: there must be just one link. */
   private onlyInterface(): IpInterface | null {
     let found: IpInterface | null = null
     for (const each of this.tables.interfaces) {
-      if (each === null || !each.up || each.loopback || each.leadsUp) continue
+      if (each === null || !each.up || each.loopback || each.isKernelLink) continue
       if (found !== null) return null
       found = each
     }
@@ -378,12 +380,12 @@ export class Destinations {
   /** The default interface for multicast groups that have no route. */
   firstInterface(): IpInterface | null {
     const { interfaces, loopback } = this.tables
-    for (const each of interfaces) if (each?.up && !each.loopback && !each.leadsUp) return each
+    for (const each of interfaces) if (each?.up && !each.loopback && !each.isKernelLink) return each
     return loopback
   }
 
   private fillPath(at: number, family: Family, out: IpInterface): void {
-    const { table, tables, wanted } = this
+    const { table, tables, target: wanted } = this
     const w1 = table[at + ADDRESS + 1]!
     const shared = this.sharedAt(at)
     if (shared !== null)
@@ -402,8 +404,8 @@ export class Destinations {
     if (words[0] !== LINK_LOCAL_WORD) return
     // A packet to one of our own link-local addresses gets that address and zone as its source, even if another link
     // has the same address.
-    const toItself = out.loopback && w1 !== 0 && wanted[0] === LINK_LOCAL_WORD
-    table[at + DEST_SOURCE + 1] = toItself ? w1 : source.interface.zone
+    const isOwnLinkLocal = out.loopback && w1 !== 0 && wanted[0] === LINK_LOCAL_WORD
+    table[at + DEST_SOURCE + 1] = isOwnLinkLocal ? w1 : source.interface.zone
   }
 }
 

@@ -87,11 +87,11 @@ export class Flow {
     const type = this.ports >>> 24
     const quote = at + ICMP_HEADER_SIZE
     const isError = isV4 ? isIcmp4Error(type) : isIcmp6Error(type)
-    return isError && numberAt(mp, quote, 1) >> 4 === (isV4 ? 4 : 6) ? this.readAnswer(mp, quote) : this
+    return isError && numberAt(mp, quote, 1) >> 4 === (isV4 ? 4 : 6) ? this.readReverse(mp, quote) : this
   }
 
   /** The flow in the other direction. @param mp - borrowed @param at - the offset of a packet, or of its first fragment */
-  readAnswer(mp: Mblk, at = 0): this {
+  readReverse(mp: Mblk, at = 0): this {
     this.read(mp, at, true)
     return this.setTransport(this.protocol, (this.ports << 16) | (this.ports >>> 16))
   }

@@ -12,11 +12,11 @@ import type { Mblk } from '../../../streams/mblk/mblk.ts'
 import type { AddressTable } from '../addresses/addresses.ts'
 import type { OutputRequest } from '../output/output-request.ts'
 import { Flow } from './flow.ts'
-import type { PlacedRoute } from './routes.ts'
-import { fitOf, selectForPath } from './source-selection.ts'
+import type { InstalledRoute } from './routes.ts'
+import { selectForPath, sourceAffinity } from './source-selection.ts'
 
 /** Routes that share flows, each with the number that it draws from. */
-export type EqualRoutes = readonly { readonly route: PlacedRoute; readonly key: number }[]
+export type EqualRoutes = readonly { readonly route: InstalledRoute; readonly key: number }[]
 
 export class Multipath {
   /** The flow that {@link chooseSource} and {@link forOwn} are about. */
@@ -36,7 +36,7 @@ export class Multipath {
   }
 
   /** A route's number depends only on its next hop, so that it outlasts a change of the table. */
-  share(routes: readonly PlacedRoute[]): EqualRoutes {
+  share(routes: readonly InstalledRoute[]): EqualRoutes {
     return routes.map(route => ({
       route,
       key: seedOf(this.salt, `${route.interface.name} ${route.gateway?.words}`) | 0,
@@ -44,24 +44,24 @@ export class Multipath {
   }
 
   /** @param source - only the routes that fit this address best take part */
-  choose(routes: EqualRoutes, hash: number, source: AddressWords | null = null): PlacedRoute {
+  choose(routes: EqualRoutes, hash: number, source: AddressWords | null = null): InstalledRoute {
     let best = 0
     let highest = -1
     let bestFit = 0
     for (let i = 0; i < routes.length; i++) {
       const { route, key } = routes[i]!
-      const fit = source === null ? 0 : fitOf(this.addresses, source, route.interface, route.gateway)
-      const drawn = stir(stir(hash, key), 0) >>> 2
-      if (fit < bestFit || (fit === bestFit && drawn <= highest)) continue
+      const fit = source === null ? 0 : sourceAffinity(this.addresses, source, route.interface, route.gateway)
+      const score = mixHash(mixHash(hash, key), 0) >>> 2
+      if (fit < bestFit || (fit === bestFit && score <= highest)) continue
       bestFit = fit
-      highest = drawn
+      highest = score
       best = i
     }
     return routes[best]!.route
   }
 
   /** The source that a route gives to {@link flow}; null if it has none. */
-  sourceOn({ interface: out, gateway }: PlacedRoute): AddressWords | null {
+  sourceOn({ interface: out, gateway }: InstalledRoute): AddressWords | null {
     const { destination } = this.flow
     const family = isMapped(destination[0], destination[1], destination[2]) ? 4 : 6
     const own = selectForPath(this.addresses, family, destination, out, gateway?.words ?? null)
@@ -81,7 +81,7 @@ export class Multipath {
   }
 
   /** The route of {@link flow}, which this node sends. */
-  forOwn(routes: EqualRoutes): PlacedRoute {
+  forOwn(routes: EqualRoutes): InstalledRoute {
     return this.choose(routes, this.hash(), this.flow.source)
   }
 
@@ -90,7 +90,7 @@ export class Multipath {
    * @param request - gets its source here if it has none
    * @param data - borrowed
    */
-  forRequest(routes: EqualRoutes, request: OutputRequest, data: Mblk): PlacedRoute {
+  forRequest(routes: EqualRoutes, request: OutputRequest, data: Mblk): InstalledRoute {
     const { local0, local1, local2, local3 } = request
     const { source } = this.flow
       .setSource(local0, local1, local2, local3)
@@ -106,20 +106,20 @@ export class Multipath {
   }
 
   /** The route of a forwarded packet. @param mp - borrowed */
-  forPacket(routes: EqualRoutes, mp: Mblk): PlacedRoute {
+  forPacket(routes: EqualRoutes, mp: Mblk): InstalledRoute {
     this.flow.readPacket(mp)
     return this.choose(routes, this.hash())
   }
 
   /** The route of a packet from the kernel above, which has chosen the source. @param mp - borrowed */
-  forKernel(routes: EqualRoutes, mp: Mblk): PlacedRoute {
+  forKernel(routes: EqualRoutes, mp: Mblk): InstalledRoute {
     this.flow.readPacket(mp)
     return this.forOwn(routes)
   }
 
   /** The route of this node's answer to a packet, or of an ICMP error about it. @param mp - borrowed */
-  forAnswer(routes: EqualRoutes, mp: Mblk): PlacedRoute {
-    this.flow.readAnswer(mp)
+  forReply(routes: EqualRoutes, mp: Mblk): InstalledRoute {
+    this.flow.readReverse(mp)
     return this.forOwn(routes)
   }
 
@@ -127,15 +127,15 @@ export class Multipath {
     const { source, destination, protocol, ports, isFragment } = this.flow
     const isV4 = isMapped(destination[0], destination[1], destination[2])
     let hash = 0
-    for (let i = isV4 ? 3 : 0; i < 4; i++) hash = stir(stir(hash, source[i]!), destination[i]!)
+    for (let i = isV4 ? 3 : 0; i < 4; i++) hash = mixHash(mixHash(hash, source[i]!), destination[i]!)
     if (isFragment) return hash
     const hasPorts = protocol === IPPROTO_TCP || protocol === IPPROTO_UDP || this.ownWithPorts.has(protocol)
-    return stir(stir(hash, protocol), hasPorts ? ports : 0)
+    return mixHash(mixHash(hash, protocol), hasPorts ? ports : 0)
   }
 }
 
 /** Mixes a word into a hash, with the finalizer of MurmurHash3. */
-function stir(hash: number, word: number): number {
+function mixHash(hash: number, word: number): number {
   let h = hash ^ word
   h = Math.imul(h ^ (h >>> 16), 0x85ebca6b)
   h = Math.imul(h ^ (h >>> 13), 0xc2b2ae35)

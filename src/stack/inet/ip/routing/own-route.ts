@@ -4,7 +4,7 @@ import { LOCAL, LOCAL_PORT, PROTOCOL, REMOTE, REMOTE_PORT } from '../../../trans
 import type { Ip } from '../ip.ts'
 import { DEST_SOURCE } from './destinations.ts'
 import type { Flow } from './flow.ts'
-import type { PlacedRoute } from './routes.ts'
+import type { InstalledRoute } from './routes.ts'
 
 /**
  * Writes the source of a new flow, which is all zero if there is none.
@@ -24,7 +24,7 @@ export function writeSource(ip: Ip, at: number, words: Int32Array, flow: number)
  * The route of a flow that has its source. The parameters are those of {@link writeSource}.
  * @returns null if the entry holds the only route
  */
-export function flowRoute(ip: Ip, at: number, words: Int32Array, flow: number): PlacedRoute | null {
+export function flowRoute(ip: Ip, at: number, words: Int32Array, flow: number): InstalledRoute | null {
   const shared = ip.destinations.sharedAt(at)
   if (shared === null) return null
   const local = flow + LOCAL
@@ -50,7 +50,7 @@ function readFlow(ip: Ip, words: Int32Array, flow: number): Flow {
  * @param mp - borrowed: the packet, with its IP header
  * @returns null if the entry holds the only route
  */
-export function answerRoute(ip: Ip, at: number, mp: Mblk): PlacedRoute | null {
+export function replyRoute(ip: Ip, at: number, mp: Mblk): InstalledRoute | null {
   const shared = ip.destinations.sharedAt(at)
-  return shared === null ? null : ip.multipath!.forAnswer(shared, mp)
+  return shared === null ? null : ip.multipath!.forReply(shared, mp)
 }

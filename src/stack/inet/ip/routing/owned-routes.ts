@@ -12,8 +12,8 @@ import { fields } from '../../../transport/arguments.ts'
 import type { OwnedRoute, RouteOwner } from '../../../transport/route-owner.ts'
 import type { IpInterface } from '../addresses/interfaces.ts'
 import type { Ip } from '../ip.ts'
-import { type ReadRoute, readRoutes, routePrefixes, subnetLink } from './route-options.ts'
-import { type PlacedRoute, ROUTES_MAX } from './routes.ts'
+import { type ParsedRoute, readRoutes, routePrefixes, subnetLink } from './route-options.ts'
+import { type InstalledRoute, ROUTES_MAX } from './routes.ts'
 
 const KEYS = ['to', 'via', 'link', 'metric', 'type']
 /** A node opens its links after its protocols. A link that takes longer than this is probably misspelt. In µs. */
@@ -28,12 +28,12 @@ const LIMITS = declareCounters({
 })
 
 interface Entry {
-  readonly route: ReadRoute
+  readonly route: ParsedRoute
   readonly link: string | undefined
   /** The route's link or next hop, for a message. */
   readonly needs: string
   /** Null while the node lacks the link. */
-  placed: PlacedRoute | null
+  placed: InstalledRoute | null
 }
 
 const keyOf = (prefix: Prefix): string => formatPrefix(network(prefix))
@@ -49,10 +49,10 @@ export class OwnedRoutes implements RouteOwner {
   private readonly ip: Ip
   private readonly origin: 'protocol' | 'service'
   private readonly name: string
-  private readonly follower = new Timer(() => this.followLinks())
+  private readonly syncTimer = new Timer(() => this.syncLinks())
   private readonly linkWait = new Timer(() => this.warnOfLinks())
   /** IP is in the middle of a change when it calls a watcher. */
-  private readonly watcher = (): void => this.arm(this.follower, 1)
+  private readonly watcher = (): void => this.arm(this.syncTimer, 1)
   private isClosed = false
 
   constructor(ip: Ip, origin: 'protocol' | 'service', name: string) {
@@ -82,7 +82,7 @@ export class OwnedRoutes implements RouteOwner {
       if (former !== undefined && nextHopKey(former) === nextHopKey(entry)) continue
       entries.set(key, entry)
       // Add first, so that a gateway of both keeps its number, which queued packets carry.
-      this.place(entry)
+      this.install(entry)
       if (entry.placed === null) this.arm(this.linkWait, LINK_WAIT)
       this.withdraw(former)
       ip.destinations.invalidate()
@@ -101,7 +101,7 @@ export class OwnedRoutes implements RouteOwner {
     const { destinations, runtime } = this.ip
     if (destinations.watchers.includes(this.watcher))
       destinations.watchers.splice(destinations.watchers.indexOf(this.watcher), 1)
-    runtime.timers.cancel(this.follower)
+    runtime.timers.cancel(this.syncTimer)
     runtime.timers.cancel(this.linkWait)
     if (this.entries.size === 0) return
     for (const entry of this.entries.values()) this.withdraw(entry)
@@ -142,7 +142,7 @@ export class OwnedRoutes implements RouteOwner {
   }
 
   /** Puts a route on the link that it should have now. @returns whether the table has changed */
-  private place(entry: Entry): boolean {
+  private install(entry: Entry): boolean {
     const link = this.linkOf(entry)
     if (link === (entry.placed?.interface ?? null)) return false
     this.withdraw(entry)
@@ -153,14 +153,15 @@ export class OwnedRoutes implements RouteOwner {
 
   private withdraw(entry: Entry | undefined): void {
     const { numbered, routes } = this.ip
-    const placed = entry?.placed
+    const installed = entry?.placed
     // A link that was removed took its routes with it.
-    if (placed && numbered[placed.interface.index] === placed.interface) routes.remove(() => true, [placed])
+    if (installed && numbered[installed.interface.index] === installed.interface)
+      routes.remove(() => true, [installed])
   }
 
-  private followLinks(): void {
+  private syncLinks(): void {
     let hasChanged = false
-    for (const entry of this.entries.values()) hasChanged = this.place(entry) || hasChanged
+    for (const entry of this.entries.values()) hasChanged = this.install(entry) || hasChanged
     if (hasChanged) this.ip.destinations.invalidate()
   }
 

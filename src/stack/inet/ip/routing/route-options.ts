@@ -26,21 +26,21 @@ export interface RouteOptions {
   readonly type?: 'blackhole' | undefined
 }
 
-export type ReadRoute = Pick<IpRoute, 'prefix' | 'gateway' | 'metric' | 'type'>
+export type ParsedRoute = Pick<IpRoute, 'prefix' | 'gateway' | 'metric' | 'type'>
 
 const badRoute = (text: string): StackError => new StackError('ERR_BAD_ARGUMENT', `route: ${text}`)
 
 /** @returns a route for each family that the options cover @throws StackError */
-export function readRoutes(options: RouteOptions): ReadRoute[] {
+export function readRoutes(options: RouteOptions): ParsedRoute[] {
   const { gateway, metric = 0, type } = options
   if (!Number.isInteger(metric) || metric < 0 || metric > METRIC_MAX)
     throw badRoute(`metric has to be 0 to ${METRIC_MAX}`)
   if (type !== undefined && type !== 'blackhole')
     throw badRoute(`the only type is "blackhole", not ${JSON.stringify(type)}`)
   const prefixes = routePrefixes(options)
-  const hasWay = gateway !== undefined || options.interface !== undefined
-  if (hasWay && type !== undefined) throw badRoute('a blackhole has no next hop or link')
-  if (!hasWay && type === undefined) throw badRoute('a next hop or a link has to be given')
+  const hasNextHop = gateway !== undefined || options.interface !== undefined
+  if (hasNextHop && type !== undefined) throw badRoute('a blackhole has no next hop or link')
+  if (!hasNextHop && type === undefined) throw badRoute('a next hop or a link has to be given')
   return prefixes.map(prefix => ({
     prefix,
     gateway: gateway === undefined ? null : readGateway(prefix, gateway),

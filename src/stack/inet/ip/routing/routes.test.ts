@@ -8,7 +8,7 @@ import { Prng } from '../../../base/prng.ts'
 import type { IpInterface } from '../addresses/interfaces.ts'
 import { addRoute, removeRoute } from '../control.ts'
 import type { RouteOptions } from './route-options.ts'
-import { describeRoute, type PlacedRoute, RouteTable } from './routes.ts'
+import { describeRoute, type InstalledRoute, RouteTable } from './routes.ts'
 
 let fixture: IpFixture
 beforeEach(() => {
@@ -82,16 +82,23 @@ describe('ip/routes', () => {
 })
 
 describe('ip/routes, against a plain scan', () => {
-  const carries = ({ interface: out, prefix }: PlacedRoute): boolean =>
+  const carries = ({ interface: out, prefix }: InstalledRoute): boolean =>
     out.up && (prefix.address.family === 4 || out.mtu >= 1280)
-  const replaces = (other: PlacedRoute, { prefix, origin, nextHop, interface: out }: PlacedRoute): boolean =>
+  const replaces = (
+    other: InstalledRoute,
+    { prefix, origin, nextHop, interface: out }: InstalledRoute,
+  ): boolean =>
     (other.nextHop !== nextHop || other.interface !== out) &&
     prefixContains(other.prefix, prefix.address) &&
     (other.prefix.length === prefix.length ||
       (origin === 'advertised' && prefix.address.family === 6 && other.prefix.length < prefix.length))
 
-  function scan(all: readonly PlacedRoute[], to: IpAddress, only: IpInterface | null): PlacedRoute | null {
-    let dead: PlacedRoute | null = null
+  function scan(
+    all: readonly InstalledRoute[],
+    to: IpAddress,
+    only: IpInterface | null,
+  ): InstalledRoute | null {
+    let dead: InstalledRoute | null = null
     for (const route of all) {
       if (
         !prefixContains(route.prefix, to) ||

@@ -40,7 +40,7 @@ export interface IpRoute {
 }
 
 /** A route of the table. */
-export interface PlacedRoute extends IpRoute {
+export interface InstalledRoute extends IpRoute {
   /** Number of its gateway in {@link RouteTable.gateways}; 0 if the destination is on the link. */
   readonly nextHop: number
   /**
@@ -51,8 +51,8 @@ export interface PlacedRoute extends IpRoute {
 }
 
 export class RouteTable {
-  private readonly list: PlacedRoute[] = []
-  /** The routes by {@link hashOf} their prefix, and by next hop. Each group has the order of the list. */
+  private readonly list: InstalledRoute[] = []
+  /** The routes by {@link hashPrefix} their prefix, and by next hop. Each group has the order of the list. */
   private readonly byPrefix: Groups = new Map()
   private readonly byHop: Groups = new Map()
   /** The prefix lengths that routes have had, longest first. A search tries each once. */
@@ -73,13 +73,13 @@ export class RouteTable {
   /** The runtime, which may have routes that are not added yet. @internal */
   owner: { readonly deferred: DeferredLinks | null } = { deferred: null }
 
-  get all(): readonly PlacedRoute[] {
+  get all(): readonly InstalledRoute[] {
     this.owner.deferred?.openAll()
     return this.list
   }
 
   /** @throws StackError `ERR_ALREADY` if a route with the same prefix, interface, gateway and metric exists */
-  add(route: IpRoute): PlacedRoute {
+  add(route: IpRoute): InstalledRoute {
     this.owner.deferred?.openAll()
     const prefix = network(route.prefix)
     const { interface: out, gateway, metric, origin, owner, type } = route
@@ -90,8 +90,8 @@ export class RouteTable {
     this.fallbacks.fill(0)
     this.list.splice(insertionIndex(added, this.list), 0, added)
     const { family, words } = prefix.address
-    enter(this.byPrefix, hashOf(family, words, prefix.length), added)
-    enter(this.byHop, added.nextHop, added)
+    addToGroup(this.byPrefix, hashPrefix(family, words, prefix.length), added)
+    addToGroup(this.byHop, added.nextHop, added)
     const lengths = this.lengths[family]
     if (!lengths.includes(prefix.length))
       this.lengths[family] = [...lengths, prefix.length].sort((a, b) => b - a)
@@ -114,13 +114,13 @@ export class RouteTable {
    * @param among - the only routes that can match, each once
    * @returns the number removed
    */
-  remove(matches: (route: PlacedRoute) => boolean, among: readonly PlacedRoute[] = this.all): number {
+  remove(matches: (route: InstalledRoute) => boolean, among: readonly InstalledRoute[] = this.all): number {
     const removed = among.filter(matches)
     for (const route of removed) {
       const { address, length } = route.prefix
       this.list.splice(this.list.indexOf(route), 1)
-      leave(this.byPrefix, hashOf(address.family, address.words, length), route)
-      leave(this.byHop, route.nextHop, route)
+      removeFromGroup(this.byPrefix, hashPrefix(address.family, address.words, length), route)
+      removeFromGroup(this.byHop, route.nextHop, route)
       if (route.owner === undefined) this.keys.delete(keyOf(route))
       this.gateways.release(route.nextHop)
     }
@@ -129,10 +129,10 @@ export class RouteTable {
   }
 
   /** The routes whose prefix contains an address, in the order of {@link all}. */
-  covering({ family, words }: IpAddress): PlacedRoute[] {
+  covering({ family, words }: IpAddress): InstalledRoute[] {
     this.owner.deferred?.openAll()
     return this.lengths[family].flatMap(length =>
-      (this.byPrefix.get(hashOf(family, words, length)) ?? NONE).filter(({ prefix }) =>
+      (this.byPrefix.get(hashPrefix(family, words, length)) ?? NONE).filter(({ prefix }) =>
         isPrefixOf(prefix, family, words, length),
       ),
     )
@@ -140,11 +140,11 @@ export class RouteTable {
 
   /** Whether another route could replace a route through this gateway. Cheap enough to call per packet. */
   hasFallback(nextHop: number): boolean {
-    if (this.fallbacks[nextHop] === 0) this.fallbacks[nextHop] = this.findsFallback(nextHop) ? 1 : -1
+    if (this.fallbacks[nextHop] === 0) this.fallbacks[nextHop] = this.computeFallback(nextHop) ? 1 : -1
     return this.fallbacks[nextHop] === 1
   }
 
-  private findsFallback(nextHop: number): boolean {
+  private computeFallback(nextHop: number): boolean {
     return (this.byHop.get(nextHop) ?? NONE).some(route =>
       this.covering(route.prefix.address).some(other => canReplace(other, route)),
     )
@@ -154,8 +154,8 @@ export class RouteTable {
   setCut(link: string, isCut: boolean): boolean {
     if (this.cutLinks.has(link) === isCut) return false
     this.cutLinks[isCut ? 'add' : 'delete'](link)
-    const areConflicting = (one: PlacedRoute, other: PlacedRoute): boolean =>
-      (isChosen(one) || isChosen(other)) && (other.type === 'blackhole' || canReplace(other, one))
+    const areConflicting = (one: InstalledRoute, other: InstalledRoute): boolean =>
+      (isUserRoute(one) || isUserRoute(other)) && (other.type === 'blackhole' || canReplace(other, one))
     return [...this.byPrefix.values()].some(routes =>
       routes.some(one => one.interface.name === link && routes.some(other => areConflicting(one, other))),
     )
@@ -163,29 +163,29 @@ export class RouteTable {
 
   /** Marks an unresponsive gateway as dead. @returns false if nothing changed, because its routes have no fallback */
   markDead(link: IpInterface, nextHop: number): boolean {
-    const routes = nextHop !== 0 && this.hasFallback(nextHop) ? this.through(link, nextHop) : []
+    const routes = nextHop !== 0 && this.hasFallback(nextHop) ? this.routesVia(link, nextHop) : []
     for (const route of routes) route.failure = ++this.failures
     return routes.length > 0
   }
 
   markAlive(link: IpInterface, nextHop: number): void {
-    for (const route of this.through(link, nextHop)) route.failure = 0
+    for (const route of this.routesVia(link, nextHop)) route.failure = 0
   }
 
   isDead(link: IpInterface, nextHop: number): boolean {
-    return this.through(link, nextHop).some(({ failure }) => failure !== 0)
+    return this.routesVia(link, nextHop).some(({ failure }) => failure !== 0)
   }
 
   usesGateway(link: IpInterface, nextHop: number): boolean {
-    return nextHop !== 0 && this.through(link, nextHop).length > 0
+    return nextHop !== 0 && this.routesVia(link, nextHop).length > 0
   }
 
-  private through(link: IpInterface, nextHop: number): PlacedRoute[] {
+  private routesVia(link: IpInterface, nextHop: number): InstalledRoute[] {
     return (this.byHop.get(nextHop) ?? NONE).filter(route => route.interface === link)
   }
 
   /** As {@link match}, but null for a blackhole. */
-  find(family: Family, words: IpAddress['words'], only: IpInterface | null): PlacedRoute | null {
+  find(family: Family, words: IpAddress['words'], only: IpInterface | null): InstalledRoute | null {
     const route = this.match(family, words, only)
     return route?.type === 'blackhole' ? null : route
   }
@@ -194,19 +194,19 @@ export class RouteTable {
    * Finds the best route whose interface is up. If all gateways are dead, picks them round-robin (RFC 4861 §6.3.6).
    * @param only - consider only routes through this interface; null for any
    */
-  match(family: Family, words: IpAddress['words'], only: IpInterface | null): PlacedRoute | null {
+  match(family: Family, words: IpAddress['words'], only: IpInterface | null): InstalledRoute | null {
     if (only === null) this.owner.deferred?.openWayTo(family, words)
     else this.owner.deferred?.openAll()
-    let dead: PlacedRoute | null = null
+    let dead: InstalledRoute | null = null
     const lengths = this.lengths[family]
     for (let i = 0; i < lengths.length; i++) {
-      const routes = this.byPrefix.get(hashOf(family, words, lengths[i]!))
+      const routes = this.byPrefix.get(hashPrefix(family, words, lengths[i]!))
       if (routes === undefined) continue
-      let cut: PlacedRoute | null = null
+      let cut: InstalledRoute | null = null
       for (let k = 0; k < routes.length; k++) {
         const route = routes[k]!
         const { prefix, interface: out } = route
-        if (!isPrefixOf(prefix, family, words, lengths[i]!) || !carries(out, family)) continue
+        if (!isPrefixOf(prefix, family, words, lengths[i]!) || !supportsFamily(out, family)) continue
         if ((only !== null && out !== only) || (dead !== null && !canReplace(route, dead))) continue
         if (this.cutLinks.has(out.name)) cut ??= route
         else if (route.failure === 0) return route
@@ -218,34 +218,34 @@ export class RouteTable {
   }
 
   /** The usable static routes with the prefix and metric of one that {@link find} returned, that one included. */
-  equalTo(best: PlacedRoute): PlacedRoute[] {
-    const isShared = ({ origin, type, failure, interface: out }: PlacedRoute): boolean =>
+  equalTo(best: InstalledRoute): InstalledRoute[] {
+    const isShared = ({ origin, type, failure, interface: out }: InstalledRoute): boolean =>
       origin === 'static' && type === undefined && failure === 0 && !this.cutLinks.has(out.name)
     if (!isShared(best)) return [best]
     const { address } = best.prefix
     return this.covering(address).filter(
-      route => rank(route, best) === 0 && isShared(route) && carries(route.interface, address.family),
+      route => rank(route, best) === 0 && isShared(route) && supportsFamily(route.interface, address.family),
     )
   }
 }
 
-type Groups = Map<number, PlacedRoute[]>
-const NONE: readonly PlacedRoute[] = []
+type Groups = Map<number, InstalledRoute[]>
+const NONE: readonly InstalledRoute[] = []
 
-function enter(groups: Groups, key: number, route: PlacedRoute): void {
+function addToGroup(groups: Groups, key: number, route: InstalledRoute): void {
   const group = groups.get(key)
   if (group === undefined) groups.set(key, [route])
   else group.splice(insertionIndex(route, group), 0, route)
 }
 
-function leave(groups: Groups, key: number, route: PlacedRoute): void {
+function removeFromGroup(groups: Groups, key: number, route: InstalledRoute): void {
   const group = groups.get(key)!
   if (group.length === 1) groups.delete(key)
   else group.splice(group.indexOf(route), 1)
 }
 
 /** Hashes the first `length` bits of an address into 30 bits, which V8 does not box. Prefixes can share a hash. */
-function hashOf(family: Family, words: IpAddress['words'], length: number): number {
+function hashPrefix(family: Family, words: IpAddress['words'], length: number): number {
   let hash = length
   for (let i = family === 4 ? 3 : 0, bits = length; bits > 0; i++, bits -= 32) {
     hash = Math.imul(hash ^ (words[i]! & maskWord(bits)), 0x9e3779b1)
@@ -259,17 +259,17 @@ const isPrefixOf = (prefix: Prefix, family: Family, words: IpAddress['words'], l
   prefix.length === length && prefix.address.family === family && covers(prefix, words)
 
 /** Whether a user or a user's code has added a route. */
-const isChosen = ({ origin }: IpRoute): boolean => origin !== 'connected' && origin !== 'advertised'
+const isUserRoute = ({ origin }: IpRoute): boolean => origin !== 'connected' && origin !== 'advertised'
 
 /** RFC 8200 §5: a link that cannot carry 1280 bytes cannot carry IPv6. */
-const carries = (out: IpInterface, family: Family): boolean =>
+const supportsFamily = (out: IpInterface, family: Family): boolean =>
   out.up && (family === 4 || out.mtu >= IPV6_MTU_MIN)
 
 /**
  * Whether `other` can replace `route`. It must have the same prefix, or packets could reach a network that they are not
  * meant for. Only a route advertised by an IPv6 router may fall back to a shorter prefix (RFC 4191 §3.2).
  */
-function canReplace(other: PlacedRoute, route: PlacedRoute): boolean {
+function canReplace(other: InstalledRoute, route: InstalledRoute): boolean {
   if (other.type === 'blackhole') return false
   if (other.nextHop === route.nextHop && other.interface === route.interface) return false
   const { address, length } = route.prefix
@@ -312,7 +312,7 @@ function keyOf({ prefix, interface: out, gateway, metric, type }: IpRoute): stri
 }
 
 /** Describes a route for display. */
-export function describeRoute(route: PlacedRoute): Record<string, unknown> {
+export function describeRoute(route: InstalledRoute): Record<string, unknown> {
   return {
     prefix: formatPrefix(route.prefix),
     ...(route.type === undefined ? { interface: route.interface.name } : { type: route.type }),

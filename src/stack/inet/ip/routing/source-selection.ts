@@ -18,7 +18,7 @@ import {
   sameWords,
 } from '../../../base/address/address.ts'
 import type { AddressTable, OwnAddress } from '../addresses/addresses.ts'
-import type { Advertised, IpInterface } from '../addresses/interfaces.ts'
+import type { AdvertisedSettings, IpInterface } from '../addresses/interfaces.ts'
 
 const SCOPE_HOST = 1
 const SCOPE_LINK = 2
@@ -98,7 +98,7 @@ export function selectAmongAll(
 ): OwnAddress | null {
   const near = out.loopback ? null : selectSource(addresses.on(out), family, destination, out, gateway)
   const fits = near !== null && scopeOf(family, near.prefix.address.words) === scopeOf(family, destination)
-  if (fits && advertisedOf(near)?.isDeprecated !== true) return near
+  if (fits && advertisedSource(near)?.isDeprecated !== true) return near
   return selectSource(addresses.all, family, destination, out, gateway)
 }
 
@@ -136,7 +136,7 @@ export function selectForPath(
 }
 
 /** How well a path suits a source: 2 if its gateway is on the source's subnet, 1 if its link has the source, or 0. */
-export function fitOf(
+export function sourceAffinity(
   addresses: AddressTable,
   source: AddressWords,
   out: IpInterface,
@@ -155,14 +155,14 @@ const contains = (prefix: Prefix, family: Family, address: AddressWords): boolea
   prefix.address.family === family && commonPrefix(prefix, address) === prefix.length
 
 /** What routers have advertised about an address; null if it was not derived from their prefixes. */
-function advertisedOf(own: OwnAddress): Advertised['sources'][number] | null {
+function advertisedSource(own: OwnAddress): AdvertisedSettings['sources'][number] | null {
   for (const source of own.interface.advertised.sources)
     if (sameWords(source.words, own.prefix.address.words)) return source
   return null
 }
 
 function isAdvertisedBy(own: OwnAddress, gateway: AddressWords): boolean {
-  const source = advertisedOf(own)
+  const source = advertisedSource(own)
   if (source === null) return false
   // Routers' addresses are link-local, so they differ only in the last 64 bits.
   for (const router of source.routers) if (router[2] === gateway[2] && router[3] === gateway[3]) return true
@@ -189,8 +189,8 @@ function isBetter(
   if (scopeA < scopeB) return scopeA >= wanted
   if (scopeB < scopeA) return scopeB < wanted
   // Rule 3: avoid deprecated addresses.
-  const isDeprecated = advertisedOf(a)?.isDeprecated === true
-  if (isDeprecated !== (advertisedOf(b)?.isDeprecated === true)) return !isDeprecated
+  const isDeprecated = advertisedSource(a)?.isDeprecated === true
+  if (isDeprecated !== (advertisedSource(b)?.isDeprecated === true)) return !isDeprecated
   // Rule 5: prefer the outgoing interface.
   if ((a.interface === out) !== (b.interface === out)) return a.interface === out
   // Rule 5.5: prefer a prefix that the next hop advertised. It may have no route back to another router's prefix (RFC

@@ -15,11 +15,11 @@ import {
 } from '../../../transport/states.ts'
 import { remoteName } from '../names.ts'
 import type { Listener } from '../open/listener.ts'
-import { releaseIntake, settleAbove } from '../receive/intake.ts'
+import { releaseIntake, unchargeReadData } from '../receive/intake.ts'
 import { receiveWindow, unreadBytes } from '../receive/receive-window.ts'
 import { emitAck, emitTcbReset } from '../send/emit.ts'
 import { releaseFlight } from '../send/flight-pool.ts'
-import { zeroWindowEnded } from '../send/zero-window.ts'
+import { leaveZeroWindow } from '../send/zero-window.ts'
 import { setTimer } from '../tables/deadlines.ts'
 import {
   F_ACK_DELAYED,
@@ -65,7 +65,7 @@ export function release(tcp: Tcp, tcb: Tcb, losesData = false): void {
   const unread = unreadBytes(tcp, tcb)
   tcb.flags |= F_ORPHAN
   tcb.user = null
-  settleAbove(tcp, tcb)
+  unchargeReadData(tcp, tcb)
   if (tcb.state === CLOSED) {
     releaseIntake(tcp, tcb, false)
     return
@@ -84,7 +84,7 @@ export function release(tcp: Tcp, tcb: Tcb, losesData = false): void {
  */
 export function resetLast(tcp: Tcp, tcb: Tcb): void {
   tcb.flags |= F_RESET_LAST
-  if (tcp.isAsLinux || hasSentAll(tcb)) return resetNow(tcp, tcb)
+  if (tcp.mimicsLinux || isAllAcked(tcb)) return resetNow(tcp, tcb)
   releaseIntake(tcp, tcb, false)
   // Further data is discarded, so the window stops growing.
   tcb.rcvBuf = 0
@@ -92,7 +92,7 @@ export function resetLast(tcp: Tcp, tcb: Tcb): void {
 }
 
 /** Whether all data that the program wrote is acknowledged, including the FIN if one was queued. */
-export function hasSentAll({ flags, flight, sndUna, sndNxt }: Tcb): boolean {
+export function isAllAcked({ flags, flight, sndUna, sndNxt }: Tcb): boolean {
   if ((flags & (F_FIN_QUEUED | F_FIN_SENT)) === F_FIN_QUEUED || sndUna !== sndNxt) return false
   return flight === null || flight.queue.bytes === 0
 }
@@ -115,8 +115,8 @@ export function finWait2(tcp: Tcp, tcb: Tcb): void {
 export function abort(tcp: Tcp, tcb: Tcb): void {
   const { state, flags } = tcb
   if (state === CLOSED) return
-  const owesFin = (flags & (F_FIN_QUEUED | F_FIN_SENT)) === F_FIN_QUEUED
-  if (state >= SYN_RECEIVED && (state <= CLOSE_WAIT || owesFin)) emitTcbReset(tcp, tcb)
+  const isFinPending = (flags & (F_FIN_QUEUED | F_FIN_SENT)) === F_FIN_QUEUED
+  if (state >= SYN_RECEIVED && (state <= CLOSE_WAIT || isFinPending)) emitTcbReset(tcp, tcb)
   finish(tcp, tcb, 'aborted')
 }
 
@@ -135,7 +135,7 @@ export function finish(tcp: Tcp, tcb: Tcb, reason: CloseReason): void {
     tcb.softError = ERROR_HOST_UNREACHABLE
   if ((flags & F_ORPHAN) !== 0) tcp.orphans--
   tcp.connections.remove(tcb)
-  zeroWindowEnded(tcp, tcb)
+  leaveZeroWindow(tcp, tcb)
   tcb.state = CLOSED
   tcb.timers = 0
   tcb.flags &= ~(F_ACK_NOW | F_ACK_DELAYED)
@@ -150,7 +150,7 @@ export function finish(tcp: Tcp, tcb: Tcb, reason: CloseReason): void {
   if (reported) tcp.host.closed(tcb, reason)
   else if (listener !== null) {
     tcp.counters['ended-unaccepted']++
-    listener.died(tcb, reason)
+    listener.recordClose(tcb, reason)
   }
 }
 
@@ -173,7 +173,8 @@ export function enterTimeWait(tcp: Tcp, tcb: Tcb): void {
   counters['time-wait-entered']++
   const window = receiveWindow(tcp, tcb) >> (tcb.scales >> 8)
   const flags = (window << TW_WINDOW_SHIFT) | ((tcb.flags & F_TIMESTAMPS) !== 0 ? TW_TIMESTAMPS : 0)
-  if (settings.timeWaitMax > 0) timeWait.add(tcb, flags, (tcp.nowMs + settings.timeWaitMs + tcp.begunMs) | 0)
+  if (settings.timeWaitMax > 0)
+    timeWait.add(tcb, flags, (tcp.nowMs + settings.timeWaitMs + tcp.roundUpMs) | 0)
   tcp.host.timerMoved()
   finish(tcp, tcb, 'done')
 }

@@ -58,7 +58,7 @@ export function timeWaitIn(tcp: Tcp, index: number, seg: Segment): void {
   const acks = (control & ACK) !== 0 && ((seg.ack - own[index + TW_SND_NXT]!) | 0) <= 0
   if ((control & FIN) !== 0 && end === rcvNxt && acks) {
     if (timestamps && seg.hasTimestamps) own[index + TW_TS_RECENT] = seg.tsValue
-    timeWait.restart(index, (tcp.nowMs + tcp.settings.timeWaitMs + tcp.begunMs) | 0)
+    timeWait.restart(index, (tcp.nowMs + tcp.settings.timeWaitMs + tcp.roundUpMs) | 0)
     return acknowledge(tcp, index, seg)
   }
   if (seg.seq !== rcvNxt || end !== rcvNxt) acknowledge(tcp, index, seg)

@@ -5,7 +5,7 @@
  */
 
 import { FIN_WAIT_2 } from '../../../transport/states.ts'
-import { memoryInUse, SHORT } from '../memory.ts'
+import { memoryInUse, PRESSURE_PERCENT } from '../memory.ts'
 import { emitTcbReset } from '../send/emit.ts'
 import { F_ORPHAN, type Tcb } from '../tcb.ts'
 import type { Tcp } from '../tcp.ts'
@@ -15,7 +15,7 @@ import { finish } from './close.ts'
 const SCAN_MAX = 64
 
 /** Whether one more connection may begin. If the table is full, that requires an orphan that can be evicted. */
-export function mayHoldOneMore(tcp: Tcp): boolean {
+export function canAddConnection(tcp: Tcp): boolean {
   return tcp.connections.size < tcp.settings.connectionsMax || tcp.orphans > 0
 }
 
@@ -24,7 +24,7 @@ export function mayHoldOneMore(tcp: Tcp): boolean {
  * least. An orphan in FIN-WAIT-2 loses nothing: all its data is delivered, and further input would not be read.
  * @returns false if there is no room, and none was made
  */
-export function makeRoomForOne(tcp: Tcp): boolean {
+export function makeRoomForConnection(tcp: Tcp): boolean {
   if (tcp.connections.size < tcp.settings.connectionsMax) return true
   if (tcp.orphans === 0) return false
   const start = tcp.random.int32()
@@ -43,8 +43,8 @@ export function makeRoomForOne(tcp: Tcp): boolean {
 }
 
 /** Whether to abort an orphan with an unresponsive or stalled peer now, because memory is short. */
-export function orphanMustEnd(tcp: Tcp, tcb: Tcb): boolean {
-  if ((tcb.flags & F_ORPHAN) === 0 || memoryInUse(tcp) < SHORT) return false
+export function shouldAbortOrphan(tcp: Tcp, tcb: Tcb): boolean {
+  if ((tcb.flags & F_ORPHAN) === 0 || memoryInUse(tcp) < PRESSURE_PERCENT) return false
   tcp.counters['orphans-ended']++
   return true
 }

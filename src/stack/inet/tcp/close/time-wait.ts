@@ -83,21 +83,21 @@ export class TimeWaitTable extends TupleTable {
     own[at + TW_TS_RECENT] = tcb.tsRecent
     own[at + TW_FLAGS] = flags
     own[at + TW_MARKS] = ipMarks(tcb.settings)
-    this.enter(at)
+    this.insert(at)
     this.append(at, deadlineMs)
     return at
   }
 
   /** Restarts a record's wait. @param deadlineMs - must not be earlier than any other record's deadline */
   restart(index: number, deadlineMs: number): void {
-    this.takeOut(index)
+    this.unlink(index)
     this.append(index, deadlineMs)
   }
 
   remove(index: number): void {
     assert(this.isUsed(index), 'a TIME-WAIT record is removed twice')
     this.release(index)
-    this.takeOut(index)
+    this.unlink(index)
     this.words[index + NEWER] = -1
   }
 
@@ -130,7 +130,7 @@ export class TimeWaitTable extends TupleTable {
     this.newest = at + 1
   }
 
-  private takeOut(at: number): void {
+  private unlink(at: number): void {
     const own = this.words
     const older = own[at + OLDER]!
     const newer = own[at + NEWER]!

@@ -18,10 +18,10 @@ import { hystart, slowStartAcked } from './slow-start.ts'
 export function congestionAcked(tcp: Tcp, tcb: Tcb, flight: Flight, bytes: number, rttUs: number): void {
   const slow = tcb.cwnd < tcb.ssthresh
   if (slow) hystart(tcb, flight, rttUs)
-  if (!isLimiting(tcb, flight)) return
+  if (!isCwndLimited(tcb, flight)) return
   let left = bytes
   if (tcb.cwnd < tcb.ssthresh) left = slowStartAcked(tcb, flight, bytes)
-  if (left > 0 && tcb.cwnd >= tcb.ssthresh) ask(tcp, tcb, flight, 'grow', left)
+  if (left > 0 && tcb.cwnd >= tcb.ssthresh) callControl(tcp, tcb, flight, 'grow', left)
   if (tcb.cwnd > CWND_MAX) tcb.cwnd = CWND_MAX
 }
 
@@ -29,7 +29,7 @@ export function congestionAcked(tcp: Tcp, tcb: Tcb, flight: Flight, bytes: numbe
  * Whether the congestion window limits the sender. In slow start, the window may grow to twice the bytes in flight, so
  * that a slightly slow program does not stop the growth.
  */
-function isLimiting(tcb: Tcb, flight: Flight): boolean {
+function isCwndLimited(tcb: Tcb, flight: Flight): boolean {
   return flight.cwndLimited || (tcb.cwnd < tcb.ssthresh && tcb.cwnd < 2 * flight.maxFlight)
 }
 
@@ -39,13 +39,13 @@ export function congestionSsthresh(tcp: Tcp, tcb: Tcb, flight: Flight, cause: Co
   // RFC 5681 §3.1: use the bytes in flight, not the congestion window.
   const bytes = flight.cwndLimited ? tcb.cwnd : Math.min(tcb.cwnd, Math.max(out, flight.maxFlight))
   flight.cssRounds = 0
-  ask(tcp, tcb, flight, 'ssthresh', bytes, cause)
+  callControl(tcp, tcb, flight, 'ssthresh', bytes, cause)
 }
 
 /**
  * Decays the window after more than one RTO of idleness, because the path may have changed. Halves the window per
  * elapsed RTO, down to the initial window (RFC 2861 §2; RFC 5681 §4.1 would go to the initial window at once). RFC
- * 7661, which replaces RFC 2861, keeps the window for minutes; {@link isLimiting} implements that RFC's rule for unused
+ * 7661, which replaces RFC 2861, keeps the window for minutes; {@link isCwndLimited} implements that RFC's rule for unused
  * windows.
  */
 export function congestionIdle(tcp: Tcp, tcb: Tcb, flight: Flight): void {
@@ -64,7 +64,7 @@ export function congestionIdle(tcp: Tcp, tcb: Tcb, flight: Flight): void {
 }
 
 /** Calls the connection's control, which is started if it is lazy. If it fails, CUBIC is asked in its place. */
-function ask(
+function callControl(
   tcp: Tcp,
   tcb: Tcb,
   flight: Flight,
@@ -72,7 +72,7 @@ function ask(
   bytes: number,
   cause?: CongestionCause,
 ): void {
-  for (let tries = 0; tries < 2; tries++) {
+  for (let attempts = 0; attempts < 2; attempts++) {
     if (flight.controller === null) attachControl(tcp, tcb, flight, true)
     if (flight.ownsWindow || flight.controller?.call(hook, bytes, cause)) return
   }

@@ -2,7 +2,7 @@
 
 import { isPromise } from '../../../base/is-promise.ts'
 import { withoutOptions } from '../../../base/named-options.ts'
-import { locationIn, resultError, thrownMessage, withLocation } from '../../../base/user-code.ts'
+import { errorLocation, resultError, thrownMessage, withLocation } from '../../../base/user-code.ts'
 import { HookRunner } from '../../../checks/runner.ts'
 import type {
   AckSample,
@@ -11,9 +11,9 @@ import type {
   CongestionEvent,
   CongestionFlow,
 } from '../../../transport/congestion/control.ts'
-import { controlOf, needsEcn, optionsOf } from '../../../transport/congestion/controls.ts'
+import { findControl, needsEcn, parseControlOptions } from '../../../transport/congestion/controls.ts'
 import { isCongestionControl } from '../../../transport/congestion/define.ts'
-import { nameText } from '../../../transport/names.ts'
+import { formatSocketName } from '../../../transport/names.ts'
 import { localName, remoteName } from '../names.ts'
 import type { AckResult } from '../recover/ack-result.ts'
 import { pipe } from '../recover/pipe.ts'
@@ -92,7 +92,7 @@ class Controller implements FlightController {
       else if (hook === 'event') result = control.event?.(flow, argument as CongestionEvent)
       else if (hook === 'init') result = flow.state = control.init?.(flow)
       else result = flow.ssthresh = control.ssthresh!(flow, argument as number, cause!)
-      if (isPromise(result)) this.review(hook, result)
+      if (isPromise(result)) this.checkPromise(hook, result)
       this.apply()
       return true
     } catch (error) {
@@ -102,7 +102,7 @@ class Controller implements FlightController {
   }
 
   /** A runner is made only now, since a stack has many connections. */
-  private review(hook: CongestionHook, promise: PromiseLike<unknown>): void {
+  private checkPromise(hook: CongestionHook, promise: PromiseLike<unknown>): void {
     new HookRunner('congestion', this.control, this.tcp.host, error => this.fail(hook, error)).review(
       hook,
       promise,
@@ -111,7 +111,7 @@ class Controller implements FlightController {
 
   private fail(hook: CongestionHook, error: unknown): void {
     const reason = `failed in ${hook}: ${thrownMessage(error).slice(0, FAULT_TEXT_MAX)}`
-    fallBack(this.tcp, this.tcb, reason, locationIn(this.control, error))
+    fallBack(this.tcp, this.tcb, reason, errorLocation(this.control, error))
   }
 
   protected sample(): AckSample {
@@ -213,14 +213,14 @@ class UserController extends Controller {
   ): boolean {
     const { flow } = this
     if (flow.cwnd !== this.cwnd || flow.ssthresh !== this.ssthresh || flow.wMax !== this.wMax) {
-      fallBack(this.tcp, this.tcb, LATE_WRITE, locationIn(this.control, null))
+      fallBack(this.tcp, this.tcb, LATE_WRITE, errorLocation(this.control, null))
       return false
     }
-    const hasWorked = super.call(hook, argument, cause)
+    const succeeded = super.call(hook, argument, cause)
     this.cwnd = flow.cwnd
     this.ssthresh = flow.ssthresh
     this.wMax = flow.wMax
-    return hasWorked
+    return succeeded
   }
 
   /** A copy, since a sample that the control keeps would otherwise change with the next ACK. */
@@ -230,9 +230,9 @@ class UserController extends Controller {
 }
 
 function refuse(control: CongestionControl, name: string, value: unknown, range: string): never {
-  const shown = typeof value === 'string' ? `"${value}"` : thrownMessage(value)
+  const valueText = typeof value === 'string' ? `"${value}"` : thrownMessage(value)
   const remedy = name === 'ssthresh' && value === undefined ? ': return the new window' : ''
-  throw resultError(control, `${name} is ${shown}, and has to be a finite number ${range}${remedy}`)
+  throw resultError(control, `${name} is ${valueText}, and has to be a finite number ${range}${remedy}`)
 }
 
 function setController(flight: Flight, controller: FlightController | null): void {
@@ -251,17 +251,17 @@ function setEcnUse(flight: Flight, control: CongestionControl | undefined): void
 export function attachControl(tcp: Tcp, tcb: Tcb, flight: Flight, isNeeded: boolean): void {
   // Not established yet.
   if (tcb.cwnd === 0 && !isNeeded) return
-  const kept = tcp.controllers.get(tcb)
-  if (kept !== undefined) return setController(flight, kept)
-  const control = controlOf(tcb.settings.congestion, tcp.controls)
+  const existing = tcp.controllers.get(tcb)
+  if (existing !== undefined) return setController(flight, existing)
+  const control = findControl(tcb.settings.congestion, tcp.controls)
   if (control === undefined) return fallBack(tcp, tcb, 'is not loaded', null)
   if (control.lazy && !isNeeded) return setEcnUse(flight, control)
   let options: object
   try {
-    options = optionsOf(control, tcb.settings.congestion)
+    options = parseControlOptions(control, tcb.settings.congestion)
   } catch (error) {
     // The setting was checked against an earlier version of the control.
-    return fallBack(tcp, tcb, `was reloaded, and ${thrownMessage(error)}`, locationIn(control, null))
+    return fallBack(tcp, tcb, `was reloaded, and ${thrownMessage(error)}`, errorLocation(control, null))
   }
   const controller = new (isCongestionControl(control) ? UserController : Controller)(
     tcp,
@@ -275,7 +275,7 @@ export function attachControl(tcp: Tcp, tcb: Tcb, flight: Flight, isNeeded: bool
   // Data that is in flight already has no stamps, and says little about the rate.
   controller.markAppLimited()
   for (let i = 0; board.rate !== null && i < board.count; i++)
-    board.rate.sent(tcp, board.slot(i), pipe(tcb, flight), true)
+    board.rate.onSent(tcp, board.slot(i), pipe(tcb, flight), true)
   controller.call('init', 0)
 }
 
@@ -314,7 +314,7 @@ function fallBack(tcp: Tcp, tcb: Tcb, reason: string, location: string | null): 
   )
   if (tcp.clockUs < tcp.faultEventUs) return
   tcp.faultEventUs = tcp.clockUs + FAULT_EVENT_US
-  const name = `${nameText(localName(tcb))}-${nameText(remoteName(tcb))}`
+  const name = `${formatSocketName(localName(tcb))}-${formatSocketName(remoteName(tcb))}`
   tcp.host.event(
     'warn',
     'tcp.congestion-fault',

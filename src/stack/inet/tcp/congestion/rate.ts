@@ -51,7 +51,7 @@ export class RateSampler {
   private firstOneWayMs: number | null = null
 
   /** @param inFlight - with this record @param isFirst - nothing else is unacknowledged */
-  sent(now: Now, slot: number, inFlight: number, isFirst: boolean): void {
+  onSent(now: Now, slot: number, inFlight: number, isFirst: boolean): void {
     if (isFirst) this.firstSentUs = this.deliveredUs = now.clockUs
     const at = this.indexOf(slot)
     const { stamps } = this
@@ -70,7 +70,7 @@ export class RateSampler {
   }
 
   /** Notes that the current ACK delivers a record, or part of it. */
-  arrived(slot: number): void {
+  onDelivered(slot: number): void {
     const { stamps, newest } = this
     const at = slot * STRIDE
     if (this.hasNewest && stamps[at + SENT_US]! < newest[SENT_US]!) return
@@ -80,7 +80,7 @@ export class RateSampler {
 
   sampleLoss(slot: number, bytes: number): void {
     this.lost += bytes
-    this.describe(this.stamps, slot * STRIDE, bytes)
+    this.fillSample(this.stamps, slot * STRIDE, bytes)
   }
 
   /**
@@ -100,7 +100,7 @@ export class RateSampler {
     const delivered = this.delivered - newest[DELIVERED]!
     // The longer of the two, because ACKs that come in a bunch would suggest more than was ever sent.
     const us = Math.max(newest[SENT_US]! - newest[FIRST_SENT_US]!, now.clockUs - newest[DELIVERED_US]!, 1)
-    this.describe(newest, 0, result.lost)
+    this.fillSample(newest, 0, result.lost)
     sample.newlyAcked = result.delivered
     sample.newlyMarked = result.ece ? result.delivered : 0
     sample.delivered = delivered
@@ -121,7 +121,7 @@ export class RateSampler {
     this.stamps = NO_STAMPS
   }
 
-  private describe(stamps: Float64Array, at: number, newlyLost: number): void {
+  private fillSample(stamps: Float64Array, at: number, newlyLost: number): void {
     const { sample } = this
     sample.newlyLost = newlyLost
     sample.txInFlight = stamps[at + IN_FLIGHT]!

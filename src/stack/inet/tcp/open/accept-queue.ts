@@ -1,7 +1,7 @@
 /** Adds connections to a listener's accept queue, and checks for room. */
 import { assert } from '../../../base/assert.ts'
 import { FIN } from '../../../base/wire.ts'
-import { makeRoomForOne, mayHoldOneMore } from '../close/orphans.ts'
+import { canAddConnection, makeRoomForConnection } from '../close/orphans.ts'
 import { textIn } from '../receive/input-text.ts'
 import { urgentIn } from '../receive/urgent.ts'
 import type { Segment } from '../segment.ts'
@@ -22,7 +22,7 @@ export function hasRoom(tcp: Tcp, listener: Listener, proven: boolean): boolean 
     return false
   }
   // Check `closed` again: evicting an orphan frees its program's blocks, and their callbacks may close the listener.
-  if (proven ? makeRoomForOne(tcp) : mayHoldOneMore(tcp)) return !listener.closed
+  if (proven ? makeRoomForConnection(tcp) : canAddConnection(tcp)) return !listener.closed
   tcp.counters['connections-full']++
   return false
 }

@@ -5,7 +5,7 @@ import type { ClientPorts, Tcp } from '../tcp.ts'
 
 type Tuple = Parameters<Tcp['connections']['findTuple']>
 
-export function clientPortsOf(tcp: Tcp): ClientPorts {
+export function makeClientPorts(tcp: Tcp): ClientPorts {
   /** The latest connection from each port. */
   const latest = new Map<number, { family: number; tuple: Tuple }>()
   return {

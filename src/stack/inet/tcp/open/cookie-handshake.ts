@@ -67,7 +67,7 @@ export function cookieAckIn(tcp: Tcp, listener: Listener, seg: Segment): boolean
  * another SYN from its address arrived later. A valid cookie outweighs that SYN, which could be spoofed.
  * @returns false if the ACK has no valid cookie; nothing has changed then
  */
-export function cookieInstead(tcp: Tcp, index: number, listener: Listener, seg: Segment): boolean {
+export function tryCookie(tcp: Tcp, index: number, listener: Listener, seg: Segment): boolean {
   if ((seg.control & (SYN | RST | ACK)) !== ACK) return false
   const mss = cookieMss(tcp, seg.words, seg.at, seg.ports, seg.seq, seg.ack)
   if (mss <= 0 || listener.holder !== null) return false

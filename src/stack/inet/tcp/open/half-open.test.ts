@@ -5,7 +5,7 @@ import { MAPPED_WORD } from '../../../base/address/address.ts'
 import { LOCAL, REMOTE } from '../../../transport/unitdata.ts'
 import {
   HalfOpenTable,
-  HO_BEGAN_AT,
+  HO_CREATED_AT,
   HO_FAMILY,
   HO_ISS,
   HO_LOCAL,
@@ -54,7 +54,7 @@ describe('tcp/half-open', () => {
                 ...peer(todo.add).slice(2 + REMOTE, 2 + LOCAL + 4),
                 PORTS,
               ])
-              expect(table.words[index + HO_BEGAN_AT]).toBe(now)
+              expect(table.words[index + HO_CREATED_AT]).toBe(now)
               expect([HO_ISS, HO_RETRIES, HO_FAMILY].map(field => table.words[index + field])).toEqual([
                 0, 0, 0,
               ])

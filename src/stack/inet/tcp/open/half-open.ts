@@ -37,7 +37,7 @@ export const HO_RETRIES = REC_OWN + 9
 /** When the first SYN-ACK was sent, on the `Tcp.nowUs` clock. Used for the first RTT sample. */
 export const HO_SENT_US = REC_OWN + 10
 /** When the SYN arrived, on the `Tcp.nowMs` clock. */
-export const HO_BEGAN_AT = REC_OWN + 11
+export const HO_CREATED_AT = REC_OWN + 11
 /** Rate limit state for challenge ACKs, as in `Tcb.challenge`. */
 export const HO_CHALLENGE = REC_OWN + 12
 /** IP version: 4 or 6. */
@@ -59,7 +59,7 @@ export class HalfOpenTable extends TupleTable {
 
   /**
    * Adds a record for a control block's tuple, which must not have one yet. All other fields are zero except
-   * {@link HO_BEGAN_AT}. The record has no deadline until {@link schedule} sets one.
+   * {@link HO_CREATED_AT}. The record has no deadline until {@link schedule} sets one.
    * @returns -1 if the table is full
    */
   add(words: Int32Array, at: number, ports: number, nowMs: number): number {
@@ -72,8 +72,8 @@ export class HalfOpenTable extends TupleTable {
     }
     own[rec + HO_PORTS] = ports
     for (let i = REC_OWN; i < HO_WORDS; i++) own[rec + i] = 0
-    own[rec + HO_BEGAN_AT] = nowMs
-    this.enter(rec)
+    own[rec + HO_CREATED_AT] = nowMs
+    this.insert(rec)
     return rec
   }
 

@@ -8,7 +8,7 @@ import { isMulticastV4, isMulticastV6, LIMITED_BROADCAST } from '../../../base/a
 import { ACK, FIN, RST, SYN } from '../../../base/wire.ts'
 import { type ConnectionSettings, ipMarks, TCP_SETTINGS } from '../../../transport/settings.ts'
 import { REMOTE } from '../../../transport/unitdata.ts'
-import { memoryInUse, SEGMENT_BYTES, SPENT } from '../memory.ts'
+import { EXHAUSTED_PERCENT, memoryInUse, SEGMENT_BYTES } from '../memory.ts'
 import { countChallenge } from '../receive/challenge.ts'
 import { closedIn } from '../receive/input-closed.ts'
 import { WINDOW_FIELD_MAX } from '../receive/receive-window.ts'
@@ -18,11 +18,11 @@ import { agreedOptions, O_ECN, O_TIMESTAMPS, ownOptions, ownShiftOf } from '../s
 import { F_SYN_RETRANSMITTED } from '../tcb.ts'
 import type { Tcp } from '../tcp.ts'
 import { hasRoom, join } from './accept-queue.ts'
-import { cookieAckIn, cookieInstead, sendCookie } from './cookie-handshake.ts'
+import { cookieAckIn, sendCookie, tryCookie } from './cookie-handshake.ts'
 import { defaultMss, firstReceiveBytes, makeTcbFor, scaleToOffer } from './establish.ts'
 import {
-  HO_BEGAN_AT,
   HO_CHALLENGE,
+  HO_CREATED_AT,
   HO_FAMILY,
   HO_FLAGS,
   HO_IRS,
@@ -67,7 +67,7 @@ export function listenIn(tcp: Tcp, listener: Listener, seg: Segment, recycled = 
 function synIn(tcp: Tcp, listener: Listener, seg: Segment, recycled: boolean, beyond: number): void {
   const { counters, settings } = tcp
   counters['syn-in']++
-  if (!isFromOneHost(seg)) {
+  if (!hasUnicastSource(seg)) {
     counters['not-unicast']++
     return
   }
@@ -96,12 +96,12 @@ function synIn(tcp: Tcp, listener: Listener, seg: Segment, recycled: boolean, be
 
 export function answerSyn(tcp: Tcp, index: number, listener: Listener): void {
   emitSynAck(tcp, index, listener)
-  tcp.halfOpen.schedule(index, (tcp.nowMs + tcp.settings.rtoInitialMs + tcp.begunMs) | 0, tcp.nowMs)
+  tcp.halfOpen.schedule(index, (tcp.nowMs + tcp.settings.rtoInitialMs + tcp.roundUpMs) | 0, tcp.nowMs)
   tcp.host.timerMoved()
 }
 
 /** MUST-63. IP drops such packets too; this check protects a core that is driven without IP. */
-function isFromOneHost({ words, at, family }: Segment): boolean {
+function hasUnicastSource({ words, at, family }: Segment): boolean {
   if (family !== 4) return !isMulticastV6(words[at + REMOTE]!)
   const word = words[at + REMOTE + 3]!
   return !isMulticastV4(word) && word !== LIMITED_BROADCAST && word !== 0
@@ -133,7 +133,7 @@ function fillRecord(tcp: Tcp, index: number, listener: Listener, seg: Segment): 
 
 function firstWindow(tcp: Tcp, index: number, settings: ConnectionSettings): number {
   let most = WINDOW_FIELD_MAX
-  if (memoryInUse(tcp) >= SPENT) {
+  if (memoryInUse(tcp) >= EXHAUSTED_PERCENT) {
     // Memory is exhausted, so advertise only one segment: the rest of a burst would be dropped.
     const own = tcp.halfOpen.words
     const mss = announcedMss(tcp, own[index + HO_FAMILY]!, settings.maxSegment, own, index + HO_REMOTE)
@@ -156,7 +156,7 @@ export function halfOpenIn(tcp: Tcp, index: number, seg: Segment): void {
   const irs = own[index + HO_IRS]!
   if ((control & (SYN | ACK | RST | FIN)) === SYN && seg.seq === irs)
     return repeatedSyn(tcp, index, listener, seg)
-  if (seg.seq !== ((irs + 1) | 0) && cookieInstead(tcp, index, listener, seg)) return
+  if (seg.seq !== ((irs + 1) | 0) && tryCookie(tcp, index, listener, seg)) return
   if (!halfOpenAcceptable(tcp, index, listener, seg)) return
   if ((control & RST) !== 0) {
     if (seg.seq === ((irs + 1) | 0)) {
@@ -266,7 +266,7 @@ function complete(tcp: Tcp, index: number, listener: Listener, seg: Segment): vo
   tcb.options = own[index + HO_OPTIONS]!
   tcb.peerMss = own[index + HO_MSS]!
   tcb.tsRecent = own[index + HO_TS_RECENT]!
-  tcb.tsRecentAt = tcp.clockMs - ((tcp.nowMs - own[index + HO_BEGAN_AT]!) | 0)
+  tcb.tsRecentAt = tcp.clockMs - ((tcp.nowMs - own[index + HO_CREATED_AT]!) | 0)
   tcb.tsOffset = own[index + HO_TS_OFFSET]!
   tcb.sndUna = own[index + HO_ISS]!
   tcb.rcvNxt = (own[index + HO_IRS]! + 1) | 0
@@ -295,12 +295,12 @@ export function halfOpenTimer(tcp: Tcp, index: number): void {
   counters['retransmitted-segments']++
   // RFC 6298 §5.5: exponential backoff, up to the maximum.
   const wait = Math.min(settings.rtoMaxMs, settings.rtoInitialMs * 2 ** retries)
-  halfOpen.schedule(index, (tcp.nowMs + wait + tcp.begunMs) | 0, tcp.nowMs)
+  halfOpen.schedule(index, (tcp.nowMs + wait + tcp.roundUpMs) | 0, tcp.nowMs)
   emitSynAck(tcp, index, listener)
 }
 
 /** Drops the half-open connections of a closed listener. */
-export function forgetHalfOpen(tcp: Tcp, listener: Listener): void {
+export function dropHalfOpen(tcp: Tcp, listener: Listener): void {
   const { halfOpen } = tcp
   halfOpen.each(index => {
     if (halfOpen.words[index + HO_LISTENER] === listener.id) halfOpen.remove(index)

@@ -17,7 +17,7 @@ import { abort, release } from '../close/close.ts'
 import { REC_PORTS } from '../tables/tuple-table.ts'
 import { F_UNACCEPTED, type Tcb } from '../tcb.ts'
 import type { Tcp } from '../tcp.ts'
-import { forgetHalfOpen } from './handshake.ts'
+import { dropHalfOpen } from './handshake.ts'
 import { Listener, type ListenRequest } from './listener.ts'
 
 /**
@@ -150,7 +150,7 @@ export function closeListener(tcp: Tcp, listener: Listener): void {
   listener.closed = true
   tcp.listeners.remove(listener)
   tcp.kernelPorts?.release(listener)
-  forgetHalfOpen(tcp, listener)
+  dropHalfOpen(tcp, listener)
   for (let tcb = listener.shift(); tcb !== null; tcb = listener.shift()) {
     tcb.user = null
     if (tcb.state === CLOSED) release(tcp, tcb)

@@ -84,7 +84,7 @@ export class Listener implements ConnectionUser {
   private ring: (Tcb | null)[] = []
   private first = 0
   /** Close reasons of connections that ended while in the accept queue. */
-  private readonly ends = new WeakMap<Tcb, CloseReason>()
+  private readonly closeReasons = new WeakMap<Tcb, CloseReason>()
 
   constructor(id: number, family: 4 | 6, request: ListenRequest, settings: ConnectionSettings) {
     this.id = id
@@ -105,7 +105,7 @@ export class Listener implements ConnectionUser {
   /** Queues an established connection. @param tcb - its `user` becomes this listener until it is accepted */
   push(tcb: Tcb): void {
     assert(this.hasRoom && !this.closed, 'a connection for a full or closed listener')
-    if (this.waiting === this.ring.length) this.makeRoom()
+    if (this.waiting === this.ring.length) this.grow()
     this.ring[(this.first + this.waiting) & (this.ring.length - 1)] = tcb
     this.waiting++
     tcb.user = this
@@ -122,18 +122,18 @@ export class Listener implements ConnectionUser {
   }
 
   /** Records that a queued connection has ended. It stays in the queue with the data it received. */
-  died(tcb: Tcb, reason: CloseReason): void {
+  recordClose(tcb: Tcb, reason: CloseReason): void {
     assert(tcb.user === this, 'a connection of another listener')
-    this.ends.set(tcb, reason)
+    this.closeReasons.set(tcb, reason)
   }
 
   /** The close reason of a connection that had already ended when {@link acceptNext} returned it. Otherwise null. */
   endOf(tcb: Tcb): CloseReason | null {
-    return this.ends.get(tcb) ?? null
+    return this.closeReasons.get(tcb) ?? null
   }
 
   /** Doubles the ring. It never exceeds twice the backlog. */
-  private makeRoom(): void {
+  private grow(): void {
     const old = this.ring
     this.ring = new Array<Tcb | null>(Math.max(RING_MIN, 2 * old.length)).fill(null)
     for (let i = 0; i < this.waiting; i++) this.ring[i] = old[(this.first + i) & (old.length - 1)]!

@@ -13,7 +13,7 @@ import { IPPROTO_TCP } from '../../../base/wire.ts'
 import { checkWithKernel } from '../../../transport/kernel-ports.ts'
 import { type ConnectionSettings, TCP_SETTINGS } from '../../../transport/settings.ts'
 import { SYN_SENT } from '../../../transport/states.ts'
-import { makeRoomForOne } from '../close/orphans.ts'
+import { makeRoomForConnection } from '../close/orphans.ts'
 import { wantsEcn } from '../congestion/ecn-need.ts'
 import { withinUserTimeout } from '../recover/user-timeout.ts'
 import { emitSyn } from '../send/emit.ts'
@@ -48,7 +48,7 @@ export interface ConnectRequest {
 export function connect(tcp: Tcp, request: ConnectRequest): Tcb {
   checkRemote(tcp, request)
   const local = chooseLocal(tcp, request)
-  if (!makeRoomForOne(tcp)) {
+  if (!makeRoomForConnection(tcp)) {
     if (tcp.settings.connectionsMax === TCP_SETTINGS.connectionsMax) tcp.shortages['connect-table-full']++
     throw new StackError('ERR_NO_BUFFERS', `connect: ${tcp.settings.connectionsMax} connections are open`)
   }
@@ -76,7 +76,7 @@ export function connect(tcp: Tcp, request: ConnectRequest): Tcb {
   tcb.options = ownOptions(tcp.settings, scaleToOffer(tcp.settings, tcb.settings), true, wantsEcn(tcp, tcb))
   // Until the peer's window is known, `sndWl2` holds the SYN's send time, for the first RTT sample.
   tcb.sndWl2 = tcp.nowUs
-  if (!tcp.connections.add(tcb)) inUse(request, tcb.localPort)
+  if (!tcp.connections.add(tcb)) throwInUse(request, tcb.localPort)
   tcb.state = SYN_SENT
   tcp.counters['active-opens']++
   tcb.troubleAt = tcp.clockMs
@@ -105,8 +105,8 @@ function checkRemote(tcp: Tcp, { remote, remotePort, localPort }: ConnectRequest
 function chooseLocal(tcp: Tcp, { remote, remotePort, local, localPort }: ConnectRequest): IpAddress {
   if (local === undefined || isUnspecified(local)) {
     const flow = { protocol: IPPROTO_TCP, localPort: localPort || tcp.counters['active-opens'], remotePort }
-    const chosen = tcp.host.paths.sourceFor(remote, flow)
-    if (chosen !== null) return chosen
+    const source = tcp.host.paths.sourceFor(remote, flow)
+    if (source !== null) return source
     if (tcp.host.paths.hasRoute(remote))
       throw new StackError(
         'ERR_ADDR_NOT_AVAILABLE',
@@ -142,7 +142,7 @@ function setTuple(tcp: Tcp, tcb: Tcb, request: ConnectRequest, local: IpAddress)
   if (port === 0) throw new StackError('ERR_ADDR_NOT_AVAILABLE', 'connect: every ephemeral port is in use')
   tcb.ports = (port << 16) | remotePort
   // Refuse to connect a socket to itself: its segments would be dropped as a LAND attack.
-  if (port === remotePort && sameAddress(request.remote, local)) inUse(request, port)
+  if (port === remotePort && sameAddress(request.remote, local)) throwInUse(request, port)
   if (given === 0) {
     if (request.local === undefined) tcp.clientPorts?.add(tcb)
     return
@@ -155,10 +155,10 @@ function setTuple(tcp: Tcp, tcb: Tcb, request: ConnectRequest, local: IpAddress)
     tcp.halfOpen.findTuple(r0, r1, r2, r3, l0, l1, l2, l3, tcb.ports) >= 0 ||
     tcp.timeWait.findTuple(r0, r1, r2, r3, l0, l1, l2, l3, tcb.ports) >= 0
   )
-    inUse(request, port)
+    throwInUse(request, port)
 }
 
-function inUse({ remote, remotePort }: ConnectRequest, port: number): never {
+function throwInUse({ remote, remotePort }: ConnectRequest, port: number): never {
   const to = `${formatAddress(remote)} port ${remotePort}`
   throw new StackError('ERR_ADDR_IN_USE', `connect: there is a connection from port ${port} to ${to} already`)
 }

@@ -3,7 +3,7 @@
 import { IPV4_HEADER_SIZE, IPV6_HEADER_SIZE, PACKET_BYTES_MAX, TCP_HEADER_SIZE } from '../../../base/wire.ts'
 import { attachControl } from '../congestion/controller.ts'
 import { sampleMinRtt, sampleRtt } from '../recover/rtt.ts'
-import { troubleOver } from '../recover/trouble.ts'
+import { clearSoftError } from '../recover/soft-errors.ts'
 import { clearTimer, setTimer } from '../tables/deadlines.ts'
 import { F_SYN_RETRANSMITTED, F_TIMESTAMPS, T_KEEP, T_RETRANSMIT, type Tcb } from '../tcb.ts'
 import type { Tcp } from '../tcp.ts'
@@ -27,7 +27,7 @@ export function beginSending(tcp: Tcp, tcb: Tcb, rttUs: number): void {
   clearTimer(tcb, T_RETRANSMIT)
   tcb.backoff = 0
   tcb.troubleAt = tcp.clockMs
-  troubleOver(tcb)
+  clearSoftError(tcb)
   updateSendMss(tcp, tcb)
   if (rttUs > 0) {
     sampleRtt(tcp, tcb, rttUs)

@@ -6,7 +6,7 @@ import { clearTimer, setTimer } from '../tables/deadlines.ts'
 import { F_ACK_DELAYED, F_ACK_NOW, type Intake, T_DELAYED_ACK, type Tcb } from '../tcb.ts'
 import type { Tcp } from '../tcp.ts'
 import { QUICK_ACKS } from './intake-pool.ts'
-import { edgeMoves, measureRtt } from './receive-rtt.ts'
+import { measureRtt, onWindowEdgeAdvance } from './receive-rtt.ts'
 
 /** Upper limit of the ACK delay in ms, regardless of the setting. MUST-40 requires less than half a second. */
 export const DELAYED_ACK_MAX_MS = 499
@@ -30,7 +30,7 @@ export function ackNow(tcp: Tcp, tcb: Tcb): void {
  * @param length - bytes by which `rcvNxt` advanced
  */
 export function dataReceived(tcp: Tcp, tcb: Tcb, intake: Intake, seg: Segment, length: number): void {
-  measurePeer(tcb, intake, seg, length)
+  measureRcvMss(tcb, intake, seg, length)
   measureRtt(tcp, tcb, intake, seg)
   // RFC 5681 §4.1: a sender that was idle for an RTO is in slow start again and needs every ACK (as in Linux).
   if (tcp.clockMs - intake.lastDataAt > tcb.rtoMs && !intake.answers) intake.quickAcks = QUICK_ACKS
@@ -40,11 +40,11 @@ export function dataReceived(tcp: Tcp, tcb: Tcb, intake: Intake, seg: Segment, l
     return ackNow(tcp, tcb)
   }
   if (((tcb.rcvNxt - tcb.lastAckSent) | 0) >= 2 * tcb.rcvMss) return ackNow(tcp, tcb)
-  ackLater(tcp, tcb)
+  delayAck(tcp, tcb)
 }
 
 /** Lets the ACK wait for the program's reply, for up to `delayedAckMs`. */
-export function ackLater(tcp: Tcp, tcb: Tcb): void {
+export function delayAck(tcp: Tcp, tcb: Tcb): void {
   if ((tcb.flags & (F_ACK_DELAYED | F_ACK_NOW)) !== 0) return
   const { delayedAckMs } = tcp.settings
   if (delayedAckMs <= 0) return ackNow(tcp, tcb)
@@ -57,7 +57,7 @@ export function ackLater(tcp: Tcp, tcb: Tcb): void {
  * Estimates the peer's full segment size from received segments: the largest seen, lowered when segments without PSH
  * are smaller.
  */
-function measurePeer(tcb: Tcb, intake: Intake, seg: Segment, length: number): void {
+function measureRcvMss(tcb: Tcb, intake: Intake, seg: Segment, length: number): void {
   const size = seg.gsoSize > 0 ? seg.gsoSize : length
   const { lastBytes } = intake
   intake.lastBytes = size
@@ -79,7 +79,7 @@ export function ackSent(tcp: Tcp, tcb: Tcb, window: number, data: boolean): void
   const edge = (tcb.rcvNxt + window) | 0
   const { intake } = tcb
   if (((edge - tcb.rcvAdv) | 0) > 0) {
-    if (intake !== null) edgeMoves(tcp, tcb, intake)
+    if (intake !== null) onWindowEdgeAdvance(tcp, tcb, intake)
     tcb.rcvAdv = edge
   }
   if (intake === null) return

@@ -2,7 +2,7 @@
  * Receive window auto-tuning, like dynamic right-sizing. The buffer grows with the bytes that the program reads per
  * round trip, so the window never limits a fast path and no memory is promised to a slow one.
  */
-import { memoryInUse, SHORT } from '../memory.ts'
+import { memoryInUse, PRESSURE_PERCENT } from '../memory.ts'
 import type { Intake, Tcb } from '../tcb.ts'
 import type { Tcp } from '../tcp.ts'
 import { unreadBytes, WINDOW_FIELD_MAX } from './receive-window.ts'
@@ -46,6 +46,6 @@ export function tuneBuffer(tcp: Tcp, tcb: Tcb): void {
   if (wanted <= tcb.rcvBuf) return
   const most = Math.min(tcp.settings.receiveBytesMax, WINDOW_FIELD_MAX << (tcb.scales >> 8))
   if (tcb.rcvBuf >= most) return
-  if (memoryInUse(tcp) >= SHORT) tcp.shortages['growth-no-memory']++
+  if (memoryInUse(tcp) >= PRESSURE_PERCENT) tcp.shortages['growth-no-memory']++
   else tcb.rcvBuf = Math.min(most, Math.ceil(wanted))
 }

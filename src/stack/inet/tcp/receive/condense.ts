@@ -9,13 +9,13 @@ import { allocb, copyHead, freemsg } from '../../../streams/mblk/alloc.ts'
 import { FRAME_BLOCK_BYTES, HEADER_BLOCK_BYTES } from '../../../streams/mblk/arena.ts'
 import type { Mblk } from '../../../streams/mblk/mblk.ts'
 import { readMessage } from '../../../streams/mblk/pullup.ts'
-import { HALF, memoryInUse } from '../memory.ts'
+import { HALF_PERCENT, memoryInUse } from '../memory.ts'
 import type { Tcp } from '../tcp.ts'
 import { heldBytes } from './held-bytes.ts'
 
 /** Whether a message of `size` bytes is to be copied: it fills less than a quarter of its blocks, and half of all memory is in use. */
 export function wastesMemory(tcp: Tcp, mp: Mblk, size: number): boolean {
-  if (memoryInUse(tcp) < HALF) return false
+  if (memoryInUse(tcp) < HALF_PERCENT) return false
   const held = heldBytes(mp)
   return 4 * size < held && held > HEADER_BLOCK_BYTES
 }
@@ -25,22 +25,22 @@ export function wastesMemory(tcp: Tcp, mp: Mblk, size: number): boolean {
  * @param mp - consumed
  * @param size - message size in bytes
  */
-export function condensed(tcp: Tcp, mp: Mblk, size: number): Mblk {
+export function condense(tcp: Tcp, mp: Mblk, size: number): Mblk {
   if (!wastesMemory(tcp, mp, size)) return mp
-  return inBlocksOf(tcp, mp, size, 4 * size < FRAME_BLOCK_BYTES ? HEADER_BLOCK_BYTES : FRAME_BLOCK_BYTES)
+  return copyIntoBlocks(tcp, mp, size, 4 * size < FRAME_BLOCK_BYTES ? HEADER_BLOCK_BYTES : FRAME_BLOCK_BYTES)
 }
 
 /**
- * Copies a message into blocks of `each` bytes.
+ * Copies a message into blocks of `blockBytes` bytes.
  * @param mp - consumed; returned unchanged if a copy would save nothing, or no such blocks are left
  */
-export function inBlocksOf(tcp: Tcp, mp: Mblk, size: number, each: number): Mblk {
+export function copyIntoBlocks(tcp: Tcp, mp: Mblk, size: number, blockBytes: number): Mblk {
   const { arena, counters } = tcp
-  if (Math.ceil(size / each) * each >= heldBytes(mp) || !arena.spares(each)) return mp
+  if (Math.ceil(size / blockBytes) * blockBytes >= heldBytes(mp) || !arena.spares(blockBytes)) return mp
   let small: Mblk | null = null
   for (let end = size; end > 0;) {
-    const from = end - 1 - ((end - 1) % each)
-    const bp = allocb(arena, each)
+    const from = end - 1 - ((end - 1) % blockBytes)
+    const bp = allocb(arena, blockBytes)
     if (bp === null) {
       if (small !== null) freemsg(small)
       return mp

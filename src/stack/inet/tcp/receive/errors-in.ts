@@ -4,7 +4,7 @@
  */
 import { freemsg } from '../../../streams/mblk/alloc.ts'
 import type { Mblk } from '../../../streams/mblk/mblk.ts'
-import { ERROR_PORT_UNREACHABLE, ERROR_TOO_BIG, errorMeaning } from '../../../transport/path-errors.ts'
+import { describePathError, ERROR_PORT_UNREACHABLE, ERROR_TOO_BIG } from '../../../transport/path-errors.ts'
 import { CLOSED, ESTABLISHED, SYN_SENT } from '../../../transport/states.ts'
 import {
   ERROR_CODE,
@@ -18,7 +18,7 @@ import {
 } from '../../../transport/unitdata.ts'
 import { finish } from '../close/close.ts'
 import { HO_ISS } from '../open/half-open.ts'
-import { onSoftError } from '../recover/trouble.ts'
+import { onSoftError } from '../recover/soft-errors.ts'
 import { pathMtuChanged } from '../send/path-mtu.ts'
 import { F_SYN_RETRANSMITTED, type Tcb } from '../tcb.ts'
 import type { Tcp } from '../tcp.ts'
@@ -49,7 +49,7 @@ export function errorIn(tcp: Tcp, mp: Mblk): void {
     if (half < 0) counters['errors-unmatched']++
     else if (!own) halfOpenError(tcp, half, code, quoted)
   } else if (tcb.state === CLOSED) counters['errors-unmatched']++
-  else if (own) ownError(tcp, tcb, code, mtu)
+  else if (own) localError(tcp, tcb, code, mtu)
   else peerError(tcp, tcb, code, mtu, quoted)
 }
 
@@ -76,7 +76,7 @@ function peerError(tcp: Tcp, tcb: Tcb, code: number, mtu: number, quoted: number
 }
 
 /** A local error, not one from the network: no route, no source address, too long for the link. */
-function ownError(tcp: Tcp, tcb: Tcb, code: number, mtu: number): void {
+function localError(tcp: Tcp, tcb: Tcb, code: number, mtu: number): void {
   if (code === ERROR_TOO_BIG) return pathMtuChanged(tcp, tcb, mtu)
   // A missing route fails the connect at once; a route that is lost later may come back.
   if (tcb.state === SYN_SENT && (tcb.flags & F_SYN_RETRANSMITTED) === 0) {
@@ -89,7 +89,7 @@ function ownError(tcp: Tcp, tcb: Tcb, code: number, mtu: number): void {
 function halfOpenError(tcp: Tcp, index: number, code: number, quoted: number): void {
   const { counters, halfOpen } = tcp
   if (halfOpen.words[index + HO_ISS] !== quoted) counters['errors-out-of-flight']++
-  else if (errorMeaning(code).hard) {
+  else if (describePathError(code).hard) {
     halfOpen.remove(index)
     counters['opens-failed']++
   } else counters['errors-soft']++

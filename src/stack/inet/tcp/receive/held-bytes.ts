@@ -16,10 +16,10 @@ export function heldBytes(mp: Mblk): number {
   let bytes = 0
   for (let bp: Mblk | null = mp; bp !== null; bp = bp.cont) {
     const dblk: Dblk = bp.dblk
-    const shown = bp.wptr - bp.rptr
-    if (dblk.sizeClass === null) bytes += shown
+    const dataBytes = bp.wptr - bp.rptr
+    if (dblk.sizeClass === null) bytes += dataBytes
     else if (bp === dblk.own) bytes += dblk.sizeClass.blockBytes
-    else bytes += Math.max(shown, dblk.sizeClass.blockBytes >> VIEW_PART)
+    else bytes += Math.max(dataBytes, dblk.sizeClass.blockBytes >> VIEW_PART)
   }
   return bytes
 }

@@ -14,7 +14,7 @@
  */
 
 import { ACK, CWR, ECN_CE, FIN, PSH, RST, SYN } from '../../../base/wire.ts'
-import { controlOf } from '../../../transport/congestion/controls.ts'
+import { findControl } from '../../../transport/congestion/controls.ts'
 import {
   CLOSED,
   CLOSING,
@@ -24,7 +24,7 @@ import {
   LAST_ACK,
   SYN_RECEIVED,
 } from '../../../transport/states.ts'
-import { enterTimeWait, finish, finWait2, hasSentAll, resetNow } from '../close/close.ts'
+import { enterTimeWait, finish, finWait2, isAllAcked, resetNow } from '../close/close.ts'
 import { establish } from '../open/establish.ts'
 import { ackIn } from '../recover/acknowledge.ts'
 import type { Segment } from '../segment.ts'
@@ -44,7 +44,7 @@ import type { Tcp } from '../tcp.ts'
 import { ackNow } from './ack-policy.ts'
 import { challengeAck } from './challenge.ts'
 import { textIn } from './input-text.ts'
-import { noteDuplicate } from './intake.ts'
+import { recordDsack } from './intake.ts'
 import { takeIntake } from './intake-turns.ts'
 import { urgentIn } from './urgent.ts'
 
@@ -71,7 +71,7 @@ export function synchronizedIn(tcp: Tcp, tcb: Tcb, seg: Segment): void {
   // Update state only now that the segment is validated, so that dropped ones leave no trace.
   tcb.lastInAt = tcp.clockMs
   if (tcb.probes !== 0) tcb.probes = 0
-  noteTimestamp(tcp, tcb, seg)
+  updateTsRecent(tcp, tcb, seg)
   // Processing the ACK may have ended the connection, if its zero window exceeded the limits of `zero-window.ts`.
   if (tcb.state === CLOSED) return
   const ends = (tcb.flags & (F_FIN_SENT | F_RESET_LAST)) !== 0
@@ -101,7 +101,7 @@ function isAcceptable(tcp: Tcp, tcb: Tcb, seg: Segment): boolean {
   if (((end - tcb.lastAckSent) | 0) < 0 || ((seg.seq - tcb.rcvAdv) | 0) > 0) {
     counters['out-of-window']++
     if (seg.length > 0 && (tcb.flags & F_SACK) !== 0 && ((end - tcb.rcvNxt) | 0) <= 0)
-      noteDuplicate(takeIntake(tcp, tcb), seg.seq, (seg.seq + seg.length) | 0)
+      recordDsack(takeIntake(tcp, tcb), seg.seq, (seg.seq + seg.length) | 0)
     // Rate-limit answers to segments without data or FIN: they are not urgent, and two ends that disagree would cause
     // an ACK storm.
     if (end === seg.seq) challengeAck(tcp, tcb)
@@ -126,7 +126,7 @@ function passesTimestamps(tcp: Tcp, tcb: Tcb, seg: Segment): boolean {
   // as Linux does).
   const old = (tcb.rcvNxt - seg.seq) | 0
   if (seg.length > 0 && old > 0 && (tcb.flags & F_SACK) !== 0)
-    noteDuplicate(takeIntake(tcp, tcb), seg.seq, (seg.seq + Math.min(old, seg.length)) | 0)
+    recordDsack(takeIntake(tcp, tcb), seg.seq, (seg.seq + Math.min(old, seg.length)) | 0)
   if (seg.length > 0 || (seg.control & FIN) !== 0) ackNow(tcp, tcb)
   else challengeAck(tcp, tcb)
   return false
@@ -160,7 +160,7 @@ function isOvertakenData(tcb: Tcb, seg: Segment): boolean {
 }
 
 /** RFC 7323 §4.3: saves a segment's timestamp if it starts at or before the last ACK sent. */
-function noteTimestamp(tcp: Tcp, tcb: Tcb, seg: Segment): void {
+function updateTsRecent(tcp: Tcp, tcb: Tcb, seg: Segment): void {
   if (!seg.hasTimestamps || (tcb.flags & F_TIMESTAMPS) === 0 || ((seg.seq - tcb.lastAckSent) | 0) > 0) return
   if (((seg.tsValue - tcb.tsRecent) | 0) < 0 && !isTimestampStale(tcp, tcb)) return
   tcb.tsRecent = seg.tsValue
@@ -173,7 +173,7 @@ function resetIn(tcp: Tcp, tcb: Tcb, seg: Segment): void {
   if (seg.seq === tcb.rcvNxt) {
     counters['reset-accepted']++
     // In SYN-RECEIVED, report a refusal (MUST-11): only an active open has a control block in this state.
-    finish(tcp, tcb, tcb.state === SYN_RECEIVED ? 'refused' : onlyFinIsOut(tcb) ? 'done' : 'reset')
+    finish(tcp, tcb, tcb.state === SYN_RECEIVED ? 'refused' : isOnlyFinUnacked(tcb) ? 'done' : 'reset')
   } else if (((seg.seq - tcb.rcvNxt) | 0) > 0 && ((seg.seq - tcb.rcvAdv) | 0) < 0) {
     counters['reset-challenged']++
     challengeAck(tcp, tcb)
@@ -181,7 +181,7 @@ function resetIn(tcp: Tcp, tcb: Tcb, seg: Segment): void {
 }
 
 /** Whether both sides have sent their FIN, and nothing is unacknowledged except perhaps our FIN. */
-const onlyFinIsOut = ({ state, sndNxt, sndUna, flags }: Tcb): boolean =>
+const isOnlyFinUnacked = ({ state, sndNxt, sndUna, flags }: Tcb): boolean =>
   state >= CLOSING && (flags & F_FIN_SENT) !== 0 && ((sndNxt - sndUna) | 0) <= 1
 
 /** Step 4: handles a SYN, regardless of its sequence number (RFC 5961 §4). */
@@ -199,7 +199,7 @@ function synIn(tcp: Tcp, tcb: Tcb, seg: Segment): void {
     return
   }
   // RFC 7323 §4.3: this segment is not beyond the last ACK sent, so save its timestamp.
-  noteTimestamp(tcp, tcb, seg)
+  updateTsRecent(tcp, tcb, seg)
   seg.seq = tcb.rcvNxt
   establish(tcp, tcb, seg, false, 0)
   ackNow(tcp, tcb)
@@ -221,7 +221,7 @@ function completeOpening(tcp: Tcp, tcb: Tcb, seg: Segment): boolean {
 /** Step 5 while our FIN is in flight or a reset is pending. @returns whether the connection still exists */
 function allAcknowledged(tcp: Tcp, tcb: Tcb): boolean {
   if ((tcb.flags & F_RESET_LAST) !== 0) {
-    if (!hasSentAll(tcb)) return true
+    if (!isAllAcked(tcb)) return true
     resetNow(tcp, tcb)
     return false
   }
@@ -246,7 +246,7 @@ function congestionMarks(tcp: Tcp, tcb: Tcb, seg: Segment): void {
   const marked = seg.ecn === ECN_CE
   if (
     marked !== ((tcb.flags & F_ECE_OUT) !== 0) &&
-    controlOf(tcb.settings.congestion, tcp.controls)?.exactEcn
+    findControl(tcb.settings.congestion, tcp.controls)?.exactEcn
   ) {
     if (tcb.lastAckSent !== tcb.rcvNxt && tcp.host.hasRoom()) emitAck(tcp, tcb)
     tcb.flags &= ~F_ECE_OUT

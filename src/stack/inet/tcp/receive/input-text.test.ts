@@ -8,7 +8,7 @@ import { chainOf } from '../../../checks/testing/messages.ts'
 import { allocb, freemsg } from '../../../streams/mblk/alloc.ts'
 import { HEADER_BLOCK_BYTES } from '../../../streams/mblk/arena.ts'
 import type { Mblk } from '../../../streams/mblk/mblk.ts'
-import { lastBlocks, memoryInUse, SHORT, SPENT } from '../memory.ts'
+import { EXHAUSTED_PERCENT, memoryInUse, PRESSURE_PERCENT, reserveBlockSize } from '../memory.ts'
 
 const SCALED = { windowScale: 7, sack: true } as const
 
@@ -160,12 +160,12 @@ describe('inet/tcp: out of order', () => {
   it('without memory nothing is kept, windows stand still, and all goes on when there is some', () => {
     const t = makeTcpTest({ settings: { memoryBytes: 20_000 } })
     const peer = established(t, SCALED)
-    expect(memoryInUse(t.tcp)).toBeLessThan(SHORT)
+    expect(memoryInUse(t.tcp)).toBeLessThan(PRESSURE_PERCENT)
     for (let i = 0; i < 20; i++) peer.send('PA', { data: pattern(1_000) })
     const kept = peer.tcb.intake!.bytes
     const edges = t.take().map(s => (s.ack + (s.window << peer.tcb.rcvScale)) | 0)
     expect(new Set(edges.slice(-8)).size).toBe(1)
-    expect([memoryInUse(t.tcp) >= SPENT, t.counters['memory-pressure'] > 0]).toEqual([true, true])
+    expect([memoryInUse(t.tcp) >= EXHAUSTED_PERCENT, t.counters['memory-pressure'] > 0]).toEqual([true, true])
     expect(t.tcp.memoryUsed).toBeLessThan(25_000)
     expect(kept).toBeGreaterThan(5_000)
     expect(kept).toBeLessThan(20_000)
@@ -173,7 +173,7 @@ describe('inet/tcp: out of order', () => {
     expect(t.counters['reassembly-full']).toBeGreaterThan(0)
     t.take()
     t.read(peer.tcb)
-    expect(memoryInUse(t.tcp)).toBeLessThan(SHORT)
+    expect(memoryInUse(t.tcp)).toBeLessThan(PRESSURE_PERCENT)
     peer.next = peer.tcb.rcvNxt
     peer.data('again')
     expect(t.readText(peer.tcb)).toBe('again')
@@ -185,7 +185,7 @@ describe('inet/tcp: out of order', () => {
     const listener = t.listen()
     const [deaf, honest] = [1, 2].map(port => new Peer(t, { ...SCALED, port }))
     for (const peer of [deaf!, honest!]) peer.open(listener)
-    while (memoryInUse(t.tcp) < SPENT) deaf!.data(pattern(1_400), { shape: b => frame(t, b) })
+    while (memoryInUse(t.tcp) < EXHAUSTED_PERCENT) deaf!.data(pattern(1_400), { shape: b => frame(t, b) })
     const { rcvNxt } = deaf!.tcb
     for (let i = 0; i < 5; i++) {
       deaf!.send('PA', { seq: rcvNxt, data: pattern(100) })
@@ -205,7 +205,7 @@ describe('inet/tcp: out of order', () => {
       peer.send('A', { seq: (peer.iss + 1 + i * 1_400) | 0, data }, { shape: b => frame(t, b) })
     }
     for (let i = 1; i < 100; i++) put(i)
-    expect(memoryInUse(t.tcp)).toBeGreaterThanOrEqual(SPENT)
+    expect(memoryInUse(t.tcp)).toBeGreaterThanOrEqual(EXHAUSTED_PERCENT)
     t.advance(1_000)
     expect([t.tcp.memoryUsed, peer.tcb.rcvNxt]).toEqual([0, peer.iss + 1])
     for (let i = 0; i < 50; i++) put(i)
@@ -219,7 +219,7 @@ describe('inet/tcp: out of order', () => {
     const peers = Array.from({ length: 400 }, (_, i) => new Peer(t, { port: 1_000 + i }))
     for (const peer of peers) peer.open(listener)
     for (const peer of peers) peer.send('PA', { data: pattern(20_000) }, { shape: b => large(t, b) })
-    expect(memoryInUse(t.tcp)).toBeGreaterThanOrEqual(SPENT)
+    expect(memoryInUse(t.tcp)).toBeGreaterThanOrEqual(EXHAUSTED_PERCENT)
     expect(t.tcp.memoryUsed).toBeLessThanOrEqual((9 / 8) * 1024 * 1024)
     const kept = peers.map(peer => peer.tcb.intake?.bytes ?? 0)
     // First whole ones, then a segment of each, then nothing: the peers send all of it again.
@@ -233,11 +233,14 @@ describe('inet/tcp: out of order', () => {
     const frames = t.arena.classes[1]!
     const all = Math.floor((frames.limit - frames.base) / frames.blockBytes)
     while (frames.inUse < all * 0.8) hoard.push(allocb(t.arena, 2_000)!)
-    expect([memoryInUse(t.tcp) >= SHORT, memoryInUse(t.tcp) < SPENT]).toEqual([true, true])
+    expect([memoryInUse(t.tcp) >= PRESSURE_PERCENT, memoryInUse(t.tcp) < EXHAUSTED_PERCENT]).toEqual([
+      true,
+      true,
+    ])
     while (frames.inUse < all * 0.95) hoard.push(allocb(t.arena, 2_000)!)
-    expect(memoryInUse(t.tcp)).toBeGreaterThanOrEqual(SPENT)
+    expect(memoryInUse(t.tcp)).toBeGreaterThanOrEqual(EXHAUSTED_PERCENT)
     while (frames.inUse < all) hoard.push(allocb(t.arena, 2_000)!)
-    expect(lastBlocks(t.tcp)).toBe(HEADER_BLOCK_BYTES)
+    expect(reserveBlockSize(t.tcp)).toBe(HEADER_BLOCK_BYTES)
     for (const mp of hoard) freemsg(mp)
     t.finish()
   })

@@ -4,16 +4,16 @@ import { FIN } from '../../../base/wire.ts'
 import { adjmsg, dropEmptyHead } from '../../../streams/mblk/message.ts'
 import { CLOSE_WAIT, CLOSING, ESTABLISHED, FIN_WAIT_1, mayReceive } from '../../../transport/states.ts'
 import { enterTimeWait, resetLast } from '../close/close.ts'
-import { lastBlocks, memoryInUse, SPENT, segmentBytes } from '../memory.ts'
+import { EXHAUSTED_PERCENT, memoryInUse, reserveBlockSize, segmentBytes } from '../memory.ts'
 import type { Segment } from '../segment.ts'
 import { F_FIN_RECEIVED, F_ORPHAN, F_SACK, F_UNACCEPTED, F_URGENT_IN, type Intake, type Tcb } from '../tcb.ts'
 import type { Tcp } from '../tcp.ts'
-import { ackLater, ackNow, dataReceived } from './ack-policy.ts'
-import { condensed, inBlocksOf } from './condense.ts'
-import { clearForInOrder, drainReassembly, dropReassembly, enqueue, noteDuplicate } from './intake.ts'
+import { ackNow, dataReceived, delayAck } from './ack-policy.ts'
+import { condense, copyIntoBlocks } from './condense.ts'
+import { clearForInOrder, drainReassembly, dropReassembly, enqueue, recordDsack } from './intake.ts'
 import { takeIntake } from './intake-turns.ts'
 import { unreadBytes } from './receive-window.ts'
-import { forgetOldUrgent } from './urgent.ts'
+import { clearStaleUrgent } from './urgent.ts'
 
 /** @param seg - an acceptable segment; any data that is kept is removed from it */
 export function textIn(tcp: Tcp, tcb: Tcb, seg: Segment): void {
@@ -42,7 +42,7 @@ function trim(tcp: Tcp, tcb: Tcb, seg: Segment): boolean {
     if (seg.length > 0) {
       tcp.counters['duplicate-data']++
       if ((tcb.flags & F_SACK) !== 0)
-        noteDuplicate(takeIntake(tcp, tcb), seg.seq, (seg.seq + Math.min(old, seg.length)) | 0)
+        recordDsack(takeIntake(tcp, tcb), seg.seq, (seg.seq + Math.min(old, seg.length)) | 0)
     }
     ackNow(tcp, tcb)
     if (old > seg.length || (old === seg.length && (seg.control & FIN) === 0)) return false
@@ -53,21 +53,21 @@ function trim(tcp: Tcp, tcb: Tcb, seg: Segment): boolean {
     seg.seq = tcb.rcvNxt
     seg.length -= old
   }
-  const room = (tcb.rcvAdv - seg.seq) | 0
-  if (seg.length <= room || seg.length === 0) return true
+  const windowBytes = (tcb.rcvAdv - seg.seq) | 0
+  if (seg.length <= windowBytes || seg.length === 0) return true
   // A sender that respects the window gets here only with a one-byte window probe (RFC 9293 §3.8.6.1).
   if (seg.length > 1) tcp.counters['window-violated']++
   ackNow(tcp, tcb)
   seg.control &= ~FIN
-  if (room <= 0) return false
-  adjmsg(seg.data!, room - seg.length)
-  seg.length = room
+  if (windowBytes <= 0) return false
+  adjmsg(seg.data!, windowBytes - seg.length)
+  seg.length = windowBytes
   return true
 }
 
 /** @returns false if the segment was dropped for lack of memory */
 function inOrder(tcp: Tcp, tcb: Tcb, intake: Intake, seg: Segment): boolean {
-  if (memoryInUse(tcp) >= SPENT && !takesOne(tcp, tcb, seg)) {
+  if (memoryInUse(tcp) >= EXHAUSTED_PERCENT && !mayAcceptOneSegment(tcp, tcb, seg)) {
     tcp.counters['memory-pressure']++
     return false
   }
@@ -76,9 +76,9 @@ function inOrder(tcp: Tcp, tcb: Tcb, intake: Intake, seg: Segment): boolean {
   if (intake.reassembly !== null) {
     if ((seg.control & FIN) !== 0) dropReassembly(tcp, intake)
     else {
-      const kept = clearForInOrder(tcp, intake, seg.seq, length)
-      if (kept < length) adjmsg(data, kept - length)
-      length = kept
+      const usableBytes = clearForInOrder(tcp, intake, seg.seq, length)
+      if (usableBytes < length) adjmsg(data, usableBytes - length)
+      length = usableBytes
     }
     // RFC 5681 §4.2: a segment that fills a gap is acknowledged at once.
     ackNow(tcp, tcb)
@@ -90,7 +90,7 @@ function inOrder(tcp: Tcp, tcb: Tcb, intake: Intake, seg: Segment): boolean {
     const drained = drainReassembly(tcp, intake, tcb.rcvNxt)
     tcb.rcvNxt = (tcb.rcvNxt + drained) | 0
   }
-  if ((tcb.flags & F_URGENT_IN) !== 0) forgetOldUrgent(tcb, intake)
+  if ((tcb.flags & F_URGENT_IN) !== 0) clearStaleUrgent(tcb, intake)
   dataReceived(tcp, tcb, intake, seg, length)
   return true
 }
@@ -100,8 +100,8 @@ function inOrder(tcp: Tcp, tcb: Tcb, intake: Intake, seg: Segment): boolean {
  * makes progress. Data beyond one segment is cut off.
  * @returns false if the connection has unread data or no block is left
  */
-function takesOne(tcp: Tcp, tcb: Tcb, seg: Segment): boolean {
-  const blockBytes = unreadBytes(tcp, tcb) > 0 ? 0 : lastBlocks(tcp)
+function mayAcceptOneSegment(tcp: Tcp, tcb: Tcb, seg: Segment): boolean {
+  const blockBytes = unreadBytes(tcp, tcb) > 0 ? 0 : reserveBlockSize(tcp)
   if (blockBytes === 0) return false
   const most = segmentBytes(tcb)
   if (seg.length > most) {
@@ -109,7 +109,7 @@ function takesOne(tcp: Tcp, tcb: Tcb, seg: Segment): boolean {
     seg.length = most
     seg.control &= ~FIN
   }
-  seg.data = inBlocksOf(tcp, seg.data!, seg.length, blockBytes)
+  seg.data = copyIntoBlocks(tcp, seg.data!, seg.length, blockBytes)
   return true
 }
 
@@ -132,7 +132,7 @@ function outOfOrder(tcp: Tcp, tcb: Tcb, intake: Intake, seg: Segment): void {
   counters['out-of-order-in']++
   intake.reassembly ??= tcp.intakes.takeReassembly()
   const { reassembly } = intake
-  if (reassembly.messages >= tcp.settings.reassemblySegments || memoryInUse(tcp) >= SPENT) {
+  if (reassembly.messages >= tcp.settings.reassemblySegments || memoryInUse(tcp) >= EXHAUSTED_PERCENT) {
     if (reassembly.messages < tcp.settings.reassemblySegments) tcp.shortages['reassembly-no-memory']++
     else tcp.shortages['reassembly-too-many']++
     // Drop the data that is furthest from delivery first.
@@ -144,12 +144,12 @@ function outOfOrder(tcp: Tcp, tcb: Tcb, intake: Intake, seg: Segment): void {
     counters['reassembly-pruned']++
     tcp.memoryUsed -= reassembly.pruneHighest()
   }
-  const data = condensed(tcp, seg.data!, seg.length)
+  const data = condense(tcp, seg.data!, seg.length)
   seg.data = null
   tcp.memoryUsed += reassembly.insert(data, seg.seq, seg.length)
   if (reassembly.duplicateLeft === reassembly.duplicateRight) return
   counters['duplicate-data']++
-  if ((tcb.flags & F_SACK) !== 0) noteDuplicate(intake, reassembly.duplicateLeft, reassembly.duplicateRight)
+  if ((tcb.flags & F_SACK) !== 0) recordDsack(intake, reassembly.duplicateLeft, reassembly.duplicateRight)
 }
 
 /** Step 8: handles an in-order FIN. */
@@ -157,7 +157,7 @@ function finIn(tcp: Tcp, tcb: Tcb): void {
   tcb.rcvNxt = (tcb.rcvNxt + 1) | 0
   tcb.flags |= F_FIN_RECEIVED
   // The program cannot answer before it has accepted the connection. As in Linux, the ACK waits for its answer or FIN.
-  if ((tcb.flags & F_UNACCEPTED) !== 0 && !tcb.settings.quickAck) ackLater(tcp, tcb)
+  if ((tcb.flags & F_UNACCEPTED) !== 0 && !tcb.settings.quickAck) delayAck(tcp, tcb)
   else ackNow(tcp, tcb)
   if (tcb.intake !== null) dropReassembly(tcp, tcb.intake)
   if (tcb.state === ESTABLISHED) tcb.state = CLOSE_WAIT

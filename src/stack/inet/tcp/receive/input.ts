@@ -53,7 +53,7 @@ export function segmentIn(tcp: Tcp, mp: Mblk): void {
   if (!isUnitdata(mp)) return drop(tcp, mp, 'indication-malformed')
   const total = mp.cont === null ? 0 : messageBytes(mp.cont)
   if (total < TCP_HEADER_SIZE) return drop(tcp, mp, 'header-truncated')
-  if (!headerInFront(mp, total)) return drop(tcp, mp, 'no-buffers')
+  if (!pullUpHeader(mp, total)) return drop(tcp, mp, 'no-buffers')
   const data = mp.cont!
   const headerBytes = tcpHeaderBytes(data.bytes, data.rptr, data.wptr, total)
   if (typeof headerBytes === 'string') return drop(tcp, mp, headerBytes)
@@ -124,7 +124,7 @@ function portsAt({ bytes }: Mblk, at: number): number {
  * Pulls the whole header, with options, into the first block; modules may have split it. @returns false if no block is
  * free
  */
-function headerInFront(mp: Mblk, total: number): boolean {
+function pullUpHeader(mp: Mblk, total: number): boolean {
   const data = mp.cont!
   const have = data.wptr - data.rptr
   if (have >= TCP_HEADER_MAX || have === total) return true

@@ -41,7 +41,7 @@ export class IntakePool {
     return intake
   }
 
-  give(intake: Intake): void {
+  release(intake: Intake): void {
     assert(intake.first === null && intake.above === 0, 'a record with data goes back to the pool')
     this.unlink(intake)
     this.inUse--
@@ -66,7 +66,7 @@ export class IntakePool {
   }
 
   /** @param reassembly - must be empty */
-  giveReassembly(reassembly: TcpReassembly): void {
+  releaseReassembly(reassembly: TcpReassembly): void {
     if (this.freeReassemblyCount >= POOL_MAX / 16) return
     this.freeReassemblyCount++
     reassembly.next = this.freeReassembly

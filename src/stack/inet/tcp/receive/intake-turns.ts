@@ -3,10 +3,10 @@
  * memory pressure ends.
  */
 import { CLOSED } from '../../../transport/states.ts'
-import { memoryInUse, SHORT, SPENT } from '../memory.ts'
+import { EXHAUSTED_PERCENT, memoryInUse, PRESSURE_PERCENT } from '../memory.ts'
 import { F_URGENT_IN, type Intake, type Tcb } from '../tcb.ts'
 import type { Tcp } from '../tcp.ts'
-import { dropReassembly, settleAbove } from './intake.ts'
+import { dropReassembly, unchargeReadData } from './intake.ts'
 import { RECEIVE_RTT_MAX_MS } from './receive-rtt.ts'
 
 /** Idle time in ms after which a connection's empty record returns to the pool. */
@@ -20,7 +20,7 @@ const SCAN_MAX = 256
 export function takeIntake(tcp: Tcp, tcb: Tcb): Intake {
   if (tcb.intake !== null) return tcb.intake
   // Reclaim idle records at least as fast as new ones are taken.
-  scanSome(tcp, 2, null)
+  scanBatch(tcp, 2, null)
   tcb.intake = tcp.intakes.take(tcb)
   if (tcp.intakes.inUse === 1) {
     setNextScan(tcp)
@@ -30,24 +30,24 @@ export function takeIntake(tcp: Tcp, tcb: Tcb): Intake {
 }
 
 /** @param opened - announces a connection's window, if it grew */
-function scanSome(tcp: Tcp, count: number, opened: ((tcp: Tcp, tcb: Tcb) => void) | null): void {
+function scanBatch(tcp: Tcp, count: number, opened: ((tcp: Tcp, tcb: Tcb) => void) | null): void {
   const { intakes } = tcp
   const inUse = memoryInUse(tcp)
   for (let scans = Math.min(count, intakes.inUse); scans > 0; scans--) {
     const intake = intakes.next()!
     const tcb = intake.tcb!
-    settleAbove(tcp, tcb)
+    unchargeReadData(tcp, tcb)
     // RFC 2018 §8: out-of-order data may be discarded. The peer will resend it.
-    if (inUse >= SPENT && intake.reassembly !== null) {
+    if (inUse >= EXHAUSTED_PERCENT && intake.reassembly !== null) {
       tcp.counters['reassembly-pruned']++
       tcp.shortages['reassembly-no-memory'] += intake.reassembly.messages
       dropReassembly(tcp, intake)
     }
-    if (inUse >= SHORT) continue
+    if (inUse >= PRESSURE_PERCENT) continue
     opened?.(tcp, tcb)
     if (!isIdle(tcp, tcb, intake)) continue
     tcb.intake = null
-    intakes.give(intake)
+    intakes.release(intake)
   }
 }
 
@@ -70,11 +70,11 @@ export function nextScan({ intakes }: Tcp): number | null {
   return intakes.inUse === 0 ? null : intakes.scanAt
 }
 
-/** Reclaims the records of idle connections, even without new traffic. @param opened - as in {@link scanSome} */
+/** Reclaims the records of idle connections, even without new traffic. @param opened - as in {@link scanBatch} */
 export function expireIntakes(tcp: Tcp, opened: (tcp: Tcp, tcb: Tcb) => void): void {
   const { intakes } = tcp
   if (intakes.inUse === 0 || ((tcp.nowMs - intakes.scanAt) | 0) < 0) return
-  scanSome(tcp, SCAN_MAX, opened)
+  scanBatch(tcp, SCAN_MAX, opened)
   setNextScan(tcp)
 }
 
@@ -82,5 +82,5 @@ export function expireIntakes(tcp: Tcp, opened: (tcp: Tcp, tcb: Tcb) => void): v
 function setNextScan(tcp: Tcp): void {
   const { intakes, nowMs } = tcp
   const wait = Math.max(1, Math.floor(IDLE_MS / Math.max(1, Math.ceil(intakes.inUse / SCAN_MAX))))
-  intakes.scanAt = (nowMs + (memoryInUse(tcp) < SHORT ? wait : Math.min(wait, RELIEF_MS))) | 0
+  intakes.scanAt = (nowMs + (memoryInUse(tcp) < PRESSURE_PERCENT ? wait : Math.min(wait, RELIEF_MS))) | 0
 }

@@ -4,9 +4,9 @@ import { established, Peer } from '../../../../../test/support/inet/tcp/peer.ts'
 import { makeTcpTest, type TcpTest } from '../../../../../test/support/inet/tcp/tcp-test.ts'
 import { Prng } from '../../../base/prng.ts'
 import { allocb, freemsg } from '../../../streams/mblk/alloc.ts'
-import { enqueue, settleAbove } from './intake.ts'
+import { enqueue, unchargeReadData } from './intake.ts'
 import { takeIntake } from './intake-turns.ts'
-import { takeUp } from './receive.ts'
+import { takeDataCharged } from './receive.ts'
 
 /** Memory of all blocks that are out. */
 const blocksOut = ({ arena }: TcpTest): number =>
@@ -66,13 +66,13 @@ describe('inet/tcp/intake', () => {
     enqueue(t.tcp, intake, mp, 1_500)
     tcb.user = { tcb }
     t.unreadHeld = () => 2_048
-    expect(takeUp(t.tcp, tcb)).toBe(mp)
+    expect(takeDataCharged(t.tcp, tcb)).toBe(mp)
     expect(t.tcp.memoryUsed).toBe(2_048)
-    expect(takeUp(t.tcp, tcb)).toBeNull()
-    settleAbove(t.tcp, tcb)
+    expect(takeDataCharged(t.tcp, tcb)).toBeNull()
+    unchargeReadData(t.tcp, tcb)
     expect(t.tcp.memoryUsed).toBe(2_048)
     t.unreadHeld = () => 0
-    settleAbove(t.tcp, tcb)
+    unchargeReadData(t.tcp, tcb)
     expect(t.tcp.memoryUsed).toBe(0)
     freemsg(mp)
     t.finish()

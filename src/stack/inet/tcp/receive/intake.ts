@@ -5,7 +5,7 @@ import type { Mblk } from '../../../streams/mblk/mblk.ts'
 import { messageBytes } from '../../../streams/mblk/message.ts'
 import type { Intake, Tcb } from '../tcb.ts'
 import type { Tcp } from '../tcp.ts'
-import { condensed, joined, wastesMemory } from './condense.ts'
+import { condense, joined, wastesMemory } from './condense.ts'
 import { heldBytes } from './held-bytes.ts'
 import type { TcpReassembly } from './reassembly.ts'
 
@@ -19,10 +19,10 @@ export function releaseIntake(tcp: Tcp, tcb: Tcb, keepData: boolean): void {
   dropReassembly(tcp, intake)
   if (keepData && intake.first !== null) return
   while (intake.first !== null) freemsg(dequeue(tcp, intake)!)
-  settleAbove(tcp, tcb)
+  unchargeReadData(tcp, tcb)
   if (intake.above > 0) return
   tcb.intake = null
-  tcp.intakes.give(intake)
+  tcp.intakes.release(intake)
 }
 
 /** Discards all out-of-order data. */
@@ -33,7 +33,7 @@ export function dropReassembly(tcp: Tcp, intake: Intake): void {
   tcp.memoryUsed -= reassembly.held
   reassembly.clear()
   intake.reassembly = null
-  tcp.intakes.giveReassembly(reassembly)
+  tcp.intakes.releaseReassembly(reassembly)
 }
 
 /**
@@ -47,7 +47,7 @@ export function enqueue(tcp: Tcp, intake: Intake, mp: Mblk, length: number): voi
   const { last } = intake
   if (wastesMemory(tcp, mp, length)) {
     if (last !== null && joined(tcp, last, mp, length)) return
-    mp = condensed(tcp, mp, length)
+    mp = condense(tcp, mp, length)
   }
   mp.next = null
   if (last === null) intake.first = mp
@@ -73,7 +73,7 @@ export function dequeue(tcp: Tcp, intake: Intake): Mblk | null {
  * Releases the memory budget of data that the program has read since the last call. Data passed up to the program
  * counts against the budget until it is read.
  */
-export function settleAbove(tcp: Tcp, tcb: Tcb): void {
+export function unchargeReadData(tcp: Tcp, tcb: Tcb): void {
   const { intake } = tcb
   if (intake === null || intake.above === 0) return
   const above = tcb.user === null ? 0 : tcp.host.unreadHeld(tcb)
@@ -98,7 +98,7 @@ export function drainReassembly(tcp: Tcp, intake: Intake, rcvNxt: number): numbe
   intake.bytes += taken
   if (reassembly.count === 0) {
     intake.reassembly = null
-    tcp.intakes.giveReassembly(reassembly)
+    tcp.intakes.releaseReassembly(reassembly)
   }
   return taken
 }
@@ -109,19 +109,19 @@ export function clearForInOrder(tcp: Tcp, intake: Intake, seq: number, length: n
   const { held } = reassembly
   reassembly.duplicateLeft = seq
   reassembly.duplicateRight = seq
-  const kept = reassembly.makeRoom(0, seq, length)
+  const usableBytes = reassembly.discardOverlap(0, seq, length)
   tcp.memoryUsed += reassembly.held - held
   if (reassembly.duplicateLeft !== reassembly.duplicateRight)
-    noteDuplicate(intake, reassembly.duplicateLeft, reassembly.duplicateRight)
+    recordDsack(intake, reassembly.duplicateLeft, reassembly.duplicateRight)
   if (reassembly.count === 0) {
     intake.reassembly = null
-    tcp.intakes.giveReassembly(reassembly)
+    tcp.intakes.releaseReassembly(reassembly)
   }
-  return kept
+  return usableBytes
 }
 
 /** RFC 2883 §4: records the first duplicate since the last ACK, for the next ACK to report. */
-export function noteDuplicate(intake: Intake, left: number, right: number): void {
+export function recordDsack(intake: Intake, left: number, right: number): void {
   if (intake.hasDuplicate) return
   intake.hasDuplicate = true
   intake.duplicateLeft = left
@@ -154,13 +154,13 @@ export function sackBlocks(tcp: Tcp, tcb: Tcb, out: Int32Array): number {
       count = 2
     }
   }
-  return count + newestOthers(reassembly, out, count)
+  return count + addRecentRanges(reassembly, out, count)
 }
 
 const scratch = new Int32Array(8)
 
 /** Adds the newest ranges that are not on the list yet. */
-function newestOthers(reassembly: TcpReassembly, out: Int32Array, count: number): number {
+function addRecentRanges(reassembly: TcpReassembly, out: Int32Array, count: number): number {
   if (count < 2) return reassembly.newest(out, 2 * count, 4 - count)
   const found = reassembly.newest(scratch, 0, 4)
   let added = 0

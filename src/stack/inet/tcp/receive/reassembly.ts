@@ -84,9 +84,9 @@ export class TcpReassembly {
       this.append(index, dropEmptyHead(mp), seq, length)
       return this.held - before
     }
-    const kept = this.makeRoom(index, seq, length)
-    if (kept < length) adjmsg(mp, kept - length)
-    length = kept
+    const usableBytes = this.discardOverlap(index, seq, length)
+    if (usableBytes < length) adjmsg(mp, usableBytes - length)
+    length = usableBytes
     const end = (seq + length) | 0
     if (index < this.count && this.startAt(index) === end) {
       const slot = this.order[index]!
@@ -98,7 +98,7 @@ export class TcpReassembly {
       this.starts[slot] = seq
       this.touch(slot)
     } else this.addRange(index, mp, seq, end)
-    this.counted(mp)
+    this.charge(mp)
     return this.held - before
   }
 
@@ -107,7 +107,7 @@ export class TcpReassembly {
    * @param index - position of the first range that ends after `seq`; it must also start after `seq`
    * @returns how much of `length` to keep, which is less if a stored range overlaps its end
    */
-  makeRoom(index: number, seq: number, length: number): number {
+  discardOverlap(index: number, seq: number, length: number): number {
     while (index < this.count) {
       const ahead = (this.startAt(index) - seq) | 0
       if (ahead >= length) return length
@@ -132,8 +132,8 @@ export class TcpReassembly {
     const first = this.firsts[slot]!
     this.takenEnd = this.ends[slot]!
     this.takenLast = this.lasts[slot]!
-    for (let mp: Mblk | null = first; mp !== null; mp = mp.next) this.uncounted(mp)
-    this.forgetSlot(0)
+    for (let mp: Mblk | null = first; mp !== null; mp = mp.next) this.uncharge(mp)
+    this.freeSlot(0)
     return first
   }
 
@@ -147,9 +147,9 @@ export class TcpReassembly {
     const slot = this.order[index]!
     const mp = this.lasts[slot]!
     const before = this.held
-    this.uncounted(mp)
+    this.uncharge(mp)
     const previous = mp.prev
-    if (previous === null) this.forgetSlot(index)
+    if (previous === null) this.freeSlot(index)
     else {
       previous.next = null
       this.lasts[slot] = previous
@@ -165,10 +165,10 @@ export class TcpReassembly {
 
   /**
    * Writes the edges of the most recently extended ranges at `at`, newest first. @returns the number of ranges, at most
-   * `room`
+   * `maxRanges`
    */
-  newest(out: Int32Array, at: number, room: number): number {
-    const count = Math.min(room, this.recentCount)
+  newest(out: Int32Array, at: number, maxRanges: number): number {
+    const count = Math.min(maxRanges, this.recentCount)
     for (let i = 0; i < count; i++) {
       const slot = this.recent[i]!
       out[at + 2 * i] = this.starts[slot]!
@@ -203,16 +203,16 @@ export class TcpReassembly {
 
   /** Appends data to the end of a range. The data may reach or cover the next range. */
   private append(index: number, mp: Mblk, seq: number, length: number): void {
-    const kept = this.makeRoom(index + 1, seq, length)
-    if (kept < length) adjmsg(mp, kept - length)
+    const usableBytes = this.discardOverlap(index + 1, seq, length)
+    if (usableBytes < length) adjmsg(mp, usableBytes - length)
     const slot = this.order[index]!
     const last = this.lasts[slot]!
     last.next = mp
     mp.prev = last
     mp.next = null
     this.lasts[slot] = mp
-    this.ends[slot] = (seq + kept) | 0
-    this.counted(mp)
+    this.ends[slot] = (seq + usableBytes) | 0
+    this.charge(mp)
     this.touch(slot)
     if (index + 1 < this.count && this.startAt(index + 1) === this.ends[slot]) this.join(index)
   }
@@ -227,7 +227,7 @@ export class TcpReassembly {
     first.prev = last
     this.lasts[slot] = this.lasts[after]!
     this.ends[slot] = this.ends[after]!
-    this.forgetSlot(index + 1)
+    this.freeSlot(index + 1)
   }
 
   private addRange(index: number, mp: Mblk, seq: number, end: number): void {
@@ -245,12 +245,12 @@ export class TcpReassembly {
     this.touch(slot)
   }
 
-  private counted(mp: Mblk): void {
+  private charge(mp: Mblk): void {
     this.messages++
     this.held += heldBytes(mp)
   }
 
-  private uncounted(mp: Mblk): void {
+  private uncharge(mp: Mblk): void {
     this.messages--
     this.held -= heldBytes(mp)
   }
@@ -259,26 +259,26 @@ export class TcpReassembly {
     let mp = this.firsts[this.order[index]!]!
     for (;;) {
       const { next } = mp
-      this.uncounted(mp)
+      this.uncharge(mp)
       discard(mp)
       if (next === null) break
       mp = next
     }
-    this.forgetSlot(index)
+    this.freeSlot(index)
   }
 
-  private forgetSlot(index: number): void {
+  private freeSlot(index: number): void {
     const slot = this.order[index]!
     this.order.copyWithin(index, index + 1, this.count)
     this.count--
     this.firsts[slot] = null
     this.lasts[slot] = null
     this.free[this.freeCount++] = slot
-    let kept = 0
+    let retained = 0
     for (let i = 0; i < this.recentCount; i++) {
-      if (this.recent[i] !== slot) this.recent[kept++] = this.recent[i]!
+      if (this.recent[i] !== slot) this.recent[retained++] = this.recent[i]!
     }
-    this.recentCount = kept
+    this.recentCount = retained
   }
 
   /** Marks a range as the most recently extended. */

@@ -28,7 +28,7 @@ export function measureRtt(tcp: Tcp, tcb: Tcb, intake: Intake, seg: Segment): vo
  * Called before an ACK moves the window's right edge. If the peer echoes no timestamps, only data beyond the old edge is
  * known to be sent after this ACK. That sample is exact if the window limits the sender, and too long otherwise.
  */
-export function edgeMoves(tcp: Tcp, tcb: Tcb, intake: Intake): void {
+export function onWindowEdgeAdvance(tcp: Tcp, tcb: Tcb, intake: Intake): void {
   if (intake.hasEdge) return
   intake.hasEdge = true
   intake.edge = tcb.rcvAdv

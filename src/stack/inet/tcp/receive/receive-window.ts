@@ -1,6 +1,6 @@
 /** The advertised window (RFC 9293 §3.8.6): `rcvBuf` minus all unread data, wherever it is queued. */
 import { ESTABLISHED } from '../../../transport/states.ts'
-import { memoryInUse, SHORT, SPENT, segmentBytes } from '../memory.ts'
+import { EXHAUSTED_PERCENT, memoryInUse, PRESSURE_PERCENT, segmentBytes } from '../memory.ts'
 import { F_ORPHAN, F_UNACCEPTED, type Tcb } from '../tcb.ts'
 import type { Tcp } from '../tcp.ts'
 
@@ -38,8 +38,8 @@ export function receiveWindow(tcp: Tcp, tcb: Tcb): number {
   let free = (tcb.rcvBuf - unread) | 0
   const inUse = memoryInUse(tcp)
   // Advertise only as much as is accepted under memory pressure.
-  if (inUse >= SPENT) free = unread > 0 ? 0 : Math.min(free, segmentBytes(tcb))
-  else if (inUse >= SHORT) free = Math.min(free, PRESSED_SEGMENTS * tcb.rcvMss)
+  if (inUse >= EXHAUSTED_PERCENT) free = unread > 0 ? 0 : Math.min(free, segmentBytes(tcb))
+  else if (inUse >= PRESSURE_PERCENT) free = Math.min(free, PRESSED_SEGMENTS * tcb.rcvMss)
   if (free < tcb.rcvBuf - unread) tcp.shortages['window-no-memory']++
   // RFC 9293 §3.8.6.2.2 (MUST-39): do not move the right edge until it can advance by a segment or half the buffer.
   if (free - announced < Math.min(tcb.rcvBuf >> 1, tcb.rcvMss)) free = announced

@@ -7,7 +7,7 @@ import { makeTcpTest } from '../../../../../test/support/inet/tcp/tcp-test.ts'
 import { freemsg } from '../../../streams/mblk/alloc.ts'
 import type { ConnectionSettings, TcpSettings } from '../../../transport/settings.ts'
 import { stateName } from '../../../transport/states.ts'
-import { memoryInUse, SPENT } from '../memory.ts'
+import { EXHAUSTED_PERCENT, memoryInUse } from '../memory.ts'
 import { takeData } from './receive.ts'
 import { receiveWindow, unreadBytes, windowScaleFor } from './receive-window.ts'
 
@@ -34,7 +34,7 @@ describe('inet/tcp: the window', () => {
     const peers = Array.from({ length: 4 }, (_, i) => new Peer(t, { ...SCALED, port: 1_000 + i }))
     for (const peer of peers) peer.open(listener)
     const [hog, ...others] = peers
-    for (let i = 0; i < 100 && memoryInUse(t.tcp) < SPENT; i++) hog!.data(pattern(1_400))
+    for (let i = 0; i < 100 && memoryInUse(t.tcp) < EXHAUSTED_PERCENT; i++) hog!.data(pattern(1_400))
     for (const peer of others) {
       // Filled up to its window's edge: there is nothing that it may send.
       peer.tcb.rcvAdv = (peer.next + 500) | 0
@@ -47,7 +47,7 @@ describe('inet/tcp: the window', () => {
     expect(t.take().filter(s => s.toPort > 1_000 && s.window > 0).length).toBe(0)
     t.advance(5_000)
     expect(t.take().filter(s => s.toPort > 1_000)).toEqual([])
-    expect(memoryInUse(t.tcp)).toBeGreaterThanOrEqual(SPENT)
+    expect(memoryInUse(t.tcp)).toBeGreaterThanOrEqual(EXHAUSTED_PERCENT)
     t.unreadBytes = 0
     t.read(hog!.tcb)
     t.take()

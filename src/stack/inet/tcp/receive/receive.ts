@@ -1,12 +1,12 @@
 /** The program's operations on received data. */
 import type { Mblk } from '../../../streams/mblk/mblk.ts'
 import { CLOSED, ESTABLISHED } from '../../../transport/states.ts'
-import { memoryInUse, SPENT } from '../memory.ts'
+import { EXHAUSTED_PERCENT, memoryInUse } from '../memory.ts'
 import { F_FIN_RECEIVED, type Tcb } from '../tcb.ts'
 import type { Tcp } from '../tcp.ts'
 import { ackNow } from './ack-policy.ts'
 import { tuneBuffer } from './auto-tune.ts'
-import { dequeue, releaseIntake, settleAbove } from './intake.ts'
+import { dequeue, releaseIntake, unchargeReadData } from './intake.ts'
 import { receiveWindow, WINDOW_SCALE_MAX } from './receive-window.ts'
 
 /**
@@ -25,7 +25,7 @@ export function takeData(tcp: Tcp, tcb: Tcb): Mblk | null {
  * {@link takeData} for a host that implements `host.unreadHeld`: the message counts against the budget until it is
  * read.
  */
-export function takeUp(tcp: Tcp, tcb: Tcb): Mblk | null {
+export function takeDataCharged(tcp: Tcp, tcb: Tcb): Mblk | null {
   const { intake } = tcb
   if (intake === null || intake.first === null) return null
   const { memoryUsed } = tcp
@@ -35,9 +35,9 @@ export function takeUp(tcp: Tcp, tcb: Tcb): Mblk | null {
   return mp
 }
 
-/** Called when the program has read some data that was taken with {@link takeUp}. */
+/** Called when the program has read some data that was taken with {@link takeDataCharged}. */
 export function programRead(tcp: Tcp, tcb: Tcb): void {
-  settleAbove(tcp, tcb)
+  unchargeReadData(tcp, tcb)
   const { intake } = tcb
   if (tcb.state === CLOSED && intake !== null && intake.first === null && intake.above === 0)
     releaseIntake(tcp, tcb, false)
@@ -60,7 +60,7 @@ export function windowOpened(tcp: Tcp, tcb: Tcb): void {
   if (announced > (tcb.rcvBuf >> 1) + (1 << WINDOW_SCALE_MAX)) return
   const window = receiveWindow(tcp, tcb)
   // Every ACK carries the current window, so send a separate update only if the sender may be blocked.
-  const least = memoryInUse(tcp) >= SPENT ? tcb.rcvMss : 2 * tcb.rcvMss
+  const least = memoryInUse(tcp) >= EXHAUSTED_PERCENT ? tcb.rcvMss : 2 * tcb.rcvMss
   if (window < 2 * announced || window - announced < Math.min(tcb.rcvBuf >> 1, least)) return
   ackNow(tcp, tcb)
 }

@@ -51,7 +51,7 @@ export function urgentAhead(tcp: Tcp, tcb: Tcb): number {
 const SURELY_READ_BYTES = 2 ** 30 + 2 ** 28
 
 /** Forgets a pointer that the program has read past without asking for it, before it seems to lie ahead again. */
-export function forgetOldUrgent(tcb: Tcb, intake: Intake): void {
+export function clearStaleUrgent(tcb: Tcb, intake: Intake): void {
   if (((tcb.rcvNxt - intake.rcvUp) | 0) > SURELY_READ_BYTES) tcb.flags &= ~F_URGENT_IN
 }
 

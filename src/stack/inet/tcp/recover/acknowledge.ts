@@ -5,14 +5,14 @@ import { freemsg } from '../../../streams/mblk/alloc.ts'
 import type { Mblk } from '../../../streams/mblk/mblk.ts'
 import { CLOSED } from '../../../transport/states.ts'
 import { CWND_MAX } from '../congestion/controller.ts'
-import { memoryInUse, SHORT } from '../memory.ts'
+import { memoryInUse, PRESSURE_PERCENT } from '../memory.ts'
 import { urgentAcknowledged } from '../receive/urgent.ts'
 import type { Segment } from '../segment.ts'
 import type { Flight } from '../send/flight.ts'
 import { probeAcked } from '../send/path-mtu.ts'
 import { afterProbe } from '../send/persist.ts'
 import { sendLimit, sendRoom } from '../send/send.ts'
-import { isWindowTiny, zeroWindowEnded } from '../send/zero-window.ts'
+import { isWindowTiny, leaveZeroWindow } from '../send/zero-window.ts'
 import { setTimer } from '../tables/deadlines.ts'
 import {
   F_APP_LIMITED,
@@ -34,12 +34,12 @@ import { ecnEcho } from './ecn.ts'
 import { timerAfterAck } from './loss-timer.ts'
 import { RETIRE_SHIFT, retireSequences } from './old-marks.ts'
 import { rackDelivered } from './rack.ts'
-import { respond } from './recovery.ts'
+import { recoveryOnAck } from './recovery.ts'
 import { sampleMinRtt, sampleRtt } from './rtt.ts'
-import { takeSack } from './sack.ts'
+import { processSack } from './sack.ts'
 import { SACKED } from './scoreboard.ts'
-import { probeAnswered } from './tail-loss.ts'
-import { troubleOver } from './trouble.ts'
+import { clearSoftError } from './soft-errors.ts'
+import { processProbeAck } from './tail-loss.ts'
 
 const result = new AckResult()
 /** Time in ms to wait, after a peer reneged on a SACK, before everything is retransmitted. */
@@ -62,7 +62,7 @@ export function ackIn(tcp: Tcp, tcb: Tcb, seg: Segment): boolean {
     return false
   }
   const opened = advanced < 0 ? 0 : updateWindow(tcb, seg, advanced)
-  if (opened > 0 && !isWindowTiny(tcb)) zeroWindowEnded(tcp, tcb)
+  if (opened > 0 && !isWindowTiny(tcb)) leaveZeroWindow(tcp, tcb)
   const { flight } = tcb
   if (flight === null) {
     if (advanced > 0) tcb.sndUna = seg.ack
@@ -74,9 +74,9 @@ export function ackIn(tcp: Tcp, tcb: Tcb, seg: Segment): boolean {
     if (seg.sackCount === 0 || flight.board.count === 0) return true
   }
   const inFlight = flight.board.count > 0
-  const freed = takeAck(tcp, tcb, flight, seg, Math.max(advanced, 0), opened)
+  const freed = processAck(tcp, tcb, flight, seg, Math.max(advanced, 0), opened)
   const isDrained = flight.queue.bytes === 0
-  if (isDrained) zeroWindowEnded(tcp, tcb)
+  if (isDrained) leaveZeroWindow(tcp, tcb)
   if ((tcb.timers & T_PERSIST) !== 0 || flight.probing) afterProbe(tcp, tcb, flight)
   // A flush would find nothing to send or to note.
   const isAtRest =
@@ -90,7 +90,7 @@ export function ackIn(tcp: Tcp, tcb: Tcb, seg: Segment): boolean {
     // Free last, once the state is consistent, because a free routine may call back.
     freemsg(freed)
   }
-  if (advanced > 0 || (opened > 0 && (tcb.flags & F_WINDOW_BOUND) !== 0)) notifyRoom(tcp, tcb)
+  if (advanced > 0 || (opened > 0 && (tcb.flags & F_WINDOW_BOUND) !== 0)) notifyWritable(tcp, tcb)
   return true
 }
 
@@ -124,7 +124,7 @@ function isBeforeFirst({ flags, firstAck }: Tcb, ack: number): boolean {
 let weightFreed = 0
 
 /** @returns blocks that are no longer needed */
-function takeAck(
+function processAck(
   tcp: Tcp,
   tcb: Tcb,
   flight: Flight,
@@ -136,13 +136,13 @@ function takeAck(
   result.begin(seg, advanced, flight.fack)
   let freed: Mblk | null = null
   if (advanced > 0) {
-    takeCumulative(tcp, tcb, flight, seg.ack)
+    processCumulativeAck(tcp, tcb, flight, seg.ack)
     const changedBits = seg.ack ^ tcb.sndUna
     tcb.sndUna = seg.ack
     if (changedBits >>> RETIRE_SHIFT !== 0) retireSequences(tcb, flight)
     tcb.troubleAt = tcp.clockMs
     flight.timeouts = 0
-    troubleOver(tcb)
+    clearSoftError(tcb)
     // Forget the last short segment once it is acknowledged, because sequence numbers wrap.
     if (flight.hasSmall && ((seg.ack - flight.smallEnd) | 0) >= 0) flight.hasSmall = false
     if ((tcb.flags & F_URGENT_OUT) !== 0) urgentAcknowledged(tcb, flight)
@@ -159,15 +159,15 @@ function takeAck(
     tcp.counters['duplicate-acks-in']++
     result.duplicate = true
   }
-  if (seg.sackCount > 0 && (tcb.flags & F_SACK) !== 0) takeSack(tcp, tcb, flight, seg, result)
+  if (seg.sackCount > 0 && (tcb.flags & F_SACK) !== 0) processSack(tcp, tcb, flight, seg, result)
   takeSamples(tcp, tcb)
   if ((seg.control & ECE) !== 0 && (tcb.flags & F_ECN) !== 0) {
     tcp.counters['ecn-ece-in']++
     result.ece = true
     ecnEcho(tcp, tcb, flight, result.delivered)
   }
-  if (flight.probeOut) probeAnswered(tcp, tcb, flight, result, seg.ack)
-  const reorderUs = respond(tcp, tcb, flight, result)
+  if (flight.isProbeInFlight) processProbeAck(tcp, tcb, flight, result, seg.ack)
+  const reorderUs = recoveryOnAck(tcp, tcb, flight, result)
   if (advanced > 0 || result.sacked > 0 || reorderUs > 0)
     timerAfterAck(tcp, tcb, flight, advanced > 0, reorderUs)
   if (board.count > 0 && (board.flags(board.slot(0)) & SACKED) !== 0)
@@ -177,7 +177,7 @@ function takeAck(
 }
 
 /** Removes cumulatively acknowledged data from the scoreboard. */
-function takeCumulative(tcp: Tcp, tcb: Tcb, flight: Flight, ack: number): void {
+function processCumulativeAck(tcp: Tcp, tcb: Tcb, flight: Flight, ack: number): void {
   const { board } = flight
   while (board.count > 0) {
     const slot = board.slot(0)
@@ -185,13 +185,13 @@ function takeCumulative(tcp: Tcp, tcb: Tcb, flight: Flight, ack: number): void {
     if (((ack - seq) | 0) <= 0) break
     const flags = board.flags(slot)
     const end = board.end(slot)
-    const whole = ((end - ack) | 0) <= 0
+    const isFullyAcked = ((end - ack) | 0) <= 0
     if ((flags & SACKED) === 0) {
-      result.delivered += whole ? board.bytes(slot) : (ack - seq) | 0
-      board.rate?.arrived(slot)
-      rackDelivered(tcp, tcb, flight, result, board.xmitUs(slot), whole ? end : ack, flags)
+      result.delivered += isFullyAcked ? board.bytes(slot) : (ack - seq) | 0
+      board.rate?.onDelivered(slot)
+      rackDelivered(tcp, tcb, flight, result, board.xmitUs(slot), isFullyAcked ? end : ack, flags)
     }
-    if (whole) board.shift()
+    if (isFullyAcked) board.shift()
     else {
       board.trimFirst(ack)
       break
@@ -229,12 +229,12 @@ function growBuffer(tcp: Tcp, tcb: Tcb, windows: number): void {
   if (settings.autoTuning === 0 || tcb.settings.sendBytes > 0) return
   const wanted = Math.min(windows * Math.min(tcb.cwnd, CWND_MAX), settings.sendBytesMax)
   if (wanted <= tcb.sndBuf) return
-  if (memoryInUse(tcp) >= SHORT) tcp.shortages['growth-no-memory']++
+  if (memoryInUse(tcp) >= PRESSURE_PERCENT) tcp.shortages['growth-no-memory']++
   else tcb.sndBuf = wanted
 }
 
 /** Wakes a blocked writer once a third of the send buffer is free. */
-function notifyRoom(tcp: Tcp, tcb: Tcb): void {
+function notifyWritable(tcp: Tcp, tcb: Tcb): void {
   if ((tcb.flags & F_WANTS_ROOM) === 0 || tcb.state === CLOSED) return
   if (3 * sendRoom(tcp, tcb) < sendLimit(tcp, tcb)) return
   tcb.flags &= ~F_WANTS_ROOM

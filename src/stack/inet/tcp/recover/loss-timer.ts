@@ -5,7 +5,7 @@ import { isFlightSpare } from '../send/flight-pool.ts'
 import { setTimer } from '../tables/deadlines.ts'
 import { F_SACK, T_IDLE, T_LOSS, T_PERSIST, T_RETRANSMIT, type Tcb } from '../tcb.ts'
 import type { Tcp } from '../tcp.ts'
-import { backedOff } from './rtt.ts'
+import { backedOffRto } from './rtt.ts'
 import { withinUserTimeout } from './user-timeout.ts'
 
 /** Minimum probe timeout in ms, set by the timer's granularity (RFC 8985 §7.2). */
@@ -15,14 +15,14 @@ export const IDLE_MS = 500
 
 /** Arms the retransmission timer for a full RTO from now, including backoff (RFC 6298 §5.1, §5.3). */
 export function armRetransmit(tcp: Tcp, tcb: Tcb): void {
-  setTimer(tcp, tcb, T_RETRANSMIT, (tcp.nowMs + withinUserTimeout(tcp, tcb, backedOff(tcp, tcb))) | 0)
+  setTimer(tcp, tcb, T_RETRANSMIT, (tcp.nowMs + withinUserTimeout(tcp, tcb, backedOffRto(tcp, tcb))) | 0)
 }
 
 /** Replaces a cancelled probe with the retransmission timer, counted from when the first record was sent. */
 function armRetransmitFromFirst(tcp: Tcp, tcb: Tcb, flight: Flight): void {
   const { board } = flight
   const ageMs = Math.floor(((tcp.nowUs - board.xmitUs(board.slot(0))) | 0) / 1_000)
-  const left = Math.max(1, backedOff(tcp, tcb) - Math.max(0, ageMs))
+  const left = Math.max(1, backedOffRto(tcp, tcb) - Math.max(0, ageMs))
   setTimer(tcp, tcb, T_RETRANSMIT, (tcp.nowMs + withinUserTimeout(tcp, tcb, left)) | 0)
 }
 
@@ -32,8 +32,8 @@ function armProbe(tcp: Tcp, tcb: Tcb, flight: Flight): boolean {
   // If the path became longer, a probe for every flight would leave none that gives an RTT sample.
   if ((tcb.flags & F_SACK) === 0 || tcb.srtt === 0 || tcb.awaitsSample) return false
   if (flight.caState !== CA_OPEN && flight.caState !== CA_CWR) return false
-  if (board.sackedBytes > 0 || board.lostBytes > 0 || flight.probeOut) return false
-  const rto = backedOff(tcp, tcb)
+  if (board.sackedBytes > 0 || board.lostBytes > 0 || flight.isProbeInFlight) return false
+  const rto = backedOffRto(tcp, tcb)
   // Allow for the peer delaying its ACK of a lone segment.
   const extra = board.segments === 1 ? tcp.settings.rtoMinMs : PROBE_MIN_MS
   const timeout = Math.min(rto, Math.ceil((2 * tcb.srtt) / 1_000) + extra)
@@ -62,7 +62,7 @@ export function timerAfterAck(
   reorderUs: number,
 ): void {
   const { board } = flight
-  if (board.count === 0) return timerAtRest(tcp, tcb, flight)
+  if (board.count === 0) return timerWhenIdle(tcp, tcb, flight)
   if (flight.probing) return
   if (reorderUs > 0) {
     setTimer(tcp, tcb, T_LOSS, (tcp.nowMs + Math.ceil(reorderUs / 1_000)) | 0)
@@ -88,7 +88,7 @@ export function timerAfterAck(
 /**
  * Updates the timer when nothing is in flight: probes a closed window, or else releases the flight record once idle.
  */
-function timerAtRest(tcp: Tcp, tcb: Tcb, flight: Flight): void {
+function timerWhenIdle(tcp: Tcp, tcb: Tcb, flight: Flight): void {
   if (flight.queue.endSeq !== tcb.sndNxt) {
     // Output runs next, and either sends or starts probing.
     tcb.timers &= ~(T_RETRANSMIT | T_LOSS | T_IDLE)

@@ -21,7 +21,7 @@ export function retireSequences(tcb: Tcb, flight: Flight): void {
   if (((sndUna - flight.dsackRoundEnd) | 0) >= 0) flight.dsackRound = false
   if (((sndUna - flight.roundEnd) | 0) > 0) flight.roundEnd = (sndUna - 1) | 0
   // No D-SACK is accepted from further back than one window.
-  flight.resent.keepWithin((sndUna - tcb.sndWndMax) | 0, tcb.sndNxt)
+  flight.resent.pruneOutside((sndUna - tcb.sndWndMax) | 0, tcb.sndNxt)
   if (flight.caState < CA_CWR && ((sndUna - flight.recoveryPoint) | 0) > tcb.sndWndMax) endUndo(flight)
 }
 

@@ -65,8 +65,8 @@ export function rackDelivered(
 
 /** Whether segment A was sent after segment B. With equal times, the higher sequence number is later (§6.1). */
 function sentAfter(aUs: number, aEnd: number, bUs: number, bEnd: number): boolean {
-  const later = (aUs - bUs) | 0
-  return later > 0 || (later === 0 && ((aEnd - bEnd) | 0) > 0)
+  const deltaUs = (aUs - bUs) | 0
+  return deltaUs > 0 || (deltaUs === 0 && ((aEnd - bEnd) | 0) > 0)
 }
 
 /** §6.2 step 4: widens the reordering window on a D-SACK, at most once per round trip. */

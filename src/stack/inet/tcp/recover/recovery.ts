@@ -20,7 +20,7 @@ import type { Tcp } from '../tcp.ts'
 import type { AckResult } from './ack-result.ts'
 import { pipe } from './pipe.ts'
 import { DUP_THRESHOLD, rackDetect, rackRecovered, rackReordered } from './rack.ts'
-import { baseRtt, doubtMinRtt } from './rtt.ts'
+import { baseRtt, suspectMinRtt } from './rtt.ts'
 import { LOST, RETRANSMITTED, SACKED } from './scoreboard.ts'
 import { beginUndo, isSpurious, undo } from './undo.ts'
 
@@ -31,15 +31,15 @@ const FRTO_WINDOW_SEGMENTS = 3
  * Reacts to an ACK that carried new information. The scoreboard must be up to date.
  * @returns microseconds until RACK's next check; 0 for none
  */
-export function respond(tcp: Tcp, tcb: Tcb, flight: Flight, result: AckResult): number {
+export function recoveryOnAck(tcp: Tcp, tcb: Tcb, flight: Flight, result: AckResult): number {
   const { board } = flight
   const withSack = (tcb.flags & F_SACK) !== 0
   if (!withSack) countDuplicates(tcb, flight, result)
   if (flight.caState >= CA_CWR && ((tcb.sndUna - flight.recoveryPoint) | 0) >= 0)
-    leave(tcp, tcb, flight, result, withSack)
+    leaveRecovery(tcp, tcb, flight, result, withSack)
   if (flight.caState === CA_RECOVERY) undoRecovery(tcp, tcb, flight, result)
   let wait = 0
-  if (flight.caState === CA_LOSS) wait = inLoss(tcp, tcb, flight, result, withSack)
+  if (flight.caState === CA_LOSS) wait = processLoss(tcp, tcb, flight, result, withSack)
   else {
     if (
       board.sackedBytes > 0 ||
@@ -47,11 +47,11 @@ export function respond(tcp: Tcp, tcb: Tcb, flight: Flight, result: AckResult): 
       board.retransmittedBytes > 0 ||
       board.lostBytes > 0
     )
-      wait = detect(tcp, tcb, flight, result, withSack)
+      wait = detectLoss(tcp, tcb, flight, result, withSack)
     if (flight.caState !== CA_RECOVERY) {
       if (result.dsack && flight.mayUndo && flight.undoResent === RESENT_NEEDLESS)
         undo(tcp, tcb, flight, false)
-      if (board.lostBytes === 0) settle(flight)
+      if (board.lostBytes === 0) setOpenOrDisorder(flight)
       else if (!probeLost(tcp, tcb, flight)) enterRecovery(tcp, tcb, flight, result)
     }
   }
@@ -62,12 +62,12 @@ export function respond(tcp: Tcp, tcb: Tcb, flight: Flight, result: AckResult): 
 
 function reopen(flight: Flight): void {
   flight.caState = CA_OPEN
-  settle(flight)
+  setOpenOrDisorder(flight)
   flight.controller?.notify('recovered')
 }
 
 /** Sets the state to open or disorder, according to the scoreboard. */
-function settle(flight: Flight): void {
+function setOpenOrDisorder(flight: Flight): void {
   if (flight.caState > CA_DISORDER) return
   flight.caState = flight.board.sackedBytes > 0 || flight.duplicateAcks > 0 ? CA_DISORDER : CA_OPEN
 }
@@ -96,7 +96,7 @@ function countDuplicates(tcb: Tcb, flight: Flight, result: AckResult): void {
 }
 
 /** Detects and marks lost segments. */
-function detect(tcp: Tcp, tcb: Tcb, flight: Flight, result: AckResult, withSack: boolean): number {
+function detectLoss(tcp: Tcp, tcb: Tcb, flight: Flight, result: AckResult, withSack: boolean): number {
   if (withSack) return rackDetect(tcp, tcb, flight, result)
   const partial =
     flight.caState === CA_RECOVERY && result.advanced > 0 && ((tcb.sndUna - flight.recoveryPoint) | 0) < 0
@@ -120,7 +120,7 @@ export function markFirstLost(tcb: Tcb, flight: Flight, result: AckResult): void
 /** Enters fast recovery after a loss (RFC 5681 §3.2, RFC 6675 §5 (4), RFC 8985). */
 export function enterRecovery(tcp: Tcp, tcb: Tcb, flight: Flight, result: AckResult): void {
   tcp.counters['fast-retransmits']++
-  doubtMinRtt(tcp, tcb, flight)
+  suspectMinRtt(tcp, tcb, flight)
   if (flight.caState < CA_CWR) {
     beginUndo(tcb, flight)
     beginReduction(tcp, tcb, flight, result.delivered, 'loss')
@@ -142,7 +142,7 @@ export function beginReduction(
   flight.recoverBytes = ((tcb.sndNxt - tcb.sndUna) | 0) - board.sackedBytes + delivered
   flight.prrDelivered = 0
   flight.prrOut = 0
-  flight.probeOut = false
+  flight.isProbeInFlight = false
   congestionSsthresh(tcp, tcb, flight, cause)
 }
 
@@ -152,7 +152,7 @@ export function reduceToFirst(tcb: Tcb, flight: Flight): void {
 }
 
 /** Applies PRR to an ACK that delivered data (RFC 9937 §6). */
-function reduce(tcb: Tcb, flight: Flight, result: AckResult): void {
+function prrOnAck(tcb: Tcb, flight: Flight, result: AckResult): void {
   const { delivered } = result
   if (delivered <= 0) return
   const mss = tcb.sndMss
@@ -173,7 +173,7 @@ function reduce(tcb: Tcb, flight: Flight, result: AckResult): void {
 }
 
 /** Leaves recovery once all data that was in flight at its start is acknowledged. */
-function leave(tcp: Tcp, tcb: Tcb, flight: Flight, result: AckResult, withSack: boolean): void {
+function leaveRecovery(tcp: Tcp, tcb: Tcb, flight: Flight, result: AckResult, withSack: boolean): void {
   const inTime = flight.caState === CA_LOSS && flight.frto && withSack && result.originalDelivered
   if (inTime || isSpurious(tcb, flight, result)) {
     undo(tcp, tcb, flight, flight.caState === CA_LOSS)
@@ -207,7 +207,7 @@ function undoRecovery(tcp: Tcp, tcb: Tcb, flight: Flight, result: AckResult): vo
 }
 
 /** After a retransmission timeout: slow start, unless the timeout was spurious (RFC 5682 §3.1). */
-function inLoss(tcp: Tcp, tcb: Tcb, flight: Flight, result: AckResult, withSack: boolean): number {
+function processLoss(tcp: Tcp, tcb: Tcb, flight: Flight, result: AckResult, withSack: boolean): number {
   if (isSpurious(tcb, flight, result)) return endLoss(tcp, tcb, flight)
   if (flight.frto && withSack) {
     // Step 3b: data sent only before the timeout was delivered, so the timeout was spurious.
@@ -241,8 +241,8 @@ function endLoss(tcp: Tcp, tcb: Tcb, flight: Flight): number {
 export function enterLoss(tcp: Tcp, tcb: Tcb, flight: Flight): void {
   const { board } = flight
   const fresh = flight.caState < CA_RECOVERY
-  const over = ((tcb.sndUna - flight.recoveryPoint) | 0) >= 0
-  if (flight.caState < CA_CWR || over || (flight.caState === CA_LOSS && tcb.backoff === 0)) {
+  const isRecoveryDone = ((tcb.sndUna - flight.recoveryPoint) | 0) >= 0
+  if (flight.caState < CA_CWR || isRecoveryDone || (flight.caState === CA_LOSS && tcb.backoff === 0)) {
     beginUndo(tcb, flight)
     congestionSsthresh(tcp, tcb, flight, 'timeout')
     // RFC 9438 §4.8: forget W_max after a timeout.
@@ -256,10 +256,10 @@ export function enterLoss(tcp: Tcp, tcb: Tcb, flight: Flight): void {
   }
   flight.duplicateAcks = 0
   tcb.awaitsSample = false
-  doubtMinRtt(tcp, tcb, flight)
+  suspectMinRtt(tcp, tcb, flight)
   markAllLost(tcp, tcb, flight)
   flight.caState = CA_LOSS
-  flight.probeOut = false
+  flight.isProbeInFlight = false
   flight.newDataFirst = false
   flight.recoveryPoint = tcb.sndNxt
   flight.cwndLimited = false
@@ -289,7 +289,7 @@ function markAllLost(tcp: Tcp, tcb: Tcb, flight: Flight): void {
 function adjustWindow(tcp: Tcp, tcb: Tcb, flight: Flight, result: AckResult): void {
   const { caState } = flight
   if (caState === CA_RECOVERY || caState === CA_CWR) {
-    reduce(tcb, flight, result)
+    prrOnAck(tcb, flight, result)
     return
   }
   // In disorder and after a timeout, only cumulative progress grows the window (RFC 5681 §3.1). RFC 3042 allows just one

@@ -21,7 +21,7 @@ describe.each([0, 0x7fffffff - 25, -25])('tcp/resent, from sequence number %i', 
     for (let i = 0; i <= RESENT_RANGES_MAX; i++) resent.add(at(20 * i), at(20 * i + 10))
     const kept = (): boolean[] => [0, 20, 40, 60].map(n => resent.overlaps(at(n), at(n + 10)))
     expect(kept()).toEqual([false, true, true, true])
-    resent.keepWithin(at(35), at(55))
+    resent.pruneOutside(at(35), at(55))
     expect(kept()).toEqual([false, false, true, false])
   })
 })

@@ -77,7 +77,7 @@ export class ResentRanges {
   }
 
   /** Drops the ranges that end outside `from` to `to`, before their sequence numbers come round again. */
-  keepWithin(from: number, to: number): void {
+  pruneOutside(from: number, to: number): void {
     if ((this.droppedEnd - from) >>> 0 > (to - from) >>> 0) this.hasDropped = false
     for (let at = this.used - 2; at >= 0; at -= 2)
       if ((this.edges[at + 1]! - from) >>> 0 > (to - from) >>> 0) this.removeAt(at)

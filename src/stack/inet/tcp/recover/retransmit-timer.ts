@@ -3,13 +3,13 @@
 import { ERROR_HOST_UNREACHABLE } from '../../../transport/path-errors.ts'
 import { ESTABLISHED, SYN_RECEIVED, SYN_SENT } from '../../../transport/states.ts'
 import { finish } from '../close/close.ts'
-import { orphanMustEnd } from '../close/orphans.ts'
+import { shouldAbortOrphan } from '../close/orphans.ts'
 import { wantsEcn } from '../congestion/ecn-need.ts'
 import { remoteName } from '../names.ts'
 import { emitSyn, emitTcbReset } from '../send/emit.ts'
 import { CA_RECOVERY, type Flight } from '../send/flight.ts'
 import { output } from '../send/output.ts'
-import { timeoutExpired } from '../send/path-mtu.ts'
+import { detectBlackHole } from '../send/path-mtu.ts'
 import { ORPHAN_GIVE_UP_MS, windowMayStay } from '../send/persist.ts'
 import { setTimer } from '../tables/deadlines.ts'
 import { F_ECN, F_ORPHAN, F_SYN_RETRANSMITTED, T_LOSS, T_RETRANSMIT, type Tcb } from '../tcb.ts'
@@ -18,7 +18,7 @@ import { AckResult } from './ack-result.ts'
 import { armRetransmit } from './loss-timer.ts'
 import { rackDetect } from './rack.ts'
 import { enterLoss, enterRecovery, reduceToFirst } from './recovery.ts'
-import { sentInVain } from './trouble.ts'
+import { checkR1 } from './soft-errors.ts'
 import { withinUserTimeout } from './user-timeout.ts'
 
 /** MUST-23: a SYN is retransmitted for at least three minutes. */
@@ -27,26 +27,26 @@ const SYN_GIVE_UP_MS = 180_000
 /** Minimum timeouts without progress before the connection may be given up (RFC 9293 §3.8.3 (d)). */
 const TIMEOUTS_MIN = 2
 
-const nothing = new AckResult()
+const emptyResult = new AckResult()
 
 /** Handles a retransmission timeout (RFC 6298 §5.4 to §5.7). */
 export function retransmitTimerFired(tcp: Tcp, tcb: Tcb): void {
   if (tcb.state === SYN_SENT || tcb.state === SYN_RECEIVED) return synTimerFired(tcp, tcb)
   const { flight } = tcb
   if (tcb.state < ESTABLISHED || flight === null || flight.board.count === 0) return
-  if (hasGivenUp(tcp, tcb, flight) || (tcb.backoff > 0 && orphanMustEnd(tcp, tcb))) {
+  if (isR2Exceeded(tcp, tcb, flight) || (tcb.backoff > 0 && shouldAbortOrphan(tcp, tcb))) {
     emitTcbReset(tcp, tcb)
     return finish(tcp, tcb, 'timed-out')
   }
   // Apply the zero-window limits here too: data in flight to a closed window holds as much memory as queued data.
   if (tcb.sndWnd === 0 && tcb.backoff > 0 && !windowMayStay(tcp, tcb, flight)) return
   tcp.counters['retransmission-timeouts']++
-  timeoutExpired(tcp, tcb, flight)
+  detectBlackHole(tcp, tcb, flight)
   enterLoss(tcp, tcb, flight)
   tcb.backoff++
   flight.timeouts++
   // If the peer answers but has no room, the path is not at fault (MUST-37).
-  if (tcb.sndWnd > 0 || tcb.lastInAt < tcb.lastOutAt) sentInVain(tcp, tcb, flight.timeouts)
+  if (tcb.sndWnd > 0 || tcb.lastInAt < tcb.lastOutAt) checkR1(tcp, tcb, flight.timeouts)
   armRetransmit(tcp, tcb)
   output(tcp, tcb)
 }
@@ -55,7 +55,7 @@ export function retransmitTimerFired(tcp: Tcp, tcb: Tcb): void {
  * Whether the time limit R2 is exceeded (MUST-20). A user timeout replaces it (`user-timeout.ts`). A peer that closed
  * its window but still answers is never given up (MUST-37).
  */
-function hasGivenUp(tcp: Tcp, tcb: Tcb, flight: Flight): boolean {
+function isR2Exceeded(tcp: Tcp, tcb: Tcb, flight: Flight): boolean {
   const isOrphan = (tcb.flags & F_ORPHAN) !== 0
   if (tcb.backoff === 0 || (tcb.settings.userTimeoutMs > 0 && !isOrphan)) return false
   // An RTO that was backed off earlier may by itself exceed the limit, so one timeout proves little.
@@ -71,8 +71,9 @@ const ECN_SYN_RETRIES = 3
 /** Handles a SYN timeout, for an active or simultaneous open (RFC 9293 §3.8.3). */
 function synTimerFired(tcp: Tcp, tcb: Tcb): void {
   const { synRetries, rtoMaxMs } = tcp.settings
-  const isOver = tcb.backoff >= synRetries && (tcp.isAsLinux || tcp.clockMs - tcb.troubleAt >= SYN_GIVE_UP_MS)
-  if (isOver && tcb.settings.userTimeoutMs === 0) return finish(tcp, tcb, 'timed-out')
+  const isExhausted =
+    tcb.backoff >= synRetries && (tcp.mimicsLinux || tcp.clockMs - tcb.troubleAt >= SYN_GIVE_UP_MS)
+  if (isExhausted && tcb.settings.userTimeoutMs === 0) return finish(tcp, tcb, 'timed-out')
   // The second timeout comes after 3 s, when Linux gives a neighbour up.
   if (tcb.backoff > 0 && tcp.isNeighbourLost?.(remoteName(tcb).address)) {
     tcb.softError = ERROR_HOST_UNREACHABLE
@@ -83,11 +84,11 @@ function synTimerFired(tcp: Tcp, tcb: Tcb): void {
   // RFC 3168 §6.1.1.1: a device on the path may be rejecting the ECN bits.
   if ((tcb.flags & F_ECN) !== 0 && (tcb.backoff > ECN_SYN_RETRIES || !wantsEcn(tcp, tcb))) {
     tcb.flags &= ~F_ECN
-    tcp.gaveUpEcn.add(tcb)
+    tcp.ecnFallbacks.add(tcb)
   }
   tcp.counters['retransmitted-segments']++
   // MUST-22: report SYN retransmissions like those of any other segment.
-  sentInVain(tcp, tcb, tcb.backoff)
+  checkR1(tcp, tcb, tcb.backoff)
   emitSyn(tcp, tcb)
   let wait = tcb.rtoMs
   for (let i = 0; i < tcb.backoff && wait < rtoMaxMs; i++) wait *= 2
@@ -99,11 +100,11 @@ export function reorderTimerFired(tcp: Tcp, tcb: Tcb, flight: Flight): void {
   flight.reorderTimer = false
   const { board } = flight
   if (board.count === 0) return
-  nothing.lost = 0
-  const left = rackDetect(tcp, tcb, flight, nothing)
+  emptyResult.lost = 0
+  const left = rackDetect(tcp, tcb, flight, emptyResult)
   if (board.lostBytes > 0 && flight.caState < CA_RECOVERY) {
-    nothing.delivered = 0
-    enterRecovery(tcp, tcb, flight, nothing)
+    emptyResult.delivered = 0
+    enterRecovery(tcp, tcb, flight, emptyResult)
     reduceToFirst(tcb, flight)
   }
   if (left > 0) {

@@ -29,15 +29,15 @@ export function retransmitLost(tcp: Tcp, tcb: Tcb, flight: Flight): number {
   while (board.waitingBytes > 0) {
     const index = board.nextWaiting()
     const slot = board.slot(index)
-    const room = tcb.cwnd - pipe(tcb, flight)
+    const cwndSpace = tcb.cwnd - pipe(tcb, flight)
     const first = Math.min(board.payloadBytes(slot), tcb.sndMss)
-    if (room < first || room <= 0) return WINDOW_FULL
+    if (cwndSpace < first || cwndSpace <= 0) return WINDOW_FULL
     // MUST-34: respect a shrunken window, except for the first segment, which probes it.
     const window = (tcb.sndUna + tcb.sndWnd - board.seq(slot)) | 0
     if (window < first && index > 0) return WINDOW_FULL
     if (!tcp.host.hasRoom()) return LINK_FULL
     if (isPaced(tcp, tcb, flight)) return WINDOW_FULL
-    const most = Math.min(room, index === 0 ? Math.max(window, first) : window, superBytes(tcp, tcb))
+    const most = Math.min(cwndSpace, index === 0 ? Math.max(window, first) : window, superBytes(tcp, tcb))
     if (!retransmitAt(tcp, tcb, flight, index, most)) return NO_BUFFERS
     if (tcb.flight !== flight) return WINDOW_FULL
   }
@@ -56,8 +56,8 @@ export function retransmitAt(tcp: Tcp, tcb: Tcb, flight: Flight, index: number, 
   const block = board.block(slot)
   const offset = board.offset(slot)
   const mss = tcb.sndMss
-  const whole = most < mss ? most : most - (most % mss)
-  const limit = Math.min(whole, queue.reach(block, offset, whole))
+  const alignedBytes = most < mss ? most : most - (most % mss)
+  const limit = Math.min(alignedBytes, queue.fittingBytes(block, offset, alignedBytes))
   let length = 0
   let records = 0
   let fin = 0
@@ -100,7 +100,7 @@ export function retransmitAt(tcp: Tcp, tcb: Tcb, flight: Flight, index: number, 
     const next = board.slot(i)
     segments += board.segmentCount(next)
     board.markRetransmitted(next, nowUs)
-    board.rate?.sent(tcp, next, pipe(tcb, flight), false)
+    board.rate?.onSent(tcp, next, pipe(tcb, flight), false)
   }
   const push = length > 0 && ((seq + length - queue.endSeq) | 0) >= 0 ? PSH : 0
   count(tcp, tcb, flight, length, segments)

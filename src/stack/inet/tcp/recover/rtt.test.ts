@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest'
 import { CONNECTION_SETTINGS, TCP_SETTINGS, type TcpSettings } from '../../../transport/settings.ts'
 import { Tcb } from '../tcb.ts'
 import type { Tcp } from '../tcp.ts'
-import { backedOff, sampleMinRtt, sampleRtt, timeoutFor } from './rtt.ts'
+import { backedOffRto, baseRto, sampleMinRtt, sampleRtt } from './rtt.ts'
 
 /** All that the estimator looks at. */
 const core = (settings: Partial<TcpSettings> = {}): Tcp =>
@@ -17,7 +17,7 @@ function sampled(tcp: Tcp, ...samplesUs: number[]): Tcb {
 describe('tcp/rtt', () => {
   it('RFC 6298 §2.1: one second until there is a sample', () => {
     const tcb = new Tcb(CONNECTION_SETTINGS)
-    expect([tcb.rtoMs, timeoutFor(core(), tcb)]).toEqual([1_000, 1_000])
+    expect([tcb.rtoMs, baseRto(core(), tcb)]).toEqual([1_000, 1_000])
   })
 
   it('RFC 6298 §2.2: SRTT = R, RTTVAR = R/2, RTO = SRTT + 4 RTTVAR', () => {
@@ -59,7 +59,7 @@ describe('tcp/rtt', () => {
     const tcb = sampled(tcp, 400_000)
     const timeouts = [0, 1, 2, 3, 6, 7, 40, 255].map(backoff => {
       tcb.backoff = backoff
-      return backedOff(tcp, tcb)
+      return backedOffRto(tcp, tcb)
     })
     expect(timeouts).toEqual([1_200, 2_400, 4_800, 9_600, 76_800, 120_000, 120_000, 120_000])
     expect(TCP_SETTINGS.rtoMaxMs).toBeGreaterThanOrEqual(60_000)

@@ -1,5 +1,5 @@
 /** RTT estimation in microseconds, and the retransmission timeout in milliseconds (RFC 6298). */
-import { partsOf } from '../../../base/quotient.ts'
+import { ceilDiv } from '../../../base/quotient.ts'
 import type { Flight } from '../send/flight.ts'
 import type { Tcb } from '../tcb.ts'
 import type { Tcp } from '../tcp.ts'
@@ -32,7 +32,7 @@ export function sampleRtt(tcp: Tcp, tcb: Tcb, us: number): void {
     if (tcb.srtt <= 0) tcb.srtt = 1
   }
   tcb.awaitsSample = false
-  tcb.rtoMs = timeoutFor(tcp, tcb)
+  tcb.rtoMs = baseRto(tcp, tcb)
 }
 
 /** @param us - time from the last transmission that an ACK covers to that ACK, which excludes any ACK delay */
@@ -51,12 +51,12 @@ export function sampleMinRtt(tcp: Tcp, tcb: Tcb, us: number): void {
  * Called at a loss. If the minimum RTT is old and far below the present one, the path may have become longer, and the
  * loss may stem from bursts or a reordering window that suit the former path.
  */
-export function doubtMinRtt(tcp: Tcp, tcb: Tcb, flight: Flight): void {
+export function suspectMinRtt(tcp: Tcp, tcb: Tcb, flight: Flight): void {
   const isOld = tcp.clockMs - tcb.minRttAtMs > MIN_RTT_TRUSTED_MS
   if (isOld && tcb.srtt > MIN_RTT_DOUBT_FACTOR * tcb.minRtt) flight.rttSinceLossUs = tcb.srtt
 }
 
-/** The RTT in µs that sizes bursts and the reordering window: the minimum, unless {@link doubtMinRtt} replaced it. */
+/** The RTT in µs that sizes bursts and the reordering window: the minimum, unless {@link suspectMinRtt} replaced it. */
 export function baseRtt({ minRtt, flight }: Tcb): number {
   return flight === null || flight.rttSinceLossUs < minRtt ? minRtt : flight.rttSinceLossUs
 }
@@ -66,15 +66,15 @@ export function baseRtt({ minRtt, flight }: Tcb): number {
  * ACK for nearly that long (MUST-40) and cause a spurious timeout. The result is never below RFC 6298's with the same
  * minimum.
  */
-export function timeoutFor(tcp: Tcp, tcb: Tcb): number {
+export function baseRto(tcp: Tcp, tcb: Tcb): number {
   const { rtoMinMs, rtoMaxMs, rtoInitialMs } = tcp.settings
   if (tcb.srtt === 0) return Math.max(tcb.rtoMs, Math.min(rtoInitialMs, rtoMaxMs))
-  const ms = partsOf(tcb.srtt, 1_000) + Math.max(rtoMinMs, partsOf(tcb.rttvar, 250))
+  const ms = ceilDiv(tcb.srtt, 1_000) + Math.max(rtoMinMs, ceilDiv(tcb.rttvar, 250))
   return Math.min(ms, rtoMaxMs)
 }
 
 /** The RTO with exponential backoff (§5.5), up to the maximum (at least 60 s, §2.5). */
-export function backedOff(tcp: Tcp, tcb: Tcb): number {
+export function backedOffRto(tcp: Tcp, tcb: Tcb): number {
   const { rtoMaxMs } = tcp.settings
   let ms = tcb.rtoMs
   for (let i = 0; i < tcb.backoff && ms < rtoMaxMs; i++) ms *= 2

@@ -20,7 +20,7 @@ const RECORDS_MAX = 8_192
  * Processes the SACK blocks of an ACK, at most four. Anything outside the data in flight is ignored.
  * @param flight - with the cumulative acknowledgment already applied
  */
-export function takeSack(tcp: Tcp, tcb: Tcb, flight: Flight, seg: Segment, result: AckResult): void {
+export function processSack(tcp: Tcp, tcb: Tcb, flight: Flight, seg: Segment, result: AckResult): void {
   const { sack } = seg
   const { counters } = tcp
   let first = 0
@@ -45,7 +45,7 @@ export function takeSack(tcp: Tcp, tcb: Tcb, flight: Flight, seg: Segment, resul
     if (((right - tcb.sndUna) | 0) <= 0) continue
     const valid =
       ((right - left) | 0) > 0 && ((left - tcb.sndUna) | 0) >= 0 && ((right - tcb.sndNxt) | 0) <= 0
-    if (valid) takeBlock(tcp, tcb, flight, left, right, result)
+    if (valid) processSackBlock(tcp, tcb, flight, left, right, result)
     else counters['sack-blocks-invalid']++
   }
 }
@@ -58,11 +58,18 @@ function isDsack(seg: Segment): boolean {
   return ((sack[0]! - sack[2]!) | 0) >= 0 && ((sack[1]! - sack[3]!) | 0) <= 0
 }
 
-function takeBlock(tcp: Tcp, tcb: Tcb, flight: Flight, left: number, right: number, result: AckResult): void {
+function processSackBlock(
+  tcp: Tcp,
+  tcb: Tcb,
+  flight: Flight,
+  left: number,
+  right: number,
+  result: AckResult,
+): void {
   const { board } = flight
   let i = board.find(left)
   if (i === board.count) return
-  i = cutLeft(tcp, flight, i, left)
+  i = splitAtLeftEdge(tcp, flight, i, left)
   const from = i
   for (; i < board.count; i++) {
     const slot = board.slot(i)
@@ -71,12 +78,12 @@ function takeBlock(tcp: Tcp, tcb: Tcb, flight: Flight, left: number, right: numb
     const flags = board.flags(slot)
     if ((flags & SACKED) !== 0) continue
     const end = board.end(slot)
-    if (((end - right) | 0) > 0 && !cutRight(tcp, flight, i, (right - seq) | 0)) break
+    if (((end - right) | 0) > 0 && !splitAtRightEdge(tcp, flight, i, (right - seq) | 0)) break
     const bytes = board.bytes(slot)
     result.delivered += bytes
     result.sacked += bytes
     rackDelivered(tcp, tcb, flight, result, board.xmitUs(slot), board.end(slot), flags)
-    board.rate?.arrived(slot)
+    board.rate?.onDelivered(slot)
     board.markSacked(slot)
   }
   if (i > from) board.joinSacked(from, i)
@@ -93,7 +100,7 @@ function maySplit(tcp: Tcp, { board }: Flight): boolean {
  * Handles a SACK block that starts inside a record, by splitting at the next segment boundary.
  * @returns index of the first record that lies entirely within the block
  */
-function cutLeft(tcp: Tcp, flight: Flight, index: number, left: number): number {
+function splitAtLeftEdge(tcp: Tcp, flight: Flight, index: number, left: number): number {
   const { board } = flight
   const slot = board.slot(index)
   const seq = board.seq(slot)
@@ -110,7 +117,7 @@ function cutLeft(tcp: Tcp, flight: Flight, index: number, left: number): number 
  * Handles a SACK block that ends inside a record, by splitting after the last whole segment or before the FIN.
  * @returns false if the block covers no whole segment
  */
-function cutRight(tcp: Tcp, flight: Flight, index: number, inside: number): boolean {
+function splitAtRightEdge(tcp: Tcp, flight: Flight, index: number, inside: number): boolean {
   const { board } = flight
   const slot = board.slot(index)
   const cut = inside === board.payloadBytes(slot) ? inside : inside - (inside % board.mss(slot))

@@ -8,7 +8,7 @@
  */
 
 import { assert } from '../../../base/assert.ts'
-import { partsOf } from '../../../base/quotient.ts'
+import { ceilDiv } from '../../../base/quotient.ts'
 import type { Mblk } from '../../../streams/mblk/mblk.ts'
 import type { RateSampler } from '../congestion/rate.ts'
 
@@ -134,11 +134,11 @@ export class Scoreboard {
     offset: number,
     fin: boolean,
   ): number {
-    const slot = this.take()
+    const slot = this.allocate()
     const at = slot * STRIDE
     const { words } = this
     const payload = ((end - seq) | 0) - (fin ? 1 : 0)
-    const segments = payload <= mss ? 1 : partsOf(payload, mss)
+    const segments = payload <= mss ? 1 : ceilDiv(payload, mss)
     words[at + SEQ] = seq
     words[at + END] = end
     words[at + FLAGS] = fin ? HAS_FIN : 0
@@ -184,7 +184,7 @@ export class Scoreboard {
     this.uncount(slot)
     this.advance(slot, (seq - words[at + SEQ]!) | 0)
     words[at + SEQ] = seq
-    const left = this.segmentsOf(slot)
+    const left = this.computeSegments(slot)
     this.segments += left - words[at + SEGMENTS]!
     words[at + SEGMENTS] = left
     words[at + FLAGS] = flags
@@ -211,7 +211,7 @@ export class Scoreboard {
    */
   split(index: number, seq: number): void {
     const first = this.slot(index)
-    const second = this.take()
+    const second = this.allocate()
     const { words } = this
     const a = first * STRIDE
     const b = second * STRIDE
@@ -228,8 +228,8 @@ export class Scoreboard {
     words[b + SEQ] = seq
     words[a + FLAGS] = flags & ~HAS_FIN
     words[b + FLAGS] = flags
-    words[a + SEGMENTS] = this.segmentsOf(first)
-    words[b + SEGMENTS] = this.segmentsOf(second)
+    words[a + SEGMENTS] = this.computeSegments(first)
+    words[b + SEGMENTS] = this.computeSegments(second)
     this.segments += words[a + SEGMENTS]! + words[b + SEGMENTS]!
     if ((flags & TIMED) !== 0) this.linkAfter(first, second)
     this.recount(first)
@@ -383,7 +383,7 @@ export class Scoreboard {
     }
   }
 
-  private segmentsOf(slot: number): number {
+  private computeSegments(slot: number): number {
     const payload = this.payloadBytes(slot)
     const mss = this.mss(slot)
     return payload <= mss ? 1 : Math.ceil(payload / mss)
@@ -404,7 +404,7 @@ export class Scoreboard {
 
   // ---- slots and orders
 
-  private take(): number {
+  private allocate(): number {
     const slot = this.free
     if (slot >= 0) {
       this.free = this.words[slot * STRIDE + NEWER]!

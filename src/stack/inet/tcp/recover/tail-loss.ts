@@ -16,11 +16,11 @@ import { SACKED } from './scoreboard.ts'
 export function sendProbe(tcp: Tcp, tcb: Tcb, flight: Flight): void {
   const { board } = flight
   if (board.count === 0) return
-  if (!flight.probeOut && tcp.host.hasRoom()) {
+  if (!flight.isProbeInFlight && tcp.host.hasRoom()) {
     const isNew = probeWithNew(tcp, tcb, flight)
     if (isNew || probeWithLast(tcp, tcb, flight)) {
       tcp.counters['tail-loss-probes']++
-      flight.probeOut = true
+      flight.isProbeInFlight = true
       flight.probeEnd = tcb.sndNxt
       flight.probeRetransmits = !isNew
       tcb.awaitsSample = !isNew
@@ -52,18 +52,18 @@ function probeWithLast(tcp: Tcp, tcb: Tcb, flight: Flight): boolean {
 }
 
 /** §7.4: evaluates a probe's outcome. If it repaired a loss, reduces the window as for any loss. */
-export function probeAnswered(tcp: Tcp, tcb: Tcb, flight: Flight, result: AckResult, ack: number): void {
+export function processProbeAck(tcp: Tcp, tcb: Tcb, flight: Flight, result: AckResult, ack: number): void {
   const past = (ack - flight.probeEnd) | 0
   if (past < 0) return
   if (!flight.probeRetransmits || result.dsack) {
-    flight.probeOut = false
+    flight.isProbeInFlight = false
   } else if (past > 0) {
-    flight.probeOut = false
+    flight.isProbeInFlight = false
     congestionSsthresh(tcp, tcb, flight, 'loss')
     if (!flight.ownsWindow) tcb.cwnd = Math.min(tcb.cwnd, tcb.ssthresh)
     flight.controller?.notify('tail-loss')
   } else if (result.advanced === 0 && result.sacked === 0) {
     // A duplicate ACK: both the original and the probe arrived.
-    flight.probeOut = false
+    flight.isProbeInFlight = false
   }
 }

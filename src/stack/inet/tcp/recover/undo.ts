@@ -47,7 +47,7 @@ export function undoRetransmitted(tcp: Tcp, tcb: Tcb, flight: Flight, left: numb
     flight.retransmitStamp = (tcp.nowMs + tcb.tsOffset) | 0
   }
   const { resent } = flight
-  resent.keepWithin((tcb.sndUna - tcb.sndWndMax) | 0, tcb.sndNxt)
+  resent.pruneOutside((tcb.sndUna - tcb.sndWndMax) | 0, tcb.sndNxt)
   // A range that leaves the table unreported may have been a real loss.
   const forgets =
     (tcb.sndUna - flight.undoMarker) >>> 0 > tcb.sndWndMax ||

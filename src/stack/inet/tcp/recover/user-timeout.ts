@@ -15,7 +15,7 @@ export function withinUserTimeout(tcp: Tcp, tcb: Tcb, ms: number): number {
 }
 
 /** Whether the user timeout has expired. @param bit - the `T_*` bit of the timer that fired */
-export function isUserTimeoutOver(tcp: Tcp, tcb: Tcb, bit: number): boolean {
+export function hasUserTimeoutExpired(tcp: Tcp, tcb: Tcb, bit: number): boolean {
   const { userTimeoutMs } = tcb.settings
   if (userTimeoutMs === 0 || tcp.clockMs - tcb.troubleAt < userTimeoutMs) return false
   return bit === T_PERSIST || tcb.state < ESTABLISHED || (tcb.flight !== null && tcb.flight.board.count > 0)

@@ -13,8 +13,8 @@ export const CORK_MAX_MS = 200
 /** Whether a short last segment must be held back. Starts the cork timer the first time. */
 export function isCorked(tcp: Tcp, tcb: Tcb, flight: Flight): boolean {
   if (!tcb.settings.cork) return false
-  if (flight.corkWaits) return (tcb.timers & T_CORK) !== 0 && ((flight.corkAtMs - tcp.nowMs) | 0) > 0
-  flight.corkWaits = true
+  if (flight.isCorkHeld) return (tcb.timers & T_CORK) !== 0 && ((flight.corkAtMs - tcp.nowMs) | 0) > 0
+  flight.isCorkHeld = true
   setTimer(tcp, tcb, T_CORK, (tcp.nowMs + CORK_MAX_MS) | 0)
   return true
 }
@@ -23,14 +23,14 @@ export function isCorked(tcp: Tcp, tcb: Tcb, flight: Flight): boolean {
 export function uncorkOnce(tcp: Tcp, tcb: Tcb): void {
   const { flight } = tcb
   if (flight === null || flight.queue.endSeq === tcb.sndNxt) return
-  flight.corkWaits = true
+  flight.isCorkHeld = true
   flight.corkAtMs = tcp.nowMs
   if (tcb.state >= ESTABLISHED) tcp.schedule(tcb)
 }
 
 /** Resets the cork timer after a send, because any data still held back was queued later. */
-export function corkMoved(tcb: Tcb, flight: Flight): void {
-  if (!flight.corkWaits) return
-  flight.corkWaits = false
+export function resetCorkTimer(tcb: Tcb, flight: Flight): void {
+  if (!flight.isCorkHeld) return
+  flight.isCorkHeld = false
   clearTimer(tcb, T_CORK)
 }

@@ -1,6 +1,6 @@
 /** Builds and sends a connection's segments: control block, header, options and payload (RFC 9293 §3.1, §3.10). */
 
-import { partsOf } from '../../../base/quotient.ts'
+import { ceilDiv } from '../../../base/quotient.ts'
 import {
   ACK,
   ECE,
@@ -123,7 +123,7 @@ function count(tcp: Tcp, tcb: Tcb, length: number, gsoSize: number, control: num
   tcb.lastOutAt = tcp.clockMs
   counters['bytes-out'] += length
   if (gsoSize > 0) {
-    counters['segments-out'] += partsOf(length, gsoSize)
+    counters['segments-out'] += ceilDiv(length, gsoSize)
     counters['super-segments-out']++
   } else counters['segments-out']++
 }
@@ -207,7 +207,7 @@ export function emitSyn(tcp: Tcp, tcb: Tcb): void {
     noBuffers(tcp, null)
     return
   }
-  const answers = tcb.state === SYN_RECEIVED
+  const isSynAck = tcb.state === SYN_RECEIVED
   const window = receiveWindow(tcp, tcb)
   const bytes = header.dblk.bytes
   const at = header.rptr
@@ -216,16 +216,16 @@ export function emitSyn(tcp: Tcp, tcb: Tcb): void {
   syn.options = tcb.options
   syn.mss = announcedMss(tcp, tcb.family, tcb.settings.maxSegment, tcp.arena.words, remote)
   syn.tsValue = (tcp.nowMs + tcb.tsOffset) | 0
-  syn.tsEcho = answers ? tcb.tsRecent : 0
+  syn.tsEcho = isSynAck ? tcb.tsRecent : 0
   const size = TCP_HEADER_SIZE + writeSynOptions(bytes, at + TCP_HEADER_SIZE, syn)
-  const control = (answers ? SYN | ACK : SYN) | ecnFlags(syn.options, answers)
+  const control = (isSynAck ? SYN | ACK : SYN) | ecnFlags(syn.options, isSynAck)
   emitTcp(
     bytes,
     at,
     tcb.localPort,
     tcb.remotePort,
     tcb.sndUna,
-    answers ? tcb.rcvNxt : 0,
+    isSynAck ? tcb.rcvNxt : 0,
     size,
     control,
     window,
@@ -234,7 +234,7 @@ export function emitSyn(tcp: Tcp, tcb: Tcb): void {
   request.cont = header
   markOffload(header, tcb.family, 0, tcb.sndMss)
   tcp.counters['segments-out']++
-  if (answers) ackSent(tcp, tcb, window, false)
+  if (isSynAck) ackSent(tcp, tcb, window, false)
   else tcb.rcvAdv = (tcb.rcvNxt + window) | 0
   tcp.host.transmit(request)
 }

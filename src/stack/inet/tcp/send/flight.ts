@@ -113,7 +113,7 @@ export class Flight {
   // ---- tail loss probe (RFC 8985 §7)
   /** True if T_LOSS is RACK's reordering timer, false if it is the probe timer. */
   reorderTimer = false
-  probeOut = false
+  isProbeInFlight = false
   probeEnd = 0
   probeRetransmits = false
 
@@ -159,7 +159,7 @@ export class Flight {
   paceAtUs = 0
   paceAtMs = 0
   /** A short segment is corked until `corkAtMs`. */
-  corkWaits = false
+  isCorkHeld = false
   corkAtMs = 0
   /** Sequence range and packet size of the path MTU probe in flight. */
   mtuProbeSeq = 0
@@ -195,7 +195,7 @@ export class Flight {
     this.orderlyRecoveries = 0
     this.dsackRound = false
     this.reorderTimer = false
-    this.probeOut = false
+    this.isProbeInFlight = false
     this.cwndLimited = false
     this.maxFlight = 0
     this.usageEnd = seq
@@ -212,7 +212,7 @@ export class Flight {
     this.roundSamples = 0
     this.cssRounds = 0
     this.paceAtUs = 0
-    this.corkWaits = false
+    this.isCorkHeld = false
     this.mtuProbeSize = 0
     this.mtuCeiling = 0
     this.mtuProbeAtMs = 0

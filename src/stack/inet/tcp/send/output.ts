@@ -29,7 +29,7 @@ import { isPaced } from './pacing.ts'
 import { searchPathMtu } from './path-mtu.ts'
 import { sendFirstAgain, windowClosed, windowMayStay } from './persist.ts'
 import { sendNewData } from './send-new-data.ts'
-import { superBytes, worthSending } from './super-size.ts'
+import { sendThreshold, superBytes } from './super-size.ts'
 
 /** Data is sent without deferring once it fills 1/DEFER_DIVISOR of the window (as Linux's tso_win_divisor). */
 const DEFER_DIVISOR = 3
@@ -62,7 +62,7 @@ export function flush(tcp: Tcp): void {
       }
       if ((tcb.flags & (F_ACK_NOW | F_LINK_BLOCKED)) === F_ACK_NOW) {
         if (!tcp.host.hasRoom()) waitForLink(tcp, tcb)
-        else if (!emitAck(tcp, tcb)) acknowledgeLater(tcp, tcb)
+        else if (!emitAck(tcp, tcb)) retryAckLater(tcp, tcb)
       }
     }
     tcb = next
@@ -70,7 +70,8 @@ export function flush(tcp: Tcp): void {
 }
 
 /** Whether another connection wants to send, now or when the link has room. */
-const othersWait = (tcp: Tcp): boolean => tcp.flushing || tcp.dirtyFirst !== null || tcp.blockedFirst !== null
+const hasOtherSenders = (tcp: Tcp): boolean =>
+  tcp.flushing || tcp.dirtyFirst !== null || tcp.blockedFirst !== null
 
 /** Called when the link has room again. Schedules the blocked connections ahead of all other scheduled ones. */
 export function resume(tcp: Tcp): void {
@@ -121,7 +122,7 @@ export function output(tcp: Tcp, tcb: Tcb): void {
     if (outcome === NO_BUFFERS) return retryLater(tcp, tcb)
     if (outcome !== SENT_ALL || tcb.flight !== flight) return
   }
-  if (flight.newDataFirst) return testWithNew(tcp, tcb, flight)
+  if (flight.newDataFirst) return frtoSendNew(tcp, tcb, flight)
   if (flight.sendFirst) sendFirstAgain(tcp, tcb, flight)
   if (tcb.flight === flight) sendNew(tcp, tcb, flight)
 }
@@ -130,7 +131,7 @@ export function output(tcp: Tcp, tcb: Tcb): void {
  * RFC 5682 §3.1 step 2b: sends new data to test whether the timeout was spurious. If Nagle's rule or the window
  * prevents that, lost data is resent instead.
  */
-function testWithNew(tcp: Tcp, tcb: Tcb, flight: Flight): void {
+function frtoSendNew(tcp: Tcp, tcb: Tcb, flight: Flight): void {
   const { sndNxt } = tcb
   flight.newDataFirst = false
   sendNew(tcp, tcb, flight)
@@ -147,7 +148,7 @@ function retryLater(tcp: Tcp, tcb: Tcb): void {
  * Retries a failed ACK shortly. A peer that is blocked by the window, or has no more data, may send nothing to trigger
  * another ACK for a long time.
  */
-function acknowledgeLater(tcp: Tcp, tcb: Tcb): void {
+function retryAckLater(tcp: Tcp, tcb: Tcb): void {
   setTimer(tcp, tcb, T_DELAYED_ACK, (tcp.nowMs + BUFFER_RETRY_MS) | 0)
 }
 
@@ -166,8 +167,8 @@ function sendNew(tcp: Tcp, tcb: Tcb, flight: Flight): void {
     const unsent = (tcb.flags & F_FIN_SENT) !== 0 ? 0 : (queue.endSeq - tcb.sndNxt) | 0
     if (unsent === 0 && !fin) break
     const window = (tcb.sndUna + tcb.sndWnd - tcb.sndNxt) | 0
-    const room = tcb.cwnd - pipe(tcb, flight)
-    const length = segmentLength(tcp, tcb, flight, unsent, window, room)
+    const cwndSpace = tcb.cwnd - pipe(tcb, flight)
+    const length = segmentLength(tcp, tcb, flight, unsent, window, cwndSpace)
     if (length < 0 || (length === BY_WINDOW && (unsent > 0 || window <= 0))) {
       limited = length === BY_CONGESTION
       if (length !== BY_WINDOW) break
@@ -178,7 +179,7 @@ function sendNew(tcp: Tcp, tcb: Tcb, flight: Flight): void {
     }
     if (!tcp.host.hasRoom()) {
       // A connection that has just sent goes to the end of the line.
-      if (sent && othersWait(tcp)) tcp.schedule(tcb)
+      if (sent && hasOtherSenders(tcp)) tcp.schedule(tcb)
       else waitForLink(tcp, tcb)
       waits = true
       break
@@ -193,7 +194,7 @@ function sendNew(tcp: Tcp, tcb: Tcb, flight: Flight): void {
     if (tcb.flight !== flight) return
   }
   if (!waits && flight.controller !== null) flight.controller.isHeld = false
-  noteUse(tcb, flight, sent, limited)
+  updateCwndUsage(tcb, flight, sent, limited)
   if (!sent) return
   if (idle) tcb.troubleAt = tcp.clockMs
   timerAfterSending(tcp, tcb, flight)
@@ -206,19 +207,19 @@ function segmentLength(
   flight: Flight,
   unsent: number,
   window: number,
-  room: number,
+  cwndSpace: number,
 ): number {
   const mss = tcb.sndMss
   // RFC 3168 §6.1.2: CWR must be on one segment only, but a device copies the flags to every segment it splits off.
   const most = unsent <= mss || (tcb.flags & F_CWR_OUT) !== 0 ? mss : superBytes(tcp, tcb)
   const idle = flight.board.count === 0
-  const congestion = room < mss && idle ? mss : room
+  const congestion = cwndSpace < mss && idle ? mss : cwndSpace
   let length = Math.min(unsent, most)
   if (length > window) length = window
   const byWindow = length
   if (length > congestion) length = congestion
   if (length <= 0) return byWindow > 0 ? BY_CONGESTION : BY_WINDOW
-  length = Math.min(length, flight.queue.reach(flight.queue.cursor, flight.queue.cursorOffset, length))
+  length = Math.min(length, flight.queue.fittingBytes(flight.queue.cursor, flight.queue.cursorOffset, length))
   if (length === unsent) {
     const tail = length % mss
     if (tail === 0 || maySendSmall(tcp, tcb, flight, idle)) return length
@@ -230,7 +231,7 @@ function segmentLength(
     return 2 * length >= tcb.sndWndMax ? length : BY_WINDOW
   }
   length -= length % mss
-  if (length < worthSending(tcb, most) && length < unsent && mayDefer(tcp, tcb, flight, length))
+  if (length < sendThreshold(tcb, most) && length < unsent && mayDefer(tcp, tcb, flight, length))
     return congestion < byWindow ? BY_CONGESTION : BY_SIZE
   return length
 }
@@ -260,7 +261,7 @@ function mayDefer(tcp: Tcp, tcb: Tcb, flight: Flight, length: number): boolean {
 }
 
 /** RFC 7661: records how much of the congestion window is used, so that it grows only while it limits sending. */
-function noteUse(tcb: Tcb, flight: Flight, sent: boolean, limited: boolean): void {
+function updateCwndUsage(tcb: Tcb, flight: Flight, sent: boolean, limited: boolean): void {
   const out = (tcb.sndNxt - tcb.sndUna) | 0
   const full = limited || pipe(tcb, flight) + tcb.sndMss > tcb.cwnd
   if (full) tcb.flags &= ~F_APP_LIMITED

@@ -31,7 +31,7 @@ const SEARCH_END_BYTES = 16
  */
 const PROBE_WINDOW_SEGMENTS = 8
 
-const floorOf = (tcb: Tcb): number => (tcb.family === 4 ? FLOOR_4 : FLOOR_6)
+const minMtu = (tcb: Tcb): number => (tcb.family === 4 ? FLOOR_4 : FLOOR_6)
 
 /**
  * Applies a path MTU from IP or from a validated ICMP error (RFC 5927). Oversized segments are resent in smaller
@@ -39,7 +39,7 @@ const floorOf = (tcb: Tcb): number => (tcb.family === 4 ? FLOOR_4 : FLOOR_6)
  * @param mtu - maximum IP packet size in bytes
  */
 export function pathMtuChanged(tcp: Tcp, tcb: Tcb, mtu: number): void {
-  const size = Math.max(mtu, floorOf(tcb))
+  const size = Math.max(mtu, minMtu(tcb))
   if (tcb.pathMtu !== 0 && size >= tcb.pathMtu) return
   tcp.counters['path-mtu-lowered']++
   const before = tcb.sndMss
@@ -50,7 +50,7 @@ export function pathMtuChanged(tcp: Tcp, tcb: Tcb, mtu: number): void {
   flight.mtuProbeSize = 0
   markTooLong(tcb, flight)
   if (flight.board.waitingBytes === 0) return
-  resendWithoutResponse(tcb, flight)
+  resendWithoutReduction(tcb, flight)
   tcp.schedule(tcb)
 }
 
@@ -65,7 +65,7 @@ function markTooLong(tcb: Tcb, flight: Flight): void {
 }
 
 /** Resends the marked data without reducing the window: the loss was not caused by congestion. */
-function resendWithoutResponse(tcb: Tcb, flight: Flight): void {
+function resendWithoutReduction(tcb: Tcb, flight: Flight): void {
   if (flight.caState === CA_LOSS) return
   flight.recoveryPoint = tcb.sndNxt
   tcb.ssthresh = Math.max(tcb.ssthresh, (tcb.cwnd >> 1) + (tcb.cwnd >> 2))
@@ -78,12 +78,12 @@ function resendWithoutResponse(tcb: Tcb, flight: Flight): void {
  * Detects a black hole: several consecutive timeouts of full-sized segments suggest that the path drops large packets
  * (RFC 2923, RFC 4821 §7.7).
  */
-export function timeoutExpired(tcp: Tcp, tcb: Tcb, flight: Flight): void {
+export function detectBlackHole(tcp: Tcp, tcb: Tcb, flight: Flight): void {
   const { mtuProbing, r1Retries } = tcp.settings
   if (flight.mtuProbeSize > 0) probeFailed(tcp, flight)
   if (mtuProbing === 0 || flight.timeouts + 1 < r1Retries || tcb.sndWnd === 0) return
   const { board } = flight
-  const floor = floorOf(tcb)
+  const floor = minMtu(tcb)
   const packet = packetBytes(tcb)
   if (board.payloadBytes(board.slot(0)) < tcb.sndMss || packet <= floor) return
   if (flight.mtuCeiling === 0 || packet < flight.mtuCeiling) flight.mtuCeiling = packet
@@ -137,7 +137,7 @@ function sendProbe(tcp: Tcp, tcb: Tcb, flight: Flight, size: number): boolean {
   if (length <= mss || flight.caState !== CA_OPEN || tcb.cwnd < PROBE_WINDOW_SEGMENTS * mss) return false
   if (unsent < length + PROBE_WINDOW_SEGMENTS * mss || window < length + PROBE_WINDOW_SEGMENTS * mss)
     return false
-  if (flight.queue.reach(flight.queue.cursor, flight.queue.cursorOffset, length) < length) return false
+  if (flight.queue.fittingBytes(flight.queue.cursor, flight.queue.cursorOffset, length) < length) return false
   const seq = tcb.sndNxt
   // Raise the MSS for this one segment, so that it is not split.
   tcb.sndMss = length
@@ -184,6 +184,6 @@ export function probeLost(tcp: Tcp, tcb: Tcb, flight: Flight): boolean {
   const slot = board.slot(index)
   if (board.seq(slot) !== flight.mtuProbeSeq || board.lostBytes !== board.bytes(slot)) return false
   probeFailed(tcp, flight)
-  resendWithoutResponse(tcb, flight)
+  resendWithoutReduction(tcb, flight)
   return true
 }

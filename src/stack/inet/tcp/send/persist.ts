@@ -2,11 +2,11 @@
 
 import { ACK, FIN, PSH } from '../../../base/wire.ts'
 import { finish } from '../close/close.ts'
-import { orphanMustEnd } from '../close/orphans.ts'
+import { shouldAbortOrphan } from '../close/orphans.ts'
 import { armRetransmit } from '../recover/loss-timer.ts'
-import { backedOff } from '../recover/rtt.ts'
+import { backedOffRto } from '../recover/rtt.ts'
 import { HAS_FIN } from '../recover/scoreboard.ts'
-import { sentInVain, troubleOver } from '../recover/trouble.ts'
+import { checkR1, clearSoftError } from '../recover/soft-errors.ts'
 import { withinUserTimeout } from '../recover/user-timeout.ts'
 import { clearTimer, setTimer } from '../tables/deadlines.ts'
 import { F_FIN_QUEUED, F_FIN_SENT, F_ORPHAN, T_PERSIST, type Tcb } from '../tcb.ts'
@@ -14,7 +14,7 @@ import type { Tcp } from '../tcp.ts'
 import { emitSegment, emitTcbReset } from './emit.ts'
 import type { Flight } from './flight.ts'
 import { sendNewData } from './send-new-data.ts'
-import { isWindowTiny, zeroWindowBegan, zeroWindowEnded, zeroWindowMayLast } from './zero-window.ts'
+import { enterZeroWindow, isWindowTiny, leaveZeroWindow, mayStayInZeroWindow } from './zero-window.ts'
 
 /** Longest time in ms that an orphaned connection keeps probing (SHLD-11). */
 export const ORPHAN_GIVE_UP_MS = 100_000
@@ -30,14 +30,14 @@ export function windowClosed(tcp: Tcp, tcb: Tcb, flight: Flight): void {
 }
 
 function armPersist(tcp: Tcp, tcb: Tcb): void {
-  setTimer(tcp, tcb, T_PERSIST, (tcp.nowMs + withinUserTimeout(tcp, tcb, backedOff(tcp, tcb))) | 0)
+  setTimer(tcp, tcb, T_PERSIST, (tcp.nowMs + withinUserTimeout(tcp, tcb, backedOffRto(tcp, tcb))) | 0)
 }
 
 /** Aborts the connection if data has waited too long on a tiny window. @returns false if it was aborted */
 export function windowMayStay(tcp: Tcp, tcb: Tcb, flight: Flight): boolean {
   if (!isWindowTiny(tcb)) return true
-  zeroWindowBegan(tcp, tcb, flight)
-  if (zeroWindowMayLast(tcp, tcb, flight)) return true
+  enterZeroWindow(tcp, tcb, flight)
+  if (mayStayInZeroWindow(tcp, tcb, flight)) return true
   emitTcbReset(tcp, tcb)
   finish(tcp, tcb, 'aborted')
   return false
@@ -50,14 +50,14 @@ export function windowMayStay(tcp: Tcp, tcb: Tcb, flight: Flight): boolean {
 export function onPersist(tcp: Tcp, tcb: Tcb): void {
   const { flight } = tcb
   if (flight === null) return
-  if (hasGivenUp(tcp, tcb) || (tcb.backoff > 0 && orphanMustEnd(tcp, tcb))) {
+  if (hasGivenUp(tcp, tcb) || (tcb.backoff > 0 && shouldAbortOrphan(tcp, tcb))) {
     emitTcbReset(tcp, tcb)
     return finish(tcp, tcb, 'timed-out')
   }
   if (!windowMayStay(tcp, tcb, flight)) return
   tcb.backoff++
   tcb.probes++
-  sentInVain(tcp, tcb, tcb.probes)
+  checkR1(tcp, tcb, tcb.probes)
   if (flight.board.count === 0) probeWithNew(tcp, tcb, flight)
   else probeAgain(tcp, tcb, flight)
   if (tcb.flight === flight && flight.probing) armPersist(tcp, tcb)
@@ -107,14 +107,14 @@ export function sendFirstAgain(tcp: Tcp, tcb: Tcb, flight: Flight): void {
 /** Handles an ACK that arrives while the window is closed. It may open the window or acknowledge the probe. */
 export function afterProbe(tcp: Tcp, tcb: Tcb, flight: Flight): void {
   tcb.probes = 0
-  troubleOver(tcb)
+  clearSoftError(tcb)
   if (flight.board.count === 0) flight.probing = false
   if (tcb.sndWnd === 0) {
     if (flight.board.count === 0 && flight.queue.endSeq !== tcb.sndNxt && (tcb.timers & T_PERSIST) === 0)
       armPersist(tcp, tcb)
     return
   }
-  if (!isWindowTiny(tcb)) zeroWindowEnded(tcp, tcb)
+  if (!isWindowTiny(tcb)) leaveZeroWindow(tcp, tcb)
   tcb.backoff = 0
   if (!flight.probing) {
     // If the window is still too small for a segment, leave the persist timer running: nothing else would trigger

@@ -5,7 +5,7 @@ import { reportMissingEcn } from '../congestion/ecn-need.ts'
 import { pipe } from '../recover/pipe.ts'
 import { F_CWR_OUT, F_ECN, F_FIN_SENT, F_WINDOW_LIMITED, type Tcb } from '../tcb.ts'
 import type { Tcp } from '../tcp.ts'
-import { corkMoved } from './cork.ts'
+import { resetCorkTimer } from './cork.ts'
 import { ECT, ECT1, emitSegment } from './emit.ts'
 import { CA_CWR, CA_RECOVERY, type Flight } from './flight.ts'
 import { pace } from './pacing.ts'
@@ -19,7 +19,7 @@ import { pace } from './pacing.ts'
 export function sendNewData(tcp: Tcp, tcb: Tcb, flight: Flight, length: number, fin: boolean): boolean {
   const { queue, board } = flight
   const seq = tcb.sndNxt
-  queue.settleCursor()
+  queue.normalizeCursor()
   const block = queue.cursor
   const offset = queue.cursorOffset
   const payload = length === 0 ? null : queue.views(block, offset, length)
@@ -41,7 +41,7 @@ export function sendNewData(tcp: Tcp, tcb: Tcb, flight: Flight, length: number, 
   tcb.sndNxt = end
   tcb.flags &= ~F_WINDOW_LIMITED
   const slot = board.append(seq, end, tcb.sndMss, tcp.nowUs, length === 0 ? null : block, offset, fin)
-  board.rate?.sent(tcp, slot, pipe(tcb, flight), board.count === 1)
+  board.rate?.onSent(tcp, slot, pipe(tcb, flight), board.count === 1)
   const { hasSmall, smallEnd } = flight
   if (length % tcb.sndMss !== 0) {
     flight.hasSmall = true
@@ -51,7 +51,7 @@ export function sendNewData(tcp: Tcp, tcb: Tcb, flight: Flight, length: number, 
   if (flight.caState === CA_RECOVERY || flight.caState === CA_CWR) flight.prrOut += length
   pace(tcp, tcb, flight, length)
   if (emitSegment(tcp, tcb, seq, control, payload, length)) {
-    corkMoved(tcb, flight)
+    resetCorkTimer(tcb, flight)
     if ((control & CWR) !== 0) tcb.flags &= ~F_CWR_OUT
     return true
   }

@@ -7,7 +7,7 @@ import { allocb, freemsg } from '../../../streams/mblk/alloc.ts'
 import { type Arena, FRAME_BLOCK_BYTES } from '../../../streams/mblk/arena.ts'
 import { copyBytes } from '../../../streams/mblk/copy.ts'
 import type { Mblk } from '../../../streams/mblk/mblk.ts'
-import { dupToSend, keepToSend } from '../../../streams/mblk/only-sent.ts'
+import { dupToSend, markSendOnly } from '../../../streams/mblk/only-sent.ts'
 import { M_DATA } from '../../../streams/mblk/types.ts'
 
 /** Maximum payload blocks per segment. A device accepts this many pieces besides the headers. */
@@ -44,12 +44,12 @@ export class SendQueue {
   cursor: Mblk | null = null
   cursorOffset = 0
   /** The tail is one of our own coalescing blocks and has room. */
-  private gathering = false
-  /** Blocks whose bytes were copied, to be freed by {@link freeSpent}. */
-  private spent: Mblk | null = null
+  private isCoalescing = false
+  /** Blocks whose bytes were copied, to be freed by {@link freeCopied}. */
+  private copiedBlocks: Mblk | null = null
   /** Position just past the last byte returned by {@link views}. */
-  private placeBlock: Mblk | null = null
-  private placeOffset = 0
+  private viewEndBlock: Mblk | null = null
+  private viewEndOffset = 0
 
   get bytes(): number {
     return (this.endSeq - this.headSeq) | 0
@@ -61,20 +61,24 @@ export class SendQueue {
   }
 
   /**
-   * Appends data. Call {@link freeSpent} after accounting for the result.
+   * Appends data. Call {@link freeCopied} after accounting for the result.
    * @param mp - consumed: data of any shape
-   * @param isPressed - half of the memory is in use
+   * @param isUnderPressure - half of the memory is in use
    * @returns the increase in arena bytes held by the queue
    */
-  append(arena: Arena, mp: Mblk, isPressed = false): number {
+  append(arena: Arena, mp: Mblk, isUnderPressure = false): number {
     const before = this.weight
     for (let bp: Mblk | null = mp; bp !== null;) {
       const next: Mblk | null = bp.cont
       const length = bp.wptr - bp.rptr
       bp.cont = null
-      if (length === 0 || bp.type !== M_DATA) this.spend(bp)
-      else if (isLoose(bp, length, isPressed) && this.mayGather(isPressed) && this.gather(arena, bp, length))
-        this.spend(bp)
+      if (length === 0 || bp.type !== M_DATA) this.deferFree(bp)
+      else if (
+        shouldCoalesce(bp, length, isUnderPressure) &&
+        this.mayGather(isUnderPressure) &&
+        this.gather(arena, bp, length)
+      )
+        this.deferFree(bp)
       else this.link(bp, length)
       bp = next
     }
@@ -85,30 +89,30 @@ export class SendQueue {
    * Whether to coalesce a small block. False after a large block: a large message with a short tail wastes little
    * memory.
    */
-  private mayGather(isPressed: boolean): boolean {
+  private mayGather(isUnderPressure: boolean): boolean {
     const { tail } = this
     if (this.blocks < LOOSE_BLOCKS || tail === null) return false
-    return this.gathering || isLoose(tail, tail.wptr - tail.rptr, isPressed)
+    return this.isCoalescing || shouldCoalesce(tail, tail.wptr - tail.rptr, isUnderPressure)
   }
 
-  private spend(bp: Mblk): void {
-    bp.cont = this.spent
-    this.spent = bp
+  private deferFree(bp: Mblk): void {
+    bp.cont = this.copiedBlocks
+    this.copiedBlocks = bp
   }
 
   /**
    * Frees the blocks that the last {@link append} copied. Call it last, because a free routine may call back and send
    * more.
    */
-  freeSpent(): void {
-    const { spent } = this
+  freeCopied(): void {
+    const { copiedBlocks: spent } = this
     if (spent === null) return
-    this.spent = null
+    this.copiedBlocks = null
     freemsg(spent)
   }
 
   private link(bp: Mblk, length: number): void {
-    keepToSend(bp)
+    markSendOnly(bp)
     bp.at = null
     bp.next = null
     this.weight += weight(bp, this.tail)
@@ -119,7 +123,7 @@ export class SendQueue {
       this.cursorOffset = bp.rptr
     }
     this.tail = bp
-    this.gathering = false
+    this.isCoalescing = false
     this.endSeq = (this.endSeq + length) | 0
     this.blocks++
   }
@@ -127,13 +131,13 @@ export class SendQueue {
   /** Copies a block's bytes behind the tail. @returns false if there is no memory for it */
   private gather(arena: Arena, bp: Mblk, length: number): boolean {
     const tail = this.tail!
-    if (!this.gathering || tail.dblk.lim - tail.wptr < length) {
+    if (!this.isCoalescing || tail.dblk.lim - tail.wptr < length) {
       const fresh = allocb(arena, Math.max(FRAME_BLOCK_BYTES, length))
       if (fresh === null) return false
       copyBytes(arena, 'stack', fresh.dblk.bytes, fresh.rptr, bp.bytes, bp.rptr, length)
       fresh.wptr += length
       this.link(fresh, length)
-      this.gathering = true
+      this.isCoalescing = true
       return true
     }
     // Views of the tail that are in flight end at their own `wptr`, so they never see the appended bytes.
@@ -147,7 +151,7 @@ export class SendQueue {
    * How many of `want` bytes from the given position fit within one segment's limit on blocks.
    * @param block - if null, the result is 0
    */
-  reach(block: Mblk | null, offset: number, want: number): number {
+  fittingBytes(block: Mblk | null, offset: number, want: number): number {
     let got = 0
     let bp = block
     for (let i = 0; i < SEGMENT_BLOCKS_MAX && bp !== null;) {
@@ -194,8 +198,8 @@ export class SendQueue {
       bp = bp.cont
       if (bp !== null) offset = bp.rptr
     }
-    this.placeBlock = bp
-    this.placeOffset = offset
+    this.viewEndBlock = bp
+    this.viewEndOffset = offset
     return first
   }
 
@@ -203,7 +207,7 @@ export class SendQueue {
    * If the cursor is at the end of a block, which may soon be freed, moves it to the next block. Call it before sending
    * new data.
    */
-  settleCursor(): void {
+  normalizeCursor(): void {
     const bp = this.cursor
     if (bp === null || bp.cont === null || this.cursorOffset < bp.wptr) return
     this.cursor = bp.cont
@@ -212,8 +216,8 @@ export class SendQueue {
 
   /** Advances the cursor past the bytes of the last {@link views} call. */
   moveCursor(): void {
-    this.cursor = this.placeBlock
-    this.cursorOffset = this.placeOffset
+    this.cursor = this.viewEndBlock
+    this.cursorOffset = this.viewEndOffset
   }
 
   /**
@@ -245,7 +249,7 @@ export class SendQueue {
     if (bp === null) {
       this.tail = null
       this.cursor = null
-      this.gathering = false
+      this.isCoalescing = false
     } else if (this.cursor === last) {
       // The cursor's block is acknowledged, so move it to the start of the next block.
       this.cursor = bp
@@ -260,10 +264,10 @@ export class SendQueue {
     this.head = null
     this.tail = null
     this.cursor = null
-    this.gathering = false
+    this.isCoalescing = false
     this.blocks = 0
     this.weight = 0
-    this.placeBlock = null
+    this.viewEndBlock = null
     if (head !== null) freemsg(head)
     return held
   }
@@ -277,8 +281,8 @@ function missingBytes(views: Mblk | null): Error {
   )
 }
 
-function isLoose(bp: Mblk, length: number, isPressed: boolean): boolean {
-  if (length >= ZERO_COPY_BYTES && !isPressed) return false
+function shouldCoalesce(bp: Mblk, length: number, isUnderPressure: boolean): boolean {
+  if (length >= ZERO_COPY_BYTES && !isUnderPressure) return false
   return (
     length <= SMALL_BYTES || (bp.dblk.sizeClass !== null && length * SMALL_PART <= bp.dblk.lim - bp.dblk.base)
   )

@@ -3,7 +3,7 @@
 import { freemsg } from '../../../streams/mblk/alloc.ts'
 import type { Mblk } from '../../../streams/mblk/mblk.ts'
 import { CLOSED, ESTABLISHED } from '../../../transport/states.ts'
-import { HALF, memoryInUse, SHORT, SPENT } from '../memory.ts'
+import { EXHAUSTED_PERCENT, HALF_PERCENT, memoryInUse, PRESSURE_PERCENT } from '../memory.ts'
 import { F_FIN_QUEUED, F_PUSH, F_WINDOW_BOUND, type Tcb } from '../tcb.ts'
 import type { Tcp } from '../tcp.ts'
 import { takeFlight } from './flight-pool.ts'
@@ -21,10 +21,10 @@ export function send(tcp: Tcp, tcb: Tcb, mp: Mblk): void {
   const flight = takeFlight(tcp, tcb)
   flight.controller?.writes(flight)
   const { queue } = flight
-  tcp.memoryUsed += queue.append(tcp.arena, mp, memoryInUse(tcp) >= HALF)
+  tcp.memoryUsed += queue.append(tcp.arena, mp, memoryInUse(tcp) >= HALF_PERCENT)
   tcb.flags |= F_PUSH
   if (tcb.state >= ESTABLISHED) tcp.schedule(tcb)
-  queue.freeSpent()
+  queue.freeCopied()
 }
 
 function isEmpty(mp: Mblk): boolean {
@@ -40,8 +40,8 @@ export function sendLimit(tcp: Tcp, tcb: Tcb): number {
   const inUse = memoryInUse(tcp)
   // A closed window leaves one byte, since only queued data makes TCP probe it.
   const most = (tcb.flags & F_WINDOW_BOUND) === 0 ? tcb.sndBuf : Math.min(tcb.sndBuf, tcb.sndWnd || 1)
-  if (inUse < SHORT) return most
-  const pressed = inUse < SPENT ? Math.min(most, PRESSED_BYTES) : 1
+  if (inUse < PRESSURE_PERCENT) return most
+  const pressed = inUse < EXHAUSTED_PERCENT ? Math.min(most, PRESSED_BYTES) : 1
   if (pressed < most) tcp.shortages['window-no-memory']++
   return pressed
 }

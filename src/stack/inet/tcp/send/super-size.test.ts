@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest'
 import type { Tcb } from '../tcb.ts'
-import { worthSending } from './super-size.ts'
+import { sendThreshold } from './super-size.ts'
 
 const MOST = 45 * 1_448
 const worth = (minRtt: number, most = MOST): number =>
-  worthSending({ flight: null, minRtt, sndMss: 1_448 } as Tcb, most)
+  sendThreshold({ flight: null, minRtt, sndMss: 1_448 } as Tcb, most)
 
 describe('inet/tcp: what a piece waits for before it leaves', () => {
   it('a whole super-segment where the round trip is short, or not known yet', () => {

@@ -53,7 +53,7 @@ export function superBytes(tcp: Tcp, tcb: Tcb): number {
  * The size at which a piece is sent at once. A smaller piece may wait for more window.
  * @param most - {@link superBytes}
  */
-export function worthSending(tcb: Tcb, most: number): number {
+export function sendThreshold(tcb: Tcb, most: number): number {
   const shift = baseRtt(tcb) >> SHORT_RTT_SHIFT
   return Math.min(most, Math.max(LONG_PATH_SEGMENTS * tcb.sndMss, shift < 16 ? most >> shift : 0))
 }

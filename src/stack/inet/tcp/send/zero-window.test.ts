@@ -3,9 +3,9 @@ import { pattern } from '../../../../../test/support/inet/packets.ts'
 import { Peer } from '../../../../../test/support/inet/tcp/peer.ts'
 import { address, HERE, makeTcpTest, type TcpTest } from '../../../../../test/support/inet/tcp/tcp-test.ts'
 import { CLOSED, ESTABLISHED } from '../../../transport/states.ts'
-import { memoryInUse, SHORT, SPENT } from '../memory.ts'
+import { EXHAUSTED_PERCENT, memoryInUse, PRESSURE_PERCENT } from '../memory.ts'
 import { takeFlight } from './flight-pool.ts'
-import { zeroWindowBegan, zeroWindowEnded, zeroWindowMayLast } from './zero-window.ts'
+import { enterZeroWindow, leaveZeroWindow, mayStayInZeroWindow } from './zero-window.ts'
 
 /** Connections of one address that announce a window of zero and are to be sent something. */
 function stuck(t: TcpTest, from: string, count: number, port: number): Peer[] {
@@ -23,15 +23,15 @@ describe('inet/tcp/zero-window', () => {
     const bad = stuck(t, '10.0.0.66', 5, 80)
     const good = stuck(t, '10.0.0.7', 2, 81)
     const held = [...bad, ...good].map(({ tcb }) => ({ tcb, flight: takeFlight(t.tcp, tcb) }))
-    for (const { tcb, flight } of held) zeroWindowBegan(t.tcp, tcb, flight)
-    const mayLast = (): boolean[] => held.map(({ tcb, flight }) => zeroWindowMayLast(t.tcp, tcb, flight))
+    for (const { tcb, flight } of held) enterZeroWindow(t.tcp, tcb, flight)
+    const mayLast = (): boolean[] => held.map(({ tcb, flight }) => mayStayInZeroWindow(t.tcp, tcb, flight))
     // A round trip is no attack, however many there are.
     expect(mayLast()).toEqual([true, true, true, true, true, true, true])
     t.setNow(t.nowUs + 1_000_000)
     expect(mayLast()).toEqual([false, false, false, false, false, true, true])
     // Those that end make room for the others; asking again changes nothing.
-    for (const { tcb } of held.slice(0, 2)) zeroWindowEnded(t.tcp, tcb)
-    zeroWindowEnded(t.tcp, bad[0]!.tcb)
+    for (const { tcb } of held.slice(0, 2)) leaveZeroWindow(t.tcp, tcb)
+    leaveZeroWindow(t.tcp, bad[0]!.tcb)
     expect(mayLast()).toEqual([true, true, true, true, true, true, true])
     expect(t.counters['zero-window-killed']).toBe(5)
     t.finish()
@@ -64,7 +64,7 @@ describe('inet/tcp/zero-window', () => {
     for (const peer of hogs) peer.open(listener)
     const honest = new Peer(t, { port: 2_000, window: 4_000 })
     honest.open(listener)
-    for (let i = 0; memoryInUse(t.tcp) < SPENT; i++) t.write(hogs[i % 8]!.tcb, pattern(30_000))
+    for (let i = 0; memoryInUse(t.tcp) < EXHAUSTED_PERCENT; i++) t.write(hogs[i % 8]!.tcb, pattern(30_000))
     const answer = (): void => {
       for (const peer of hogs) if (t.sent.some(s => s.toPort === peer.port)) peer.send('A', {}, {}, false)
       t.take()
@@ -86,7 +86,7 @@ describe('inet/tcp/zero-window', () => {
       if (s === 0) honest.send('A', { window: 4_000 })
     }
     expect(hogs.filter(({ tcb }) => tcb.state === CLOSED).length).toBeGreaterThan(0)
-    expect(memoryInUse(t.tcp)).toBeLessThan(SPENT)
+    expect(memoryInUse(t.tcp)).toBeLessThan(EXHAUSTED_PERCENT)
     expect(honest.tcb.state).toBe(ESTABLISHED)
     t.finish()
   })
@@ -98,7 +98,10 @@ describe('inet/tcp/zero-window', () => {
     })
     const hogs = stuck(t, '10.0.0.66', 20, 80)
     for (const peer of hogs) t.write(peer.tcb, pattern(34_000))
-    expect([memoryInUse(t.tcp) >= SHORT, memoryInUse(t.tcp) < SPENT]).toEqual([true, true])
+    expect([memoryInUse(t.tcp) >= PRESSURE_PERCENT, memoryInUse(t.tcp) < EXHAUSTED_PERCENT]).toEqual([
+      true,
+      true,
+    ])
     for (let s = 0; s < 300; s++) {
       t.advance(1_000)
       for (const peer of hogs)
@@ -106,7 +109,7 @@ describe('inet/tcp/zero-window', () => {
       t.take()
       t.flush()
     }
-    expect(memoryInUse(t.tcp)).toBeLessThan(SHORT)
+    expect(memoryInUse(t.tcp)).toBeLessThan(PRESSURE_PERCENT)
     expect(hogs.filter(({ tcb }) => tcb.state === ESTABLISHED).length).toBeGreaterThan(10)
     t.finish()
   })

@@ -3,7 +3,7 @@
  * window may last forever (MUST-37), but many from one address are an attack on memory.
  */
 
-import { memoryInUse, SHORT, SPENT } from '../memory.ts'
+import { EXHAUSTED_PERCENT, memoryInUse, PRESSURE_PERCENT } from '../memory.ts'
 import { F_ZERO_WINDOW, type Tcb } from '../tcb.ts'
 import type { Tcp } from '../tcp.ts'
 import type { Flight } from './flight.ts'
@@ -19,7 +19,7 @@ const HONEST_MS = 1_000
 const SPENT_MS = 10_000
 /** Time in ms for which such a window is tolerated while memory is short, if the peer's address has many of them. */
 const SHORT_MS = 60_000
-const MANY = 16
+const MANY_PER_PEER = 16
 /** Purpose number for `SequenceKeys.hash3`. */
 const FOR_ZERO_WINDOW = 24
 
@@ -34,11 +34,11 @@ export function isWindowTiny(tcb: Tcb): boolean {
 /**
  * Records that a connection with data to send is blocked by a zero or tiny window. Only the first call has an effect.
  */
-export function zeroWindowBegan(tcp: Tcp, tcb: Tcb, flight: Flight): void {
+export function enterZeroWindow(tcp: Tcp, tcb: Tcb, flight: Flight): void {
   if ((tcb.flags & F_ZERO_WINDOW) !== 0) return
   tcb.flags |= F_ZERO_WINDOW
   flight.heldSinceMs = tcp.clockMs
-  tcp.zeroWindows.add(hashOf(tcp, tcb), 1)
+  tcp.zeroWindows.add(hashPeer(tcp, tcb), 1)
 }
 
 /**
@@ -47,30 +47,30 @@ export function zeroWindowBegan(tcp: Tcp, tcb: Tcb, flight: Flight): void {
  * against it.
  * @returns false if the caller must end the connection
  */
-export function zeroWindowMayLast(tcp: Tcp, tcb: Tcb, flight: Flight): boolean {
+export function mayStayInZeroWindow(tcp: Tcp, tcb: Tcb, flight: Flight): boolean {
   if ((tcb.flags & F_ZERO_WINDOW) === 0) return true
   const heldMs = tcp.clockMs - flight.heldSinceMs
   if (heldMs < HONEST_MS) return true
-  const count = tcp.zeroWindows.of(hashOf(tcp, tcb))
+  const count = tcp.zeroWindows.of(hashPeer(tcp, tcb))
   if (count <= tcp.settings.zeroWindowPerSource && !isTooLong(memoryInUse(tcp), heldMs, count)) return true
   tcp.counters['zero-window-killed']++
   return false
 }
 
 function isTooLong(inUse: number, heldMs: number, count: number): boolean {
-  if (inUse >= SPENT) return heldMs >= SPENT_MS
-  return inUse >= SHORT && heldMs >= SHORT_MS && count >= MANY
+  if (inUse >= EXHAUSTED_PERCENT) return heldMs >= SPENT_MS
+  return inUse >= PRESSURE_PERCENT && heldMs >= SHORT_MS && count >= MANY_PER_PEER
 }
 
 /** Stops counting a connection as zero-window: its window opened, it has no data waiting, or it ended. Idempotent. */
-export function zeroWindowEnded(tcp: Tcp, tcb: Tcb): void {
+export function leaveZeroWindow(tcp: Tcp, tcb: Tcb): void {
   if ((tcb.flags & F_ZERO_WINDOW) === 0) return
   tcb.flags &= ~F_ZERO_WINDOW
-  tcp.zeroWindows.add(hashOf(tcp, tcb), -1)
+  tcp.zeroWindows.add(hashPeer(tcp, tcb), -1)
 }
 
 /** Hash of the peer's address; for IPv6 of its /64, which one host may have all to itself. */
-function hashOf(tcp: Tcp, tcb: Tcb): number {
+function hashPeer(tcp: Tcp, tcb: Tcb): number {
   const v4 = tcb.family === 4
   return tcp.keys.hash3(
     FOR_ZERO_WINDOW,

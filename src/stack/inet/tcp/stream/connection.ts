@@ -34,7 +34,7 @@ import { abort, release, shutdown } from '../close/close.ts'
 import { tcpInfo } from '../info.ts'
 import { localName, remoteName } from '../names.ts'
 import { heldBytes } from '../receive/held-bytes.ts'
-import { atEof, programRead, takeUp, windowOpened } from '../receive/receive.ts'
+import { atEof, programRead, takeDataCharged, windowOpened } from '../receive/receive.ts'
 import { unreadBytes } from '../receive/receive-window.ts'
 import { urgentAhead, urgentOut } from '../receive/urgent.ts'
 import { send, sendRoom } from '../send/send.ts'
@@ -136,7 +136,7 @@ export class ConnectionStream implements ConnectionUser, ConnectionEnd {
       if (this.reason === null) windowOpened(tcp, tcb)
     }
     while (this.hasRoom()) {
-      const mp = takeUp(tcp, tcb)
+      const mp = takeDataCharged(tcp, tcb)
       if (mp === null) return this.reportEnd(tcb)
       // The window is at most half open, so ask to be notified when the program reads: the sender may be blocked.
       if (2 * ((tcb.rcvAdv - tcb.rcvNxt) | 0) <= tcb.rcvBuf) q.next!.forward.wantsWriter = true
@@ -148,7 +148,7 @@ export class ConnectionStream implements ConnectionUser, ConnectionEnd {
   serveRead(): void {
     const { tcb, transport } = this
     if (tcb === null || this.silent) return
-    transport.touch()
+    transport.updateClock()
     programRead(transport.tcp, tcb)
     if (this.reason === null) windowOpened(transport.tcp, tcb)
     this.pull()
@@ -224,7 +224,7 @@ export class ConnectionStream implements ConnectionUser, ConnectionEnd {
     const wq = this.q.other
     const { tcb } = this
     if (!this.maySend || tcb === null) return freemsg(mp)
-    this.transport.touch()
+    this.transport.updateClock()
     if (wq.first === null && (mp.type !== M_DATA || this.hasSendRoom(tcb))) {
       this.sendNow(tcb, mp)
       this.holdIfFull(tcb)
@@ -264,7 +264,7 @@ export class ConnectionStream implements ConnectionUser, ConnectionEnd {
     const wq = this.q.other
     const { tcb } = this
     if (tcb === null) return
-    this.transport.touch()
+    this.transport.updateClock()
     while (wq.first !== null) {
       if (this.maySend && wq.first.type === M_DATA && !this.hasSendRoom(tcb)) break
       this.sendNow(tcb, getq(wq)!)
@@ -291,7 +291,7 @@ export class ConnectionStream implements ConnectionUser, ConnectionEnd {
     const wq = this.q.other
     if (wq.first !== null || this.stream.topNow.other.next !== wq) return false
     if (!this.maySend) return true
-    this.transport.touch()
+    this.transport.updateClock()
     shutdown(this.transport.tcp, this.tcb!)
     return true
   }
@@ -305,7 +305,7 @@ export class ConnectionStream implements ConnectionUser, ConnectionEnd {
   /** Resets the connection; the program is notified as for any other end. */
   abort(): void {
     if (this.reason !== null || this.tcb === null) return
-    this.transport.touch()
+    this.transport.updateClock()
     abort(this.transport.tcp, this.tcb)
   }
 
@@ -315,10 +315,10 @@ export class ConnectionStream implements ConnectionUser, ConnectionEnd {
     this.silent = true
     if (tcb === null) return
     const wq = this.q.other
-    this.transport.touch()
+    this.transport.updateClock()
     for (let mp = getq(wq); mp !== null; mp = getq(wq)) this.sendNow(tcb, mp)
     const { tcp } = this.transport
-    if (tcp.isAsLinux && (this.losesData || unreadBytes(tcp, tcb) > 0)) this.flush()
+    if (tcp.mimicsLinux && (this.losesData || unreadBytes(tcp, tcb) > 0)) this.flush()
     release(tcp, tcb, this.losesData)
   }
 
@@ -331,14 +331,14 @@ export class ConnectionStream implements ConnectionUser, ConnectionEnd {
     return this.tcb !== null && (this.tcb.flags & F_FIN_RECEIVED) !== 0
   }
 
-  get isOver(): boolean {
+  get isClosed(): boolean {
     return this.reason !== null || this.tcb === null || this.tcb.state === CLOSED
   }
 
   // ---- what the program asks
 
   get stateName(): StateName {
-    return this.isOver ? 'CLOSED' : stateName(this.tcb!.state)
+    return this.isClosed ? 'CLOSED' : stateName(this.tcb!.state)
   }
 
   get local(): SocketName {
@@ -350,7 +350,7 @@ export class ConnectionStream implements ConnectionUser, ConnectionEnd {
   }
 
   get urgentAhead(): number {
-    return this.isOver ? 0 : urgentAhead(this.transport.tcp, this.tcb!)
+    return this.isClosed ? 0 : urgentAhead(this.transport.tcp, this.tcb!)
   }
 
   get settings(): ConnectionSettings {
@@ -369,8 +369,8 @@ export class ConnectionStream implements ConnectionUser, ConnectionEnd {
   }
 
   info(): TcpInfo | null {
-    if (this.isOver) return null
-    this.transport.touch()
+    if (this.isClosed) return null
+    this.transport.updateClock()
     return tcpInfo(this.transport.tcp, this.tcb!)
   }
 

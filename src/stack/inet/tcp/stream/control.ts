@@ -3,7 +3,7 @@
  * (`tcp.info`), settings of the stack. Arguments come from outside and are checked here.
  */
 
-import { destinationOf } from '../../../base/address/address.ts'
+import { resolveDestination } from '../../../base/address/address.ts'
 import { StackError } from '../../../base/errors.ts'
 import { addressArgument, fields, integer } from '../../../transport/arguments.ts'
 import type { ConnectionEnd } from '../../../transport/ends.ts'
@@ -38,12 +38,15 @@ export function connectRequest(
   const local =
     localAddress === undefined ? undefined : transport.withZone(addressArgument('connect', localAddress))
   return {
-    remote: destinationOf(transport.withZone(addressArgument('connect', given['address'])), local ?? null),
+    remote: resolveDestination(
+      transport.withZone(addressArgument('connect', given['address'])),
+      local ?? null,
+    ),
     remotePort: integer('connect', 'port', given['port'], 0, 65_535),
     local,
-    localPort: portOf('connect', 'localPort', given['localPort']),
+    localPort: parsePort('connect', 'localPort', given['localPort']),
     reuseAddress: given['reuseAddress'] === true,
-    settings: settingsOf(transport, given['settings'], transport.tcp.connectionDefaults),
+    settings: parseSettings(transport, given['settings'], transport.tcp.connectionDefaults),
     user,
   }
 }
@@ -54,21 +57,25 @@ export function listenRequest(transport: TcpTransport, options: unknown): Listen
   return {
     address:
       address === undefined || address === '' ? null : transport.withZone(addressArgument('listen', address)),
-    port: portOf('listen', 'port', given['port']),
+    port: parsePort('listen', 'port', given['port']),
     ...(backlog === undefined ? {} : { backlog: integer('listen', 'backlog', backlog, 0, 2 ** 31 - 1) }),
     ipv6Only: given['ipv6Only'] === true,
     onlyBinds: given['onlyBinds'] === true,
     reusePort: given['reusePort'] === true,
     reuseAddress: given['reuseAddress'] === true,
-    settings: settingsOf(transport, given['settings'], transport.tcp.connectionDefaults),
+    settings: parseSettings(transport, given['settings'], transport.tcp.connectionDefaults),
   }
 }
 
-function portOf(command: string, name: string, value: unknown): number {
+function parsePort(command: string, name: string, value: unknown): number {
   return value === undefined ? 0 : integer(command, name, value, 0, 65_535)
 }
 
-function settingsOf(transport: TcpTransport, given: unknown, before: ConnectionSettings): ConnectionSettings {
+function parseSettings(
+  transport: TcpTransport,
+  given: unknown,
+  before: ConnectionSettings,
+): ConnectionSettings {
   return given === undefined ? before : transport.readSettings(given, before)
 }
 

@@ -1,6 +1,6 @@
 /** Describes TCP's state as JSON for display, like `ss -ti`. */
 
-import { nameText } from '../../../transport/names.ts'
+import { formatSocketName } from '../../../transport/names.ts'
 import { FIN_WAIT_2, stateName } from '../../../transport/states.ts'
 import { tcpInfo } from '../info.ts'
 import { listenerName, localName, remoteName } from '../names.ts'
@@ -14,28 +14,30 @@ const SHOWN_MAX = 256
 
 /** The name of a connection's stream, or a listener's. */
 export function streamName(state: ConnectionStream | Listening): string {
-  if (!(state instanceof ConnectionStream)) return `tcp:${nameText(listenerName(state.listener))}`
+  if (!(state instanceof ConnectionStream)) return `tcp:${formatSocketName(listenerName(state.listener))}`
   const { tcb } = state
-  return tcb === null ? 'tcp:closed' : `tcp:${nameText(localName(tcb))}-${nameText(remoteName(tcb))}`
+  return tcb === null
+    ? 'tcp:closed'
+    : `tcp:${formatSocketName(localName(tcb))}-${formatSocketName(remoteName(tcb))}`
 }
 
 export function describeConnection(c: ConnectionStream): object {
   const { tcb, transport, stream } = c
   if (tcb === null) return { state: 'CLOSED' }
   return {
-    local: nameText(localName(tcb)),
-    remote: nameText(remoteName(tcb)),
+    local: formatSocketName(localName(tcb)),
+    remote: formatSocketName(remoteName(tcb)),
     over: c.reason,
     unreadBytes: stream.isResting ? 0 : (c.q.next?.forward.count ?? 0),
     waitingToSendBytes: stream.isResting ? 0 : c.q.other.count,
-    ...(c.isOver ? { state: 'CLOSED' } : tcpInfo(transport.tcp, tcb)),
+    ...(c.isClosed ? { state: 'CLOSED' } : tcpInfo(transport.tcp, tcb)),
     settings: tcb.settings,
   }
 }
 
 export function describeListening({ listener: l }: ListeningStream): object {
   return {
-    local: nameText(listenerName(l)),
+    local: formatSocketName(listenerName(l)),
     ipv6Only: l.ipv6Only,
     backlog: l.backlog,
     waiting: l.waiting,
@@ -74,8 +76,8 @@ export function describeTcp(transport: TcpTransport): object {
 function describeTcb(transport: TcpTransport, tcb: Tcb): object {
   if (tcb.user instanceof ConnectionStream) return describeConnection(tcb.user)
   return {
-    local: nameText(localName(tcb)),
-    remote: nameText(remoteName(tcb)),
+    local: formatSocketName(localName(tcb)),
+    remote: formatSocketName(remoteName(tcb)),
     // Not accepted yet, or closed by its program.
     program: false,
     ...tcpInfo(transport.tcp, tcb),

@@ -6,7 +6,7 @@
  * client has stopped retransmitting is removed. `syn-gone` counts both kinds of removal.
  */
 
-import { ASKED, type CountersOf, declareCounters, limit, TALLY } from '../../../base/counter-classes.ts'
+import { type CountersOf, declareCounters, limit, REQUESTED, TALLY } from '../../../base/counter-classes.ts'
 import { StackError } from '../../../base/errors.ts'
 import { ACK, FIN, RST, SYN } from '../../../base/wire.ts'
 import { freemsg } from '../../../streams/mblk/alloc.ts'
@@ -27,9 +27,9 @@ import type { TcpTransport } from './transport.ts'
 const COUNTERS = declareCounters({
   'syn-held': TALLY,
   'syn-accepted': TALLY,
-  'syn-refused': ASKED,
-  'syn-unreachable': ASKED,
-  'syn-dropped': ASKED,
+  'syn-refused': REQUESTED,
+  'syn-unreachable': REQUESTED,
+  'syn-dropped': REQUESTED,
   'syn-gone': TALLY,
   'syn-held-full': limit(
     'cap',
@@ -83,7 +83,7 @@ interface SynAttempt extends HeldSyn {
 const NO_RETRIES_LEFT = 0xffff
 
 /** Number of attempts from which on abandoned ones are removed. Each may hold a descriptor of the host. */
-const CROWD = 256
+const PRUNE_THRESHOLD = 256
 /** A client's first pause between SYNs with a margin, in ms. Later pauses are longer by at most the attempt's age. */
 const REPEAT_MS = 2_500
 /** Shortest time between two searches for abandoned attempts, in ms. */
@@ -98,7 +98,7 @@ export class HeldSyns implements SynHolder {
   private readonly heldMax: number
   private readonly holdMs: number
   private readonly onFull: (() => void) | undefined
-  private searchedMs = 0
+  private prunedAtMs = 0
   private wasFull = false
   /** Attempts by the index of their half-open record. */
   private readonly attempts = new Map<number, SynAttempt>()
@@ -110,7 +110,7 @@ export class HeldSyns implements SynHolder {
   private readonly unreported = new Set<SynAttempt>()
 
   constructor({ tcp, runtime }: TcpTransport, handlers: SynHandlers, options: HeldSynOptions) {
-    if (tcp.listeners.everyPort !== null)
+    if (tcp.listeners.catchAll !== null)
       throw new StackError('ERR_ADDR_IN_USE', 'listen: another listener has every port')
     this.tcp = tcp
     this.handlers = handlers
@@ -126,8 +126,8 @@ export class HeldSyns implements SynHolder {
     tcp.listeners.remove(listener)
     listener.port = 0
     listener.holder = this
-    tcp.listeners.everyPort = listener
-    tcp.halfOpen.onRemove = index => this.removed(index)
+    tcp.listeners.catchAll = listener
+    tcp.halfOpen.onRemove = index => this.onRemoved(index)
   }
 
   hold(index: number, seg: Segment): void {
@@ -135,7 +135,7 @@ export class HeldSyns implements SynHolder {
     const { halfOpen } = tcp
     // Set each time, since a change of TCP's settings resets the limit.
     halfOpen.limit = tcp.settings.synBacklog + heldMax
-    if (attempts.size >= Math.min(CROWD, heldMax)) this.removeAbandoned()
+    if (attempts.size >= Math.min(PRUNE_THRESHOLD, heldMax)) this.removeAbandoned()
     if (attempts.size >= heldMax) {
       const [oldest] = this.dropped
       halfOpen.remove(oldest ?? index)
@@ -157,8 +157,8 @@ export class HeldSyns implements SynHolder {
   /** A client gives up without a segment. If only its SYN was lost, the next one begins a new attempt. */
   private removeAbandoned(): void {
     const { nowMs, halfOpen } = this.tcp
-    if ((nowMs - this.searchedMs) >>> 0 < SEARCH_MS) return
-    this.searchedMs = nowMs
+    if ((nowMs - this.prunedAtMs) >>> 0 < SEARCH_MS) return
+    this.prunedAtMs = nowMs
     for (const [index, { state, dueMs }] of this.attempts)
       if (state === 'held' && ((nowMs - dueMs) | 0) > 0) halfOpen.remove(index)
   }
@@ -176,7 +176,7 @@ export class HeldSyns implements SynHolder {
       if (attempt.state !== 'held') return false
       attempt.state = state
       this.counters[`syn-${state}`]++
-      transport.touch()
+      transport.updateClock()
       return true
     }
     const attempt: SynAttempt = {
@@ -235,7 +235,7 @@ export class HeldSyns implements SynHolder {
     this.attempts.delete(index)
   }
 
-  private removed(index: number): void {
+  private onRemoved(index: number): void {
     const attempt = this.attempts.get(index)
     this.attempts.delete(index)
     this.dropped.delete(index)
@@ -275,9 +275,9 @@ export class HeldSyns implements SynHolder {
 
   /** Ends all attempts. Connections that were handed over stay. */
   close(): void {
-    if (this.tcp.listeners.everyPort !== this.listening.listener) return
+    if (this.tcp.listeners.catchAll !== this.listening.listener) return
     this.stream.close()
-    this.tcp.listeners.everyPort = this.tcp.halfOpen.onRemove = null
+    this.tcp.listeners.catchAll = this.tcp.halfOpen.onRemove = null
     const ended = [...this.established.splice(0), ...this.unreported]
     this.unreported.clear()
     for (const attempt of ended) attempt.onGone?.()

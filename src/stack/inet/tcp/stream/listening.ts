@@ -29,7 +29,7 @@ export class Listening implements ListeningEnd {
     this.hasOwnControl = hasOwnControl
     this.q = q
     this.transport = transport
-    transport.touch()
+    transport.updateClock()
     this.listener = listen(transport.tcp, { ...request, user: this })
     transport.listening.add(this)
   }
@@ -80,7 +80,7 @@ export class Listening implements ListeningEnd {
   }
 
   close(): void {
-    this.transport.touch()
+    this.transport.updateClock()
     closeListener(this.transport.tcp, this.listener)
     this.transport.listening.delete(this)
   }

@@ -18,7 +18,7 @@ import { getq, putq, type Queue, WR } from '../../../streams/queue.ts'
 import type { Runtime } from '../../../streams/runtime.ts'
 import type { ConnectionSettings, TcpSettings } from '../../../transport/settings.ts'
 import { ERROR_IND, isUnitdata, KIND, UNITDATA_IND } from '../../../transport/unitdata.ts'
-import type { StraightPath } from '../../ip/straight-path.ts'
+import type { IpFastPath } from '../../ip/fast-path.ts'
 import { abort } from '../close/close.ts'
 import type { TcpCounters } from '../counters.ts'
 import { connect } from '../open/open.ts'
@@ -50,7 +50,7 @@ type TcpStream = ConnectionStream | Listening | TcpControl
 /** Options of the link below the control stream. */
 export interface TcpLinkOptions {
   readonly paths?: Paths
-  readonly straight?: StraightPath
+  readonly straight?: IpFastPath
 }
 
 /** The driver "tcp" of one stack. */
@@ -147,7 +147,7 @@ function openStream(
     tcb.user = c
     c.begin(tcb, options.accept.listener.endOf(tcb))
   } else {
-    transport.touch()
+    transport.updateClock()
     c.isClient = true
     c.begin(connect(transport.tcp, connectRequest(transport, options?.connect, c)))
   }
@@ -200,14 +200,14 @@ function linkIp(
   if (transport.lower !== null) throw new StackError('ERR_BUSY', 'tcp: a stream of ip is linked already')
   transport.lower = WR(q)
   transport.lowerPut = q.put
-  transport.straight = options?.straight ?? null
-  if (transport.straight !== null) transport.straight.ip.segmentTaker = transport
+  transport.fastPath = options?.straight ?? null
+  if (transport.fastPath !== null) transport.fastPath.ip.fastPathReceiver = transport
   transport.paths = options?.paths ?? NO_PATHS
 }
 
 /** Resets all connections while the peers can still be reached. */
 function unlinkIp(transport: TcpTransport): void {
-  transport.touch()
+  transport.updateClock()
   const all: Parameters<typeof abort>[1][] = []
   transport.tcp.connections.each(tcb => void all.push(tcb))
   for (const tcb of all) {
@@ -227,7 +227,7 @@ function lowerPut(transport: TcpTransport, q: AnyQueue, mp: Mblk): void {
       return transport.receive(mp)
     }
     if (kind === ERROR_IND) {
-      transport.touch()
+      transport.updateClock()
       return errorIn(transport.tcp, mp)
     }
   }

@@ -16,19 +16,19 @@ import { QueuePool } from '../../../streams/queue-pool.ts'
 import type { Runtime } from '../../../streams/runtime.ts'
 import type { CloseReason } from '../../../transport/close-reason.ts'
 import { congestionControlsOf } from '../../../transport/congestion/controls.ts'
-import { nameText } from '../../../transport/names.ts'
+import { formatSocketName } from '../../../transport/names.ts'
 import { ERROR_SOURCE_NOT_OURS } from '../../../transport/path-errors.ts'
 import { readConnectionSettings } from '../../../transport/setting-ranges.ts'
 import type { ConnectionSettings, TcpSettings } from '../../../transport/settings.ts'
-import type { Ip, SegmentTaker } from '../../ip/ip.ts'
-import type { StraightPath } from '../../ip/straight-path.ts'
+import type { IpFastPath } from '../../ip/fast-path.ts'
+import type { FastPathReceiver, Ip } from '../../ip/ip.ts'
 import { abort } from '../close/close.ts'
 import type { TcpHost } from '../host.ts'
 import { localName, remoteName } from '../names.ts'
 import type { Listener } from '../open/listener.ts'
 import { NO_PATHS } from '../paths.ts'
 import { establishedFor, establishedIn, segmentIn } from '../receive/input.ts'
-import { troubleText } from '../recover/trouble.ts'
+import { softErrorText } from '../recover/soft-errors.ts'
 import { flush, output, resume } from '../send/output.ts'
 import { type ConnectionUser, F_DIRTY, F_UNACCEPTED, type Tcb } from '../tcb.ts'
 import { SECRET_WORDS, Tcp } from '../tcp.ts'
@@ -76,7 +76,7 @@ function streamOf({ user, flags }: Tcb): ConnectionStream | null {
   return (flags & F_UNACCEPTED) === 0 ? (user as ConnectionStream | null) : null
 }
 
-export class TcpTransport implements TcpHost, SegmentTaker {
+export class TcpTransport implements TcpHost, FastPathReceiver {
   readonly runtime: Runtime
   readonly tcp: Tcp
   /** The queues of the connections' streams. */
@@ -88,22 +88,22 @@ export class TcpTransport implements TcpHost, SegmentTaker {
   /** The put procedure for segments. A module between IP and TCP has another, and so has a watcher. */
   lowerPut: AnyQueue['put'] | null = null
   paths = NO_PATHS
-  straight: StraightPath | null = null
+  fastPath: IpFastPath | null = null
   readonly listening = new Set<ListeningStream>()
   /**
    * Timer for the core's earliest deadline. It may fire too early, which is cheaper than moving it for every segment.
    */
   private timer: Timer | null = null
   /** A deadline has moved, so the next flush sets the timer, once. */
-  private timerIsLate = false
+  private isTimerStale = false
   /** The core is processing a segment, so no other may enter. */
   receiving = false
-  private readonly shared = new Map<string, ConnectionSettings>()
+  private readonly internedSettings = new Map<string, ConnectionSettings>()
   /** Streams that found no block for a primitive. */
   private readonly starved = new Set<AnyQueue>()
   private starvedTimer: Timer | null = null
   /** When trouble was last logged, in the core's milliseconds; null: never. */
-  private troubleAt: number | null = null
+  private softErrorLoggedAt: number | null = null
 
   constructor(runtime: Runtime, settings: Partial<TcpSettings>) {
     this.runtime = runtime
@@ -125,23 +125,23 @@ export class TcpTransport implements TcpHost, SegmentTaker {
       if (!hasOwnControl) listener.settings = this.readSettings({ congestion }, listener.settings)
   }
 
-  controlFailed(module: string, reason: string, place: string | null): void {
+  controlFailed(module: string, reason: string, location: string | null): void {
     recordFailure(
       this.runtime,
-      { kind: 'congestion', module, stream: 'tcp', reason, place, source: this },
+      { kind: 'congestion', module, stream: 'tcp', reason, place: location, source: this },
       null,
     )
   }
 
-  ecnMissing(control: string, hasGivenUp: boolean): void {
+  ecnMissing(control: string, hasFallenBack: boolean): void {
     this.runtime.deviations.note({
       // In real time, a busy machine can let a SYN time out.
-      kind: hasGivenUp && this.runtime.pace !== null ? 'late' : 'skipped',
+      kind: hasFallenBack && this.runtime.pace !== null ? 'late' : 'skipped',
       place: `tcp/${control}`,
       count: 1,
       unit: 'connection',
       text: `sent without ECN, which the congestion control ${control} needs`,
-      remedy: hasGivenUp
+      remedy: hasFallenBack
         ? 'the handshake gave up ECN after its SYN timed out; give both ends this control, or start the flow while the path and the machine are less busy'
         : this.tcp.settings.ecn === 0
           ? 'remove the TCP setting "ecn: 0" from this node'
@@ -157,7 +157,7 @@ export class TcpTransport implements TcpHost, SegmentTaker {
   }
 
   /** Updates the core's clock. Call it before every call into the core. */
-  touch(): void {
+  updateClock(): void {
     const { runtime } = this
     // The cached time is stale if a program calls between turns.
     if (!runtime.scheduler.busy) runtime.refresh()
@@ -173,7 +173,7 @@ export class TcpTransport implements TcpHost, SegmentTaker {
     // at once.
     this.flusher.level = q.scheduler.flushes
     this.timer = this.runtime.timer(q, () => this.onTimer())
-    this.starvedTimer = this.runtime.timer(q, () => this.feed())
+    this.starvedTimer = this.runtime.timer(q, () => this.retryStarved())
   }
 
   stop(): void {
@@ -186,7 +186,7 @@ export class TcpTransport implements TcpHost, SegmentTaker {
 
   /** A segment from IP. @param mp - consumed: an UNITDATA_IND */
   receive(mp: Mblk): void {
-    this.touch()
+    this.updateClock()
     this.receiving = true
     try {
       segmentIn(this.tcp, mp)
@@ -201,7 +201,7 @@ export class TcpTransport implements TcpHost, SegmentTaker {
     const tcb = establishedFor(this.tcp, mp, length, ip.packet.source3, ip.packet.destination3)
     if (tcb === null) return false
     ip.counters['packets-delivered']++
-    this.touch()
+    this.updateClock()
     this.receiving = true
     try {
       establishedIn(this.tcp, tcb, mp, length)
@@ -214,21 +214,21 @@ export class TcpTransport implements TcpHost, SegmentTaker {
 
   /** The control stream's service procedure. */
   serveFlush(): void {
-    this.touch()
+    this.updateClock()
     flush(this.tcp)
-    if (this.timerIsLate) this.setTimer()
+    if (this.isTimerStale) this.setTimer()
   }
 
   /** Sends now what the next flush would send for one connection, which is about to be reset. */
   flushOne(tcb: Tcb): void {
     if (this.receiving || (tcb.flags & F_DIRTY) === 0) return
-    this.touch()
+    this.updateClock()
     output(this.tcp, tcb)
   }
 
   /** The link has room again. */
   serveLower(): void {
-    this.touch()
+    this.updateClock()
     resume(this.tcp)
   }
 
@@ -247,7 +247,7 @@ export class TcpTransport implements TcpHost, SegmentTaker {
   }
 
   private setTimer(): void {
-    this.timerIsLate = false
+    this.isTimerStale = false
     const { timer, tcp, runtime } = this
     const due = pollAt(tcp)
     if (due === null || timer === null) return
@@ -268,7 +268,7 @@ export class TcpTransport implements TcpHost, SegmentTaker {
     this.runtime.timers.arm(this.starvedTimer, after(this.runtime.clock.now(), RETRY))
   }
 
-  private feed(): void {
+  private retryStarved(): void {
     for (const q of this.starved) qenable(q)
     this.starved.clear()
   }
@@ -277,9 +277,9 @@ export class TcpTransport implements TcpHost, SegmentTaker {
   readSettings(given: unknown, before: ConnectionSettings): ConnectionSettings {
     const settings = readConnectionSettings(given, before, this.tcp.controls)
     const key = Object.values(settings).join()
-    const known = this.shared.get(key)
+    const known = this.internedSettings.get(key)
     if (known !== undefined) return known
-    if (this.shared.size < SETTINGS_SHARED_MAX) this.shared.set(key, settings)
+    if (this.internedSettings.size < SETTINGS_SHARED_MAX) this.internedSettings.set(key, settings)
     return settings
   }
 
@@ -290,8 +290,8 @@ export class TcpTransport implements TcpHost, SegmentTaker {
     else putnext(this.lower, mp)
   }
 
-  straightFor({ family, local3, remote3 }: Tcb, largestBytes: number): StraightPath | null {
-    const { straight, lower } = this
+  straightFor({ family, local3, remote3 }: Tcb, largestBytes: number): IpFastPath | null {
+    const { fastPath: straight, lower } = this
     return family === 4 && lower !== null && straight?.takes(lower, local3, remote3, largestBytes) === true
       ? straight
       : null
@@ -306,7 +306,7 @@ export class TcpTransport implements TcpHost, SegmentTaker {
   }
 
   timerMoved(): void {
-    this.timerIsLate = true
+    this.isTimerStale = true
     this.wantsFlush()
   }
 
@@ -331,20 +331,20 @@ export class TcpTransport implements TcpHost, SegmentTaker {
     streamOf(tcb)?.urgent()
   }
 
-  trouble(tcb: Tcb, code: number): void {
-    if (code === 0) this.logTrouble(tcb)
+  onSoftError(tcb: Tcb, code: number): void {
+    if (code === 0) this.logSoftError(tcb)
     // SHLD-20: unless the program has turned these reports off.
     if (tcb.settings.troubleReports) streamOf(tcb)?.trouble(code)
   }
 
-  private logTrouble(tcb: Tcb): void {
+  private logSoftError(tcb: Tcb): void {
     const { clockMs } = this.tcp
     // Do not log an orphan whose local address was removed: there is nothing to fix.
     if (tcb.user === null && tcb.softError === ERROR_SOURCE_NOT_OURS) return
-    if (this.troubleAt !== null && clockMs - this.troubleAt < TROUBLE_EVENT_MS) return
-    this.troubleAt = clockMs
-    const name = `${nameText(localName(tcb))}-${nameText(remoteName(tcb))}`
-    this.event('warn', 'tcp.trouble', `${name}: ${troubleText(tcb.softError)}`)
+    if (this.softErrorLoggedAt !== null && clockMs - this.softErrorLoggedAt < TROUBLE_EVENT_MS) return
+    this.softErrorLoggedAt = clockMs
+    const name = `${formatSocketName(localName(tcb))}-${formatSocketName(remoteName(tcb))}`
+    this.event('warn', 'tcp.trouble', `${name}: ${softErrorText(tcb.softError)}`)
   }
 
   acceptable({ user }: Listener): void {

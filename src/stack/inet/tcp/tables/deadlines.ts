@@ -20,7 +20,7 @@ export const T_SHARED = T_RETRANSMIT | T_LOSS | T_PERSIST | T_IDLE
  * @param bit - one `T_*`; @param atMs - int32 ms
  */
 export function setTimer(tcp: Tcp, tcb: Tcb, bit: number, atMs: number): void {
-  if (bit !== T_PACE) atMs = (atMs + tcp.begunMs) | 0
+  if (bit !== T_PACE) atMs = (atMs + tcp.roundUpMs) | 0
   if ((bit & T_SHARED) !== 0) {
     tcb.timers = (tcb.timers & ~T_SHARED) | bit
     tcb.retransmitAt = atMs

@@ -4,7 +4,13 @@
  * dual-stack, then the newest. Listeners with `reusePort` share their clients.
  */
 import { MAPPED_WORD } from '../../../base/address/address.ts'
-import { ACCEPT_EXACT, ACCEPT_NONE, chooseSharer, flowHash, inTheWay } from '../../../transport/reuse-port.ts'
+import {
+  ACCEPT_EXACT,
+  ACCEPT_NONE,
+  bindsConflict,
+  flowHash,
+  selectReusePort,
+} from '../../../transport/reuse-port.ts'
 import { FAMILY, LOCAL, REMOTE } from '../../../transport/unitdata.ts'
 import type { Listener } from '../open/listener.ts'
 import type { Tcb } from '../tcb.ts'
@@ -204,7 +210,7 @@ export class ListenerTable {
   private readonly byPort = new Map<number, Listener>()
   size = 0
   /** On a gateway: the listener for every port, and the choice between it and the one that was found. */
-  everyPort: Listener | null = null
+  catchAll: Listener | null = null
   divert: ((found: Listener | null, words: Int32Array, at: number, port: number) => Listener | null) | null =
     null
 
@@ -225,19 +231,19 @@ export class ListenerTable {
     let best: Listener | null = null
     let bestScore = 0
     for (let l: Listener | null = this.byPort.get(port) ?? null; l !== null; l = l.nextOnPort) {
-      const score = scoreOf(l, words, at, v4)
+      const score = computeScore(l, words, at, v4)
       if (score <= bestScore) continue
       best = l
       bestScore = score
     }
     if (best?.reusePort === true)
-      best = chooseSharer(best, scoreOf, words, at, v4, flowHash(this.seed, words, at, remotePort))
+      best = selectReusePort(best, computeScore, words, at, v4, flowHash(this.seed, words, at, remotePort))
     return this.divert === null ? best : this.divert(best, words, at, port)
   }
 
   /** Finds a listener on a port by the id stored in half-open connections. */
   withId(port: number, id: number): Listener | null {
-    if (this.everyPort?.id === id) return this.everyPort
+    if (this.catchAll?.id === id) return this.catchAll
     let l = this.byPort.get(port) ?? null
     while (l !== null && l.id !== id) l = l.nextOnPort
     return l
@@ -282,7 +288,7 @@ export class ListenerTable {
       other !== null;
       other = other.nextOnPort
     )
-      if (other.onlyBinds ? isAnyPort : inTheWay(l, other)) return true
+      if (other.onlyBinds ? isAnyPort : bindsConflict(l, other)) return true
     return false
   }
 
@@ -298,7 +304,7 @@ export class ListenerTable {
 }
 
 /** Scores how well a listener matches a segment's local address. 0 means no match. */
-function scoreOf(l: Listener, words: Int32Array, at: number, v4: boolean): number {
+function computeScore(l: Listener, words: Int32Array, at: number, v4: boolean): number {
   const accept = v4 ? l.accept4 : l.accept6
   if (accept === ACCEPT_NONE || l.onlyBinds) return 0
   if (accept === ACCEPT_EXACT && !isLocal(l, words, at)) return 0

@@ -2,7 +2,7 @@
 import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { Prng } from '../../../base/prng.ts'
-import { DeadlineWheel, type Timed, TimerWheel } from './timer-wheel.ts'
+import { DeadlineWheel, TimerWheel, type WheelItem } from './timer-wheel.ts'
 
 /** Where the clock stands at first: in the middle, and shortly before int32 and each level of the wheel wrap. */
 const START = fc.constantFrom(0, 1, -1, 255, 0xfffe, 0xfffff0, 0x7fffff00, 0x7fffffff, -0x80000000, -300)
@@ -154,10 +154,10 @@ describe('tcp/timer-wheel', () => {
   })
 
   describe('of objects', () => {
-    const make = (name: string): Timed & { name: string } => ({ name, wheelEntry: 0 })
+    const make = (name: string): WheelItem & { name: string } => ({ name, wheelEntry: 0 })
 
     it('is lazy: a later deadline changes nothing, an earlier one moves the entry', () => {
-      const wheel = new TimerWheel<Timed>()
+      const wheel = new TimerWheel<WheelItem>()
       const item = make('a')
       wheel.arm(item, 500, 0)
       wheel.arm(item, 900, 0)
@@ -188,7 +188,7 @@ describe('tcp/timer-wheel', () => {
 
     it('100,000 items that move all the time: each is called once for every deadline, with one entry each', () => {
       const random = new Prng(3)
-      const wheel = new TimerWheel<Timed & { at: number }>()
+      const wheel = new TimerWheel<WheelItem & { at: number }>()
       const items = Array.from({ length: 100_000 }, () => ({ wheelEntry: 0, at: 0 }))
       let now = 0x7fffffff - 30_000
       for (const item of items) {

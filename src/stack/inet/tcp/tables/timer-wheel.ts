@@ -29,10 +29,10 @@ export class DeadlineWheel {
   private deadlines = new Int32Array(ENTRIES_MIN)
   private nexts = new Int32Array(ENTRIES_MIN)
   /** Each entry's predecessor. It is `-1 - slot` for the first entry of a slot, and 0 for an entry that is not set. */
-  private befores = new Int32Array(ENTRIES_MIN)
+  private prevs = new Int32Array(ENTRIES_MIN)
   /** Cached result of {@link pollAt}, while it is valid: no later than the earliest deadline. */
   private earliest = 0
-  private earliestKnown = false
+  private isEarliestCached = false
   /** Number of entries ever allocated, and the head of their free list, which continues in `nexts`. */
   private allocated = 0
   private firstFree = 0
@@ -52,7 +52,7 @@ export class DeadlineWheel {
   }
 
   isSet(entry: number): boolean {
-    return entry < this.befores.length && this.befores[entry] !== 0
+    return entry < this.prevs.length && this.prevs[entry] !== 0
   }
 
   /** The deadline of an entry that is set. */
@@ -62,16 +62,16 @@ export class DeadlineWheel {
 
   /** Sets or moves a deadline. @param entry - from 1 on; arrays grow to hold it */
   set(entry: number, atMs: number, nowMs: number): void {
-    if (entry >= this.befores.length) this.grow(entry)
-    else if (this.befores[entry] !== 0) this.unlink(entry)
+    if (entry >= this.prevs.length) this.grow(entry)
+    else if (this.prevs[entry] !== 0) this.unlink(entry)
     if (this.size === 0 && !this.draining) this.cursor = nowMs
     const floor = (this.cursor + (this.draining ? 1 : 0)) | 0
     const at = ((atMs - floor) | 0) < 0 ? floor : atMs
     this.deadlines[entry] = at
     this.link(entry, at)
-    if (this.size === 1 || (this.earliestKnown && ((at - this.earliest) | 0) < 0)) {
+    if (this.size === 1 || (this.isEarliestCached && ((at - this.earliest) | 0) < 0)) {
       this.earliest = at
-      this.earliestKnown = true
+      this.isEarliestCached = true
     }
   }
 
@@ -85,7 +85,7 @@ export class DeadlineWheel {
    * @returns 0 if there is none
    */
   take(nowMs: number): number {
-    if (((nowMs - this.earliest) | 0) >= 0) this.earliestKnown = false
+    if (((nowMs - this.earliest) | 0) >= 0) this.isEarliestCached = false
     while (this.size > 0 && ((nowMs - this.cursor) | 0) >= 0) {
       const now = this.cursor
       if ((now & SLOT_MASK) === 0) this.cascade(now)
@@ -106,9 +106,9 @@ export class DeadlineWheel {
   /** When to call {@link take} again, no later than the earliest deadline; null if none is set. */
   pollAt(): number | null {
     if (this.size === 0) return null
-    if (!this.earliestKnown) {
+    if (!this.isEarliestCached) {
       this.earliest = this.findEarliest()
-      this.earliestKnown = true
+      this.isEarliestCached = true
     }
     return this.earliest
   }
@@ -131,13 +131,13 @@ export class DeadlineWheel {
   /** Moves entries down from the higher-level slots that start at `now`. */
   private cascade(now: number): void {
     if ((now & 0xffff) === 0) {
-      if ((now & 0xffffff) === 0) this.bringDown(3, now >>> 24)
-      this.bringDown(2, (now >>> 16) & SLOT_MASK)
+      if ((now & 0xffffff) === 0) this.cascadeSlot(3, now >>> 24)
+      this.cascadeSlot(2, (now >>> 16) & SLOT_MASK)
     }
-    this.bringDown(1, (now >>> 8) & SLOT_MASK)
+    this.cascadeSlot(1, (now >>> 8) & SLOT_MASK)
   }
 
-  private bringDown(level: number, slot: number): void {
+  private cascadeSlot(level: number, slot: number): void {
     const index = (level << SLOT_BITS) | slot
     for (let entry = this.heads[index]!; entry !== 0; entry = this.heads[index]!) {
       this.unlink(entry)
@@ -153,11 +153,11 @@ export class DeadlineWheel {
     const index = (level << SLOT_BITS) | slot
     const first = this.heads[index]!
     this.nexts[entry] = first
-    this.befores[entry] = -1 - index
+    this.prevs[entry] = -1 - index
     this.heads[index] = entry
     this.size++
     if (first !== 0) {
-      this.befores[first] = entry
+      this.prevs[first] = entry
       return
     }
     this.occupied[index >> 5]! |= 1 << (index & 31)
@@ -165,11 +165,11 @@ export class DeadlineWheel {
   }
 
   private unlink(entry: number): void {
-    const before = this.befores[entry]!
+    const before = this.prevs[entry]!
     const next = this.nexts[entry]!
-    this.befores[entry] = 0
+    this.prevs[entry] = 0
     this.size--
-    if (next !== 0) this.befores[next] = before
+    if (next !== 0) this.prevs[next] = before
     if (before > 0) {
       this.nexts[before] = next
       return
@@ -199,33 +199,33 @@ export class DeadlineWheel {
       if (this.used[level] === 0) continue
       const shift = level << 3
       // Skip the slot that contains the cursor: it has already cascaded, unless the cursor is exactly at its start.
-      const begun = level === 0 || (this.cursor & ((1 << shift) - 1)) === 0 ? 0 : 1
+      const slotsToSkip = level === 0 || (this.cursor & ((1 << shift) - 1)) === 0 ? 0 : 1
       const block = (this.cursor >>> shift) & SLOT_MASK
-      const slot = this.nextSlot(level, (block + begun) & SLOT_MASK)
-      const blocks = ((slot - block - begun) & SLOT_MASK) + begun
-      const begins = ((this.cursor >> shift) + blocks) << shift
-      const at = level === 0 ? begins : this.earliestIn((level << SLOT_BITS) | slot, begins)
+      const slot = this.nextSlot(level, (block + slotsToSkip) & SLOT_MASK)
+      const blocks = ((slot - block - slotsToSkip) & SLOT_MASK) + slotsToSkip
+      const slotStartMs = ((this.cursor >> shift) + blocks) << shift
+      const at = level === 0 ? slotStartMs : this.earliestIn((level << SLOT_BITS) | slot, slotStartMs)
       distance = Math.min(distance, (at - this.cursor) | 0)
     }
     return (this.cursor + distance) | 0
   }
 
   /** The earliest deadline in a slot, or the slot's start time if it has too many entries to scan. */
-  private earliestIn(index: number, begins: number): number {
+  private earliestIn(index: number, slotStartMs: number): number {
     let entry = this.heads[index]!
     let earliest = this.deadlines[entry]!
-    for (let looked = 0; entry !== 0; entry = this.nexts[entry]!) {
-      if (++looked > SCAN_MAX) return begins
+    for (let scanned = 0; entry !== 0; entry = this.nexts[entry]!) {
+      if (++scanned > SCAN_MAX) return slotStartMs
       if (((this.deadlines[entry]! - earliest) | 0) < 0) earliest = this.deadlines[entry]!
     }
     return earliest
   }
 
   private grow(entry: number): void {
-    const capacity = Math.max(entry + 1, this.befores.length + (this.befores.length >> 1))
+    const capacity = Math.max(entry + 1, this.prevs.length + (this.prevs.length >> 1))
     this.deadlines = grown(this.deadlines, capacity)
     this.nexts = grown(this.nexts, capacity)
-    this.befores = grown(this.befores, capacity)
+    this.prevs = grown(this.prevs, capacity)
   }
 }
 
@@ -236,7 +236,7 @@ function grown(old: Int32Array, capacity: number): Int32Array<ArrayBuffer> {
 }
 
 /** An object in a {@link TimerWheel}: it holds the number of its entry, 0 while it has none. */
-export interface Timed {
+export interface WheelItem {
   wheelEntry: number
 }
 
@@ -244,7 +244,7 @@ export interface Timed {
  * A timer wheel for objects, each with one entry set no later than its earliest deadline. It is lazy: if a deadline is
  * postponed, the entry fires early, and the object checks its deadlines and re-arms itself.
  */
-export class TimerWheel<T extends Timed> {
+export class TimerWheel<T extends WheelItem> {
   private readonly wheel = new DeadlineWheel()
   private readonly items: (T | null)[] = [null]
 

@@ -15,7 +15,7 @@ const FACTORS = 18
  * Moves the 17 universal bits of a sum to the bottom, where every table takes them. The next 5 bits go above them, and
  * only split the buckets of very large tables.
  */
-const bitsOf = (sum: number): number => (sum >>> 15) | ((sum & 0x7c00) << 7)
+const universalBits = (sum: number): number => (sum >>> 15) | ((sum & 0x7c00) << 7)
 
 export class TupleHash {
   private readonly random: Prng
@@ -56,11 +56,11 @@ export class TupleHash {
       Math.imul(k[4]!, l3 >>> 16) +
       Math.imul(k[5]!, l3 & 0xffff)
     // The words that all IPv4 addresses have in common are left out.
-    if (r2 === MAPPED_WORD && (r0 | r1) === 0) return bitsOf(sum | 0)
-    return bitsOf((sum + this.others(r0, r1, r2, l0, l1, l2)) | 0)
+    if (r2 === MAPPED_WORD && (r0 | r1) === 0) return universalBits(sum | 0)
+    return universalBits((sum + this.hashUpperWords(r0, r1, r2, l0, l1, l2)) | 0)
   }
 
-  private others(r0: number, r1: number, r2: number, l0: number, l1: number, l2: number): number {
+  private hashUpperWords(r0: number, r1: number, r2: number, l0: number, l1: number, l2: number): number {
     const k = this.factors
     const sum =
       Math.imul(k[6]!, r0 >>> 16) +

@@ -90,7 +90,7 @@ export class TupleTable {
     return -1
   }
 
-  /** Allocates a record. Set its tuple, then call {@link enter}. @returns the index of its first word */
+  /** Allocates a record. Set its tuple, then call {@link insert}. @returns the index of its first word */
   protected allocate(): number {
     if (this.free !== 0) {
       const at = this.free - 1
@@ -106,7 +106,7 @@ export class TupleTable {
   }
 
   /** Adds a record. Its tuple must be set and unique. */
-  protected enter(at: number): void {
+  protected insert(at: number): void {
     const number = at / this.stride
     if (this.size >= this.heads.length && this.heads.length < 1 << TUPLE_HASH_BITS)
       this.rebuild(2 * this.heads.length)

@@ -9,7 +9,7 @@ import type { FileVersion } from '../mapreduce-types.ts'
 import type { BytesSource } from '../task/bytes-source.ts'
 
 /** Bytes at the start of each block that its checksum covers. */
-const SUMMED_BYTES = 1_048_576
+const CHECKSUM_BYTES = 1_048_576
 /** Number of blocks beyond which they grow, so that submitting a huge input reads only samples of it. */
 const BLOCKS = 1_024
 /** Age below which a file's times prove nothing, in ms: a write in the same tick of its clock would leave them equal. */
@@ -18,10 +18,10 @@ const CHUNK_BYTES = 131_072
 
 /** @param totalBytes - size of all files that are recorded together */
 export const blockBytesFor = (totalBytes: number): number =>
-  Math.max(SUMMED_BYTES, Math.ceil(totalBytes / BLOCKS))
+  Math.max(CHECKSUM_BYTES, Math.ceil(totalBytes / BLOCKS))
 
 /** @param size - bytes of the file that belong to the job */
-export function versionOf(path: string, size: number, blockBytes = SUMMED_BYTES): FileVersion {
+export function versionOf(path: string, size: number, blockBytes = CHECKSUM_BYTES): FileVersion {
   const stats = statSync(path, { bigint: true })
   const isSettled = BigInt(Date.now()) - stats.ctimeMs > SETTLED_MS
   const times = { modifiedMs: stats.mtimeMs, changedNs: isSettled ? stats.ctimeNs : 0n, blockBytes }
@@ -34,7 +34,10 @@ export function versionOf(path: string, size: number, blockBytes = SUMMED_BYTES)
   }
   try {
     const length = Math.ceil(size / blockBytes)
-    return { ...times, sums: Array.from({ length }, (_, at) => sumOf(descriptor, at * blockBytes, size)) }
+    return {
+      ...times,
+      sums: Array.from({ length }, (_, at) => checksumAt(descriptor, at * blockBytes, size)),
+    }
   } finally {
     closeSync(descriptor)
   }
@@ -42,9 +45,9 @@ export function versionOf(path: string, size: number, blockBytes = SUMMED_BYTES)
 
 let chunk: Buffer | null = null
 
-function sumOf(descriptor: number, start: number, size: number): number {
+function checksumAt(descriptor: number, start: number, size: number): number {
   chunk ??= Buffer.allocUnsafe(CHUNK_BYTES)
-  const end = Math.min(size, start + SUMMED_BYTES)
+  const end = Math.min(size, start + CHECKSUM_BYTES)
   let sum = 0
   for (let at = start, count = -1; at < end && count !== 0; at += count) {
     count = readSync(descriptor, chunk, 0, Math.min(CHUNK_BYTES, end - at), at)
@@ -53,8 +56,8 @@ function sumOf(descriptor: number, start: number, size: number): number {
   return sum
 }
 
-export const changedError = (path: string, how = 'has changed'): StackError =>
-  new StackError('ERR_CONFLICT', `${path} ${how} since the job was submitted`)
+export const changedError = (path: string, change = 'has changed'): StackError =>
+  new StackError('ERR_CONFLICT', `${path} ${change} since the job was submitted`)
 
 interface SubmittedFileOptions {
   readonly path: string
@@ -85,9 +88,9 @@ export class SubmittedFile implements BytesSource {
   }
 
   read(into: Uint8Array, position: number): number {
-    const room = Math.min(into.length, this.size - position)
-    if (room <= 0) return 0
-    const count = readSync(this.descriptor, into, 0, room, position)
+    const length = Math.min(into.length, this.size - position)
+    if (length <= 0) return 0
+    const count = readSync(this.descriptor, into, 0, length, position)
     if (count === 0) throw changedError(this.path, 'has become shorter')
     const blockBytes = this.recorded?.blockBytes ?? this.size
     for (let block = Math.floor(position / blockBytes); block * blockBytes < position + count; block++)
@@ -103,7 +106,7 @@ export class SubmittedFile implements BytesSource {
   }
 
   /** Checks all of a file to which nothing may be appended. @throws StackError `ERR_CONFLICT` */
-  checkWhole(): void {
+  checkUnchanged(): void {
     const stats = fstatSync(this.descriptor, { bigint: true })
     if (Number(stats.size) !== this.size || !this.isSame(stats, this.recorded?.sums.keys() ?? []))
       throw changedError(this.path)
@@ -118,9 +121,9 @@ export class SubmittedFile implements BytesSource {
     if (!isModified && !hasGrown && stats.ctimeNs === changedNs) return true
     if (sums.length === 0) return !isModified || hasGrown
     // Samples would miss a small edit, and only appending explains a new time.
-    const isSampled = blockBytes > SUMMED_BYTES && size > SUMMED_BYTES
+    const isSampled = blockBytes > CHECKSUM_BYTES && size > CHECKSUM_BYTES
     if (isSampled && isModified && !hasGrown) return false
-    return [...blocks].every(block => sumOf(this.descriptor, block * blockBytes, size) === sums[block])
+    return [...blocks].every(block => checksumAt(this.descriptor, block * blockBytes, size) === sums[block])
   }
 
   close(): void {

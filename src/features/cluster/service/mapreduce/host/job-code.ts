@@ -7,12 +7,14 @@ import { type CodeFile, StepKind } from '../mapreduce-types.ts'
 import { loadSteps, type VerifiedSteps } from '../steps/load-steps.ts'
 import type { JobSteps } from '../task/task.ts'
 import { changedError, SubmittedFile } from './file-version.ts'
-import { noteReads, requiredFiles } from './loaded-files.ts'
+import { requiredFiles, trackReads } from './loaded-files.ts'
 
 /** Files that the kernel makes up, whose times say nothing. */
 const VIRTUAL = /^\/(?:proc|sys|dev)\//
 /** Putnext itself is not the job's code: a worker may install or upgrade it after the job was submitted. */
-const OWN = ['dist/', 'prebuilds/', 'build/putnext.node', 'package.json'].map(path => PACKAGE_ROOT + path)
+const PUTNEXT_PATHS = ['dist/', 'prebuilds/', 'build/putnext.node', 'package.json'].map(
+  path => PACKAGE_ROOT + path,
+)
 
 export class ThreadCode {
   private readonly spec: PinnedSpec
@@ -32,7 +34,7 @@ export class ThreadCode {
       return this.steps
     }
     const read = new Set<string>()
-    const stopTracking = noteReads(read)
+    const stopTracking = trackReads(read)
     try {
       this.steps = await loadSteps(this.spec, verified)
       return this.steps
@@ -77,7 +79,7 @@ export class ThreadCode {
 function checkFile(file: CodeFile): void {
   const found = new SubmittedFile(file)
   try {
-    found.checkWhole()
+    found.checkUnchanged()
   } finally {
     found.close()
   }
@@ -96,7 +98,7 @@ function checkStart(input: PinnedInput): void {
 
 /** True if a file changed after `thanMs`. A switched symbolic link in its path counts too. */
 function isNewer(path: string, thanMs: number): boolean {
-  if (VIRTUAL.test(path) || OWN.some(own => path.startsWith(own))) return false
+  if (VIRTUAL.test(path) || PUTNEXT_PATHS.some(own => path.startsWith(own))) return false
   try {
     const stats = statSync(path)
     if (!stats.isFile()) return false

@@ -15,7 +15,7 @@ type FileCalls = Record<string, (...args: unknown[]) => unknown>
  * calls too. The calls stay wrapped, so this is for a thread that ends with its work.
  * @returns a function that stops it
  */
-export function noteReads(paths: Set<string>): () => void {
+export function trackReads(paths: Set<string>): () => void {
   let isNoting = true
   const written = new Set<string>()
   const wrap = (name: string, note: (args: readonly unknown[]) => void): void => {

@@ -3,7 +3,7 @@ import { constants } from 'node:fs'
 import { access, mkdir, open, readdir, rename, stat, unlink, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { StackError } from '../../../../../stack/base/errors.ts'
-import type { DraftPart } from '../workplace.ts'
+import type { DraftPart } from '../task-backend.ts'
 
 /** The error for an output path that already exists. It is not overwritten, since it may hold a user's work. */
 export const existsAlready = (output: string): StackError =>

@@ -5,11 +5,11 @@
 import { rmSync } from 'node:fs'
 import { StackError } from '../../../../../stack/base/errors.ts'
 import type { PinnedInput } from '../job/pinned-spec.ts'
-import { isPacked } from '../job/splits.ts'
+import { isCompressed } from '../job/splits.ts'
 import type { BytesSource, Sink } from '../task/bytes-source.ts'
 import type { RunLocation } from '../task/task.ts'
-import { asUtf8, utf16Of } from '../task/wide-input.ts'
-import { WorkerTrouble } from '../worker-trouble.ts'
+import { asUtf8, detectUtf16 } from '../task/wide-input.ts'
+import { WorkerTrouble } from '../worker-fault.ts'
 import { SubmittedFile } from './file-version.ts'
 import { FileSink, HostFileSource } from './files.ts'
 
@@ -20,7 +20,7 @@ interface InputPart {
 }
 
 export class TaskFiles {
-  private readonly into: string
+  private readonly outputPath: string
   private readonly isScratch: boolean
   private readonly sources = new Map<string, BytesSource>()
   private input: SubmittedFile | null = null
@@ -29,29 +29,29 @@ export class TaskFiles {
 
   /** @param isScratch - whether `into` lies on the worker's own disk */
   constructor(into: string, isScratch: boolean) {
-    this.into = into
+    this.outputPath = into
     this.isScratch = isScratch
   }
 
   /** @param isOwn - whether an error of the system is the worker's trouble */
-  private keep(error: unknown, isOwn: boolean): never {
-    const isTrouble = isOwn && (error as NodeJS.ErrnoException).syscall !== undefined
-    this.failure ??= isTrouble ? new WorkerTrouble(error) : error
+  private recordFailure(error: unknown, isOwn: boolean): never {
+    const isWorkerFault = isOwn && (error as NodeJS.ErrnoException).syscall !== undefined
+    this.failure ??= isWorkerFault ? new WorkerTrouble(error) : error
     throw this.failure
   }
 
-  private watched<T>(isOwn: boolean, action: () => T): T {
+  private guarded<T>(isOwn: boolean, action: () => T): T {
     try {
       return action()
     } catch (error) {
-      return this.keep(error, isOwn)
+      return this.recordFailure(error, isOwn)
     }
   }
 
   openOutput(): Sink {
-    const output = this.watched(this.isScratch, () => new FileSink(this.into))
+    const output = this.guarded(this.isScratch, () => new FileSink(this.outputPath))
     this.output = output
-    return { write: bytes => this.watched(this.isScratch, () => output.write(bytes)) }
+    return { write: bytes => this.guarded(this.isScratch, () => output.write(bytes)) }
   }
 
   /** Opens a split of an input, unpacked and in UTF-8. */
@@ -69,23 +69,26 @@ export class TaskFiles {
       return { input, start: 0, end: input.size }
     }
     try {
-      if (isPacked(file)) {
-        const { unpacked } = await import('../task/packed-input.ts')
-        part = whole('unpacked', await unpacked(this.input, file.path, `${this.into}.unpacked`, onProgress))
+      if (isCompressed(file)) {
+        const { gunzipSource } = await import('../task/gzip-input.ts')
+        part = whole(
+          'unpacked',
+          await gunzipSource(this.input, file.path, `${this.outputPath}.unpacked`, onProgress),
+        )
       }
-      const encoding = utf16Of(part.input)
+      const encoding = detectUtf16(part.input)
       if (encoding === null) return part
       // A UTF-16 file is not split: its first task reads all of it, and the others read nothing.
       if (part.start > 0) return { ...part, start: part.input.size, end: part.input.size }
-      return whole('utf8', asUtf8(part.input, file.path, encoding, `${this.into}.utf8`, onProgress))
+      return whole('utf8', asUtf8(part.input, file.path, encoding, `${this.outputPath}.utf8`, onProgress))
     } catch (error) {
-      return this.keep(error, this.isScratch)
+      return this.recordFailure(error, this.isScratch)
     }
   }
 
   /** Opens sorted lines that a map task has written. */
   openRun(name: string, offset: number, size: number): RunLocation {
-    const file = this.sources.get(name) ?? this.watched(true, () => new HostFileSource(name))
+    const file = this.sources.get(name) ?? this.guarded(true, () => new HostFileSource(name))
     this.sources.set(name, file)
     const readWhole = (into: Uint8Array, position: number): number => {
       const count = file.read(into, position)
@@ -93,7 +96,7 @@ export class TaskFiles {
         throw new WorkerTrouble(new StackError('ERR_DAMAGED', `${name} is shorter than it was`))
       return count
     }
-    const read: BytesSource['read'] = (into, position) => this.watched(true, () => readWhole(into, position))
+    const read: BytesSource['read'] = (into, position) => this.guarded(true, () => readWhole(into, position))
     return { source: { size: file.size, read, close: () => {} }, offset, size }
   }
 
@@ -107,13 +110,13 @@ export class TaskFiles {
   closeOutput(isDurable: boolean): void {
     const { output } = this
     this.output = null
-    this.watched(this.isScratch, () => output?.close(isDurable))
+    this.guarded(this.isScratch, () => output?.close(isDurable))
   }
 
   /** Deletes the partial output: on a full disk, the next attempt needs the space. */
   discardOutput(): void {
     try {
-      rmSync(this.into, { force: true })
+      rmSync(this.outputPath, { force: true })
       this.closeOutput(false)
     } catch {
       // The task has failed already, and reports its first error.

@@ -10,7 +10,7 @@ import { endPrograms, listenPrograms } from '../steps/program.ts'
 import { RecordFailure } from '../steps/record-failure.ts'
 import { type JobSteps, runMap, runReduce } from '../task/task.ts'
 import { warmUp } from '../task/warm-up.ts'
-import { WorkerTrouble } from '../worker-trouble.ts'
+import { WorkerTrouble } from '../worker-fault.ts'
 import { ThreadCode } from './job-code.ts'
 import { TaskFiles } from './task-files.ts'
 
@@ -42,7 +42,7 @@ export type ThreadTask =
   /** Stops the thread's programs. The thread then exits. */
   | { readonly kind: 'end' }
 
-export type ThreadAnswer =
+export type ThreadMessage =
   | { readonly kind: 'progress'; readonly bytes: number }
   /** Reports that a program of the task has started or ended. */
   | { readonly kind: 'program'; readonly pid: number; readonly isRunning: boolean }
@@ -57,7 +57,7 @@ export type ThreadAnswer =
       readonly record: { readonly position: number; readonly text: string } | null
     }
 
-const post = (answer: ThreadAnswer): void => parentPort?.postMessage(answer)
+const post = (message: ThreadMessage): void => parentPort?.postMessage(message)
 
 type JobTask = Extract<ThreadTask, { kind: 'map' | 'reduce' }>
 
@@ -65,7 +65,7 @@ const onProgress = (bytes: number): void => post({ kind: 'progress', bytes })
 
 let code: ThreadCode | null = null
 
-async function act(task: ThreadTask): Promise<unknown> {
+async function handleTask(task: ThreadTask): Promise<unknown> {
   if (task.kind === 'warm') return warmUp().then(() => null)
   if (task.kind === 'end') return endPrograms() ?? null
   currentRecord.end()
@@ -110,7 +110,7 @@ listenPrograms({
 })
 
 parentPort?.on('message', (task: ThreadTask) => {
-  act(task).then(
+  handleTask(task).then(
     result => post({ kind: 'done', result }),
     (error: unknown) => {
       const message = error instanceof Error ? error.message : String(error)

@@ -6,12 +6,12 @@
 import { Worker } from 'node:worker_threads'
 import { StackError } from '../../../../../stack/base/errors.ts'
 import { distFile } from '../../../../../stack/host/package-path.ts'
-import { killPiped } from '../../../../../stack/host/process/program-family.ts'
+import { killPiped } from '../../../../../stack/host/process/process-tree.ts'
 import { CurrentRecord } from '../steps/current-record.ts'
 import { RecordFailure } from '../steps/record-failure.ts'
-import { WorkerTrouble } from '../worker-trouble.ts'
-import type { Work } from '../workplace.ts'
-import type { ThreadAnswer, ThreadTask } from './thread.ts'
+import type { Work } from '../task-backend.ts'
+import { WorkerTrouble } from '../worker-fault.ts'
+import type { ThreadMessage, ThreadTask } from './thread.ts'
 
 /** Under a test runner this file is TypeScript, and a thread needs JavaScript. */
 const FILE = 'service/mapreduce/thread.js'
@@ -95,7 +95,7 @@ export class Threads {
     return worker
   }
 
-  private take(job: string): Worker {
+  private acquire(job: string): Worker {
     // The most recently used thread has the most compiled code.
     const worker = [...this.idle].findLast(([, its]) => its === job)?.[0] ?? [...this.fresh][0]
     try {
@@ -108,7 +108,7 @@ export class Threads {
     return worker
   }
 
-  private keep(worker: Worker, job: string): void {
+  private returnToPool(worker: Worker, job: string): void {
     this.idle.set(worker, job)
     const [oldest] = this.idle.keys()
     if (this.idle.size > 2 * this.slots) void this.retire(oldest!)
@@ -121,21 +121,22 @@ export class Threads {
   async run<T>(task: ThreadTask, watch: TaskWatch): Promise<T> {
     const { job, signal, onProgress } = watch
     signal.throwIfAborted()
-    const worker = this.take(job)
+    const worker = this.acquire(job)
     this.inputBytes.set(job, (this.inputBytes.get(job) ?? 0) + inputBytesOf(task))
     const programs = new Set<number>()
     this.busy.set(worker, programs)
     const done = new AbortController()
     try {
       const result = await new Promise<unknown>((resolve, reject) => {
-        const onAnswer = (answer: ThreadAnswer): void => {
-          if (answer.kind === 'progress') onProgress(answer.bytes)
-          else if (answer.kind === 'began') watchRecords(new CurrentRecord(answer.memory), watch, done.signal)
-          else if (answer.kind === 'program') programs[answer.isRunning ? 'add' : 'delete'](answer.pid)
-          else if (answer.kind === 'warning') watch.onWarning?.(answer.text)
-          else if (answer.kind === 'failed') reject(failureOf(answer))
+        const onAnswer = (message: ThreadMessage): void => {
+          if (message.kind === 'progress') onProgress(message.bytes)
+          else if (message.kind === 'began')
+            watchRecords(new CurrentRecord(message.memory), watch, done.signal)
+          else if (message.kind === 'program') programs[message.isRunning ? 'add' : 'delete'](message.pid)
+          else if (message.kind === 'warning') watch.onWarning?.(message.text)
+          else if (message.kind === 'failed') reject(toTaskError(message))
           // The answer to "warm" has no result.
-          else if (answer.result !== null) resolve(answer.result)
+          else if (message.result !== null) resolve(message.result)
         }
         const ended = (code: number): void =>
           reject(new StackError('ERR_HOST', `a task ended its thread with exit code ${code}`))
@@ -147,7 +148,7 @@ export class Threads {
         worker.ref()
         worker.postMessage(task)
       })
-      this.keep(worker, job)
+      this.returnToPool(worker, job)
       return result as T
     } catch (error) {
       // The next attempt must not see the variables that this one has left.
@@ -188,8 +189,8 @@ function watchRecords(current: CurrentRecord, { onProgress, onStuck }: TaskWatch
 async function end(worker: Worker, programs: Set<number>): Promise<void> {
   if (programs.size > 0) {
     worker.postMessage({ kind: 'end' } satisfies ThreadTask)
-    const isOver = (): boolean => programs.size === 0
-    for (let left = END_MS; !isOver() && left > 0; left -= POLL_MS)
+    const haveExited = (): boolean => programs.size === 0
+    for (let left = END_MS; !haveExited() && left > 0; left -= POLL_MS)
       await new Promise(resolve => setTimeout(resolve, POLL_MS))
   }
   await worker.terminate()
@@ -197,7 +198,7 @@ async function end(worker: Worker, programs: Set<number>): Promise<void> {
   programs.clear()
 }
 
-function failureOf({ message, record, isTrouble }: ThreadAnswer & { kind: 'failed' }): Error {
+function toTaskError({ message, record, isTrouble }: ThreadMessage & { kind: 'failed' }): Error {
   if (isTrouble) return new WorkerTrouble(message)
   return record === null ? new Error(message) : new RecordFailure(record.position, record.text, message)
 }

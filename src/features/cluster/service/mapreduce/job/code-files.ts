@@ -6,11 +6,11 @@ import { importedNames } from '../../../../../stack/base/text/imports.ts'
 import { isExecutable } from '../../../../../stack/host/privilege.ts'
 import { versionOf } from '../host/file-version.ts'
 import { CODE_FILES, type JobCode, type Step, StepKind } from '../mapreduce-types.ts'
-import { argumentsOf } from '../steps/functions.ts'
+import { splitArguments } from '../steps/functions.ts'
 
 const JAVASCRIPT = /\.[cm]?[jt]s$/
 /** Endings that `require` tries. */
-const ENDINGS = ['', '.js', '.json', '/index.js']
+const SUFFIXES = ['', '.js', '.json', '/index.js']
 const SCRIPT = /\.(?:[cm]?[jt]s|sh|bash|py|awk|sed|jq|pl|rb|php|lua|tcl|r|jl|jar)$/i
 /** The end of a command whose next word is a script, whatever its name. */
 const BEFORE_SCRIPT =
@@ -37,8 +37,8 @@ export function codeOf(steps: readonly Step[], folder: string): JobCode {
 
 /** The program and the scripts that a command names, also inside `sh -c '...'`. Other files may be its outputs. */
 function scriptsOf(command: string, folder: string): string[] {
-  const words = argumentsOf(command).flatMap(word =>
-    isFile(resolve(folder, word)) ? [word] : argumentsOf(word.replace(/[;|&()]/g, ' ')),
+  const words = splitArguments(command).flatMap(word =>
+    isFile(resolve(folder, word)) ? [word] : splitArguments(word.replace(/[;|&()]/g, ' ')),
   )
   return words.flatMap((word, at) => {
     const path = resolve(folder, word)
@@ -60,7 +60,7 @@ function importsOf(path: string): string[] {
   return importedNames(text).flatMap(name => {
     if (!name.startsWith('.') && !isAbsolute(name)) return []
     const plain = resolve(dirname(path), name)
-    return ENDINGS.map(ending => plain + ending).find(isFile) ?? []
+    return SUFFIXES.map(suffix => plain + suffix).find(isFile) ?? []
   })
 }
 

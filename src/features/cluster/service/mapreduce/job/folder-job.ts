@@ -16,7 +16,7 @@ import { RecordFailure } from '../steps/record-failure.ts'
 import type { MapResult, ReduceResult } from '../task/task.ts'
 import { partName } from './job-keys.ts'
 import { sourcesOf, withSources } from './pinned-spec.ts'
-import { splitsOf } from './splits.ts'
+import { computeSplits } from './splits.ts'
 
 const SPEC = 'spec'
 const SOURCES = 'sources'
@@ -84,7 +84,7 @@ export class FolderJob {
   }
 
   get maps(): number {
-    return splitsOf(this.spec.files, this.spec.maps).length
+    return computeSplits(this.spec.files, this.spec.maps).length
   }
 
   /**
@@ -95,7 +95,7 @@ export class FolderJob {
    */
   async map(task: number, attempt: string, isLast: boolean): Promise<void> {
     const { spec } = this
-    const split = splitsOf(spec.files, spec.maps)[task]
+    const split = computeSplits(spec.files, spec.maps)[task]
     if (split === undefined) throw new StackError('ERR_BAD_ARGUMENT', `there is no map task ${task}`)
     const isOutput = spec.reduces === 0
     const name = isOutput ? join(OUTPUT, partName(task)) : `map-${task}`

@@ -1,7 +1,7 @@
 /** Builds the equivalent Hadoop Streaming command for a job. */
 
 import { basename } from 'node:path'
-import { forShell } from '../../../../../stack/base/text/shell.ts'
+import { quoteIfNeeded } from '../../../../../stack/base/text/shell.ts'
 import { type JobSpec, type Step, StepKind } from '../mapreduce-types.ts'
 
 /** @param paths - as the user gave them: Hadoop resolves relative paths in its own file system */
@@ -25,15 +25,16 @@ export function hadoopCommand(
     'hadoop jar "$HADOOP_HOME"/share/hadoop/tools/lib/hadoop-streaming-*.jar',
     ...Object.entries(settings).map(([name, value]) => `-D ${name}=${value}`),
     // Generic options must come first.
-    ...(modules.size === 0 ? [] : [`-files ${forShell([...modules].join(','))}`]),
-    ...inputs.map(path => `-input ${forShell(path)}`),
-    `-output ${forShell(output)}`,
-    `-mapper ${forShell(programOf('map', map))}`,
+    ...(modules.size === 0 ? [] : [`-files ${quoteIfNeeded([...modules].join(','))}`]),
+    ...inputs.map(path => `-input ${quoteIfNeeded(path)}`),
+    `-output ${quoteIfNeeded(output)}`,
+    `-mapper ${quoteIfNeeded(programOf('map', map))}`,
   ]
-  if (combine.kind !== StepKind.NOTHING) lines.push(`-combiner ${forShell(programOf('combine', combine))}`)
+  if (combine.kind !== StepKind.NOTHING)
+    lines.push(`-combiner ${quoteIfNeeded(programOf('combine', combine))}`)
   if (reduces > 0)
     lines.push(
-      `-reducer ${reduce.kind === StepKind.NOTHING ? 'org.apache.hadoop.mapred.lib.IdentityReducer' : forShell(programOf('reduce', reduce))}`,
+      `-reducer ${reduce.kind === StepKind.NOTHING ? 'org.apache.hadoop.mapred.lib.IdentityReducer' : quoteIfNeeded(programOf('reduce', reduce))}`,
     )
   return lines.join(' \\\n  ')
 }

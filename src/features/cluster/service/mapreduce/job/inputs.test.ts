@@ -5,10 +5,10 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, 
 import { tmpdir } from 'node:os'
 import { dirname, join, relative } from 'node:path'
 import { afterAll, describe, expect, it } from 'vitest'
-import { titled } from '../../../../../stack/host/testing/requirements.ts'
+import { titleWithSkipReason } from '../../../../../stack/host/testing/requirements.ts'
 import { FolderJob } from './folder-job.ts'
-import { type GivenJob, jobSpec } from './given-job.ts'
 import { kindOf, type LeftOut } from './inputs.ts'
+import { type GivenJob, jobSpec } from './job-spec.ts'
 
 const isBuilt = existsSync(new URL('../../../../../../dist/service/mapreduce/thread.js', import.meta.url))
 const folder = mkdtempSync(join(tmpdir(), 'putnext-inputs-'))
@@ -63,7 +63,7 @@ describe('the files of an input', () => {
   })
 })
 
-describe.skipIf(!isBuilt)(titled('jobs on threads', !isBuilt ? 'dist is not built' : ''), () => {
+describe.skipIf(!isBuilt)(titleWithSkipReason('jobs on threads', !isBuilt ? 'dist is not built' : ''), () => {
   it('UTF-16 in either byte order is read once, though each file is cut in two', async () => {
     const bytes = Buffer.from('\ufeffMüller\t1\r\n😀\t2\r\nMüller\t4', 'utf16le')
     const inputs = [write('le.txt', bytes), write('be.txt', Buffer.from(bytes).swap16())]

@@ -4,9 +4,9 @@ import { isUtf8 } from 'node:buffer'
 import { readdirSync, type Stats, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { StackError } from '../../../../../stack/base/errors.ts'
-import { encodingOf } from '../../../../../stack/base/text/decode.ts'
+import { detectEncoding } from '../../../../../stack/base/text/decode.ts'
 import { HostFileSource } from '../host/files.ts'
-import { type InputFile, isPacked } from './splits.ts'
+import { type InputFile, isCompressed } from './splits.ts'
 
 /** Bytes at the start of each file by which its kind is judged. */
 const SAMPLE_BYTES = 16_384
@@ -51,14 +51,14 @@ function filesIn(directory: string, options: InputOptions, above: readonly Stats
     .flatMap(name => {
       const path = join(directory, name)
       const found = statSync(path, { throwIfNoEntry: false })
-      const leave = (reason: LeftOut['reason']): [] => {
+      const skip = (reason: LeftOut['reason']): [] => {
         if (found?.isFile() !== true || found.size > 0) options.onLeftOut?.({ path, reason })
         return []
       }
-      if (/^[._]/.test(name)) return leave('name')
+      if (/^[._]/.test(name)) return skip('name')
       if (found?.isFile() === true) return [{ path, size: found.size }]
-      if (found?.isDirectory() !== true) return leave('special')
-      if (options.recursive !== true) return leave('folder')
+      if (found?.isDirectory() !== true) return skip('special')
+      if (options.recursive !== true) return skip('folder')
       if (above.some(({ dev, ino }) => dev === found.dev && ino === found.ino)) return []
       return filesIn(path, options, [...above, found])
     })
@@ -68,7 +68,7 @@ function filesIn(directory: string, options: InputOptions, above: readonly Stats
  * Classifies a file by its first bytes. Files that cannot be read here count as text: their task will report the error.
  */
 export function kindOf(file: InputFile): 'text' | 'not-utf-8' | 'binary' {
-  if (isPacked(file)) return 'text'
+  if (isCompressed(file)) return 'text'
   const sample = Buffer.alloc(SAMPLE_BYTES)
   let bytes: Buffer
   try {
@@ -78,7 +78,7 @@ export function kindOf(file: InputFile): 'text' | 'not-utf-8' | 'binary' {
   } catch {
     return 'text'
   }
-  if (encodingOf(bytes) !== 'UTF-8') return 'text'
+  if (detectEncoding(bytes) !== 'UTF-8') return 'text'
   if (bytes.includes(0)) return 'binary'
   // The sample may end within a character.
   const end = bytes.length < SAMPLE_BYTES ? bytes.length : bytes.findLastIndex(byte => byte < 0x80) + 1

@@ -7,16 +7,16 @@ import type { JobSpec } from '../mapreduce-types.ts'
  */
 export const GROUP = 'mapreduce'
 
-export const jobsOf = (cluster: string): string => `mapreduce/${cluster}/`
+export const jobsPrefix = (cluster: string): string => `mapreduce/${cluster}/`
 /** The prefix of all keys of a job. */
-export const jobKey = (cluster: string, job: string): string => `${jobsOf(cluster)}${job}/`
+export const jobKey = (cluster: string, job: string): string => `${jobsPrefix(cluster)}${job}/`
 export const specKey = (cluster: string, job: string): string => `${jobKey(cluster, job)}spec`
 export const stateKey = (cluster: string, job: string): string => `${jobKey(cluster, job)}state`
 export const sourcesKey = (cluster: string, job: string): string => `${jobKey(cluster, job)}sources`
 export const sizesKey = (cluster: string, job: string): string => `${jobKey(cluster, job)}sizes`
 
 /** Returns the draft folder's path: next to the output, so that one rename publishes it. */
-export const draftOf = ({ output }: JobSpec, job: string): string => `${output}.${job}.part`
+export const draftPath = ({ output }: JobSpec, job: string): string => `${output}.${job}.part`
 export const partName = (task: number): string => `part-${String(task).padStart(5, '0')}`
 /** Each attempt has its own file, so a late attempt is harmless. */
 export const draftPart = (task: number, attempt: string): string => `${partName(task)}.${attempt}`

@@ -4,7 +4,7 @@ import { XdrBytes } from '../../../../../distributed/rpc/xdr/bytes.ts'
 import type { StoreClient } from '../../../../../distributed/store/client/client.ts'
 import { endOfPrefix } from '../../../../../distributed/store/client/text-keys.ts'
 import { type JobSpec, type JobState, jobSpecXdr, jobStateXdr } from '../mapreduce-types.ts'
-import { jobKey, jobsOf } from './job-keys.ts'
+import { jobKey, jobsPrefix } from './job-keys.ts'
 
 export interface KnownJob {
   readonly job: string
@@ -15,7 +15,7 @@ export interface KnownJob {
 
 /** @param job - list only this job @returns the jobs, oldest first */
 export async function knownJobs(store: StoreClient, cluster: string, job?: string): Promise<KnownJob[]> {
-  const key = job === undefined ? jobsOf(cluster) : jobKey(cluster, job)
+  const key = job === undefined ? jobsPrefix(cluster) : jobKey(cluster, job)
   const { range } = await store.look({ key, end: endOfPrefix(key) })
   const values = new Map(range.values.map(({ key, value }) => [key, value]))
   const xdr = new XdrBytes()
@@ -26,7 +26,7 @@ export async function knownJobs(store: StoreClient, cluster: string, job?: strin
     const state = values.get(`${location}/state`)
     return [
       {
-        job: location.slice(jobsOf(cluster).length),
+        job: location.slice(jobsPrefix(cluster).length),
         spec: xdr.decode(jobSpecXdr, value),
         state: state === undefined ? null : xdr.decode(jobStateXdr, state),
       },
@@ -36,7 +36,7 @@ export async function knownJobs(store: StoreClient, cluster: string, job?: strin
 
 /** Removes the keys of jobs that are gone. 0.5.0 has left some in the store. */
 export async function removeLeftovers(store: StoreClient, cluster: string): Promise<void> {
-  const jobs = jobsOf(cluster)
+  const jobs = jobsPrefix(cluster)
   const { range } = await store.look({ key: jobs, end: endOfPrefix(jobs), keysOnly: true })
   const keys = new Set(range.values.map(({ key }) => key))
   for (const key of keys) {

@@ -24,10 +24,10 @@ import {
 } from '../mapreduce-types.ts'
 import { attemptMark, attemptOf } from '../marks.ts'
 import type { MapReduceWorkerContext } from '../worker.ts'
-import { draftOf, draftPart, partName, sizesKey, sourcesKey, specKey, stateKey } from './job-keys.ts'
+import { draftPart, draftPath, partName, sizesKey, sourcesKey, specKey, stateKey } from './job-keys.ts'
 import { removeLeftovers } from './known-jobs.ts'
-import { JobPlan, NOT_MADE, type Task, type TaskAttempt } from './plan.ts'
-import { splitsOf } from './splits.ts'
+import { JobPlan, NO_OUTPUT, type Task, type TaskAttempt } from './plan.ts'
+import { computeSplits } from './splits.ts'
 import { Tally } from './tally.ts'
 import { Workers } from './workers.ts'
 
@@ -37,30 +37,30 @@ const REPORT_MS = 300
 /** How long the store keeps a finished job for its submitter, in ms. */
 const RETENTION_MS = 600_000
 
-export async function leadJob(piece: Piece, given: MapReduceWorkerContext): Promise<void> {
+export async function leadJob(workItem: Piece, given: MapReduceWorkerContext): Promise<void> {
   const { cluster } = given
   const xdr = new XdrBytes()
   const [spec, state, sizes] = await Promise.all(
-    [specKey, stateKey, sizesKey].map(keyOf => piece.store.get(keyOf(cluster, piece.name))),
+    [specKey, stateKey, sizesKey].map(keyOf => workItem.store.get(keyOf(cluster, workItem.name))),
   )
   // The submitter has removed the job.
-  if (spec == null) return piece.finish()
+  if (spec == null) return workItem.finish()
   const known = state == null ? null : xdr.decode(jobStateXdr, state.value)
   if (known?.phase !== JobPhase.DONE && known?.phase !== JobPhase.FAILED)
     try {
       const parts = sizes == null ? [] : xdr.decode(outputSizesXdr, sizes.value).parts
-      await new JobMaster(piece, given, spec, known, parts).run()
+      await new JobMaster(workItem, given, spec, known, parts).run()
     } catch (error) {
       if (!(error instanceof Cancelled)) throw error
     }
   // The end of a later job tries again.
-  await removeLeftovers(piece.store, cluster).catch(() => {})
-  piece.finish()
+  await removeLeftovers(workItem.store, cluster).catch(() => {})
+  workItem.finish()
 }
 
 class JobMaster {
-  private readonly piece: Piece
-  private readonly given: MapReduceWorkerContext
+  private readonly workItem: Piece
+  private readonly context: MapReduceWorkerContext
   private readonly spec: JobSpec
   private readonly xdr = new XdrBytes()
   private readonly plan: JobPlan
@@ -76,7 +76,7 @@ class JobMaster {
   private reportedMs = Number.NEGATIVE_INFINITY
 
   constructor(
-    piece: Piece,
+    workItem: Piece,
     given: MapReduceWorkerContext,
     stored: KeyValue,
     known: JobState | null,
@@ -85,26 +85,26 @@ class JobMaster {
     const spec = this.xdr.decode(jobSpecXdr, stored.value)
     this.stored = stored
     this.sizes = new Map(sizes.map(({ attempt, size }) => [attempt, size]))
-    this.piece = piece
-    this.given = given
+    this.workItem = workItem
+    this.context = given
     this.spec = spec
-    const splits = splitsOf(spec.files, spec.maps)
+    const splits = computeSplits(spec.files, spec.maps)
     const counts = { maps: splits.length, reduces: spec.reduces }
     const { tries, skips, timeoutMs } = spec
-    const made = {
+    const restored = {
       maps: known?.maps ?? [],
       reduces: known?.reduces ?? [],
       skipped: known?.skipped ?? [],
       running: known?.running ?? [],
     }
-    this.plan = new JobPlan(piece.number, counts, { tries, skips, timeoutMs }, made)
+    this.plan = new JobPlan(workItem.number, counts, { tries, skips, timeoutMs }, restored)
     this.tally = new Tally(splits, spec.reduces)
     this.workers = new Workers(given)
     this.isEnding = known?.phase === JobPhase.ENDING
   }
 
   private get watcher(): MarkWatcher | null {
-    return this.given.host.runtime.watcher
+    return this.context.host.runtime.watcher
   }
 
   /** The tasks that write the job's output. */
@@ -113,13 +113,13 @@ class JobMaster {
   }
 
   private get nowMs(): number {
-    return Number(this.given.host.runtime.clock.now()) / 1_000
+    return Number(this.context.host.runtime.clock.now()) / 1_000
   }
 
   async run(): Promise<void> {
-    const { plan, piece, spec } = this
-    const { workplace } = this.given
-    const draft = draftOf(spec, piece.name)
+    const { plan, workItem: piece, spec } = this
+    const { workplace } = this.context
+    const draft = draftPath(spec, piece.name)
     try {
       if (!this.isEnding) {
         await this.beginOutput(draft)
@@ -132,7 +132,7 @@ class JobMaster {
       await this.forget()
     } catch (error) {
       // Removing a job also stops this member's work on it, so the error may not be `Cancelled`. Check the store too.
-      if (!(error instanceof Cancelled || (await this.isGone()))) throw error
+      if (!(error instanceof Cancelled || (await this.isRemoved()))) throw error
       await this.forget()
       await workplace.discard(draft)
       throw new Cancelled(`${piece.name} was cancelled`)
@@ -149,47 +149,47 @@ class JobMaster {
         [draftPart(index, made!.attempt), partName(index), this.sizes.get(made!.attempt)] as const,
     )
     try {
-      await this.given.workplace.publish(draft, this.spec.output, parts)
+      await this.context.workplace.publish(draft, this.spec.output, parts)
     } catch (error) {
-      this.piece.check()
-      this.plan.problem = this.unwritten(error)
+      this.workItem.check()
+      this.plan.problem = this.writeErrorText(error)
     }
   }
 
   /** Fails early: an output that cannot be written now could not be written later either. */
   private async beginOutput(draft: string): Promise<void> {
     try {
-      await this.given.workplace.beginOutput(draft)
+      await this.context.workplace.beginOutput(draft)
     } catch (error) {
-      this.piece.check()
-      this.plan.problem = this.unwritten(error)
+      this.workItem.check()
+      this.plan.problem = this.writeErrorText(error)
     }
   }
 
-  private unwritten(error: unknown): string {
+  private writeErrorText(error: unknown): string {
     const { code, message } = error as NodeJS.ErrnoException
     return code === 'ERR_ALREADY' ? message : `${this.spec.output} cannot be written: ${message}`
   }
 
   /** Whether the user has removed the job. */
-  private async isGone(): Promise<boolean> {
-    const key = specKey(this.given.cluster, this.piece.name)
-    return (await this.piece.store.get(key).catch(() => undefined)) === null
+  private async isRemoved(): Promise<boolean> {
+    const key = specKey(this.context.cluster, this.workItem.name)
+    return (await this.workItem.store.get(key).catch(() => undefined)) === null
   }
 
   private forget(): Promise<void> {
-    return this.workers.forget({ job: this.piece.name, secret: this.spec.secret, attempt: '' })
+    return this.workers.forget({ job: this.workItem.name, secret: this.spec.secret, attempt: '' })
   }
 
   private async schedule(): Promise<void> {
-    const { plan, piece, workers } = this
+    const { plan, workItem: piece, workers } = this
     while (plan.problem === null && !plan.isDone) {
       piece.check()
       const woken = new Promise<void>(resolve => {
         this.wake = resolve
       })
       for (const name of workers.reconcile(() => this.wake())) plan.gone(name)
-      const seats = workers.seats
+      const seats = workers.available
       // Also check the workers whose outputs a former master recorded.
       for (const { made } of plan.maps)
         if (made !== null && workers.isKnown && !workers.has(made.worker)) plan.gone(made.worker)
@@ -203,32 +203,32 @@ class JobMaster {
       if (this.nowMs - this.reportedMs >= REPORT_MS)
         await this.publishPhase(plan.isMapped ? JobPhase.REDUCING : JobPhase.MAPPING)
       if (plan.problem === null && !plan.isDone)
-        await Promise.race([woken, delay(this.given.host.runtime, POLL_MS)])
+        await Promise.race([woken, delay(this.context.host.runtime, POLL_MS)])
     }
   }
 
   /** Polls a worker for a task's progress until the task ends. */
   private async follow(attempt: TaskAttempt): Promise<void> {
-    const { plan, workers, piece } = this
+    const { plan, workers, workItem: piece } = this
     const { task, worker } = attempt
-    let order = this.orderOf(attempt)
-    const why = attempt.isBackup ? ' too, since it is slow' : task.failures > 0 ? ', to run it again' : ''
-    this.watcher?.mark(attemptMark(order, `places TASK on ${worker.name}${why}`, { is: 'placed' }))
+    let order = this.runRequestFor(attempt)
+    const reason = attempt.isBackup ? ' too, since it is slow' : task.failures > 0 ? ', to run it again' : ''
+    this.watcher?.mark(attemptMark(order, `places TASK on ${worker.name}${reason}`, { is: 'placed' }))
     while (task.running.has(attempt) && !piece.signal.aborted) {
       let report: AttemptReport
       try {
         report = await workers.run(worker.name, order)
       } catch (error) {
-        workers.rest(worker.name)
+        workers.backOff(worker.name)
         const { message } = error as Error
-        if (error instanceof RpcError && error.outcome === 'answered') this.trouble(attempt, message)
+        if (error instanceof RpcError && error.outcome === 'answered') this.onWorkerFault(attempt, message)
         else {
           this.tally.problem(`${worker.name} does not answer: ${message}`)
           this.watcher?.mark({
             ...attemptMark(order, `gives TASK up: ${worker.name} does not answer`, { after: 'placed' }),
             misses: worker.name,
           })
-          plan.lost(attempt)
+          plan.onLost(attempt)
         }
         break
       }
@@ -236,7 +236,7 @@ class JobMaster {
       this.reports.set(attempt, report)
       plan.progress(attempt, report.progress, this.nowMs)
       if (report.state !== AttemptState.RUNNING) {
-        this.over(attempt, report)
+        this.onAttemptEnded(attempt, report)
         break
       }
       if (order.begins) order = { ...order, begins: false, maps: [], skipped: [] }
@@ -244,51 +244,51 @@ class JobMaster {
     this.wake()
   }
 
-  private over(attempt: TaskAttempt, report: AttemptReport): void {
+  private onAttemptEnded(attempt: TaskAttempt, report: AttemptReport): void {
     const { plan, tally } = this
     const { task, worker } = attempt
     if (report.state === AttemptState.SUCCEEDED) {
-      const others = plan.done(attempt, report.attempt, this.nowMs)
-      if (others === null) return this.stop(attempt)
+      const redundant = plan.onDone(attempt, report.attempt, this.nowMs)
+      if (redundant === null) return this.stop(attempt)
       tally.done(task, report)
       if (report.problem !== '') tally.problem(report.problem)
       if (task.isMap === (this.spec.reduces === 0)) this.sizes.set(report.attempt, report.size)
       this.watcher?.mark(
         attemptMark(
-          { ...attemptOf(this.piece.name, attempt), attempt: report.attempt },
+          { ...attemptOf(this.workItem.name, attempt), attempt: report.attempt },
           `accepts the output of TASK from ${worker.name}`,
           { after: 'ended' },
         ),
       )
-      for (const other of others) {
-        plan.lost(other)
+      for (const other of redundant) {
+        plan.onLost(other)
         this.stop(other)
       }
     } else if (report.state === AttemptState.FETCH_FAILED) {
-      plan.lost(attempt)
+      plan.onLost(attempt)
       for (const index of report.missing) {
         tally.problem(`what map ${index} made is lost`)
         this.watcher?.mark({
           kind: 'job',
           text: `has to run map ${index} again: its output is lost`,
-          key: this.piece.name,
+          key: this.workItem.name,
         })
         const { made } = plan.maps[index]!
         if (made !== null) plan.missing(index, made.attempt)
       }
     } else if (report.state === AttemptState.REFUSED) {
-      plan.lost(attempt)
-      this.workers.rest(worker.name)
-    } else if (report.size === WORKER_FAULT) this.trouble(attempt, report.problem)
+      plan.onLost(attempt)
+      this.workers.backOff(worker.name)
+    } else if (report.size === WORKER_FAULT) this.onWorkerFault(attempt, report.problem)
     else this.fail(attempt, report.problem, report)
   }
 
-  private trouble(attempt: TaskAttempt, reason: string): void {
+  private onWorkerFault(attempt: TaskAttempt, reason: string): void {
     const { task, worker } = attempt
     const problem = `${task.isMap ? 'map' : 'reduce'} ${task.index} cannot run on ${worker.name}: ${reason}`
     this.tally.problem(problem)
-    this.workers.rest(worker.name)
-    this.plan.troubled(attempt, problem)
+    this.workers.backOff(worker.name)
+    this.plan.onWorkerFault(attempt, problem)
   }
 
   private fail(attempt: TaskAttempt, reason: string, report: AttemptReport | null = null): void {
@@ -296,7 +296,7 @@ class JobMaster {
     const { isMap, index } = attempt.task
     const bad = report?.bad[0] ?? null
     const label = `${isMap ? 'map' : 'reduce'} ${index}`
-    const { path } = files[splitsOf(files, maps)[isMap ? index : 0]?.file ?? 0] ?? { path: '' }
+    const { path } = files[computeSplits(files, maps)[isMap ? index : 0]?.file ?? 0] ?? { path: '' }
     const where =
       bad === null
         ? ''
@@ -306,20 +306,28 @@ class JobMaster {
     const problem = `${label} fails${where}: ${reason}`
     this.tally.problem(problem)
     this.watcher?.mark(
-      attemptMark(attemptOf(this.piece.name, attempt), `counts a failure of TASK on ${attempt.worker.name}`, {
-        after: 'placed',
-      }),
+      attemptMark(
+        attemptOf(this.workItem.name, attempt),
+        `counts a failure of TASK on ${attempt.worker.name}`,
+        {
+          after: 'placed',
+        },
+      ),
     )
     // In a map task, a failing key comes from combine and stems from several lines, so no line can be skipped for it.
     this.plan.failed(attempt, problem, bad?.isKey === isMap ? null : bad)
   }
 
   private stop({ name, worker }: TaskAttempt): void {
-    void this.workers.forgetAt(worker.name, { job: this.piece.name, secret: this.spec.secret, attempt: name })
+    void this.workers.forgetAt(worker.name, {
+      job: this.workItem.name,
+      secret: this.spec.secret,
+      attempt: name,
+    })
   }
 
-  private orderOf({ name, task, isLast }: TaskAttempt): RunRequest {
-    const { plan, piece, spec } = this
+  private runRequestFor({ name, task, isLast }: TaskAttempt): RunRequest {
+    const { plan, workItem: piece, spec } = this
     return {
       job: piece.name,
       secret: spec.secret,
@@ -329,19 +337,19 @@ class JobMaster {
       isLast,
       isMap: task.isMap,
       task: task.index,
-      maps: task.isMap ? [] : plan.maps.map(({ made }) => made ?? NOT_MADE),
+      maps: task.isMap ? [] : plan.maps.map(({ made }) => made ?? NO_OUTPUT),
       skipped: plan.skipped.filter(bad => bad.isKey !== task.isMap && bad.task === task.index),
     }
   }
 
   private async publishPhase(phase: JobPhase): Promise<void> {
-    const { plan, piece, given } = this
+    const { plan, workItem: piece, context: given } = this
     this.reportedMs = this.nowMs
     const state: JobState = {
       phase,
       master: given.name,
-      maps: plan.maps.map(({ made }) => made ?? NOT_MADE),
-      reduces: plan.reduces.map(({ made }) => made ?? NOT_MADE),
+      maps: plan.maps.map(({ made }) => made ?? NO_OUTPUT),
+      reduces: plan.reduces.map(({ made }) => made ?? NO_OUTPUT),
       running: plan.running.map(({ task, worker }) => ({
         isMap: task.isMap,
         task: task.index,
@@ -351,19 +359,19 @@ class JobMaster {
       progress: this.tally.progress(plan),
       problem: (plan.problem ?? '').slice(0, 1_000),
     }
-    const isOver = phase === JobPhase.DONE || phase === JobPhase.FAILED
-    const lease = isOver ? (await piece.store.grant({ ttlMs: RETENTION_MS, savepoint: false })).lease : 0n
+    const isFinal = phase === JobPhase.DONE || phase === JobPhase.FAILED
+    const lease = isFinal ? (await piece.store.grant({ ttlMs: RETENTION_MS, savepoint: false })).lease : 0n
     const ofSpec = specKey(given.cluster, piece.name)
     const operations = [put(stateKey(given.cluster, piece.name), this.xdr.encode(jobStateXdr, state), lease)]
     const [ofSizes, ofSources] = [sizesKey(given.cluster, piece.name), sourcesKey(given.cluster, piece.name)]
     const parts = [...this.sizes].map(([attempt, size]) => ({ attempt, size }))
-    if (isOver) operations.push(put(ofSpec, this.stored.value, lease), remove(ofSizes), remove(ofSources))
+    if (isFinal) operations.push(put(ofSpec, this.stored.value, lease), remove(ofSizes), remove(ofSources))
     else if (parts.length > 0)
       operations.push(put(ofSizes, this.xdr.encode(outputSizesXdr, { format: 1, parts })))
     // The store refuses this once this member has dropped out of the cluster.
     const { result } = await doIf(piece.store, [unchanged(ofSpec, this.stored.modRevision)], operations)
     if (!result.succeeded) throw new Cancelled(`${piece.name} was cancelled`)
-    if (isOver)
+    if (isFinal)
       this.watcher?.mark({
         kind: 'job',
         text: `ends the job ${piece.name}: it ${phase === JobPhase.DONE ? 'is done' : 'has failed'}`,

@@ -42,16 +42,16 @@ export interface PlanLimits {
 }
 
 /** A task is slow if it takes this many times as long as others did, and also exceeds a minimum time. */
-const SLOW_TIMES = 2
+const SLOW_FACTOR = 2
 const SLOW_MS = 3_000
 /** Time after which a task counts as slow while no other has finished for comparison, in ms. */
-const ALONE_MS = 20_000
+const SLOW_FALLBACK_MS = 20_000
 /** Number of times that one worker may fail one task for its own trouble, before the job fails. */
 const PROBLEMS_MAX = 8
 
-export const NOT_MADE: Made = { attempt: '', worker: '', address: '' }
+export const NO_OUTPUT: Made = { attempt: '', worker: '', address: '' }
 
-const tasksOf = (isMap: boolean, count: number, made: readonly Made[]): Task[] =>
+const createTasks = (isMap: boolean, count: number, outputs: readonly Made[]): Task[] =>
   Array.from({ length: count }, (_, index) => ({
     isMap,
     index,
@@ -60,7 +60,7 @@ const tasksOf = (isMap: boolean, count: number, made: readonly Made[]): Task[] =
     failedAt: new Set<string>(),
     troubles: new Map<string, number>(),
     before: '',
-    made: made[index] === undefined || made[index].attempt === '' ? null : made[index],
+    made: outputs[index] === undefined || outputs[index].attempt === '' ? null : outputs[index],
   }))
 
 /** Returns the workers that pass a test, or all if none does. */
@@ -79,7 +79,10 @@ export class JobPlan {
   again = 0
   private readonly limits: PlanLimits
   private readonly number: bigint
-  private readonly tookMs: { readonly map: number[]; readonly reduce: number[] } = { map: [], reduce: [] }
+  private readonly durationsMs: { readonly map: number[]; readonly reduce: number[] } = {
+    map: [],
+    reduce: [],
+  }
   private count = 0
 
   /** @param number - the master's number, which keeps attempt names unique across masters */
@@ -96,8 +99,8 @@ export class JobPlan {
   ) {
     this.number = number
     this.limits = limits
-    this.maps = tasksOf(true, counts.maps, known.maps)
-    this.reduces = tasksOf(false, counts.reduces, known.reduces)
+    this.maps = createTasks(true, counts.maps, known.maps)
+    this.reduces = createTasks(false, counts.reduces, known.reduces)
     this.skipped = [...known.skipped]
     for (const { isMap, task, worker } of known.running) {
       const found = (isMap ? this.maps : this.reduces)[task]
@@ -123,7 +126,7 @@ export class JobPlan {
     const free = new Map(workers.map(worker => [worker.name, worker.slots]))
     for (const { worker } of this.running) free.set(worker.name, (free.get(worker.name) ?? 0) - 1)
     const tasks = this.isMapped ? this.reduces : this.maps
-    const begun: TaskAttempt[] = []
+    const started: TaskAttempt[] = []
     const give = (task: Task, isBackup: boolean): void => {
       const busy = new Set([...task.running].map(({ worker }) => worker.name))
       const healthy = preferring(workers, ({ name }) => !task.troubles.has(name))
@@ -148,24 +151,24 @@ export class JobPlan {
       }
       task.running.add(attempt)
       task.before = ''
-      begun.push(attempt)
+      started.push(attempt)
     }
     for (const task of tasks) if (task.made === null && task.running.size === 0) give(task, false)
     for (const task of tasks) {
       const [only, ...others] = task.running
       if (task.made !== null || only === undefined || others.length > 0 || only.beganMs === nowMs) continue
       if (nowMs - only.beganMs < this.slowMs(task.isMap)) continue
-      const before = begun.length
+      const before = started.length
       give(task, true)
-      this.backups += begun.length - before
+      this.backups += started.length - before
     }
-    return begun
+    return started
   }
 
   private slowMs(isMap: boolean): number {
-    const took = (isMap ? this.tookMs.map : this.tookMs.reduce).toSorted((a, b) => a - b)
-    const median = took[took.length >> 1]
-    return median === undefined ? ALONE_MS : Math.max(SLOW_MS, median * SLOW_TIMES)
+    const durations = (isMap ? this.durationsMs.map : this.durationsMs.reduce).toSorted((a, b) => a - b)
+    const median = durations[durations.length >> 1]
+    return median === undefined ? SLOW_FALLBACK_MS : Math.max(SLOW_MS, median * SLOW_FACTOR)
   }
 
   /** Returns the attempts that have stopped progressing: hung programs, or broken connections. */
@@ -183,22 +186,22 @@ export class JobPlan {
    * @param name - the name under which its worker keeps the output
    * @returns the attempts that are no longer needed; null if another attempt finished first
    */
-  done(attempt: TaskAttempt, name: string, nowMs: number): TaskAttempt[] | null {
+  onDone(attempt: TaskAttempt, name: string, nowMs: number): TaskAttempt[] | null {
     const { task, worker } = attempt
     task.running.delete(attempt)
     if (task.made !== null) return null
     task.made = { attempt: name, worker: worker.name, address: worker.address }
-    ;(task.isMap ? this.tookMs.map : this.tookMs.reduce).push(nowMs - attempt.beganMs)
+    ;(task.isMap ? this.durationsMs.map : this.durationsMs.reduce).push(nowMs - attempt.beganMs)
     return [...task.running]
   }
 
   /** Drops an attempt whose worker died or was unreachable. This does not count as a failure. */
-  lost(attempt: TaskAttempt): void {
+  onLost(attempt: TaskAttempt): void {
     attempt.task.running.delete(attempt)
   }
 
   /** Drops an attempt that failed because of its worker. The task returns there only if no other worker is left. */
-  troubled(attempt: TaskAttempt, problem: string): void {
+  onWorkerFault(attempt: TaskAttempt, problem: string): void {
     const { task, worker } = attempt
     task.running.delete(attempt)
     const count = (task.troubles.get(worker.name) ?? 0) + 1
@@ -224,7 +227,7 @@ export class JobPlan {
 
   /** Handles the loss of a worker, and with it the output of its map tasks. */
   gone(worker: string): void {
-    for (const attempt of this.running) if (attempt.worker.name === worker) this.lost(attempt)
+    for (const attempt of this.running) if (attempt.worker.name === worker) this.onLost(attempt)
     if (this.reduces.length === 0 || this.isDone) return
     for (const task of this.maps)
       if (task.made?.worker === worker) this.missing(task.index, task.made.attempt)

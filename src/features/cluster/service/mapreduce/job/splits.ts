@@ -15,18 +15,18 @@ export interface Split {
 }
 
 /** Whether a file is gzip-compressed, and so can only be read from the start. */
-export const isPacked = ({ path }: Pick<InputFile, 'path'>): boolean => path.endsWith('.gz')
+export const isCompressed = ({ path }: Pick<InputFile, 'path'>): boolean => path.endsWith('.gz')
 
 /** A file's last split may be larger than the others by this factor. */
 const SLOP = 1.1
 
 /** @param maps - requested number of splits; each file gets at least one @throws StackError `ERR_BUSY` */
-export function splitsOf(files: readonly InputFile[], maps: number): Split[] {
+export function computeSplits(files: readonly InputFile[], maps: number): Split[] {
   const total = files.reduce((sum, { size }) => sum + size, 0)
   const share = Math.max(1, Math.ceil(total / Math.max(1, maps)))
   const splits: Split[] = []
   for (const [file, { path, size }] of files.entries()) {
-    const max = isPacked({ path }) ? size : share
+    const max = isCompressed({ path }) ? size : share
     let start = 0
     for (; (size - start) / max > SLOP; start += max) splits.push({ file, start, end: start + max })
     if (start < size || size === 0) splits.push({ file, start, end: size })

@@ -18,7 +18,7 @@ import {
 } from '../mapreduce-types.ts'
 import { GROUP, jobKey, sizesKey, sourcesKey, specKey, stateKey } from './job-keys.ts'
 import { sourcesOf } from './pinned-spec.ts'
-import { splitsOf } from './splits.ts'
+import { computeSplits } from './splits.ts'
 
 /**
  * Submits a MapReduce job to a cluster through its store, under the name `job`.
@@ -77,7 +77,7 @@ export async function submitJob(
       'ERR_BAD_ARGUMENT',
       `a job has at most ${REDUCES_MAX} reduces, and not ${spec.reduces}`,
     )
-  splitsOf(spec.files, spec.maps)
+  computeSplits(spec.files, spec.maps)
   const xdr = new XdrBytes()
   const work = clusterKeys(cluster).work(`${GROUP}/${job}`)
   const sources = sourcesOf(spec)
@@ -155,14 +155,14 @@ function removeUnless(
   store: StoreClient,
   cluster: string,
   job: string,
-  isKept: (state: JobState) => boolean,
+  isRetained: (state: JobState) => boolean,
 ): Promise<JobState | null> {
   const xdr = new XdrBytes()
   const work = clusterKeys(cluster).work(`${GROUP}/${job}`)
   return store.transact(async txn => {
     const [chunk, stored] = await Promise.all([txn.get(work), txn.get(stateKey(cluster, job))])
     const state = stored === null ? null : xdr.decode(jobStateXdr, stored)
-    if (state !== null && isKept(state)) return state
+    if (state !== null && isRetained(state)) return state
     // Only mark the job's work entry as over: the master removes the entry once it has stopped.
     if (chunk !== null)
       txn.put(

@@ -38,9 +38,9 @@ export class Tally {
     for (const parts of this.parts.values()) for (const [part, size] of parts.entries()) sums[part]! += size
     const largestBytes = Math.max(0, ...sums)
     let bytes = 0
-    for (const { index, made, running: tries } of maps) {
+    for (const { index, made, running: attempts } of maps) {
       const { start, end } = this.splits[index]!
-      const read = [...tries].map(({ progress }) => progress)
+      const read = [...attempts].map(({ progress }) => progress)
       bytes += made === null ? Math.min(end - start, Math.max(0, ...read)) : end - start
     }
     const [key, records] = [...this.hot].reduce((max, one) => (one[1] > max[1] ? one : max), ['', 0])

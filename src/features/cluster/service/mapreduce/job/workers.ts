@@ -14,10 +14,10 @@ import type { MapReduceWorkerContext } from '../worker.ts'
 import type { WorkerSlot } from './plan.ts'
 
 /** Time for which a worker that does not answer gets no tasks, in ms. */
-const REST_MS = 2_000
+const BACKOFF_MS = 2_000
 const LOOPBACK = '127.0.0.1'
 
-interface Known {
+interface WorkerEntry {
   readonly incarnation: bigint
   readonly address: string
   readonly rpc: Promise<RpcClient>
@@ -29,105 +29,105 @@ interface Known {
 }
 
 export class Workers {
-  private readonly given: MapReduceWorkerContext
-  private readonly known = new Map<string, Known>()
+  private readonly context: MapReduceWorkerContext
+  private readonly entries = new Map<string, WorkerEntry>()
 
   constructor(given: MapReduceWorkerContext) {
-    this.given = given
+    this.context = given
   }
 
   private get nowMs(): number {
-    return Number(this.given.host.runtime.clock.now()) / 1_000
+    return Number(this.context.host.runtime.clock.now()) / 1_000
   }
 
   /** Whether the cluster's membership is known. */
   get isKnown(): boolean {
-    return this.given.member.view !== null
+    return this.context.member.view !== null
   }
 
   has(name: string): boolean {
-    return this.known.has(name)
+    return this.entries.has(name)
   }
 
-  get seats(): WorkerSlot[] {
+  get available(): WorkerSlot[] {
     const now = this.nowMs
-    return [...this.known]
+    return [...this.entries]
       .filter(([, { slots, restsUntilMs }]) => slots > 0 && restsUntilMs <= now)
       .map(([name, { address, slots }]) => ({ name, address, slots }))
   }
 
   /**
    * Compares the known workers with the cluster's members.
-   * @param onAnswer - called when a new worker answers
+   * @param onReply - called when a new worker answers
    * @returns the names of the workers that are gone
    */
-  reconcile(onAnswer: () => void): string[] {
-    const { host, port = MAPREDUCE_PORT, member } = this.given
-    const members = new Map((member.view?.members ?? []).map(seat => [seat.name, seat]))
-    const gone: string[] = []
-    for (const [name, { incarnation, rpc }] of this.known) {
+  reconcile(onReply: () => void): string[] {
+    const { host, port = MAPREDUCE_PORT, member } = this.context
+    const members = new Map((member.view?.members ?? []).map(entry => [entry.name, entry]))
+    const departed: string[] = []
+    for (const [name, { incarnation, rpc }] of this.entries) {
       if (members.get(name)?.incarnation === incarnation) continue
-      this.known.delete(name)
-      gone.push(name)
+      this.entries.delete(name)
+      departed.push(name)
       void close(rpc)
     }
     for (const [name, { incarnation, address: reported }] of members) {
       // A member without an address is alone in its cluster.
       const address = reported || LOOPBACK
-      let worker = this.known.get(name)
+      let worker = this.entries.get(name)
       if (worker === undefined) {
         const rpc = RpcClient.connect(host, { address, port, ...WORKER_CLIENT })
         const timeout = new ReplyTimeout(host.runtime)
         worker = { incarnation, address, rpc, timeout, slots: 0, restsUntilMs: 0, isAsked: false }
-        this.known.set(name, worker)
+        this.entries.set(name, worker)
       }
       if (worker.slots === 0 && !worker.isAsked && worker.restsUntilMs <= this.nowMs)
-        void this.greet(worker).then(onAnswer)
+        void this.querySlots(worker).then(onReply)
     }
-    return gone
+    return departed
   }
 
-  private async greet(worker: Known): Promise<void> {
+  private async querySlots(worker: WorkerEntry): Promise<void> {
     worker.isAsked = true
     try {
-      worker.slots = await ask(worker, (api, options) => api.hello(options))
+      worker.slots = await callWorker(worker, (api, options) => api.hello(options))
     } catch {
       // The member may not be a MapReduce worker at all.
-      worker.restsUntilMs = this.nowMs + REST_MS
+      worker.restsUntilMs = this.nowMs + BACKOFF_MS
     }
     worker.isAsked = false
   }
 
-  rest(name: string): void {
-    const worker = this.known.get(name)
-    if (worker !== undefined) worker.restsUntilMs = this.nowMs + REST_MS
+  backOff(name: string): void {
+    const worker = this.entries.get(name)
+    if (worker !== undefined) worker.restsUntilMs = this.nowMs + BACKOFF_MS
   }
 
   async run(name: string, order: RunRequest): Promise<AttemptReport> {
-    const worker = this.known.get(name)
+    const worker = this.entries.get(name)
     if (worker === undefined) throw new StackError('ERR_NOT_CONNECTED', `${name} has left the cluster`)
-    return ask(worker, (api, options) => api.run(order, options))
+    return callWorker(worker, (api, options) => api.run(order, options))
   }
 
   async forgetAt(name: string, farewell: ForgetRequest): Promise<void> {
-    const worker = this.known.get(name)
+    const worker = this.entries.get(name)
     if (worker === undefined || worker.slots === 0) return
     // A worker that misses this call finds out by itself.
-    await ask(worker, (api, options) => api.forget(farewell, options)).catch(() => {})
+    await callWorker(worker, (api, options) => api.forget(farewell, options)).catch(() => {})
   }
 
   async forget(farewell: ForgetRequest): Promise<void> {
-    await Promise.all([...this.known.keys()].map(name => this.forgetAt(name, farewell)))
+    await Promise.all([...this.entries.keys()].map(name => this.forgetAt(name, farewell)))
   }
 
   async close(): Promise<void> {
-    await Promise.all([...this.known.values()].map(({ rpc }) => close(rpc)))
-    this.known.clear()
+    await Promise.all([...this.entries.values()].map(({ rpc }) => close(rpc)))
+    this.entries.clear()
   }
 }
 
-async function ask<T>(
-  { rpc, timeout }: Known,
+async function callWorker<T>(
+  { rpc, timeout }: WorkerEntry,
   call: (api: MapreduceV1Client, options: { readonly timeoutMs: number }) => Promise<T>,
 ): Promise<T> {
   const api = new MapreduceV1Client(await rpc)

@@ -71,5 +71,5 @@ export class CurrentRecord {
 /** The current record of this thread, which runs one task at a time. */
 export const currentRecord = new CurrentRecord()
 
-export const bytesGiven = (step: string, from: number, to: number, file: string): string =>
+export const inputRangeText = (step: string, from: number, to: number, file: string): string =>
   `${step} was given bytes ${from} to ${to - 1} of ${file}`

@@ -5,7 +5,7 @@ import { Key } from '../task/reducer.ts'
 import { decodeText } from '../text.ts'
 
 /** A merge restricted to a range of keys, selected by their index in sort order. */
-class SomeKeys extends Merge {
+class KeyRangeMerge extends Merge {
   private readonly to: number
   private readonly key = new Key()
   /** Index of the key whose records are being read. */
@@ -47,15 +47,15 @@ export async function findFailingKey(
   sources: () => readonly BytesSource[],
   fails: (merge: Merge) => Promise<boolean>,
 ): Promise<string | null> {
-  if (await fails(new SomeKeys(sources(), 0, 0))) return null
-  const all = new SomeKeys(sources(), Number.POSITIVE_INFINITY, 0)
+  if (await fails(new KeyRangeMerge(sources(), 0, 0))) return null
+  const all = new KeyRangeMerge(sources(), Number.POSITIVE_INFINITY, 0)
   let [from, to] = [0, all.count]
   while (to - from > 1) {
     const middle = (from + to) >> 1
-    if (await fails(new SomeKeys(sources(), from, middle))) to = middle
+    if (await fails(new KeyRangeMerge(sources(), from, middle))) to = middle
     else from = middle
   }
-  const first = new SomeKeys(sources(), from, to).first
-  if (first === null || !(await fails(new SomeKeys(sources(), from, to)))) return null
+  const first = new KeyRangeMerge(sources(), from, to).first
+  if (first === null || !(await fails(new KeyRangeMerge(sources(), from, to)))) return null
   return decodeText(first.bytes, first.from, first.keyTo)
 }

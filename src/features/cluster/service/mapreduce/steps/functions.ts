@@ -34,7 +34,7 @@ export interface Functions {
 export type ReduceFunction = (key: string, values: Iterable<string>, emit: Emit) => unknown
 
 /** @throws StackError if a step returned a promise: records that it emits later would be lost */
-export function checkGiven(given: unknown, step: string): void {
+export function checkSynchronous(given: unknown, step: string): void {
   if (typeof (given as PromiseLike<unknown> | undefined)?.then !== 'function') return
   // Ignore the promise's own failure; the error below is enough.
   void Promise.resolve(given).catch(() => {})
@@ -61,7 +61,7 @@ export const foldOf = (text: unknown): Fold | null => FOLDS.find(fold => fold ==
 export const isFold = (text: unknown): text is Fold => foldOf(text) !== null
 
 /** Parses a step given on the command line. */
-export function stepOf(text: string): JobStep {
+export function parseJobStep(text: string): JobStep {
   if (isFold(text)) return { kind: 'fold', fold: text }
   // Text with whitespace is a command, even if it ends in a module's name, as in "node map.mjs".
   if (MODULE.test(text) && !/\s/.test(text)) return { kind: 'module', path: text }
@@ -71,7 +71,7 @@ export function stepOf(text: string): JobStep {
 const ARGUMENT = /'([^']*)'|"([^"]*)"|([^\s'"]+)/g
 
 /** Splits a command into arguments as Hadoop Streaming does: at spaces outside quotes. No shell is used. */
-export const argumentsOf = (command: string): string[] =>
+export const splitArguments = (command: string): string[] =>
   [...command.matchAll(ARGUMENT)].map(([, single, double, plain]) => single ?? double ?? plain!)
 
 /** The first unquoted shell operator in a command; null if there is none. */

@@ -8,7 +8,7 @@ import { StackError } from '../../../../../stack/base/errors.ts'
 import { type JobSpec, type Step, StepKind } from '../mapreduce-types.ts'
 import { combineBy } from '../task/collect.ts'
 import { functionMapper } from '../task/mapper.ts'
-import { foldReducer, functionReducer, keepAll } from '../task/reducer.ts'
+import { foldReducer, functionReducer, identityReducer } from '../task/reducer.ts'
 import type { JobSteps } from '../task/task.ts'
 import { type Functions, foldOf, isFold } from './functions.ts'
 import { programCombine, programMapper, programReducer } from './program-steps.ts'
@@ -21,14 +21,14 @@ export async function loadSteps(
   { map, combine, reduce, folder }: Pick<JobSpec, 'map' | 'combine' | 'reduce' | 'folder'>,
   verified?: VerifiedSteps,
 ): Promise<JobSteps> {
-  const mapping = await functionsOf(map, verified)
-  const reducing = reduce.what === map.what ? mapping : await functionsOf(reduce, verified)
-  const combining = combine.what === reduce.what ? reducing : await functionsOf(combine, verified)
+  const mapping = await loadFunctions(map, verified)
+  const reducing = reduce.what === map.what ? mapping : await loadFunctions(reduce, verified)
+  const combining = combine.what === reduce.what ? reducing : await loadFunctions(combine, verified)
   if (map.kind === StepKind.MODULE && mapping.map === undefined && mapping.mapBytes === undefined)
-    throw lacks(map, 'map', 'export function map(line, emit) { ... }')
+    throw missingExportError(map, 'map', 'export function map(line, emit) { ... }')
   const reducer = reducing.reduce
   if (reduce.kind === StepKind.MODULE && reducer === undefined)
-    throw lacks(
+    throw missingExportError(
       reduce,
       'reduce',
       "export function reduce(key, values, emit) { ... }, or export const reduce = 'sum'",
@@ -50,17 +50,17 @@ export async function loadSteps(
       reduce.kind === StepKind.PROGRAM
         ? programReducer(reduce.what, folder)
         : reducer === undefined
-          ? keepAll
+          ? identityReducer
           : isFold(reducer)
             ? foldReducer(reducer)
             : functionReducer(reducer),
   }
 }
 
-const lacks = ({ what: label }: Step, name: string, example: string): StackError =>
+const missingExportError = ({ what: label }: Step, name: string, example: string): StackError =>
   new StackError('ERR_BAD_ARGUMENT', `${label} exports no ${name}`, { hint: example })
 
-async function functionsOf({ kind, what: label }: Step, verified?: VerifiedSteps): Promise<Functions> {
+async function loadFunctions({ kind, what: label }: Step, verified?: VerifiedSteps): Promise<Functions> {
   if (kind === StepKind.FOLD) return { reduce: foldOf(label)! }
   if (kind !== StepKind.MODULE) return {}
   if (verified !== undefined) {

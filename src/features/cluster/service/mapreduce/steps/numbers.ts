@@ -9,12 +9,12 @@ export type FoldNumber = number | string
 
 /** A double represents any decimal with this many digits without loss. */
 const EXACT_DIGITS = 15
-const SHOWN = 80
+const TEXT_SHOWN = 80
 
 export const notNumber = (fold: Fold, text: string): StackError =>
   new StackError(
     'ERR_BAD_ARGUMENT',
-    `${fold} needs numbers, and got ${JSON.stringify(text.slice(0, SHOWN))}`,
+    `${fold} needs numbers, and got ${JSON.stringify(text.slice(0, TEXT_SHOWN))}`,
     {
       hint: 'emit a number with each key, or write a reduce function',
     },
@@ -38,7 +38,7 @@ function parseNumber(fold: Fold, value: Value): FoldNumber {
   if (isExact && Number.isSafeInteger(number)) return number
   throw new StackError(
     'ERR_BAD_ARGUMENT',
-    `sum adds whole numbers up to 2^53, and got ${text.slice(0, SHOWN)}`,
+    `sum adds whole numbers up to 2^53, and got ${text.slice(0, TEXT_SHOWN)}`,
     {
       hint: 'the order of additions would change other sums: write a reduce function',
     },
@@ -62,17 +62,19 @@ export function foldTwo(fold: Fold, a: FoldNumber, b: FoldNumber): FoldNumber {
 
 /** @returns below 0 if `a` is the smaller number, 0 if they are equal */
 function compareTexts(a: string, b: string): number {
-  const [left, right] = [decimalOf(a), decimalOf(b)]
+  const [left, right] = [parseDecimal(a), parseDecimal(b)]
   if (left.sign !== right.sign) return left.sign - right.sign
   const byDigits = left.digits < right.digits ? -1 : left.digits > right.digits ? 1 : 0
   return left.sign * (left.exponent - right.exponent || byDigits)
 }
 
 /** The number is sign × 0.digits × 10^exponent. @param text - what `Number` accepts */
-function decimalOf(text: string): { sign: number; digits: string; exponent: number } {
+function parseDecimal(text: string): { sign: number; digits: string; exponent: number } {
   const decimal = /^0[box]/i.test(text) ? `${BigInt(text)}` : text
-  const [, minus, whole = '', fraction = '', power = '0'] = /^([+-]?)(\d*)\.?(\d*)(?:e(.+))?$/i.exec(decimal)!
-  const all = whole + fraction
+  const [, minus, integerPart = '', fraction = '', power = '0'] = /^([+-]?)(\d*)\.?(\d*)(?:e(.+))?$/i.exec(
+    decimal,
+  )!
+  const all = integerPart + fraction
   const first = all.search(/[1-9]/)
   if (first < 0) return { sign: 0, digits: '', exponent: 0 }
   let end = all.length
@@ -80,6 +82,6 @@ function decimalOf(text: string): { sign: number; digits: string; exponent: numb
   return {
     sign: minus === '-' ? -1 : 1,
     digits: all.slice(first, end),
-    exponent: whole.length - first + Number(power),
+    exponent: integerPart.length - first + Number(power),
   }
 }

@@ -6,7 +6,7 @@ import type { Merge } from '../task/merge.ts'
 import type { Reducer } from '../task/reducer.ts'
 import { LineWriter } from '../task/writer.ts'
 import { decodeText, printable } from '../text.ts'
-import { bytesGiven, currentRecord } from './current-record.ts'
+import { currentRecord, inputRangeText } from './current-record.ts'
 import type { Origin } from './functions.ts'
 import { runStepProgram } from './program.ts'
 
@@ -49,7 +49,7 @@ function* trackingBytes(batches: Iterable<Lines>, { file }: Origin): Generator<L
   let start: number | undefined
   for (const batch of batches) {
     start ??= batch.position + batch.from
-    currentRecord.setRange(bytesGiven('the program', start, batch.position + batch.to, file))
+    currentRecord.setRange(inputRangeText('the program', start, batch.position + batch.to, file))
     yield batch
   }
 }

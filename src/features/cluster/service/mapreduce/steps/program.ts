@@ -5,10 +5,10 @@ import { constants as system } from 'node:os'
 import { resolve } from 'node:path'
 import { StackError } from '../../../../../stack/base/errors.ts'
 import { isExecutable } from '../../../../../stack/host/privilege.ts'
-import { killPiped, startFilter } from '../../../../../stack/host/process/program-family.ts'
+import { killPiped, startFilter } from '../../../../../stack/host/process/process-tree.ts'
 import { LINE_BYTES_MAX } from '../limits.ts'
 import { afterEnd, endOfLine } from '../task/lines.ts'
-import { argumentsOf } from './functions.ts'
+import { splitArguments } from './functions.ts'
 
 const CR = 13
 /** A shell reports death by signal as this value plus the signal number. */
@@ -55,7 +55,7 @@ export async function runStepProgram(
   input: Iterable<Buffer>,
 ): Promise<void> {
   if (isEnding) throw new StackError('ERR_HOST', `${command} is not needed any more`)
-  const [file = '', ...args] = argumentsOf(command)
+  const [file = '', ...args] = splitArguments(command)
   const env = { ...process.env, ...environment }
   // As with Hadoop, the task's folder is searched before PATH.
   const here = resolve(folder, file)

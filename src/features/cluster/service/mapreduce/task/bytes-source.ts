@@ -16,28 +16,28 @@ export interface Sink {
 /** A byte range of a larger source. */
 export class PartSource implements BytesSource {
   readonly size: number
-  private readonly whole: BytesSource
+  private readonly source: BytesSource
   private readonly start: number
   private readonly onRead: (bytes: number) => void
 
   /** @param onRead - called with the number of bytes read */
-  constructor(whole: BytesSource, start: number, size: number, onRead: (bytes: number) => void = () => {}) {
-    this.whole = whole
+  constructor(source: BytesSource, start: number, size: number, onRead: (bytes: number) => void = () => {}) {
+    this.source = source
     this.start = start
     this.size = size
     this.onRead = onRead
   }
 
   read(into: Uint8Array, position: number): number {
-    const room = Math.min(into.length, this.size - position)
-    if (room <= 0) return 0
-    const count = this.whole.read(into.subarray(0, room), this.start + position)
+    const length = Math.min(into.length, this.size - position)
+    if (length <= 0) return 0
+    const count = this.source.read(into.subarray(0, length), this.start + position)
     this.onRead(count)
     return count
   }
 
   close(): void {
-    this.whole.close()
+    this.source.close()
   }
 }
 

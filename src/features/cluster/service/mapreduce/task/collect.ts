@@ -1,8 +1,8 @@
 /** Buffers a map task's emitted records until they are written as sorted runs. */
 
-import { HELD_BYTES_MAX, HELD_RECORDS_MAX } from '../limits.ts'
+import { BUFFERED_RECORDS_MAX, HELD_BYTES_MAX } from '../limits.ts'
 import { currentRecord } from '../steps/current-record.ts'
-import { checkGiven, type Emit, type ReduceFunction } from '../steps/functions.ts'
+import { checkSynchronous, type Emit, type ReduceFunction } from '../steps/functions.ts'
 import { type Fold, type FoldNumber, foldNumber, foldTwo, notNumber } from '../steps/numbers.ts'
 import { RecordFailure } from '../steps/record-failure.ts'
 import { decodeText, encode } from '../text.ts'
@@ -17,7 +17,7 @@ export interface Collector {
   /** Adds a line of a program's output. */
   line(bytes: Buffer, from: number, to: number): void
   /** Spills the buffered records if they use too much memory. */
-  relieve(): void
+  spillIfFull(): void
   /** Writes all buffered records. */
   flush(): void | Promise<void>
 }
@@ -60,14 +60,14 @@ export class FoldCollector implements Collector {
       (bytes, from, to, value) => {
         // Nearly all values are small whole numbers, which need no check.
         if (typeof value !== 'number' || (value | 0) !== value) this.addBytes(bytes, from, to, value)
-        else if (this.table.add(bytes, from, to, value)) this.relieve()
+        else if (this.table.add(bytes, from, to, value)) this.spillIfFull()
       },
     )
   }
 
-  relieve(): void {
+  spillIfFull(): void {
     const { table, cells } = this
-    if (table.used >= HELD_BYTES_MAX || table.count + cells.size >= HELD_RECORDS_MAX) this.flush()
+    if (table.used >= HELD_BYTES_MAX || table.count + cells.size >= BUFFERED_RECORDS_MAX) this.flush()
   }
 
   line(bytes: Buffer, from: number, to: number): void {
@@ -80,14 +80,14 @@ export class FoldCollector implements Collector {
     const number = foldNumber(this.fold, value)
     if (typeof number === 'string')
       this.addText(decodeText(Buffer.from(bytes.subarray(from, to)), 0, to - from), number)
-    else if (this.table.add(bytes, from, to, number)) this.relieve()
+    else if (this.table.add(bytes, from, to, number)) this.spillIfFull()
   }
 
   private addText(key: string, value: FoldNumber): void {
     const cell = this.cells.get(key)
     if (cell === undefined) {
       checkKey(key)
-      this.relieve()
+      this.spillIfFull()
       this.cells.set(key, { value, times: 1 })
     } else {
       cell.times++
@@ -114,7 +114,7 @@ export class FoldCollector implements Collector {
       lines.tab()
       lines.number(foldNumber(this.fold, value))
       lines.end()
-      runs.heat(keys, from, to, times)
+      runs.trackHotKey(keys, from, to, times)
     })
     part.end()
     table.clear()
@@ -171,11 +171,11 @@ export class RecordCollector implements Collector {
     this.records = new Records(partitions)
     this.emit = makeEmit((key, value) => {
       this.records.add(key, value)
-      this.relieve()
+      this.spillIfFull()
     })
   }
 
-  relieve(): void {
+  spillIfFull(): void {
     const { records, combine } = this
     if (!records.isFull) return
     this.records = new Records(this.partitions)
@@ -186,13 +186,13 @@ export class RecordCollector implements Collector {
 
   line(bytes: Buffer, from: number, to: number): void {
     this.records.line(bytes, from, to)
-    this.relieve()
+    this.spillIfFull()
   }
 
   async flush(): Promise<void> {
     const { records, combine } = this
     this.records = new Records(this.partitions)
-    heatOf(records, this.runs)
+    trackHotKeys(records, this.runs)
     if (combine === null) return writeRecords(records, this.runs)
     const combined = new Records(this.partitions)
     await combine.run(records, combined)
@@ -207,7 +207,7 @@ function writeRecords(records: Records, runs: RunWriter): void {
   part.end()
 }
 
-function heatOf(records: Records, into: RunWriter): void {
+function trackHotKeys(records: Records, into: RunWriter): void {
   const { bytes } = records.lines
   let [keyFrom, keyEnd, count] = [0, 0, 0]
   records.each((_, from, keyTo) => {
@@ -216,12 +216,12 @@ function heatOf(records: Records, into: RunWriter): void {
       keyTo - from === keyEnd - keyFrom &&
       bytes.compare(bytes, keyFrom, keyEnd, from, keyTo) === 0
     if (!isSame) {
-      into.heat(bytes, keyFrom, keyEnd, count)
+      into.trackHotKey(bytes, keyFrom, keyEnd, count)
       ;[keyFrom, keyEnd, count] = [from, keyTo, 0]
     }
     count++
   })
-  into.heat(bytes, keyFrom, keyEnd, count)
+  into.trackHotKey(bytes, keyFrom, keyEnd, count)
 }
 
 /** Calls a function with each key of sorted records. */
@@ -237,7 +237,7 @@ export const combineBy = (reduce: ReduceFunction): Combine => ({
       const text = decodeText(key, 0, key.length)
       currentRecord.begin(-1, key, 0, key.length)
       try {
-        checkGiven(reduce(text, values, emit), 'combine')
+        checkSynchronous(reduce(text, values, emit), 'combine')
       } catch (error) {
         throw new RecordFailure(-1, text, error)
       }

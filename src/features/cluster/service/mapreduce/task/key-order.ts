@@ -2,7 +2,7 @@
  * Sorts records by partition and key. Each key's first bytes are packed into a number, and the numbers are sorted
  * natively. Only keys with equal prefixes are compared in full.
  */
-import { HELD_RECORDS_MAX, REDUCES_MAX } from '../limits.ts'
+import { BUFFERED_RECORDS_MAX, REDUCES_MAX } from '../limits.ts'
 
 /**
  * Each sort number packs the partition (10 bits), the key's first four bytes (32 bits) and the record index (22 bits).
@@ -15,7 +15,7 @@ const HIGH = 1 - LOW
 const RECORDS = (1 << RECORD_BITS) - 1
 const KEY_BITS_LOW = 32 - RECORD_BITS
 
-if (HELD_RECORDS_MAX > RECORDS + 1 || REDUCES_MAX > 1 << KEY_BITS_LOW)
+if (BUFFERED_RECORDS_MAX > RECORDS + 1 || REDUCES_MAX > 1 << KEY_BITS_LOW)
   throw new RangeError('a number has no room for so many records or outputs')
 
 export class KeyOrder {

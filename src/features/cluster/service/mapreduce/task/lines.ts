@@ -3,7 +3,7 @@
  * boundary belongs to the earlier split.
  */
 import { StackError } from '../../../../../stack/base/errors.ts'
-import { encodingOf } from '../../../../../stack/base/text/decode.ts'
+import { detectEncoding } from '../../../../../stack/base/text/decode.ts'
 import { LINE_BYTES_MAX } from '../limits.ts'
 import type { BytesSource } from './bytes-source.ts'
 
@@ -74,11 +74,11 @@ export function* linesOf(source: BytesSource, position: number, stop: number): G
     const size =
       retainedCount + fill(source, buffer.subarray(retainedCount, wanted), position + retainedCount)
     if (size === 0) return
-    if (position === 0) refuseWide(buffer.subarray(0, size))
+    if (position === 0) rejectWideEncoding(buffer.subarray(0, size))
     const to = size < wanted || position + size >= stop ? size : lastEnd(buffer, size)
     retainedCount = size - to
     if (to > 0) {
-      yield { bytes: buffer, from: position === 0 ? markBytes(buffer, to) : 0, to, position }
+      yield { bytes: buffer, from: position === 0 ? bomBytes(buffer, to) : 0, to, position }
       buffer.copyWithin(0, to, size)
       position += to
       continue
@@ -95,8 +95,8 @@ export function* linesOf(source: BytesSource, position: number, stop: number): G
   }
 }
 
-function refuseWide(start: Buffer): void {
-  const encoding = encodingOf(start).replace(/[LB]E$/, '')
+function rejectWideEncoding(start: Buffer): void {
+  const encoding = detectEncoding(start).replace(/[LB]E$/, '')
   if (encoding !== 'UTF-8')
     throw new StackError(
       'ERR_BAD_ARGUMENT',
@@ -105,7 +105,7 @@ function refuseWide(start: Buffer): void {
 }
 
 /** Returns the size of a leading UTF-8 byte-order mark, which is skipped as in Hadoop. */
-const markBytes = (bytes: Buffer, to: number): number =>
+const bomBytes = (bytes: Buffer, to: number): number =>
   to >= 3 && bytes[0] === 0xef && bytes[1] === 0xbb && bytes[2] === 0xbf ? 3 : 0
 
 function fill(source: BytesSource, into: Uint8Array, position: number): number {

@@ -1,7 +1,7 @@
 /** Runs the user's map step over the lines of a split. */
 
-import { bytesGiven, currentRecord } from '../steps/current-record.ts'
-import { checkGiven, type Emit, type Functions, type Origin } from '../steps/functions.ts'
+import { currentRecord, inputRangeText } from '../steps/current-record.ts'
+import { checkSynchronous, type Emit, type Functions, type Origin } from '../steps/functions.ts'
 import { RecordFailure } from '../steps/record-failure.ts'
 import { decodeText } from '../text.ts'
 import type { BytesSource } from './bytes-source.ts'
@@ -26,12 +26,12 @@ export function functionMapper({ map, mapBytes }: Functions): Mapper {
   if (mapBytes === undefined)
     return (batches, { emit }, origin, skip) => mapLines(map!, batches, emit, origin, skip)
   const mapPart = (bytes: Buffer, from: number, to: number, emit: Emit, origin: Origin): void =>
-    checkGiven(mapBytes(bytes, from, to, emit, origin), 'mapBytes')
+    checkSynchronous(mapBytes(bytes, from, to, emit, origin), 'mapBytes')
   return (batches, { emit }, origin, skip) => {
     for (const batch of batches) {
       const { bytes, position } = batch
       let { from } = batch
-      currentRecord.setRange(bytesGiven('mapBytes', position + from, position + batch.to, origin.file))
+      currentRecord.setRange(inputRangeText('mapBytes', position + from, position + batch.to, origin.file))
       if (skip.size > 0)
         eachLine(batch, (start, _, next) => {
           if (!skip.has(position + start)) return
@@ -82,7 +82,7 @@ function mapLines(
       currentRecord.begin(position + from, bytes, from, to)
       try {
         const given = map(line, emit, origin)
-        if (given !== undefined) checkGiven(given, 'map')
+        if (given !== undefined) checkSynchronous(given, 'map')
       } catch (error) {
         throw new RecordFailure(position + from, line, error)
       }

@@ -33,7 +33,7 @@ export class TaskOutput {
         throw error
       }
       lines.end()
-      this.wrote()
+      this.endRecord()
     })
   }
 
@@ -43,10 +43,10 @@ export class TaskOutput {
     lines.copy(bytes, from, to)
     if (!bytes.subarray(from, to).includes(TAB)) lines.tab()
     lines.end()
-    this.wrote()
+    this.endRecord()
   }
 
-  wrote(): void {
+  endRecord(): void {
     this.records++
     if (this.lines.size >= FULL_BYTES) this.flush()
   }

@@ -1,7 +1,7 @@
 /** Records of a map task, in memory until they are sorted and written as a run for each output. */
 
 import { compareKeys, partitionOf } from '../keys.ts'
-import { HELD_BYTES_MAX, HELD_RECORDS_MAX } from '../limits.ts'
+import { BUFFERED_RECORDS_MAX, HELD_BYTES_MAX } from '../limits.ts'
 import { decodeText, printable } from '../text.ts'
 import type { Sink } from './bytes-source.ts'
 import { KeyOrder } from './key-order.ts'
@@ -35,7 +35,7 @@ export class Records {
   }
 
   get isFull(): boolean {
-    return this.lines.size >= HELD_BYTES_MAX || this.count >= HELD_RECORDS_MAX
+    return this.lines.size >= HELD_BYTES_MAX || this.count >= BUFFERED_RECORDS_MAX
   }
 
   /** @throws StackError `ERR_BAD_ARGUMENT` for a key with a tab, or a line end */
@@ -53,7 +53,7 @@ export class Records {
       throw error
     }
     lines.end()
-    this.note(from, keyTo)
+    this.indexRecord(from, keyTo)
   }
 
   /** Adds a line of a program's output. The key ends at the first tab, or at the end of the line. */
@@ -64,10 +64,10 @@ export class Records {
     lines.copy(bytes, from, to)
     if (tab < 0) lines.tab()
     lines.end()
-    this.note(start, tab < 0 ? lines.size - 2 : start + tab)
+    this.indexRecord(start, tab < 0 ? lines.size - 2 : start + tab)
   }
 
-  private note(from: number, keyTo: number): void {
+  private indexRecord(from: number, keyTo: number): void {
     if ((this.count + 1) * WORDS > this.words.length) {
       const words = new Int32Array(this.words.length * 2)
       words.set(this.words)
@@ -127,7 +127,7 @@ export class RunWriter {
     this.size += lines.size
   }
 
-  heat(bytes: Buffer, from: number, to: number, records: number): void {
+  trackHotKey(bytes: Buffer, from: number, to: number, records: number): void {
     if (records <= this.hottest.records) return
     this.hottest = { key: printable(decodeText(bytes, from, Math.min(to, from + SHOWN_BYTES))), records }
   }

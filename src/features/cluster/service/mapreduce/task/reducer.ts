@@ -2,7 +2,7 @@
 
 import { compareKeys } from '../keys.ts'
 import { currentRecord } from '../steps/current-record.ts'
-import { checkGiven, type ReduceFunction } from '../steps/functions.ts'
+import { checkSynchronous, type ReduceFunction } from '../steps/functions.ts'
 import { type Fold, type FoldNumber, foldNumber, foldTwo } from '../steps/numbers.ts'
 import { RecordFailure } from '../steps/record-failure.ts'
 import { decodeText, printable } from '../text.ts'
@@ -13,7 +13,7 @@ import type { TaskOutput } from './output.ts'
 export type Reducer = (merge: Merge, output: TaskOutput, skip: ReadonlySet<string>) => void | Promise<void>
 
 /** The identity reducer: outputs records unchanged. */
-export const keepAll: Reducer = (merge, output) => {
+export const identityReducer: Reducer = (merge, output) => {
   for (let run = merge.first; run !== null; run = merge.first) {
     output.line(run.bytes, run.from, run.to)
     merge.next()
@@ -52,10 +52,10 @@ export const foldReducer =
       key.set(run)
       let result: FoldNumber
       try {
-        result = numberIn(fold, run)
+        result = parseValue(fold, run)
         merge.next()
         for (run = merge.first; key.is(run); run = merge.first) {
-          result = foldTwo(fold, result, numberIn(fold, run))
+          result = foldTwo(fold, result, parseValue(fold, run))
           merge.next()
         }
         foldNumber(fold, result)
@@ -66,15 +66,15 @@ export const foldReducer =
       output.lines.tab()
       output.lines.number(result)
       output.lines.end()
-      output.wrote()
+      output.endRecord()
     }
   }
 
-const numberIn = (fold: Fold, { bytes, keyTo, to }: SortedRun): FoldNumber =>
-  digitsOf(bytes, keyTo + 1, to) ?? foldNumber(fold, bytes.toString('latin1', keyTo + 1, to))
+const parseValue = (fold: Fold, { bytes, keyTo, to }: SortedRun): FoldNumber =>
+  parseDigits(bytes, keyTo + 1, to) ?? foldNumber(fold, bytes.toString('latin1', keyTo + 1, to))
 
 /** Fast path for nearly all values: parses up to 15 digits. */
-function digitsOf(bytes: Buffer, from: number, to: number): number | null {
+function parseDigits(bytes: Buffer, from: number, to: number): number | null {
   if (to <= from || to - from > 15) return null
   let number = 0
   for (let at = from; at < to; at++) {
@@ -96,7 +96,7 @@ export const functionReducer =
       currentRecord.begin(-1, run.bytes, run.from, run.keyTo)
       if (skip.size === 0 || !skip.has(printable(text)))
         try {
-          checkGiven(reduce(text, values, output.emit), 'reduce')
+          checkSynchronous(reduce(text, values, output.emit), 'reduce')
         } catch (error) {
           throw new RecordFailure(-1, text, error)
         }

@@ -21,12 +21,12 @@ const TIMES = 5
 const NUMBERS = WORDS / 2
 const VALUE = 3
 /** Bytes of a key stored in its slot, which decide most comparisons. */
-const HELD_BYTES = 12
+const INLINE_KEY_BYTES = 12
 const FIRST_SLOTS = 131_072
 const FIRST_BYTES = 1_048_576
 
 /** Three masks per key length, which select the key's bytes from its first three words. */
-const MASKS = new Int32Array(3 * (HELD_BYTES + 1)).map((_, at) => {
+const MASKS = new Int32Array(3 * (INLINE_KEY_BYTES + 1)).map((_, at) => {
   const bytes = Math.min(4, Math.floor(at / 3) - 4 * (at % 3))
   return bytes <= 0 ? 0 : -1 << (32 - 8 * bytes)
 })
@@ -44,9 +44,9 @@ export class FoldTable {
   private source: Uint8Array = this.keys
   private view = viewOf(this.keys)
   /** Last offset at which whole words can be read. Cached, because `byteLength` is slower. */
-  private last = this.view.byteLength - HELD_BYTES
+  private last = this.view.byteLength - INLINE_KEY_BYTES
   /** Scratch space for keys so near the end of their buffer that whole words cannot be read. */
-  private readonly margin = Buffer.alloc(2 * HELD_BYTES)
+  private readonly margin = Buffer.alloc(2 * INLINE_KEY_BYTES)
 
   constructor(fold: Fold) {
     this.fold = fold
@@ -57,7 +57,7 @@ export class FoldTable {
     if (bytes !== this.source) {
       this.source = bytes
       this.view = viewOf(bytes)
-      this.last = this.view.byteLength - HELD_BYTES
+      this.last = this.view.byteLength - INLINE_KEY_BYTES
     }
     const { view, words, mask } = this
     const size = to - from
@@ -65,12 +65,12 @@ export class FoldTable {
       this.margin.set(bytes.subarray(from, to))
       return this.add(this.margin, 0, size, value, times)
     }
-    const masks = 3 * Math.min(size, HELD_BYTES)
+    const masks = 3 * Math.min(size, INLINE_KEY_BYTES)
     const first = view.getInt32(from) & MASKS[masks]!
     const second = view.getInt32(from + 4) & MASKS[masks + 1]!
     const third = view.getInt32(from + 8) & MASKS[masks + 2]!
     let hash = size
-    for (let at = from + HELD_BYTES; at < to; at++) hash = Math.imul(hash ^ bytes[at]!, 0x0100_0193)
+    for (let at = from + INLINE_KEY_BYTES; at < to; at++) hash = Math.imul(hash ^ bytes[at]!, 0x0100_0193)
     hash =
       Math.imul(first, 0x9e37_79b1) ^ Math.imul(second, 0x85eb_ca77) ^ Math.imul(third ^ hash, 0xc2b2_ae3d)
     for (let slot = (hash ^ (hash >>> 15)) & mask; ; slot = (slot + 1) & mask) {
@@ -85,7 +85,7 @@ export class FoldTable {
         words[word + KEY] = this.used
         words[word + TIMES] = times
         this.numbers[slot * NUMBERS + VALUE] = value
-        this.keep(bytes, from, to)
+        this.storeKey(bytes, from, to)
         return true
       }
       if (
@@ -93,7 +93,7 @@ export class FoldTable {
         words[word + SECOND] === second &&
         words[word + THIRD] === third &&
         there === size &&
-        (size <= HELD_BYTES || this.isSame(words[word + KEY]!, bytes, from, to))
+        (size <= INLINE_KEY_BYTES || this.isSame(words[word + KEY]!, bytes, from, to))
       ) {
         words[word + TIMES]! += times
         this.change(slot * NUMBERS + VALUE, value)
@@ -104,7 +104,7 @@ export class FoldTable {
 
   private isSame(key: number, bytes: Uint8Array, from: number, to: number): boolean {
     const { keys } = this
-    for (let at = from + HELD_BYTES, there = key + HELD_BYTES; at < to; at++, there++)
+    for (let at = from + INLINE_KEY_BYTES, there = key + INLINE_KEY_BYTES; at < to; at++, there++)
       if (keys[there] !== bytes[at]) return false
     return true
   }
@@ -115,7 +115,7 @@ export class FoldTable {
     else if (fold === 'min' ? value < numbers[at]! : value > numbers[at]!) numbers[at] = value
   }
 
-  private keep(bytes: Uint8Array, from: number, to: number): void {
+  private storeKey(bytes: Uint8Array, from: number, to: number): void {
     const size = to - from
     if (this.used + size > this.keys.length) {
       const more = Buffer.allocUnsafe(Math.max(this.keys.length * 2, this.used + size))

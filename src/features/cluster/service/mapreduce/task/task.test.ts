@@ -1,7 +1,7 @@
 // @module-tag long
 import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { splitsOf } from '../job/splits.ts'
+import { computeSplits } from '../job/splits.ts'
 import { type Functions, shellWordIn } from '../steps/functions.ts'
 import { programCombine, programMapper, programReducer } from '../steps/program-steps.ts'
 import { decodeText, encode } from '../text.ts'
@@ -31,7 +31,7 @@ async function run(steps: JobSteps, texts: readonly (string | Buffer)[], way: Wa
   const { maps = 1, reduces = 1 } = way
   const inputs = texts.map(text => Buffer.from(text as string))
   const done: { result: MapResult; bytes: Buffer }[] = []
-  for (const { file, start, end } of splitsOf(
+  for (const { file, start, end } of computeSplits(
     inputs.map(({ length: size }, path) => ({ path: `${path}`, size })),
     maps,
   )) {

@@ -12,7 +12,7 @@ import { findFailing, functionMapper, type Mapper, type RecordSink } from './map
 import { Merge } from './merge.ts'
 import { TaskOutput } from './output.ts'
 import { type RunPart, RunWriter } from './records.ts'
-import { foldReducer, functionReducer, keepAll, type Reducer } from './reducer.ts'
+import { foldReducer, functionReducer, identityReducer, type Reducer } from './reducer.ts'
 
 /** The steps of a job, ready to run. */
 export interface JobSteps {
@@ -65,7 +65,8 @@ export function stepsOf(functions: Functions, isCombining = false): JobSteps {
     isProgram: false,
     fold: isFold(reduce) ? reduce : null,
     combine: own === undefined ? null : combineBy(own),
-    reducer: reduce === undefined ? keepAll : isFold(reduce) ? foldReducer(reduce) : functionReducer(reduce),
+    reducer:
+      reduce === undefined ? identityReducer : isFold(reduce) ? foldReducer(reduce) : functionReducer(reduce),
   }
 }
 
@@ -99,7 +100,7 @@ async function mapToRuns(
   const { reduces, origin, input } = order
   const collector: Collector =
     fold === null ? new RecordCollector(reduces, combine, runs) : new FoldCollector(fold, reduces, runs)
-  const batches = withProgress(linesOf(input, from, to), order, () => collector.relieve())
+  const batches = withProgress(linesOf(input, from, to), order, () => collector.spillIfFull())
   await mapper(batches, collector, origin, skip)
   await collector.flush()
   return { parts: runs.parts, hottest: runs.hottest, size: runs.size }
@@ -118,7 +119,7 @@ function* withProgress(
 }
 
 const NO_SINK: RecordSink = { emit: Object.assign(() => {}, { bytes: () => {} }), line: () => {} }
-const NOWHERE: Sink = { write: () => {} }
+const NULL_SINK: Sink = { write: () => {} }
 
 async function fails(
   { mapper, fold }: JobSteps,
@@ -127,7 +128,7 @@ async function fails(
   skip: ReadonlySet<number>,
 ): Promise<boolean> {
   // With a fold, really collect the records: a non-numeric value must fail here too.
-  const sink = fold === null ? NO_SINK : new FoldCollector(fold, 1, new RunWriter(NOWHERE))
+  const sink = fold === null ? NO_SINK : new FoldCollector(fold, 1, new RunWriter(NULL_SINK))
   try {
     await mapper(batches, sink, origin, skip)
     return false
@@ -172,7 +173,7 @@ export async function runReduce(
     if (isProgramReducer !== true || !isLast) throw error
     const key = await findFailingKey(sources, async merge => {
       try {
-        await reducer(merge, new TaskOutput(NOWHERE), skipped)
+        await reducer(merge, new TaskOutput(NULL_SINK), skipped)
         return false
       } catch {
         return true

@@ -6,12 +6,12 @@ import { runMap, runReduce, stepsOf } from './task.ts'
 
 const ROUNDS = 4
 const WORDS = 20_000
-const DIFFERENT = 4_093
+const DISTINCT_WORDS = 4_093
 const SPACE = 32
 const LAST_KEY = Uint8Array.of(97)
 
 /** A word count, which resembles most jobs. */
-const counting: Functions = {
+const wordCount: Functions = {
   mapBytes: (bytes, from, to, emit) => {
     // A key at the very end of its buffer takes another path, whose first use would discard the compiled code.
     emit.bytes(LAST_KEY, 0, LAST_KEY.length, 1)
@@ -27,13 +27,13 @@ const counting: Functions = {
 /** Returns sample text with short and long words, each repeated several times. */
 function sampleText(): Buffer {
   const words = Array.from({ length: WORDS }, (_, at) =>
-    ((at * at) % DIFFERENT).toString(36).repeat(1 + (at % 5)),
+    ((at * at) % DISTINCT_WORDS).toString(36).repeat(1 + (at % 5)),
   )
   return Buffer.from(`${words.join(' ').replace(/((?:\S+ ){9})/g, '$1\n')}\n`)
 }
 
 export async function warmUp(): Promise<void> {
-  const steps = stepsOf(counting)
+  const steps = stepsOf(wordCount)
   const text = sampleText()
   const order = { start: 0, end: text.length, origin: { file: '', input: 0 }, reduces: 2, skip: [] }
   for (let round = 0; round < ROUNDS; round++) {

@@ -1,15 +1,15 @@
 /** Inputs in UTF-16, as Excel's "Unicode Text" and PowerShell's `>` write them. One map task converts and reads all of such a file. */
 import { closeSync, openSync, rmSync, writeFileSync } from 'node:fs'
-import { encodingOf, notText } from '../../../../../stack/base/text/decode.ts'
+import { detectEncoding, notTextError } from '../../../../../stack/base/text/decode.ts'
 import { HostFileSource } from '../host/files.ts'
 import type { BytesSource } from './bytes-source.ts'
 
 const CHUNK_BYTES = 1_048_576
 
 /** @returns null unless the byte-order mark says UTF-16 */
-export function utf16Of(source: BytesSource): string | null {
+export function detectUtf16(source: BytesSource): string | null {
   const start = Buffer.alloc(4)
-  const encoding = encodingOf(start.subarray(0, source.read(start, 0)))
+  const encoding = detectEncoding(start.subarray(0, source.read(start, 0)))
   return encoding.startsWith('UTF-16') ? encoding : null
 }
 
@@ -38,7 +38,7 @@ export function asUtf8(
   } catch (error) {
     closeSync(output)
     throw (error as NodeJS.ErrnoException).code === 'ERR_ENCODING_INVALID_ENCODED_DATA'
-      ? notText(name)
+      ? notTextError(name)
       : error
   }
 }

@@ -10,7 +10,7 @@ import type { AccountRecord, NodeGrant } from '../records.ts'
 import { REVOCATION_REASONS } from '../settings.ts'
 import { checkSignature, hasMac, type Jws, jwkOf, keyOfJwk, readJws, thumbprintOf } from './jws.ts'
 import { randomToken } from './nonces.ts'
-import { AcmeProblem, shaped } from './problem.ts'
+import { AcmeProblem, parseShape } from './problem.ts'
 
 const CONTACT = v.optional(v.pipe(v.array(v.pipe(v.string(), v.maxLength(256))), v.maxLength(4)))
 const NEW_ACCOUNT = v.object({
@@ -76,7 +76,7 @@ export function newAccount(
   admitsHosts: boolean,
 ): { readonly account: AccountRecord; readonly isNew: boolean } {
   const { records } = issuer.setup
-  const wanted = shaped(NEW_ACCOUNT, request.payload, 'the new account')
+  const wanted = parseShape(NEW_ACCOUNT, request.payload, 'the new account')
   const thumbprint = thumbprintOf(request.key)
   const known = records.accountWith(thumbprint)
   if (known !== undefined) {
@@ -166,7 +166,7 @@ export function updateAccount(
   account: AccountRecord,
   payload: unknown,
 ): void {
-  const { contact, status } = shaped(UPDATE, payload, 'the account')
+  const { contact, status } = parseShape(UPDATE, payload, 'the account')
   if (contact !== undefined) account.contact = checkedContact(contact)
   if (status === 'deactivated') account.status = status
   if (contact !== undefined || status === 'deactivated') records.changes++
@@ -178,12 +178,12 @@ export function changeKey(
   account: AccountRecord,
   request: SignedRequest,
 ): void {
-  const what = 'the inner JWS'
-  const inner = readJws(request.payload, what)
-  checkInner(inner, request, what)
+  const label = 'the inner JWS'
+  const inner = readJws(request.payload, label)
+  checkInner(inner, request, label)
   const key = keyOfJwk(inner.header.jwk)
-  checkSignature(inner, key, what)
-  const change = shaped(KEY_CHANGE, inner.payload, 'the key change')
+  checkSignature(inner, key, label)
+  const change = parseShape(KEY_CHANGE, inner.payload, 'the key change')
   if (change.account !== accountUrl(request.base, account))
     throw new AcmeProblem('malformed', 'the key change names another account than the one that signed it')
   if (thumbprintOf(keyOfJwk(change.oldKey)) !== account.thumbprint)

@@ -11,7 +11,7 @@ import type { PendingChallenge } from './ordering.ts'
 import { AcmeProblem } from './problem.ts'
 
 const REDIRECTS_MAX = 5
-const ANSWER_BYTES_MAX = 16 * 1024
+const RESPONSE_BYTES_MAX = 16 * 1024
 
 export interface ChallengeSetup extends Pick<WebCall, 'signal'> {
   readonly host: SocketHost
@@ -41,28 +41,29 @@ export function validateChallenge(
 async function fetchToken(setup: ChallengeSetup, challenge: PendingChallenge): Promise<AcmeProblem | null> {
   const { name, token, keyAuthorization } = challenge
   const first = new URL(`http://${joinHostPort(name, setup.httpPort)}/.well-known/acme-challenge/${token}`)
-  const wrong = (fault: string): AcmeProblem => new AcmeProblem('incorrectResponse', `${first} ${fault}`)
+  const incorrectResponse = (fault: string): AcmeProblem =>
+    new AcmeProblem('incorrectResponse', `${first} ${fault}`)
   const { trust, signal } = setup
   for (let url = first, redirects = 0; redirects <= REDIRECTS_MAX; redirects++) {
     const { status, fields, body } = await webCall(setup.host, url, {
       trust,
       signal,
-      bodyBytesMax: ANSWER_BYTES_MAX,
+      bodyBytesMax: RESPONSE_BYTES_MAX,
     })
     if (status === 200)
       return body.toString().trimEnd() === keyAuthorization
         ? null
-        : wrong('does not have the key authorization')
+        : incorrectResponse('does not have the key authorization')
     const location = httpField(fields, 'location')
     if (status < 300 || status > 399 || !URL.canParse(location, url.href))
-      return wrong(`answers with the status ${status}`)
+      return incorrectResponse(`answers with the status ${status}`)
     url = new URL(location, url)
     const isWebPort =
       url.protocol === 'http:' ? url.port === first.port : url.protocol === 'https:' && url.port === ''
     if (!isWebPort || !matchesPolicy(setup.names, canonicalSubject(hostOfUrl(url)) ?? ''))
-      return wrong('redirects to another port, or to a name that this CA does not certify')
+      return incorrectResponse('redirects to another port, or to a name that this CA does not certify')
   }
-  return wrong(`redirects more than ${REDIRECTS_MAX} times`)
+  return incorrectResponse(`redirects more than ${REDIRECTS_MAX} times`)
 }
 
 async function lookUpToken(setup: ChallengeSetup, challenge: PendingChallenge): Promise<AcmeProblem | null> {

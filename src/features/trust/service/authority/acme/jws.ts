@@ -11,7 +11,7 @@ import {
 import * as v from 'valibot'
 import { jsonProblem, parseJson } from '../../../../../stack/base/text/json.ts'
 import type { Jwk } from '../records.ts'
-import { AcmeProblem, shaped } from './problem.ts'
+import { AcmeProblem, parseShape } from './problem.ts'
 
 /** The signature algorithms, each with its hash and the type of key that it takes. */
 const ALGORITHMS: ReadonlyMap<string, { readonly hash: string | null; readonly key: string }> = new Map([
@@ -62,11 +62,11 @@ export function jsonOf(bytes: Buffer, label: string): unknown {
 
 /** Parses without verifying. @param label - names the JWS in errors @throws AcmeProblem */
 export function readJws(value: unknown, label: string): Jws {
-  const flat = shaped(FLATTENED, value, label)
+  const flat = parseShape(FLATTENED, value, label)
   const decode = (text: string, part: string): unknown => jsonOf(Buffer.from(text, 'base64url'), part)
   const header = `the header of ${label}`
   return {
-    header: shaped(HEADER, decode(flat.protected, header), header),
+    header: parseShape(HEADER, decode(flat.protected, header), header),
     payload: flat.payload === '' ? undefined : decode(flat.payload, `the payload of ${label}`),
     signed: Buffer.from(`${flat.protected}.${flat.payload}`),
     signature: Buffer.from(flat.signature, 'base64url'),

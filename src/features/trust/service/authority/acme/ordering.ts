@@ -24,7 +24,7 @@ import {
   type ChallengeType,
   orderStatus,
 } from './orders.ts'
-import { AcmeProblem, shaped } from './problem.ts'
+import { AcmeProblem, parseShape } from './problem.ts'
 
 const IDENTIFIERS_MAX = 100
 /** Most challenges that are being validated at one time. */
@@ -70,7 +70,7 @@ export class AcmeOrdering {
   }
 
   newOrder(account: AccountRecord, payload: unknown): AcmeOrder {
-    const { identifiers } = shaped(NEW_ORDER, payload, 'the order')
+    const { identifiers } = parseShape(NEW_ORDER, payload, 'the order')
     const names = [...new Set(identifiers.map(nameOfIdentifier))]
     this.checkNames(account, names)
     const isOfNode = account.grant !== null
@@ -141,7 +141,7 @@ export class AcmeOrdering {
   finalize(account: AccountRecord, order: AcmeOrder, { payload, key }: SignedRequest): void {
     const status = orderStatus(order)
     if (status !== 'ready') throw new AcmeProblem('orderNotReady', `the order is ${status}, not ready`)
-    const request = requestOf(shaped(FINALIZE, payload, 'the finalization').csr)
+    const request = parseCsr(parseShape(FINALIZE, payload, 'the finalization').csr)
     const names = order.authorizations.map(({ name }) => name)
     const { grant } = account
     // A node may have joined since the order was made.
@@ -166,7 +166,7 @@ export class AcmeOrdering {
 
   /** @param account - null if the request is signed by the key that it contains */
   revoke(account: AccountRecord | null, { payload, key }: SignedRequest): void {
-    const { certificate: text, reason = 0 } = shaped(REVOKE, payload, 'the revocation')
+    const { certificate: text, reason = 0 } = parseShape(REVOKE, payload, 'the revocation')
     const reasons = Object.values(REVOCATION_REASONS)
     if (!reasons.includes(reason))
       throw new AcmeProblem('badRevocationReason', `the reason must be one of ${reasons.join(', ')}`)
@@ -204,7 +204,7 @@ function nameOfIdentifier({ type, value }: v.InferOutput<typeof IDENTIFIER>): st
   )
 }
 
-function requestOf(csr: string): CertificateRequest {
+function parseCsr(csr: string): CertificateRequest {
   try {
     return parseRequest(Buffer.from(csr, 'base64url'), 'the CSR')
   } catch (error) {
@@ -219,10 +219,10 @@ function checkRequest(request: CertificateRequest, names: readonly string[], nod
     throw new AcmeProblem('badCSR', 'the CSR has a name that is neither a DNS name nor an address')
   const common =
     commonName === null || commonName === node ? [] : [canonicalSubject(commonName) ?? commonName]
-  const asked = [...dnsNames, ...addresses, ...common]
-  const extra = asked.find(name => !names.includes(name))
+  const requested = [...dnsNames, ...addresses, ...common]
+  const extra = requested.find(name => !names.includes(name))
   if (extra !== undefined)
     throw new AcmeProblem('badCSR', `the CSR has the name ${extra}, which is not in the order`)
-  const missing = names.find(name => !asked.includes(name) && name !== commonName)
+  const missing = names.find(name => !requested.includes(name) && name !== commonName)
   if (missing !== undefined) throw new AcmeProblem('badCSR', `the CSR lacks the name ${missing} of the order`)
 }

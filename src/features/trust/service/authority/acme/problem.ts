@@ -56,7 +56,7 @@ export class AcmeProblem extends Error {
 }
 
 /** Validates a part of a request. @param label - names the part in the error @throws AcmeProblem */
-export function shaped<T>(schema: v.GenericSchema<unknown, T>, value: unknown, label: string): T {
+export function parseShape<T>(schema: v.GenericSchema<unknown, T>, value: unknown, label: string): T {
   const result = v.safeParse(schema, value, { abortEarly: true })
   if (result.success) return result.output
   const [issue] = result.issues

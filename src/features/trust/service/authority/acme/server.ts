@@ -18,7 +18,7 @@ import { checkSignature, jsonOf, keyOfJwk, readJws } from './jws.ts'
 import { Nonces } from './nonces.ts'
 import { AcmeOrdering, type HostPolicy } from './ordering.ts'
 import { type AcmeOrder, authorizationView, challengeView, orderStatus, orderView } from './orders.ts'
-import { AcmeProblem, shaped } from './problem.ts'
+import { AcmeProblem, parseShape } from './problem.ts'
 
 export const ACME_PATH = '/acme'
 const HOST = /^(?:\[[0-9a-f:.]+\]|[\w.-]+)(?::[0-9]+)?$/i
@@ -36,7 +36,7 @@ const json = (status: number, value: object, headers: Readonly<Record<string, st
 const notFound = (detail: string, hint: string): AcmeProblem =>
   new AcmeProblem('malformed', detail, { status: 404, hint })
 
-function problemOf(error: unknown): AcmeProblem {
+function toAcmeProblem(error: unknown): AcmeProblem {
   if (error instanceof AcmeProblem) return error
   if (!(error instanceof StackError)) throw error
   const { code, message, hint } = error
@@ -80,7 +80,7 @@ export class AcmeServer {
     try {
       reply = this.route(base, request)
     } catch (error) {
-      reply = problemReply(problemOf(error))
+      reply = problemReply(toAcmeProblem(error))
     }
     const link = [reply.headers?.['link'] ?? [], `<${base}/directory>;rel="index"`].flat().join(', ')
     const common = { link, 'replay-nonce': this.nonces.make(), 'cache-control': 'no-store' }
@@ -103,9 +103,9 @@ export class AcmeServer {
       return { status: 200 }
     }
     if (account !== null) return this.routeAccount(path, account, signed)
-    const made = newAccount(this.issuer, signed, this.admitsHosts)
-    return json(made.isNew ? 201 : 200, accountView(base, made.account), {
-      location: accountUrl(base, made.account),
+    const created = newAccount(this.issuer, signed, this.admitsHosts)
+    return json(created.isNew ? 201 : 200, accountView(base, created.account), {
+      location: accountUrl(base, created.account),
     })
   }
 
@@ -124,8 +124,8 @@ export class AcmeServer {
   private verify(base: string, path: string, { fields, body, address }: WebRequest) {
     if (!/^application\/jose\+json\s*(?:;|$)/i.test(httpField(fields, 'content-type')))
       throw new AcmeProblem('malformed', 'the Content-Type must be application/jose+json', { status: 415 })
-    const what = 'the request'
-    const jws = readJws(jsonOf(body, what), what)
+    const label = 'the request'
+    const jws = readJws(jsonOf(body, label), label)
     const { jwk, kid, url, nonce } = jws.header
     if ((jwk === undefined) === (kid === undefined))
       throw new AcmeProblem('malformed', 'the header must have either "jwk" or "kid"')
@@ -143,7 +143,7 @@ export class AcmeServer {
       })
     const account = kid === undefined ? null : this.accountAt(base, kid)
     const key = keyOfJwk(account?.jwk ?? jwk)
-    checkSignature(jws, key, what)
+    checkSignature(jws, key, label)
     if (account !== null) checkActive(account)
     return { account, signed: { base, url, address, key, payload: jws.payload } satisfies SignedRequest }
   }
@@ -209,7 +209,8 @@ export class AcmeServer {
       const link = `<${base}/authorization/${order.id}/${index}>;rel="up"`
       return json(200, challengeView(base, order, index, type), { link, ...POLL })
     }
-    if (payload !== undefined) authorization.status = shaped(DEACTIVATE, payload, 'the authorization').status
+    if (payload !== undefined)
+      authorization.status = parseShape(DEACTIVATE, payload, 'the authorization').status
     return json(200, authorizationView(base, order, index), authorization.status === 'pending' ? POLL : {})
   }
 }

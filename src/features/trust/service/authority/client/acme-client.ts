@@ -54,7 +54,7 @@ export interface AcmeClientOrder {
   readonly authorizations: readonly string[]
 }
 
-function contentOf<T>(schema: v.GenericSchema<unknown, T>, { body }: WebResponse): T | null {
+function parseBody<T>(schema: v.GenericSchema<unknown, T>, { body }: WebResponse): T | null {
   try {
     return v.parse(schema, parseJson(body.toString()))
   } catch {
@@ -76,13 +76,13 @@ export class AcmeClient {
 
   /** Fetches a page. @throws StackError */
   async get(path: string): Promise<WebResponse> {
-    return this.checked(await this.send(path))
+    return this.checkStatus(await this.send(path))
   }
 
   /** @throws StackError */
   async postJson(path: string, value: object): Promise<WebResponse> {
     const headers = { 'content-type': 'application/json' }
-    return this.checked(await this.send(path, { headers, body: JSON.stringify(value) }))
+    return this.checkStatus(await this.send(path, { headers, body: JSON.stringify(value) }))
   }
 
   /** Registers a new key. @param members - further members of the request @throws StackError */
@@ -136,8 +136,8 @@ export class AcmeClient {
     for (let attempt = 1; ; attempt++) {
       const body = JSON.stringify(signJws(key, { ...header, url, nonce: this.nonce }, payload))
       const response = await this.send(url, { headers, body })
-      const isStale = contentOf(PROBLEM, response)?.type === `${PROBLEM_PREFIX}badNonce`
-      if (!isStale || attempt === NONCE_ATTEMPTS) return this.checked(response)
+      const isStale = parseBody(PROBLEM, response)?.type === `${PROBLEM_PREFIX}badNonce`
+      if (!isStale || attempt === NONCE_ATTEMPTS) return this.checkStatus(response)
     }
   }
 
@@ -159,9 +159,9 @@ export class AcmeClient {
     return response
   }
 
-  private checked(response: WebResponse): WebResponse {
+  private checkStatus(response: WebResponse): WebResponse {
     if (response.status < 300) return response
-    const problem = contentOf(PROBLEM, response)
+    const problem = parseBody(PROBLEM, response)
     if (problem === null) throw this.notAuthority(`answers with the status ${response.status}`)
     const { detail, hint } = problem
     const code = response.status === 429 || response.status >= 500 ? 'ERR_BUSY' : 'ERR_ACCESS'
@@ -170,7 +170,7 @@ export class AcmeClient {
   }
 
   protected read<T>(schema: v.GenericSchema<unknown, T>, response: WebResponse): T {
-    const content = contentOf(schema, response)
+    const content = parseBody(schema, response)
     if (content === null) throw this.notAuthority('sent an unexpected answer')
     return content
   }

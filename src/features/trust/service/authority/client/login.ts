@@ -26,8 +26,8 @@ export function loginServer(
   const trust = anonymousTrust(host, {
     roots: credentials.roots,
     lapseOf: peer => credentials.lapseOf(peer),
-    verify: (...asked) => {
-      const peer = credentials.verify(...asked)
+    verify: (...args) => {
+      const peer = credentials.verify(...args)
       if (peer.kind === 'node') return peer
       throw new StackError('ERR_ACCESS', `the server is the ${peer.kind} ${peer.name}, not a node`, {
         hint: 'give the address of the node with services.authority',

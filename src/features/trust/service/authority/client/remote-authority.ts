@@ -9,7 +9,7 @@ import { makeRequest } from '../../../../../distributed/trust/certificates/reque
 import { httpField } from '../../../../../node/services/http1/http-head.ts'
 import { StackError } from '../../../../../stack/base/errors.ts'
 import { isPem } from '../../../../../stack/base/text/pem.ts'
-import { TooOld } from '../../../../../stack/base/too-old.ts'
+import { PeerTooOldError } from '../../../../../stack/base/too-old.ts'
 import type { CodeBinding } from '../codes.ts'
 import { RECEIPT_FIELD, RECEIPT_PATH, signReceipt, x5cOf } from '../receipts.ts'
 import type { ListReceipt } from '../revocation-lists.ts'
@@ -26,20 +26,20 @@ const ACCOUNT = v.object({ node: v.object({ name: v.string(), names: v.array(v.s
 /** @param text - `HOST`, `HOST:PORT` or `https://HOST:PORT` @throws StackError `ERR_BAD_ADDRESS` */
 export function authorityUrl(text: string): URL {
   const endpoint = isIPv6(text) ? `[${text}]` : text.replace(/^https:\/\/([^/]*).*$/, '$1')
-  const whole = `https://${endpoint}${/:[0-9]+$/.test(endpoint) ? '' : `:${AUTHORITY_PORT}`}`
-  if (/^[\w.:[\]-]+$/.test(endpoint) && URL.canParse(whole)) return new URL(whole)
+  const fullUrl = `https://${endpoint}${/:[0-9]+$/.test(endpoint) ? '' : `:${AUTHORITY_PORT}`}`
+  if (/^[\w.:[\]-]+$/.test(endpoint) && URL.canParse(fullUrl)) return new URL(fullUrl)
   throw new StackError('ERR_BAD_ADDRESS', `${JSON.stringify(text)} is not the address of a CA`, {
     hint: `write ADDRESS or ADDRESS:PORT, as 10.77.1.1 or [fd00::1]:${AUTHORITY_PORT}`,
   })
 }
 
 export class RemoteAuthority extends AcmeClient implements CertificateSource {
-  private isDoubted = false
+  private hasStaleCertificate = false
   private isTooOld = false
 
   /** Notes a server whose certificate is out of date. It may be an impostor, and must not put off the next fetch. */
-  doubt(): void {
-    this.isDoubted = true
+  markStale(): void {
+    this.hasStaleCertificate = true
   }
 
   /** @returns the certificate of `key`, followed by the authority's */
@@ -60,8 +60,8 @@ export class RemoteAuthority extends AcmeClient implements CertificateSource {
 
   async revocations(): Promise<FetchedList> {
     const { body, fields } = await this.get('/crl.pem')
-    const refreshMsMax = this.isDoubted ? REFRESH_MS : REFRESH_MS_MAX
-    this.isDoubted = false
+    const refreshMsMax = this.hasStaleCertificate ? REFRESH_MS : REFRESH_MS_MAX
+    this.hasStaleCertificate = false
     const seconds = Number(/max-age=([0-9]+)/.exec(httpField(fields, 'cache-control'))?.[1])
     const pem = body.toString()
     // Any other text would be taken for the path of a file.
@@ -76,7 +76,7 @@ export class RemoteAuthority extends AcmeClient implements CertificateSource {
 
   async confirm(holder: KeyHolder, receipt: ListReceipt): Promise<void> {
     // Refused only after its list has been applied, so that the node never admits a revoked certificate.
-    if (this.isTooOld) throw new TooOld(`the CA at ${this.url.host}`)
+    if (this.isTooOld) throw new PeerTooOldError(`the CA at ${this.url.host}`)
     await this.postJson(RECEIPT_PATH, signReceipt(holder, receipt))
   }
 

@@ -22,7 +22,7 @@ import { timeText } from '../../../../../stack/base/text/timestamp.ts'
 import type { Runtime } from '../../../../../stack/streams/runtime.ts'
 import { type ListReceipt, receiptFor } from '../revocation-lists.ts'
 import { RepeatedJob } from './repeated-job.ts'
-import { CertificateSuccession, type Clocks } from './succession.ts'
+import { CertificateRotation, type Clocks } from './rotation.ts'
 
 /** Difference between two clocks that certificates tolerate, in ms. */
 const SKEW_MS = BACKDATE_MS
@@ -78,7 +78,7 @@ export class Renewal {
   private readonly files: RenewalFiles | null
   private readonly renewing: RepeatedJob
   private readonly fetching: RepeatedJob
-  private readonly succession: CertificateSuccession
+  private readonly rotation: CertificateRotation
   private readonly registered: RegisteredChain
   private parsed: { readonly own: CertifiedKey; readonly holder: KeyHolder } | null = null
   private waiting: WaitingCertificate | null = null
@@ -102,7 +102,7 @@ export class Renewal {
     this.source = source
     this.files = files
     // The share differs from node to node, to spread the load.
-    this.succession = new CertificateSuccession(1 / 2 + runtime.random.unit() / 6)
+    this.rotation = new CertificateRotation(1 / 2 + runtime.random.unit() / 6)
     this.renewing = new RepeatedJob(runtime, 'trust.not-renewed', () => this.renewIfDue())
     this.fetching = new RepeatedJob(runtime, 'trust.no-revocations', () => this.fetchList())
   }
@@ -144,7 +144,7 @@ export class Renewal {
   }
 
   private async renewIfDue(): Promise<number> {
-    const { holder, succession, credentials } = this
+    const { holder, rotation: succession, credentials } = this
     const [own, current] = [credentials.own!, holder.chain[0]!]
     const isDue = succession.isDue(current, this.clocks)
     // The files may have been replaced by hand, or a clock may have been set.
@@ -161,7 +161,7 @@ export class Renewal {
   }
 
   private needsOrder(current: Certificate): boolean {
-    const { waiting, succession } = this
+    const { waiting, rotation: succession } = this
     if (waiting === null) return true
     if (succession.isGood(current, waiting.chain[0]!, this.clocks)) return false
     const pauseMs = succession.orderPauseMs(current, waiting.chain[0]!, this.clocks)
@@ -178,7 +178,7 @@ export class Renewal {
     const [was, is] = [identityOf(current), identityOf(next)]
     if (is.kind !== was.kind || is.name !== was.name)
       throw new StackError('ERR_PROTOCOL', `the CA certified ${is.kind}:${is.name} in place of this node`)
-    const { waiting, succession, clocks } = this
+    const { waiting, rotation: succession, clocks } = this
     const keeps = waiting !== null && succession.isSooner(current, waiting.chain[0]!, ordered[0]!, clocks)
     const chain = keeps ? waiting.chain : ordered
     this.waiting = { chain, follows: own, orderedMs: this.monotonicMs, skewMs: this.skewMs }
@@ -195,7 +195,7 @@ export class Renewal {
     const { waiting, holder, credentials } = this
     if (waiting === null || waiting.follows !== credentials.own) return
     const { chain } = waiting
-    if (!this.succession.isReady(holder.chain[0]!, chain[0]!, this.clocks)) return
+    if (!this.rotation.isReady(holder.chain[0]!, chain[0]!, this.clocks)) return
     this.waiting = null
     credentials.own = certifiedKeyOf({ key: holder.key, chain })
     this.registered.chain = credentials.own.chain

@@ -1,2 +1,0 @@
-/** Environment variable that gives a node in a child process the process id of its keeper. */
-export const KEEPER_VARIABLE = 'PUTNEXT_KEEPER'

@@ -1,0 +1,2 @@
+/** Environment variable that gives a node in a child process the process id of its keeper. */
+export const SUPERVISOR_VARIABLE = 'PUTNEXT_KEEPER'
