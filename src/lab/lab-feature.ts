@@ -1,5 +1,5 @@
 /**
- * All that a feature may do to a lab, in the order of a lab's life. The types that the hooks name follow in the same
+ * All that a feature may do to a lab, in the order of its life cycle. The types that the hooks name follow in the same
  * order. The hooks for nodes are in `node/node-feature.ts`.
  */
 
@@ -151,12 +151,12 @@ export interface LabSupervision {
 
 export type LoadSupervisor = () => Promise<new (place: SupervisorContext) => Supervisor>
 
-/** Called for each life of a node. It may return a function, which is called before that life ends. */
+/** Called for each incarnation of a node. It may return a function, which is called before that one ends. */
 export type LifeListener<Made = Node> = (node: Made) => Promise<(() => Promise<void>) | undefined> | undefined
 
 export interface SupervisorContext {
   readonly features: Features
-  /** The supervisor's own machine, which outlasts the node's lives. */
+  /** The supervisor's own machine, which outlasts the node's incarnations. */
   readonly machine: Machine
   readonly disk: Disk
   readonly events: EventLog
@@ -165,16 +165,16 @@ export interface SupervisorContext {
   /** Base directory for the paths in that file. */
   readonly directory: string
   readonly onLife?: LifeListener | undefined
-  /** Delays a life while others start. @returns a function to call when the life has started or ended */
+  /** Delays an incarnation while others start. @returns a function to call when the incarnation has started or ended */
   waitToStart?(signal: AbortSignal): Promise<() => void>
   start(config: NodeConfig, options: NodeOptions): Promise<Node>
   onEnded(node: Node, report: CloseReport): void
 }
 
 export interface Supervisor {
-  /** Null between two lives. */
+  /** Null between two incarnations. */
   readonly node: Node | null
-  /** The first life that starts. */
+  /** The first incarnation that starts. */
   readonly first: Promise<Node>
   /** Ends the node in order, and itself. */
   stop(): Promise<void>

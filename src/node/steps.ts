@@ -1,5 +1,5 @@
 /**
- * The hooks that the class `Node` calls, in the order of its life. `Node.setUp` and `Node.end` show them among the
+ * The hooks that `Node` calls, in the order of its life cycle. `Node.setUp` and `Node.end` show them among the
  * core's own steps.
  */
 

@@ -3,7 +3,7 @@
  * a shortest one.
  */
 
-/** A possible event, described for people, and the resulting state. */
+/** A possible event, described for users, and the resulting state. */
 export type Move<S> = readonly [what: () => string, next: S]
 
 export interface Model<S> {

@@ -49,7 +49,7 @@ const PIECES_MAX = 10_000
 const WEIGHT_MAX = 1_000_000
 /** Maximum attempts by a master to update a view that others are also changing. */
 const ATTEMPTS_MAX = 10
-/** Interval in ms at which `add` looks whether a finished piece is gone. */
+/** Interval in ms at which `add` checks whether a finished piece is gone. */
 const FINISH_POLL_MS = 10
 
 /** @returns GROUP/NAME for each name, once @throws StackError `ERR_BAD_ARGUMENT` */

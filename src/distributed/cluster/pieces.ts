@@ -19,7 +19,7 @@ interface Addition {
   readonly piece: PieceAssignment
 }
 
-/** Creates the missing pieces, and takes back the removal of those whose owners are still stopping. */
+/** Creates the missing pieces, and cancels the removal of those whose owners are still stopping. */
 export async function addPieces(store: StoreClient, xdr: XdrBytes, keys: readonly string[]): Promise<void> {
   const fresh = keys.map(key => ({ key, revision: 0n, piece: UNOWNED }))
   let left = await write(store, xdr, fresh)

@@ -9,7 +9,7 @@ import type { StoreClient } from '../store/client/client.ts'
 import type { LeaseTime } from '../store/lease/lease.ts'
 import type { Grant } from '../store/protocol/store-types.ts'
 
-/** Unanswered heartbeats beyond those of one round trip. Then they pause, so that a member that hears nothing is silent. */
+/** Unanswered heartbeats beyond those of one round trip. Then they pause, so a member without replies sends nothing. */
 const OVERDUE_MAX = 2
 
 export class Pulse {

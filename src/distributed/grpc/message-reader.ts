@@ -14,7 +14,7 @@ export function framed<T>(type: MessageType<T>, message: Partial<T>): Buffer {
   return bytes
 }
 
-/** The prefix of a message that is sent in pieces. */
+/** The prefix of a message that is sent in chunks. */
 export function frameHead(size: number): Buffer {
   const head = Buffer.alloc(MESSAGE_HEAD_BYTES)
   head.writeUInt32BE(size, 1)

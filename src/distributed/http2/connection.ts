@@ -115,7 +115,7 @@ export class Http2Connection implements StreamCarrier {
     return stream
   }
 
-  /** Processes received bytes, in pieces of any size. @param nowMs - time on a monotonic clock */
+  /** Processes received bytes, in chunks of any size. @param nowMs - time on a monotonic clock */
   receive(bytes: Buffer, nowMs = 0): void {
     if (this.isClosed) return
     this.flood.advance(nowMs, this.streams.size)

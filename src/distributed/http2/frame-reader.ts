@@ -1,4 +1,4 @@
-/** Splits received bytes, in pieces of any size, into frames. */
+/** Splits received bytes, in chunks of any size, into frames. */
 import { FRAME_BYTES, FRAME_HEAD_BYTES, faultIf, PADDED, STREAM_ID_MAX } from './protocol.ts'
 
 export interface Frame {

@@ -61,7 +61,7 @@ const messageWithOnly = (field: NamedField, items: unknown[]): Message => ({
 })
 
 export interface Chunks {
-  /** The encoded pieces. Large bytes fields are included by reference, not copied. */
+  /** The encoded chunks. Large bytes fields are included by reference, not copied. */
   readonly chunks: readonly Uint8Array[]
   readonly size: number
 }

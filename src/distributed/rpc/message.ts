@@ -198,7 +198,7 @@ function readDenied(xdr: XdrDecoder, reply: ReplyHeader): ReplyFault | null {
   return isAuthStatus(reply.authStatus) ? null : 'reply-status'
 }
 
-/** The text of a peer is shown to people, so it is limited to printable ASCII. */
+/** The text of a peer is shown to users, so it is limited to printable ASCII. */
 const printable = (text: string): string => text.replace(/[^\x20-\x7e]/g, '?').slice(0, REFUSAL_BYTES_MAX)
 
 function readRefusal(xdr: XdrDecoder): RefusalText | null {

@@ -1,4 +1,4 @@
-/** Checks a service's health regularly, and tells a lasting problem from a brief one. */
+/** Checks a service's health regularly, and distinguishes a lasting problem from a brief one. */
 import type { TimeSource } from '../../stack/base/delay.ts'
 import { after, milliseconds } from '../../stack/base/time.ts'
 import { Timer } from '../../stack/base/timers.ts'

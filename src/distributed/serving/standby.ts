@@ -4,7 +4,7 @@
  * - A standby that could not serve leaves the queue at once, and joins it again when it could. So every waiter is fit.
  * - The active server gives way if its problem lasts, but only to a waiter. So nothing moves if all servers are
  *   unhealthy, and a lone server keeps doing what it still can.
- * - An unhealthy server that is of some use takes a lease that nobody holds or awaits. It never waits in the queue.
+ * - An unhealthy server that is of some use takes a lease that no server holds or awaits. It never waits in the queue.
  */
 import { anyAborted } from '../../stack/base/abort.ts'
 import { pause } from '../../stack/base/delay.ts'

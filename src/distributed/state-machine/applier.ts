@@ -19,7 +19,7 @@
  *    `unsaveable` is only logged and shown.
  * 6. **Save.** `snapshot` freezes the state at once, so commands may go on while the parts are written. Complete the file
  *    only when `isAgreed()` is true, and give it up on a fault. So no file holds a state that a majority did not have,
- *    and mended code, or another member, can always start from the files. Save before a clean stop, after a comparison
+ *    and fixed code, or another member, can always start from the files. Save before a clean stop, after a comparison
  *    that `checkpointEntry(now, true)` starts, and when `progress.replayCost` has grown; never while it `isSkipping`.
  */
 import { StackError } from '../../stack/base/errors.ts'

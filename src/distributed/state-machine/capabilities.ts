@@ -16,7 +16,7 @@ export interface Capabilities {
   readonly commands: readonly string[]
 }
 
-/** What a leader has heard from one member. */
+/** One member's answer to the leader. */
 export interface MemberCapabilities {
   readonly name: string
   /** `silent`: it does not answer. `halted`: it applies nothing, or runs Putnext 0.7.0, which does not say. */

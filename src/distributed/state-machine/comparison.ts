@@ -120,7 +120,7 @@ export class StateComparison {
   private isPendingReported = false
   /**
    * Set once this member has contradicted a majority. It then reports nothing until it is restarted. Otherwise members
-   * with edited code would agree with each other, and replace what clients were told.
+   * with edited code would agree with each other, and replace results that clients have received.
    */
   private isFaultFinal = false
   /** The first command of each name since the states were last equal. */
@@ -261,7 +261,7 @@ export class StateComparison {
     const hasMajority = reports.length === 1
     const difference = this.firstDifference(pending, reports)
     if (checkpoint >= this.skipBefore) this.isSkipping = false
-    // Without a majority the notes stay, and are compared again: an absent member may return, or the code be mended.
+    // Without a majority the notes stay, and are compared again: an absent member may return, or the code be fixed.
     if (hasMajority) this.notes = this.notes.slice(pending.noteCount)
     if (difference !== null) {
       const isFinal = hasMajority && (this.isPendingReported || checkpoint > this.acceptedUpTo)

@@ -101,7 +101,7 @@ export const leadEntry = (
 ): Uint8Array =>
   begin('lead', nowMs, name, version, cluster, ...(engine === undefined ? [] : [engine])).take()
 
-/** @param session - must be unpredictable: whoever knows it can read the session's replies, and call in its name */
+/** @param session - must be unpredictable: a client that knows it can read its replies, and call in its name */
 export const openEntry = (nowMs: number, session: number): Uint8Array => begin('open', nowMs, session).take()
 
 export const closeEntry = (session: number): Uint8Array => begin('close', 0, session).take()

@@ -8,7 +8,7 @@ export interface EntriesAhead {
    * lasting difference that an earlier one would.
    */
   readonly agreedCheckpoint: number
-  /** Nobody asks for the outcome of an earlier trial. */
+  /** The outcome of an earlier trial is never requested. */
   readonly lastTrial: number
 }
 

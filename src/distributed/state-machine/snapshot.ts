@@ -1,7 +1,7 @@
 /**
  * The format of a snapshot. It is a stream of records, each with a 32-bit length: the head in CBOR, then the parts of
- * the schedule and of the state. The stream is cut into pieces of up to 128 KiB, so a user's parts may be tiny or huge. Each
- * piece begins with the format of the log, so that a release which cannot run that log does not take the snapshot either.
+ * the schedule and of the state. It is cut into chunks of up to 128 KiB, so users' parts may be tiny or huge. Each
+ * chunk begins with the format of the log, so that a release which cannot run that log refuses the snapshot too.
  */
 import { i32, putI32 } from '../../stack/base/bytes.ts'
 import { StackError } from '../../stack/base/errors.ts'
@@ -10,12 +10,12 @@ import type { StateReader } from './state.ts'
 import { decodeValue } from './values/reader.ts'
 import { CborWriter } from './values/writer.ts'
 
-/** A member does nothing else while it makes or reads a piece. */
+/** A member does nothing else while it makes or reads a chunk. */
 const CHUNK_BYTES = 128 * 1024
 const FIRST_CHUNK_BYTES = 4_096
 const LENGTH_BYTES = 4
 
-/** Encodes the head at once, and reads the parts only as the pieces are read. */
+/** Encodes the head at once, and reads the parts only as the chunks are read. */
 export function writeSnapshot(
   head: unknown,
   stateParts: Iterable<Uint8Array>,
@@ -58,7 +58,7 @@ function* rechunk(chunks: Iterable<Uint8Array>, format: number): Generator<Uint8
   yield chunk.subarray(0, used)
 }
 
-/** Reads a snapshot piece by piece, so that a large one does not hold up the member. */
+/** Reads a snapshot chunk by chunk, so that a large one does not hold up the member. */
 export class MachineSnapshotReader<Head> {
   private readonly createStateReader: (head: Head) => StateReader | null
   private readonly consumePart: (head: Head, part: Uint8Array) => boolean

@@ -93,7 +93,7 @@ export class Undo {
 
   /**
    * @param format - of the log. In format 1, the changes outside tables stay.
-   * @returns the reply; {@link hasThrown} tells whether the command was undone
+   * @returns the reply; {@link hasThrown} reports whether the command was undone
    * @throws StackError `ERR_MODULE_FAULT` if the user's `snapshot.restore` fails
    */
   run(command: CommandInput, format: number): Uint8Array {

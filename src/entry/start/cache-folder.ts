@@ -57,7 +57,7 @@ function identityOf(folder: string): string {
 }
 
 /**
- * Inside an ordinary user's user namespace, root's folders cannot be told from those of strangers, so no folder's
+ * Inside an ordinary user's user namespace, root's folders look the same as those of other users, so no folder's
  * parents can be checked there. A command that enters such a namespace passes on the folder that it has checked.
  * @returns the variables for the programs inside
  */

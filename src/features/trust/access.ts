@@ -32,7 +32,7 @@ export interface NodeAccess {
   readonly certificateProblem: CertificateProblem | null
 }
 
-/** A certificate is near its end in the last fifth of its life, when a renewal is overdue, but no earlier than this. */
+/** A certificate is near its end in the last fifth of its lifetime, when renewal is overdue, but not before this. */
 const WARN_MS_MAX = 30 * 86_400_000
 
 const callersOf = (features: Features, config: ProductConfig, service: string): readonly string[] =>

@@ -27,7 +27,7 @@ export function certificateProblemOf(credentials: HeldCredentials): CertificateP
 
 /**
  * Logs each new problem once.
- * @param polls - also look for expiry by a timer, which would keep a simulation from coming to rest
+ * @param polls - also check for expiry by a timer, which would keep a simulation from coming to rest
  */
 export function logCertificateProblems(runtime: Runtime, credentials: HeldCredentials, polls: boolean): void {
   const first = certificateProblemOf(credentials)

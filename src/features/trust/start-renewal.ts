@@ -30,7 +30,7 @@ interface RenewingNode extends SocketHost {
   readonly config: ProductConfig
 }
 
-/** Kept between the lives that a keeper runs in one process: to register costs two TLS connections and a new key. */
+/** Kept across a supervisor's incarnations in one process: registering costs two TLS connections and a new key. */
 const registrations = new WeakMap<Machine, RegisteredChain & { readonly authority: string }>()
 
 function registrationOf(machine: Machine, authority: string): RegisteredChain {

@@ -1,9 +1,9 @@
 /**
- * Tells a packet that a node passes on from one that it makes, so that a capture records each packet once: where it
+ * Distinguishes a node's forwarded packets from its own, so that a capture records each packet once: where it
  * arrives, or else where it leaves.
  *
  * Forwarding may cut a packet into segments or fragments, and a link may hold it for seconds. So this compares only
- * fields that all pieces share, and forgets by count instead of by time. A packet whose addresses or ports the node
+ * fields that all of them share, and forgets by count instead of by time. A packet whose addresses or ports the node
  * rewrites is a new one.
  */
 import { RecentMap } from '../../stack/base/bounded-map.ts'

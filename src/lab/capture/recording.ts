@@ -157,7 +157,7 @@ export class PcapngRecording {
       signal.removeEventListener('abort', end)
     }
     totals.seen = totals.recorded + totals.notRecorded
-    // The kernel does not tell on which interface it has dropped a frame, so the first one gets all counts.
+    // The kernel does not report on which interface it has dropped a frame, so the first one gets all counts.
     if (this.failure === null && this.interfaces.size > 0)
       this.put(pcapng.statisticsBlock(0, Date.now() * 1_000, totals.seen, totals.notRecorded))
     this.flush()

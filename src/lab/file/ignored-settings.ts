@@ -20,7 +20,7 @@ export interface ReadFile {
   readonly file: ConfigFile
   /** The content with its defaults and ranges spelt out. */
   readonly input: LabInput
-  /** Moves a complaint about `input` to its place in the file. */
+  /** Moves a diagnostic about `input` to its place in the file. */
   asWritten(complaint: LabDiagnostic): LabDiagnostic
   readonly onMachines: boolean
 }

@@ -1,6 +1,6 @@
 /**
  * The kernel's objects for a lab, as plain values in the order in which they are made: namespaces, and the cables
- * between them. When a lab's file has changed, unchanged pieces stay, and their traffic is not disturbed.
+ * between them. When a lab's file has changed, unchanged objects stay, and their traffic is not disturbed.
  */
 
 import { isDeepStrictEqual } from 'node:util'
@@ -57,7 +57,7 @@ export type KernelObjectOf<K extends KernelObject['kind']> = Extract<KernelObjec
 
 export const kernelObjectKey = ({ kind, name }: KernelObject): string => `${kind} ${name}`
 
-/** The pieces that `kernelObject` depends on. */
+/** The objects that `kernelObject` depends on. */
 function dependenciesOf(kernelObject: KernelObject): string[] {
   switch (kernelObject.kind) {
     case 'namespace':
@@ -97,14 +97,14 @@ export function portName({ numbers }: Topology, { name }: LabLink, node: string)
 
 export interface KernelDiff {
   readonly stay: ReadonlySet<string>
-  /** Pieces to remove, in reverse order of creation. */
+  /** Objects to remove, in reverse order of creation. */
   readonly gone: readonly KernelObject[]
   readonly missing: readonly KernelObject[]
 }
 
 /**
- * @param there - existing pieces by key, in order of creation
- * @param isValid - returns false for a piece that must be recreated in any case
+ * @param there - existing objects by key, in order of creation
+ * @param isValid - returns false for an object that must be recreated in any case
  */
 export function diffKernelObjects(
   there: ReadonlyMap<string, KernelObject>,

@@ -122,7 +122,7 @@ export function suitsKind(features: Features, key: string, kind: NodeKind): bool
   )
 }
 
-/** Keeps the first of the complaints that say the same about the same key, and counts the others in it. */
+/** Keeps the first of the diagnostics that say the same about the same key, and counts the others in it. */
 export function mergeDuplicates(
   diagnostics: readonly LabDiagnostic[],
   keyOf: (path: LabKeyPath) => unknown = path => path.at(-1),

@@ -154,7 +154,7 @@ export interface LabSource {
   readonly text: string
 }
 
-/** Reads a lab's file again, for checks that report their complaints at a place in it. */
+/** Reads a lab's file again, for checks that report their diagnostics at a place in it. */
 export function readInput(
   features: Features,
   source: string | LabSource,
@@ -165,7 +165,7 @@ export function readInput(
 }
 
 /**
- * Checks a file's shape, applies its defaults and spells out its ranges. `refuse` reports complaints at their place in
+ * Checks a file's shape, applies its defaults and spells out its ranges. `refuse` reports diagnostics at their place in
  * the file.
  */
 function parseInput(

@@ -33,7 +33,7 @@ interface PlacedModules {
   readonly complaints: readonly LabDiagnostic[]
 }
 
-/** @returns the result of `find`; or `otherwise` if it fails, with the error added to the complaints */
+/** @returns the result of `find`; or `otherwise` if it fails, with the error added to the diagnostics */
 function attemptInto(diagnostics: LabDiagnostic[]) {
   return <T>(path: LabDiagnostic['path'], find: () => T, otherwise: T): T => {
     try {

@@ -29,7 +29,7 @@ const SETTING = { sockets: SOCKETS, fabric: '/fabric' }
 /** Number of routes that a stack starts with, for its loopback. */
 const LOOPBACK_ROUTES = 2
 
-/** @returns complaints about every node that has its own stack, which in a single-process lab is every node */
+/** @returns diagnostics about every node that has its own stack, which in a single-process lab is every node */
 export function checkNodes(features: Features, topology: Topology): LabDiagnostic[] {
   if (topology.mode === 'netns') {
     const stacks = topology.nodes.filter(node => node.kind !== 'linux')
@@ -106,7 +106,7 @@ function checkedInNamespace(features: Features, topology: Topology, node: LabNod
 
 function checkedRoutes(features: Features, input: NodeConfigInput): NodeConfig {
   checkRouteCount(input, 'use mode netns, or fewer links')
-  // The lab has made the routes, so the user can mend nothing in them. They are checked when the node starts.
+  // The lab has made the routes, so the user can fix nothing in them. They are checked when the node starts.
   return checkAcceptedConfig(features, { ...input, routes: [] })
 }
 

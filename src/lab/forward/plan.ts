@@ -1,4 +1,4 @@
-/** What the caller of a lab's `forward` tells the process that relays the port. */
+/** What the caller of a lab's `forward` passes to the process that relays the port. */
 
 /** The descriptors that the process inherits: the bound socket, and one of `openUserLookup`. */
 export const [PORT_DESCRIPTOR, LOOKUP_DESCRIPTOR] = [3, 4]

@@ -10,7 +10,7 @@ import type { LabNode } from '../topology/topology.ts'
 import type { InprocLab } from './inproc-lab.ts'
 
 export interface NodePorts {
-  /** Call it for each later life of the node. */
+  /** Call it for each later incarnation of the node. */
   started(node: Node): void
   close(): void
 }

@@ -14,7 +14,7 @@ import { StartQueue } from './start-queue.ts'
 
 /** Runs a lab's nodes, in real time or in a simulation's virtual time. */
 export interface InprocPlace {
-  /** @param onLife - called for each life of a node that has a supervisor, which may restart it */
+  /** @param onLife - called for each incarnation of a node that has a supervisor, which may restart it */
   start(config: NodeConfig, onCreated: CreationListener, onLife?: LifeListener): Promise<Node>
   /** Stops a node gracefully. */
   stop(name: string): Promise<unknown>

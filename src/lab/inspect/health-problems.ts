@@ -68,7 +68,7 @@ export const isReported = ({ node, place, cause }: HealthProblem, { deviations }
         (one.kind !== 'late' || cause === 'silence'),
   )
 
-/** The ill health that no process has reported in its own verdict, such as a program that has died. */
+/** The health problems that no process has reported in its own verdict, such as a program that has died. */
 export const unreportedHealthProblems = (status: LabStatus, lastMs: number): Deviation[] =>
   healthProblemsOf(status)
     .filter(one => (one.cause === 'silence' || one.cause === 'other') && !isReported(one, status.verdict!))

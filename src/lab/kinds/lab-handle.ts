@@ -1,6 +1,6 @@
 /**
- * All that a command or a keeper may do with a running lab. `openLab` picks the implementation, so a caller need not ask
- * which kind of lab it has. A kind refuses what it cannot do.
+ * All that a command or an owner may do with a running lab. `openLab` picks the implementation, so callers need not ask
+ * which kind of lab they have. A kind refuses what it cannot do.
  */
 import { setTimeout as delay } from 'node:timers/promises'
 import type { Features } from '../../node/features.ts'

@@ -16,7 +16,7 @@ export const send = <T>(stream: Writable, message: T): boolean =>
 
 /**
  * Reads lines until the stream ends or breaks. The stream stays open for writing.
- * @param onBytes - called whenever something arrives, even a piece of a line
+ * @param onBytes - called whenever something arrives, even part of a line
  */
 export async function* linesOf(stream: Readable, onBytes?: () => void): AsyncGenerator<string, void> {
   const splitter = new LineSplitter(MESSAGE_MAX)
@@ -69,7 +69,7 @@ export interface RunRequest {
   readonly isMerged?: boolean
   /** A number from `kept`. The agent answers with that pipe's bytes instead of messages. */
   readonly claim?: number
-  /** Null ends the input. The next piece may follow only after `wantsInput`, so a signal never waits behind input. */
+  /** Null ends the input. The next chunk may follow only after `wantsInput`, so a signal never waits behind input. */
   readonly stdin?: string | null
   readonly signal?: NodeJS.Signals
   /** The signal goes to the command's process group, as that of a terminal does. */

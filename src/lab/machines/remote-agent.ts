@@ -112,7 +112,7 @@ export class RemoteAgent {
     return result === undefined ? await this.lost! : result
   }
 
-  /** Tells the agent to end. Resolves when it has, or at once if it cannot hear that. */
+  /** Tells the agent to end. Resolves when it has, or at once if it is unreachable. */
   async stop(): Promise<void> {
     this.process.child.stdin.end()
     if (this.isListening) await this.process.ended

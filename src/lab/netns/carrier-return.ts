@@ -10,7 +10,7 @@ import { FABRIC, type LabLink, type LinkEnd } from '../topology/topology.ts'
 import { setIfSupported } from './namespaces.ts'
 import type { RunningLab } from './running-lab.ts'
 
-/** Longest wait, and the pause between two looks, in ms. */
+/** Longest wait, and the pause between two polls, in ms. */
 const [READY_MS, POLL_MS] = [5_000, 2]
 
 /**

@@ -17,7 +17,7 @@ import { type LabProcessContext, logTail, type StartedNode } from './node-proces
  */
 export const HEALTH_TIMEOUT_MS = 60_000
 const POLL_MS = 20
-/** Polls for each look at a node's end. That reads several files, and dozens of nodes may be starting. */
+/** Polls for each check for a node's exit. That reads several files, and dozens of nodes may be starting. */
 const POLLS_PER_EXIT_CHECK = 25
 /** Timeout in ms for a node's control port. Querying a hundred nodes at once takes seconds on a busy machine. */
 export const CONTROL_TIMEOUT_MS = 10_000

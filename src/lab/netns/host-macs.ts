@@ -4,7 +4,7 @@ import { isHere } from '../topology/placement.ts'
 import { type LinkEnd, namespaceName, nodeOf, type Topology } from '../topology/topology.ts'
 import { type NamespaceSite, withLinkControl } from './namespaces.ts'
 
-/** A stack that runs hears of a change. One that starts later must be told. */
+/** A running stack is notified of a change. One that starts later must be given the addresses. */
 export function currentMacs(context: {
   readonly site: NamespaceSite
   readonly topology: Topology

@@ -85,7 +85,7 @@ export async function updateStacks(
   await Promise.allSettled(stacks.map(node => installStackRoutes(lab, node, restore)))
 }
 
-/** Runs a fault, and then tells the stacks whose links have lost or regained their carrier. They do not watch it. */
+/** Runs a fault, then notifies the stacks whose links have lost or regained their carrier. They do not watch it. */
 export async function withCarrierUpdates(lab: RunningLab, fault: () => unknown): Promise<void> {
   const before = cutLinks(lab)
   await fault()

@@ -1,4 +1,4 @@
-/** Makes and removes the pieces of a lab that the kernel holds. */
+/** Makes and removes the objects of a lab that the kernel holds. */
 import { type LongWork, stepThrough } from '../base/long-work.ts'
 import { cableEnds, type KernelObject } from '../file/kernel-objects.ts'
 import type { LabJournal } from '../state/journal.ts'
@@ -14,7 +14,7 @@ function makeKernelObject(site: NamespaceSite, journal: LabJournal, kernelObject
 }
 
 /**
- * Makes pieces of a lab, recording each in the journal before it is made. Yields between the steps, so that an
+ * Makes objects of a lab, recording each in the journal before it is made. Yields between the steps, so that an
  * interrupt is noticed.
  * @throws StackError if the host refuses; the journal shows what was made until then
  */
@@ -30,7 +30,7 @@ export async function makeKernelObjects(
   for (const end of kernelObjects.flatMap(cableEnds).filter(isOfHost)) detectDuplicates(site, end)
 }
 
-/** Removes a piece, if it still exists. A namespace's processes must have ended first. */
+/** Removes an object, if it still exists. A namespace's processes must have ended first. */
 export function removeKernelObject(site: NamespaceSite, kernelObject: KernelObject): void {
   if (kernelObject.kind === 'namespace') removeNamespaces(site, [kernelObject.name], kernelObject.name)
   else {

@@ -35,7 +35,7 @@ export interface RelaySettings {
   readonly key: Uint8Array
   /** The IP address and UDP port of each machine, by index. */
   readonly peers: readonly { readonly address: string; readonly port: number }[]
-  /** The relay ends if a machine that it has heard sends nothing for this long, in ms. By default it goes on. */
+  /** The relay ends if a machine that has sent before sends nothing for this long, in ms. By default it goes on. */
   readonly silenceMs?: number
 }
 

@@ -21,7 +21,7 @@ export class NamespaceRouter {
   private readonly warn: (text: string) => void
   /** The delay that is running, and the id of the plan at its start. */
   private delay: { readonly timer: NodeJS.Timeout; readonly plan: string | undefined } | null = null
-  /** By node: the id of the plan that it has, and for a stack the id of its life then. */
+  /** By node: the id of the plan that it has, and for a stack the id of its incarnation then. */
   private readonly installedPlans = new Map<string, string>()
   private readonly busy = new Set<string>()
   private readonly failures = new Map<string, string>()

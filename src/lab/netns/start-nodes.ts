@@ -54,7 +54,7 @@ interface PendingStart {
   readonly healthy: Promise<void>
 }
 
-/** Says how many nodes share, since that may be fewer than the user expects. Ends the processes that have none. */
+/** Reports how many nodes share, since that may be fewer than the user expects. Ends the processes that have none. */
 async function reportSharing(context: LabProcessContext, report: StartOptions['say']): Promise<void> {
   const { directory, topology } = context
   if (topology.shareProcesses === undefined) return
@@ -108,7 +108,7 @@ export async function startNodes(
   )
 }
 
-/** @returns a function that starts a stack in its turn, waits until it is healthy, and says where it runs */
+/** @returns a function that starts a stack in its turn, waits until it is healthy, and reports where it runs */
 function stackStarts(
   context: LabProcessContext,
   journal: LabJournal,

@@ -23,11 +23,11 @@ const SAVE_MS = 1_000
 
 /** The readings of a node, or of the cable process. */
 interface SavedVerdict {
-  /** The id of the latest life that was read. */
+  /** The id of the latest incarnation that was read. */
   readonly process: string
-  /** The reading of that life. A later one replaces it. */
+  /** The reading of that incarnation. A later one replaces it. */
   readonly verdict: Verdict
-  /** The sum of the lives before it. */
+  /** The sum of the incarnations before it. */
   readonly earlier: Partial<Verdict>
 }
 

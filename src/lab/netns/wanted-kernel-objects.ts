@@ -1,4 +1,4 @@
-/** Lists the kernel's objects that a topology needs. A piece holds every value whose change makes it anew. */
+/** Lists the kernel's objects that a topology needs. An object holds every value whose change makes it anew. */
 
 import { devicesOf, joinsStacks } from '../file/end-devices.ts'
 import { ownAddresses } from '../file/expand/own-addresses.ts'

@@ -1,4 +1,4 @@
-/** The calls that run in a lab's keeper. Each takes a `OwnerContext` and one JSON value, and returns a JSON value. */
+/** The calls that run in a lab's owner. Each takes an `OwnerContext` and one JSON value, and returns a JSON value. */
 
 import type { Duplex } from 'node:stream'
 import { StackError } from '../../stack/base/errors.ts'
@@ -14,7 +14,7 @@ import type { PlayedReports } from '../play/play.ts'
 import type { LabEvent } from '../topology/topology.ts'
 
 export interface OwnerContext {
-  /** The keeper is in the lab's user namespace already, so `enter` never runs it again. */
+  /** The owner is in the lab's user namespace already, so `enter` never runs it again. */
   readonly lab: LabHandle
   /** For the methods of {@link lab}. It has {@link signal}, and discards all output. */
   readonly caller: LabCaller

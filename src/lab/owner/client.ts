@@ -1,4 +1,4 @@
-/** The caller's end of the channel to a lab's keeper. */
+/** The caller's end of the channel to a lab's owner. */
 import type { Duplex } from 'node:stream'
 import { clearTimeout, setTimeout } from 'node:timers'
 import type { Features } from '../../node/features.ts'
@@ -23,15 +23,15 @@ import { removeVersionFiles } from './version-files.ts'
 type Calls = typeof import('./calls.ts')
 type OwnerResult<Name extends keyof Calls> = Awaited<ReturnType<Calls[Name]>>
 
-/** Time for the keeper to remove its lab, in ms. After that it is killed, and this process removes the lab. */
+/** Time for the owner to remove its lab, in ms. After that it is killed, and this process removes the lab. */
 const END_MS = 60_000
-/** Time in ms after which a keeper that has not ended gets SIGTERM. If a module has stalled it, its monitor ends it. */
+/** Time in ms after which an owner that has not ended gets SIGTERM. If a module has stalled it, its monitor ends it. */
 const SIGTERM_MS = 1_000
 
 export interface OwnerCallOptions {
-  /** Aborts the call in the keeper, and rejects at once with the signal's reason. */
+  /** Aborts the call in the owner, and rejects at once with the signal's reason. */
   readonly signal?: AbortSignal | undefined
-  /** Aborts the call in the keeper, but still waits for its outcome. */
+  /** Aborts the call in the owner, but still waits for its outcome. */
   readonly stop?: AbortSignal | undefined
   /** Receives the values of the call's `notify`. */
   readonly onNotice?: (update: never) => void
@@ -49,7 +49,7 @@ export class OwnerClient {
   private readonly channel: AgentChannel
   private readonly ending = new AbortController()
   private readonly isUp: Promise<void>
-  /** Settles when the lab and its keeper are gone. */
+  /** Settles when the lab and its owner are gone. */
   private readonly exited: Promise<Verdict>
   /** The id in the lab's journal; null until the lab is up. */
   private id: string | null = null
@@ -57,7 +57,7 @@ export class OwnerClient {
   private waitCount = 0
   private streamCount = 0
 
-  /** If it rejects, the lab and the keeper are gone. */
+  /** If it rejects, the lab and the owner are gone. */
   static async start(features: Features, request: HoldRequest, signal?: AbortSignal): Promise<OwnerClient> {
     signal?.throwIfAborted()
     const client = new OwnerClient(features, request)
@@ -79,7 +79,7 @@ export class OwnerClient {
     const { socket, ended } = this.process
     this.channel = new AgentChannel(socket, socket)
     const closed = this.channel.run(null)
-    // Without root the keeper is two processes. The inner one removes the lab if the outer one dies.
+    // Without root the owner is two processes. The inner one removes the lab if the outer one dies.
     void ended.then(() => socket.end())
     const { promise: isUp, resolve: onUp } = Promise.withResolvers<void>()
     this.isUp = isUp
@@ -98,7 +98,7 @@ export class OwnerClient {
     this.exited.catch(() => {})
   }
 
-  /** False if the keeper has only attached to a running lab, and leaves it up. */
+  /** False if the owner has only attached to a running lab, and leaves it up. */
   get ownsLab(): boolean {
     return this.request.source !== null
   }
@@ -114,7 +114,7 @@ export class OwnerClient {
   }
 
   /**
-   * Runs a function of `calls.ts` in the keeper.
+   * Runs a function of `calls.ts` in the owner.
    * @throws the call's error; StackError `ERR_STREAM_CLOSED` if the lab was closed, `ERR_HANGUP` if it ended otherwise
    */
   async call<Name extends keyof Calls>(
@@ -131,7 +131,7 @@ export class OwnerClient {
 
   /**
    * Opens a stream of bytes in both directions, with flow control. Pass `id` in the argument of a call, which gets the
-   * other end from `OwnerContext.stream`. If the keeper dies, the stream just ends, and the call rejects.
+   * other end from `OwnerContext.stream`. If the owner dies, the stream just ends, and the call rejects.
    */
   openStream(): { readonly id: number; readonly stream: Duplex } {
     const id = ++this.streamCount
@@ -148,7 +148,7 @@ export class OwnerClient {
     }
   }
 
-  /** Ends the lab and the keeper. It may be called again. @returns the lab's last verdict */
+  /** Ends the lab and the owner. It may be called again. @returns the lab's last verdict */
   async close(): Promise<Verdict> {
     this.ending.abort()
     const reminder = setTimeout(() => this.process.terminate(), SIGTERM_MS)
@@ -204,7 +204,7 @@ export class OwnerClient {
     return new StackError('ERR_HANGUP', `${message}\n${this.process.output}`.trimEnd())
   }
 
-  /** Removes the lab of a keeper that has died, but not another lab of the same name. */
+  /** Removes the lab of an owner that has died, but not another lab of the same name. */
   private async removeLeftovers(): Promise<void> {
     const { id, up, owner } = readSummary(this.directory.journal)
     const isSameLab = this.id === null ? !up && owner !== null && !isAlive(owner) : id === this.id

@@ -1,4 +1,4 @@
-/** Holds a lab in namespaces, or in the keeper's own process. Each function resolves to the lab's last verdict. */
+/** Holds a lab in namespaces, or in the owner's own process. Each function resolves to the lab's last verdict. */
 
 import type { Features } from '../../node/features.ts'
 import { StackError } from '../../stack/base/errors.ts'
@@ -17,7 +17,7 @@ import { playedInProcess } from '../play/played-in-process.ts'
 import { LabDirectory } from '../state/lab-directory.ts'
 import type { Topology } from '../topology/topology.ts'
 
-/** The keeper's signal and callbacks for the function that starts and holds its lab. */
+/** The owner's signal and callbacks for the function that starts and holds its lab. */
 export interface HoldSteps {
   /** Aborts the start. */
   readonly signal: AbortSignal
@@ -63,7 +63,7 @@ async function useToEnd(lab: LabHandle, use: HoldSteps['use']): Promise<Verdict>
   return lab.refusal('verdict') === null ? await lab.verdict() : exitedVerdict(Date.now())
 }
 
-/** A lab whose nodes run in the keeper, which can therefore play in it. */
+/** A lab whose nodes run in the owner, which can therefore play in it. */
 class LabInOwner extends LabInOneProcess {
   override isFresh = true
   private readonly lab: InprocLab

@@ -1,4 +1,4 @@
-/** Starts a lab of any mode in its keeper, holds it for a while, and removes it. */
+/** Starts a lab of any mode in its owner, holds it for a while, and removes it. */
 import { spawn } from 'node:child_process'
 import type { Features } from '../../node/features.ts'
 import type { Verdict } from '../../stack/base/verdict.ts'
@@ -26,8 +26,8 @@ const HOLDERS: Readonly<
 }
 
 /**
- * A user's module in an endless loop keeps the keeper from seeing its channel close, but the stall monitor still acts
- * on a signal. So a shell sends one to the keeper's process group when the keeper's input ends.
+ * A user's module in an endless loop keeps the owner from seeing its channel close, but the stall monitor still acts
+ * on a signal. So a shell sends one to the owner's process group when the owner's input ends.
  */
 function signalAtEndOfInput(): void {
   spawn('sh', ['-c', 'read _; kill -TERM 0'], { stdio: ['inherit', 'ignore', 'ignore'] }).on(

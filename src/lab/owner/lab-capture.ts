@@ -125,7 +125,7 @@ export async function startCapture(
   )
   const ended = Promise.allSettled([call, read()])
   await keeper.waitFor(Promise.race([started, call])).catch(error => {
-    // The keeper may have refused the call without claiming the stream.
+    // The owner may have refused the call without claiming the stream.
     stream.destroy()
     throw error
   })

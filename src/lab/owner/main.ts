@@ -1,4 +1,4 @@
-/** The process of a lab's keeper. A test's process has threads, so it cannot enter a user namespace itself. */
+/** The process of a lab's owner. A test's process has threads, so it cannot enter a user namespace itself. */
 import { Socket } from 'node:net'
 import type { Features } from '../../node/features.ts'
 import { isInside, runInLab, runInNewUserNamespace } from '../netns/privileges.ts'

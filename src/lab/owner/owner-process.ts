@@ -1,4 +1,4 @@
-/** Starts the process of a lab's keeper, and watches it. */
+/** Starts the process of a lab's owner, and watches it. */
 import { type ChildProcess, spawn } from 'node:child_process'
 import type { Socket } from 'node:net'
 import { stateDirectory } from '../../node/base/state-dir.ts'
@@ -9,7 +9,7 @@ import { uplinkVariables } from '../netns/uplink.ts'
 import type { HoldRequest } from './hold.ts'
 import { CHANNEL_DESCRIPTOR, IN_RUNNING_LAB, IN_USER_NAMESPACE } from './protocol.ts'
 
-/** Length of the keeper's latest output that is kept for an error message, in characters. */
+/** Length of the owner's latest output that is kept for an error message, in characters. */
 const OUTPUT_MAX = 2_000
 
 function sourceArguments({ topology, source }: HoldRequest): string[] {
@@ -48,7 +48,7 @@ export class OwnerProcess {
     this.read(child.stderr as Socket, process.stderr)
   }
 
-  /** A keeper that runs the nodes prints what the user's modules print, and the line at which one of them is stuck. */
+  /** An owner that runs the nodes prints what the user's modules print, and the line at which one of them is stuck. */
   private read(from: Socket, own: NodeJS.WriteStream): void {
     from.unref().setEncoding('utf8')
     from.on('data', (text: string) => {
@@ -57,14 +57,14 @@ export class OwnerProcess {
     })
   }
 
-  /** Decides whether the keeper prevents this process from exiting. */
+  /** Decides whether the owner prevents this process from exiting. */
   setReferenced(isNeeded: boolean): void {
     for (const handle of [this.child, this.socket])
       if (isNeeded) handle.ref()
       else handle.unref()
   }
 
-  /** Only one signal is sent, because a second one would end a keeper that is merely busy. */
+  /** Only one signal is sent, because a second one would end an owner that is merely busy. */
   terminate(): void {
     if (this.runsNodes && !this.child.killed) this.child.kill('SIGTERM')
   }

@@ -1,4 +1,4 @@
-/** The keeper's end of its channel. It holds one lab, runs calls in it, and removes it when the channel closes. */
+/** The owner's end of its channel. It holds one lab, runs calls in it, and removes it when the channel closes. */
 import { once } from 'node:events'
 import type { Duplex } from 'node:stream'
 import { setTimeout as delay } from 'node:timers/promises'

@@ -1,4 +1,4 @@
-/** The object that `startLab` returns. Its calls reach the lab's `LabHandle` through the keeper. */
+/** The object that `startLab` returns. Its calls reach the lab's `LabHandle` through the owner. */
 
 import type { ControlClient } from '../../node/control/client.ts'
 import type { Features } from '../../node/features.ts'
@@ -209,7 +209,7 @@ export class StartedLab<Names extends string = string> implements AsyncDisposabl
     })
   }
 
-  /** Only the keeper knows whether a simulation has run to its end. It then refuses the call, with that reason. */
+  /** Only the owner knows whether a simulation has run to its end. It then refuses the call, with that reason. */
   private async runningLab(): Promise<LabHandle> {
     if (this.topology.mode === 'sim') await this.status()
     return await this.use.lab()

@@ -1,4 +1,4 @@
-/** The faults and the ill health that a lab has before or after a measurement, as deviations. Pure. */
+/** The faults and the health problems that a lab has before or after a measurement, as deviations. Pure. */
 
 import type { Deviation, Verdict } from '../../stack/base/verdict.ts'
 import { placeKey } from '../../stack/base/verdict-sum.ts'
@@ -7,7 +7,7 @@ import { healthDeviation, healthProblemsOf, isReported } from '../inspect/health
 import type { LabStatus } from '../inspect/status.ts'
 import { findLink, type LabAction, type LabEvent, type Topology } from '../topology/topology.ts'
 
-/** The events that cause each kind of difference. A node that has died or failed by itself is ill instead. */
+/** The events that cause each kind of difference. A node that has died or failed by itself counts as unhealthy. */
 const CAUSES: Readonly<Record<FileDifference['kind'], readonly LabAction[]>> = {
   pause: ['pause'],
   clock: ['clock'],

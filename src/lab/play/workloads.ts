@@ -38,7 +38,7 @@ export const isMeasurement = (event: LabEvent): boolean =>
 const PENDING_MAX = 256
 /** Most pings of one event for which a stack's control port is kept waiting. */
 const CONCURRENT_PINGS_MAX = 4
-/** Time between two looks for late answers at the end, in ms. */
+/** Time between two checks for late answers at the end, in ms. */
 const POLL_MS = 100
 
 export class Workloads {

@@ -6,7 +6,7 @@ import type { VerdictRules } from '../../stack/base/verdict-rules.ts'
 import type { LabWatch } from '../inproc/lab-watch.ts'
 import type { Player, ResultLine } from '../player/player.ts'
 
-/** Interval between two looks at the results, in µs. */
+/** Interval between two polls of the results, in µs. */
 const POLL_US = 100_000
 
 export class LabFindings {
@@ -25,7 +25,7 @@ export class LabFindings {
     this.deviations = new VerdictFindings(rules)
   }
 
-  /** Shows the results that are new, if it is time to look. */
+  /** Shows the results that are new, if it is time to poll. */
   poll(): void {
     const { watch } = this
     if (!watch.isFollowed || watch.nowUs() < this.pollAtUs) return

@@ -21,7 +21,7 @@ import type { CoreStage } from './core-stage.ts'
 
 const DEFAULT_INTERVAL = '1s'
 const PING_BYTES = 56
-/** Time between two looks for late answers at the end of a run, in ms. */
+/** Time between two checks for late answers at the end of a run, in ms. */
 const POLL_MS = 100
 /** Further pings to a neighbour that missed the first, since a healthy link may be lossy or slow. */
 const RETRIES = { count: 100, everyMs: 200, timeout: '10s' }

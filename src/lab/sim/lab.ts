@@ -371,7 +371,7 @@ export class Simulation implements LiveLab, CoreStage {
     while (this.continuesAt(world.nowMs, startMs)) await world.run(EXTENSION_MS)
   }
 
-  /** Decides if a run goes on at `ms`. It says so if it gives up on a workload. */
+  /** Decides if a run goes on at `ms`. It reports if it gives up on a workload. */
   private continuesAt(ms: number, lastMs: number): boolean {
     if (!this.players.some(player => player.isBusy())) return false
     if (ms < Math.max(lastMs, this.timeoutsEndMs) + OVERTIME_MS) return true

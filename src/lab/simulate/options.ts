@@ -248,7 +248,7 @@ export function refuse(message: string): never {
 
 const YAML_ADVICE = /; write (each entry as "KEY|\[.*\], or begin each entry).*/g
 
-/** Gives a value to a reader of files. Its complaints lose their lines and columns, which only a file has. */
+/** Gives a value to a reader of files. Its diagnostics lose their lines and columns, which only a file has. */
 export function readAsFile<T>(call: string, value: unknown, read: (text: string) => T): T {
   try {
     return read(JSON.stringify(value))

@@ -57,7 +57,7 @@ export class SeedRun {
   readonly stage: Simulation
   readonly driver: Driver
   readonly programs = new Map<string, HostProgram>()
-  /** The drawn faults, also those that were left out. */
+  /** The random faults, also those that were left out. */
   readonly drawn: LabEvent[] = []
   readonly folder: string
   readonly body: ProgramIncarnation
@@ -311,7 +311,7 @@ export class SeedRun {
     return [{ atMs: 0, action, targets, options: { from: other.node } }]
   }
 
-  /** Drawn faults meet those of the test, so a host may already be down, or up. */
+  /** Random faults meet those of the test, so a host may already be down, or up. */
   private async playPlain(event: LabEvent): Promise<unknown> {
     const { lab, world } = this.stage
     const { action } = event

@@ -92,7 +92,7 @@ export interface Simulate {
 
 interface SimulatedTest extends SimulateSettings, Pick<CallingTest, 'id' | 'command'>, AbortSignals {
   readonly body: TestBody
-  /** Numbers of the drawn faults that are played; undefined for all. */
+  /** Numbers of the random faults that are played; undefined for all. */
   readonly faults: readonly number[] | undefined
   /** Path of the hosts' folders; a new one by default. */
   readonly folder?: string

@@ -24,7 +24,7 @@ export class Site {
     this.network = NETWORKS[seed % NETWORKS.length]!
   }
 
-  /** Sends a host's query, and says whether it is answered. The name server stays with the majority of the hosts. */
+  /** Sends a host's query, and returns whether it is answered. The name server stays with the majority of the hosts. */
   query(host: string): boolean {
     if (this.network !== 'dns') return true
     const { partition } = this.stage.faultState()

@@ -1,4 +1,4 @@
-/** Reads the lines of a journal's file from an offset on, in pieces of a bounded size. */
+/** Reads the lines of a journal's file from an offset on, in chunks of a bounded size. */
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs'
 import { attempt, unless } from '../../node/base/attempt.ts'
 
@@ -35,7 +35,7 @@ export class JournalLines<Entry> {
     return fstatSync(this.fd).nlink === 0
   }
 
-  /** The file's first bytes, which tell it from the journal of another lab with the same name. */
+  /** The file's first bytes, which distinguish it from the journal of another lab with the same name. */
   get head(): string {
     return this.bytesAt(0, HEAD_BYTES).toString('latin1')
   }

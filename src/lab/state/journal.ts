@@ -35,9 +35,9 @@ export type JournalEntry =
   | { readonly kind: 'namespace'; readonly name: string }
   /** A link is about to be made in one of the lab's namespaces. */
   | { readonly kind: 'link'; readonly namespace: string; readonly name: string }
-  /** A piece was created completely. */
+  /** A kernel object was created completely. */
   | { readonly kind: 'made'; readonly piece: KernelObject }
-  /** A piece was removed. `piece` is its key. */
+  /** A kernel object was removed. `piece` is its key. */
   | { readonly kind: 'removed'; readonly piece: string }
   /** A link gets shared memory. These entries are numbered from 0, and numbers are never reused. */
   | { readonly kind: 'memory'; readonly link: string }
@@ -195,9 +195,9 @@ export interface JournalSummary {
   readonly gateway: ProcessRecord | null
   readonly namespaces: readonly string[]
   readonly links: readonly { readonly namespace: string; readonly name: string }[]
-  /** The existing pieces, by key. */
+  /** The existing kernel objects, by key. */
   readonly pieces: ReadonlyMap<string, KernelObject>
-  /** Links recorded after the last completed piece, which may be only partly created. */
+  /** Links recorded after the last completed object, which may be only partly created. */
   readonly halfMade: readonly { readonly namespace: string; readonly name: string }[]
   /** The number of each link's memory. */
   readonly memories: ReadonlyMap<string, number>
@@ -217,7 +217,7 @@ export interface JournalSummary {
   readonly ownReasons: ReadonlyMap<string, string>
   /** Every shared process ever recorded, by name. */
   readonly sharedProcesses: ReadonlyMap<string, SharedProcessRecord>
-  /** The latest life of each node in a shared process. */
+  /** The latest incarnation of each node in a shared process. */
   readonly sharedLives: ReadonlyMap<string, SharedIncarnationRecord>
   /** The last two processes of each node, and all shared processes. */
   readonly allProcesses: readonly ProcessRecord[]

@@ -19,7 +19,7 @@ export function loggedStall(directory: LabDirectory, name: string): string | nul
 const CRASH_OR_START =
   /^putnext: an uncaught error ended the node: (?:Error: )?(.*)(?:\n +at (?:.*? \()?(.*:\d+):\d+\)?$)?|^\S+ \w+ node\.started: /gm
 
-/** @returns the error that ended the last life of a node in a shared process, with its line; null if none did */
+/** @returns the error that ended a node's last incarnation in a shared process, with its line; null if none did */
 export function loggedCrash(directory: LabDirectory, node: string): string | null {
   const [, error, location] = lastMatch(directory, node, CRASH_OR_START)
   if (error === undefined || location === undefined) return error ?? null

@@ -127,10 +127,10 @@ function pidIn(record: ProcessRecord, variable: string): number | null {
 /** The process id of the node that this process guards. Null if it is not a guard. */
 export const guardedPid = (record: ProcessRecord): number | null => pidIn(record, GUARD_VARIABLE)
 
-/** The process id of this node's keeper. Null if it is not a keeper's child. */
+/** The process id of this node's supervisor. Null if it is not a supervisor's child. */
 export const supervisorPid = (record: ProcessRecord): number | null => pidIn(record, SUPERVISOR_VARIABLE)
 
-/** Returns true for a process that only serves others: a guard, a keeper's child, a waiting shell, the trimmer. */
+/** True for a process that only serves others: a guard, a supervisor's child, a waiting shell, the trimmer. */
 export const isHelperProcess = (record: ProcessRecord): boolean =>
   [GUARD_VARIABLE, SUPERVISOR_VARIABLE, WAITER_VARIABLE, TRIMMER_VARIABLE].some(
     variable => variableOf(record, variable) !== null,

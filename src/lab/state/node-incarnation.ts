@@ -1,16 +1,16 @@
-/** A node's life lasts from a start to the next end. It passes in a process of its own, or in a shared one. */
+/** A node's incarnation lasts from a start to the next end. It runs in a process of its own, or in a shared one. */
 import type { JournalSummary, LifecycleState, ProcessRecord, SharedIncarnationRecord } from './journal.ts'
 import { isAlive, isPaused } from './marks.ts'
 
 export interface NodeIncarnation {
-  /** Differs from that of every other life in the lab. */
+  /** Differs from that of every other incarnation in the lab. */
   readonly id: string
   readonly process: ProcessRecord
   /** Null in a process of its own. */
   readonly shared: SharedIncarnationRecord | null
 }
 
-/** The latest life of a stack or switch, which may have ended. Null if none is on record. */
+/** The latest incarnation of a stack or switch, which may have ended. Null if none is on record. */
 export function incarnationOf(
   { processes, sharedLives }: JournalSummary,
   node: string,

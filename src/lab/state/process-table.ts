@@ -5,7 +5,7 @@ import { sendSignal, statFields } from '../../stack/host/process/processes.ts'
 interface ListedProcess {
   /** One letter, such as `T` for stopped and `Z` for a zombie. */
   readonly state: string
-  /** Digits that tell this process from a later one with the same id. */
+  /** Digits that distinguish this process from a later one with the same id. */
   readonly startTime: string
 }
 

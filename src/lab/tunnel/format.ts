@@ -1,9 +1,9 @@
 /**
- * The datagrams between the relays of a lab. A message, such as a frame, is cut into pieces that fit any path, so no
+ * The datagrams between the relays of a lab. A message, such as a frame, is cut into chunks that fit any path, so no
  * link depends on the outer MTU or on IP fragments. Integers are little-endian.
  *
  *     in the clear: version (2), sending machine (2), salt (8), counter (8)
- *     encrypted:    tunnel (4), length of the message (4), index of the piece (2), kind (2), the piece
+ *     encrypted:    tunnel (4), length of the message (4), index of the chunk (2), kind (2), the chunk
  *     tag (16)
  *
  * The tag also protects the clear fields: the first three go into the key, and the counter is the nonce.
@@ -24,7 +24,7 @@ export const [FRAME, STATE, PROBE, PROBE_REPLY] = [0, 1, 2, 3]
 export const DATAGRAM_BYTES = 1_232
 export const OVERHEAD_BYTES = AT_SEALED + AT_PIECE + TAG_BYTES
 export const CHUNK_BYTES = DATAGRAM_BYTES - OVERHEAD_BYTES
-/** Most pieces of a message. They hold the largest IP packet with its virtio, Ethernet and VLAN headers. */
+/** Most chunks of a message. They hold the largest IP packet with its virtio, Ethernet and VLAN headers. */
 export const CHUNKS_MAX = 56
 export const MESSAGE_BYTES_MAX = CHUNKS_MAX * CHUNK_BYTES
 

@@ -1,4 +1,4 @@
-/** Authenticates the datagrams from other machines, and joins their pieces into messages. */
+/** Authenticates the datagrams from other machines, and joins their chunks into messages. */
 import { i32le } from '../../stack/base/bytes.ts'
 import { declareCounters, PROTOCOL, plainCounters } from '../../stack/base/counter-classes.ts'
 import {
@@ -33,7 +33,7 @@ export type MessageSink = (machine: number, kind: number, tunnel: number, at: nu
 
 interface PartialMessage {
   readonly at: number
-  /** Counter of the message's first piece; -1 if this place is free. */
+  /** Counter of the message's first chunk; -1 if this place is free. */
   first: number
   missingBytes: number
 }

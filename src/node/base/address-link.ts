@@ -1,4 +1,4 @@
-/** What a network tells services about the link of an address. */
+/** What a network reports to services about the link of an address. */
 import type { Stream } from '../../stack/streams/stream.ts'
 
 /** The link that has an address, or that leads to it. */

@@ -3,7 +3,7 @@ import { RecentMap } from '../../stack/base/bounded-map.ts'
 import type { TcpSample } from '../../stack/base/tcp-sample.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
 
-/** A name is kept until at least so many further flows of its kind have started on the node. */
+/** A name is kept until at least this many further flows of its kind have started on the node. */
 export const NAMES_RETAINED = 8_192
 
 /** One end of a connection. A port of 0, and an empty address, stand for any. */

@@ -43,7 +43,7 @@ export function runningStates(runtime: Runtime, module: AnyModule, link?: string
       ...stream.instances().map(({ queue }) => queue),
       ...(stream.driver.name === name ? [stream.bottom] : []),
     ])
-    // The stopper in the place of a failed instance has the same name, but no keeper.
+    // The stopper in the place of a failed instance has the same name, but no `keeper`.
     .filter(queue => queue.info.name === name && (queue.keeper ?? originOf(queue.info)))
     .map(({ info, state }) => (originOf(info) === undefined ? state : state.state))
   // Connections come and go.

@@ -39,7 +39,7 @@ function ownRootDirectory(): string {
 }
 
 /**
- * Whoever can put a socket into the directory gets the commands for a node, with their secrets.
+ * Any user who can put a socket into the directory gets the commands for a node, with their secrets.
  * @throws StackError `ERR_ACCESS`
  */
 function checkCustomDirectory(path: string): string {

@@ -8,7 +8,7 @@
  * - 256 bytes of a trace's file, and at each use 192 of its lines or milliseconds.
  */
 export const BUDGET_VALUES = 4_000_000
-/** Text counts as one more value for so many characters, unless it is taken apart later. */
+/** Text counts as one more value per this many characters, unless it is taken apart later. */
 export const VALUE_CHARACTERS = 32
 
 export class ExpansionBudget {

@@ -1,4 +1,4 @@
-/** Tells a link's `mtu` that its file sets from the default, since a checked configuration has a number for both. */
+/** Distinguishes a link's explicit `mtu` from the default, since a checked configuration has a number for both. */
 import { MTU_DEFAULT, MTU_MAX } from '../../stack/base/wire.ts'
 
 /** A symbol survives `{ ...link }`, and is no key of the configuration. */

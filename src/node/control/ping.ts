@@ -24,7 +24,7 @@ export async function postPing({ node, body, response, signal }: ControlContext)
 /** Most concurrent probes: each may first have to resolve its neighbour, by asking every host on the link. */
 const CONCURRENT_PROBES_MAX = 32
 
-/** Most series with late replies that nobody has fetched, and most such replies of each. */
+/** Most series with late replies that have not been fetched, and most such replies of each. */
 const UNFETCHED_MAX = { series: 256, replies: 4_096 }
 const unfetched = new WeakMap<object, Map<string, LateReply[]>>()
 

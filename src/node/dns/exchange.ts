@@ -123,7 +123,7 @@ export class DnsExchange {
     const bytes = hasEdns ? withOpt(query, isSecure) : query.slice()
     const last = this.queries.at(-1)
     if (last?.isOpen && last.bytes.length === bytes.length) return last
-    // A new ID tells a late error for the former query from one for this query.
+    // A new ID distinguishes a late error for the former query from one for this query.
     putU16(bytes, 0, this.runtime.random.below(65_536))
     const next = { bytes, isOpen: true }
     this.queries.push(next)

@@ -26,7 +26,7 @@ interface CacheEntry {
 }
 
 export class Forwarder {
-  /** Set it to false on a host that is not told when the network changes. */
+  /** Set it to false on a host that is not notified when the network changes. */
   caches = true
   private readonly host: SocketHost
   private readonly servers: readonly ServerAddress[]

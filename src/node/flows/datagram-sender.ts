@@ -71,7 +71,7 @@ export class DatagramSender extends FlowSender {
         ? this.dueUs + exponential(this.random, this.gapUs)
         : this.firstUs + this.number * this.gapUs
     }
-    // The socket stays until the end, to hear of a port that refuses the last datagrams.
+    // The socket stays until the end, to learn of a port that refuses the last datagrams.
     if (clock.nowUs() < beginUs + schedule.forUs!) this.pacer.set(beginUs + schedule.forUs!)
     else this.end(true)
   }

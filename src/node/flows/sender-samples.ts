@@ -1,4 +1,4 @@
-/** Samples the connection of a long flow, so that the lab can say what limited it. */
+/** Samples the connection of a long flow, so that the lab can report what limited it. */
 
 import type { BufferMax, BulkConnection } from '../services/iperf/bulk.ts'
 import type { FlowAlarm, FlowClock } from './context.ts'

@@ -12,7 +12,7 @@ import {
 import { readFlowId, readStreamSize, STREAM_HEADER_BYTES } from './headers.ts'
 import { LONG_FLOW_BYTES, type OpenSink, type ReceivedFlow, type SinkOrder, straysRecord } from './orders.ts'
 
-/** Tells the source that a transfer has arrived, so that its connection is free for the next. */
+/** Notifies the source that a transfer has arrived, so that its connection is free for the next. */
 const CONFIRMATION = new Uint8Array(1)
 
 interface IncomingFlow {
@@ -27,10 +27,10 @@ interface IncomingFlow {
   all: number
   counted: number
   inTotal: number
-  /** These two counts with the data behind a gap, from the last look at it. */
+  /** These two counts with the data behind a gap, from the last check of it. */
   withHeld: number
   inTotalWithHeld: number
-  /** True after the look at the end of its time. */
+  /** True after the check at the end of its time. */
   isCounted: boolean
   firstUs: number
   lastUs: number

@@ -168,7 +168,7 @@ export interface GatewayContext {
   readonly guestAddresses: readonly string[]
   /** Judges a new flow. It never throws or rejects. No host socket is opened without its `pass`. */
   decide(flow: GatewayFlow): FlowVerdict | Promise<FlowVerdict>
-  /** Warns of trouble that can repeat for every flow, once for each text. */
+  /** Warns of a problem that can repeat for every flow, once for each text. */
   warnOnce(name: string, text: string): void
   /** Reports that the user's code failed for a flow, as when a module throws on its push. */
   report(error: unknown, flow: GatewayFlow): void

@@ -23,7 +23,7 @@ export interface DeadNodeState {
   readonly descriptors: readonly number[]
 }
 
-/** Tells a namespace from a later one with the same path. @returns null if there is none */
+/** Distinguishes a namespace from a later one with the same path. @returns null if there is none */
 const inodeOf = (path: string): number | null => attempt(() => statSync(path).ino) ?? null
 
 export class DeadNode {

@@ -24,7 +24,7 @@ const [SIZE, TAG] = [DESC_WORDS, DESC_WORDS + 1]
 
 export class GuardPorts {
   readonly shim: Shim
-  /** Room for the largest super-packet and its headers. */
+  /** Room for the largest GSO packet and its headers. */
   private readonly buffer = Buffer.alloc(66 * 1024)
   /** All ports share one descriptor array: each exchange reads one packet into the start of the buffer. */
   private readonly desc = new Int32Array(DESC_WORDS + 2)

@@ -56,7 +56,7 @@ export function replaceRoutes(node: RoutedNode, routes: RouteConfig[]): void {
   for (const route of missingRoutes(node, add)) unless('ERR_ALREADY', () => node.addRoute(route))
 }
 
-/** A look at the table would open all deferred links. So does any change of it, and until then it is as configured. */
+/** Reading the table would open all deferred links. So does any change of it, and until then it is as configured. */
 const isUntouched = ({ runtime }: RoutedNode): boolean => runtime.deferred !== null
 
 /** Adds the configured routes that the table lacks. @throws StackError */

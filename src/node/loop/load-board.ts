@@ -1,5 +1,5 @@
 /**
- * Lets the processes of a lab tell each other of their load. A link often runs in another process than the stack that
+ * Lets the processes of a lab report their load to each other. A link often runs in another process than the stack that
  * cannot fill it. Each notice is a file in the lab's directory, which a process rewrites while the notice holds.
  */
 import { readFileSync, statSync, writeFileSync } from 'node:fs'

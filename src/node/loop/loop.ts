@@ -294,7 +294,7 @@ export class NodeLoop {
     if (scheduler.expectsMore) this.lingers ||= LINGER_PASSES
     if (scheduler.expectsMore || recent[0]! >= this.tickUntil) return this.schedule()
     this.state = 'due'
-    // After a directly delivered event, the event loop runs all immediates before it looks at the devices again.
+    // After a directly delivered event, the event loop runs all immediates before it polls the devices again.
     if (scheduler.event === null) this.schedule()
     this.machine.soon(runTick, this)
   }

@@ -1,9 +1,9 @@
 /** Measures the times in which this thread stands still. It runs only during a measurement. */
 import type { Deviations, VerdictProbe } from '../../stack/streams/health/deviations.ts'
 
-/** Intervals between two looks while the thread works, and while it is idle, in ms. A stall may seem that much shorter. */
+/** Polling intervals while the thread works, and while it is idle, in ms. A stall may seem that much shorter. */
 const [BUSY_MS, IDLE_MS] = [25, 200]
-/** Time of work between two looks from which the thread counts as busy, in ms. */
+/** Time of work between two polls from which the thread counts as busy, in ms. */
 const WORK_MS = 0.5
 /** Shortest stall that is a deviation, in ms. */
 const STALL_MS = 100
@@ -14,7 +14,7 @@ const [STALL_SHARE, SHORT_STALL_MS] = [0.25, 50]
 const watches = new Set<(lateMs: number) => void>()
 let timer: NodeJS.Timeout | undefined
 let [dueMs, workedMs] = [0, 0]
-/** Until then the latest measurement may turn out to be a short one, so an idle thread looks often too. */
+/** Until then the latest measurement may turn out to be a short one, so an idle thread polls often too. */
 let fastPollUntilMs = 0
 
 const activeMs = (): number => performance.eventLoopUtilization().active

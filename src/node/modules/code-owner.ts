@@ -1,5 +1,5 @@
 /**
- * Tells for which node a user's code runs, in a process whose nodes share their modules. A stack trace names only the
+ * Finds for which node a user's code runs, in a process whose nodes share their modules. A stack trace names only the
  * file, so the node is carried as the asynchronous context, which timers and promises inherit.
  */
 import { AsyncLocalStorage } from 'node:async_hooks'

@@ -1,4 +1,4 @@
-/** Tells a user's driver from other modules. */
+/** Distinguishes a user's driver from other modules. */
 
 import { isBuiltIn } from '../../stack/streams/built-in.ts'
 import { type AnyModule, isDriver } from '../../stack/streams/module.ts'

@@ -111,7 +111,7 @@ export interface Network extends StreamNetwork {
   detach(name: string): void
   addRoute(route: RouteConfig): void
   removeRoute(route: RouteConfig): void
-  /** Tells the routes whether a lab has cut a link. @internal */
+  /** Reports to the routes whether a lab has cut a link. @internal */
   setCut?(link: string, isCut: boolean): void
   describeRoutes?: InetStack['describeRoutes']
   /** Applies the differences in `forwarding`, `limits` and `tcp`. @throws StackError */

@@ -23,7 +23,7 @@ import type { FaultRequest, PlumbingRequest } from './requests.ts'
 /** A change after its first step, which does all that can be refused. */
 export interface PreparedChange<Result> {
   commit(): Result
-  /** Takes back what the first step did. */
+  /** Rolls back what the first step did. */
   undo?(): void
 }
 

@@ -1,4 +1,4 @@
-/** One life of a node in this process, with its control port. */
+/** One incarnation of a node in this process, with its control port. */
 
 import { dirname } from 'node:path'
 import { setImmediate } from 'node:timers/promises'
@@ -60,7 +60,7 @@ export interface IncarnationProcess {
   readonly signal: AbortSignal
   /** The flags of `node run` with which another process prints as this one does. */
   readonly outputFlags: readonly string[]
-  /** Tells the user that the node is ready. @param ipc - path of its port for programs */
+  /** Notifies the user that the node is ready. @param ipc - path of its port for programs */
   onReady(ipc: string | null): void
 }
 

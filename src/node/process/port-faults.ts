@@ -1,4 +1,4 @@
-/** The faults of a lab that a published port imitates, and the file through which the lab tells them to the port's process. */
+/** The faults of a lab that a published port imitates, and the file that passes them to the port's process. */
 import { existsSync, readFileSync } from 'node:fs'
 import { attempt } from '../base/attempt.ts'
 
@@ -21,7 +21,7 @@ export type PortFaults = Readonly<Record<'in' | 'out', PortDirection>>
 export const CLEAR_DIRECTION: PortDirection = { loss: 0, delayMs: 0, jitterMs: 0, bitsPerSecond: 0 }
 const NO_FAULTS: PortFaults = { in: CLEAR_DIRECTION, out: CLEAR_DIRECTION }
 
-/** Looks at the file on each call, so that a fault is in effect once the lab has written it. */
+/** Checks the file on each call, so that a fault is in effect once the lab has written it. */
 export function readPortFaults(file: string | undefined, port: number): PortFaults {
   if (file === undefined || !existsSync(file)) return NO_FAULTS
   return attempt(() => JSON.parse(readFileSync(file, 'utf8'))[port]) ?? NO_FAULTS

@@ -15,7 +15,7 @@ const SEGMENT_BYTES = 1_448
 /** The wait for a lost segment, besides a round trip: Linux's shortest retransmission timeout. */
 const RETRANSMIT_MS = 200
 const RETRANSMITS_MAX = 15
-/** Longest time for which waiting data does not look at the faults. */
+/** Longest time for which waiting data does not check the faults. */
 const POLL_MS = 20
 
 type Direction = keyof PortFaults

@@ -1,5 +1,5 @@
 /**
- * One life of a node in a process that it shares. It stands for what signals do to a node's own process. A kill needs a
+ * One incarnation of a node in a shared process. It stands for what signals do to a node's own process. A kill needs a
  * few free descriptors and a new process. Without them it resets no connection, and logs `node.no-guard`.
  */
 import { AsyncResource } from 'node:async_hooks'
@@ -52,7 +52,7 @@ export interface SharedIncarnation {
   resume(): void
 }
 
-/** The parts that the lives of a process have in common. */
+/** The parts that the incarnations of a process have in common. */
 export interface IncarnationHost {
   readonly shim: Shim
   readonly configs: SharedConfigs

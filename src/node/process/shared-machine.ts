@@ -82,7 +82,7 @@ export class SharedMachine extends PausableHost {
 
   /**
    * @param namespace - path of the node's network namespace
-   * @param scope - the context of all the node's callbacks, whoever has woken it
+   * @param scope - the context of all the node's callbacks, whichever code has woken it
    */
   constructor(
     shim: Shim,

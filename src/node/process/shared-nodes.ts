@@ -65,7 +65,7 @@ export class SharedNodes {
     }
   }
 
-  /** Starts a node. A failure goes to its log, and ends its life. */
+  /** Starts a node. A failure goes to its log, and ends its incarnation. */
   start(node: SharedNodePlan): SharedIncarnation {
     const incarnation = new NodeInProcess(node, this.host)
     this.incarnations.add(incarnation)

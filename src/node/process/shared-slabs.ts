@@ -38,7 +38,7 @@ export class SharedSlabs {
   }
 }
 
-/** The parts of the slabs that one life of a node has. */
+/** The parts of the slabs that one incarnation of a node has. */
 export class NodeMemory {
   private readonly shim: Shim
   private readonly slabs: SharedSlabs

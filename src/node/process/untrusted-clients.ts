@@ -1,4 +1,4 @@
-/** The connections that a node makes to itself for strangers at a published port. They look like its own. */
+/** The connections that a node makes to itself for untrusted clients at a published port. They look like its own. */
 import { relayedCallers } from '../../stack/socket/caller-gate.ts'
 import type { Socket } from '../../stack/socket/net/socket.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
@@ -9,7 +9,7 @@ const LINGER_MS = 5_000
 interface UntrustedClient {
   readonly address: string
   readonly inner: Socket
-  /** The connection's own end, which a closed socket no longer tells. */
+  /** The connection's own end, which a closed socket no longer reports. */
   end?: string
 }
 

@@ -1,4 +1,4 @@
-/** Merges the pieces of a capture from all processors into one pcapng file, in the order of time. */
+/** Merges the chunks of a capture from all processors into one pcapng file, in the order of time. */
 import type { CaptureSink } from '../../stack/module/capture/capture-options.ts'
 import type { CaptureTotals } from '../../stack/module/capture/capture-recording.ts'
 import {

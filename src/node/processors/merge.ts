@@ -1,4 +1,4 @@
-/** Unites what the processors of a node report into the description of one node. The first of each list has the say on settings. */
+/** Unites the reports of a node's processors into one description. Settings come from the first of each list. */
 import { type Counters, sumCounters } from '../../stack/base/counters.ts'
 import { type InstanceView, type StreamView, UNNAMED_SHOWN_MAX } from '../plumbing/plumbing.ts'
 

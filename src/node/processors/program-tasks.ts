@@ -28,7 +28,7 @@ export interface ProcessorHooks {
   joinProcessor?(node: ProgramNode): void
 }
 
-/** Time between two looks at the health of the services of a node that counts its calls, in ms. */
+/** Time between two checks of the health of the services of a node that counts its calls, in ms. */
 const HEALTH_MS = 250
 
 export const SHARE_PORTS = processorTask<SharedArrayBuffer>('programs.ports')

@@ -1,4 +1,4 @@
-/** Every processor reports about itself and takes part in each change, so that people see one node. */
+/** Every processor reports about itself and takes part in each change, so that users see one node. */
 
 import type { ConnectionFilter } from '../../stack/base/address/connection-filter.ts'
 import { isStopper, removeFailedInstance } from '../../stack/checks/failed-instances.ts'

@@ -56,7 +56,7 @@ export function admitForwarded(
   return refusal === null ? null : formatRefusal(refusal)
 }
 
-/** Most refused connections that stay open to hear the reason. */
+/** Most refused connections that stay open to receive the reason. */
 const REFUSED_MAX = 64
 
 /** The connections that a gate has refused. Each of their calls gets the reason, and they cannot crowd others out. */

@@ -66,7 +66,7 @@ export interface ImportedFile {
   whereThrown(error: unknown): string
 }
 
-/** The parts of a node that a service may show to people elsewhere. */
+/** The parts of a node that a service may show to remote users. */
 export interface ObservedNode {
   readonly config: Pick<NodeOutline, 'name' | 'audit'>
   readonly events: { since(): readonly object[]; listen(listener: (event: object) => void): () => void }

@@ -1,4 +1,4 @@
-/** Rates and times for people. */
+/** Rates and times for display. */
 import { formatInUnits } from '../../stack/base/text/size.ts'
 
 export const bitsText = (perSecond: number): string =>

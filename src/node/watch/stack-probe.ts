@@ -18,9 +18,9 @@ import { QueueMeter } from './queue-meter.ts'
 import { type RateQueue, readRateQueues } from './rate-queues.ts'
 
 export const WATCHES_MAX = 8
-/** Time for which messages and copies are counted after a look at the plumbing, in µs. */
+/** Time for which messages and copies are counted after a snapshot of the plumbing, in µs. */
 export const PLUMBING_US = 5_000_000
-/** Packets after a look at the plumbing from which the next reading pauses the counting. */
+/** Packets after a snapshot of the plumbing from which the next reading pauses the counting. */
 export const COUNTED_PACKETS = 2_000
 
 export interface ProbedStack {
@@ -48,7 +48,7 @@ export class StackProbe implements StackWatcher {
   private lastMeter = new LinkMeter()
   private readonly queueMeter: QueueMeter
   private lastSnapshotUs = 0
-  /** Packets and frames since the last look, and those of them that passed before the counting paused. */
+  /** Packets and frames since the last snapshot, and those of them that passed before the counting paused. */
   private packets = 0
   private countedPackets = 0
   /** The stack's list of failures at the last reading. Each change makes a new list. */
@@ -104,7 +104,7 @@ export class StackProbe implements StackWatcher {
     return { events: [...events, ...tap.takeConnections(us)], counts, queues: readRateQueues(links), us }
   }
 
-  /** Counting costs a busy stack 4 % of its packets. So it counts briefly after each look, and estimates the rest. */
+  /** Counting costs a busy stack 4 % of its packets. So it counts briefly after each call, and estimates the rest. */
   snapshot(): PlumbingSnapshot {
     const { links } = this
     const { runtime } = this.stack

@@ -5,7 +5,7 @@ import { thrownMessage } from './user-code.ts'
 /** Largest number of causes that are sent. A chain of causes may be a circle. */
 const CAUSES_MAX = 4
 
-/** The part that released formats carry, and that a stranger may see. An error that is no StackError has `ERR_HOST`. */
+/** The part that released formats carry, and that any client may see. An error that is no StackError has `ERR_HOST`. */
 export interface ErrorSummary {
   readonly code: ErrorCode
   readonly message: string

@@ -127,7 +127,7 @@ export function clearReplacedFailures(
 }
 
 /**
- * Tells only the verdict, which keeps a failure also after a fix or a dismissal.
+ * Reports only to the verdict, which keeps a failure also after a fix or a dismissal.
  * @param hasSameName - code of another kind has failed under the same name
  */
 export function recordCodeDeviation(

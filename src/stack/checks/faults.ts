@@ -1,4 +1,4 @@
-/** Handles an exception from a module or driver: removes the module, and tells the rest of its stream. */
+/** Handles an exception from a module or driver: removes the module, and notifies the rest of its stream. */
 import { StackError } from '../base/errors.ts'
 import { makeError } from '../streams/condition.ts'
 import type { AnyQueue } from '../streams/module.ts'

@@ -1,5 +1,5 @@
 /**
- * Tells how much of a connection's data a module holds, and whether a change of the plumbing has lost any.
+ * Finds how much of a connection's data a module holds, and whether a change of the plumbing has lost any.
  *
  * A module *owes* the bytes that it has received and not sent. They are *queued*, *kept* as messages elsewhere, or
  * *hidden*. Hidden bytes are in a buffer of the module's, or were dropped on purpose. Both look the same from outside, so

@@ -5,7 +5,7 @@ import type { AnyQueue, FaultPolicy } from '../streams/module.ts'
 import { kindOfStream } from '../streams/stream-kinds.ts'
 import type { InstanceSupervisor } from '../streams/supervisor.ts'
 
-/** For a user's module, this record is its keeper. A built-in module gets one when it needs one. */
+/** For a user's module, this record is its supervisor. A built-in module gets one when it needs one. */
 export class InstanceRecord {
   /** The options, with all later changes. A new version is opened with them. */
   options: unknown = undefined

@@ -49,6 +49,6 @@ class LastPassed {
 
 /**
  * One record serves all stacks of a thread, since it is empty whenever no module is running. A module's `putnext` writes
- * it and the node's keeper clears it, and the two may be of different copies of Putnext.
+ * it and the node's supervisor clears it, and the two may be of different copies of Putnext.
  */
 export const lastPassed: LastPassed = sharedValue('lastPassed', () => new LastPassed())

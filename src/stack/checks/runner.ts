@@ -106,7 +106,7 @@ export class HookRunner<Definition extends Named = Named> {
       refusePromise(kind, definition, hook, promise, error =>
         this.warn(hook, `the Promise of "${hook}" was rejected: ${thrownMessage(error)}`),
       )
-    // The process would hear of a rejection too, but could not tell the instance.
+    // The process would be notified of a rejection too, but could not identify the instance.
     promise.then(undefined, this.fail)
     if (rule === 'holds' && isHeld) return
     const remedy = advice ?? `remove "async"; ${KINDS[kind].later}`

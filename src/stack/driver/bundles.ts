@@ -244,7 +244,7 @@ export class Bundles implements Bundler {
   }
 
   /**
-   * Notes a burst. After a pause, both ends look for a capture before the next bundle: this one here, the other one when
+   * Notes a burst. After a pause, both ends check for a capture before the next bundle: this one here, the other when
    * it reads the probe. So tcpdump misses none of the traffic that begins after its start.
    */
   private isWarm(): boolean {

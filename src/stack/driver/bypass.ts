@@ -125,7 +125,7 @@ class MappedFiles {
 
 /** Sends and receives the bundles of one link. */
 export interface Bundler {
-  /** Tells whether a qdisc on the device must get the frames themselves, small or large. */
+  /** Reports whether a qdisc on the device must get the frames themselves, small or large. */
   readonly qdisc: { isShaped(): boolean }
   /** Whether a frame may travel in a bundle. */
   isSmall(mp: Mblk): boolean
@@ -135,7 +135,7 @@ export interface Bundler {
   countDeviceSend(mp: Mblk): void
   /** Consumes a note and passes its frames up. @returns false if it is not a bundle's */
   take(note: Mblk): boolean
-  /** Tells the other end whether this one takes bundles now. */
+  /** Announces to the other end whether this one takes bundles now. */
   announce(): void
 }
 

@@ -45,7 +45,7 @@ const GRE_HAS_CHECKSUM = 0x80
 // Checksum offsets within each header.
 const GRE_CHECKSUM = 4
 const SCTP_CHECKSUM = 8
-/** Maximum nested IP headers in a super-packet. */
+/** Maximum nested IP headers in a GSO packet. */
 const LAYERS_MAX = 4
 
 export type NestedDrop = 'virtio-gso-header' | 'virtio-gso-version' | 'rx-no-buffers'
@@ -161,10 +161,10 @@ export class NestedOffload {
 
   /**
    * Corrects lengths and checksums, innermost first. An unfinished checksum holds the sum of its pseudo-header,
-   * computed with the whole super-packet's length.
+   * computed with the whole GSO packet's length.
    * @param number - index of the segment, from 0
    * @param size - segment size in bytes
-   * @param shorter - super-packet size minus segment size
+   * @param shorter - GSO packet size minus segment size
    */
   private fixHeaders(segment: UniqueMblk, number: number, size: number, shorter: number): void {
     const { bytes } = segment.dblk

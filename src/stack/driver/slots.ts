@@ -113,7 +113,7 @@ export class Slots {
     return -1
   }
 
-  /** As {@link unused}, but also takes back the slot of a lost frame or a dead process. */
+  /** As {@link unused}, but also reclaims the slot of a lost frame or a dead process. */
   allocate(now: number, reserve: (slot: number) => boolean): number {
     const { words, sentAt } = this
     const unused = this.findFree(reserve)

@@ -149,7 +149,7 @@ export class TunBatch {
     this.desc[DESC_SPLIT] = this.splitting ? SPLIT_IN_PLACE : 0
   }
 
-  /** Lets this exchange write equal UDP datagrams of one flow as one super-packet. */
+  /** Lets this exchange write equal UDP datagrams of one flow as one GSO packet. */
   joinDatagrams(): void {
     this.desc[DESC_SPLIT] = JOIN_DATAGRAMS
   }
@@ -227,7 +227,7 @@ export class TunBatch {
     return this.desc[DESC_TX_BYTES]!
   }
 
-  /** Frees the packets that were written. @returns how many of them were super-packets */
+  /** Frees the packets that were written. @returns how many of them were GSO packets */
   release(done: number): number {
     let supers = 0
     for (let i = 0; i < done; i++) {

@@ -26,7 +26,7 @@ export interface TunOpenOptions {
   readonly namespace?: string
   /** Use checksum and segmentation offload where the kernel has them; default true. */
   readonly offload?: boolean
-  /** "tun" only: under load, write UDP datagrams of one flow as one super-packet. Needs USO; default false. */
+  /** "tun" only: under load, write UDP datagrams of one flow as one GSO packet. Needs USO; default false. */
   readonly joinDatagrams?: boolean
   /** Largest packet in bytes, 1500 by default; from 68 (RFC 791) to 65535. */
   mtu: number

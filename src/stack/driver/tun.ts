@@ -57,7 +57,7 @@ const { EAGAIN, EINTR, EINVAL, EIO, ENETDOWN, ENODEV, ENOBUFS, ENOMEM, ENXIO } =
 const SHORT_BYTES = 1_400
 /** Size of a bare acknowledgment with timestamps, in IPv6 and Ethernet. */
 const ACK_BYTES = 86
-/** A device is under load while it writes so many packets, in batches, within so many µs. */
+/** A device is under load while it writes this many packets, in batches, within this many µs. */
 const LOAD_PACKETS = 2_000
 const LOAD_US = 100_000
 /** Packets read at a time under load. The peer then works on some answers while the node makes the next. */
@@ -139,7 +139,7 @@ export class Tun {
   readonly retry: Timer
   readonly pause = new ReadPause()
   readonly wait = new InputWait()
-  /** Enabled `LINK_*` bits. Some are cleared if the kernel refuses a super-packet. */
+  /** Enabled `LINK_*` bits. Some are cleared if the kernel refuses a GSO packet. */
   capabilities = 0
   gone = false
   /** Whether TCP segments are joined, where the device has the offload. */
@@ -304,7 +304,7 @@ export function tunDriver(host: TunHost, kind: DeviceKind = 'tun'): DriverInfo<T
     name: kind,
     driver: true,
     isConnectionless: true,
-    // Room for one burst to the device. A 64 KiB super-packet counts in full.
+    // Room for one burst to the device. A 64 KiB GSO packet counts in full.
     hiwat: 4 * 1024 * 1024,
     lowat: 1024 * 1024,
     open: (q, options) => new Tun(q, host, kind, parseTunOptions(options, kind)),
@@ -498,7 +498,7 @@ function dropRefused(q: Queue<Tun>, tun: Tun, errno: number): void {
   // Unless its owner follows the interface, this is how a packet socket learns that the interface was removed.
   if (errno === ENXIO) tun.fail(q, errno)
   if (errno === EINVAL && mp.gsoSize !== 0 && (tun.capabilities & ~LINK_FRAMES) !== 0) {
-    // Kernels from 6.10.3 on refuse some super-packets. Disable offloads and warn once.
+    // Kernels from 6.10.3 on refuse some GSO packets. Disable offloads and warn once.
     tun.setCapabilities(tun.capabilities & LINK_FRAMES)
     q.stream.runtime.drops.at(OFFLOAD_LIMITS, q.stream.name).refused++
     q.stream.runtime.event(
@@ -606,7 +606,7 @@ function readFailed(q: Queue<Tun>, tun: Tun, errno: number): void {
 }
 
 /**
- * Continues reading at once after the kernel dropped a super-packet that no virtio header can describe, such as SCTP.
+ * Continues reading at once after the kernel dropped a GSO packet that no virtio header can describe, such as SCTP.
  */
 function skipUndescribed(q: Queue<Tun>, tun: Tun): void {
   if (tun.counters['rx-super-unknown']++ === 0)

@@ -96,7 +96,7 @@ export function readVirtioHeader(mp: Mblk, size: number, linkBytes = 0): VirtioD
 }
 
 /**
- * Turns segments that a card or the kernel has verified and merged into a super-packet like any other, whose checksum
+ * Turns segments that a card or the kernel has verified and merged into a GSO packet like any other, whose checksum
  * is unfinished. @returns false unless TCP or UDP follows the IP header
  */
 function reopenChecksum(mp: Mblk, isUdp: boolean, packetBytes: number, linkBytes: number): boolean {

@@ -97,7 +97,7 @@ export interface WireEnd extends PacedDriver {
   readonly alwaysUp: boolean
   readonly takes: ((q: AnyQueue) => boolean) | null
   readonly mtu: number
-  /** Maximum message size in bytes, except for super-packets. */
+  /** Maximum message size in bytes, except for GSO packets. */
   readonly messageBytesMax: number
   readonly capabilities: number
   readonly counters: Counters<(typeof COUNTERS.names)[number]>

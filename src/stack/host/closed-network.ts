@@ -1,6 +1,6 @@
 /**
  * A network namespace that has only a loopback interface, for a program that must not use this host's network, and the
- * host's side of the door through which that program reaches loopback servers and names.
+ * host's side of the proxy through which that program reaches loopback servers and names.
  */
 import { spawnSync } from 'node:child_process'
 import { lookup } from 'node:dns/promises'

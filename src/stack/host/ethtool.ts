@@ -85,7 +85,7 @@ export function turnOffFeature(
   return reply?.type === NLMSG_ERROR && parseAcknowledgement(reply).errno === 0
 }
 
-/** Needs no privilege. @returns those of `features` that are on; none if the kernel does not say */
+/** Needs no privilege. @returns those of `features` that are on; none if the kernel does not report them */
 export function activeFeatures(
   shim: ShimNamespaces & ShimPorts,
   namespace: string,

@@ -20,7 +20,7 @@ export interface HostProxyReply {
 
 const LINE_BYTES_MAX = 65_536
 
-/** The door's socket; undefined if the program is in the machine's network, or in a lab's. */
+/** The proxy's socket; undefined if the program is in the machine's network, or in a lab's. */
 export const hostProxyPath = (): string | undefined => process.env['PUTNEXT_HOST_DOOR'] || undefined
 
 export function isThisHost(text: string): boolean {
@@ -54,7 +54,7 @@ export function queryHostProxy(
   return readLine(socket)
 }
 
-/** Makes a socket to the door stand for the TCP connection behind it. A reset becomes a plain close. */
+/** Makes a socket to the proxy stand for the TCP connection behind it. A reset becomes a plain close. */
 export function asTcp(socket: Socket, local: TcpEnd): Socket {
   return Object.defineProperties(socket, {
     localAddress: { value: local.address },

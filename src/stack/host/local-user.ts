@@ -1,4 +1,4 @@
-/** Tells whether the caller of a kernel socket is a program of this process's user. Only Linux can name the user. */
+/** Checks whether the caller of a kernel socket is a program of this process's user. Only Linux can name the user. */
 import { readFileSync } from 'node:fs'
 import { isIP, type Socket } from 'node:net'
 import { networkInterfaces } from 'node:os'

@@ -12,7 +12,7 @@ import { ARPHRD_ETHER, type KernelLink } from './netlink/rtnetlink.ts'
 import { requireShimCall, type Shim, type ShimPacket } from './shim.ts'
 import { OFFLOAD_TSO, type TunDevice, VNET_HEADER_SIZE } from './tun.ts'
 
-/** Size in bytes of the socket's receive buffer: room for several 64 KiB super-packets and their answers. */
+/** Size in bytes of the socket's receive buffer: room for several 64 KiB GSO packets and their answers. */
 const BUFFER_BYTES = 4 * 1024 * 1024
 
 // Levels and options of setsockopt(2), and types of memberships.

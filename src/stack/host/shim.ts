@@ -38,7 +38,7 @@ export interface ShimPorts {
   pollStart(port: PortId, events: number): number
   pollStop(port: PortId): number
   portRef(port: PortId, on: 0 | 1): number
-  /** For `us` µs from now, the event loop looks at its descriptors without sleeping. This does not keep it alive. */
+  /** For `us` µs from now, the event loop polls its descriptors without sleeping. This does not keep it alive. */
   stayAwake(port: PortId, us: number): number
   /** @returns a timerfd on the clock of {@link Shim.now}, to be attached */
   timerOpen(): number
@@ -316,7 +316,7 @@ export const DESC_SPLIT = 14
 export const SPLIT_READ_ONLY = 1
 /** Each header stands in front of its payload while it is written, so no other thread may read the packets' bytes. */
 export const SPLIT_IN_PLACE = 2
-/** In place of a `SPLIT_` value: equal UDP datagrams of one flow are written as one super-packet. */
+/** In place of a `SPLIT_` value: equal UDP datagrams of one flow are written as one GSO packet. */
 export const JOIN_DATAGRAMS = 3
 /** out: packets that the device got; more than {@link DESC_TX_DONE} after splitting */
 export const DESC_TX_PACKETS = 15

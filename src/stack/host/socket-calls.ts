@@ -24,7 +24,7 @@ export interface SocketCalls {
   /** With `fd`, these two use the port's memory for another descriptor. */
   streamWrite(port: PortId, at: number, count: number, fd: number): number
   streamRead(port: PortId, at: number, count: number, fd: number): number
-  /** Calls sendmsg(2) if `flags` is 0, else recvmsg(2). `words` has the addresses, and `count` pieces of `bytes`. */
+  /** Calls sendmsg(2) if `flags` is 0, else recvmsg(2). `words` has the addresses, and `count` chunks of `bytes`. */
   datagramMove(fd: number, bytes: Uint8Array, words: Int32Array, count: number, flags: number): number
   epollOpen(): number
   epollAdd(set: number, fd: number, events: number, tag: number): number

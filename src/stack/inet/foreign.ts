@@ -54,7 +54,7 @@ const QUOTED_BYTES = 8
 
 const byStack = new WeakMap<InetStack, ForeignAddresses>()
 
-/** The first call turns foreign addresses on, for the rest of the stack's life. */
+/** The first call turns foreign addresses on, for the rest of the stack's lifetime. */
 export function enableForeignAddresses(stack: InetStack): ForeignAddresses {
   return byStack.getOrInsertComputed(stack, () => new ForeignAddresses(stack))
 }

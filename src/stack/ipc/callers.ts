@@ -8,12 +8,12 @@ type Ends = Pick<CallEnds, 'local' | 'remote'>
 export interface CallerUpdate {
   /** The node's key `from`; absent if the program has it already. */
   readonly from?: Callers | undefined
-  /** The address of a stranger at a published port. */
+  /** The address of an untrusted client at a published port. */
   readonly outside?: string | undefined
 }
 
 const NO_CALLERS: readonly string[] = []
-/** So many fit into a frame. The hosts of a longer list are refused with the line to add. */
+/** Most hosts that fit into a frame. The hosts of a longer list are refused with the line to add. */
 const FROM_MAX = 1_000
 
 const truncateCallers = (from: Callers): Callers => (from === 'anyone' ? from : from.slice(0, FROM_MAX))

@@ -326,7 +326,7 @@ function timeoutError(timeoutMs: number): StackError {
   })
 }
 
-/** Says hello, and waits for the answer. */
+/** Sends the hello, and waits for the answer. */
 function sendHello(port: ClientPort, hello: Omit<Hello, 'version'>, timeoutMs: number): Promise<Welcome> {
   return new Promise((resolve, reject) => {
     const late = setTimeout(() => reject(timeoutError(timeoutMs)), timeoutMs)

@@ -24,7 +24,7 @@ const SUPPORTED: ReadonlySet<string> = new Set([
   // Ignored: the kernel tunes its own buffer.
   'firstReceiveBytes',
   'sendBytes',
-  // Ignored: the kernel reports no trouble.
+  // Ignored: the kernel reports no soft errors.
   'troubleReports',
 ])
 

@@ -26,7 +26,7 @@ export function findCollector(): Collector | undefined {
   return collector
 }
 
-/** Sets a flag for the rest of the process's life. */
+/** Sets a flag for the rest of the process's lifetime. */
 export function fixV8Flag(name: string, value: number): void {
   changeV8Flag(name, value)
   fixed.add(name)

@@ -28,7 +28,7 @@ export function packetsIn(mp: BorrowedMblk): number {
   return Math.max(1, ceilDiv(payload, mp.gsoSize))
 }
 
-/** The bytes that a message of so many packets gains when it is cut into them. @param mp - borrowed */
+/** The bytes that a message of this many packets gains when it is cut into them. @param mp - borrowed */
 export const repeatedBytes = (mp: BorrowedMblk, packets: number): number =>
   packets === 1 ? 0 : (packets - 1) * headerBytesOf(mp)
 

@@ -1,4 +1,4 @@
-/** Owns one message at a time, writes its bytes, and mends the checksums that cover them (RFC 1624). */
+/** Owns one message at a time, writes its bytes, and updates the checksums that cover them (RFC 1624). */
 
 import type { PacketAddress } from '../base/address/packet-address.ts'
 import { fold, swapSum } from '../base/checksum.ts'
@@ -117,7 +117,7 @@ export class PacketEditor extends PacketCursor {
       readMessage(this.rest!, at + first - this.contiguous, to, toOffset + first, length - first, 'stack')
   }
 
-  /** Finishes a checksum that was left to the device. @returns false for a super-packet, or if it was dropped */
+  /** Finishes a checksum that was left to the device. @returns false for a GSO packet, or if it was dropped */
   finishChecksum(): boolean {
     if (this.message === null || (this.message.offload & OFFLOAD_GSO) !== 0) return false
     const { offload, csumStart, csumOffset } = this.message
@@ -130,7 +130,7 @@ export class PacketEditor extends PacketCursor {
   }
 
   /**
-   * Remembers how wrong the checksums are, for {@link computeChecksum}. Call it before a change that does not mend them,
+   * Remembers how wrong the checksums are, for {@link computeChecksum}. Call it before a change that does not fix them,
    * because the change cannot be told from damage afterwards.
    */
   noteDamage(): void {
@@ -318,13 +318,13 @@ export class PacketEditor extends PacketCursor {
     this.store(this.checksumAt, sum === 0 && (isUdp || this.icmpType === ICMP4_ECHO_REPLY) ? 0xffff : sum)
   }
 
-  /** Writes a word at an even offset, and mends only the ICMP error around the packet. */
+  /** Writes a word at an even offset, and updates only the ICMP error around the packet. */
   private store(at: number, word: number): void {
     if (this.outer !== null) this.outer.adjustSumForWord(at, word)
     this.data.setUint16(this.base + at, word)
   }
 
-  /** Mends the transport's sum for a word that is about to be written. */
+  /** Updates the transport's sum for a word that is about to be written. */
   private adjustSumForWord(at: number, word: number): void {
     this.adjustTransportSum(at, (this.data.getUint16(this.base + at) ^ 0xffff) + word)
   }

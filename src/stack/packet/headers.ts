@@ -1,4 +1,4 @@
-/** Adds and removes headers, and splits super-packets. A call that returns false has dropped the packet. */
+/** Adds and removes headers, and splits GSO packets. A call that returns false has dropped the packet. */
 
 import type { PacketAddress } from '../base/address/packet-address.ts'
 import { putI32, putU16, u16 } from '../base/bytes.ts'

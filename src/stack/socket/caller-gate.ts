@@ -34,7 +34,7 @@ export interface CallEnds extends SocketEnds {
   readonly protocol: 'tcp' | 'udp'
   /** The server's stream, whose driver shows whether this is a socket of the kernel. */
   readonly stream: Stream | null
-  /** Those for whom the caller says that it calls. */
+  /** The clients on whose behalf the caller claims to call. */
   readonly clients?: readonly ForwardedClient[] | undefined
 }
 
@@ -62,7 +62,7 @@ export const nodeCallers = sharedTable<Runtime, NodeCallers>('nodeCallers')
 /** Identifies callers on the kernel's sockets. Both methods return null for other sockets. */
 interface KernelCallers {
   userOf(ends: CallEnds): 'own' | 'other' | 'remote' | null
-  /** Returns the address outside, if the proxy of a lab's Linux host makes this call for a stranger. */
+  /** Returns the address outside, if the proxy of a lab's Linux host makes this call for an untrusted client. */
   relayedFor(ends: CallEnds): string | null
 }
 
@@ -71,7 +71,7 @@ export const kernelUsers = sharedTable<Runtime, KernelCallers>('kernelUsers')
 /** The gate of the server that listens on a stream, for reports. */
 export const listenerGates = sharedTable<Stream, CallerGate>('listenerGates')
 
-/** Of a node with published ports: returns the address outside, if the node makes this call for a stranger. */
+/** Of a node with published ports: returns the address outside, if the node makes this call for an untrusted client. */
 export const relayedCallers = sharedTable<Runtime, (ends: Omit<CallEnds, 'stream'>) => string | null>(
   'relayedCallers',
 )
@@ -198,7 +198,7 @@ export class CallerGate {
   private suggestEdit(address: string): string {
     const { place } = this.options
     const own = place === NODE_FILE ? this.from : this.options.from
-    // The list itself is not for strangers to see.
+    // The list itself is not for untrusted clients to see.
     if (own !== undefined && own.length > 0)
       return `add ${address} to "from" of ${place}, and restart the node`
     const defaultEntry = this.from.length > 0 ? `${DEFAULT_CALLERS}, ` : ''

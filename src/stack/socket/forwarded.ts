@@ -16,7 +16,7 @@ export interface SocketEnds {
 }
 
 export interface ForwardedClient extends End {
-  /** Whether it is a stranger at a published port, whose address is one outside the lab. */
+  /** Whether it is an untrusted client at a published port, whose address is one outside the lab. */
   readonly isOutside: boolean
 }
 

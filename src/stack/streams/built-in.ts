@@ -1,4 +1,4 @@
-/** Tells Putnext's own modules from those of users, whose calls are checked. */
+/** Distinguishes Putnext's own modules from those of users, whose calls are checked. */
 
 /** A module may come from another copy of Putnext than the node's. */
 const BUILT_IN = Symbol.for('putnext.builtIn')

@@ -94,7 +94,7 @@ export function join(below: AnyQueue, above: AnyQueue): void {
   updateShortcuts(above.stream)
 }
 
-/** Tells the multiplexor above a linked stream that its modules have changed. */
+/** Notifies the multiplexor above a linked stream that its modules have changed. */
 export function plumbingChanged(stream: Stream): void {
   const info = stream.lowerInfo
   if (info?.changed === undefined) return

@@ -86,7 +86,7 @@ export function qreply(q: AnyQueue, mp: Mblk): void {
 }
 
 /**
- * Handles an exception from a queue's procedure: frees the message if the module still held it, and tells the
+ * Handles an exception from a queue's procedure: frees the message if the module still held it, and notifies the
  * supervisor, which removes the module.
  * @param mp - the message passed to the put procedure; null if the service procedure threw
  */

@@ -1,6 +1,6 @@
 /**
  * All that the framework knows of users' code. STREAMS trusts its modules, but Putnext also runs modules that it did not
- * write. The framework therefore tells a supervisor of each step in which such a module can do harm.
+ * write. The framework therefore notifies a supervisor of each step in which such a module can do harm.
  */
 import type { BlockOwner, Mblk } from './mblk/mblk.ts'
 import type { AnyModule, AnyQueue, FaultPolicy } from './module.ts'
@@ -38,7 +38,7 @@ export interface StreamSupervisor {
    * @param upper - the multiplexor's queue, if the pair is its lower side
    */
   attach(read: AnyQueue, info: AnyModule, upper?: AnyQueue): void
-  /** Calls a function of the module of a queue that has a keeper. @param hook - the function's name */
+  /** Calls a function of the module of a queue that has a `keeper`. @param hook - the function's name */
   run<Argument, Result>(
     q: AnyQueue,
     hook: string,
@@ -54,7 +54,7 @@ export interface StreamSupervisor {
   leaving(read: AnyQueue, isClosing: boolean): () => void
   /** A stream that was opened with a name has been closed. */
   closed(stream: Stream): void
-  /** A program offers a freed message, or one that has a keeper, to `call`. Throws to refuse it. */
+  /** A program offers a freed message, or one that has an owner, to `call`. Throws to refuse it. */
   offered(call: (mp: Mblk) => boolean, mp: Mblk): void
   /** That message goes down the stream. */
   sent(mp: Mblk): void

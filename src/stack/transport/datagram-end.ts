@@ -26,7 +26,7 @@ export interface DatagramEnd {
 export const BARRIER_REQUEST = 'udp.name'
 
 /**
- * Tells UDP of datagrams that a socket buffer outside the stack has dropped, so that it counts them. The argument has
+ * Notifies UDP of datagrams that a socket buffer outside the stack has dropped, so it counts them. The argument has
  * their numbers: `{ received, sent }`.
  */
 export const DROPPED_REQUEST = 'udp.dropped'

@@ -1,4 +1,4 @@
-/** A definition stops the running one of its name. That is how a protocol is replaced, but between rivals it is a mistake. */
+/** A definition stops the running one of its name. That replaces a protocol, but for unrelated ones it is a mistake. */
 import { StackError } from '../base/errors.ts'
 import { errorLocation, isReloadOf, withLocation } from '../base/user-code.ts'
 import type { ModuleSupervisor } from '../checks/module-supervisor.ts'

@@ -1,4 +1,4 @@
-/** The ports of TCP and UDP on a node that has a kernel above it. Whoever binds a port second gets `EADDRINUSE`. */
+/** The ports of TCP and UDP on a node that has a kernel above it. The second to bind a port gets `EADDRINUSE`. */
 import type { IpAddress } from '../base/address/address.ts'
 import { StackError } from '../base/errors.ts'
 import { sharedTable } from '../base/shared-table.ts'
@@ -39,7 +39,7 @@ interface CallEnd {
   readonly port: number
 }
 
-/** Of a node with a kernel above it: tells whether the stack's own TCP is the caller of a connection to that kernel. */
+/** Of a node with a kernel above it: whether the stack's own TCP is the caller of a connection to that kernel. */
 export const callsOfStack = sharedTable<Runtime, (caller: CallEnd, called: CallEnd) => boolean>(
   'callsOfStack',
 )

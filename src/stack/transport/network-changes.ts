@@ -1,6 +1,6 @@
 /**
  * Counts the signs that a link may be on another network: a returning carrier, or another learned configuration. IP
- * counts them, and what DNS servers have said holds only while the count stays the same.
+ * counts them, and DNS answers stay valid only while the count stays the same.
  */
 import type { Runtime } from '../streams/runtime.ts'
 

@@ -93,7 +93,7 @@ const PATH_ERRORS: Readonly<Record<number, PathErrorInfo>> = {
 
 const UNKNOWN: PathErrorInfo = { error: 'ERR_PROTOCOL', text: 'an error of an unknown kind', hard: false }
 
-/** The meaning of an `ERROR_CODE` word, for programs and people. */
+/** The meaning of an `ERROR_CODE` word, for programs and users. */
 export function describePathError(code: number): PathErrorInfo {
   return PATH_ERRORS[code] ?? UNKNOWN
 }

@@ -214,7 +214,7 @@ export class Output {
     return painted(text)
   }
 
-  /** All text passes here, and may quote a stranger. Of its control characters, only this command's own colours stay. */
+  /** All text passes here, and may be untrusted. Of its control characters, only this command's own colours stay. */
   private sanitize(text: string, hasColour: boolean): string {
     if (!hasColour) return printableLines(text)
     const parts = text.split(COLOUR)

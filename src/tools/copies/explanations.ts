@@ -4,7 +4,7 @@ import type { CopyProfile, ProfiledPlace } from './profile.ts'
 
 /** Share of the payload from which a place is explained. */
 const SHARE_EXPLAINED = 0.1
-/** The start is named from so many copies per byte, or from this share of all copies if it shows in the figure. */
+/** The start is named from this many copies per byte, or from this share of all copies if it shows in the figure. */
 const START = { perByte: 0.05, share: 0.2, visible: 0.01 }
 /** Payload below which the copies of a program's start distort the result. */
 const SMALL_PAYLOAD_BYTES = 50_000_000

@@ -1,5 +1,5 @@
 /**
- * Tells the copies of the runtime's own structures from those of a program's data, by the native function that makes
+ * Distinguishes copies of the runtime's structures from those of a program's data, by the native function that makes
  * them. A function that is not listed here counts as copying data.
  */
 

@@ -13,7 +13,7 @@ const PLACES_SHOWN = 15
 const SHARE_SHOWN = 0.005
 const BAR_WIDTH = 10
 
-/** Traffic of the kernel that shows forwarding: so many times the payload, and so many bytes more. */
+/** Traffic of the kernel that shows forwarding: this many times the payload, and this many bytes more. */
 const FORWARDED_TIMES = 3
 const FORWARDED_BYTES = 1_000_000
 

@@ -1,4 +1,4 @@
-/** Numbers for people. */
+/** Numbers for display. */
 
 export { bitsText, msText } from '../../node/watch/figures.ts'
 export { bytesText } from '../../stack/base/text/size.ts'

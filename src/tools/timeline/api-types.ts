@@ -211,7 +211,7 @@ export interface Opening {
 export interface LabReply {
   readonly timelineId: string
   readonly outline: Outline
-  /** Origin of the events, for people: "recording storm.jsonl", "seed 12". */
+  /** Origin of the events, for display: "recording storm.jsonl", "seed 12". */
   readonly origin: string
   readonly opening: Opening
   readonly lesson: Lesson | null

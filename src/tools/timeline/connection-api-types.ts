@@ -14,7 +14,7 @@ export interface ListedConnection {
   readonly bytes: number
   readonly phase: 'not begun' | 'open' | 'ended'
   readonly limit: TcpLimit
-  /** The time for which `limit` holds: the part of the connection's life that is nearest to the moment. */
+  /** The time for which `limit` holds: the part of the connection's lifetime that is nearest to the moment. */
   readonly judged: SecondsSpan
 }
 

@@ -9,7 +9,7 @@ import { SYN, TCP_CSUM_OFFSET, UDP_CSUM_OFFSET } from '../../stack/base/wire.ts'
 import { type EventTable, FORWARDED, follow, MAY_HAVE_ARRIVED, REPEATED } from './event-table.ts'
 import { NO_PROTOCOL, type PacketHead } from './packet/head.ts'
 
-/** Longest life of a packet, in µs: the maximum segment lifetime of RFC 9293. */
+/** Longest lifetime of a packet, in µs: the maximum segment lifetime of RFC 9293. */
 const LIFETIME_US = 120_000_000
 const HASH_BITS = 19
 const HASH_PRIME = 0x0100_0193

@@ -1,12 +1,12 @@
 /** Numbers for texts that many events share. 0 is the empty text. */
 
-/** Texts that share a Bloom filter of their pieces, so that a search for a rare part skips nearly all of them. */
+/** Texts that share a Bloom filter of their n-grams, so that a search for a rare part skips nearly all of them. */
 const TEXTS_PER_FILTER = 64
 const FILTER_BITS = 12
-/** Characters of the longest piece. */
+/** Characters of the longest n-gram. */
 const NGRAM_MAX = 3
 
-/** Calls `visit` with a bit number for each piece of a text. */
+/** Calls `visit` with a bit number for each n-gram of a text. */
 function eachNgram(text: string, visit: (bit: number) => unknown): void {
   for (let start = 0; start < text.length; start++)
     for (let at = start, hash = 0; at < start + NGRAM_MAX && at < text.length; at++) {

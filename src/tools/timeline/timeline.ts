@@ -151,12 +151,12 @@ export class Timeline {
     return this.connectionReport.list(this.usOf(id))
   }
 
-  /** @param span - the connection's life by default @returns null for a connection without samples */
+  /** @param span - the connection's lifetime by default @returns null for a connection without samples */
   plots(name: string, id?: number, span?: SecondsSpan): PlotsReply | null {
     return this.connectionReport.plots(name, this.usOf(id), span)
   }
 
-  /** The kept samples as CSV, in pieces. */
+  /** The kept samples as CSV, in chunks. */
   *seriesCsv(): Generator<string> {
     const series = new TimeSeries(this.outline, this.describer.startUs)
     yield SERIES_HEADER

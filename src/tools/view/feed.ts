@@ -10,7 +10,7 @@ import type { LabControls } from './service/page-source.ts'
 
 export interface Feed {
   readonly outline: Outline
-  /** Origin of the entries, for people. */
+  /** Origin of the entries, for display. */
   readonly origin: string
   /** Null unless a lab runs. They work only until {@link run} has ended. */
   readonly controls: LabControls | null

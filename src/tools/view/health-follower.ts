@@ -33,7 +33,7 @@ export class HealthFollower {
   private readonly nodes: readonly string[]
   private readonly problemOf: (node: string) => string | null
   private readonly dead = new Set<string>()
-  /** Each node's problem at the last look, and as the timeline has it. */
+  /** Each node's problem at the last poll, and as the timeline has it. */
   private readonly polled = new Map<string, string | undefined>()
   private readonly reported = new Map<string, string | undefined>()
 
@@ -60,7 +60,7 @@ export class HealthFollower {
     return entries
   }
 
-  /** A problem counts once two looks have found it, since a fault ends the programs before it is reported. */
+  /** A problem counts once two polls have found it, since a fault ends the programs before it is reported. */
   poll(us: number): MarkEntry[] {
     return this.nodes.flatMap(node => {
       if (this.dead.has(node)) return []

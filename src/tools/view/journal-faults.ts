@@ -46,7 +46,7 @@ export class JournalFaults {
   /** Offset of the first entry that has not been read, in bytes; null before the first read. */
   private position: number | null = null
   private readonly incarnations = new Map<string, NodeIncarnation>()
-  /** The state of each node as the timeline has it, and as its process had it at the last look. */
+  /** The state of each node as the timeline has it, and as its process had it at the last poll. */
   private readonly reported = new Map<string, LifecycleState>()
   private readonly polled = new Map<string, LifecycleState>()
   /** Faults that were shown when they began. */

@@ -48,7 +48,7 @@ export class LinkFrames {
   private readonly port: PortId
   /** By the index of the interface. */
   private roles = new Map<number, InterfaceRole>()
-  /** The interfaces that send through the cable, each with its count of sent frames at the last look. */
+  /** The interfaces that send through the cable, each with its count of sent frames at the last poll. */
   private cabled = new Map<string, number>()
   private missed = 0
 

@@ -14,7 +14,7 @@ import { CLEAN_VERDICT } from '../../stack/base/verdict-sum.ts'
 import { type Feed, originInOneProcess } from './feed.ts'
 import { LocalControls } from './local-controls.ts'
 
-/** Virtual time between two looks at the signal in a run without a pace, in ms. */
+/** Virtual time between two checks of the signal in a run without a pace, in ms. */
 const STEP_MS = 100
 
 export interface SimFeedOptions {

@@ -1,4 +1,4 @@
-/** Follows the entries of a node in another process, through all its lives. */
+/** Follows the entries of a node in another process, through all its incarnations. */
 import { setTimeout as delay } from 'node:timers/promises'
 import type { ControlClient, RemoteWatch } from '../../node/control/client.ts'
 import type { EntrySink } from '../../node/watch/entries.ts'
@@ -24,7 +24,7 @@ export interface FollowerEvents {
 }
 
 export class WatchFollower {
-  /** True from the first entry of a life of the node until its end. */
+  /** True from the first entry of an incarnation of the node until its end. */
   hasReported = false
   private readonly client: ControlClient
   private readonly events: FollowerEvents
@@ -66,7 +66,7 @@ export class WatchFollower {
     }
   }
 
-  /** Asks that the node's next life be watched from its start, or takes that back. */
+  /** Asks that the node's next incarnation be watched from its start, or cancels that request. */
   private request(isWanted: boolean): void {
     if (isWanted === this.hasRequested) return
     this.hasRequested = isWanted

@@ -259,7 +259,7 @@ export class ElectionServer {
     return { election, ...receivePaced(paced, envelope, this.host.runtime.clock.now(), this.pace) }
   }
 
-  // ---- what it says
+  // ---- outgoing messages
 
   private send(election: number, { to, message }: Envelope<ElectionMessage>): void {
     this.peers.send(to, { ...this.envelope(to, election), ...writeVote(message) })

@@ -2,7 +2,7 @@
  * Record marking (RFC 5531 §11): delimits messages on a byte stream. Each fragment starts with a mark: a word that
  * holds its length, with the highest bit set on a record's last fragment.
  * Data is not copied: a record is returned in the blocks it arrived in, without the marks. The exception is "loose"
- * pieces, which pin far more memory than their length. Those of an unfinished record may pin
+ * chunks, which pin far more memory than their length. Those of an unfinished record may pin
  * {@link RecordSplitter.looseMax} bytes in total; further ones are copied (counted under `stack`). So memory use is
  * bounded by the record's size, whatever a peer does.
  */
@@ -17,18 +17,18 @@ import { linkb, messageBytes, prepend } from '../../../stack/streams/mblk/messag
 export const MARK_BYTES = 4
 const LAST_FRAGMENT = 0x8000_0000
 const LENGTH_MASK = 0x7fff_ffff
-/** A piece is loose if its block is at least this many times the piece's size. */
+/** A chunk is loose if its block is at least this many times the chunk's size. */
 const LOOSE_RATIO = 4
-/** Bytes that an unfinished record's loose pieces (small pieces of large blocks) may always pin. */
+/** Bytes that an unfinished record's loose chunks (small chunks of large blocks) may always pin. */
 export const LOOSE_BYTES = 256 * 1024
 /**
- * Limit on loose bytes when memory is plentiful. Covers the pieces that arrive while a sender's congestion window
+ * Limit on loose bytes when memory is plentiful. Covers the chunks that arrive while a sender's congestion window
  * grows, which may last a whole record.
  */
 export const LOOSE_BYTES_AMPLE = 4 * 1024 * 1024
 
 /**
- * Maximum small pieces that an unfinished record may keep in foreign (non-arena) memory, such as kernel socket buffers.
+ * Maximum small chunks that an unfinished record may keep in foreign (non-arena) memory, such as kernel socket buffers.
  * All connections share a limit on the number of foreign blocks, whatever their size.
  */
 export const FOREIGN_CHUNKS = 8
@@ -70,7 +70,7 @@ export class RecordSplitter {
   fragments = 0
   readonly limits: Required<RecordLimits>
   /**
-   * Bytes that the unfinished record's loose pieces (small pieces of large blocks) may pin. Set by the caller, which
+   * Bytes that the unfinished record's loose chunks (small chunks of large blocks) may pin. Set by the caller, which
    * knows what the other streams use.
    */
   looseMax = LOOSE_BYTES
@@ -85,7 +85,7 @@ export class RecordSplitter {
   private recordFragments = 0
   private looseBytes = 0
   /**
-   * Bytes of the blocks that pieces were copied into; `foreignChunks` counts the small pieces of foreign memory that
+   * Bytes of the blocks that chunks were copied into; `foreignChunks` counts the small chunks of foreign memory that
    * were not copied.
    */
   private ownBytes = 0
@@ -204,7 +204,7 @@ export class RecordSplitter {
   }
 
   /**
-   * Whether a piece pins so much memory that it must be copied. A piece that completes its record is exempt: it is
+   * Whether a chunk pins so much memory that it must be copied. A chunk that completes its record is exempt: it is
    * passed on at once.
    */
   private isLoose(bp: Mblk, part: number): boolean {

@@ -4,7 +4,7 @@
  * Reads no clock and sends nothing. Times are in µs.
  */
 
-/** Silence after which the server is probed, and its time to answer. Also the shortest life of a refused channel. */
+/** Silence after which the server is probed, and its time to answer. Also the least lifetime of a refused channel. */
 const IDLE_US = 5_000_000
 const IDLE_US_MAX = 40_000_000
 const NEVER = Number.POSITIVE_INFINITY

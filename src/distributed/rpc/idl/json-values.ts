@@ -1,5 +1,5 @@
 /**
- * Values of an interface as JSON, for people and scripts:
+ * Values of an interface as JSON, for users and scripts:
  *
  * | in the interface | in JSON |
  * | --- | --- |

@@ -446,7 +446,7 @@ export class RpcServer {
     this.runtime.timers.arm(this.expiryTimer, at as Instant)
   }
 
-  // ---- for people
+  // ---- for users
 
   /** Call statistics for each procedure. */
   describe(): ProcedureSummary[] {

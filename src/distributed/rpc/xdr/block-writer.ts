@@ -13,7 +13,7 @@ import { type OpaqueSource, XdrOpaque } from './opaque.ts'
 
 /**
  * Lent memory and views smaller than this, in bytes, are copied: that is cheaper than a separate block.
- * So are the short pieces of a view whose pieces are smaller than this on average.
+ * So are the short chunks of a view whose chunks are smaller than this on average.
  */
 export const LINK_BYTES = 1_024
 
@@ -125,7 +125,7 @@ export abstract class BlockWriter {
 
   private putView(value: XdrOpaque): void {
     const { message } = value
-    // Timing decides where the network cuts a value, so a few short pieces must not turn into copies.
+    // Timing decides where the network cuts a value, so a few short chunks must not turn into copies.
     const isFragmented = message !== null && value.length < LINK_BYTES * blockCount(message)
     for (let bp = message; bp !== null; bp = bp.cont) {
       if (isFragmented && bp.wptr - bp.rptr < LINK_BYTES) {

@@ -53,7 +53,7 @@ export interface CallersOptions {
 
 export class CheckCallers {
   private readonly options: CallersOptions
-  /** By node, of its latest life. */
+  /** By node, of its latest incarnation. */
   private readonly incarnations = new Map<
     string,
     { clients: Promise<Client>[]; ended: Promise<unknown>; woken: Promise<void> }

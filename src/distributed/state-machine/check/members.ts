@@ -20,13 +20,13 @@ export const MEMBERS = [...INITIAL_MEMBERS, JOINING_MEMBER]
 /** Small, so that a run of seconds has many elections and snapshots. */
 const SETTINGS = { directory: '/machine', electionMs: 300, snapshotBytes: 2_048 }
 const RETRY_MS = 200
-/** How often a member looks for an order to restart. Its own timer does that, so a paused or dead node does not. */
+/** How often a member polls for an order to restart. Its own timer does that, so a paused or dead node does not. */
 const POLL_MS = 50
 
 export class SimulatedMembers {
   private readonly machine: StateMachine
   private readonly addressOf: (name: string) => string
-  /** By node. A member is missing until its node's latest life has started it. */
+  /** By node. A member is missing until its node's latest incarnation has started it. */
   private readonly running = new Map<string, StateMachineMember>()
   private readonly startErrors = new Map<string, unknown>()
   /** By node, the last order to restart, with the code that it starts from then on. */

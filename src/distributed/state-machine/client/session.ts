@@ -62,7 +62,7 @@ export class ClientSession {
     if (replies.length === 0 && calls[0]!.isOpen) await this.sendSlowQuery(calls[0]!, queue)
   }
 
-  /** A query that needs long may cost its member the leadership, or its life. It must not go on to the next one. */
+  /** A slow query may cost its member the leadership, or crash it. It must not go on to the next one. */
   private async sendSlowQuery(call: QueuedCall, queue: CallQueue): Promise<void> {
     const request = { label: this.label, calls: [call], isSlow: true }
     const { timeoutMs, signal } = call

@@ -58,7 +58,7 @@ const tooOldError = ({ name, version }: StateMachine, used: number): StackError 
     },
   )
 
-/** So many characters of a name fit into a refusal, if they are ASCII. */
+/** Most characters of a name that fit into a refusal, if they are ASCII. */
 const NAME_CHARS_MAX = 36
 
 /**

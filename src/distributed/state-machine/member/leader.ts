@@ -51,7 +51,7 @@ export class MachineLeader {
   /** The level in this leader's last `leadEntry`. */
   private announcedLevel = 0
   private comparing: Promise<void> | null = null
-  /** The voters that have said that they stop, and until when they count as gone. */
+  /** The voters that have announced that they stop, and until when they count as gone. */
   private readonly stopping = new Map<bigint, Instant>()
   private drainUntil = 0 as Instant
   private handOverAt = 0 as Instant
@@ -90,7 +90,7 @@ export class MachineLeader {
     if (checkpoint !== null) this.comparing = this.compare(checkpoint)
   }
 
-  /** True while a majority is stopping. No comparison could follow further commands, so nobody could save them. */
+  /** True while a majority is stopping. No comparison could follow further commands, so no member could save them. */
   get isDraining(): boolean {
     return this.options.runtime.clock.now() < this.drainUntil
   }

@@ -64,7 +64,7 @@ export class QueryRunner {
     this.briefLimitMs = this.isVirtual ? this.limitMs : Math.min(this.limitMs, electionMs / 2)
   }
 
-  /** In virtual time a slow query holds up nobody, and must not change the run. */
+  /** In virtual time a slow query delays nothing else, and must not change the run. */
   private get isVirtual(): boolean {
     return this.runtime.processorUsage === null
   }

@@ -17,7 +17,7 @@ import { allReplies, type NegotiationOptions, type Propose, survey } from './sur
 const TRIAL_MS = 3_000
 /** Pause before a member that has not finished its trial is asked again, in ms. */
 const RETRY_MS = 10
-/** Pause after a trial that has failed, in ms. Commands may have mended the state by then. */
+/** Pause after a trial that has failed, in ms. Commands may have repaired the state by then. */
 const FAILED_BACKOFF_MS = 60_000
 /** Pause after a trial that a member has not finished, in ms. */
 const UNFINISHED_BACKOFF_MS = 10_000
@@ -29,7 +29,7 @@ export class Upgrader {
   private readonly propose: Propose
   private failedUntil: Instant
   private unfinishedUntil = 0 as Instant
-  /** The commit index at the last look. */
+  /** The commit index at the last check. */
   private committed: number
 
   constructor(options: NegotiationOptions, propose: Propose) {

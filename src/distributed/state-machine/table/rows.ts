@@ -83,7 +83,7 @@ export class EncodedRows {
 
   /**
    * Adds, replaces or deletes a row.
-   * @param undos - gets the way back before anything changes. It also mends a change that a stack overflow cut short.
+   * @param undos - gets the way back before anything changes. It also repairs a change that a stack overflow cut short.
    */
   write(key: TableKey, row: EncodedRow | undefined, undos: (() => void)[] | undefined): void {
     const { size, hash, nextSequence } = this

@@ -154,7 +154,7 @@ export class Group {
 
   /**
    * Waits until a member that was added has its vote. It stays a member if this fails.
-   * @param onSeen - receives the leader's view at each look
+   * @param onSeen - receives the leader's view at each poll
    */
   async untilJoined(
     { id, name, address }: MemberInfo,
@@ -233,7 +233,7 @@ export class Group {
   /** Resolves a name once, so that a repeated request cannot hit another member of that name. */
   private async identify(wait: GroupWait, member: MemberName): Promise<bigint> {
     const { stage, members } = await this.queryLeader(wait)
-    // A store that is not replicated, or not founded, says in its refusal why it has no members.
+    // A store that is not replicated, or not bootstrapped, says in its refusal why it has no members.
     if (stage !== MemberStage.LEADING)
       await this.request(wait, api =>
         api.changeMembers({ wish: MemberAction.TRANSFER_LEADERSHIP, name: '', address: '', port: 0 }),

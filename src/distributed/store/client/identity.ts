@@ -1,4 +1,4 @@
-/** Tells a client's own store from another one. A store is known by its id: any address may serve another one day. */
+/** Distinguishes a client's own store from others. A store is known by its id: an address may later serve another. */
 
 import { StackError } from '../../../stack/base/errors.ts'
 import type { ServerCheck } from '../../rpc/client/checked-client.ts'
@@ -28,7 +28,7 @@ export interface ForeignStore {
   readonly kind: 'successor' | 'loading' | 'unloaded' | 'unrelated'
 }
 
-/** Least time for which further given addresses may take to say which store they serve, in ms. */
+/** Least time for which further given addresses may take to report which store they serve, in ms. */
 export const AGREE_MS = 1_000
 /** Time for which an address must have had no member before a successor elsewhere is used, in ms. */
 export const ABSENT_MS = 10_000

@@ -1,5 +1,5 @@
 /**
- * A client's calls for transactions over several stores. The client draws a transaction's id, so if the reply to a
+ * A client's calls for transactions over several stores. The client generates a transaction's id, so if the reply to a
  * commit is lost, it can ask the stores for the outcome.
  */
 import { BoundedMap } from '../../../stack/base/bounded-map.ts'

@@ -4,7 +4,7 @@
  * an abort: a query for an unknown transaction is answered with "aborted". Read-only parts are checked once all other
  * parts are locked, and need no decision.
  *
- * If a client has drawn the id, it may ask for the outcome after the commit is forgotten. The coordinator then lists
+ * If a client generated the id, it may ask for the outcome after the commit is forgotten. The coordinator then lists
  * itself as a participant, so that a leader of any version records the decision first.
  */
 
@@ -59,7 +59,7 @@ export class Coordinator {
     this.options = options
   }
 
-  /** Commits all parts or none. @param clientsId - the transaction's id, if the client has drawn it */
+  /** Commits all parts or none. @param clientsId - the transaction's id, if the client has generated it */
   async together({ coordinator, own, parts }: Together, clientsId?: Uint8Array): Promise<TxnReply> {
     const { random } = this.options
     const clusters = new Set([coordinator, ...parts.map(({ store }) => store)].map(({ cluster }) => cluster))

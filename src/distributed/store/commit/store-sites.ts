@@ -90,7 +90,7 @@ export class StoreSites {
 
   /**
    * Begins a transaction; the first part is this store's.
-   * @param clientsId - the transaction's id, if the client has drawn it
+   * @param clientsId - the transaction's id, if the client has generated it
    * @returns why it is not committed; empty if it is
    */
   async among(among: Among, clientsId?: Uint8Array): Promise<string> {

@@ -5,7 +5,7 @@ import type { Disk, DiskFile } from '../../../stack/machine/disk.ts'
 import { removeTemporary, temporaryName } from '../../base/whole-file.ts'
 import { fileName } from './files.ts'
 
-/** Zeros are written in pieces of this size. */
+/** Zeros are written in chunks of this size. */
 const CHUNK_BYTES = 1024 * 1024
 
 export class Segments {

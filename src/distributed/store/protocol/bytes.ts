@@ -71,7 +71,7 @@ export const keyBytes = (key: string): Uint8Array => Buffer.from(key, 'latin1')
 
 const KEY_BYTES_SHOWN = 200
 
-/** The start of a key, as text for people. */
+/** The start of a key, as text for users. */
 export const keyText = (key: string): string =>
   Buffer.from(key.slice(0, KEY_BYTES_SHOWN), 'latin1').toString()
 

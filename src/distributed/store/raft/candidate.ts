@@ -14,7 +14,7 @@ export class Candidate {
   /** Whether the quorum device may be asked. True only after asking the other members has failed. */
   private readonly canUseDevice: boolean
   private deviceRequest: Question | null = null
-  /** The voters for which the quorum device has said yes. With the device, half of a group is enough. */
+  /** The voters for which the quorum device has granted its vote. With the device, half of a group is enough. */
   private deviceBacked: readonly bigint[] = []
 
   constructor(self: RaftState, isReal: boolean, canUseDevice: boolean) {
@@ -47,7 +47,7 @@ export class Candidate {
     this.requestDeviceVote()
   }
 
-  /** Asks the quorum device once half of the voters have said yes. */
+  /** Asks the quorum device once half of the voters have granted their votes. */
   requestDeviceVote(): void {
     const { id, membership, outbox, term } = this.self
     const { witness } = membership.latest.members

@@ -195,7 +195,7 @@ export class Leader {
   }
 
   /**
-   * Tells a member that lost state when it has recovered: once it has an entry that the others committed without it,
+   * Notifies a member that lost state when it has recovered: once it has an entry that the others committed without it,
    * after its return. The others would elect no candidate that lacks this entry, so a forgotten vote can do no harm.
    */
   private confirmRecovery({ id, match, completeAt, forgot }: RaftPeer): void {

@@ -114,7 +114,7 @@ const NO_CANDIDACY_TIMEOUTS = 5
 /** A shorter election timeout counts as this long in that delay, since members do not start at the same moment. */
 const RECOVERING_TIMEOUT_MIN = milliseconds(1_000)
 
-/** Time without a leader that is reported: this long, and at least so many election timeouts. */
+/** Time without a leader that is reported: this long, and at least this many election timeouts. */
 const LEADERLESS_TIME = milliseconds(5_000)
 const LEADERLESS_TIMEOUTS = 4
 

@@ -1,4 +1,4 @@
-/** Tells a trouble that lasts from one that passes, so that the log gets one line for its start and one for its end. */
+/** Distinguishes a lasting fault from a brief one, so that the log gets one line for its start and one for its end. */
 import { after, type Duration, type Instant } from '../../../stack/base/time.ts'
 
 export class PersistentFault {
@@ -6,12 +6,12 @@ export class PersistentFault {
   private since: Instant | null = null
   private isReported = false
 
-  /** @param least - how long a trouble lasts before it is reported */
+  /** @param least - how long a fault lasts before it is reported */
   constructor(least: Duration) {
     this.minDuration = least
   }
 
-  /** Notes that the trouble is there. @returns true once, when it has lasted */
+  /** Notes that the fault is present. @returns true once, when it has lasted */
   persists(now: Instant): boolean {
     this.since ??= now
     if (this.isReported || now < after(this.since, this.minDuration)) return false
@@ -19,7 +19,7 @@ export class PersistentFault {
     return true
   }
 
-  /** Notes that the trouble is over. @returns whether it was reported */
+  /** Notes that the fault is over. @returns whether it was reported */
   clear(): boolean {
     const { isReported } = this
     this.since = null

@@ -1,6 +1,6 @@
 /**
  * Finds the address from which a member calls, if it has several links and the log names another. A caller cannot just
- * say that it is a member. So the member gets a random number at the address in the log, and calls back with it.
+ * claim to be a member. So the member gets a random number at the address in the log, and calls back with it.
  */
 import { BoundedMap } from '../../../stack/base/bounded-map.ts'
 import { RpcClient, RpcError, type SocketHost } from '../../rpc/index.ts'
@@ -57,7 +57,7 @@ export class CallBacks {
     this.options = options
   }
 
-  /** Call it when the gate has refused a caller that says that it is this member. */
+  /** Call it when the gate has refused a caller that claims to be this member. */
   async check(member: bigint, address: string): Promise<void> {
     const { clock, identity } = this.host.runtime
     const isTooSoon =

@@ -1,4 +1,4 @@
-/** The RPC program with which a member tells whether its disk hangs. To its leader, such a member is merely silent. */
+/** The RPC program by which a member reports whether its disk hangs. To its leader, such a member is merely silent. */
 import type { RpcService } from '../../rpc/stub-types.ts'
 import { rpcProcedures, rpcService } from '../../rpc/stubs.ts'
 import { xdr } from '../../rpc/xdr/index.ts'

@@ -10,7 +10,7 @@ const QUERY_INTERVAL_US = 2_000_000
 const REPORT_TTL_US = 60_000_000
 
 /**
- * A member that was down may not have heard of its leader, and cannot hear of it from the log while it refuses that
+ * A member that was down may not know its leader, and cannot learn of it from the log while it refuses that
  * leader. So it asks the members that it knows for theirs.
  */
 export class KnownMembers {

@@ -1,7 +1,7 @@
 /** Decides whether a member of a group does its job: it has a leader, and has caught up. */
 import { after, type Instant, milliseconds } from '../../../stack/base/time.ts'
 
-/** Election timeouts for which a trouble must last, and the least time in ms. An ordinary election is over sooner. */
+/** Election timeouts for which a problem must last, and the least time in ms. An ordinary election is over sooner. */
 const GRACE_TIMEOUTS = 4
 const GRACE_MS_MIN = 2_000
 
@@ -25,7 +25,7 @@ export interface HealthSample {
   /** Whether its disk has lost entries or votes that no leader has restored yet. */
   readonly hasLost: boolean
   readonly applied: number
-  /** The highest commit index that it has heard of. */
+  /** The highest commit index that it has received. */
   readonly committed: number
 }
 
@@ -33,7 +33,7 @@ export class MemberHealth {
   private readonly graceMs: number
   /** The commit index at the last two samples. A member has caught up if it has applied the earlier one. */
   private due: readonly [earlier: number, later: number] | null = null
-  /** When a trouble begins to count; null while there is none. A member that has just started gets no grace. */
+  /** When a problem begins to count; null while there is none. A member that has just started gets no grace. */
   private graceEndsAt: Instant | null = 0 as Instant
 
   constructor(electionMs: number) {

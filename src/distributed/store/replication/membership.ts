@@ -24,7 +24,7 @@ import { queryTimeoutMs } from './query-timeout.ts'
 import type { Replica } from './replica.ts'
 import type { GroupKind } from './replicated-state.ts'
 
-/** Longest wait for a near quorum device to learn the members, and the time between two looks, in ms. */
+/** Longest wait for a near quorum device to learn the members, and the polling interval, in ms. */
 const DEVICE_MS = 2_000
 const POLL_MS = 10
 

@@ -131,7 +131,7 @@ export abstract class MemberSupervisor<State extends ReplicatedState> {
     return false
   }
 
-  /** Called for a refused caller that says that it is a member. */
+  /** Called for a refused caller that claims to be a member. */
   protected noteSender(_cluster: bigint, _member: bigint, _address: string): void {}
 
   /** What has to be closed. */

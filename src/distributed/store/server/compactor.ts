@@ -47,7 +47,7 @@ export class Compactor {
     else if (pastBytes > HISTORY_BYTES && !isCompacting) this.begin(revision - (revision - compacted) / 2n)
   }
 
-  /** A failed compaction is retried at the next look. */
+  /** A failed compaction is retried at the next check. */
   private begin(revision: bigint): void {
     this.isBusy = true
     this.compact(revision)

@@ -3,7 +3,7 @@
  * so it serves only the node itself and the store's members.
  *
  * A member calls from the address that the log has for it. It may also call from another: it has several links, or
- * this node has not heard of it yet. So members show each other that they know the key of the store's tokens.
+ * this node does not know it yet. So members show each other that they know the key of the store's tokens.
  */
 import { BoundedMap } from '../../../stack/base/bounded-map.ts'
 import { after, type Instant, milliseconds } from '../../../stack/base/time.ts'
@@ -77,7 +77,7 @@ export class InternalAccess {
     return (this.proven.get(address) ?? 0) > this.host.runtime.clock.now()
   }
 
-  /** Whether the node makes this connection for a stranger at a published port. */
+  /** Whether the node makes this connection for an untrusted client at a published port. */
   private isExternal(connection: CallConnection): boolean {
     if (!this.externalCache.has(connection)) {
       const { remote, local } = connection

@@ -202,7 +202,7 @@ export class StoreService implements StoreV1Service {
     return (await refusalOr(() => this.current().changePeople(command))) ?? ''
   }
 
-  /** @param id - the transaction's id, if the client has drawn it */
+  /** @param id - the transaction's id, if the client has generated it */
   together(request: Together, _context?: RpcContext, id?: Uint8Array): Promise<TxnReply> {
     return this.commitParts().coordinator.together(request, id)
   }

@@ -5,11 +5,11 @@
  *
  * The state (keys with their history, leases, prepared transactions) is in memory, and changes only by commands of the
  * log. Applying one reads no clock and no random number, so a restart and every member reach the same state. Ids and
- * cookies are therefore drawn here, and travel inside the command. The log is `LocalLog`, where durable means committed,
+ * cookies are thus generated here, and travel in the command. The log is `LocalLog`, where durable means committed,
  * or `MemberLog`, where a majority decides; apart from leadership, this class does not distinguish them.
  *
  * A change is appended, committed, applied, and only then answered (`commands.ts`), so no reader sees data that a crash
- * could take back. Its conditions are checked as it is applied: a refused command is in the log too, and changes
+ * could roll back. Its conditions are checked as it is applied: a refused command is in the log too, and changes
  * nothing. Each change of keys gets the next revision. A client numbers its changes within a session, and the state
  * keeps the answers, so a change that is sent twice takes effect once.
  *

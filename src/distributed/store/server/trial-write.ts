@@ -8,7 +8,7 @@ import { MemberStage, type MembersReply } from '../protocol/store-types.ts'
 import type { Replica } from '../replication/replica.ts'
 import type { Store } from './store.ts'
 
-/** Interval at which the member looks for the write in its own copy, in ms. */
+/** Interval at which the member polls its own copy for the write, in ms. */
 const POLL_MS = 20
 
 /**

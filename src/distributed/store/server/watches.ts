@@ -21,7 +21,7 @@ export interface Watch {
 
 /**
  * Maximum changes per revision that are pushed to watches with `onBehind`. Such watches read larger revisions in
- * pieces.
+ * chunks.
  */
 const PUBLISHED_MAX = 4_096
 

@@ -245,7 +245,7 @@ export class LeaseTable implements LeaseRegistry {
     return settled
   }
 
-  /** Restores a saved lease, or one more piece of it. */
+  /** Restores a saved lease, or one more chunk of it. */
   restore({ grant, undo, answers }: SavedLease): void {
     if (!this.leases.has(grant.lease)) this.grant(grant)
     const lease = this.leases.get(grant.lease)!

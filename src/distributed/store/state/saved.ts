@@ -85,7 +85,7 @@ function* afterValues(saved: SavedState): Generator<SavedPart> {
   for (const site of saved.sites) yield { kind: PartKind.SAVED_SITES, sites: [site] }
 }
 
-/** Splits a lease with many undo entries or cached replies into several pieces. */
+/** Splits a lease with many undo entries or cached replies into several chunks. */
 function* splitLeases(leases: Iterable<SavedLease>): Generator<SavedLease> {
   for (const lease of leases) {
     const { grant, undo, answers } = lease

@@ -147,7 +147,7 @@ export class SortedKeys<T extends Keyed> {
   /**
    * Counts the records of a span that exist at a revision. It examines those at the span's ends, and those near a record
    * that began or ceased to exist later.
-   * @param max - it stops at the next leaf once it has examined so many
+   * @param max - it stops at the next leaf once it has examined this many
    */
   count(span: KeyBounds, revision: number, max: number): PartialCount {
     const result: PartialCount = { count: 0, next: null }

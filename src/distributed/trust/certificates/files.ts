@@ -1,4 +1,4 @@
-/** Reads keys and certificates as people save them: PEM in any text encoding, or DER. */
+/** Reads keys and certificates as users save them: PEM in any text encoding, or DER. */
 import type { KeyObject } from 'node:crypto'
 import { statSync } from 'node:fs'
 import { StackError } from '../../../stack/base/errors.ts'

@@ -1,5 +1,5 @@
 /**
- * The revocation lists that a holder keeps of one issuer. A Putnext authority never takes a revocation back, so a number
+ * The revocation lists that a holder keeps of one issuer. A Putnext authority never withdraws a revocation, so a number
  * that came from a wrong clock is no reason to ignore one: a list with a lower number adds to the newest list.
  */
 

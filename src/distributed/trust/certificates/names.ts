@@ -27,7 +27,7 @@ const SHORT_NAMES: Readonly<Record<string, string>> = {
 }
 
 export interface DistinguishedName {
-  /** For people, as `OU=admins, CN=alice`. */
+  /** For display, as `OU=admins, CN=alice`. */
   readonly text: string
   readonly commonName: string | null
   readonly units: readonly string[]

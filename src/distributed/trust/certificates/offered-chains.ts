@@ -1,5 +1,5 @@
 /**
- * Verifies the chains that peers send, at a bounded cost. Decoding takes milliseconds, and a stranger chooses the
+ * Verifies the chains that peers send, at a bounded cost. Decoding takes milliseconds, and an attacker chooses the
  * bytes. So after many failures, only certificates whose signatures OpenSSL has traced to a root are decoded.
  */
 import { X509Certificate } from 'node:crypto'
@@ -26,7 +26,7 @@ export class OfferedChains {
     if (chain === null) throw certificateError('unexplained')
     try {
       const path = trustedPath(chain.map(parseOffered), roots, nowMs)
-      // A stranger can copy a trusted chain, such as this node's own, and append anything to it.
+      // An attacker can copy a trusted chain, such as this node's own, and append anything to it.
       this.refusedBytes += chainBytes(
         chain.filter(der => path.every(one => Buffer.compare(one.der, der) !== 0)),
       )
@@ -49,7 +49,7 @@ function parseOffered(der: Uint8Array, at: number): Certificate {
 const chainBytes = (chain: readonly Uint8Array[]): number => chain.reduce((sum, der) => sum + der.length, 0)
 
 /**
- * Works down from the roots, so that no stranger's key is ever used.
+ * Works down from the roots, so that no untrusted key is ever used.
  * @returns the holder's certificate and those of trusted authorities; null if the holder's leads to no root
  */
 function tracedToRoot(chain: readonly Uint8Array[], roots: readonly Certificate[]): Uint8Array[] | null {

@@ -17,7 +17,7 @@ export const isVersion = (text: string): boolean => VERSION.test(text)
 export const formatClaims = (claims: SignedClaims): string =>
   KEYS.flatMap(key => (claims[key] === undefined ? [] : `${key}:${claims[key]}`)).join('\t')
 
-/** Ignores other text: people also write free comments. */
+/** Ignores other text: users also write free comments. */
 export function parseClaims(comment: string): SignedClaims {
   const fields = comment.split('\t')
   return Object.fromEntries(

@@ -213,7 +213,7 @@ export class BalancedFarm {
     const { check, checkMs } = this.config
     if (this.isClosed) return
     if (this.deregistered.size > 0) this.dropDeregistered()
-    // A registration also ends when its instance dies. Only a check tells that from a drain, even with `check: none`.
+    // A registration also ends if its instance dies. Only a check separates that from a drain, even with `check: none`.
     const due = this.backends.filter(
       each => check.kind !== 'none' || this.deregistered.has(keyOf(each)) || each.condition === 'ill',
     )

@@ -1,7 +1,7 @@
 /**
  * Orders the balancers that share a virtual address, although their lists of addresses differ.
  *
- * Each balancer queues for the lease that is named after its list. Balancers with overlapping lists are rivals, and
+ * Each balancer queues for the lease that is named after its list. Balancers with overlapping lists contend, and
  * serve in the order in which they queued. Every wait is for an earlier entry, so there is no deadlock.
  */
 
@@ -14,7 +14,7 @@ import { parseLeaseId } from '../../../distributed/store/protocol/queue.ts'
 const QUEUES = 'lease/farm%2F'
 /** Value of a balancer's entry. */
 const MEMBER = 'member'
-/** Value of the further entries that balancers of 0.7.0 add to their rivals' queues. They stand for no balancer. */
+/** Value of the further entries that balancers of 0.7.0 add to their contenders' queues. They stand for no balancer. */
 const GUARD = 'guard'
 /** Longest wait of one request for changes, in ms. */
 const WAIT_MS = 30_000
@@ -24,16 +24,16 @@ export class FarmLeases extends Leases {
 }
 
 /**
- * `clear`: the holder may serve. `behind`: a rival came first. `overtaken`: a later rival is too old to wait, so the
+ * `clear`: the holder may serve. `behind`: a contender came first. `overtaken`: a later one is too old to wait, so the
  * holder must queue again behind it.
  */
 export type ContenderState = 'clear' | 'behind' | 'overtaken'
 
-/** The rivals of one lease's holder. */
+/** The contenders of one lease's holder. */
 export class Contenders {
-  /** The lists of the rivals, as last read. */
+  /** The lists of the contenders, as last read. */
   lists: readonly string[] = []
-  /** The list of a rival that runs a release that is too old, as last read. */
+  /** The list of a contender that runs a release that is too old, as last read. */
   oldList: string | null = null
   private readonly lease: Lease
   private readonly store: StoreClient

@@ -140,7 +140,7 @@ export class HandOver {
     }
   }
 
-  /** Waits for the rivals that came first. @returns their pages, the oldest first; null to queue again */
+  /** Waits for the contenders that came first. @returns their pages, the oldest first; null to queue again */
   private async awaitTurn(
     lease: Lease,
     contenders: Contenders,
@@ -175,7 +175,7 @@ export class HandOver {
     return standing
   }
 
-  /** Keeps the rivals known while this balancer serves. */
+  /** Keeps the contenders known while this balancer serves. */
   private async watch(contenders: Contenders, turn: AbortController): Promise<void> {
     for (let isStale = false; !turn.signal.aborted;)
       try {

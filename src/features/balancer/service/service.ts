@@ -4,7 +4,7 @@
  * As an HTTP proxy, the balancer departs from the RFCs on purpose in these ways:
  *
  * - RFC 9112 §6.3: a response with a length and a transfer coding may be forwarded. In Putnext, the client gets status
- *   502. Such a response is ambiguous. A server that sends both headers must be mended.
+ *   502. Such a response is ambiguous. A server that sends both headers must be fixed.
  * - RFC 9110 §9.2.2: one automatic retry. In Putnext, a request that is safe to repeat is tried on up to five servers.
  *   Clients should not notice even two failed servers. A request that crashes its server can crash five.
  */

@@ -94,7 +94,7 @@ export class DhcpServer {
     if (message === null) return void counters.malformed++
     const link = links.withIndex(from.link)
     const isForProxy = port === PXE_PORT
-    // A reply goes to this address, so it must not be a stranger's. A broadcast from the wrong network gets a NAK.
+    // A reply goes to this address, so it must not be a third party's. A broadcast from the wrong network gets a NAK.
     const requester = isForProxy ? from.remote : message.relay || (isBroadcast ? 0 : message.client)
     if (link === undefined || (requester !== 0 && !links.admits(requester))) return void counters.ignored++
     if (this.waiting >= WAITING_MAX) return void counters['not-saved']++

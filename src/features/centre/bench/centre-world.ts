@@ -52,7 +52,7 @@ export async function checkAborted(signal: AbortSignal): Promise<void> {
   signal.throwIfAborted()
 }
 
-/** Starts the centre with its store, and the routers for so many nodes. @returns the router next to the centre */
+/** Starts the centre with its store, and the routers for this many nodes. @returns the router next to the centre */
 export async function startBackbone(world: World, nodes: number, signal: AbortSignal): Promise<ProductNode> {
   const edges = Math.ceil(nodes / FAN_OUT)
   const regions = childrenOf(0, Math.ceil(edges / FAN_OUT))

@@ -34,7 +34,7 @@ export interface CentreBenchOptions {
   readonly onProgress: (text: string) => void
 }
 
-/** Times are in simulated ms, from the moment at which the second person sends the approval. */
+/** Times are in simulated ms, from the moment at which the second user sends the approval. */
 export interface ChangeRound {
   readonly firstMs: number
   readonly medianMs: number

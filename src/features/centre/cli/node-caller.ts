@@ -1,6 +1,6 @@
 /**
- * Calls a centre through a node of this machine. A person with a ticket calls as that person, since a centre must tell
- * people apart: the node only carries the bytes of their TLS connection. Without a ticket, the node is the caller.
+ * Calls a centre through a node of this machine. A user with a ticket calls as that user, since a centre must tell
+ * users apart: the node only carries the bytes of their TLS connection. Without a ticket, the node is the caller.
  */
 import { once } from 'node:events'
 import { type AddressInfo, createServer } from 'node:net'

@@ -55,7 +55,7 @@ it('the keeper of a paused node does not start it again until it continues', asy
   await location.start(checkNodeConfig({ version: 1, name: 'a', centre }), () => incarnations++)
   await location['supervisors'].get('a')!.crash('a test')
   location.setPaused('a', true)
-  // The keeper waits 250 ms after a crash.
+  // The supervisor waits 250 ms after a crash.
   await delay(600)
   expect(incarnations).toBe(1)
   location.setPaused('a', false)

@@ -74,7 +74,7 @@ export class CriticalServices {
     this.writer.trigger()
   }
 
-  /** The trial has been taken back. */
+  /** The trial has been rolled back. */
   cancelWrite(): void {
     this.trial = null
     this.writeFailure = null

@@ -95,7 +95,7 @@ export class DiskImages implements Images {
     this.dropRolledBack()
   }
 
-  /** The images of an upgrade that this assignment takes back. */
+  /** The images of an upgrade that this assignment rolls back. */
   private rolledBackBy(assignment: Assignment): StoredImage[] {
     const usable = this.images.filter(({ state }) => state !== 'failed')
     const at = usable.findIndex(one => packageSet(one) === packageSet({ assignment }))
@@ -188,7 +188,7 @@ export class DiskImages implements Images {
       if (active === undefined || !isTrial(active)) return
       const good = this.images.filter(({ state }) => state === 'good')
       await this.move(active, isPending ? 'pending' : 'good')
-      // Keep the last image with other packages: an upgrade may be taken back after further changes of values.
+      // Keep the last image with other packages: an upgrade may be rolled back after further changes of values.
       const before = good.filter(one => packageSet(one) !== packageSet(active)).slice(0, 1)
       this.images = [active, ...(isPending ? good : before)]
       await this.sweep().catch(() => {})
@@ -229,8 +229,8 @@ export class DiskImages implements Images {
   }
 
   /**
-   * Lets this life run without an image, and report the current one as failed. The disk keeps the images. A newer failure
-   * is reported in its place: otherwise the centre would send that assignment again and again.
+   * Lets this incarnation run without an image, and report the current one as failed. Images stay on disk. A newer
+   * failure is reported in its place: otherwise the centre would send that assignment again and again.
    */
   bypassImage(reason: string): void {
     const [newest] = this.images

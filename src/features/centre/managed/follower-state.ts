@@ -1,7 +1,7 @@
 /**
- * The pure core of the follower: what a managed node knows of its assignments, and what it does next. The follower tells
- * it what has happened, and acts on its answers. An assignment is on trial until the node has reached the centre with
- * it while its services run. A trial that ends otherwise is taken back: live if {@link Undo} is known, or by a restart.
+ * The pure core of the follower: what a managed node knows of its assignments, and what to do next. The follower gives
+ * it each event, and acts on its answers. An assignment is on trial until the node has reached the centre with
+ * it while its services run. Any other trial is rolled back: live if {@link Undo} is known, or by a restart.
  * A change of the network or of `trust` passes only with a new connection. After a rollback, the node waits for half of
  * `takeBackMs`: if the centre is still unreachable, it tries the change again later. If a service takes longer than
  * `takeBackMs` to start or stop, the node restarts without the change. A failed trial at a start returns to the last
@@ -69,7 +69,7 @@ export class FollowerState {
   private readonly settings: Pick<CentreConfig, 'address' | 'takeBackMs'>
   private undo: Undo | null = null
   private isChanging = false
-  /** Time at which a change was taken back for cutting the node off, until the centre has answered. */
+  /** Time at which a change was rolled back for cutting the node off, until the centre has answered. */
   private rolledBackAt: Instant | null = null
 
   constructor(

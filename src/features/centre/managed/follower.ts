@@ -1,6 +1,6 @@
 /**
  * The follower of a managed node. It holds one long poll at the centre, and applies each assignment: live where it can,
- * and through the keeper where it must restart. This file has the I/O and the timers, and `FollowerState` decides.
+ * and through the supervisor where it must restart. This file has the I/O and the timers, and `FollowerState` decides.
  */
 
 import { UsedStores } from '../../../distributed/store/client/used-stores.ts'
@@ -298,7 +298,7 @@ export class CentreFollower implements NodeFollower {
     try {
       if (!this.isEnded) await action()
     } catch (error) {
-      // A bad value or a full disk must not keep the node in an upgrade that is being taken back.
+      // A bad value or a full disk must not keep the node in an upgrade that is being rolled back.
       if (this.supervisor.images.takesBack(next)) await this.rollBackByRestart(reasonOf(error))
       else if (error instanceof StackError && error.code === 'ERR_DISK_FULL')
         this.refuse(next.id, truncateMessage(`${error.message}; the node tries again by itself`), next)
@@ -320,7 +320,7 @@ export class CentreFollower implements NodeFollower {
   ): Promise<Uint8Array | null> {
     const controller = new AbortController()
     const { signal } = controller
-    // On the same connection, a report would time out behind a piece of the package, and end the download.
+    // On the same connection, a report would time out behind a chunk of the package, and end the download.
     const reportLink = openCentreLink(this.node.features, this.host, this.settings.address, this.stores)
     const report = async (): Promise<null> => {
       for (let ms = FIRST_REPORT_MS; ; ms = DOWNLOAD_REPORT_MS) {

@@ -1,6 +1,6 @@
 /**
- * The interface between a managed node and its keeper. The node's follower talks to the centre; the keeper starts the
- * node, and goes back to the last good image if a new one fails. They may be different versions of Putnext in different
+ * The interface between a managed node and its supervisor. The follower talks to the centre; the supervisor starts the
+ * node, and rolls back to the last good image if a new one fails. They may be different Putnext versions in different
  * processes, so they share only the node's folder and a heartbeat.
  */
 
@@ -20,10 +20,10 @@ export interface Failure {
 
 /** The images of a node: assignments on its disk, with their packages. Each change is whole or absent after a power loss. */
 export interface Images {
-  /** The assignment from which this life started, or the one that it has applied since; null if there is none. */
+  /** The assignment from which this incarnation started, or the one it has applied since; null if there is none. */
   readonly current: Assignment | null
   readonly failure: Failure | null
-  /** True until {@link confirm}. If the node crashes or hangs meanwhile, the keeper goes back. */
+  /** True until {@link confirm}. If the node crashes or hangs meanwhile, the supervisor rolls back. */
   readonly isOnTrial: boolean
   has(release: Release): boolean
   /**
@@ -46,7 +46,7 @@ export interface Images {
   goBack(reason: string, code?: FailureCode): Promise<void>
 }
 
-/** A life that ended by a crash or a hang, or did not start. */
+/** An incarnation that ended by a crash or a hang, or did not start. */
 export interface Crash {
   /** Time in ms since 1970. */
   readonly atMs: number
@@ -58,11 +58,11 @@ export interface Keeping {
   /** The node's own file, as it is written. The node's configuration is `managedConfig` of it and the current image. */
   readonly own: NodeFile
   readonly images: Images
-  /** The last crashes that this keeper has seen, the oldest first. */
+  /** The last crashes that this supervisor has seen, the oldest first. */
   readonly crashes?: readonly Crash[] | undefined
   /** Measures the resident memory, if the node has a process of its own. */
   readonly memoryBytes?: (() => number) | undefined
-  /** Replaces the own file for the lives that follow: a lab has changed the node's links. */
+  /** Replaces the own file for the incarnations that follow: a lab has changed the node's links. */
   changeOwn?(file: NodeFile): void
   /** Ends the node in order, and starts it again from the current image. */
   restart(reason: string): void

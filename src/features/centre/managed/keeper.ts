@@ -1,6 +1,6 @@
 /**
- * The keeper of a managed node. It starts one life of the node after the other, each from the current image, and goes
- * back from an image that fails. Its caller decides where a life runs: in this process, in a child, or in virtual time.
+ * The supervisor of a managed node. It starts one incarnation after the other, each from the current image, and rolls
+ * back from an image that fails. Its caller decides where each runs: in this process, in a child, or in virtual time.
  * It logs the events `keeper.restart`, `keeper.node-failed`, `keeper.went-back`, `keeper.image-refused` and
  * `keeper.image-set-aside`.
  */
@@ -22,9 +22,9 @@ import { managedConfig } from './managed-config.ts'
 /** Pause after a failure, in ms. It doubles with each failure in a row. */
 const PAUSE_MS_MIN = 250
 const PAUSE_MS_MAX = 30_000
-/** Length of a life that ends a row of failures, in ms. */
+/** Length of an incarnation that ends a row of failures, in ms. */
 const STEADY_MS = 60_000
-/** Time that a life gets to end in order, in ms. */
+/** Time that an incarnation gets to end in order, in ms. */
 const STOP_MS = 30_000
 /** Failed starts in a row after which the node starts without its image, so that the centre can repair it. */
 const FAILED_STARTS_MAX = 5
@@ -32,15 +32,15 @@ const FAILED_STARTS_MAX = 5
 /** Number of crashes that are remembered. At the longest pause, an hour has 120. */
 const CRASHES_MAX = 256
 
-/** The keeper's side of one life. */
+/** The supervisor's side of one incarnation. */
 export interface RunControl {
-  /** Asks the life to end in order. */
+  /** Asks the incarnation to end in order. */
   readonly stop: AbortSignal
   /** Aborts if that takes too long. */
   readonly kill: AbortSignal
   readonly crashes: readonly Crash[]
   started(): void
-  /** Reports the id of the image on trial, or null. The keeper itself watches the images that it passed to the life. */
+  /** Reports the id of the image on trial, or null. The supervisor itself watches the images that it passed in. */
   onTrial(id: string | null): void
   restart(reason: string): void
 }
@@ -54,15 +54,15 @@ export interface NodeSupervisorOptions {
   /** Base directory for the paths in that file. */
   readonly directory: string
   /**
-   * Delays a life while others start in this process. The wait is no part of a trial.
-   * @returns a function to call when the life has started or ended
+   * Delays an incarnation while others start in this process. The wait is no part of a trial.
+   * @returns a function to call when the incarnation has started or ended
    */
   waitToStart?(signal: AbortSignal): Promise<() => void>
   /** Runs the node from the current image. Resolves when it has ended in order, and rejects if it fails. */
   live(images: DiskImages, control: RunControl): Promise<void>
 }
 
-/** The failure of a life whose trial took too long. */
+/** The failure of an incarnation whose trial took too long. */
 class TrialTimeout extends StackError {}
 
 interface RunEnd {
@@ -81,7 +81,7 @@ export function openImages(config: ProductConfig, directory: string, disk: Disk)
   return DiskImages.open(disk, imagesFolder(config, directory), keys)
 }
 
-/** The arguments of `Node.start` for a life. @throws StackError if the image and the own file do not fit together */
+/** The arguments of `Node.start` for an incarnation. @throws StackError if the image and the own file conflict */
 export async function incarnationArguments(
   features: Features,
   ownConfig: ProductConfig,
@@ -105,10 +105,10 @@ export class NodeSupervisor {
   private failures = 0
   private failedStarts = 0
   private crashes: readonly Crash[] = []
-  /** The failure of the last life, until the images have been changed for it. */
+  /** The failure of the last incarnation, until the images have been changed for it. */
   private failure: Error | null = null
 
-  /** @param signal - ends the node in order, and then the keeper */
+  /** @param signal - ends the node in order, and then the supervisor */
   constructor(options: NodeSupervisorOptions, signal: AbortSignal) {
     this.options = options
     this.signal = signal
@@ -127,7 +127,7 @@ export class NodeSupervisor {
     }
   }
 
-  /** @returns whether another life follows */
+  /** @returns whether another incarnation follows */
   private async runOnce(): Promise<boolean> {
     const { machine, events } = this.options
     let images: DiskImages
@@ -147,7 +147,7 @@ export class NodeSupervisor {
     letNextStart?.()
     if (this.signal.aborted) return false
     if (machine.clock.now() - since >= STEADY_MS * 1_000) this.failures = 0
-    // A change that the life has begun must not run beside those of the next one.
+    // A change that the incarnation has begun must not run beside those of the next one.
     await images.close()
     this.failedStarts = hasStarted || !hadImage ? 0 : this.failedStarts + 1
     if (restartReason !== null) {

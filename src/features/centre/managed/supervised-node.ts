@@ -1,7 +1,7 @@
 /**
- * A managed node that runs in its keeper's process, also with packages: that of a `World`, or of a lab in one process.
- * An endless loop in it stops the whole lab. In a `World`, `kill` and `losePower` end the keeper too, but `crash` does
- * not.
+ * A managed node that runs in its supervisor's process, also with packages: that of a `World` or an in-process lab.
+ * An endless loop in it stops the whole lab. In a `World`, `kill` and `losePower` end the supervisor too, but `crash`
+ * does not.
  */
 import type { LifeListener, Supervisor, SupervisorContext } from '../../../lab/lab-feature.ts'
 import type { CloseReport, Node } from '../../../node/node.ts'
@@ -16,17 +16,17 @@ import {
 } from './keeper.ts'
 
 export class SupervisedNode implements Supervisor {
-  /** Null between two lives. */
+  /** Null between two incarnations. */
   node: Node | null = null
-  /** The first life that starts. */
+  /** The first incarnation that starts. */
   readonly first: Promise<Node>
-  /** Resolves when no life is in the middle of its start. */
+  /** Resolves when no incarnation is in the middle of its start. */
   private starting: Promise<unknown> = Promise.resolve()
   private readonly context: SupervisorContext
   private readonly ending = new AbortController()
   private readonly done: Promise<void>
   private onFirst: (node: Node) => void = () => {}
-  /** Ends the current life at once. */
+  /** Ends the current incarnation at once. */
   private endAbruptly: (reason: Error) => Promise<void> = async () => {}
 
   constructor(context: SupervisorContext) {
@@ -63,7 +63,7 @@ export class SupervisedNode implements Supervisor {
         if (hasEnded) return
         hasEnded = true
         this.node = null
-        // An orderly end may wait for ever. Free the wires for the next life, and leave it behind.
+        // An orderly end may wait for ever. Free the wires for the next incarnation, and leave it behind.
         if (closing !== null) for (const name of [...node.links.keys()]) node.removeLink(name)
         else report(await node.kill())
         await release()
@@ -89,13 +89,13 @@ export class SupervisedNode implements Supervisor {
     })
   }
 
-  /** Ends the node in order, and its keeper. */
+  /** Ends the node in order, and its supervisor. */
   stop(): Promise<void> {
     this.ending.abort()
     return this.done
   }
 
-  /** Ends the node and its keeper at once. It does not wait for the keeper, whose disk may be gone. */
+  /** Ends the node and its supervisor at once. It does not wait for the supervisor, whose disk may be gone. */
   async kill(): Promise<void> {
     if (this.node === null) await this.starting
     const ended = this.endAbruptly(new Error('the node was killed'))
@@ -103,7 +103,7 @@ export class SupervisedNode implements Supervisor {
     await ended
   }
 
-  /** Ends the node as a crash does. The keeper stays. */
+  /** Ends the node as a crash does. The supervisor stays. */
   crash(reason: string): Promise<void> {
     return this.endAbruptly(new Error(reason))
   }

@@ -1,6 +1,6 @@
 /**
- * `putnext node run` as the keeper of a managed node. A node with packages runs in a child process, where neither its
- * crash nor an endless loop can take the keeper along.
+ * `putnext node run` as the supervisor of a managed node. A node with packages runs in a child process, where neither
+ * its crash nor an endless loop can take the supervisor along.
  * A child counts as hung after `hangMs` without a heartbeat, but gets at least 60 s while it starts. It is killed if it
  * does not stop within 30 s for a restart.
  */
@@ -51,13 +51,13 @@ class NodeProcessSupervisor {
   private readonly own: IncarnationProcess
   private readonly plan: NodePlan
   private readonly folder: string
-  /** Null once the first life was ready. */
+  /** Null once the first incarnation was ready. */
   private onFirstReady: ((ipc: string | null) => void) | null
-  /** Passes a connection of a published port to the current life; null between lives. */
+  /** Passes a connection of a published port to the current incarnation; null between incarnations. */
   private forward: Forward | null = null
   private published: readonly AddressInfo[] = []
   private outcome: IncarnationOutcome
-  /** Ends the keeper with an error that no image has caused. */
+  /** Ends the supervisor with an error that no image has caused. */
   private readonly fatal = new AbortController()
 
   constructor(plan: NodePlan, own: IncarnationProcess) {
@@ -74,7 +74,7 @@ class NodeProcessSupervisor {
     const { disk } = machine.beginLife()
     await disk.makeFolder(this.folder)
     const lock = await disk.lock(join(this.folder, 'lock'))
-    // The keeper accepts, because a life that closed an inherited socket would close it for the next one too.
+    // The supervisor accepts, since an incarnation that closed an inherited socket would close it for the next too.
     const servers = published.map(({ fd, to, lookup }) => {
       const server = createServer({ allowHalfOpen: true, pauseOnConnect: true }, socket =>
         this.forward === null
@@ -155,10 +155,10 @@ class NodeProcessSupervisor {
       process.execPath,
       [...process.execArgv, program, 'node', 'run', ...this.childArguments()],
       {
-        // In a session of its own, the child gets Ctrl-C only through the keeper.
+        // In a session of its own, the child gets Ctrl-C only through the supervisor.
         detached: true,
         env: { ...env, [SUPERVISOR_VARIABLE]: String(process.pid) },
-        // With --json, stdout has one document: the keeper's.
+        // With --json, stdout has one document: the supervisor's.
         stdio: ['ignore', outputFlags.includes('--json') ? 'ignore' : 'inherit', 'inherit', 'ipc'],
       },
     )

@@ -1,4 +1,4 @@
-/** `putnext node run` as the child of a keeper: one life of a node with packages. */
+/** `putnext node run` as the child of a supervisor: one incarnation of a node with packages. */
 
 import { once } from 'node:events'
 import type { AddressInfo, Socket } from 'node:net'
@@ -25,7 +25,7 @@ import {
   type SupervisorMessage,
 } from './supervisor-messages.ts'
 
-/** Exit code of a child whose keeper is gone. */
+/** Exit code of a child whose supervisor is gone. */
 const EXIT_ORPHANED = 1
 
 const send = (message: ChildMessage): Promise<unknown> =>
@@ -95,12 +95,12 @@ class SupervisedChild {
   }
 }
 
-/** Ties this process to its keeper, before any code of a package runs. @returns null if no keeper started it */
+/** Ties this process to its supervisor, before any package's code runs. @returns null if no supervisor started it */
 export async function joinSupervisor(): Promise<SupervisedChild | null> {
-  // Programs that the node starts are not the keeper's children.
+  // Programs that the node starts are not the supervisor's children.
   delete process.env[SUPERVISOR_VARIABLE]
   if (process.send === undefined) return null
-  // The kernel's signal also ends an endless loop. The channel covers a keeper that died before this call.
+  // The kernel's signal also ends an endless loop. The channel covers a supervisor that died before this call.
   tryShim()?.parentDeathSignal(constants.signals.SIGKILL)
   if (!process.connected) process.exit(EXIT_ORPHANED)
   process.once('disconnect', () => process.exit(EXIT_ORPHANED))

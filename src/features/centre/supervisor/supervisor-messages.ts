@@ -1,5 +1,5 @@
 /**
- * The messages between a keeper and its child, on Node's IPC channel. The two may be different versions of Putnext, so
+ * The messages between a supervisor and its child, on Node's IPC channel. They may be different versions of Putnext, so
  * messages are only ever added, and unknown ones are ignored.
  */
 
@@ -12,7 +12,7 @@ import type { Crash } from '../managed/image.ts'
 export const HEARTBEAT_MS = 250
 
 export type SupervisorMessage =
-  /** The first message: the text of the node's own file, as the keeper read it, the crashes of earlier lives, and the published ports. */
+  /** The first message: the node's own file as the supervisor read it, earlier crashes, and the published ports. */
   | {
       readonly putnext: 'file'
       readonly text: string

@@ -1,5 +1,5 @@
 /**
- * Puts the assigned version of Putnext on the disk: unlike a service, it needs files, for its native part and its
+ * Puts the assigned version of Putnext on the disk: unlike a service, it needs files, for its native addon and its
  * threads. The folder is only a cache. Before each start it is made equal to the verified archive, so it needs no sync,
  * and an intact one needs no free space.
  */

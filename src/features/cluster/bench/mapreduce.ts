@@ -167,7 +167,7 @@ function createArms(site: BenchSite): readonly Arm[] {
   const check = (lines: string[]): void => {
     const digest = digestOf(lines)
     known ??= digest
-    // Not `ERR_HOST`, which would be excused as the failure of a rival.
+    // Not `ERR_HOST`, which would be excused as the failure of a baseline.
     if (digest !== known) throw new StackError('ERR_PROTOCOL', 'two variants have counted differently')
   }
   const words = `tr -cs A-Za-z '\\n' < text`

@@ -80,7 +80,7 @@ async function localRoute(invocation: Invocation): Promise<ConsoleRoute> {
 }
 
 /**
- * The caller is the person of the ticket, also through a node: TLS then runs from this process to the server. Without a
+ * The caller is the user of the ticket, also through a node: TLS then runs from this process to the server. Without a
  * ticket, a node that has `trust` calls with its own certificate.
  * @throws StackError
  */

@@ -1,4 +1,4 @@
-/** Puts TLS with a person's ticket on any stream, such as one that passes through a node. */
+/** Puts TLS with a user's ticket on any stream, such as one that passes through a node. */
 
 import { once } from 'node:events'
 import type { Duplex } from 'node:stream'

@@ -62,7 +62,7 @@ export class ConsoleClient extends EventEmitter<ClientEvents> {
     })
   }
 
-  /** The name that other people see. */
+  /** The name that other users see. */
   get name(): string {
     return this.peer?.kind === 'person' ? this.peer.name : this.asker.by
   }

@@ -1,4 +1,4 @@
-/** Declares the service `console`: the log, the plumbing, a shell and other terminals of a node, for people elsewhere. */
+/** Declares the service `console`: the log, the plumbing, a shell and other terminals of a node, for remote users. */
 import { declareService, onTcp } from '../../../node/services/declaration.ts'
 import { addressNeedsKernel } from '../../../node/services/options.ts'
 import { consoleOptions } from './options.ts'

@@ -159,7 +159,7 @@ export class ConsoleSessions {
   }
 
   private program(name: string, command: readonly string[], term: string): TerminalProgram {
-    // The node's own options for Node.js are not those of a person's programs.
+    // The node's own options for Node.js are not those of a user's programs.
     const { NODE_OPTIONS: _, ...inherited } = process.env
     const env = { ...inherited, TERM: term, PUTNEXT_NODE: this.context.name, PUTNEXT_CONSOLE: name }
     return { command, directory: this.context.path('.'), env }

@@ -50,7 +50,7 @@ export interface RegistrationContext {
 const ATTEMPTS_MAX = 10
 /** Delay between attempts to reach the store, in ms. */
 const RETRY_MS = 500
-/** Interval in ms at which an update looks whether its instance is registered again. */
+/** Interval in ms at which an update checks whether its instance is registered again. */
 const POLL_MS = 50
 
 export class RenewedRegistration implements Registration {

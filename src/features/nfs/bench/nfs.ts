@@ -219,7 +219,7 @@ EXPORT { Export_Id = 1; Path = ${directory}; Pseudo = /data; Protocols = 3; Tran
   }
 }
 
-/** Writes a sparse file in which each piece begins with its offset, so that a lost or misplaced piece shows. */
+/** Writes a sparse file in which each chunk begins with its offset, so that a lost or misplaced chunk shows. */
 function writeSource(path: string, bytes: number): void {
   const file = openSync(path, 'w')
   for (let at = 0; at < bytes; at += CHUNK_BYTES) writeSync(file, String(at), at)

@@ -20,7 +20,7 @@ import type { Volume } from './volume.ts'
 import { type FileLocation, type FileSlot, findSlot, walk } from './walk.ts'
 import { writeInPlace } from './writing.ts'
 
-/** Most bytes that {@link Files.read} returns in one piece. */
+/** Most bytes that {@link Files.read} returns in one buffer. */
 const READ_BYTES_MAX = 2 ** 31
 /** Maximum attempts to read a file that keeps being replaced during the read. */
 const READS_MAX = 8

@@ -1,4 +1,4 @@
-/** The owner, mode and ACL that a file inherits from the one that it replaces. Nobody but its writer gains access. */
+/** The owner, mode and ACL that a file inherits from the one that it replaces. Only its writer may gain access. */
 import { type Acl, aclOfMode, isExtended, rightsOf, TAG } from '../service/acl/entries.ts'
 
 export interface Ownership {

@@ -34,7 +34,7 @@ export async function* readViews(
     const chunk = volume
       .call(path, () => volume.nfs.read({ file, offset: at, count }))
       .then(({ resok }) => resok)
-    // A consumer that stops early never awaits this piece.
+    // A consumer that stops early never awaits this chunk.
     chunk.catch(() => {})
     return chunk
   }

@@ -59,12 +59,12 @@ export const HOLE_BYTES_MIN = 64 * 1024
 export interface SourceTree<P> {
   list(directory: Item<P>): Promise<readonly Item<P>[]>
   readlink(link: Item<P>): Promise<string>
-  /** @param keeps - whether each piece must stay valid after the next one is read */
+  /** @param keeps - whether each chunk must stay valid after the next one is read */
   bytes(file: Item<P>, keeps: boolean): AsyncIterable<FileChunk>
 }
 
 export interface TargetTree<P> {
-  /** Whether the target holds on to a file's pieces until all of them are written. */
+  /** Whether the target holds on to a file's chunks until all of them are written. */
   readonly keeps: boolean
   /** Makes a directory, or enters the one that is there. */
   directory(parent: Item<P>, name: string, mode: number): Promise<Item<P>>

@@ -243,7 +243,7 @@ export class Volume {
     return this.set(object, { ...UNCHANGED, uid: user, gid: { setIt: true, gid } }, path)
   }
 
-  /** @returns null if its file system has no ACLs; `hidden` if the server does not tell */
+  /** @returns null if its file system has no ACLs; `hidden` if the server does not report it */
   async acl({ data }: NfsFh3, path: string): Promise<Acl | 'hidden' | null> {
     try {
       const reply = await this.caller.answered(() =>

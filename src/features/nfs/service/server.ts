@@ -27,7 +27,7 @@ import { type NfsV3Service, nfsV3Service } from './protocol/nfs3-types.ts'
 import { type Guard, NfsSite } from './site.ts'
 import { Snapshots } from './snapshots.ts'
 
-/** Interval at which unused read-ahead pieces are freed, in seconds. */
+/** Interval at which unused read-ahead chunks are freed, in seconds. */
 const SWEEP_SECONDS = 10
 /** Maximum concurrent calls per connection. Further calls stay unread, which closes the TCP window. */
 const CALLS_PER_CONNECTION = 16

@@ -19,7 +19,7 @@ let keeper: Node
 const files = new Map<number, Node>()
 const clients: RpcClient[] = []
 
-/** Node 1 and 2 have a wire to the keeper of the store, each. */
+/** Node 1 and 2 have a wire to the node of the store, each. */
 async function begin(): Promise<void> {
   directory = mkdtempSync(join(tmpdir(), 'putnext-shared-'))
   mkdirSync(join(directory, 'files'))

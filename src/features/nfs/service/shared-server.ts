@@ -45,7 +45,7 @@ export class SharedNfsServer {
   private readonly options: SharedServerOptions
   private readonly standby: Standby
   private server: NfsServer | null = null
-  /** Whether the virtual address was taken while its link did not work, so that the clients have not heard of it. */
+  /** Whether the virtual address was taken while its link did not work, so that the clients were not notified. */
   private isUnannounced = false
 
   constructor(host: SocketHost, store: StoreClient, needs: ServerHealth, options: SharedServerOptions) {

@@ -37,11 +37,11 @@ const PROGRESS_DELAY_MS = 1_000
 /** Limits per transaction, small enough for an etcd backend too. A larger value gets its own transaction. */
 const TXN_KEYS = 100
 const TXN_BYTES = 1024 * 1024
-/** Longest wait for a centre to become active again after a load, and the time between two looks, in ms. */
+/** Longest wait for a centre to become active again after a load, and the polling interval, in ms. */
 const CENTRE_MS = 10_000
 const POLL_MS = 100
 
-/** Tells the user how a copy goes. */
+/** Reports a copy's progress to the user. */
 interface CopyLog {
   note(text: string): void
   warn(text: string): void
@@ -117,7 +117,7 @@ export async function loadBackup(
   return loaded
 }
 
-/** No backup tells of the leases that were granted after it, and a guess that is too short gives one two holders. */
+/** No backup records the leases that were granted after it, and a guess that is too short gives one two holders. */
 function refuseUnknownTtl({ leased }: Backup): never {
   const longestMs = leased.reduce((longest, { ttlMs }) => Math.max(longest, ttlMs), 0)
   const known = longestMs === 0 ? '' : ` (${Math.ceil(longestMs / 1_000)}s in the backup)`

@@ -1,6 +1,6 @@
 /**
  * Keeps a restored store from giving away what a client of the lost store may still hold. Such a client stops within one
- * TTL. So saved keys with a lease come back for their TTL, under a lease that nobody renews, and {@link RESTORE_LEASE}
+ * TTL. So saved keys with a lease come back for their TTL, under a lease that is not renewed, and {@link RESTORE_LEASE}
  * stands for the leases that were granted after the backup.
  */
 

@@ -1,4 +1,4 @@
-/** Calls the authority at which a person last logged in. */
+/** Calls the authority at which a user last logged in. */
 import { readFileSync } from 'node:fs'
 import * as v from 'valibot'
 import type { TicketPaths } from '../../../node/control/signing/ticket-paths.ts'

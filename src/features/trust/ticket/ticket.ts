@@ -1,4 +1,4 @@
-/** A person's credentials: the ticket, and the revocation list that is kept with it. */
+/** A user's credentials: the ticket, and the revocation list that is kept with it. */
 import { existsSync, readFileSync, statSync } from 'node:fs'
 import { signCalls } from '../../../distributed/trust/audit/call-signer.ts'
 import type { Certificate } from '../../../distributed/trust/certificates/certificate.ts'
@@ -77,7 +77,7 @@ interface FetchedList {
 }
 
 /**
- * The revocation list of a person's commands. It is kept beside the ticket, and fetched as often as nodes fetch it.
+ * The revocation list of a user's commands. It is kept beside the ticket, and fetched as often as nodes fetch it.
  * While the authority cannot be reached, the last list stays in force: an outage must not lock operators out.
  */
 export class CachedRevocations {

@@ -5,7 +5,7 @@ import type { LabInput } from '../../topology/schema.ts'
 import { findLink, type Topology } from '../../topology/topology.ts'
 import { impairOf } from '../impairments.ts'
 
-/** @param topology - as expanded from `input`, without complaints */
+/** @param topology - as expanded from `input`, without diagnostics */
 export function droppedByEvents(input: LabInput, topology: Topology): LabDiagnostic[] {
   const paths = (input.events ?? []).flatMap((event, i) =>
     Object.keys(event).map(when => ['events', i, when]),

@@ -50,7 +50,7 @@ export interface TrafficImpair {
 export const linksOfTraffic = (topology: Topology, node: string): LabLink[] =>
   linksOf(topology, node).filter(({ upper }) => upper === undefined)
 
-/** Tells a node's own packets from those that it forwards. A node with one link needs none. */
+/** Distinguishes a node's own packets from those that it forwards. A node with one link needs none. */
 function ownPrefixes(features: Features, topology: Topology, node: string): string[] {
   if (linksOfTraffic(topology, node).length === 1) return []
   const announced = announcedAddresses(features, nodeOf(topology, node)).map(asHostRoute).filter(isCidr)

@@ -31,7 +31,7 @@ export function meanBytes(sizes: number | SizeTable): number {
 
 /**
  * The name from which an event's random numbers follow. It has no values of options, so that two congestion controls
- * get the same arrivals. It tells what the event draws, so that long flows beside it leave its arrivals as they are.
+ * get the same arrivals. It names what the event draws, so that long flows beside it leave its arrivals as they are.
  */
 function randomStreamName({ atMs, action, targets, options }: LabEvent): string {
   const draws = ['arrivals' in options || 'load' in options, options['spacing'] === 'poisson']

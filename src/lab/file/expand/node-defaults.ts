@@ -17,7 +17,7 @@ const isMergedKey = (features: Features, key: string): boolean =>
 
 export interface WithDefaults {
   readonly input: LabInput
-  /** Moves a complaint about an inherited key to `defaults`. */
+  /** Moves a diagnostic about an inherited key to `defaults`. */
   asWritten(complaint: LabDiagnostic): LabDiagnostic
 }
 

@@ -6,7 +6,7 @@ import { isName, type LabInput, type LinkInput, MEMBERS_MAX, NODES_MAX } from '.
 /** A lab file without ranges. */
 export interface ExpandedRanges {
   readonly input: LabInput
-  /** Moves a complaint about a node or a link to the line that the user wrote. */
+  /** Moves a diagnostic about a node or a link to the line that the user wrote. */
   asWritten(complaint: LabDiagnostic): LabDiagnostic
 }
 

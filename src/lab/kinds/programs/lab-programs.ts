@@ -172,7 +172,7 @@ export class LabPrograms {
     return pending.finally(() => this.starting.delete(pending))
   }
 
-  /** Ends all programs. @throws StackError for the first whose failure nobody has seen */
+  /** Ends all programs. @throws StackError for the first whose failure no caller has seen */
   async close(): Promise<void> {
     this.isClosed = true
     await Promise.allSettled(this.starting)

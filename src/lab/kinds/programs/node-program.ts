@@ -185,7 +185,7 @@ export class NodeProgram implements LabProgram, OwnedProgram {
       return found !== undefined
     }
     await this.until(`printed ${typeof wanted === 'string' ? `"${wanted}"` : wanted}`, isFound, wait)
-    // A server may just have said that it is ready.
+    // A server may just have reported that it is ready.
     await this.run.started.settle()
     return found!
   }

@@ -76,7 +76,7 @@ export async function startOnKernel(
   const pid = child.pid!
   const enrolled = enrolProgram(lab.directory, node.name, pid)
   child.once('exit', enrolled.leave)
-  /** After the program's exit, its id may become that of a stranger's session. */
+  /** After the program's exit, its id may become that of an unrelated session. */
   const session = (): number => (child.exitCode === null && child.signalCode === null ? pid : NO_SESSION)
   return {
     pid,

@@ -10,7 +10,7 @@ import type { LabProgramOptions } from './program-options.ts'
 import type { OutputMark, ProgramOutputs } from './program-output.ts'
 import type { LabExit, StartedProgram } from './started-program.ts'
 
-/** Time between two looks at a program, in ms. */
+/** Time between two polls of a program, in ms. */
 const POLL_MS = 20
 /** Most characters of output in an error's message. */
 const TAIL_LENGTH = 1_000

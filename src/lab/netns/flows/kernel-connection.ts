@@ -46,7 +46,7 @@ export class KernelBulk implements BulkConnection {
   /** -1 once the socket is closed. */
   private fd: number
   private isConnected: boolean
-  /** Bytes that were accepted, and that the kernel does not have yet: first the head, then so many of padding. */
+  /** Bytes that were accepted, and that the kernel does not have yet: first the head, then this much padding. */
   private head: Uint8Array = NO_BYTES
   private padding = 0
   private output: 'open' | 'closing' | 'ended' = 'open'

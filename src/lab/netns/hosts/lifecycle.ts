@@ -57,7 +57,7 @@ async function startPortProxy(context: LabProcessContext, node: LabNode): Promis
   try {
     const { lookup } = published[0]!
     const sockets = published.map(({ descriptor }) => descriptor)
-    // Without the lookup, every client counts as a stranger.
+    // Without the lookup, every client counts as untrusted.
     const stdio = ['ignore' as const, log, log, ...sockets, lookup < 0 ? log : lookup]
     const env = { [PORT_FAULTS_VARIABLE]: context.directory.portFiles(node.name).faults }
     spawnInside(context, node.name, process.execPath, words, { detached: true, stdio, env }).unref()

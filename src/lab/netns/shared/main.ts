@@ -22,7 +22,7 @@ export class SharedProcess {
   private readonly orders: JournalTail
   private readonly replies: LabJournal
   private readonly nodes: SharedNodes
-  /** The lives that have not ended, by id. */
+  /** The incarnations that have not ended, by id. */
   private readonly incarnations = new Map<string, SharedIncarnation>()
   private isClosing = false
   private isLabEnding = false

@@ -24,7 +24,7 @@ export const ORDER_SIGNAL = 'SIGWINCH'
 /** Longest wait for a shared process to carry out an order, in ms. The order still takes effect if it recovers later. */
 const ORDER_MS = 30_000
 const POLL_MS = 2
-/** Interval at which a waiting command looks for a stall in the node's log, in ms. */
+/** Interval at which a waiting command checks for a stall in the node's log, in ms. */
 const STALL_POLL_MS = 500
 
 type OrderedIncarnation = Omit<SharedIncarnationRecord, 'state'>

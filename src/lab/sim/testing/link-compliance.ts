@@ -64,7 +64,7 @@ class LinkBench {
   private readonly info: AnyDriver
   /** The arena of the current rule. */
   private arena: Arena | null = null
-  /** The keepers of the instances' own queues, as opposed to those above their lower links. */
+  /** The supervisors of the instances' own queues, as opposed to those above their lower links. */
   private readonly uppers = new WeakSet<object>()
   /** True for a driver from `defineDriver`. */
   private isDefined = false

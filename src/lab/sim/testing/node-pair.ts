@@ -33,7 +33,7 @@ const SENT_MAX = 256
 const RESOLUTION_DELAY = milliseconds(1_500)
 /** Most deadlines in one call of {@link NodePair.wait}. */
 const DEADLINES_MAX = 8_000
-/** Warnings that tell of a mistake. */
+/** Warnings that indicate a mistake. */
 const VIOLATION_WARNINGS = ['link.oversized', 'module.async-hook']
 
 /** Turns a packet for a distant peer into one from that peer. No checksum changes. */

@@ -49,7 +49,7 @@ export class BenchProgram {
     socket.onClosed = (_reason, error) => (this.outcome = error?.code ?? 'closed')
   }
 
-  /** Writes so many more bytes, and then shuts its side down. */
+  /** Writes this many more bytes, and then shuts its side down. */
   end(bytes: number): void {
     this.targetBytes += bytes
     this.shutsDown = true

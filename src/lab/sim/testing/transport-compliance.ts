@@ -20,7 +20,7 @@ const OUTAGE_SECONDS_MAX = 30
 
 type TransportRule = readonly [name: string, check: (bench: TransportBench) => void, link?: BenchLink]
 
-/** Each program writes so many more bytes and shuts down. All must arrive, and the connections end without an error. */
+/** Each program writes this many more bytes and shuts down. All must arrive, and the connections end without error. */
 function exchange(
   bench: TransportBench,
   programs: readonly BenchProgram[] = bench.connect(),

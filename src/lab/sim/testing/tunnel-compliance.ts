@@ -30,7 +30,7 @@ const RANDOM_PACKETS = 200
 const RECOVERY_SECONDS = 180
 /** Most bytes of a header that are damaged one by one, and their number if its size is unknown. */
 const DAMAGED_BYTES_MAX = 32
-/** A damaged packet is cut at each length up to so many bytes behind its header. */
+/** A damaged packet is cut at each length up to this many bytes behind its header. */
 const CUT_BYTES = 12
 
 const payloadMax = ({ sides }: TunnelBench, family: 4 | 6): number =>

@@ -1,4 +1,4 @@
-/** Lets a drawn crash wait for its host's calls that change files. By chance alone, it would seldom meet one. */
+/** Lets a random crash wait for its host's calls that change files. By chance alone, it would seldom meet one. */
 import type { Random } from '../../../stack/base/prng.ts'
 import type { IncarnationEnd, ProgramIncarnation } from '../incarnation.ts'
 

@@ -29,7 +29,7 @@ export type CompareDepth = 'name' | 'size' | 'mirrored' | 'all'
 /** A file, folder or symbolic link. The content of a link is its target. */
 export class MirrorEntry extends Inode {
   readonly kind: NameKind
-  /** The platter's folder for a folder's names. Being independent of the path, it lets a folder be renamed. */
+  /** The disk image's folder for a folder's names. Being independent of the path, it lets a folder be renamed. */
   readonly place: string
   mode = 0
   /** The real file's inode number, when it was last compared. */
@@ -266,7 +266,7 @@ export class FolderMirror {
     return key !== undefined && this.image.has(key) ? (this.image.find(key) as MirrorEntry) : undefined
   }
 
-  /** @returns the path on the platter, if the mirror has the folder of `path` */
+  /** @returns the path in the disk image, if the mirror has the folder of `path` */
   private keyOf(path: string): string | undefined {
     const folder = path === this.root ? undefined : this.find(dirname(path))
     return folder?.kind === 'folder' ? `${folder.place}/${basename(path)}` : undefined

@@ -12,7 +12,7 @@ interface Thread {
   switches: string
   pid: number
   isZombie: boolean
-  /** True if `syscall` could not be read in the last look. */
+  /** True if `syscall` could not be read in the last poll. */
   isOpaque: boolean
 }
 
@@ -63,8 +63,8 @@ export class ServerThreads {
   }
 
   /**
-   * One look at each thread proves nothing: a late one can wake an early one and fall asleep. So all must be asleep,
-   * and none may have run since the look before.
+   * One poll of each thread proves nothing: a late one can wake an early one and fall asleep. So all must be asleep,
+   * and none may have run since the previous poll.
    */
   areAsleep(): boolean {
     if (this.awake) this.poll(this.awake)
@@ -128,7 +128,7 @@ export class ServerThreads {
     })
   }
 
-  /** @returns whether the thread has run since the last look */
+  /** @returns whether the thread has run since the last poll */
   private poll(tid: number): boolean {
     const thread = this.all.get(tid)!
     // This read comes first, so that the counts show each run that has ended before it.

@@ -3,7 +3,7 @@ import type { Socket } from 'node:net'
 import type { ProgramIncarnation } from '../incarnation.ts'
 import type { ServerDescription } from './description.ts'
 
-/** Characters that are kept of earlier input, for a request that arrives in pieces. */
+/** Characters that are kept of earlier input, for a request that arrives in chunks. */
 const OVERLAP = 128
 
 export function watchSyncing(

@@ -1,4 +1,4 @@
-/** The folder of a person's ticket. Commands load the code for TLS and for signatures only if it has one. */
+/** The folder of a user's ticket. Commands load the code for TLS and for signatures only if it has one. */
 import { existsSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 

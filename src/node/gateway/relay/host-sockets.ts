@@ -1,6 +1,6 @@
 /**
  * The host's sockets of one node, which read and write the arena's blocks. All are in one epoll set, which is a single
- * port of the shim. So watching costs one system call in a socket's life, and the node's polling sees all with one.
+ * port of the addon. So watching costs one system call in a socket's lifetime, and the node polls them all with one.
  */
 import { StackError } from '../../../stack/base/errors.ts'
 import {

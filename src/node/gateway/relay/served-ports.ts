@@ -14,7 +14,7 @@ const COUNTERS = declareCounters({
   accepted: TALLY,
 })
 
-/** Time between two looks at the guest's sockets, in ms. Linux reports no new listener by itself. */
+/** Time between two polls of the guest's sockets, in ms. Linux reports no new listener by itself. */
 const POLL_MS = 100
 
 interface ServedPort {

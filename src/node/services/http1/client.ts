@@ -27,7 +27,7 @@ export interface WebCall extends OutgoingContent {
 /** The name or address in a URL, without the brackets of IPv6. */
 export const hostOfUrl = (url: URL): string => url.hostname.replace(/^\[(.*)\]$/, '$1')
 
-/** ACME tells a failure of DNS, also a silent name server, from that of a connection by this code. */
+/** ACME distinguishes a failure of DNS, also a silent name server, from that of a connection by this code. */
 function notFound(cause: Error): never {
   throw new StackError('ERR_NOT_FOUND', cause.message, { cause })
 }

@@ -37,7 +37,7 @@ const LIMITS = declareCounters({
 const CONNECTIONS_MAX = 512
 const CONNECTIONS_PER_ADDRESS_MAX = 64
 const BODY_BYTES_MAX = 64 * 1024
-/** Longest life of a connection, in ms. Each piece of a file starts it again. */
+/** Longest lifetime of a connection, in ms. Each chunk of a file starts it again. */
 const CONNECTION_MS = 30_000
 const CHUNK_BYTES = 128 * 1024
 
@@ -60,7 +60,7 @@ export interface WebFile {
 
 export interface WebReply extends OutgoingContent {
   readonly status: number
-  /** Sent in pieces, in place of a body. The server closes it. */
+  /** Sent in chunks, in place of a body. The server closes it. */
   readonly file?: WebFile
 }
 

@@ -39,7 +39,7 @@ export interface Refusal {
   readonly reason: string
 }
 
-/** Explanations of the errors that a user can mend. */
+/** Explanations of the errors that a user can fix. */
 export const REFUSED_OPTIONS: ReadonlyMap<number, string> = new Map([
   [IE_UNIMPLEMENTED, 'it lacks one of the options'],
   [IE_SET_MSS, 'it cannot use this segment size (-M)'],

@@ -31,7 +31,7 @@ export function endLine(streams: readonly LineStream[], own: SideResults, remote
 }
 
 /**
- * Before 3.14, iperf3 counts the datagrams and losses of the warm-up too, and does not say how many those were. Its
+ * Before 3.14, iperf3 counts the datagrams and losses of the warm-up too, and does not report how many those were. Its
  * bytes are right, and the rest follows from them.
  * @param sending - whether `mine` is the sender's result
  */

@@ -12,7 +12,7 @@ export interface StreamResult {
   readonly jitter: number
   readonly errors: number
   readonly packets: number
-  /** For UDP: the packets of the warm-up. An old iperf3 does not say, and has them in the figures above. */
+  /** For UDP: the packets of the warm-up. An old iperf3 does not report them, and has them in the figures above. */
   readonly omittedPackets?: number
   /** For UDP, and not on the wire, like the next. */
   readonly outOfOrder?: number

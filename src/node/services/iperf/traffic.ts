@@ -317,7 +317,7 @@ export class Traffic {
     const elapsed = between(this.countedAt, now)
     // A last interval too short to be reported has bytes too. Without their time, a result could exceed the link's rate.
     const arriving = this.received === 0 ? 0 : between(this.firstReceivedAt, this.progressAt)
-    // A server sends until it hears of the end.
+    // A server sends until it is notified of the end.
     const sending = this.options.onUsedUp === null && this.sent > 0 ? elapsed : 0
     const counted = Math.max(between(this.countedAt, this.intervalAt) || elapsed, arriving, sending)
     for (const flow of this.flows) this.countRetransmits(flow)

@@ -88,7 +88,7 @@ async function forward(request: IncomingMessage, response: ServerResponse, open:
     if (isSent && socket.readableEnded && socket.errored === null) there.end()
   }
   socket.once('end', passEnd)
-  // Node takes a reset for the end of an answer that has no length, so look first whether the answer was complete.
+  // Node takes a reset for the end of an answer that has no length, so check first whether the answer was complete.
   let startedResponse: IncomingMessage | undefined
   let wasReset = false
   there.on('error', () => (wasReset = startedResponse?.complete !== true))

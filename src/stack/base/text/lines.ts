@@ -7,7 +7,7 @@ import { StackError } from '../errors.ts'
 export class LineSplitter {
   /** The start of a line that has not ended yet. */
   partialLine = ''
-  /** Whether the last line that was handed out was only a piece. */
+  /** Whether the last line that was handed out was only a fragment. */
   isMidLine = false
   /** Most characters that wait for the end of their line. */
   lengthMax: number
@@ -16,7 +16,7 @@ export class LineSplitter {
     this.lengthMax = lengthMax
   }
 
-  /** @returns the lines that end in this chunk, without their LF. A line that grows too long comes in pieces. */
+  /** @returns the lines that end in this chunk, without their LF. A line that grows too long comes in fragments. */
   fragments(chunk: string): string[] {
     const lines = chunk.split('\n')
     lines[0] = this.partialLine + lines[0]

@@ -1,4 +1,4 @@
-/** Sizes as people type and read them. */
+/** Sizes as users type and read them. */
 
 const PREFIXES = ['', 'k', 'm', 'g', 't']
 

@@ -1,6 +1,6 @@
 /**
  * Checks that the caller holds the message that it uses. In a procedure or timer of a user's module the caller is
- * known, and must be the block's keeper. Elsewhere the caller may be a program, so only certain mistakes are refused.
+ * known, and must be the block's owner. Elsewhere the caller may be a program, so only certain mistakes are refused.
  *
  * A module that breaks the rule fails even if it catches the error. Modules may share the messages that they hold, but
  * a failure of one frees those too. A module also fails in these cases:

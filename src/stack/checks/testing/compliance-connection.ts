@@ -12,7 +12,7 @@ import { insertBetween, makeRig, type Probe, type Rig } from './probe.ts'
 
 /** Bytes of the long sample, which exceeds a block. */
 const LONG_BYTES = 70_001
-/** Largest piece in the rule that tries every size, in bytes. */
+/** Largest chunk in the rule that tries every size, in bytes. */
 const CHUNK_BYTES_MAX = 1_500
 /** Most round trips of one conversation. */
 const ROUNDS_MAX = 1_000
@@ -28,7 +28,7 @@ const ADVICE =
 
 /** The way in which a conversation is cut. */
 interface Chunking {
-  /** Bytes in each write of the programs, and in each piece on the wire. */
+  /** Bytes in each write of the programs, and in each chunk on the wire. */
   readonly write: number
   readonly wire: number
   /** The end comes only after the module has handled the last bytes. */
@@ -45,7 +45,7 @@ function collect(probe: Probe): { bytes: Buffer; isEnded: boolean } {
   return { bytes, isEnded }
 }
 
-/** Sends bytes in pieces, each of which the module handles before the next one comes. @param end - a primitive, or 0 */
+/** Sends bytes in chunks, each of which the module handles before the next one comes. @param end - a primitive, or 0 */
 function feed({ test }: Bench, probe: Probe, bytes: Buffer, size: number, end: number, cuts: Chunking): void {
   for (let at = 0; at < bytes.length; at += size) {
     if (at > 0) test.settle()

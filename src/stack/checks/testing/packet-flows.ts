@@ -43,7 +43,7 @@ function addressesIn(text: string): string[] {
     .map(formatAddress)
 }
 
-/** The flows to try: each pair of addresses, and each port between an address and a stranger. */
+/** The flows to try: each pair of addresses, and each port between an address and an unrelated host. */
 export function candidateFlows({ info, queue, options }: Bench): TrialFlow[] {
   const { addresses = [], ports = [], source = '' } = options
   const texts = [

@@ -68,7 +68,7 @@ export interface CarrierEvents {
 }
 
 export interface TunnelHost {
-  /** For people: `native` or `portable`. */
+  /** For display: `native` or `portable`. */
   readonly kind: string
   readonly cipher: BatchCipher
   /** @param port - 0 for any @throws StackError if the port cannot be bound */

@@ -20,7 +20,7 @@ import {
 import { decrypt, encrypt, extendNonce, hash, KEY_BYTES, mac, NOTHING } from './primitives.ts'
 
 const SECRET_LIFETIME = seconds(120)
-/** A little shorter than the secret's life, for the time that a message travels. */
+/** A little shorter than the secret's lifetime, for the time that a message travels. */
 const COOKIE_LIFETIME = seconds(115)
 /** Handshake messages in one second above which the link is under load, for that second and the next. */
 export const LOAD_PER_SECOND = 50

@@ -6,7 +6,7 @@
  *
  * - Replies leave from the address that was called. In Putnext, they do so with the native addon. Without it, the
  *   host's routes choose the source. A peer behind a firewall or NAT that calls another address then gets no session,
- *   and the node warns. Node's sockets do not tell which address was called.
+ *   and the node warns. Node's sockets do not report which address was called.
  * - An initiator keeps its source address. In Putnext, it follows the host's routes, so the peer sees a change of them
  *   as roaming. The link does not watch the host's routes.
  * - ECN marks are copied between headers. In Putnext, the outer header has no ECN marks. Routers then drop packets
@@ -191,7 +191,7 @@ export class WireguardLink implements TunnelEffects, CarrierEvents {
     const keys = "check Endpoint and the keys, and that the peer lists this link's public key"
     const network = `the host cannot send (${this.refusal}): check its own network and firewall, since the tunnel does not use the node's other links`
     const isRefused = this.refusedAt >= peer.attempts.at(-1)!.sentAt
-    // The carrier does not say whose datagram was refused.
+    // The carrier does not report whose datagram was refused.
     const advice = !isRefused ? keys : this.conf.peers.length === 1 ? network : `${network}; or ${keys}`
     this.report('warn', 'no-answer', peer, `${formatEndpoint(at)} does not answer the handshake; ${advice}`)
   }

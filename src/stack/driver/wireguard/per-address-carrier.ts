@@ -23,11 +23,11 @@ import { NativeCarrier } from './native.ts'
 
 /** Most addresses with a socket. For any further one, the host's routes choose the source. */
 export const ADDRESSES_MAX = 256
-/** Most of those at which no peer has been heard. Anybody can send to an address, so the oldest of them makes room. */
+/** Most of those that have received nothing from a peer. Any host can send to an address, so the oldest makes room. */
 export const UNPROVEN_MAX = 16
 /** Most addresses of which it is remembered that they have got no socket. */
 const REFUSED_MAX = 16
-/** How long an address is taken to be the host's, or to get no socket, without another look, in ms. */
+/** How long an address is taken to be the host's, or to get no socket, without another check, in ms. */
 const RECHECK_MS = 1_000
 
 /** Levels and names for setsockopt(2). */

@@ -88,7 +88,7 @@ export class PortableCarrier implements Carrier {
   readonly port: number
   readonly trains = new Int32Array(WAITING_MAX * TRAIN_WORDS)
   bytes = NOTHING
-  /** `node:dgram` does not tell to which address a datagram was sent. */
+  /** `node:dgram` does not report to which address a datagram was sent. */
   readonly called = null
   private readonly socket: Socket
   private readonly hasIpv6: boolean

@@ -1,4 +1,4 @@
-/** Writes the packets of the wire from a packet of the stack: a whole one, or one segment of a TCP super-packet. */
+/** Writes the packets of the wire from a packet of the stack: a whole one, or one segment of a TCP GSO packet. */
 import { putU16, u16 } from '../../base/bytes.ts'
 import { fold } from '../../base/checksum.ts'
 import { TCP_DATA_OFFSET, UDP_CSUM_OFFSET } from '../../base/wire.ts'
@@ -8,7 +8,7 @@ import { readMessage } from '../../streams/mblk/pullup.ts'
 import { adaptIp } from '../../streams/mblk/segmentation.ts'
 import { adaptTcp } from '../../streams/mblk/segments.ts'
 
-/** Bytes of the IP and TCP headers of a super-packet. */
+/** Bytes of the IP and TCP headers of a GSO packet. */
 export const headerBytesOf = (mp: BorrowedMblk): number =>
   mp.csumStart + 4 * (byteAt(mp, mp.csumStart + TCP_DATA_OFFSET) >> 4)
 
@@ -19,7 +19,7 @@ export function writePacket(mp: BorrowedMblk, size: number, at: number): void {
 }
 
 /**
- * @param size - bytes of the super-packet
+ * @param size - bytes of the GSO packet
  * @param start - offset in it of the segment's payload, which has `part` bytes
  * @param at - offset in the arena
  */
@@ -37,7 +37,7 @@ export function writeSegment(
   readMessage(mp, start, bytes, at + headerBytes, part, 'stack')
   adaptIp(bytes, at, length, (start - headerBytes) / mp.gsoSize)
   adaptTcp(bytes, at + mp.csumStart, start - headerBytes, start + part === size)
-  // The field holds the sum of a pseudo-header with the super-packet's length.
+  // The field holds the sum of a pseudo-header with the GSO packet's length.
   const field = at + mp.csumStart + mp.csumOffset
   putU16(bytes, field, fold(u16(bytes, field) + (0xffff - (size - length))))
   finishChecksum(mp, at, length)

@@ -225,7 +225,7 @@ export class Tunnel {
     const to = peer.candidates.take()
     if (to === null) return this.effects.lookUp(peer)
     peer.lookupAt = this.deadline(LOOKUP_AFTER)
-    // Once the peer has been heard, its data stays with that endpoint until another one answers.
+    // Once the peer has sent data, its data stays with that endpoint until another one answers.
     if (peer.receivedBytes === 0) peer.endpoint.set(to)
     // Every other repetition lets the routes choose: the peer's firewall may need the old source, or the path a new one.
     const outlet = peer.unanswered++ % 2 === 0 && sameEndpoint(to, 0, peer.endpoint, 0) ? peer.outlet : null
@@ -295,7 +295,7 @@ export class Tunnel {
     if (this.now - peer.initiationAcceptedAt < INITIATION_GAP) return 'handshake-limited'
     peer.timestamp = timestamp
     peer.initiationAcceptedAt = this.now
-    // A server that calls back where it was called from must not end a client's roaming, unless it hears no response.
+    // A server that calls back where it was called from must not end a client's roaming, unless it gets no response.
     if (this.called !== peer.heardAt || peer.unconfirmed > 0) peer.isCaller = true
     peer.receivedBytes += message.length
     this.onAuthenticReceived(peer, from, 0)

@@ -134,7 +134,7 @@ export const fileCalls = {
     new FileCall('truncate', user, [fd, size]),
   /** Reads the first 4,096 bytes. Some files of `/proc` check the user in each read. It needs the native addon. */
   read: (user: Identity, fd: number): FileCall<string> => new FileCall('read', user, [fd]),
-  /** Writes up to 1,024 of the pieces, without a copy. */
+  /** Writes up to 1,024 of the chunks, without a copy. */
   write: (user: Identity, fd: number, chunks: readonly Uint8Array[], offset: number): FileCall =>
     new FileCall('write', user, [fd, offset], '', '', chunks),
   /** Reads an extended attribute of up to 4,096 bytes. */

@@ -28,9 +28,9 @@ interface HelperPlan {
   /** Standard streams; /dev/null where none is given. */
   readonly stdio?: readonly (number | undefined)[]
   /**
-   * For a holder: temporary paths, nothing, absolute paths with their texts, and directories to hide. For a keeper:
-   * temporary paths, the holder's directory in /proc with the working directory and a word if SIGHUP is ignored,
-   * arguments, and environment. A holder without paths makes no namespaces, and its directory is the empty string.
+   * For `guest-holder`: temporary paths, nothing, absolute paths with their texts, and directories to hide. For
+   * `guest-keeper`: temporary paths, the holder's directory in /proc with the working directory and a word if SIGHUP is
+   * ignored, arguments, and environment. A holder without paths makes no namespaces, and its directory is ''.
    */
   readonly lists: readonly (readonly (string | Buffer)[])[]
   /** Number of descriptors that follow the first report. */
@@ -47,7 +47,7 @@ function packStrings(list: readonly (string | Buffer)[]): Uint8Array {
 /** A helper accepts signal numbers, and sends reports of two integers. The constructor waits for the first. */
 export class GuestHelper {
   readonly pid: number
-  /** A keeper reports the program's process id, and a holder that of the process whose namespaces keepers enter. */
+  /** From `guest-keeper`: the program's pid. From a holder: the pid whose namespaces each `guest-keeper` enters. */
   readonly programPid: number
   readonly descriptors: readonly number[]
   readonly channel: Socket

@@ -141,7 +141,7 @@ export class GuestLoopback {
     }
   }
 
-  /** Whether {@link socketState} works. Only a dump tells a missing kernel module from a missing socket. */
+  /** Whether {@link socketState} works. Only a dump distinguishes a missing kernel module from a missing socket. */
   get canFindSockets(): boolean {
     return [IPPROTO_TCP, IPPROTO_UDP].every(protocol => {
       const request = diagRequest(NLM_F_DUMP)

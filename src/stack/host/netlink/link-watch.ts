@@ -59,7 +59,7 @@ export function watchLinks(
   const read = (status: number): void => {
     const length = shim.netlinkTalk(fd, REQUEST, REPLY)
     if (status < 0 || length === -ERRNO.ENOBUFS) {
-      // The kernel drops further reports, and says nothing, until the queue is empty.
+      // The kernel silently drops further reports until the queue is empty.
       for (let left = QUEUED_MAX; left > 0 && shim.netlinkTalk(fd, REQUEST, REPLY) !== -ERRNO.EAGAIN; left--);
       // libuv stops polling at an error, which here is an overflow.
       shim.pollStart(port, POLL_READABLE)

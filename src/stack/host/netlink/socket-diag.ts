@@ -6,7 +6,7 @@ import * as netlink from './netlink.ts'
 const [NETLINK_SOCK_DIAG, NLMSG_MIN_TYPE] = [4, 16]
 const REPLY = new Uint8Array(32 * 1024)
 
-/** The descriptor tells of this network namespace, with this process's user IDs, whoever holds it. @returns or -errno */
+/** In any process, the descriptor reports on this network namespace with this process's user IDs. @returns or -errno */
 export const openSocketDiag = (shim: Shim, path = ''): number => shim.netlinkOpen(path, NETLINK_SOCK_DIAG)
 
 /** Yields one message for each socket, valid until the next. @throws StackError */

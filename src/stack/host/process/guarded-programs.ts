@@ -111,7 +111,7 @@ export class GuardedPrograms {
   }
 
   /**
-   * Tells the guard that a reader follows an output and has everything before `from`. The program is paused if later
+   * Notifies the guard that a reader follows an output and has everything before `from`. The program is paused if later
    * output would otherwise be lost.
    */
   asked(path: string, reader: number, from: number): void {

@@ -60,7 +60,7 @@ export async function logInMain(line: string): Promise<boolean> {
   return (await evaluate(`(${LISTENER}.log(${JSON.stringify(line)}), true)`)) === true
 }
 
-/** Returns true if a debugger has paused the main thread. V8 tells a new session so before its first reply. */
+/** Returns true if a debugger has paused the main thread. V8 notifies a new session before its first reply. */
 export async function isAtBreakpoint(): Promise<boolean> {
   const result = await inspectMain(async session => {
     let isPaused = false

@@ -27,7 +27,7 @@ const RECORD_HEAD = 'version 1'
 /**
  * Stdout is the log. Stderr is the record, whose path is $0. Its lines are the format's version, this shell's id with
  * the process's /proc/PID/stat, the shell's own remark if a signal ended the process, and the result. Only that remark
- * tells signal 9 from exit code 137, and bash makes it only outside its POSIX mode. The first line replaces the
+ * distinguishes signal 9 from exit code 137, and bash makes it only outside POSIX mode. The first line replaces the
  * record's text, because a shell may start with a warning, as of a missing locale.
  */
 const WAITER = `trap : HUP INT TERM

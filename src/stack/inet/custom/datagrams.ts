@@ -53,7 +53,7 @@ export class DatagramProtocol implements InstalledProtocol {
     if (this.endpoint !== null) this.endpoint.broadcast = true
     stream.push(this.module())
     this.timers = new TimerGroup(runtime)
-    // IP is in the middle of a change when it tells of one.
+    // IP is in the middle of a change when it reports one.
     const syncTimer = this.timers.add(() => this.syncLinks())
     this.watcher = () => void (syncTimer.armed || syncTimer.set(0))
     this.ip.destinations.watchers.push(this.watcher)

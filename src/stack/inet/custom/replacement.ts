@@ -66,7 +66,7 @@ export function replacedProtocol(
   return place
 }
 
-/** A key that is empty, or names a rival, is a choice. One that names only the other protocol may have forgotten this one. */
+/** An empty key, or one naming an alternative, is a choice. One naming only the other protocol may be an oversight. */
 export function reportUnused(
   runtime: Runtime,
   replace: Replacements,

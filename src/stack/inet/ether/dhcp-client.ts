@@ -88,7 +88,7 @@ export class DhcpClient {
     this.discover(now)
   }
 
-  /** Starts with the lease of an earlier life, which is valid until it ends or a server refuses it (RFC 2131 §3.2). */
+  /** Starts with an earlier incarnation's lease, valid until it ends or a server refuses it (RFC 2131 §3.2). */
   resume(lease: DhcpReply, endsAt: number, now: number): void {
     this.begin('rebooting', now)
     this.lease = this.held = lease
@@ -298,7 +298,7 @@ function isUsableLease({ address, leaseSeconds, prefixLength, server }: DhcpRepl
 }
 
 /**
- * An answer without a subnet mask does not describe the network: it only extends what was said of that address before.
+ * An answer without a subnet mask does not describe the network: it only extends what was known of that address before.
  * An answer with a mask is complete, so that a server can withdraw an option.
  */
 function mergeWithPrevious(reply: DhcpReply, before: DhcpReply): DhcpReply {

@@ -72,7 +72,7 @@ export class Ether extends FrameLink implements NeighbourHost, ClaimHost, Addres
   onNeighbour: ((entry: number, isConfirmed: boolean) => void) | null = null
   closed = false
   hasCarrier = true
-  /** Whether the state machines have yet to hear that the carrier is back, and the earliest time for that. */
+  /** Whether the state machines have yet to be notified that the carrier is back, and the earliest time for that. */
   private isLinkUpDue = false
   private linkUpNotBefore = 0
   /** Whether the link has a table of permanent neighbours, which implies that they have its addresses too. */

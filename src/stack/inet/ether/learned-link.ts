@@ -27,7 +27,7 @@ export class LearnedLink implements LearnedConfiguration {
   private faults = new Set<string>()
   /** The last configuration, as JSON. */
   private applied = ''
-  /** The part of it that tells one network from another. */
+  /** The part of it that distinguishes one network from another. */
   private network = ''
 
   constructor(ether: Ether) {

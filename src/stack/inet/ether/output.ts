@@ -16,7 +16,7 @@ import { ipv6DestinationWord } from '../wire/ipv6.ts'
 import type { Ether } from './ether.ts'
 import { markHeld } from './marks.ts'
 
-/** @param mp - consumed: an IP packet, perhaps a super-packet */
+/** @param mp - consumed: an IP packet, perhaps a GSO packet */
 export function packetOutput(ether: Ether, mp: Mblk): void {
   const version = mp.rptr < mp.wptr ? mp.bytes[mp.rptr]! >> 4 : 0
   const headerBytes = version === 4 ? IPV4_HEADER_SIZE : IPV6_HEADER_SIZE

@@ -60,7 +60,7 @@ export class FollowerEther extends Ether {
   }
 }
 
-/** The module "ether" for the first processor, which tells the others what it learns. */
+/** The module "ether" for the first processor, which reports what it learns to the others. */
 export function primaryModule(ip: Ip, outbox: ShareOutbox): ModuleInfo<Ether> {
   const info = makeEtherModule(ip)
   return builtIn<ModuleInfo<Ether>>({

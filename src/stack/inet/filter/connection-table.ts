@@ -1,7 +1,7 @@
 /**
  * The connections that a filter knows: a hash table of fixed size. When it is full, a new connection replaces the
  * oldest one that is not assured, so a flood of first packets pushes out only its own entries.
- * The hash is multilinear in 16-bit pieces with secret factors. That family is strongly universal (Dietzfelbinger,
+ * The hash is multilinear in 16-bit words with secret factors. That family is strongly universal (Dietzfelbinger,
  * STACS 1996), so a sender cannot choose keys that collide, and it costs a fraction of SipHash.
  */
 import type { Random } from '../../base/prng.ts'

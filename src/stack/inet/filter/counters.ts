@@ -16,7 +16,7 @@ const COUNTERS = declareCounters({
   'dropped-by-rule': REQUESTED,
   'dropped-by-policy': REQUESTED,
   rejected: REQUESTED,
-  // Dropped without a look at the rules.
+  // Dropped without checking the rules.
   malformed: PROTOCOL,
   'fragment-overlaps-header': PROTOCOL,
   'fragment-of-dropped': REQUESTED,

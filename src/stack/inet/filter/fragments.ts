@@ -28,7 +28,7 @@ const EXPIRES = 2
 const VERDICT = 3
 /** The offset at which the last fragment ends, or 0. It is negated when the first is judged. */
 const END = 4
-/** The number of counters that the first fragment was added to. The others add their bytes to so many at most. */
+/** The number of counters that the first fragment was added to. The others add their bytes to this many at most. */
 const COUNTERS = 5
 const COUNTERS_MAX = 16
 const SLOT_WORDS = 6

@@ -101,7 +101,7 @@ function answer4(ip: Ip, mp: Mblk, headerBytes: number, size: number): void {
   const nextId = nextIpId(table, at)
   // Fragments get an unpredictable identification, as in `output.ts`.
   const id = total <= mtu ? nextId : ip.random.int32() & 0xffff
-  // Nobody repeats a reply, so it has no DF: a router in front of a narrower link must cut it, and not drop it.
+  // A reply is never resent, so it has no DF: a router in front of a narrower link must cut it, and not drop it.
   emitIpv4(bytes, mp.rptr, service, total, id, 0, ip.hopLimit, IPPROTO_ICMP, source, destination)
   ip.counters['echo-replies-out']++
   mp.nextHop = route?.nextHop ?? nextHopOf(table, at)

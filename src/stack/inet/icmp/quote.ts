@@ -6,7 +6,7 @@ export class Quote {
   protocol = 0
   /** Size in bytes of the packet that caused the error. */
   size = 0
-  /** False if no transport can be told: for a later fragment, and for what IP sent by itself, such as an echo reply. */
+  /** False if no transport can be notified: for a later fragment, and for IP's own packets, such as an echo reply. */
   hasSender = true
   localPort = 0
   remotePort = 0

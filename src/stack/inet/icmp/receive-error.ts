@@ -198,7 +198,7 @@ function readQuote6(mp: Mblk, headerBytes: number): IpCounter | null {
   const fragmentAt = at + IPV6_HEADER_SIZE
   if (have < IPV6_HEADER_SIZE + FRAGMENT_HEADER_SIZE + QUOTED_TRANSPORT_BYTES) return 'icmp-quote-malformed'
   if ((u16(bytes, fragmentAt + 2) & FRAGMENT_OFFSET_MASK) !== 0) {
-    // A later fragment has no ports, but tells of the path all the same.
+    // A later fragment has no ports, but reports on the path all the same.
     quote.hasSender = false
     quote.localPort = quote.remotePort = 0
     return null

@@ -132,7 +132,7 @@ export function sendIcmpError(ip: Ip, mp: Mblk, error: number, detail: number, z
 }
 
 /**
- * Tells the kernel above the stack that its packet cannot leave. The error stands for a call that fails, so no filter
+ * Notifies the kernel above the stack that its packet cannot leave. The error stands for a failed call, so no filter
  * or rate limit applies. @param mp - consumed
  */
 export function sendErrorUp(ip: Ip, up: IpInterface, mp: Mblk, error: number, detail: number): void {

@@ -3,7 +3,7 @@
  * followed by the bytes of a packet, and never wraps round the end.
  */
 
-/** Bytes of records in a ring: 31 super-packets, or 1,200 packets of an Ethernet. A power of two. */
+/** Bytes of records in a ring: 31 GSO packets, or 1,200 packets of an Ethernet. A power of two. */
 export const RING_BYTES = 2 * 1024 * 1024
 export const RECORD_WORDS = 32
 const RECORD_BYTES = 4 * RECORD_WORDS

@@ -82,7 +82,7 @@ function destinationOf({ bytes, rptr }: Mblk): IpAddress {
 
 /** Most bytes that one round of a loop may add in front of a packet. */
 const ROUND_BYTES_MAX = 256
-/** Until a loop is found, one packet in so many is searched. A packet that loops comes by often enough. */
+/** Until a loop is found, one packet in this many is searched. A packet that loops comes by often enough. */
 const SEARCH_EVERY = 16
 
 /** @returns -1 past the end */

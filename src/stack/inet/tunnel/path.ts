@@ -77,7 +77,7 @@ export class TunnelPath implements OuterPath {
   private readonly udp: Udp | null
   private readonly batch = new DatagramBatch()
   private readonly flusher: Queue<TunnelPath>
-  /** Looks at the route from the top of a turn, because a report of the link changes the routes again. */
+  /** Checks the route from the top of a turn, because a report of the link changes the routes again. */
   private readonly timer = new Timer(() => this.refreshRoute())
   /** The version of the routes for which {@link loop} holds. */
   private version = 0
@@ -125,7 +125,7 @@ export class TunnelPath implements OuterPath {
       this.checkSoon()
   }
 
-  /** Looks at once, if a look is due. @returns whether it was */
+  /** Checks at once, if a check is due. @returns whether it was */
   checkNow(): boolean {
     const { timers, clock } = this.owner.ip.runtime
     if (!this.timer.armed || this.timer.at > clock.now()) return false

@@ -1,6 +1,6 @@
 /**
- * The door of the IPC port: accepts programs as they connect. A process with no file descriptor left cannot even refuse
- * a client, so the door keeps one in reserve for that.
+ * The IPC port's acceptor: accepts programs as they connect. A process with no file descriptor left cannot even refuse
+ * a client, so the acceptor keeps one in reserve for that.
  */
 
 import { closeSync, openSync } from 'node:fs'
@@ -39,7 +39,7 @@ export class IpcAcceptor {
   private closed = false
 
   /**
-   * @param fd - a listening socket, owned by the door from now on
+   * @param fd - a listening socket, owned by the acceptor from now on
    * @param enter - takes a program's socket
    * @param refused - called for each program that was refused for want of a descriptor
    * @throws StackError `ERR_HOST`

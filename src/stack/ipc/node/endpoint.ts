@@ -196,7 +196,7 @@ export class IpcEndpoint implements IpcStream {
     const { stream } = this.endpoint
     for (const mp of this.waiting) {
       this.agent.holds(-costOf(messageBytes(mp)))
-      // The program was told that these were sent, so UDP gets them although it is full.
+      // These were reported to the program as sent, so UDP gets them although it is full.
       if (stream.isClosed) freemsg(mp)
       else putnext(stream.topNow.other, mp)
     }

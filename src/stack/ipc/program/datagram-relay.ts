@@ -34,7 +34,7 @@ class ProgramSocket extends DatagramSocket {
   private onReply: (error: Error | null) => void = () => {}
   readonly backlog: SendBacklog
   private readonly queue: Int32Array
-  /** Number of received datagrams that were dropped, and that the node has not been told of. */
+  /** Number of received datagrams that were dropped, and not yet reported to the node. */
   private overflows = 0
 
   constructor(client: IpcClient, options: SocketOptions, queue: Int32Array) {

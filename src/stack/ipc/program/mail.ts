@@ -7,7 +7,7 @@ import type { AddressAndPort } from './messages.ts'
 /** A datagram of the socket `id`. `peer` is null if a connected socket sends it. */
 export type OnDatagram = (id: number, data: Uint8Array, peer: AddressAndPort | null) => void
 
-/** What goes through the port. Null tells the reader to look in the ring. */
+/** What goes through the port. Null tells the reader to check the ring. */
 export type Posted<T> = T | null
 
 /** A power of two, so that positions can wrap at 32 bits. */
@@ -22,7 +22,7 @@ const SHARED_WORDS = 3
 const ASLEEP = 0
 /** A wake-up is on its way. */
 const WOKEN = 1
-/** The reader looks again within twice {@link WATCH_MS}, so the writer can finish its turn before it wakes the reader. */
+/** The reader polls again within twice {@link WATCH_MS}, so the writer can finish its turn before waking the reader. */
 const WATCHING = 2
 const WATCH_MS = 3
 

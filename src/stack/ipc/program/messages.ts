@@ -51,7 +51,7 @@ export const QUEUED = 0
 export const QUEUED_MAX = 1
 /** The cost of the datagrams that the program has sent and the relay has not yet passed on. */
 export const UNSENT = 2
-/** Number of datagrams that `send` has dropped, and that the node has not been told of. */
+/** Number of datagrams that `send` has dropped, and that are not yet reported to the node. */
 export const REFUSED = 3
 export const QUEUE_WORDS = 4
 /** The cost of a queued datagram in bytes. The fixed 256 bytes limit the number of small datagrams. */

@@ -49,7 +49,7 @@ export function interceptDns(link: RelayLink): void {
   interceptReverseLookups(cares, names)
 }
 
-/** The node's lookup settings, as last heard. */
+/** The node's lookup settings, as last received. */
 class NodeNames {
   private readonly link: RelayLink
   private current: LookupConfig | null = null

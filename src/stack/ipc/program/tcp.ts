@@ -25,7 +25,7 @@ class State {
   local: AddressAndPort | null = null
   remote: AddressAndPort | null = null
   isOnly6 = false
-  /** With `reusePort`: the name by which the node tells this socket from the others on its port. */
+  /** With `reusePort`: the name by which the node distinguishes this socket from the others on its port. */
   listenerName: string | null = null
   /** Id under which the node keeps the port, from the first question for it until `listen` or `connect`; or null. */
   bindingId: number | null = null

@@ -73,7 +73,7 @@ export class CaptureRing {
     this.wrapAt = 0
   }
 
-  /** Passes all blocks to `write` in one or two pieces, oldest first, and empties the ring. */
+  /** Passes all blocks to `write` in one or two chunks, oldest first, and empties the ring. */
   drain(write: (bytes: Uint8Array) => void): void {
     const { head, tail, wrapAt: seam, count } = this
     this.head = 0

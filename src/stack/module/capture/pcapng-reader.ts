@@ -73,7 +73,7 @@ export function readPcapng(bytes: Uint8Array): PcapngFile {
   return { ...file, isCut: end < bytes.length }
 }
 
-/** Parses a capture piece by piece, while it runs. It keeps no packet, and at most one incomplete block. */
+/** Parses a capture chunk by chunk, while it runs. It keeps no packet, and at most one incomplete block. */
 export class PcapngReader {
   private readonly file = emptyFile()
   private rest: Uint8Array = new Uint8Array()
@@ -84,7 +84,7 @@ export class PcapngReader {
   }
 
   /**
-   * @returns the packets that this piece completes
+   * @returns the packets that this chunk completes
    * @throws StackError `ERR_PROTOCOL` if the capture is corrupt
    */
   read(chunk: Uint8Array): PcapngPacket[] {

@@ -25,7 +25,7 @@ import { Transmitter, US_BITS } from './transmitter.ts'
 import type { UseMeter, UseReading } from './use-meter.ts'
 
 /**
- * Longest time in µs that a super-packet may take on a link in real time. Single packets would cost more CPU time
+ * Longest time in µs that a GSO packet may take on a link in real time. Single packets would cost more CPU time
  * than a fast link leaves. Its packets arrive together with the first one, so this is the largest error. The next link
  * of a chain spreads them out again, whereas waiting for the last one would add this time at every hop.
  */
@@ -38,7 +38,7 @@ const FAIR_US_MAX = 200
 export interface BottleneckOwner extends Pick<QueueLink, 'holderName' | 'counters' | 'random' | 'onDrop'> {
   /** @param mp - consumed */
   onSent(mp: Mblk, at: Instant): void
-  /** Cuts a super-packet into pieces of `packets` each. @param mp - consumed */
+  /** Cuts a GSO packet into pieces of `packets` each. @param mp - consumed */
   cut(mp: Mblk, packets: number, each: (piece: Mblk) => void): void
 }
 
@@ -68,7 +68,7 @@ export class Bottleneck {
   private countedBytes = 0
   private queuedUs = 0
   private startUs = 0
-  /** Bytes of a super-packet's later packets. They occupy the link after it has left. */
+  /** Bytes of a GSO packet's later packets. They occupy the link after it has left. */
   private trailingBytes = 0
   /** The exact time behind `freeAt`, which is rounded to µs. */
   private sentAt = 0
@@ -168,7 +168,7 @@ export class Bottleneck {
     this.sendRest(toGo, now)
   }
 
-  /** The number of a super-packet's packets that may stay together. @param mp - borrowed */
+  /** The number of a GSO packet's packets that may stay together. @param mp - borrowed */
   burstPackets(mp: BorrowedMblk): number {
     if (!this.isLimited) return Number.POSITIVE_INFINITY
     const { discipline } = this.queue

@@ -61,7 +61,7 @@ export function overlayImpair<T extends WrittenValues>(base: T | null | undefine
   }
 }
 
-/** Written values without the content of their trace, for everything that people read. */
+/** Written values without the content of their trace, for everything that users read. */
 export function impairForDisplay<T extends WrittenValues>(values: T): T {
   const { traceData: _, ...shown } = values
   return shown as T

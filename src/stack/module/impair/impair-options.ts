@@ -454,7 +454,7 @@ export function isPassThrough(settings: ImpairSettings): boolean {
   return settings.delay === 0 && !actsPerPacket(settings) && !settings.partition
 }
 
-/** Whether the effect differs from packet to packet, so that a super-packet must not be treated as a single packet. */
+/** Whether the effect differs from packet to packet, so that a GSO packet must not be treated as a single packet. */
 export const actsPerPacket = (settings: ImpairSettings): boolean =>
   hasRandomImpairment(settings) || hasRate(settings)
 

@@ -79,7 +79,7 @@ export class ImpairSide {
   private readonly loss = new LossModel()
   private readonly place: string
   private readonly spill = new Spill()
-  /** The arrival of the super-packet that is being split. */
+  /** The arrival of the GSO packet that is being split. */
   private splitAt = 0 as Instant
   private readonly onSegment = (mp: Mblk): void => this.arrive(mp, this.splitAt)
   private readonly outcomes: OutcomeOwner = {
@@ -242,7 +242,7 @@ export class ImpairSide {
     return !exceedsBounds(settings, line.packets + rate.packets + packets, line.bytes + bytes, rate.bytes)
   }
 
-  /** Lets a super-packet arrive in pieces, unless it can stay whole. @param mp - consumed if the result is true */
+  /** Lets a GSO packet arrive in pieces, unless it can stay whole. @param mp - consumed if the result is true */
   private splits(mp: Mblk, packets: number, now: Instant): boolean {
     const { rate } = this
     const bytes = messageBytes(mp)
@@ -265,7 +265,7 @@ export class ImpairSide {
   }
 
   private corrupt(mp: Mblk, now: Instant): void {
-    // Drop a super-packet that is still whole: its receiver would split it into packets with valid checksums, and so
+    // Drop a GSO packet that is still whole: its receiver would split it into packets with valid checksums, and so
     // hide the damage.
     if ((mp.offload & OFFLOAD_GSO) !== 0) return this.drop(mp, 'dropped-corrupt-super')
     const broken = corruptPacket(mp, this.random)

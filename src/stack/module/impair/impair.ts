@@ -3,7 +3,7 @@
  * a bounded queue, or a partition. It applies to either direction or both, and to all packets or only certain remote
  * addresses. Randomness is seeded, so the same packets at the same times get the same treatment.
  *
- * A super-packet counts as the packets that it stands for. It is delayed as a whole, and split if chance or a rate
+ * A GSO packet counts as the packets that it stands for. It is delayed as a whole, and split if chance or a rate
  * decides about it.
  *
  * While an impairment other than delay applies to outgoing packets, the module hides TSO and

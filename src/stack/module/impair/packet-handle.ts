@@ -21,7 +21,7 @@ export class PacketHandle implements QueuedPacket {
   bytes = 0
   /** The size that the queue has counted, even if the discipline changes `bytes`. */
   countedBytes = 0
-  /** More than 1 for a super-packet, which only the built-in queues get. */
+  /** More than 1 for a GSO packet, which only the built-in queues get. */
   countedPackets = 1
   arrivedUs = 0
   /** When it reached the link, even if it has waited in another queue, or the discipline changes `arrivedUs`. */

@@ -129,7 +129,7 @@ export class QueueRunner implements LinkQueue, Holder {
     return `LinkQueue ${discipline.name} { packets: ${packets}, bytes: ${bytes}, nowUs: ${nowUs}, options: ${JSON.stringify(this.options)} }`
   }
 
-  /** @param mp - consumed; no super-packet, except for the built-in queues */
+  /** @param mp - consumed; no GSO packet, except for the built-in queues */
   enqueue(mp: Mblk, now: number, queuedUs = now): void {
     const handle = this.hold(mp, now)
     handle.queuedUs = queuedUs

@@ -8,7 +8,7 @@ import type { Mblk } from '../../streams/mblk/mblk.ts'
 import { messageBytes } from '../../streams/mblk/message.ts'
 import { copymsg, readMessage } from '../../streams/mblk/pullup.ts'
 
-/** Size of the pieces in which the heap is used, in bytes. The collector frees one after its last packet. */
+/** Size of the chunks in which the heap is used, in bytes. The collector frees one after its last packet. */
 const CHUNK_BYTES = 256 * 1024
 const NO_CHUNK = new Uint8Array(0)
 

@@ -34,7 +34,7 @@ export class PacketAccess {
   isAccepted = false
   /** True from `hold` on. The object is then never used for another packet. */
   isHeld = false
-  /** The keeper of the open message's blocks. */
+  /** The owner of the open message's blocks. */
   private keeper: Mblk['keeper'] = null
   /** The message whose fields the cursor shows, if that is not the open one. */
   private borrowed: BorrowedMblk | null = null

@@ -137,7 +137,7 @@ function unfinishedProblem(
   const finished = Buffer.from(bytes)
   if (csumStart === p.transportAt && p.checksumAt >= 0 && p.finalDestinationAt >= 0) {
     const [field, wanted] = [p.u16(p.checksumAt), pseudoSum(p, bytes, p.end - csumStart)]
-    // The sum of a super-packet may leave out the length, which differs for each segment.
+    // The sum of a GSO packet may leave out the length, which differs for each segment.
     const allowed = gsoSize > 0 ? [wanted, pseudoSum(p, bytes, 0)] : [wanted]
     if (!allowed.includes(field || 0xffff))
       return wrongSum(

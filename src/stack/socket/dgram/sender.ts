@@ -57,7 +57,7 @@ export class DgramSender {
   private readonly family: 4 | 6
   private waiting: QueuedDatagram[] = []
   private nextTag = 1
-  /** Number of datagrams without a callback that were dropped, and that UDP has not been told of. */
+  /** Number of datagrams without a callback that were dropped, and not yet reported to UDP. */
   private unreported = 0
   /** Tracks late refusals; null if the stack refuses datagrams synchronously. */
   readonly verdicts: DgramVerdicts | null
@@ -199,7 +199,7 @@ export class DgramSender {
     if (this.waiting.length === 0) this.onDrained?.()
   }
 
-  /** As in Node, a program that gave no callback is not told. UDP then counts a drop for lack of room. */
+  /** As in Node, a program that gave no callback is not notified. UDP then counts a drop for lack of room. */
   private reportFailure(
     code: string,
     address: string | undefined,

@@ -1,6 +1,6 @@
 /**
  * A program's writes on their way into the stack. Data is copied once, since the program may change it as soon as the
- * write completes. The pieces of one `_writev`, however small, are gathered into large blocks. Lent chunks are not copied.
+ * write completes. The chunks of one `_writev`, however small, go into large blocks. Lent chunks are not copied.
  */
 import { ADOPT_BYTES, adopt, nextBlockBytes } from '../../streams/mblk/adopt.ts'
 import { allocb, freemsg } from '../../streams/mblk/alloc.ts'
@@ -80,7 +80,7 @@ export class Outbox {
   }
 
   /**
-   * Like {@link put}, for pieces that fit in one small block. Strings are encoded directly into it.
+   * Like {@link put}, for chunks that fit in one small block. Strings are encoded directly into it.
    * @returns false if they do not fit, or no block is left; nothing was written then
    */
   putShort(chunks: readonly WriteChunk[]): boolean {

@@ -4,7 +4,7 @@ import type { Mblk } from './mblk.ts'
 
 /** Length below which a copy is cheaper than a block outside the arena, in bytes. */
 export const ADOPT_BYTES = 32 * 1024
-/** Largest piece, in bytes. A module must be able to copy a block into one from `allocb`. */
+/** Largest chunk, in bytes. A module must be able to copy a block into one from `allocb`. */
 const CHUNK_BYTES_MAX = SUPER_BLOCK_BYTES - HEADROOM_BYTES
 const CHUNK_BYTES = 64 * 1024
 /** Most adopted memory, as a part of the arena's size. TCP's memory limits count only the arena's blocks. */
@@ -40,7 +40,7 @@ export function adopt(arena: Arena, bytes: Uint8Array, start = 0, end = bytes.le
 export const nextBlockBytes = (rest: number): number =>
   rest <= CHUNK_BYTES_MAX ? rest : Math.min(CHUNK_BYTES, rest - ADOPT_BYTES)
 
-/** Makes an adopted block count as shared for all its life, so that a module copies it before writing to it. */
+/** Makes an adopted block count as shared for its lifetime, so that a module copies it before writing to it. */
 export function makeReadOnly({ dblk }: Mblk): void {
   dblk.ref++
   dblk.outsideRefs++

@@ -38,7 +38,7 @@ export function ipOffsetInFrame(mp: BorrowedMblk): number {
   return at
 }
 
-/** The size of a super-packet's link header. IP's headers and VLAN tags are multiples of four bytes, and Ethernet's is none. */
+/** Size of a GSO packet's link header. IP's headers and VLAN tags are multiples of 4 bytes; Ethernet's is not. */
 export const linkBytesOf = (mp: BorrowedMblk): number => (mp.csumStart % 4 === 0 ? 0 : ipOffsetInFrame(mp))
 
 /** Bytes of a frame's VLAN tags that do not count against the MTU. Each tag may be in a block of its own. */

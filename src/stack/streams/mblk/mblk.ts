@@ -124,7 +124,7 @@ export class Mblk implements BorrowedMblk {
   keeper: BlockOwner | 'passed' | 'taken' | 'lent' | null = null
   /** The user's module that last handed the block on. @internal */
   giver: BlockOwner | null = null
-  /** Number of the supervisor's looks at which the same module has held the message. @internal */
+  /** Number of the supervisor's checks at which the same module has held the message. @internal */
   heldChecks = 0
   /** Number of times in a row that a user's put procedure has given the message to itself. @internal */
   selfPuts = 0

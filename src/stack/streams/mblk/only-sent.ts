@@ -1,5 +1,5 @@
 /**
- * Tells shared blocks that exist only to be sent from those that a program may read. A driver may change the former for
+ * Distinguishes shared blocks that are only sent from those that a program may read. A driver may change the former for
  * the time of a system call. A program could see that, through a file write on another thread for example.
  */
 import { dupb } from './alloc.ts'

@@ -1,5 +1,5 @@
 /**
- * Software segmentation (GSO): splits a super-packet to fit the path when the link cannot. The payload is not copied:
+ * Software segmentation (GSO): splits a GSO packet to fit the path when the link cannot. The payload is not copied:
  * each packet is a copy of the headers followed by views of the payload.
  */
 
@@ -28,7 +28,7 @@ import { pullupmsg } from './pullup.ts'
 import { buildSegment } from './segments.ts'
 
 /**
- * Returns the size in bytes of a super-packet's transport header.
+ * Returns the size in bytes of a GSO packet's transport header.
  * @param mp - borrowed
  * @param headerBytes - offset of the transport header
  * @returns 0 if the header is invalid
@@ -42,12 +42,12 @@ export function segmentHeaderBytes(mp: BorrowedMblk, headerBytes: number): numbe
 }
 
 /**
- * Splits a super-packet. The resulting packets' checksums are still unfinished.
- * @param mp - consumed; a super-packet whose checksum field holds the pseudo-header's sum
+ * Splits a GSO packet. The resulting packets' checksums are still unfinished.
+ * @param mp - consumed; a GSO packet whose checksum field holds the pseudo-header's sum
  * @param linkBytes - size of the link header in front of IP's
  * @param size - packet size in bytes
  * @param emit - receives each packet, owned, with its size
- * @param each - packets that stay together, as a smaller super-packet
+ * @param each - packets that stay together, as a smaller GSO packet
  * @returns the number of packets emitted, which is too low if blocks ran out
  */
 export function segment(
@@ -114,7 +114,7 @@ export function sliceGso(
 }
 
 /**
- * Adjusts a copy of the super-packet's IP header and checksum for one segment.
+ * Adjusts a copy of the GSO packet's IP header and checksum for one segment.
  * @param number - index of the segment, from 0
  * @param length - bytes of transport header and payload
  */
@@ -123,12 +123,12 @@ function adapt(header: UniqueMblk, linkBytes: number, number: number, length: nu
   const at = header.rptr + linkBytes
   const transport = header.rptr + header.csumStart
   adaptIp(bytes, at, transport - at + length, number)
-  // Recompute the sum: the creator of the super-packet may have left its length out.
+  // Recompute the sum: the creator of the GSO packet may have left its length out.
   const protocol = header.csumOffset === UDP_CSUM_OFFSET ? IPPROTO_UDP : IPPROTO_TCP
   putU16(bytes, transport + header.csumOffset, pseudoHeaderSum(bytes, at, protocol, length))
 }
 
-/** Gives a copy of a super-packet's IP header the `total` bytes of its segment. @param number - of the segment, from 0 */
+/** Gives a copy of a GSO packet's IP header the `total` bytes of its segment. @param number - of the segment, from 0 */
 export function adaptIp(bytes: Uint8Array, at: number, total: number, number: number): void {
   if (bytes[at]! >> 4 === 4) {
     setIpv4Word(bytes, at, IPV4_TOTAL_LENGTH, total)

@@ -1,4 +1,4 @@
-/** Builds one segment of a super-packet: a copy of the headers, followed by a shared part of the payload. */
+/** Builds one segment of a GSO packet: a copy of the headers, followed by a shared part of the payload. */
 
 import { putU16 } from '../../base/bytes.ts'
 import { CWR, FIN, PSH, TCP_FLAGS, TCP_SEQUENCE, UDP_LENGTH } from '../../base/wire.ts'

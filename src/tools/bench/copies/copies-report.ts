@@ -204,7 +204,7 @@ function buildSeries(
   ]
 }
 
-// ---- what the rounds say
+// ---- results of the rounds
 
 /** @param ratios - one per round; above 1 means faster */
 export function orderOf(ratios: readonly number[], roundsMin = ROUNDS_MIN): ArmOrder {

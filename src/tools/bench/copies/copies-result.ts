@@ -190,7 +190,7 @@ export interface CopiesResult extends CopiesRun {
   readonly comparisons: readonly CopiesComparison[]
   /** Crossover for writes by the program: `write` copies, `sendOwned` does not. */
   readonly crossover: CopiesCrossover | null
-  /** Crossover for packets: `d` makes them contiguous, `e` leaves them as chains, which have a cost per piece. */
+  /** Crossover for packets: `d` makes them contiguous, `e` leaves them as chains, which have a cost per block. */
   readonly chainCrossover: CopiesCrossover | null
   /** Cost per module on the path, in nanoseconds: the slope of the `modules` series, per round. */
   readonly moduleSlope: Summary | null

@@ -3,16 +3,16 @@
  * The same bytes go from a program through head, TCP, IP and link, with a "copy" module at each of the three
  * boundaries. One thing changes from arm to arm:
  * - `c`, `d`, `e`: no offload. The link has {@link MTU_LARGE}, so the data crosses the boundaries in message-sized
- * pieces. TCP makes segments of one MSS, and the stack computes their checksums. `c` copies at all three boundaries.
+ * chunks. TCP makes segments of one MSS, and the stack computes their checksums. `c` copies at all three boundaries.
  * `d` copies at the last, so a packet crosses the device in one piece. `e` never copies: a packet is a chain of headers
  * and views of the program's bytes.
  * - `f` is `e` with checksum offload. On TUN this also saves the kernel the checksum at its end.
  * - `p` is `f` with {@link MTU_DEFAULT}, as in real networks, so per-packet costs are paid 45 times as often. TCP makes
- * the segments itself (`Tcp.offload` is off): if IP split super-segments, the upper boundaries would still be crossed
+ * the segments itself (`Tcp.offload` is off): if IP split GSO packets, the upper boundaries would still be crossed
  * only rarely.
  * - `q` is `p` with a copy at every boundary. It shows the cost of three copies for small packets. No other arm builds
  * on it.
- * - `g` is `p` on a link that splits super-segments of up to 64 KiB. Devices offer that only together with checksum
+ * - `g` is `p` on a link that splits GSO packets of up to 64 KiB. Devices offer that only together with checksum
  * offload, which `p` has.
  * - `h`, the control, is `g` with one copy at the last boundary. If it is no slower than `g`, copies do not explain the
  * gain of `e` over `c`.

@@ -36,7 +36,7 @@ export interface EndOptions {
 export type EndRequest =
   | ({
       readonly ask: 'send'
-      /** The window is extended until so many bytes have arrived; 1 by default. */
+      /** The window is extended until this many bytes have arrived; 1 by default. */
       readonly leastBytes?: number
       readonly bytes: number
       readonly way?: SendMode

@@ -66,7 +66,7 @@ export class Meter {
   /**
    * Waits for the window, then measures.
    * @param bytes - returns the bytes delivered so far; called at the start and end of the window
-   * @param leastBytes - extend the window until so many bytes are delivered, which a busy machine can delay
+   * @param leastBytes - extend the window until this many bytes are delivered, which a busy machine can delay
    * @param onEnd - stops the load, so that its buffers drain before the next arm's turn
    */
   async window(

@@ -26,7 +26,7 @@ function serveDigest(socket: Socket): void {
   socket.on('end', () => socket.end(digest.text()))
 }
 
-/** A workload asks for only a few pieces at a time, which bounds the socket's queue. */
+/** A workload asks for only a few chunks at a time, which bounds the socket's queue. */
 function serveSource(socket: Socket): void {
   let at = 0
   socket.on('data', (requests: Buffer) => {

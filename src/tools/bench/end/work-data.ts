@@ -1,7 +1,7 @@
 /**
  * The data of the workloads, and their other end on a wire; on a device that is `copy-work serve`.
- * Each connection carries one file again and again, in pieces. The source sends a piece for each byte that it reads.
- * The sink compares every byte with the file, and answers each piece with 0, or with 1 after a difference.
+ * Each connection carries one file again and again, in chunks. The source sends a chunk for each byte that it reads.
+ * The sink compares every byte with the file, and answers each chunk with 0, or with 1 after a difference.
  */
 import type { TcpConnection } from '../../../stack/socket/tcp/connection.ts'
 import { freemsg } from '../../../stack/streams/mblk/alloc.ts'

@@ -12,7 +12,7 @@ import { PORT_SINK, PORT_SOURCE } from './services.ts'
 import { FILE_BYTES, HEADER_BYTES, isExpected, WORK_CHUNK_BYTES, ZERO } from './work-data.ts'
 
 const CHUNK_BYTES = 64 * 1024
-/** Pieces under way on all connections together; each has at least one. */
+/** Chunks under way on all connections together; each has at least one. */
 const CHUNKS_AHEAD = 16
 const DATA_MISMATCH = 'other bytes arrived than were sent'
 
@@ -61,7 +61,7 @@ export class WorkProgram {
     }
   }
 
-  /** Moves a few pieces without timing them, and compares every byte. @returns the bytes that arrived */
+  /** Moves a few chunks without timing them, and compares every byte. @returns the bytes that arrived */
   async move(): Promise<number> {
     this.isChecking = true
     await this.run(0)
@@ -95,7 +95,7 @@ export class WorkProgram {
 
 /** Moves data from the file or a source to a sink or the parser. Its own buffers are blocks of the arena. */
 class WorkFlow {
-  /** Number of pieces begun. */
+  /** Number of chunks begun. */
   chunks = 0
   private readonly program: WorkProgram
   private readonly source: TcpConnection | null

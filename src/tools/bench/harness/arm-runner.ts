@@ -22,7 +22,7 @@ export class ArmRunner {
   private readonly failedNames = new Set<string>()
   private readonly failedBaselines = new Set<Arm>()
 
-  /** @param onFailure - called for each rival that fails */
+  /** @param onFailure - called for each baseline that fails */
   constructor(options: LoadTimes, onFailure?: (gap: BenchGap) => void) {
     this.options = options
     this.onFailure = onFailure
@@ -91,7 +91,7 @@ export class ArmRunner {
     if (!keep) await this.finish(arm)
   }
 
-  /** A rival that fails keeps the figures of its earlier rounds, and has no further turn in its scenario. */
+  /** A baseline that fails keeps the figures of its earlier rounds, and has no further turn in its scenario. */
   private async tolerateBaselineFailure(
     { scenario, arm, round }: ArmTurn,
     work: () => Promise<void>,

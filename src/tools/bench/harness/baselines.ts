@@ -19,7 +19,7 @@ export interface BaselineStack {
   readonly title: string
 }
 
-/** Compiles the rivals' programs if need be. @returns those that run, and a warning for each of the others */
+/** Compiles the baselines' programs if need be. @returns those that run, and a warning for each of the others */
 export async function findBaselines(
   { signal, onProgress }: Pick<ScenarioOptions, 'signal' | 'onProgress'>,
   pathOf = peerPath,

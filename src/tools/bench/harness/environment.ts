@@ -4,7 +4,7 @@
 const DISTORTING = ['NODE_OPTIONS', 'NODE_EXTRA_CA_CERTS']
 
 /**
- * Changes this process's variables, because labs and rivals start processes of their own.
+ * Changes this process's variables, because labs and baselines start processes of their own.
  * @returns a function that restores the variables
  */
 export function cleanEnvironment(): () => void {

@@ -29,7 +29,7 @@ export const starvedGaps = (figures: readonly BenchFigure[]): BenchGap[] =>
     return length === 0 ? [] : [{ ...place, kind: 'starved', reason }]
   })
 
-/** The gaps of the rivals that a scenario compares with, but that this machine cannot run. */
+/** The gaps of the baselines that a scenario compares with, but that this machine cannot run. */
 export function absentGaps(
   scenario: string,
   demands: readonly { readonly against?: string }[],

@@ -43,7 +43,7 @@ export interface Arm {
   readonly verify?: () => Promise<void>
   /** The arm is another project's program. If it fails, the report gives the reason and the other arms continue. */
   readonly isRival?: boolean
-  /** Called if the arm fails; arms of other names then continue. Otherwise only a rival may fail. */
+  /** Called if the arm fails; arms of other names then continue. Otherwise only a baseline may fail. */
   readonly failed?: (error: StackError) => void
 }
 

@@ -46,7 +46,7 @@ export interface MeasureOptions extends LoadTimes {
   readonly shared?: readonly SharedArm[]
   /** Called for each step that a late run leaves out. */
   readonly onLate?: () => void
-  /** Called for each rival that fails. */
+  /** Called for each baseline that fails. */
   readonly onFailure?: (gap: BenchGap) => void
 }
 
@@ -59,7 +59,7 @@ interface RoundStep extends PlannedStep {
 type ScenarioGroup = readonly PlannedScenario[]
 
 const ROUNDS_MAX = 1_000
-/** A run is late once it has taken so many times as long as planned. */
+/** A run is late once it has taken this many times as long as planned. */
 const LATE_FACTOR = 1.25
 const LATE_MS_MIN = 60_000
 
@@ -99,7 +99,7 @@ export async function measure(scenarios: ScenarioGroup, options: MeasureOptions)
 }
 
 /**
- * Runs further rounds of the arms with undecided demands. It looks only when the rounds have doubled, since each look
+ * Runs further rounds of the arms with undecided demands. It checks only when the rounds have doubled, as each check
  * is another chance for a false verdict. @returns the time taken, in ms
  */
 async function decide(group: ScenarioGroup, runner: ArmRunner, options: MeasureOptions): Promise<number> {
@@ -110,7 +110,7 @@ async function decide(group: ScenarioGroup, runner: ArmRunner, options: MeasureO
   for (let round = rounds; round < ROUNDS_MAX && leftMs() > 0; round++) {
     if (Number.isInteger(Math.log2(round / rounds)))
       open = open.map(scenario => {
-        // Further rounds cannot decide a comparison with a rival that has failed.
+        // Further rounds cannot decide a comparison with a baseline that has failed.
         const failed = scenario.arms.filter(arm => runner.hasFailed(arm)).map(({ name }) => name)
         const demands = (scenario.demands ?? []).filter(({ against = '' }) => !failed.includes(against))
         const names = undecidedArms(scenario.name, demands, runner.figures)

@@ -122,8 +122,8 @@ function waitForExit(
 }
 
 /**
- * The keeper adopts and waits for every process of the command, so their CPU time reaches this process with the
- * keeper's end. No other child of this process may end meanwhile.
+ * `guest-keeper` adopts and waits for every process of the command, so their CPU time reaches this process when
+ * `guest-keeper` ends. No other child of this process may end meanwhile.
  */
 export async function timedRun(command: string, settings: RunSettings): Promise<TimedRun> {
   const { env, signal, timeoutMs, when } = settings

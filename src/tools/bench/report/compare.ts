@@ -177,7 +177,7 @@ function mismatchWarnings(a: BenchReport, b: BenchReport): string[] {
   return warnings
 }
 
-// ---- for people
+// ---- for users
 
 const LISTED_MAX = 5
 

@@ -38,7 +38,7 @@ function valueCell(value: number, unit: string, range: Range | null): Cell {
 export const summaryCell = ({ median, min, max }: Pick<Summary, 'median' | 'min' | 'max'>): Cell =>
   valueCell(median, '', [min, max])
 
-/** The cell of a figure that does not apply to an arm, such as a rival's copies inside Putnext. */
+/** The cell of a figure that does not apply to an arm, such as a baseline's copies inside Putnext. */
 export const NOT_APPLICABLE = 'n/a'
 
 /** Without an interval, the cell says that its brackets hold only the range of the rounds. */
@@ -61,7 +61,7 @@ export const ratioCell = ({ medianOfRatios, min, max, interval, samples }: Ratio
 /** Shows an inconclusive verdict as `cannot tell`. */
 export const verdictText = (verdict: string): string => (verdict === 'unclear' ? 'cannot tell' : verdict)
 
-/** The figure `failed` counts connections, whereas the cell `failed` marks a rival. */
+/** The figure `failed` counts connections, whereas the cell `failed` marks a baseline. */
 const headingOf = (figure: string): string =>
   figure === 'failed' ? 'failed connections' : figureName(figure)
 

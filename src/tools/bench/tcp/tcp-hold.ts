@@ -15,9 +15,9 @@ export const HELD = 1_000_000
 const HELD_PER_PROCESS = 15_625
 /** Source addresses, one per process, since one address has too few ports. */
 const SOURCES = Array.from({ length: HELD / HELD_PER_PROCESS }, (_, i) => `10.77.1.${10 + i}`)
-/** Time in ms after which TCP has taken back the records of a connection that was active. */
+/** Time in ms after which TCP has reclaimed the records of a connection that was active. */
 const IDLE_MS = 2_500
-/** Longest life of a load process, in seconds. */
+/** Longest lifetime of a load process, in seconds. */
 const LIFETIME_SECONDS = 900
 
 interface Echoes {

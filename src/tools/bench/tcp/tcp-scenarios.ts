@@ -38,7 +38,7 @@ const PAIR = 'Gbit/s'
 
 const CEILING_RATIOS = [RECEIVE, SEND, P50].map(figure => against(figure, 'ceiling', 'node'))
 
-/** The node's least rates and longest round trips, as multiples of a rival's. */
+/** The node's least rates and longest round trips, as multiples of a baseline's. */
 const baselineDemands = (
   baseline: BaselineStack['name'],
   receive: number,

@@ -66,7 +66,7 @@ export async function readNodeOptions({ args, host }: Invocation): Promise<Netwo
   }
 }
 
-/** The node's TCP talks only to the program, so its trouble is the work of the user's own faults. */
+/** The node's TCP talks only to the program, so its soft errors come from the user's own faults. */
 export const isForUser = (level: string, name: string): boolean =>
   level === 'warn'
     ? name !== 'tcp.trouble'

@@ -13,7 +13,7 @@ import { EXIT_FAILED } from '../exit-codes.ts'
 import type { Output } from '../output.ts'
 import { timed } from './timed.ts'
 
-/** Says why a lab on several machines has ended by itself, if it has, and removes that note. */
+/** Reports why a lab on several machines has ended by itself, if it has, and removes that note. */
 function reportEnd(directory: LabDirectory, out: Output): void {
   const reason = readEnd(directory)?.text
   if (reason !== undefined) out.warn(reason)

@@ -1,4 +1,4 @@
-/** `putnext copies --compare BEFORE AFTER`: says whether the second program copies less, and whether that paid. */
+/** `putnext copies --compare BEFORE AFTER`: reports whether the second program copies less, and whether that paid. */
 import { ROUNDS_DEFAULT } from '../../bench/programs/changes.ts'
 import { comparePrograms } from '../../bench/programs/comparison.ts'
 import { programsPage, programsText } from '../../bench/report/programs-report.ts'

@@ -43,7 +43,7 @@ function standaloneConfig(features: Features, { ipc, ...config }: NodeConfig): N
   return { ...config, arena: { size: ARENA_BYTES }, routes, services: services as NodeConfig['services'] }
 }
 
-/** The simulated disk is empty, so look at the host's for a file where the node will make a folder. */
+/** The simulated disk is empty, so check the host's for a file where the node will make a folder. */
 function folderProblems(
   features: Features,
   { services }: NodeConfig,

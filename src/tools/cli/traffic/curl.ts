@@ -190,7 +190,7 @@ async function drain(body: Readable): Promise<void> {
   await new Promise(resolve => body.on('close', resolve))
 }
 
-/** Gives an interrupted download an unused name, so that nobody takes it for the whole file. @returns the warning */
+/** Gives an interrupted download an unused name, so that it is not mistaken for the whole file. @returns the warning */
 function renamePartial(target: string): string {
   try {
     if (lstatSync(target).isFile()) {

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { CommandHost } from '../command-host.ts'
 
-/** @returns the program that opens links; null unless a person sits at a terminal on a desktop */
+/** @returns the program that opens links; null unless a user sits at a terminal on a desktop */
 export function findOpener({ stdout, env }: CommandHost, platform: string = process.platform): string | null {
   if (stdout.isTTY !== true) return null
   const has = (name: string): boolean => (env[name] ?? '') !== ''

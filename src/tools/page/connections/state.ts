@@ -1,4 +1,4 @@
-/** The connection that is plotted, and the part of its life that is in view. */
+/** The connection that is plotted, and the part of its lifetime that is in view. */
 import { batch, computed, effect, signal } from '@preact/signals'
 import type { ConnectionsReply, PlotsReply, SecondsSpan } from '../../timeline/connection-api-types.ts'
 import { answerTo } from '../server.ts'
@@ -9,7 +9,7 @@ const ZOOM_MIN_SECONDS = 0.5
 
 /** True while connections stand in place of the lanes and the causes. */
 export const showsConnections = signal(false)
-/** Null for the connection's whole life. */
+/** Null for the connection's whole lifetime. */
 export const zoom = signal<SecondsSpan | null>(null)
 /** Time under the pointer; null while it is outside the plots. */
 export const pointedSeconds = signal<number | null>(null)

@@ -59,7 +59,7 @@ export const stepToEnd = (): void => move(goLive)
 
 let soughtId = 0
 
-/** Selects the last shown event up to an id, or else the first one. Only the latest wish counts. */
+/** Selects the last shown event up to an id, or else the first one. Only the latest request counts. */
 export function seek(id: number): void {
   soughtId = id
   if (waitingCount > 1) return

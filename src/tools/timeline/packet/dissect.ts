@@ -1,4 +1,4 @@
-/** Describes a packet for people, from its first bytes. */
+/** Describes a packet for users, from its first bytes. */
 import { u16 } from '../../../stack/base/bytes.ts'
 import * as wire from '../../../stack/base/wire.ts'
 import { dissectArp } from './arp.ts'

@@ -62,7 +62,7 @@ export class ConnectionReader {
     return null
   }
 
-  /** @returns at most so many of the available bytes */
+  /** @returns at most `bytesMax` of the available bytes */
   text(bytesMax: number): string {
     const mp = this.tcp.getmsg()
     if (mp === null) return ''

@@ -285,7 +285,7 @@ export class RpcFrontendSession implements FrontendSession {
     return true
   }
 
-  // ---- trouble
+  // ---- failures
 
   private onUpstreamLost(upstream: RpcUpstream): void {
     const { target, wasOpen } = upstream

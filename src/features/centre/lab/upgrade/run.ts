@@ -37,7 +37,7 @@ const GOOD_STAGES = { watchMs: 2_000, timeoutMs: 60_000 }
 /** Time in which centres die during a good upgrade, and the longest time that one stays dead, in ms. */
 const CRASH_WINDOW_MS = 50_000
 const DOWNTIME_MS_MAX = 8_000
-/** A keeper gives up an image during whose trial the node ends three times. */
+/** A supervisor gives up an image during whose trial the node ends three times. */
 const CRASHES_PER_CENTRE = 2
 /** Longest lasting delay of a link, one way, and the largest step of a clock, in ms. */
 const DELAY_MS_MAX = 100
@@ -86,7 +86,7 @@ function permanentFaults({ topology }: UpgradeSite, seed: number, ms: number): L
   ].map(fault => ({ ...fault, atMs: random.below(ms) }))
 }
 
-/** Plays the faults from now on, and mends the site after them. @returns the upgrade once it has ended */
+/** Plays the faults from now on, and repairs the site after them. @returns the upgrade once it has ended */
 async function injectFaults(
   site: UpgradeSite,
   faults: readonly LabEvent[],
@@ -103,7 +103,7 @@ async function injectFaults(
   return upgrade
 }
 
-/** Requires that all nodes come to run one version, and that the centre says so. */
+/** Requires that all nodes come to run one version, and that the centre reports that. */
 async function requireAllOn(site: UpgradeSite, version: string): Promise<void> {
   const { names } = site
   await site

@@ -15,7 +15,7 @@ import { parseAssignment } from '../protocol/parse.ts'
 import { bodyOfReply } from '../protocol/replies.ts'
 import { CENTRE_PORT, GRACE_MS, HOLD_MS, NODES_RULE } from '../protocol/settings.ts'
 
-/** Longest time for a piece of a package, in ms. It may wait in the centre's queue, and cross a slow link. */
+/** Longest time for a chunk of a package, in ms. It may wait in the centre's queue, and cross a slow link. */
 const CHUNK_TIMEOUT_MS = 60_000
 /** Most centres that one call tries, with those that standby centres name. */
 const ATTEMPTS_MAX = 32

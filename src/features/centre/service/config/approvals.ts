@@ -1,5 +1,5 @@
 /**
- * The second person's signature. A change for nearly all nodes waits in the store as a proposal, until another person
+ * The second user's signature. A change for nearly all nodes waits in the store as a proposal, until another user
  * approves it by the hash of its content. Changes of the configuration and upgrades both use this.
  */
 import { createHash } from 'node:crypto'
@@ -17,7 +17,7 @@ const PROPOSALS_MAX = 32
 const PROPOSAL_TTL_MS = 24 * 3_600_000
 /** Share of the known nodes from which a change needs approval, in percent. */
 const WIDE_PERCENT = 80
-/** Number of digits of an id that people see, and have to type at least. */
+/** Number of digits of an id that users see, and have to type at least. */
 const SHORT_ID_DIGITS = 8
 
 export interface ChangeProposal {
@@ -41,7 +41,7 @@ export interface Approval {
   readonly key: string
 }
 
-/** Returns true if a change reaches enough of the known nodes to need a second person. */
+/** Returns true if a change reaches enough of the known nodes to need a second user. */
 export const needsApproval = (reached: number, known: number): boolean =>
   reached > 1 && reached * 100 >= known * WIDE_PERCENT
 
@@ -155,7 +155,7 @@ export class Approvals {
     await this.context.store.remove(PREFIX + id)
   }
 
-  /** Both must be people: otherwise one person could propose as a node, and approve under the own name. */
+  /** Both must be of kind `person`: otherwise one user could propose as a node, and approve as a user. */
   private requireUser({ by, request }: AuditAsker, verb: string): void {
     if (trustOf(this.context.host.runtime) === null) return
     if (by.startsWith('person:') && request !== undefined) return

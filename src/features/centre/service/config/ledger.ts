@@ -20,7 +20,7 @@ export interface ConfigChange {
   readonly edits: readonly TreeEdit[]
   /** Names of the nodes that restart. */
   readonly restart?: readonly string[]
-  /** Number of the change that this one takes back. */
+  /** Number of the change that this one rolls back. */
   readonly undoes?: number
 }
 

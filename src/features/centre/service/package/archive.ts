@@ -18,7 +18,7 @@ const FILE_NAME_BYTES_MAX = 255
 const NAME_LENGTH_MAX = 214
 const VERSION_LENGTH_MAX = 64
 const PACKAGE_NAME = /^(?:@[a-z0-9][a-z0-9._-]*\/)?[a-z0-9][a-z0-9._-]*$/
-/** The file that a keeper starts in a package of Putnext. */
+/** The file that a supervisor starts in a package of Putnext. */
 const PUTNEXT_ENTRY = 'dist/cli/main.js'
 
 export interface PackageContents {

@@ -83,7 +83,7 @@ export async function openRelease(
   return contents
 }
 
-/** @param claims - further fields of the trusted comment, which only people read @throws StackError `ERR_BAD_CONFIG` */
+/** @param claims - further fields of the trusted comment, which only users read @throws StackError `ERR_BAD_CONFIG` */
 export async function signArchive(
   archive: Uint8Array,
   key: SigningKey,

@@ -32,7 +32,7 @@ export interface Assignment {
   /** Keys, as `tcp.ecn`, for which the node's own file wins. */
   readonly local: readonly string[]
   readonly packages: readonly Release[]
-  /** True while the upgrade to one of the packages may still be taken back. The node then keeps its previous image. */
+  /** True while the upgrade to one of the packages may still be rolled back. The node then keeps its previous image. */
   readonly onTrial: boolean
   /** The node restarts once for each new value, and so applies the changes that wait for a restart. */
   readonly restart: number
@@ -46,7 +46,7 @@ export const SERVICES_MAX = 32
 export interface Health {
   /** One sentence for each check that fails. */
   readonly problems: readonly string[]
-  /** Calls and requests that the node's services have handled in this life. */
+  /** Calls and requests that the node's services have handled in this incarnation. */
   readonly calls: number
   /** The part of `calls` that failed. */
   readonly errors: number
@@ -104,7 +104,7 @@ export interface CentreLink {
    * @throws StackError if no centre answers; the next call tries all addresses again
    */
   follow(report: Report, signal: AbortSignal): Promise<Assignment | null>
-  /** Downloads an archive in pieces. The caller verifies it. */
+  /** Downloads an archive in chunks. The caller verifies it. */
   fetch(release: Release, signal: AbortSignal): Promise<Uint8Array>
   close(): void
 }

@@ -8,7 +8,7 @@ export const NODE_PROBLEMS = [
 ]
 export type NodeProblem = (typeof NODE_PROBLEMS)[number]
 
-/** The nodes that have the same trouble for the same reason. */
+/** The nodes that have the same problem for the same reason. */
 export interface ProblemGroup {
   readonly trouble: NodeProblem
   /** Empty if there is nothing to add. */
@@ -25,7 +25,7 @@ export interface CentreOverview {
   readonly standbys: number
   readonly nodes: number
   readonly present: number
-  /** Number of nodes without any trouble. */
+  /** Number of nodes without any problem. */
   readonly healthy: number
   readonly troubles: readonly ProblemGroup[]
   /** Sentences about the centre itself, its configuration and its upgrades. */

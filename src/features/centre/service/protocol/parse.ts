@@ -6,7 +6,7 @@ import { StackError } from '../../../../stack/base/errors.ts'
 import { type Assignment, type Report, SERVICES_MAX } from './messages.ts'
 import { isNodeName } from './settings.ts'
 
-/** A longer sentence or list of a report is cut, so that a node with much trouble still reports. */
+/** A longer sentence or list of a report is cut, so that a node with many problems still reports. */
 const MESSAGE_MAX = 1_000
 const MESSAGES_MAX = 32
 /** Deepest nesting of a node file. Code that merges or prints one is recursive. */

@@ -1,4 +1,4 @@
-/** A person's signature over a command to a centre. An approval needs it, whether or not the centre keeps an audit log. */
+/** A user's signature over a command to a centre. An approval needs it, even if the centre keeps no audit log. */
 import { createHash } from 'node:crypto'
 import type { RequestTarget } from '../../../../node/control/signing/signed-request.ts'
 import type { AuditAction } from '../../../../stack/transport/audit.ts'

@@ -159,7 +159,7 @@ export class Centre implements RunningService {
         this.brokenReason() ?? this.serve(call, term => this.run(term, command, call, false)),
       change: (command, call) => this.serve(call, term => this.run(term, command, call, true)),
     })
-    // Separate queues, so that people get an answer while all nodes call at once.
+    // Separate queues, so that users get an answer while all nodes call at once.
     this.server.add(forNodes, { concurrency: options.maxNodes + SPARE_CONNECTIONS }).add(commandService, {})
   }
 
@@ -206,7 +206,7 @@ export class Centre implements RunningService {
     return error
   }
 
-  /** Only people get this reason. For a node, such a centre is a standby. */
+  /** Only users get this reason. For a node, such a centre is a standby. */
   private brokenReason(): CentreReply | null {
     const { fault } = this.succession
     return fault && refusedReply(fault)

@@ -1,5 +1,5 @@
 /**
- * Bounds the downloads of packages, since each unsent piece holds memory of the centre. Further nodes wait in order. A
+ * Bounds the downloads of packages, since each unsent chunk holds memory of the centre. Further nodes wait in order. A
  * download that stalls for 10 s loses its place.
  */
 import { after, milliseconds } from '../../../../stack/base/time.ts'
@@ -30,7 +30,7 @@ export class Downloads {
     return this.waiting.size >= this.waitingMax
   }
 
-  /** Call it for each piece. @returns false if it is not this download's turn within {@link HOLD_MS} */
+  /** Call it for each chunk. @returns false if it is not this download's turn within {@link HOLD_MS} */
   admit(key: string): Promise<boolean> {
     const running = this.running.get(key)
     const download = running ??

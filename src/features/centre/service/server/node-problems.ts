@@ -9,7 +9,7 @@ import {
 } from '../protocol/overview.ts'
 import type { KnownNode } from './parts.ts'
 
-/** Reasons that are shown for one trouble, and names for one reason. */
+/** Reasons that are shown for one problem, and names for one reason. */
 const REASONS_MAX = 3
 const NAMES_MAX = 4
 
@@ -52,7 +52,7 @@ export function findNodeProblems(
   return found
 }
 
-/** Returns at most {@link REASONS_MAX} groups for each trouble; the last one takes all further reasons. */
+/** Returns at most {@link REASONS_MAX} groups for each problem; the last one takes all further reasons. */
 export function groupProblems(nodes: readonly NodeOverview[]): ProblemGroup[] {
   return NODE_PROBLEMS.flatMap(problem => {
     const byReason = new Map<string, string[]>()

@@ -30,7 +30,7 @@ interface Follower {
   /** Ends the poll; without one, makes the node absent. */
   readonly timer: Timer
   answer: ((reply: CentreReply) => void) | null
-  /** The life before the current one. If it reports again, two nodes have this name. */
+  /** The incarnation before the current one. If it reports again, two nodes have this name. */
   formerIncarnation: number | null
   duplicateUntil: Instant | null
 }
@@ -99,7 +99,7 @@ export class NodeTable {
     const isSameIncarnation = before?.report.life === report.life
     if (own === undefined && !isSameIncarnation) return { outcome: CentreOutcome.NEEDS_NODE_FILE }
     const isNew = before?.isPresent !== true
-    // A life that is known only from the store has not called this centre, so it is no sign of a twin.
+    // An incarnation that is known only from the store has not called this centre, so it is no sign of a twin.
     const hasCalled = this.hasCalled(name)
     const follower = this.followerOf(name)
     if (before !== undefined && hasCalled && !isSameIncarnation)
@@ -138,7 +138,7 @@ export class NodeTable {
     return follower
   }
 
-  /** The former life gets an error, so that it pauses if it is still alive. */
+  /** The former incarnation gets an error, so that it pauses if it is still alive. */
   private changeIncarnation(follower: Follower, before: KnownNode, { name, life }: Report): void {
     if (follower.formerIncarnation === life) follower.duplicateUntil = this.deadlineIn(DUPLICATE_MS)
     follower.formerIncarnation = before.report.life

@@ -62,7 +62,7 @@ export interface CentreContext {
 }
 
 /**
- * Handles one command of a person. Request and answer are JSON; the handler validates the request. The server checks
+ * Handles one command of a user. Request and answer are JSON; the handler validates the request. The server checks
  * the caller's rights, and writes the audit entry of a command that `changes`.
  */
 export interface CentreCommand {

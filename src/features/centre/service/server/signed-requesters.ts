@@ -9,7 +9,7 @@ import { trustOf } from '../../../../stack/transport/trust.ts'
 import type { CommandCall } from '../protocol/centre-types.ts'
 import { ANY_CENTRE, commandAction } from '../protocol/signed-command.ts'
 
-/** Returns a centre's check. It gives null for a command that no person has signed, and throws for a bad signature. */
+/** Returns a centre's check. It gives null for a command that no user has signed, and throws for a bad signature. */
 export function signedRequesters(
   runtime: Runtime,
 ): (call: CommandCall, caller: AuditAsker) => AuditAsker | null {

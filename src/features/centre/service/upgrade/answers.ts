@@ -1,7 +1,7 @@
 /** The answers of the commands `upgrade.*`. They travel as JSON. */
 import type { PackageKind } from '../protocol/messages.ts'
 
-/** Size of the pieces in which an archive is sent and stored, in bytes. */
+/** Size of the chunks in which an archive is sent and stored, in bytes. */
 export const ARCHIVE_CHUNK_BYTES = 256 * 1024
 
 export interface UpgradeSummary {

@@ -7,11 +7,11 @@ import { ARCHIVE_BYTES_MAX } from '../package/archive.ts'
 import type { Release } from '../protocol/messages.ts'
 import { ARCHIVE_CHUNK_BYTES } from './answers.ts'
 
-/** The digit is the format: a key is `DIGEST/NUMBER`, and its value a piece as it is. */
+/** The digit is the format: a key is `DIGEST/NUMBER`, and its value a chunk as it is. */
 const PREFIX = 'centre/archive/1/'
 /** Most bytes of all archives. Each member of the store has them in memory. */
 const STORED_BYTES_MAX = 512 * 1024 * 1024
-/** Most pieces in memory, so that a batch of nodes reads an archive from the store only once. */
+/** Most chunks in memory, so that a batch of nodes reads an archive from the store only once. */
 const CACHED_MAX = ARCHIVE_BYTES_MAX / ARCHIVE_CHUNK_BYTES
 /** Most unfinished uploads. A further one displaces the oldest. */
 const UPLOADS_MAX = 2
@@ -28,7 +28,7 @@ export class Archives {
     this.store = store
   }
 
-  /** Accepts a piece of an upload. Sending one twice does no harm. @throws StackError */
+  /** Accepts a chunk of an upload. Sending one twice does no harm. @throws StackError */
   receive(upload: string, index: number, chunk: Uint8Array): void {
     if (chunk.length > ARCHIVE_CHUNK_BYTES || index >= CACHED_MAX)
       throw new StackError('ERR_MSG_TOO_LONG', `a package has at most ${ARCHIVE_BYTES_MAX >> 20} MiB`)
@@ -38,7 +38,7 @@ export class Archives {
     this.uploads.set(upload, chunks)
   }
 
-  /** Ends an upload. @throws StackError `ERR_CONFLICT` if pieces are missing */
+  /** Ends an upload. @throws StackError `ERR_CONFLICT` if chunks are missing */
   take(upload: string, bytes: number): Uint8Array {
     const archive = Buffer.concat(this.uploads.get(upload) ?? [])
     this.uploads.delete(upload)
@@ -65,7 +65,7 @@ export class Archives {
       )
   }
 
-  /** Deletes all other archives, also the pieces that a centre left when it died. */
+  /** Deletes all other archives, also the chunks that a centre left when it died. */
   async prune(retained: readonly Release[]): Promise<void> {
     const digests = new Set(retained.map(({ digest }) => digest))
     for (const { key } of (await this.store.list(PREFIX, { keysOnly: true })).values) {
@@ -75,7 +75,7 @@ export class Archives {
     }
   }
 
-  /** Returns the bytes from `offset` to the end of their piece. @throws StackError `ERR_NOT_FOUND` */
+  /** Returns the bytes from `offset` to the end of their chunk. @throws StackError `ERR_NOT_FOUND` */
   async readChunk(digest: string, offset: number): Promise<Uint8Array> {
     const key = keyOf(digest, offset)
     let chunk = this.cached.get(key)

@@ -41,7 +41,7 @@ export function judgeRates(
   const { calls, errors } = sumOf(samples)
   const tolerated = samples.reduce((sum, sample) => sum + sample.calls * toleratedRate(sample.before), 0)
   if (errors <= tolerated) return 'as-before'
-  // Chernoff's bound on the chance of so many errors at the tolerated rate. Unlike a normal curve, it holds for few calls.
+  // Chernoff bound on the chance of this many errors at the tolerated rate. Unlike a normal curve, it suits few calls.
   const term = (seen: number, expected: number): number => (seen <= 0 ? 0 : seen * Math.log(seen / expected))
   const pValue = Math.exp(-term(errors, tolerated) - term(calls - errors, calls - tolerated))
   return errors >= ERRORS_MIN && pValue < (isLast ? P_VALUE_FINAL : P_VALUE_INTERIM) ? 'higher' : 'doubtful'

@@ -1,5 +1,5 @@
 /**
- * Tells a leak from the growth of a process that warms up: a leak goes on, and far beyond the old version's memory. A
+ * Distinguishes a leak from a process's warm-up growth: a leak goes on, and far beyond the old version's memory. A
  * node that reports no memory size, as in an in-process lab, is not checked.
  */
 import type { NodeBaseline, PackageUser } from './upgrade.ts'
@@ -9,7 +9,7 @@ const MIB = 1024 * 1024
 const PERIOD_MS_MIN = 2_000
 /** Growth in one period that counts, as a share of the old version's memory. */
 const RISE_SHARE = 0.02
-/** A leak grows for so many periods in a row, to this multiple of the old version's memory plus these bytes. */
+/** A leak grows for this many periods in a row, to this multiple of the old version's memory plus these bytes. */
 const LEAK = { periods: 6, factor: 1.5, bytes: 64 * MIB }
 
 export class MemoryTrend {

@@ -46,7 +46,7 @@ const START = v.object({
 })
 const UNDO = v.object({ name: v.optional(v.string()), ...OPTIONS })
 
-/** A change of version, as a second person approves it. */
+/** A change of version, as a second user approves it. */
 interface VersionChange extends UpgradeOptions {
   readonly name: string
   readonly from: Release | null

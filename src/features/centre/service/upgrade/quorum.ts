@@ -1,4 +1,4 @@
-/** Judges the members of replicated stores by what their leaders say. Pure: `store-survey.ts` asks them. */
+/** Judges the members of replicated stores by what their leaders report. Pure: `store-survey.ts` asks them. */
 import {
   type MemberInfo,
   MemberStage,

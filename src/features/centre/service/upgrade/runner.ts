@@ -189,7 +189,7 @@ export class UpgradeRunner {
     end()
   }
 
-  /** Runs outside {@link exclusively}: the commands may be slow, and a person may stop the upgrade meanwhile. */
+  /** Runs outside {@link exclusively}: the commands may be slow, and a user may stop the upgrade meanwhile. */
   private async switchPower(): Promise<void> {
     const { powering = [] } = this.ledger.running ?? {}
     if (powering.length === 0 || this.context.signal.aborted) return

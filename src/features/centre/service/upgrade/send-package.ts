@@ -7,7 +7,7 @@ export type UpgradeRequest = { readonly [Key in keyof UpgradeOptions]?: UpgradeO
   readonly isOlderAllowed?: boolean
 }
 
-/** Sends a package in pieces, and starts its upgrade. @param call - runs a command on the active centre */
+/** Sends a package in chunks, and starts its upgrade. @param call - runs a command on the active centre */
 export async function sendPackage(
   call: (command: string, request: unknown) => Promise<unknown>,
   { release, archive }: SignedPackage,

@@ -8,7 +8,7 @@ import type { UpgradeLedger } from './ledger.ts'
 import type { UpgradeRunner } from './runner.ts'
 import { namesText } from './upgrade.ts'
 
-/** Time for which an upgrade that was taken back counts as a problem, in ms. */
+/** Time for which an upgrade that was rolled back counts as a problem, in ms. */
 const ROLLED_BACK_MS = 24 * 3_600_000
 const DIGEST_DIGITS = 12
 

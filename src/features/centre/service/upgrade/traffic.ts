@@ -5,7 +5,7 @@
 import { isCritical } from './batches.ts'
 import type { NodeBaseline, PackageUser } from './upgrade.ts'
 
-/** After so many calls, chance explains a silence this many times as long as they took in 1 of 15,000 cases. */
+/** After this many calls, chance explains a silence this many times as long as they took in 1 of 15,000 cases. */
 const BUSY_CALLS = 6
 const IDLE_FACTOR = 4
 

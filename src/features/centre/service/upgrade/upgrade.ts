@@ -53,7 +53,7 @@ export interface Upgrade extends UpgradeOptions {
   readonly from: Release | null
   readonly to: Release | null
   readonly by: string
-  /** The second person, for an upgrade of all nodes at once. */
+  /** The second user, for an upgrade of all nodes at once. */
   readonly approvedBy: string | null
   /** Time of the start, in ms since 1970. */
   readonly startedMs: number

@@ -112,7 +112,7 @@ export async function show(invocation: Invocation, job: string): Promise<void> {
 /** @throws StackError if the job failed, with the reason */
 export async function waitFor(invocation: Invocation, job: string): Promise<undefined> {
   const startedMs = performance.now()
-  // The store may lose its leader during the first look, as during any later one.
+  // The store may lose its leader during the first poll, as during any later one.
   const listJobs: typeof knownJobs = (...which) =>
     knownJobs(...which).catch(error =>
       awaitStore(error, startedMs, invocation).then(() => listJobs(...which)),

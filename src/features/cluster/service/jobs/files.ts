@@ -53,7 +53,7 @@ export class JobFiles {
   }
 
   /**
-   * Stores the next piece of a file. Several clients may send the same file; each piece is stored once.
+   * Stores the next chunk of a file. Several clients may send the same file; each chunk is stored once.
    * @returns the bytes stored so far; the file's size once it is complete and verified
    * @throws StackError `ERR_MSG_TOO_LONG`, `ERR_DISK_FULL`; `ERR_DAMAGED` if the content does not match the hash and
    * must be resent

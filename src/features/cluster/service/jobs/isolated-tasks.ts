@@ -8,7 +8,7 @@ export interface TaskNetwork {
   readonly env: Readonly<Record<string, string>>
 }
 
-/** Each task gets a network of its own. They share one door, which opens with the first. */
+/** Each task gets a network of its own. They share one host proxy, which starts with the first. */
 export class IsolatedTasks {
   private commandPrefix: readonly string[] | null = null
   private proxy: Promise<HostProxy> | null = null
@@ -35,9 +35,9 @@ function isolationCommand(): string[] {
   try {
     return closedNetworkArgv()
   } catch (cause) {
-    // `ERR_HOST` is a passing trouble of this node, and no fault of the job.
+    // `ERR_HOST` is a transient problem of this node, and no fault of the job.
     if (!(cause instanceof StackError) || cause.code === 'ERR_HOST') throw cause
-    // The advice comes first, since a task's trouble is shortened.
+    // The advice comes first, since a task's problem is shortened.
     const message = `it needs --host-network on this node: ${cause.message}`
     throw new StackError('ERR_ACCESS', message, { cause, ...(cause.hint && { hint: cause.hint }) })
   }

@@ -61,7 +61,7 @@ export function taskEnded(job: Job, index: number, end: TaskEnd, nowMs: number):
   return withTask(job, index, { ...task, state, failures, exitCode, trouble: problem }, nowMs)
 }
 
-/** Requeues a task without counting a failure. @param trouble - the reason, which is shown while the task waits */
+/** Requeues a task without counting a failure. @param problem - the reason, which is shown while the task waits */
 export function taskRequeued(job: Job, index: number, problem: string, nowMs: number): Job {
   if (job.cancelled !== '') return taskAbandoned(job, index, job.cancelled, nowMs)
   return withTask(job, index, { ...job.tasks[index]!, state: TaskState.WAITING, trouble: problem }, nowMs)

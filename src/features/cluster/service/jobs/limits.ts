@@ -45,7 +45,7 @@ export const FILE_BYTES_MAX = 4 * 1024 ** 3
 export const FILE_IDLE_MS = 600_000
 /** Maximum time that a call waits for output or for a job to end, in ms. */
 export const WAIT_MS_MAX = 5_000
-/** Maximum pieces of a file in flight, sent or requested. */
+/** Maximum chunks of a file in flight, sent or requested. */
 export const CHUNKS_IN_FLIGHT = 8
 /** As in jobs.x, for the declaration, which loads no stubs. */
 export const SUBMITTERS_MAX: typeof SUBMITTERS = 64

@@ -1,5 +1,5 @@
 /**
- * Tells the nodes of one cluster from those of another, which may have the same address later, and the same job
+ * Distinguishes one cluster's nodes from those of another, which may have the same address later, and the same job
  * numbers. A cluster is known by its name and the id of its store.
  */
 

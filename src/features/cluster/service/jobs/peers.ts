@@ -61,7 +61,7 @@ export class JobPeers {
 
   /**
    * Fetches a file from the first node that has it.
-   * @param put - stores each piece, and returns how many bytes are stored
+   * @param put - stores each chunk, and returns how many bytes are stored
    * @throws MissingFile; the error of `put` if this node cannot store the file
    */
   async fetch(
@@ -73,7 +73,7 @@ export class JobPeers {
       try {
         return await this.ask(offer, async peer => {
           let have = await put(0, new Uint8Array(0))
-          // Fetch the next pieces while the current ones are written.
+          // Fetch the next chunks while the current ones are written.
           for (let coming = fetchChunks(peer, hash, have, size); have < size;) {
             const bytes = await coming
             if (bytes.length === 0) throw new StackError('ERR_DAMAGED', `${name} is shorter there`)
@@ -96,7 +96,7 @@ export class JobPeers {
   }
 }
 
-/** Fetches several consecutive pieces as one buffer, since one large write is faster. */
+/** Fetches several consecutive chunks as one buffer, since one large write is faster. */
 function fetchChunks(peer: JobsV1Client, hash: Hash, from: number, size: number): Promise<Uint8Array> {
   const offsets = Array.from({ length: CHUNKS_IN_FLIGHT }, (_, at) => from + at * CHUNK_BYTES)
   const chunks = Promise.all(

@@ -70,7 +70,7 @@ async function copyLocally(
   }
 }
 
-/** @returns the number of bytes that the node has; returns early if that count does not match the pieces sent */
+/** @returns the number of bytes that the node has; returns early if that count does not match the chunks sent */
 async function sendChunks(
   api: JobsV1Client,
   { path, hash, size }: LocalFile,

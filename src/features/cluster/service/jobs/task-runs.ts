@@ -120,7 +120,7 @@ export class TaskRuns {
       const isReturned = isDrained && history.job.cancelled === ''
       return isReturned ? afterDrain(history, task, nowMs()) : afterRun(history, task, end, nowMs())
     }
-    // The scheduler must know of this node's trouble first, or it would send the task here again.
+    // The scheduler must know of this node's problem first, or it would send the task here again.
     while (!this.offering.isPublished && act.remainingMs > 0) await delay(time, POLL_MS)
     const change = (): Promise<unknown> => {
       act.check()

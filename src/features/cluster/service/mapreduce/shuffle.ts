@@ -71,7 +71,7 @@ export class Shuffle {
       if (!exists || (bytes.length === 0 && offset < total))
         throw new StackError('ERR_NOT_FOUND', 'the output of a map task is lost')
       offset += bytes.length
-      // Fetch the next piece while this one is written.
+      // Fetch the next chunk while this one is written.
       if (offset < total) next = ask(offset)
       if (bytes.length > 0)
         await this.options.workplace.append(name, bytes).catch(cause => {

@@ -93,7 +93,7 @@ export class HostedService {
   private readonly mirror: Mirror
   private readonly task: SerialTask
   private readonly watch: HealthWatch
-  /** The trouble in this node's candidacy; empty if there is none. */
+  /** The fault in this node's candidacy; empty if there is none. */
   private fault = ''
   /** Whether the store has confirmed the last candidacy. */
   private isReported = false

@@ -48,6 +48,6 @@ export const powerSchema = v.pipe(
 
 export type PowerAction = 'on' | 'off' | 'state'
 
-/** The things that a person may ask for. */
+/** The things that a user may ask for. */
 export const POWER_REQUESTS = ['on', 'off', 'cycle', 'state'] as const
 export type PowerRequest = (typeof POWER_REQUESTS)[number]

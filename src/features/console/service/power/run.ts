@@ -69,7 +69,7 @@ export async function powerOffForCycle(
   return output
 }
 
-/** Carries out a person's request. @throws StackError as {@link runPower}; `ERR_NOT_FOUND` without such a command */
+/** Carries out a user's request. @throws StackError as {@link runPower}; `ERR_NOT_FOUND` without such a command */
 export async function switchPower(
   power: unknown,
   action: PowerRequest,

@@ -17,7 +17,7 @@ const BLOCK = 4_096
 
 /**
  * Copies a file that has holes: blocks of zeros take no room in the copy.
- * @param check - called before each piece; throws to abort the copy
+ * @param check - called before each chunk; throws to abort the copy
  */
 async function copySparse(source: Buffer, target: Buffer, check: () => void): Promise<void> {
   await using from = await open(source, 'r')

@@ -1,5 +1,5 @@
 /**
- * Reads the next piece of a file while the client processes the current one. Most clients read sequentially, one piece
+ * Reads the next chunk of a file while the client processes the current one. Most clients read sequentially, one chunk
  * at a time.
  */
 
@@ -11,13 +11,13 @@ import type { CallTarget } from '../site.ts'
 import { type ReadBytes, readBlocks } from './blocks.ts'
 import { READ_FLAGS, withFile } from './host-files.ts'
 
-/** Maximum files with a read-ahead piece, one each. The most recently read files are kept. */
+/** Maximum files with a read-ahead chunk, one each. The most recently read files are kept. */
 const FILES_MAX = 8
 
 interface Prefetch {
   readonly offset: number
   readonly count: number
-  /** The file's mtime, ctime and size when the piece was read. */
+  /** The file's mtime, ctime and size when the chunk was read. */
   readonly mark: string
   readonly bytes: Promise<ReadBytes | null>
 }
@@ -52,7 +52,7 @@ export class ReadAhead {
       }
       const next = offset + result.length
       const now = target.stats()
-      // Read ahead only for a lone call on an unchanging file. A client that requests several pieces at once gains
+      // Read ahead only for a lone call on an unchanging file. A client that requests several chunks at once gains
       // nothing.
       const isUncontended = use.calls === 1 && use.changing === 0 && !this.runtime.arena.isLow
       if (isNext && isUncontended && result.length === count && next < Number(now.size))
@@ -61,13 +61,13 @@ export class ReadAhead {
     })
   }
 
-  /** Drops a file's read-ahead piece. */
+  /** Drops a file's read-ahead chunk. */
   forget(id: string): void {
     void this.chunks.get(id)?.bytes.then(free)
     this.chunks.delete(id)
   }
 
-  /** Frees the pieces that were never requested. */
+  /** Frees the chunks that were never requested. */
   async clear(): Promise<void> {
     const chunks = [...this.chunks.values()]
     this.chunks.clear()

@@ -1,4 +1,4 @@
-/** Lets a command that follows a store wait for an election or a restart, and say that it does. */
+/** Lets a command that follows a store wait for an election or a restart, and report that it does. */
 import { setTimeout as delay } from 'node:timers/promises'
 import type { RpcCaller } from '../../../../distributed/rpc/stub-types.ts'
 import { asNotRun } from '../../../../distributed/store/client/unanswered.ts'

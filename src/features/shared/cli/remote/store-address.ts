@@ -39,7 +39,7 @@ export function storeAddresses(text: string, port: number, env: CommandHost['env
   })
 }
 
-/** A separate stack for each ticket, since the process-wide one must not get a person's identity. */
+/** A separate stack for each ticket, since the process-wide one must not get a user's identity. */
 const ticketHosts = new Map<string, SocketHost>()
 
 async function callingHost(env: CommandHost['env']): Promise<SocketHost> {
@@ -99,7 +99,7 @@ export function throughKernel(service: NodeService, signal: AbortSignal, env: Co
   }
 }
 
-/** The hints of RPC are written for the node file of a caller, which a person does not have. */
+/** The hints of RPC are written for the node file of a caller, which a user does not have. */
 function accessHint({ cause, hint }: StackError, env: CommandHost['env']): string {
   // A gate has refused this host or user, and names the line to add.
   if (hint?.includes('"from')) return hint

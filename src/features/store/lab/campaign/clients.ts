@@ -31,7 +31,7 @@ export interface ClientsOptions {
   readonly onHistory?: ((index: number) => void) | undefined
 }
 
-/** The clients and programs of one life of a node. */
+/** The clients and programs of one incarnation of a node. */
 export interface NodeClients {
   /** By the store's name. Each resolves when it has connected. */
   readonly stores: ReadonlyMap<string, Promise<StoreClient>>

@@ -130,7 +130,7 @@ export async function runCampaign(
 
 /**
  * Lets the lab recover after the faults.
- * @param survivors - by node, of its latest life
+ * @param survivors - by node, of its latest incarnation
  * @param cut - stays while the clients are judged
  * @returns the problems that remain
  */

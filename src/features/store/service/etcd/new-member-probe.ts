@@ -1,4 +1,4 @@
-/** Tells a new member that is down from one that is only slow, while a call waits for its vote. */
+/** Distinguishes a new member that is down from one that is only slow, while a call waits for its vote. */
 
 import type { SocketHost } from '../../../../distributed/rpc/index.ts'
 import { queryMember } from '../../../../distributed/store/client/query-member.ts'
@@ -7,7 +7,7 @@ import { after, type Instant, milliseconds } from '../../../../stack/base/time.t
 
 /** Silence after which the member counts as down, in ms. On a slow link, the wait ends before this has passed. */
 const DOWN_MS = 3_000
-/** Interval between calls to a member that the leader does not hear, in ms. */
+/** Interval between calls to a member that the leader gets no reply from, in ms. */
 const CALL_MS = 1_000
 
 export class NewMemberProbe {
@@ -34,7 +34,7 @@ export class NewMemberProbe {
     this.observedAt = clock.now()
     if (!member.silent) this.respondedAt = this.observedAt
     if (!member.silent || this.observedAt < after(this.calledAt, milliseconds(CALL_MS))) return
-    // The leader also hears nothing from a member that waits for its disk, or opens a large store.
+    // The leader also receives nothing from a member that waits for its disk, or opens a large store.
     this.calledAt = this.observedAt
     queryMember(this.host, member, api => api.leader()).then(
       () => {

@@ -34,7 +34,7 @@ export const CODE_MS = 3_600_000
  */
 const EARLY_MS_MAX = 3_600_000
 
-/** The cause of a decision, as `account ID`; with its asker, if a person caused it. */
+/** The cause of a decision, as `account ID`; with its asker, if a user caused it. */
 export type DecisionCause = string | { readonly cause: string; readonly asker: AuditAsker }
 
 export interface IssuerSetup {

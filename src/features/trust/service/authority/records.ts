@@ -7,7 +7,7 @@ import { StackError } from '../../../../stack/base/errors.ts'
 import type { PeerIdentity } from '../../../../stack/transport/trust.ts'
 import { nameCovers } from './policy.ts'
 
-/** Bounds of the tables. Each kind of holder has its own, so that strangers cannot keep nodes from renewing. */
+/** Bounds of the tables. Each kind of holder has its own, so that outsiders cannot keep nodes from renewing. */
 export const CODES_MAX = 1_000
 /** Most accounts of hosts. Beyond this, the oldest account without a certificate is dropped. */
 export const HOST_ACCOUNTS_MAX = 2_000

@@ -68,7 +68,7 @@ export type RevocationReason = keyof typeof REVOCATION_REASONS
 const WARNING_MS = 60 * DAY_MS
 /** Time beyond `refresh` after which a node's receipt is overdue, in ms. A node retries at least once a minute. */
 const RECEIPT_MS = 75_000
-/** Pause between two looks for overdue receipts, in ms. */
+/** Pause between two checks for overdue receipts, in ms. */
 const RECEIPT_REVIEW_MS = 15_000
 const PEM = { 'content-type': 'application/x-pem-file' }
 
@@ -320,7 +320,7 @@ export class AuthorityService {
   }
 
   /**
-   * Certifies a key, such as that of a person's ticket. The caller has checked the holder.
+   * Certifies a key, such as that of a user's ticket. The caller has checked the holder.
    * @param by - the cause, for the logs
    * @returns the certificate, followed by the authority's
    * @throws StackError `ERR_BAD_ARGUMENT`, `ERR_BUSY`

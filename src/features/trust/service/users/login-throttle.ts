@@ -1,7 +1,7 @@
 /**
  * Slows down the guessing of passwords. Failures are counted for the client's address and for the user's name, known or
  * not. After some free failures, each one doubles the pause before the next attempt. A user at an address where that
- * user has logged in before is counted separately, so a stranger cannot lock the user out there.
+ * user has logged in before is counted separately, so an attacker cannot lock the user out there.
  */
 
 import { BoundedMap } from '../../../../stack/base/bounded-map.ts'

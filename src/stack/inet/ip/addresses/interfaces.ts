@@ -57,7 +57,7 @@ export interface AddressAnnouncer {
   detached(): void
 }
 
-/** What the DHCP server and the IPv6 routers of a link have said, apart from addresses and routes. */
+/** What the DHCP server and the IPv6 routers of a link have advertised, apart from addresses and routes. */
 export interface AdvertisedSettings {
   /** 0 for none, as are the next two. */
   readonly mtu4: number

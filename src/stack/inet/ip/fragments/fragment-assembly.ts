@@ -100,7 +100,7 @@ export function combineCodepoints(seen: number): number {
   return (seen & 1) !== 0 ? ECN_CONFLICT : ECN_CE
 }
 
-/** Links the pieces behind `head`, walking each only once. */
+/** Links the fragments behind `head`, walking each only once. */
 export function chainFragments(head: Mblk, fragments: readonly HeldFragment[]): void {
   let tail = head
   for (const { mp } of fragments) {

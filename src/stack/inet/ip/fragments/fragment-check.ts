@@ -42,7 +42,7 @@ import { messageBytes } from '../../../streams/mblk/message.ts'
 export type FragmentFault =
   /** An invalid length or header that IP input should have refused, or a missing fragment header. */
   | 'fragment-malformed'
-  /** A super-packet cannot be a fragment. */
+  /** A GSO packet cannot be a fragment. */
   | 'fragment-offload'
   /** No data. */
   | 'fragment-empty'

@@ -68,7 +68,7 @@ const plan = new FragmentPlan()
  * Splits a packet into fragments that fit a link, and emits them in order. A packet that fits is emitted unchanged,
  * never as an atomic fragment (RFC 8021).
  * @param mp - consumed; one IP packet with its headers contiguous in the first block and checksums finished, not a
- * super-packet. It may already be a fragment
+ * GSO packet. It may already be a fragment
  * @param mtu - link MTU in bytes, at least 68 (IPv4) or 1280 (IPv6)
  * @param id - identification, 16 bits (IPv4) or 32; a fragment that is split again must keep its own
  * @param emit - receives each fragment, owned

@@ -180,7 +180,7 @@ interface Datagram {
   readonly expiresAt: Instant
   /** Fragments in the order of their data. Empty once the datagram is discarded: later fragments are dropped. */
   readonly pieces: HeldFragment[]
-  /** Memory that the pieces pin, in bytes. */
+  /** Memory that the fragments pin, in bytes. */
   bytes: number
   /** Bytes of data that have arrived, without headers. */
   received: number
@@ -302,7 +302,7 @@ export class Reassembly {
     this.charge(datagram, -datagram.bytes)
   }
 
-  /** Frees the pieces that a datagram still has, and removes it. */
+  /** Frees the fragments that a datagram still has, and removes it. */
   private remove(datagram: Datagram): void {
     const { sender } = datagram
     this.freeFragments(datagram)
@@ -424,7 +424,7 @@ export class Reassembly {
 
   /**
    * Copies a small fragment out of its large blocks, which would otherwise use up the limits. Needed for devices that
-   * read every packet into a block sized for super-packets.
+   * read every packet into a block sized for GSO packets.
    * @param mp - consumed
    */
   private compact(mp: Mblk, fields: FragmentFields): Mblk | null {
@@ -438,7 +438,7 @@ export class Reassembly {
     return copy
   }
 
-  /** Chains the pieces of a complete datagram behind the first one's header. */
+  /** Chains the fragments of a complete datagram behind the first one's header. */
   private assemble(datagram: Datagram, family: 4 | 6): Mblk | null {
     const { pieces, end } = datagram
     const codepoint = combineCodepoints(datagram.codepoints)
@@ -480,7 +480,7 @@ export class Reassembly {
 }
 
 /**
- * Number of pieces that begin before `offset`. Uses binary search, because the sender controls the order
+ * Number of fragments that begin before `offset`. Uses binary search, because the sender controls the order
  * (CVE-2018-5391).
  */
 function positionOf(fragments: readonly HeldFragment[], offset: number): number {

@@ -74,7 +74,7 @@ export function forward(
  * Whether a packet can be forwarded on a link. If not, the reason is reported to its sender, and the packet is
  * consumed.
  * @param wasCut - it arrived in fragments, so it may leave in fragments
- * @param from - if given, a super-packet whose segments need fragmenting is consumed, and they are forwarded one by one
+ * @param from - if given, a GSO packet whose segments need fragmenting is consumed, and they are forwarded one by one
  */
 export function mayForward(
   ip: Ip,
@@ -96,7 +96,7 @@ export function mayForward(
   return false
 }
 
-/** No link fragments the segments of a super-packet, and a sender without DF expects no error. @param mp - consumed */
+/** No link fragments the segments of a GSO packet, and a sender without DF expects no error. @param mp - consumed */
 function forwardSegments(ip: Ip, from: IpInterface, mp: Mblk, headerBytes: number, size: number): void {
   ip.counters['segmented-in-software']++
   const count = segment(mp, 0, size, (one, bytes) => forward(ip, from, one, 4, headerBytes, bytes))
@@ -162,7 +162,7 @@ function checkHopByHop(ip: Ip, mp: Mblk, size: number): Mblk | null {
 
 /**
  * Whether a packet's offload state allows forwarding. An unfinished checksum must be where the offload fields say. A
- * super-packet with extension headers is refused, because it could not be segmented.
+ * GSO packet with extension headers is refused, because it could not be segmented.
  */
 export function offloadCanPass(mp: Mblk, family: number, headerBytes: number, size: number): boolean {
   const { bytes, rptr, offload } = mp

@@ -22,7 +22,7 @@ import { fragment } from '../fragments/fragment.ts'
 import type { Ip } from '../ip.ts'
 import { finishChecksum } from './checksum-offload.ts'
 
-/** The link capability that a super-packet requires. */
+/** The link capability that a GSO packet requires. */
 function gsoCapability(gso: number): number {
   return gso === OFFLOAD_GSO_UDP
     ? LINK_USO
@@ -57,7 +57,7 @@ export function transmit(
 }
 
 /**
- * Sends a packet, in as many pieces as it takes. The caller must have checked that it may be split.
+ * Sends a packet, split into as many as it takes. The caller must have checked that it may be split.
  * @param mp - consumed; IP header first, contiguous
  * @param size - its bytes
  * @param mtu - the path's, or the link's
@@ -159,7 +159,7 @@ function transmitTso(ip: Ip, out: IpInterface, mp: Mblk, size: number): void {
   putnext(out.out, mp)
 }
 
-/** Sends one piece produced by `fragment` or `segment`. @param mp - consumed; @param size - 0 for a fragment */
+/** Sends one packet produced by `fragment` or `segment`. @param mp - consumed; @param size - 0 for a fragment */
 export function emitSplit(ip: Ip, mp: Mblk, size: number): void {
   const out = ip.splitOut!
   const finished = size === 0 ? mp : finishChecksumFor(ip, out, mp, size, false)

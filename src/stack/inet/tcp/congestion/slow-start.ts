@@ -4,7 +4,7 @@ import type { Tcb } from '../tcb.ts'
 
 /**
  * Maximum window growth per ACK, in bytes ("L" in RFC 3465). The RFC uses two segments, but a peer with receive offload
- * acknowledges a whole super-segment at once. Even larger ACKs say less about the path's capacity.
+ * acknowledges a whole GSO packet at once. Even larger ACKs say less about the path's capacity.
  */
 export const ABC_LIMIT_BYTES = 65_536
 

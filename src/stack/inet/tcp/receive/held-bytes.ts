@@ -9,7 +9,7 @@ const VIEW_PART = 5
 
 /**
  * Memory that a message holds: the size of its blocks. A view of a shared block (from two stacks in one process, or a
- * split super-packet) counts only for the bytes that it covers. So does memory outside the arena. The result does not
+ * split GSO packet) counts only for the bytes that it covers. So does memory outside the arena. The result does not
  * change when other holders release the block, so running totals stay correct.
  */
 export function heldBytes(mp: Mblk): number {

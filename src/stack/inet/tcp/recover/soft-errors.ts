@@ -34,7 +34,7 @@ export function onSoftError(tcp: Tcp, tcb: Tcb, code: number): void {
   tcp.host.onSoftError(tcb, code)
 }
 
-/** The peer acknowledged data or answered a probe, so any later trouble is reported again. */
+/** The peer acknowledged data or answered a probe, so any later soft error is reported again. */
 export function clearSoftError(tcb: Tcb): void {
   tcb.flags &= ~(F_TROUBLE_REPORTED | F_ERROR_REPORTED)
 }

@@ -1,4 +1,4 @@
-/** Corking: holds back short segments while a program writes a message in pieces (Linux's TCP_CORK, tcp(7)). */
+/** Corking: holds back short segments while a program writes a message in chunks (Linux's TCP_CORK, tcp(7)). */
 import { ESTABLISHED } from '../../../transport/states.ts'
 import { clearTimer, setTimer } from '../tables/deadlines.ts'
 import { T_CORK, type Tcb } from '../tcb.ts'

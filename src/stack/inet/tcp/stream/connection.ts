@@ -173,7 +173,7 @@ export class ConnectionStream implements ConnectionUser, ConnectionEnd {
     return this.transport.runtime.arena
   }
 
-  // ---- what the core says
+  // ---- events from the core
 
   connected(): void {
     const mp = makePrimitive(this.arena, CONN_CON)
@@ -191,7 +191,7 @@ export class ConnectionStream implements ConnectionUser, ConnectionEnd {
   }
 
   /**
-   * Reports trouble to the program, ahead of any unread data (RFC 9293 §3.9.1.8, SHLD-9, SHLD-25).
+   * Reports a soft error to the program, ahead of any unread data (RFC 9293 §3.9.1.8, SHLD-9, SHLD-25).
    * @param code - an ICMP error code, or 0
    */
   trouble(code: number): void {

@@ -41,7 +41,7 @@ const RETRY = milliseconds(10)
 /** Longest step of the core's clock after the host was suspended, in µs. Deadlines 2^31 ms ago would seem to lie ahead. */
 const CATCH_UP_STEP_US = 2 ** 29 * 1_000
 /**
- * Minimum interval in ms between trouble events, since one lost peer affects many connections. `delivery-doubted`
+ * Minimum interval in ms between soft-error events, since one lost peer affects many connections. `delivery-doubted`
  * counts them all.
  */
 const TROUBLE_EVENT_MS = 1_000
@@ -102,7 +102,7 @@ export class TcpTransport implements TcpHost, FastPathReceiver {
   /** Streams that found no block for a primitive. */
   private readonly starved = new Set<AnyQueue>()
   private starvedTimer: Timer | null = null
-  /** When trouble was last logged, in the core's milliseconds; null: never. */
+  /** When a soft error was last logged, in the core's milliseconds; null: never. */
   private softErrorLoggedAt: number | null = null
 
   constructor(runtime: Runtime, settings: Partial<TcpSettings>) {

@@ -33,7 +33,7 @@ export class TaskFiles {
     this.isScratch = isScratch
   }
 
-  /** @param isOwn - whether an error of the system is the worker's trouble */
+  /** @param isOwn - whether an error of the system is the worker's problem */
   private recordFailure(error: unknown, isOwn: boolean): never {
     const isWorkerFault = isOwn && (error as NodeJS.ErrnoException).syscall !== undefined
     this.failure ??= isWorkerFault ? new WorkerTrouble(error) : error

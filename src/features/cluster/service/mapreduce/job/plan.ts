@@ -28,7 +28,7 @@ export interface Task {
   failures: number
   /** Workers on which the task failed. It waits for a different worker, if there is one. */
   readonly failedAt: Set<string>
-  /** Workers that could not run the task for their own trouble, and how often each. */
+  /** Workers that could not run the task because of their own problems, and how often each. */
   readonly troubles: Map<string, number>
   /** The worker that ran this task for a former master, and may still be running it. */
   before: string
@@ -46,7 +46,7 @@ const SLOW_FACTOR = 2
 const SLOW_MS = 3_000
 /** Time after which a task counts as slow while no other has finished for comparison, in ms. */
 const SLOW_FALLBACK_MS = 20_000
-/** Number of times that one worker may fail one task for its own trouble, before the job fails. */
+/** Number of times that one worker may fail one task because of its own problems, before the job fails. */
 const PROBLEMS_MAX = 8
 
 export const NO_OUTPUT: Made = { attempt: '', worker: '', address: '' }

@@ -1,4 +1,4 @@
-/** Cuts inputs into the pieces that map tasks get, by Hadoop's rule. */
+/** Cuts inputs into the splits that map tasks get, by Hadoop's rule. */
 import { StackError } from '../../../../../stack/base/errors.ts'
 import { MAPS_MAX } from '../limits.ts'
 

@@ -129,7 +129,7 @@ function startFailure(thrown: unknown, file: string, folder: string): unknown {
 
 /** Hands on the bytes of each line without a copy. As in Hadoop, a CR alone ends a line too. */
 class LineReader {
-  /** Pieces of an incomplete line. */
+  /** Chunks of an incomplete line. */
   private parts: Buffer[] = []
   private size = 0
   private readonly onGroup: StepProgram['line']

@@ -22,7 +22,7 @@ const ALGORITHMS: ReadonlyMap<string, { readonly hash: string | null; readonly k
   ['EdDSA', { hash: null, key: 'ed25519' }],
 ])
 const MAC = 'HS256'
-/** Sizes of RSA keys, in bits. Larger keys, like large exponents, would let a stranger use much processor time. */
+/** Sizes of RSA keys, in bits. Larger keys, like large exponents, would let an attacker use much CPU time. */
 const RSA_BITS_MIN = 2_048
 const RSA_BITS_MAX = 4_096
 const RSA_EXPONENT = 65_537n

@@ -1,4 +1,4 @@
-/** A person's calls of the authority. */
+/** A user's calls of the authority. */
 
 import {
   type Certificate,

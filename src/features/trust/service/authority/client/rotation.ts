@@ -32,7 +32,7 @@ const isValid = ({ fromMs, untilMs }: Validity, atMs: number): boolean => fromMs
 export class CertificateRotation {
   private readonly share: number
 
-  /** @param share - part of a certificate's life after which it is renewed */
+  /** @param share - part of a certificate's lifetime after which it is renewed */
   constructor(share: number) {
     this.share = share
   }
