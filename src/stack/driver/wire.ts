@@ -55,7 +55,7 @@ const LOWAT = 256 * 1024
 /** Options of {@link makeWire}. */
 export interface WireOptions {
   /**
-   * Largest packet in bytes, 68 (RFC 791) to 65,535; 1,500 by default. Longer ones are dropped, except super-packets.
+   * Largest packet in bytes, 68 (RFC 791) to 65,535; 1,500 by default. Longer ones are dropped, except GSO packets.
    */
   readonly mtu?: number
   /** Carry Ethernet frames, for the "ether" module. The MTU then applies to the packets inside. */

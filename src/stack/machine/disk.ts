@@ -26,8 +26,10 @@ export interface DiskFile {
   read(into: Uint8Array, position: number): Promise<number>
   /** Writes all of `data`, which must not change until this settles. After an error, any part may have been written. */
   write(data: Uint8Array, position: number): Promise<void>
-  /** The host's implementation is {@link HostFile.writeDurably}. */
-  /** Like {@link write}, but the range is durable when this resolves. Cheapest if the file does not have to grow. */
+  /**
+   * Like {@link write}, but the range is durable when this resolves. Cheapest if the file does not have to grow.
+   * @see {@link HostFile.writeDurably}
+   */
   writeDurably(data: Uint8Array, position: number): Promise<void>
   size(): Promise<number>
   /**

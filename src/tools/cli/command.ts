@@ -134,6 +134,7 @@ export interface CommandSpec {
   readonly isInternal?: boolean
   /** For the command of a feature: the name of the command before which it is listed. By default it is the last. */
   readonly before?: string
+  /** Imports the command's code. The core's entries are in core-commands.ts, and a feature's in its `commands`. */
   readonly load: () => Promise<CommandRun>
 }
 

@@ -64,7 +64,7 @@ export const MISTAKES: readonly Found[] = [
   {
     name: 'a leader counts entries that a disk has lost',
     file: 'raft-state.ts',
-    right: 'this.lacksEntries || this.log.isCut === true ? this.life + ENTRIES_LOST : 0',
+    right: 'this.lacksEntries || this.log.isCut === true ? this.incarnation + ENTRIES_LOST : 0',
     wrong: '0',
     faults: ['lose', 'crash'],
   },

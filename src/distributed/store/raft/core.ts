@@ -130,13 +130,13 @@ export class Raft {
     checkRaftOptions(options)
     const { id, log, members, changes, settings, random, now, mayHaveForgotten } = options
     const membership = new MemberHistory(members, loggedMembers(log, members, changes))
-    // `life` starts at 1, since it is reported as `forgot`, where 0 means that nothing was lost.
+    // `incarnation` starts at 1, since it is reported as `forgot`, where 0 means that nothing was lost.
     this.self = new RaftState({
       id,
       log,
       settings,
       membership,
-      life: 1 + random.below(INCARNATIONS),
+      incarnation: 1 + random.below(INCARNATIONS),
       commitIndex: members.index,
     })
     if (mayHaveForgotten === true) log.keepVote({ term: log.vote.term, candidate: VOTE_LOST })

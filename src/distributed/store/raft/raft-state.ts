@@ -24,18 +24,20 @@ export class RaftState {
   readonly settings: RaftSettings
   readonly membership: MemberHistory
   /** Incarnation number, which distinguishes this start from earlier ones while the member may have lost data. */
-  readonly life: number
+  readonly incarnation: number
   readonly outbox = new RaftOutbox()
   /** Changed only by {@link commitUpTo}. */
   commitIndex: number
   observer: ElectionObserver | null = null
 
-  constructor(known: Pick<RaftState, 'id' | 'log' | 'settings' | 'membership' | 'life' | 'commitIndex'>) {
+  constructor(
+    known: Pick<RaftState, 'id' | 'log' | 'settings' | 'membership' | 'incarnation' | 'commitIndex'>,
+  ) {
     this.id = known.id
     this.log = known.log
     this.settings = known.settings
     this.membership = known.membership
-    this.life = known.life
+    this.incarnation = known.incarnation
     this.commitIndex = known.commitIndex
   }
 
@@ -64,8 +66,8 @@ export class RaftState {
    * no loss.
    */
   get forgot(): number {
-    if (this.hasLostVote) return this.life
-    return this.lacksEntries || this.log.isCut === true ? this.life + ENTRIES_LOST : 0
+    if (this.hasLostVote) return this.incarnation
+    return this.lacksEntries || this.log.isCut === true ? this.incarnation + ENTRIES_LOST : 0
   }
 
   private get lastTerm(): number {
