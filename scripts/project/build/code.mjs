@@ -39,10 +39,13 @@ const packageOf = id => FOLDERS.find(({ folder }) => id.includes(folder))?.name
 const START = join(sep, 'src/entry/start', sep)
 /** Modules of Node that cost next to nothing to load. */
 const CHEAP = /^(node:)?(buffer|events|fs|module|os|path|process|timers\/promises|url|util|util\/types)$/
-/** These are never loaded without need: they change the process, or take long. An import of `tls` reads all root certificates. */
-const COSTLY_BUILTINS = ['child_process', 'cluster', 'dgram', 'https', 'test', 'tls'].map(
-  name => `node:${name}`,
-)
+/**
+ * These are never loaded without need: they change the process, or take long. An import of `tls` reads all root
+ * certificates, and `dns` captures functions that the preload of `putnext run` must replace first.
+ */
+const COSTLY_BUILTINS = 'child_process cluster dgram dns dns/promises https test tls'
+  .split(' ')
+  .map(name => `node:${name}`)
 /** Any other module of Node takes about as long to load as so many bytes of our code. */
 const BUILTIN_BYTES = 40_000
 /** A file that only passes on names of one chunk, unchanged. */
