@@ -59,7 +59,7 @@ describe.skipIf(reason !== '')(
       const pair = await Pair.start({ mapped: true })
       const listener = echo(pair.far.runtime)
       const [bad, good] = [await pair.attach({ mapped: true }), await pair.attach({ mapped: true })]
-      const ring = open.mock.results[0]!.value.text.toNode >> 2
+      const ring = open.mock.results[0]!.value.layout.toNode >> 2
       const bytes = noise(300_000)
       const make = (client: typeof bad) =>
         TcpConnection.connect(client.runtime, { address: FAR, port: listener.local.port })
