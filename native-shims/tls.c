@@ -12,7 +12,7 @@
 #include <string.h>
 
 enum { CONTEXT = 0x746c7343, SESSION = 0x746c7353, TEXT_BYTES = 512 };
-/* The words of the status array; src/stack/host/tls-shim.ts has the same numbers. */
+/* The words of the status array; src/distributed/trust/tls/shim-calls.ts has the same numbers. */
 enum { STATUS_CONSUMED, STATUS_KEPT, STATUS_MORE, STATUS_WORDS };
 
 struct context {

@@ -2,10 +2,15 @@
 /** `putnext` re-exports the most used classes and functions of the other entry points. */
 
 export { NodeLoop } from '../node/loop/loop.ts'
-export { AssertionError } from '../stack/base/assert.ts'
 export type { ReadonlyBytes } from '../stack/base/checksum.ts'
 export type { Counters } from '../stack/base/counters.ts'
-export { ERROR_CODES, type ErrorCode, StackError, type StackErrorOptions } from '../stack/base/errors.ts'
+export {
+  AssertionError,
+  ERROR_CODES,
+  type ErrorCode,
+  StackError,
+  type StackErrorOptions,
+} from '../stack/base/errors.ts'
 export { HostRandom } from '../stack/base/host-random.ts'
 export type { Mark, MarkKind } from '../stack/base/mark.ts'
 export { Prng, type Random } from '../stack/base/prng.ts'

@@ -116,6 +116,9 @@ export const labHooks = (features: Features): readonly LabFeature[] => hooksOf(f
 export const labCertifier = (features: Features): LabCertifier | undefined =>
   labHooks(features).find(({ certifier }) => certifier !== undefined)?.certifier
 
+export const announcedAddresses = (features: Features, node: LabNode): string[] =>
+  labHooks(features).flatMap(feature => feature.announcedBy?.(node) ?? [])
+
 /** The paths in a lab's directory that the certifier uses. A node's files are removed with the node. */
 export interface CertifierFiles {
   /** Directory of the lab's certificate authority. */

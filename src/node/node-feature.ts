@@ -32,6 +32,9 @@ export interface NodeFeature
   readonly agent?: NodeAgent
 }
 
+/** Environment variable that gives a node in a child process the process id of its supervisor. */
+export const SUPERVISOR_VARIABLE = 'PUTNEXT_KEEPER'
+
 /** Runs a node for a controller elsewhere, as the kubelet does: it supervises the process and applies configurations. */
 export interface NodeAgent extends AgentHooks<Node> {
   /** Resolves to null, unless the agent's supervisor has started this `node run`. Then `text` replaces the file. */

@@ -15,7 +15,7 @@ import { HostedService, type HostOptions } from '../../src/features/cluster/serv
 import { Objects } from '../../src/features/cluster/service/objects/objects.ts'
 import { Names } from '../../src/features/naming/service/names.ts'
 import { copyFiles } from '../../src/features/nfs/client/index.ts'
-import { anyAborted } from '../../src/stack/base/abort.ts'
+import { anyAborted } from '../../src/stack/base/delay.ts'
 import { Served } from '../support/nfs/served.ts'
 import { TestAuthority } from '../support/trust.ts'
 import { BUG, type Case, type Scene, testCases } from './table.ts'

@@ -72,7 +72,7 @@ export const MISTAKES: readonly Found[] = [
   },
   {
     name: 'a member that was lost while it came waits for ever',
-    file: 'src/stack/base/abort.ts',
+    file: 'src/stack/base/delay.ts',
     right: 'if (signal.aborted) resolve()',
     wrong: '',
   },

@@ -10,7 +10,7 @@ import type {
   TaskRunner,
 } from '../../src/features/cluster/service/jobs/job-node.ts'
 import { pick } from '../../src/lab/sim/fault-kinds.ts'
-import { anyAborted } from '../../src/stack/base/abort.ts'
+import { anyAborted } from '../../src/stack/base/delay.ts'
 import type { Random } from '../../src/stack/base/prng.ts'
 import { order } from '../service/job-world.ts'
 import type { PlannedRecord } from './planned-judge.ts'

@@ -13,7 +13,7 @@ import { delay } from '../../src/stack/base/delay.ts'
 import { StackError } from '../../src/stack/base/errors.ts'
 import { Prng } from '../../src/stack/base/prng.ts'
 import { after, milliseconds } from '../../src/stack/base/time.ts'
-import { createTimers } from '../../src/stack/machine/timers.ts'
+import { createTimers } from '../../src/stack/machine/deadline.ts'
 import { Site } from '../store/site.ts'
 
 /** As a client on a network has it. */

@@ -8,7 +8,7 @@ import {
   parseRequestHead,
   parseResponseHead,
 } from '../../src/node/services/http1/buffered-message.ts'
-import { assert } from '../../src/stack/base/assert.ts'
+import { assert } from '../../src/stack/base/errors.ts'
 import type { Random } from '../../src/stack/base/prng.ts'
 import { ACME_BASE, type AcmeAnswer, AcmeTester, BareAuthority } from '../support/authority.ts'
 import type { FuzzTarget } from './target.ts'

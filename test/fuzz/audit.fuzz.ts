@@ -1,6 +1,5 @@
 import { auditFileName } from '../../src/distributed/trust/audit/entry.ts'
-import { assert } from '../../src/stack/base/assert.ts'
-import { StackError } from '../../src/stack/base/errors.ts'
+import { assert, StackError } from '../../src/stack/base/errors.ts'
 import { AuditCluster, AuditMachine } from '../support/audit-log.ts'
 import type { FuzzTarget } from './target.ts'
 

@@ -12,8 +12,7 @@ import {
 import { nodeFileOf, OWN_KEYS, packagesIn } from '../../src/features/centre/service/config/node-file.ts'
 import { ConfigResolver } from '../../src/features/centre/service/config/resolver.ts'
 import { isSame, valueAt } from '../../src/features/centre/service/config/tree.ts'
-import { assert } from '../../src/stack/base/assert.ts'
-import { StackError } from '../../src/stack/base/errors.ts'
+import { assert, StackError } from '../../src/stack/base/errors.ts'
 import type { FuzzTarget } from './target.ts'
 
 const DOCUMENT = {

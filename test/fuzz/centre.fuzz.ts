@@ -1,8 +1,7 @@
 import { CENTRE_CALLS } from '../../src/features/centre/service/protocol/audited.ts'
 import { parseAssignment, parseReport } from '../../src/features/centre/service/protocol/parse.ts'
 import { findNodeProblems } from '../../src/features/centre/service/server/node-problems.ts'
-import { assert } from '../../src/stack/base/assert.ts'
-import { StackError } from '../../src/stack/base/errors.ts'
+import { assert, StackError } from '../../src/stack/base/errors.ts'
 import type { FuzzTarget } from './target.ts'
 
 const RELEASE = { kind: 'module', name: 'a', version: '1', digest: '0'.repeat(64), bytes: 9, signature: 's' }

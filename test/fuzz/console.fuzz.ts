@@ -8,8 +8,7 @@ import {
   parseServerMessage,
 } from '../../src/features/console/service/protocol.ts'
 import { RecentOutput } from '../../src/features/console/service/recent-output.ts'
-import { assert } from '../../src/stack/base/assert.ts'
-import { StackError } from '../../src/stack/base/errors.ts'
+import { assert, StackError } from '../../src/stack/base/errors.ts'
 import type { FuzzTarget } from './target.ts'
 
 const size = { columns: 80, rows: 24 }

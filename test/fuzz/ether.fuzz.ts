@@ -1,5 +1,5 @@
-import { assert } from '../../src/stack/base/assert.ts'
 import { fold, sumBytes } from '../../src/stack/base/checksum.ts'
+import { assert } from '../../src/stack/base/errors.ts'
 import type { Random } from '../../src/stack/base/prng.ts'
 import { seconds } from '../../src/stack/base/time.ts'
 import { ETHERNET_HEADER_SIZE, IPV6_HEADER_SIZE } from '../../src/stack/base/wire.ts'

@@ -1,5 +1,4 @@
-import { assert } from '../../src/stack/base/assert.ts'
-import { StackError } from '../../src/stack/base/errors.ts'
+import { assert, StackError } from '../../src/stack/base/errors.ts'
 import { milliseconds } from '../../src/stack/base/time.ts'
 import { chainOf } from '../../src/stack/checks/testing/messages.ts'
 import { makeTestRuntime } from '../../src/stack/checks/testing/runtime.ts'

@@ -5,7 +5,7 @@ import { parseResponse } from '../../src/features/balancer/service/requests/http
 import type { HttpBody } from '../../src/node/services/http1/http-body.ts'
 import { endToEnd, readAuthority, readTarget } from '../../src/node/services/socks/http-targets.ts'
 import { readAddressed, readGreeting } from '../../src/node/services/socks/socks-messages.ts'
-import { assert } from '../../src/stack/base/assert.ts'
+import { assert } from '../../src/stack/base/errors.ts'
 import type { Random } from '../../src/stack/base/prng.ts'
 import type { FuzzTarget } from './target.ts'
 

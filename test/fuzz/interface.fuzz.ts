@@ -1,7 +1,7 @@
 import { analyze } from '../../src/distributed/rpc/idl/analyze.ts'
 import { generate } from '../../src/distributed/rpc/idl/generate.ts'
 import { formatProblem } from '../../src/distributed/rpc/idl/source.ts'
-import { assert } from '../../src/stack/base/assert.ts'
+import { assert } from '../../src/stack/base/errors.ts'
 import type { FuzzTarget } from './target.ts'
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text)

@@ -2,8 +2,7 @@
 import { ValiError } from 'valibot'
 import { parseBootReply } from '../../src/features/boot/boot-reply.ts'
 import { parseSavedLease } from '../../src/node/links/dynamic-addresses.ts'
-import { assert } from '../../src/stack/base/assert.ts'
-import { StackError } from '../../src/stack/base/errors.ts'
+import { assert, StackError } from '../../src/stack/base/errors.ts'
 import type { FuzzTarget } from './target.ts'
 
 const json = (value: unknown): Buffer => Buffer.from(JSON.stringify(value))

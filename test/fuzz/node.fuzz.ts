@@ -1,4 +1,4 @@
-import { assert } from '../../src/stack/base/assert.ts'
+import { assert } from '../../src/stack/base/errors.ts'
 import type { Random } from '../../src/stack/base/prng.ts'
 import { HostileNode } from '../hostile/node.ts'
 import { makeTemplates } from '../hostile/templates.ts'

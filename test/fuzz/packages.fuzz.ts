@@ -2,8 +2,7 @@ import { isBuiltin } from 'node:module'
 import { formatImage, parseImage } from '../../src/features/centre/managed/image-file.ts'
 import { parseContents } from '../../src/features/centre/service/package/archive.ts'
 import { resolveIn } from '../../src/node/modules/resolve-import.ts'
-import { assert } from '../../src/stack/base/assert.ts'
-import { StackError } from '../../src/stack/base/errors.ts'
+import { assert, StackError } from '../../src/stack/base/errors.ts'
 import type { FuzzTarget } from './target.ts'
 
 const ASSIGNMENT = { id: 'a', values: {}, local: [], packages: [], onTrial: false, restart: 0 }

@@ -1,4 +1,4 @@
-import { assert } from '../../src/stack/base/assert.ts'
+import { assert } from '../../src/stack/base/errors.ts'
 import type { Random } from '../../src/stack/base/prng.ts'
 import { type Instant, instant, seconds } from '../../src/stack/base/time.ts'
 import { chainOf } from '../../src/stack/checks/testing/messages.ts'

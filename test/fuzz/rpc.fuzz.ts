@@ -21,7 +21,7 @@ import {
   XdrError,
   XdrOpaque,
 } from '../../src/distributed/rpc/xdr/index.ts'
-import { assert } from '../../src/stack/base/assert.ts'
+import { assert } from '../../src/stack/base/errors.ts'
 import type { Random } from '../../src/stack/base/prng.ts'
 import { chainOf, flat } from '../../src/stack/checks/testing/messages.ts'
 import { freemsg } from '../../src/stack/streams/mblk/alloc.ts'

@@ -7,7 +7,7 @@ import { readParameters, type TestParameters } from '../../src/node/services/ipe
 import { COOKIE_BYTES } from '../../src/node/services/iperf/protocol.ts'
 import type { SideResults } from '../../src/node/services/iperf/results.ts'
 import { ServerSession, type SessionOutcome } from '../../src/node/services/iperf/server-session.ts'
-import { assert } from '../../src/stack/base/assert.ts'
+import { assert } from '../../src/stack/base/errors.ts'
 import { BOTH_RECORDED, FORWARD_RECORDED, REVERSE_RECORDED, type Step } from '../support/iperf/recordings.ts'
 import type { FuzzTarget } from './target.ts'
 

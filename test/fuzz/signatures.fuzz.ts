@@ -8,8 +8,7 @@ import {
 import { formatSecretKey, parseSecretKey } from '../../src/distributed/trust/signatures/secret-key.ts'
 import { verifyContent } from '../../src/distributed/trust/signatures/signed-files.ts'
 import { parseVersions } from '../../src/distributed/trust/signatures/versions.ts'
-import { assert } from '../../src/stack/base/assert.ts'
-import { StackError } from '../../src/stack/base/errors.ts'
+import { assert, StackError } from '../../src/stack/base/errors.ts'
 import type { FuzzTarget } from './target.ts'
 
 const der = Buffer.from(`302e020100300506032b657004220420${'07'.repeat(32)}`, 'hex')

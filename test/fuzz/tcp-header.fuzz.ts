@@ -1,6 +1,6 @@
-import { assert } from '../../src/stack/base/assert.ts'
 import { i32, u16 } from '../../src/stack/base/bytes.ts'
 import { makeCounters } from '../../src/stack/base/counters.ts'
+import { assert } from '../../src/stack/base/errors.ts'
 import type { Random } from '../../src/stack/base/prng.ts'
 import {
   ACK,

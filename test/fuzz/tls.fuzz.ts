@@ -1,7 +1,7 @@
 /** The module `tls` with both engines: any bytes as a handshake, and any bytes between the records of a connection. */
 
 import type { TlsTrust } from '../../src/distributed/trust/tls/enable.ts'
-import { assert } from '../../src/stack/base/assert.ts'
+import { assert } from '../../src/stack/base/errors.ts'
 import type { Random } from '../../src/stack/base/prng.ts'
 import { messageFrom } from '../../src/stack/streams/mblk/pullup.ts'
 import { putnext } from '../../src/stack/streams/putnext.ts'

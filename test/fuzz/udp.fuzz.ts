@@ -4,8 +4,8 @@ import {
   type IpAddress,
   parseAddress,
 } from '../../src/stack/base/address/address.ts'
-import { assert } from '../../src/stack/base/assert.ts'
 import { fold, sumBytes } from '../../src/stack/base/checksum.ts'
+import { assert } from '../../src/stack/base/errors.ts'
 import type { Random } from '../../src/stack/base/prng.ts'
 import { chainOf, flat } from '../../src/stack/checks/testing/messages.ts'
 import { freemsg } from '../../src/stack/streams/mblk/alloc.ts'

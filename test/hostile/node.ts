@@ -1,4 +1,4 @@
-import { assert } from '../../src/stack/base/assert.ts'
+import { assert } from '../../src/stack/base/errors.ts'
 import { Prng, type Random } from '../../src/stack/base/prng.ts'
 import { microseconds, seconds } from '../../src/stack/base/time.ts'
 import { Lockstep } from '../../src/stack/checks/lockstep.ts'

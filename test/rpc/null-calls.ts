@@ -11,7 +11,7 @@ import {
 } from '../../src/distributed/rpc/message.ts'
 import { SUCCESS } from '../../src/distributed/rpc/status.ts'
 import { XdrDecoder, XdrEncoder } from '../../src/distributed/rpc/xdr/index.ts'
-import { assert } from '../../src/stack/base/assert.ts'
+import { assert } from '../../src/stack/base/errors.ts'
 import { freemsg } from '../../src/stack/streams/mblk/alloc.ts'
 import { Arena } from '../../src/stack/streams/mblk/arena.ts'
 import { linkb } from '../../src/stack/streams/mblk/message.ts'

@@ -4,7 +4,7 @@ import { expect, it } from 'vitest'
 import type { RpcCaller } from '../../src/distributed/rpc/stub-types.ts'
 import { World } from '../../src/entry/sim.ts'
 import { FileLeases } from '../../src/features/nfs/client/file-leases.ts'
-import { createTimers } from '../../src/stack/machine/timers.ts'
+import { createTimers } from '../../src/stack/machine/deadline.ts'
 import type { Runtime } from '../../src/stack/streams/runtime.ts'
 
 const TERM_MS = 6_000

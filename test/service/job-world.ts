@@ -15,7 +15,7 @@ import { delay } from '../../src/stack/base/delay.ts'
 import type { Mark } from '../../src/stack/base/mark.ts'
 import { after, milliseconds } from '../../src/stack/base/time.ts'
 import { Timer } from '../../src/stack/base/timers.ts'
-import { createTimers } from '../../src/stack/machine/timers.ts'
+import { createTimers } from '../../src/stack/machine/deadline.ts'
 import { MemberWorld, type Process } from '../cluster/member-world.ts'
 
 /** As the guard of real programs: it ends them before others may begin. */

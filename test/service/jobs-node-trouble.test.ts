@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest'
 import { stateOf } from '../../src/features/cluster/service/jobs/job.ts'
 import { JobView } from '../../src/features/cluster/service/jobs/view.ts'
-import { createTimers } from '../../src/stack/machine/timers.ts'
+import { createTimers } from '../../src/stack/machine/deadline.ts'
 import { JobWorld } from './job-world.ts'
 
 async function running(...names: string[]): Promise<JobWorld> {

@@ -8,7 +8,7 @@ import { World } from '../../src/entry/sim.ts'
 import { Prng } from '../../src/stack/base/prng.ts'
 import type { Clock } from '../../src/stack/base/time.ts'
 import type { Timers } from '../../src/stack/base/timers.ts'
-import { createTimers } from '../../src/stack/machine/timers.ts'
+import { createTimers } from '../../src/stack/machine/deadline.ts'
 
 /** A machine with a store on it. */
 export class Site {

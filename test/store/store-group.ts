@@ -11,7 +11,7 @@ import { StoreService } from '../../src/distributed/store/server/service.ts'
 import { Store } from '../../src/distributed/store/server/store.ts'
 import { World } from '../../src/entry/sim.ts'
 import { Prng } from '../../src/stack/base/prng.ts'
-import { createTimers } from '../../src/stack/machine/timers.ts'
+import { createTimers } from '../../src/stack/machine/deadline.ts'
 
 export interface Member {
   readonly store: Store

@@ -1,5 +1,5 @@
 /** A NAT by hand that is right unless a mistake is planted. It shares no code with the kit or the judge. */
-import { addressBytes } from '../../src/stack/base/address/address-bytes.ts'
+import { addressBytes } from '../../src/stack/base/address/address.ts'
 import * as streams from '../../src/stack/checks/index.ts'
 import { chainOf, flat } from '../../src/stack/checks/testing/messages.ts'
 

@@ -2,10 +2,10 @@
 
 import type { Credentials } from '../../src/distributed/trust/credentials.ts'
 import { TlsTrust } from '../../src/distributed/trust/tls/enable.ts'
+import { tryTlsShim } from '../../src/distributed/trust/tls/shim-calls.ts'
 import type { StackError } from '../../src/stack/base/errors.ts'
 import { milliseconds } from '../../src/stack/base/time.ts'
 import { makeTestRuntime, type TestRuntime } from '../../src/stack/checks/testing/runtime.ts'
-import { tryTlsShim } from '../../src/stack/host/tls-shim.ts'
 import { InetStack } from '../../src/stack/inet/stack.ts'
 import { TcpConnection } from '../../src/stack/socket/tcp/connection.ts'
 import { TcpListener } from '../../src/stack/socket/tcp/listener.ts'

@@ -128,7 +128,7 @@ export const EXCEPTIONS = [
     name: 'globalThis',
     reason: 'copies of the package share the running transaction',
   },
-  { path: 'src/stack/base/text/timestamp.ts', name: 'Date', reason: 'it formats a given time' },
+  { path: 'src/stack/base/text/quantities.ts', name: 'Date', reason: 'it formats a given time' },
   {
     path: 'src/stack/streams/runtime.ts',
     name: 'Date',

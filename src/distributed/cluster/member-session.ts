@@ -4,8 +4,7 @@
  * member gets this member's work.
  */
 
-import { anyAborted } from '../../stack/base/abort.ts'
-import { delay } from '../../stack/base/delay.ts'
+import { anyAborted, delay } from '../../stack/base/delay.ts'
 import { between } from '../../stack/base/time.ts'
 import type { XdrBytes } from '../rpc/xdr/bytes.ts'
 import type { StoreClient } from '../store/client/client.ts'

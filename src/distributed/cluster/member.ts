@@ -1,7 +1,6 @@
 /** A program's membership in a cluster. It rejoins automatically after dropping out. */
 
-import { anyAborted } from '../../stack/base/abort.ts'
-import { delay } from '../../stack/base/delay.ts'
+import { anyAborted, delay } from '../../stack/base/delay.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { callGuarded, rethrow, warnOfException } from '../../stack/base/rethrow.ts'
 import { after, milliseconds } from '../../stack/base/time.ts'

@@ -1,5 +1,5 @@
 /** Decodes messages from a peer. Every length is checked, and unknown fields are skipped. */
-import { unreachable } from '../../stack/base/assert.ts'
+import { unreachable } from '../../stack/base/errors.ts'
 import {
   DELIMITED,
   FIXED32,

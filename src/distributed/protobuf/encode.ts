@@ -1,5 +1,5 @@
 /** Encodes messages back to front, so that each length prefix is known when it is written. */
-import { unreachable } from '../../stack/base/assert.ts'
+import { unreachable } from '../../stack/base/errors.ts'
 import { DELIMITED, type MessageType, type NamedField, wireTypeOf } from './fields.ts'
 
 const INITIAL_BYTES = 16 * 1024

@@ -2,7 +2,7 @@
  * The JSON form of messages, as in etcd's gateway: names as in their descriptions, 64-bit numbers as text, bytes as
  * base64, enum values by name. Fields with the default value are omitted.
  */
-import { unreachable } from '../../stack/base/assert.ts'
+import { unreachable } from '../../stack/base/errors.ts'
 import type { MessageType, NamedField } from './fields.ts'
 
 type Json = Readonly<Record<string, unknown>>

@@ -1,7 +1,7 @@
 /** Marks of calls. A call's xid and program name its marks on both sides. */
 
 import type { MarkWatcher } from '../../stack/base/mark.ts'
-import { counted } from '../../stack/base/text/counted.ts'
+import { counted } from '../../stack/base/text/quantities.ts'
 import type { ClientCall } from './client/call.ts'
 import type { RpcError } from './outcome.ts'
 import { peerAddress } from './peer-address.ts'

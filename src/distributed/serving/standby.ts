@@ -6,8 +6,7 @@
  *   unhealthy, and a lone server keeps doing what it still can.
  * - An unhealthy server that is of some use takes a lease that no server holds or awaits. It never waits in the queue.
  */
-import { anyAborted } from '../../stack/base/abort.ts'
-import { pause } from '../../stack/base/delay.ts'
+import { anyAborted, pause } from '../../stack/base/delay.ts'
 import { after, type Instant, milliseconds } from '../../stack/base/time.ts'
 import { within } from '../base/serial-task.ts'
 import type { Lease, LeaseTime } from '../store/lease/lease.ts'

@@ -1,7 +1,7 @@
 /** The addresses of a state machine's members, as a user lists them. */
 
 import { parseAddress } from '../../stack/base/address/address.ts'
-import { isPort } from '../../stack/base/address/port-mapping.ts'
+import { isPort } from '../../stack/base/address/hosts.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import type { SocketHost } from '../../stack/socket/host.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'

@@ -1,7 +1,7 @@
 /** Arguments and replies as bytes. A reply's first byte says how the call ended. */
 import { crc32c } from '../../stack/base/crc32c.ts'
 import { type ErrorCode, StackError } from '../../stack/base/errors.ts'
-import { bytesText } from '../../stack/base/text/size.ts'
+import { bytesText } from '../../stack/base/text/quantities.ts'
 import type { StateMachine } from './definition.ts'
 import { ERROR_PROPERTIES_BYTES_MAX, VALUE_BYTES_MAX } from './limits.ts'
 import { describeThrown, extraProperties, type ThrownInfo } from './thrown.ts'

@@ -6,7 +6,7 @@
 import { crc32c } from '../../stack/base/crc32c.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { didYouMean } from '../../stack/base/text/did-you-mean.ts'
-import { bytesText } from '../../stack/base/text/size.ts'
+import { bytesText } from '../../stack/base/text/quantities.ts'
 import { encodeArgument } from './calls.ts'
 import type { StateMachine, StateMachineContext } from './definition.ts'
 import { DUE_PER_ENTRY_MAX, SCHEDULED_BYTES_MAX, SCHEDULED_MAX } from './limits.ts'

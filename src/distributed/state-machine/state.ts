@@ -1,7 +1,7 @@
 /** Makes, saves, restores and digests a user's state: as a plain value, or by the definition's own `snapshot`. */
 import { crc32c } from '../../stack/base/crc32c.ts'
 import { StackError } from '../../stack/base/errors.ts'
-import { bytesText } from '../../stack/base/text/size.ts'
+import { bytesText } from '../../stack/base/text/quantities.ts'
 import type { StateMachine } from './definition.ts'
 import { OWN_SNAPSHOT_BYTES_MAX, STATE_BYTES_MAX, STATE_OBJECTS_MAX } from './limits.ts'
 import { PlainStateReader, savePlainState } from './table/saved.ts'

@@ -1,7 +1,6 @@
 /** The centre in a node: the follower of a managed one, and the metrics of a centre. */
 
-import { SUPERVISOR_VARIABLE } from '../../node/base/supervisor-variable.ts'
-import type { NodeFeature } from '../../node/node-feature.ts'
+import { type NodeFeature, SUPERVISOR_VARIABLE } from '../../node/node-feature.ts'
 import { gauge, type MetricFamily } from '../../node/status/metrics.ts'
 import type { StartContext } from '../../node/steps.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'

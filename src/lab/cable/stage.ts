@@ -1,9 +1,8 @@
 /** A stream of modules in the cable. Both of its ends lead to other streams. */
 
-import { declareCounters, limit } from '../../stack/base/counter-classes.ts'
+import { declareCounters, limit } from '../../stack/base/counters.ts'
 import { driverControl } from '../../stack/driver/index.ts'
 import { pushable } from '../../stack/module/outbound.ts'
-import { builtIn } from '../../stack/streams/built-in.ts'
 import {
   CTL_LINK_INFO,
   controlCode,
@@ -14,7 +13,7 @@ import {
 import { freemsg } from '../../stack/streams/mblk/alloc.ts'
 import type { Mblk } from '../../stack/streams/mblk/mblk.ts'
 import { M_DATA } from '../../stack/streams/mblk/types.ts'
-import type { AnyQueue, DriverInfo } from '../../stack/streams/module.ts'
+import { type AnyQueue, builtIn, type DriverInfo } from '../../stack/streams/module.ts'
 import { putnext } from '../../stack/streams/putnext.ts'
 import { canputnext, getq, putq, qenable } from '../../stack/streams/queue.ts'
 import type { PushSpec } from '../../stack/streams/registry.ts'

@@ -1,6 +1,6 @@
 /** Writes the packets of several links as one pcapng file, within the limits of a capture. */
 import type { Writable } from 'node:stream'
-import { anyAborted } from '../../stack/base/abort.ts'
+import { anyAborted } from '../../stack/base/delay.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { TAPPED_BYTES_MAX } from '../../stack/host/packet-tap.ts'
 import type { CaptureTotals } from '../../stack/module/capture/capture-recording.ts'

@@ -1,6 +1,6 @@
 /** Lists the settings of a lab that cannot work when its nodes are on several machines. */
 import { StackError } from '../../stack/base/errors.ts'
-import { counted } from '../../stack/base/text/counted.ts'
+import { counted } from '../../stack/base/text/quantities.ts'
 import { TAP_MTU_MAX } from '../../stack/host/tun.ts'
 import { machineIndex, machineOf } from '../topology/placement.ts'
 import { findLink, type LabLink, type LabNode, type Topology } from '../topology/topology.ts'

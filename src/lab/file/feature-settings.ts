@@ -65,9 +65,6 @@ export const featureKeysOf = (features: Features, node: LabNode): NodeKeys =>
 export const forTrial = (features: Features, config: NodeConfig): NodeConfig =>
   labHooks(features).reduce((rest, feature) => feature.inLabTrial?.(rest) ?? rest, config)
 
-export const announcedAddresses = (features: Features, node: LabNode): string[] =>
-  labHooks(features).flatMap(feature => feature.announcedBy?.(node) ?? [])
-
 /** Returns the supervisor of a node, if it has one. @param file - keys of a node file, checked or not */
 export function supervisorOf(
   features: Features,

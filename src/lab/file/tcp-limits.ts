@@ -3,7 +3,7 @@
  * 8 MiB raise `memoryBytes` and `reassemblySegments` in proportion, unless the lab sets them.
  */
 
-import { parseBytes } from '../../stack/base/text/size.ts'
+import { parseBytes } from '../../stack/base/text/quantities.ts'
 import { limitsForBuffers, TCP_SETTINGS, type TcpSettings } from '../../stack/transport/settings.ts'
 import type { LabNode, Topology } from '../topology/topology.ts'
 import { nodesIn } from './events/workload-pairs.ts'

@@ -8,7 +8,7 @@
 import type { EndLine } from '../../node/services/iperf/lines.ts'
 import { TCP_BLOCK_BYTES, type TestParameters } from '../../node/services/iperf/parameters.ts'
 import { datagramSum, endSum } from '../../node/services/iperf/report.ts'
-import { parseBytes } from '../../stack/base/text/size.ts'
+import { parseBytes } from '../../stack/base/text/quantities.ts'
 import { parseRate } from '../../stack/base/text/units.ts'
 import { findCongestion } from '../../stack/transport/congestion/controls.ts'
 import { CORE_ACTIONS } from '../file/events/actions.ts'

@@ -1,7 +1,6 @@
 /** The results of workloads, as lines of text. */
 
-import { counted } from '../../stack/base/text/counted.ts'
-import { decimalBytesText } from '../../stack/base/text/size.ts'
+import { counted, decimalBytesText } from '../../stack/base/text/quantities.ts'
 import { flowTitle } from '../player/flow-names.ts'
 import type { ResultLine } from '../player/player.ts'
 import type { RoundTripFigures } from '../player/round-trips.ts'

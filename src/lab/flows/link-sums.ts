@@ -1,6 +1,6 @@
 /** Makes the reports of links from the readings of their stacks, and the lines that `lab up` prints. */
 
-import { counted } from '../../stack/base/text/counted.ts'
+import { counted } from '../../stack/base/text/quantities.ts'
 import type { StreamUse } from '../../stack/module/impair/use-meters.ts'
 import { isImpairedInCable } from '../file/impairments.ts'
 import { wireLinkName, wiresAt, wiresOf } from '../file/inproc-wiring.ts'

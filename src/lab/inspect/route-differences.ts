@@ -1,6 +1,6 @@
 /** Compares the routes that a lab's nodes have with its plan. A user's own routes are no difference. */
 import { ControlClient } from '../../node/control/client.ts'
-import { counted } from '../../stack/base/text/counted.ts'
+import { counted } from '../../stack/base/text/quantities.ts'
 import { CONTROL_TIMEOUT_MS } from '../netns/health.ts'
 import { compareHostRoutes } from '../netns/kernel-routes.ts'
 import { plannedStackRoutes } from '../netns/lab-routes.ts'

@@ -5,7 +5,7 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import type { Features } from '../../node/features.ts'
 import { StackError } from '../../stack/base/errors.ts'
-import { counted } from '../../stack/base/text/counted.ts'
+import { counted } from '../../stack/base/text/quantities.ts'
 import type { Verdict } from '../../stack/base/verdict.ts'
 import { tryShim } from '../../stack/host/shim.ts'
 import type { PacketRecorder, RecordingOptions } from '../capture/recording.ts'

@@ -1,7 +1,7 @@
 /** Finds the node that a caller of a lab names, with its addresses and its control port. */
 
 import { isIP } from 'node:net'
-import { NoSuchNode } from '../../node/base/not-found.ts'
+import { NoSuchNode } from '../../node/base/find-node.ts'
 import { ControlClient } from '../../node/control/client.ts'
 import { formerHostHint } from '../../stack/base/address/former-names.ts'
 import { StackError } from '../../stack/base/errors.ts'

@@ -2,7 +2,7 @@
 import type { Readable } from 'node:stream'
 import { isatty } from 'node:tty'
 import { StackError } from '../../stack/base/errors.ts'
-import { counted } from '../../stack/base/text/counted.ts'
+import { counted } from '../../stack/base/text/quantities.ts'
 import type { Verdict } from '../../stack/base/verdict.ts'
 import { unreadVerdict } from '../../stack/base/verdict-rules.ts'
 import { tryShim } from '../../stack/host/shim.ts'

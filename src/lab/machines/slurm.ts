@@ -5,7 +5,7 @@
  * such as `SRUN_CPUS_PER_TASK`, do not apply to the lab. Outside a job, the allocation is named `putnext-LAB`.
  */
 import { StackError } from '../../stack/base/errors.ts'
-import { counted } from '../../stack/base/text/counted.ts'
+import { counted } from '../../stack/base/text/quantities.ts'
 import type { Engine, EngineRequest, EngineTools } from './engine.ts'
 
 /** Prints the job's environment, then keeps the allocation until its input closes, as it does if the launcher dies. */

@@ -7,7 +7,7 @@
 import { lookup } from 'node:dns/promises'
 import { isIP } from 'node:net'
 import { StackError } from '../../stack/base/errors.ts'
-import { counted } from '../../stack/base/text/counted.ts'
+import { counted } from '../../stack/base/text/quantities.ts'
 import { shellQuoted } from '../../stack/base/text/shell.ts'
 import type { CommandWords, Engine, EngineMachine, EngineTools } from './engine.ts'
 

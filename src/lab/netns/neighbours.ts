@@ -2,7 +2,7 @@
  * The neighbour entries of kernel hosts. Large labs must stay out of the limit of the table: all namespaces of a machine share one table, by default of
  * 1,024 entries for each family, and a full table drops packets.
  */
-import { addressBytes } from '../../stack/base/address/address-bytes.ts'
+import { addressBytes } from '../../stack/base/address/address.ts'
 import { reserveEntries } from '../../stack/host/netlink/neighbours.ts'
 import { macBytes, macOfEnd } from '../file/end-mac.ts'
 import { asRouted } from '../file/expand/switched.ts'

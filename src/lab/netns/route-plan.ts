@@ -1,5 +1,5 @@
 /** The routes that a kernel host should have, and their comparison with those that it has. */
-import { addressBytes, addressText } from '../../stack/base/address/address-bytes.ts'
+import { addressBytes, addressText } from '../../stack/base/address/address.ts'
 import type { KernelRoute } from '../../stack/host/netlink/links.ts'
 import type { RouteInfo } from '../../stack/host/netlink/rtnetlink.ts'
 import { routesOf } from '../file/routes/routes.ts'

@@ -1,7 +1,7 @@
 /** A lab that is up in namespaces, opened by name. Gives access to its journal, location and state. */
 
 import { dirname } from 'node:path'
-import { NoSuchLab, NoSuchNode } from '../../node/base/not-found.ts'
+import { NoSuchLab, NoSuchNode } from '../../node/base/find-node.ts'
 import type { Features } from '../../node/features.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { didYouMean } from '../../stack/base/text/did-you-mean.ts'

@@ -1,5 +1,5 @@
 /** Makes links drop frames while they keep their carrier, so that a sender gets silence and no error. */
-import { addressBytes } from '../../stack/base/address/address-bytes.ts'
+import { addressBytes } from '../../stack/base/address/address.ts'
 import { sendingDevice } from '../file/end-devices.ts'
 import { macBytes, macOfEnd } from '../file/end-mac.ts'
 import { cidrAddress } from '../topology/addressing.ts'

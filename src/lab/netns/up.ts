@@ -6,7 +6,7 @@ import { isDeepStrictEqual } from 'node:util'
 import type { Features } from '../../node/features.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { callGuarded } from '../../stack/base/rethrow.ts'
-import { counted } from '../../stack/base/text/counted.ts'
+import { counted } from '../../stack/base/text/quantities.ts'
 import { loadShim, type Shim } from '../../stack/host/shim.ts'
 import { stepThrough } from '../base/long-work.ts'
 import {

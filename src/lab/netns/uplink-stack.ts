@@ -1,5 +1,5 @@
 /** Joins a stack to the kernel that leads out of its lab. */
-import { addressBytes } from '../../stack/base/address/address-bytes.ts'
+import { addressBytes } from '../../stack/base/address/address.ts'
 import type { LinkControl } from '../../stack/host/netlink/links.ts'
 import { macBytes } from '../file/end-mac.ts'
 import { writtenRoutes } from '../file/routes/routes.ts'

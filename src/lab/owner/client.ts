@@ -2,7 +2,7 @@
 import type { Duplex } from 'node:stream'
 import { clearTimeout, setTimeout } from 'node:timers'
 import type { Features } from '../../node/features.ts'
-import { unlessAborted } from '../../stack/base/abort.ts'
+import { unlessAborted } from '../../stack/base/delay.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { deserializeError } from '../../stack/base/serialized-error.ts'
 import type { Verdict } from '../../stack/base/verdict.ts'

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest'
 import { World } from '../../entry/sim.ts'
 import { after, seconds } from '../../stack/base/time.ts'
 import { Timer } from '../../stack/base/timers.ts'
-import { createTimers } from '../../stack/machine/timers.ts'
+import { createTimers } from '../../stack/machine/deadline.ts'
 
 /** What a program on a machine notes every second of its clock. */
 function ticking(world: World): number[] {

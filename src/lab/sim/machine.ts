@@ -2,14 +2,12 @@
 import { Prng } from '../../stack/base/prng.ts'
 import { type Clock, type Duration, type Instant, instant, ManualClock } from '../../stack/base/time.ts'
 import { Timer, Timers } from '../../stack/base/timers.ts'
-import type { Incarnation, Machine } from '../../stack/machine/machine.ts'
+import { type Incarnation, type Machine, START_WALL_MS } from '../../stack/machine/machine.ts'
 import { VirtualDisk } from './disk.ts'
 import { VirtualProcessor } from './processor.ts'
 
 /** Not 0, to expose code that treats 0 as "never". */
 const START_US = 1_000_000
-/** Wall-clock time at the start: 2026-01-01, UTC. */
-export const START_WALL_MS = 1_767_225_600_000
 /** A prime, which spreads neighbouring seeds. */
 const SEED_STRIDE = 0x9e37_79b1
 

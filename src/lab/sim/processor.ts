@@ -1,5 +1,5 @@
 /** The processor of a virtual machine. Computing takes no time, unless a simulation assigns it a cost. */
-import { assert } from '../../stack/base/assert.ts'
+import { assert } from '../../stack/base/errors.ts'
 import { type Instant, instant } from '../../stack/base/time.ts'
 import type { Machine } from '../../stack/machine/machine.ts'
 import type { AnyQueue } from '../../stack/streams/module.ts'

@@ -3,12 +3,11 @@
  * passes.
  */
 import { rethrow } from '../../stack/base/rethrow.ts'
-import { builtIn } from '../../stack/streams/built-in.ts'
 import type { Mblk } from '../../stack/streams/mblk/mblk.ts'
 import { messageBytes } from '../../stack/streams/mblk/message.ts'
 import { readMessage } from '../../stack/streams/mblk/pullup.ts'
 import { M_DATA } from '../../stack/streams/mblk/types.ts'
-import type { ModuleInfo } from '../../stack/streams/module.ts'
+import { builtIn, type ModuleInfo } from '../../stack/streams/module.ts'
 import { putnext } from '../../stack/streams/putnext.ts'
 import type { Queue } from '../../stack/streams/queue.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'

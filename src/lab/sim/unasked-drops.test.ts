@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, it } from 'vitest'
-import { declareCounters, NO_MEMORY, PROTOCOL, plainCounters } from '../../stack/base/counter-classes.ts'
+import { declareCounters, NO_MEMORY, PROTOCOL, plainCounters } from '../../stack/base/counters.ts'
 import { seconds } from '../../stack/base/time.ts'
 import { numberedPacket } from '../../stack/checks/testing/packets.ts'
 import { makeTestRuntime, type TestRuntime } from '../../stack/checks/testing/runtime.ts'

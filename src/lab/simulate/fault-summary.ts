@@ -1,7 +1,7 @@
 /** Sums up the faults of a test over its seeds, and describes those that acted on nothing. */
 import { createHash } from 'node:crypto'
 import { inspect } from 'node:util'
-import { counted } from '../../stack/base/text/counted.ts'
+import { counted } from '../../stack/base/text/quantities.ts'
 import type { SimFaultEffect } from './fault-effects.ts'
 import { DEFAULT_FAULTS, NETWORK_FAULTS } from './options.ts'
 

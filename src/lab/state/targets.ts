@@ -1,6 +1,6 @@
 /** Resolves a word on a command line: a lab by its name or its file, or a node or a link of a lab. */
 import { existsSync } from 'node:fs'
-import { NoSuchLab } from '../../node/base/not-found.ts'
+import { NoSuchLab } from '../../node/base/find-node.ts'
 import type { Features } from '../../node/features.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { didYouMean } from '../../stack/base/text/did-you-mean.ts'

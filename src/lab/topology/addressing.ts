@@ -1,12 +1,7 @@
 /** Allocates subnets from pools and host addresses from subnets. Addresses are text, both in and out. */
 
 import { attempt } from '../../node/base/attempt.ts'
-import {
-  addressBytes,
-  addressText,
-  type IpPrefix,
-  prefixBytes,
-} from '../../stack/base/address/address-bytes.ts'
+import { addressBytes, addressText, type IpPrefix, prefixBytes } from '../../stack/base/address/address.ts'
 import { StackError } from '../../stack/base/errors.ts'
 
 /** Strips the prefix length: `10.77.1.2/24` gives `10.77.1.2`. */

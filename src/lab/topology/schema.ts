@@ -16,7 +16,7 @@ import {
   withKeys,
 } from '../../node/config/schema.ts'
 import { byName } from '../../node/services/options.ts'
-import { isPort, splitPortMapping } from '../../stack/base/address/port-mapping.ts'
+import { isPort, splitPortMapping } from '../../stack/base/address/hosts.ts'
 import { DEVIATION_KINDS } from '../../stack/base/verdict-rules.ts'
 import { isCidr } from './addressing.ts'
 import { impairSchema } from './impair-schema.ts'

@@ -1,6 +1,6 @@
 /** Authenticates the datagrams from other machines, and joins their chunks into messages. */
 import { i32le } from '../../stack/base/bytes.ts'
-import { declareCounters, PROTOCOL, plainCounters } from '../../stack/base/counter-classes.ts'
+import { declareCounters, PROTOCOL, plainCounters } from '../../stack/base/counters.ts'
 import {
   type BatchCipher,
   JOB_COUNTER,

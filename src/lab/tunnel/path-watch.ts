@@ -1,5 +1,5 @@
 /** Judges the real network to one other machine by the round trips of the heartbeats. */
-import { type CounterLimit, limit } from '../../stack/base/counter-classes.ts'
+import { type CounterLimit, limit } from '../../stack/base/counters.ts'
 import type { Deviation } from '../../stack/base/verdict.ts'
 
 /** Round trips in a row that must all be too long. A single one may have met a process that was not scheduled. */

@@ -6,7 +6,7 @@
  */
 
 import { parseAddress } from '../../stack/base/address/address.ts'
-import { declareCounters, PROTOCOL, plainCounters, SPLIT } from '../../stack/base/counter-classes.ts'
+import { declareCounters, PROTOCOL, plainCounters, SPLIT } from '../../stack/base/counters.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import type { Deviation } from '../../stack/base/verdict.ts'
 import {

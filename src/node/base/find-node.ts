@@ -1,13 +1,11 @@
-/** Finds a running node by the name that a user gives. */
+/** Finds a running node by the name that a user gives, also a node of a lab that runs on another machine. */
 
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { basename, dirname, join, resolve } from 'node:path'
-import { StackError } from '../../stack/base/errors.ts'
+import { StackError, type StackErrorOptions } from '../../stack/base/errors.ts'
 import { didYouMean } from '../../stack/base/text/did-you-mean.ts'
 import { attempt } from './attempt.ts'
 import { areDifferentJobs, readLabOrigin } from './lab-origin.ts'
-import { NoSuchNode } from './not-found.ts'
-import { isRemoteNode, refuseRemoteAttach } from './remote-node.ts'
 import {
   controlSocketPath,
   type Environment,
@@ -15,6 +13,19 @@ import {
   SOCKET_SUFFIX,
   stateDirectory,
 } from './state-dir.ts'
+
+/** The command line adds to this error, and to {@link NoSuchNode}, what it knows of labs that have ended. */
+export class NoSuchLab extends StackError {
+  constructor(message: string, options?: StackErrorOptions) {
+    super('ERR_NOT_FOUND', message, options)
+  }
+}
+
+export class NoSuchNode extends StackError {
+  constructor(message: string, options?: StackErrorOptions) {
+    super('ERR_NOT_FOUND', message, options)
+  }
+}
 
 const isOfOtherJob = (folder: string, { SLURM_JOB_ID: job }: Environment): boolean =>
   job !== undefined && areDifferentJobs(readLabOrigin(folder)?.job, job)
@@ -141,5 +152,20 @@ export function programPortPath(node: string, env: Environment = process.env): s
   if (existsSync(path)) return path
   throw new StackError('ERR_NOT_FOUND', `the node ${node} has no IPC port for programs in other processes`, {
     hint: 'set "ipc: true" in its node file, or on the node in the lab file',
+  })
+}
+
+/** Recognises the control socket of a lab's node on another machine. The lab's launcher passes it through. */
+export function isRemoteNode(control: string): boolean {
+  const lab = attempt(() => JSON.parse(readFileSync(join(dirname(control), 'lab.json'), 'utf8')))
+  return lab?.machines?.here === null
+}
+
+/** @throws StackError `ERR_NOT_SUPPORTED` for a node on another machine, since IPC needs shared memory */
+export function refuseRemoteAttach(control: string): void {
+  if (!isRemoteNode(control)) return
+  const node = `${basename(dirname(control))}/${basename(control, '.sock')}`
+  throw new StackError('ERR_NOT_SUPPORTED', `cannot attach to ${node}, which is on another machine`, {
+    hint: `start the program on that machine, with "putnext run ${node} -- COMMAND" or "putnext lab exec ${node} -- COMMAND"`,
   })
 }

@@ -1,6 +1,6 @@
 /** Finds the impairments in the content of a lab's or a node's file. */
 import { StackError } from '../../stack/base/errors.ts'
-import { parseBytes } from '../../stack/base/text/size.ts'
+import { parseBytes } from '../../stack/base/text/quantities.ts'
 import type { ConfigPath } from './network.ts'
 
 export interface ImpairDiagnostic {

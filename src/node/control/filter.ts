@@ -3,8 +3,8 @@
  * threads, dynamic sets are merged, and each thread traces up to 200 packets a second.
  */
 
-import { anyAborted } from '../../stack/base/abort.ts'
 import { FORMER_LINK, formerLinkHint } from '../../stack/base/address/former-names.ts'
+import { anyAborted } from '../../stack/base/delay.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import type { FilterListing } from '../../stack/inet/filter/filter.ts'
 import type { FilterTraceLine } from '../../stack/inet/filter/traces.ts'

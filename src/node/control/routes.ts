@@ -1,6 +1,6 @@
 /** The routing table of the control port. */
 
-import { anyAborted } from '../../stack/base/abort.ts'
+import { anyAborted } from '../../stack/base/delay.ts'
 import { VERSION } from '../base/version.ts'
 import { type Features, hooksOf, perFeatures } from '../features.ts'
 import { nameServersOf } from '../links/name-servers.ts'

@@ -1,6 +1,6 @@
 /** POST /serve: serves a directory over HTTP on the node's own stack, for as long as the client stays connected. */
 
-import { anyAborted } from '../../stack/base/abort.ts'
+import { anyAborted } from '../../stack/base/delay.ts'
 import { portInUse } from '../network/port-in-use.ts'
 import type { RequestEntry } from '../services/files/file-server.ts'
 import { type FileService, startFileService } from '../services/files/file-service.ts'

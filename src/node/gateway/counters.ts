@@ -1,5 +1,5 @@
 /** The class of the counters of all the gateway's tables. */
-import { limit } from '../../stack/base/counter-classes.ts'
+import { limit } from '../../stack/base/counters.ts'
 
 export const GATEWAY_FULL = limit(
   'cap',

@@ -3,7 +3,7 @@
 import { lookup } from 'node:dns/promises'
 import { inspect } from 'node:util'
 import { BoundedMap } from '../../stack/base/bounded-map.ts'
-import { declareCounters, plainCounters, REQUESTED, TALLY } from '../../stack/base/counter-classes.ts'
+import { declareCounters, plainCounters, REQUESTED, TALLY } from '../../stack/base/counters.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { nameOfModule } from '../modules/module-names.ts'
 import { checkAnswer } from './answers.ts'

@@ -1,14 +1,13 @@
 /** Stands in for a user's driver that has failed, or is not open yet. Its link is down, and all packets are dropped. */
 
-import { declareCounters, plainCounters, REQUESTED } from '../../stack/base/counter-classes.ts'
+import { declareCounters, plainCounters, REQUESTED } from '../../stack/base/counters.ts'
 import { MTU_DEFAULT } from '../../stack/base/wire.ts'
 import { driverControl } from '../../stack/driver/driver-control.ts'
-import { builtIn } from '../../stack/streams/built-in.ts'
 import { LINK_FRAMES } from '../../stack/streams/link-info.ts'
 import { freemsg } from '../../stack/streams/mblk/alloc.ts'
 import type { Mblk } from '../../stack/streams/mblk/mblk.ts'
 import { M_DATA } from '../../stack/streams/mblk/types.ts'
-import type { AnyDriver, AnyQueue, LowerInfo } from '../../stack/streams/module.ts'
+import { type AnyDriver, type AnyQueue, builtIn, type LowerInfo } from '../../stack/streams/module.ts'
 import { putnext } from '../../stack/streams/putnext.ts'
 
 const COUNTERS = declareCounters({

@@ -3,13 +3,11 @@
  * trunk, which is linked below the link's driver in place of the lower link. So a driver works the same alone or not.
  */
 
-import { declareCounters, PROTOCOL, plainCounters, SPLIT, TALLY } from '../../stack/base/counter-classes.ts'
-import { resultError } from '../../stack/base/user-code.ts'
-import { shown } from '../../stack/checks/calls/misuse.ts'
+import { declareCounters, PROTOCOL, plainCounters, SPLIT, TALLY } from '../../stack/base/counters.ts'
+import { resultError, shown } from '../../stack/base/user-code.ts'
 import { trunkCounters } from '../../stack/checks/hosted-driver.ts'
 import { endLoan, lend } from '../../stack/checks/lend.ts'
 import { driverControl } from '../../stack/driver/driver-control.ts'
-import { builtIn } from '../../stack/streams/built-in.ts'
 import { headFlush } from '../../stack/streams/flush.ts'
 import { SHORTAGES } from '../../stack/streams/health/drops.ts'
 import {
@@ -23,7 +21,7 @@ import {
 import { freemsg } from '../../stack/streams/mblk/alloc.ts'
 import type { Mblk } from '../../stack/streams/mblk/mblk.ts'
 import { M_DATA, M_ERROR, M_FLUSH, M_HANGUP } from '../../stack/streams/mblk/types.ts'
-import type { AnyQueue, DriverInfo } from '../../stack/streams/module.ts'
+import { type AnyQueue, builtIn, type DriverInfo } from '../../stack/streams/module.ts'
 import { fault, putnext } from '../../stack/streams/putnext.ts'
 import { canput, canputnext, getq, putq, type Queue } from '../../stack/streams/queue.ts'
 import { Stream } from '../../stack/streams/stream.ts'

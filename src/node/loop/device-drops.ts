@@ -1,6 +1,6 @@
 /** Reports the packets that the kernel dropped in front of a device, because the stack did not read them in time. */
 
-import { declareCounters, limit } from '../../stack/base/counter-classes.ts'
+import { declareCounters, limit } from '../../stack/base/counters.ts'
 import type { Tun } from '../../stack/driver/tun.ts'
 import type { Stream } from '../../stack/streams/stream.ts'
 

@@ -1,7 +1,6 @@
 /** Distinguishes a user's driver from other modules. */
 
-import { isBuiltIn } from '../../stack/streams/built-in.ts'
-import { type AnyModule, isDriver } from '../../stack/streams/module.ts'
+import { type AnyModule, isBuiltIn, isDriver } from '../../stack/streams/module.ts'
 import { isProtocol } from '../../stack/transport/custom.ts'
 
 export const isOwnDriver = (info: AnyModule): boolean =>

@@ -1,8 +1,7 @@
 /** Finds the driver that a link names, and checks that it suits the link. Opens nothing. */
 import { StackError } from '../../stack/base/errors.ts'
-import { isPromise } from '../../stack/base/is-promise.ts'
 import { suggestion } from '../../stack/base/text/did-you-mean.ts'
-import { shown } from '../../stack/checks/calls/misuse.ts'
+import { isPromise, shown } from '../../stack/base/user-code.ts'
 import { checkResult } from '../../stack/checks/code-failure.ts'
 import { type AnyDriver, type AnyModule, isDriver } from '../../stack/streams/module.ts'
 import type { Registry } from '../../stack/streams/registry.ts'

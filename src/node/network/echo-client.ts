@@ -7,8 +7,7 @@ import {
   resolveDestination,
 } from '../../stack/base/address/address.ts'
 import { StackError } from '../../stack/base/errors.ts'
-import { requireTime } from '../../stack/base/require-time.ts'
-import { after, milliseconds } from '../../stack/base/time.ts'
+import { after, milliseconds, requireTime } from '../../stack/base/time.ts'
 import { Timer } from '../../stack/base/timers.ts'
 import { freemsg } from '../../stack/streams/mblk/alloc.ts'
 import type { Mblk } from '../../stack/streams/mblk/mblk.ts'

@@ -1,5 +1,5 @@
 /** Resets TCP connections of a node's stack, as a fault. */
-import { addressBytes } from '../../stack/base/address/address-bytes.ts'
+import { addressBytes } from '../../stack/base/address/address.ts'
 import { type ConnectionFilter, connectionMatcher } from '../../stack/base/address/connection-filter.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { resetMatching } from '../../stack/inet/tcp/stream/reset-matching.ts'

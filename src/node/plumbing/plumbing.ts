@@ -15,11 +15,16 @@ import { watchLoss } from '../../stack/checks/held-data.ts'
 import { framedStreams, hostedDrivers, trunkCounters } from '../../stack/checks/hosted-driver.ts'
 import { recordOptions } from '../../stack/checks/instance.ts'
 import { HookRunner } from '../../stack/checks/runner.ts'
-import { builtIn } from '../../stack/streams/built-in.ts'
 import { makeIoctl, readIoctl } from '../../stack/streams/ioctl.ts'
 import { freemsg } from '../../stack/streams/mblk/alloc.ts'
 import { M_IOCACK, M_IOCNAK } from '../../stack/streams/mblk/types.ts'
-import { type AnyQueue, type FaultPolicy, isDriver, type ModuleInfo } from '../../stack/streams/module.ts'
+import {
+  type AnyQueue,
+  builtIn,
+  type FaultPolicy,
+  isDriver,
+  type ModuleInfo,
+} from '../../stack/streams/module.ts'
 import { put, putnext } from '../../stack/streams/putnext.ts'
 import { type Queue, WR } from '../../stack/streams/queue.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'

@@ -1,6 +1,6 @@
 /** Reports a shared process that has no CPU time left: each of its nodes then waits for the others. */
 
-import { counted } from '../../stack/base/text/counted.ts'
+import { counted } from '../../stack/base/text/quantities.ts'
 import type { Tun } from '../../stack/driver/tun.ts'
 import type { Machine } from '../../stack/machine/machine.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'

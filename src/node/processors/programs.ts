@@ -1,6 +1,6 @@
 /** The first processor's part in services that run on several: it decides which run where, and keeps them in step. */
 
-import { unlessAborted } from '../../stack/base/abort.ts'
+import { unlessAborted } from '../../stack/base/delay.ts'
 import { auditOf } from '../../stack/transport/audit.ts'
 import { setPortClaims } from '../../stack/transport/port-claims.ts'
 import { mounted } from '../modules/module-path.ts'

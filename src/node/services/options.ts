@@ -8,7 +8,7 @@
 
 import { isIP } from 'node:net'
 import * as v from 'valibot'
-import { parseBytes } from '../../stack/base/text/size.ts'
+import { parseBytes } from '../../stack/base/text/quantities.ts'
 import { type Callers, DEFAULT_CALLERS, isAddressOrPrefix } from '../../stack/socket/caller-gate.ts'
 import type { NodeOutline, OptionProblem } from './declaration.ts'
 

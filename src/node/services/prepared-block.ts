@@ -2,7 +2,7 @@
  * Bytes that are built once and sent repeatedly. All messages share the same memory, so a bulk sender neither generates
  * nor copies data.
  */
-import { assert } from '../../stack/base/assert.ts'
+import { assert } from '../../stack/base/errors.ts'
 import { allocb, freemsg } from '../../stack/streams/mblk/alloc.ts'
 import type { Arena } from '../../stack/streams/mblk/arena.ts'
 import type { Mblk } from '../../stack/streams/mblk/mblk.ts'

@@ -1,4 +1,4 @@
-import { unlessAborted } from '../../stack/base/abort.ts'
+import { unlessAborted } from '../../stack/base/delay.ts'
 import type { ServiceContext } from './declaration.ts'
 
 /** Keeps the process alive during a start, which may wait for a store, until the node's start is given up. */

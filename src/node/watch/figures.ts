@@ -1,5 +1,5 @@
 /** Rates and times for display. */
-import { formatInUnits } from '../../stack/base/text/size.ts'
+import { formatInUnits } from '../../stack/base/text/quantities.ts'
 
 export const bitsText = (perSecond: number): string =>
   formatInUnits(perSecond, 1_000, ['bit/s', 'kbit/s', 'Mbit/s', 'Gbit/s'])

@@ -6,7 +6,7 @@
  */
 
 import type { TcpSample } from '../../stack/base/tcp-sample.ts'
-import { bytesText } from '../../stack/base/text/size.ts'
+import { bytesText } from '../../stack/base/text/quantities.ts'
 import {
   FULL_LOAD,
   type KnownQueue,

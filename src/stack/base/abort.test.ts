@@ -1,8 +1,8 @@
 import { getEventListeners } from 'node:events'
 import { describe, expect, it } from 'vitest'
-import { unlessAborted } from './abort.ts'
+import { unlessAborted } from './delay.ts'
 
-describe('base/abort', () => {
+describe('base/delay: waits for a signal', () => {
   it('gives the result, and leaves no listener', async () => {
     const { signal } = new AbortController()
     expect(await unlessAborted(Promise.resolve(1), undefined, signal)).toBe(1)

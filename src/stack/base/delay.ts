@@ -1,4 +1,7 @@
-/** Delays and retries on a node's own timers, so that a simulation runs them in virtual time. */
+/**
+ * Waits for a time or for a signal, and retries. They use a node's own timers, so that a simulation runs them in virtual
+ * time. None leaves a listener behind.
+ */
 import { after, type Clock, milliseconds } from './time.ts'
 import { Timer, type Timers } from './timers.ts'
 
@@ -62,4 +65,35 @@ export async function retryUntilSuccess<T>(
       if (!mayRepeat(error)) throw error
       await delay(time, pauseMs)
     }
+}
+
+/** @returns the result of the work, which goes on in any case. @throws the reason of a signal that is aborted first */
+export async function unlessAborted<T>(
+  work: T | PromiseLike<T>,
+  ...signals: readonly (AbortSignal | undefined)[]
+): Promise<T> {
+  let onAbort = (): void => {}
+  const aborted = new Promise<never>((_, reject) => {
+    onAbort = () => reject(signals.find(signal => signal?.aborted)?.reason)
+  })
+  for (const signal of signals)
+    if (signal?.aborted) onAbort()
+    else signal?.addEventListener('abort', onAbort)
+  try {
+    return await Promise.race([aborted, work])
+  } finally {
+    for (const signal of signals) signal?.removeEventListener('abort', onAbort)
+  }
+}
+
+/** @returns once any of the signals is aborted */
+export async function anyAborted(...signals: readonly AbortSignal[]): Promise<void> {
+  const done = new AbortController()
+  await new Promise<void>(resolve => {
+    for (const signal of signals) {
+      if (signal.aborted) resolve()
+      signal.addEventListener('abort', () => resolve(), { signal: done.signal })
+    }
+  })
+  done.abort()
 }

@@ -78,3 +78,17 @@ export function thrownMessage(value: unknown): string {
     return 'an object without text'
   }
 }
+
+/** True for anything that `await` would wait for, also a Promise of another realm or library. */
+export const isPromise = (value: unknown): value is PromiseLike<unknown> =>
+  typeof value === 'object' && typeof (value as PromiseLike<unknown> | null)?.then === 'function'
+
+/** Names a wrong argument in a few words. */
+export function shown(value: unknown): string {
+  if (typeof value === 'string') return JSON.stringify(value.slice(0, 40))
+  if (typeof value === 'function') return 'a function'
+  if (typeof value !== 'object' || value === null) return String(value)
+  if ('rptr' in value) return 'a message'
+  if ('isRead' in value) return 'a queue'
+  return `an object (${value.constructor?.name ?? 'without a class'})`
+}

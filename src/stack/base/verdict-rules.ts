@@ -1,6 +1,6 @@
 /** Decides which deviations fail a run, and describes them. */
 import { StackError } from './errors.ts'
-import { counted } from './text/counted.ts'
+import { counted } from './text/quantities.ts'
 import type { Deviation, DeviationKind, Verdict } from './verdict.ts'
 import { UNREAD_PLACE } from './verdict-sum.ts'
 

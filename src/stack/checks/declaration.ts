@@ -1,6 +1,5 @@
 /** Recognises the kind of a user's value, and checks a `ModuleInfo` before its first instance opens. */
-import { builtInKeysOf, isBuiltIn } from '../streams/built-in.ts'
-import type { AnyModule } from '../streams/module.ts'
+import { type AnyModule, builtInKeysOf, isBuiltIn } from '../streams/module.ts'
 import {
   checkDefinition,
   type DefinitionMembers,

@@ -5,9 +5,8 @@
 import { StackError } from '../base/errors.ts'
 import { nearest } from '../base/text/did-you-mean.ts'
 import { synonymsOf } from '../base/text/synonyms.ts'
-import { copySite, resultError } from '../base/user-code.ts'
+import { copySite, resultError, shown } from '../base/user-code.ts'
 import { mustBeName } from '../streams/registry.ts'
-import { shown } from './calls/misuse.ts'
 import { type DefinitionRules, type Hooks, KINDS, type Kind } from './kinds.ts'
 
 export type DefinitionMembers = Readonly<Record<string, unknown>>

@@ -1,14 +1,13 @@
 /** Remembers modules that failed and were removed from their streams, so that a fixed version can take their place. */
 
-import { declareCounters, plainCounters, REQUESTED } from '../base/counter-classes.ts'
-import { builtIn } from '../streams/built-in.ts'
+import { declareCounters, plainCounters, REQUESTED } from '../base/counters.ts'
 import type { ModuleFailure } from '../streams/health/failures.ts'
 import { closeModule } from '../streams/instance.ts'
 import { CTL_LINK_INFO, controlCode, makeLinkInfo, readLinkInfo } from '../streams/link-info.ts'
 import { freemsg } from '../streams/mblk/alloc.ts'
 import type { Mblk } from '../streams/mblk/mblk.ts'
 import { M_DATA, M_PCPROTO, M_PROTO } from '../streams/mblk/types.ts'
-import type { AnyModule, AnyQueue } from '../streams/module.ts'
+import { type AnyModule, type AnyQueue, builtIn } from '../streams/module.ts'
 import { detach, flushRemoved, place, plumbingChanged } from '../streams/plumbing.ts'
 import { putnext } from '../streams/putnext.ts'
 import { makePair } from '../streams/queue.ts'

@@ -1,7 +1,6 @@
 /** Runs stacks in one virtual time, which advances only on request, from one deadline to the next. */
 import { Prng } from '../base/prng.ts'
-import { requireTime } from '../base/require-time.ts'
-import { type Duration, ManualClock } from '../base/time.ts'
+import { type Duration, ManualClock, requireTime } from '../base/time.ts'
 import type { Arena } from '../streams/mblk/arena.ts'
 import type { Runtime, StackEvent } from '../streams/runtime.ts'
 import { CheckedRuntime } from './runtime.ts'

@@ -3,14 +3,13 @@
  * `calls/` compare these marks with the instance that is running. See docs/internals/stack.md.
  */
 
-import { isPromise } from '../base/is-promise.ts'
 import { payloadWatcher } from '../base/payload.ts'
 import { rethrow } from '../base/rethrow.ts'
-import { hasBuiltInCode } from '../streams/built-in.ts'
+import { isPromise } from '../base/user-code.ts'
 import type { Arena } from '../streams/mblk/arena.ts'
 import type { BlockOwner, FreeRoutine, Mblk } from '../streams/mblk/mblk.ts'
 import { M_DATA } from '../streams/mblk/types.ts'
-import type { AnyModule, AnyQueue } from '../streams/module.ts'
+import { type AnyModule, type AnyQueue, hasBuiltInCode } from '../streams/module.ts'
 import type { InstanceSupervisor } from '../streams/supervisor.ts'
 import { Account } from './account.ts'
 import { InstanceRecord } from './instance.ts'

@@ -2,8 +2,7 @@
 
 import { StackError } from '../base/errors.ts'
 import { fileFrames, locationOfFrame, stackOf } from '../base/stack-trace.ts'
-import { isBuiltIn } from '../streams/built-in.ts'
-import type { AnyModule } from '../streams/module.ts'
+import { type AnyModule, isBuiltIn } from '../streams/module.ts'
 import { locationInStack } from './stack-frames.ts'
 
 /** For each module and queue's `init` from a file, a function that finds the file and line of an error. */

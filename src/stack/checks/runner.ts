@@ -1,7 +1,6 @@
 /** Runs the hooks of users' code of every kind. The table of kinds says what a Promise from each of them means. */
 
-import { isPromise } from '../base/is-promise.ts'
-import { resultError, thrownMessage } from '../base/user-code.ts'
+import { isPromise, resultError, thrownMessage } from '../base/user-code.ts'
 import type { Deviations } from '../streams/health/deviations.ts'
 import type { EventCause } from '../streams/runtime.ts'
 import { isFirstWarning } from './first-warning.ts'

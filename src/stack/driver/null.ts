@@ -1,14 +1,12 @@
 /** A minimal module and driver, used as placeholders and to measure the cost of the plumbing itself. */
 
-import { declareCounters, plainCounters, TALLY } from '../base/counter-classes.ts'
-import type { Counters } from '../base/counters.ts'
-import { builtIn } from '../streams/built-in.ts'
+import { type Counters, declareCounters, plainCounters, TALLY } from '../base/counters.ts'
 import { LINK_CSUM, LINK_TRUSTED, LINK_TSO4, LINK_TSO6, LINK_USO } from '../streams/link-info.ts'
 import { freemsg } from '../streams/mblk/alloc.ts'
 import type { Mblk } from '../streams/mblk/mblk.ts'
 import { messageBytes } from '../streams/mblk/message.ts'
 import { M_DATA } from '../streams/mblk/types.ts'
-import type { DriverInfo, ModuleInfo } from '../streams/module.ts'
+import { builtIn, type DriverInfo, type ModuleInfo } from '../streams/module.ts'
 import { putnext } from '../streams/putnext.ts'
 import type { Queue } from '../streams/queue.ts'
 import { driverControl } from './driver-control.ts'

@@ -2,7 +2,7 @@
 
 import { parseMac } from '../base/address/mac.ts'
 import { StackError } from '../base/errors.ts'
-import { checkKnownKeys } from '../base/known-keys.ts'
+import { checkKnownKeys } from '../base/text/did-you-mean.ts'
 import {
   DEVICE_NAME_RULE,
   isDeviceName,

@@ -6,7 +6,7 @@
  */
 
 import { isGroupMac, type MacAddress, parseMac } from '../base/address/mac.ts'
-import type { Counters } from '../base/counters.ts'
+import { type Counters, declareCounters, limit, NO_MEMORY, PROTOCOL, SPLIT, TALLY } from '../base/counters.ts'
 import { StackError } from '../base/errors.ts'
 import { after, milliseconds } from '../base/time.ts'
 import type { Timer } from '../base/timers.ts'
@@ -16,7 +16,6 @@ import { ERRNO, errnoName } from '../host/host-error.ts'
 import { openPacketSocket } from '../host/packet.ts'
 import { NO_PACKET, POLL_READABLE, POLL_WRITABLE, type Shim } from '../host/shim.ts'
 import { openTun, type TunDevice } from '../host/tun.ts'
-import { builtIn } from '../streams/built-in.ts'
 import { makeError, makeHangup } from '../streams/condition.ts'
 import { driverFlush } from '../streams/flush.ts'
 import { ackIoctl, nakIoctl, readIoctl } from '../streams/ioctl.ts'
@@ -33,7 +32,7 @@ import { cutDatagrams } from '../streams/mblk/datagrams.ts'
 import { type Mblk, OFFLOAD_CSUM_VALID } from '../streams/mblk/mblk.ts'
 import { messageBytes } from '../streams/mblk/message.ts'
 import { M_CTL, M_DATA, M_FLUSH, M_IOCTL } from '../streams/mblk/types.ts'
-import type { DriverInfo } from '../streams/module.ts'
+import { builtIn, type DriverInfo } from '../streams/module.ts'
 import { putnext, qreply } from '../streams/putnext.ts'
 import { FLUSHALL, flushq, getq, putbq, putq, type Queue, qenable, WR } from '../streams/queue.ts'
 import { acceptsRead, fitsRead, READ_PACKETS, readCost } from '../streams/read-bound.ts'
@@ -47,7 +46,6 @@ import { type DeviceKind, linkCapabilities, parseTunOptions, type TunOpenOptions
 
 export type { DeviceKind }
 
-import { declareCounters, limit, NO_MEMORY, PROTOCOL, SPLIT, TALLY } from '../base/counter-classes.ts'
 import { readVirtioHeader, VIRTIO_COUNTERS } from './virtio.ts'
 import { restoreTag } from './vlan.ts'
 

@@ -5,7 +5,7 @@
  */
 
 import { putU16, viewOf } from '../base/bytes.ts'
-import { classifyAll, limit } from '../base/counter-classes.ts'
+import { classifyAll, limit } from '../base/counters.ts'
 import {
   IPPROTO_TCP,
   IPPROTO_UDP,

@@ -4,11 +4,17 @@
  * control spans the wire: a full far end stops the writer, and enables the writer again after draining.
  */
 
-import { declareCounters, PROTOCOL, plainCounters, REQUESTED, SPLIT, TALLY } from '../base/counter-classes.ts'
-import type { Counters } from '../base/counters.ts'
+import {
+  type Counters,
+  declareCounters,
+  PROTOCOL,
+  plainCounters,
+  REQUESTED,
+  SPLIT,
+  TALLY,
+} from '../base/counters.ts'
 import { StackError } from '../base/errors.ts'
 import { ETHERNET_HEADER_SIZE, MTU_MAX, MTU_MIN, UDP_CSUM_OFFSET } from '../base/wire.ts'
-import { builtIn } from '../streams/built-in.ts'
 import { makeHangup } from '../streams/condition.ts'
 import { type PacedDriver, SHORTAGES } from '../streams/health/drops.ts'
 import {
@@ -29,7 +35,7 @@ import { messageBytes } from '../streams/mblk/message.ts'
 import { clearSendOnly } from '../streams/mblk/only-sent.ts'
 import { copymsg } from '../streams/mblk/pullup.ts'
 import { isHighPriority, M_DATA, M_FLUSH, M_PCPROTO, M_PROTO } from '../streams/mblk/types.ts'
-import type { AnyDriver, AnyQueue, DriverInfo } from '../streams/module.ts'
+import { type AnyDriver, type AnyQueue, builtIn, type DriverInfo } from '../streams/module.ts'
 import { putnext } from '../streams/putnext.ts'
 import {
   bandOf,

@@ -4,7 +4,7 @@
  */
 import { statSync } from 'node:fs'
 import { resolve } from 'node:path'
-import { prefixBytes } from '../base/address/address-bytes.ts'
+import { prefixBytes } from '../base/address/address.ts'
 import { activeFeatures } from './ethtool.ts'
 import { orThrow } from './host-error.ts'
 import { LinkControl } from './netlink/links.ts'

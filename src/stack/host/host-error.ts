@@ -93,3 +93,9 @@ export function orThrow(result: number, action: string, advice?: Advice): number
   if (result < 0) throw hostError(action, -result, advice)
   return result
 }
+
+/** The hint of an error that says that something needs Linux. */
+export const linuxHint = (): string =>
+  process.platform === 'win32'
+    ? 'use WSL 2'
+    : 'use a Linux container or virtual machine; docs/install.md says how'

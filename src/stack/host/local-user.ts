@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs'
 import { isIP, type Socket } from 'node:net'
 import { networkInterfaces } from 'node:os'
-import { addressBytes } from '../base/address/address-bytes.ts'
+import { addressBytes } from '../base/address/address.ts'
 import { openSocketDiag } from './netlink/socket-diag.ts'
 import { connectionOwner, type RawEnd, udpPortOwners } from './netlink/socket-owners.ts'
 import { isOwnUser } from './own-user.ts'

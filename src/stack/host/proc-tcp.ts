@@ -1,6 +1,6 @@
 /** The kernel's tables of sockets: /proc/net/tcp, tcp6, udp and udp6. */
 import { existsSync, readFileSync } from 'node:fs'
-import { addressBytes } from '../base/address/address-bytes.ts'
+import { addressBytes } from '../base/address/address.ts'
 
 const TABLE = '/proc/net/tcp'
 const [LOCAL, REMOTE, USER, INODE] = [1, 2, 7, 9]

@@ -10,7 +10,7 @@ import { existsSync, readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { StackError } from '../base/errors.ts'
 import { otherRuntime, USE_NODE } from '../base/other-runtime.ts'
-import { linuxHint } from './other-system.ts'
+import { linuxHint } from './host-error.ts'
 import { BUNDLE_HINT, IS_BUNDLED, PACKAGE_ROOT } from './package-path.ts'
 
 /** A handle from {@link ShimPorts.attach}. Once the port is detached, the handle stays invalid (`-EBADF`). */

@@ -4,7 +4,7 @@ import { connect, type Server } from 'node:net'
 import { dirname } from 'node:path'
 import { threadId } from 'node:worker_threads'
 import { StackError } from '../base/errors.ts'
-import { linuxHint } from './other-system.ts'
+import { linuxHint } from './host-error.ts'
 
 /** sun_path of unix(7) holds 108 bytes with the ending zero. */
 export const SOCKET_PATH_BYTES_MAX = 107

@@ -2,12 +2,11 @@
 
 import type { Counters } from '../base/counters.ts'
 import { StackError } from '../base/errors.ts'
-import { builtIn } from '../streams/built-in.ts'
 import { driverFlush } from '../streams/flush.ts'
 import { nakIoctl } from '../streams/ioctl.ts'
 import { freemsg } from '../streams/mblk/alloc.ts'
 import { M_FLUSH, M_IOCTL } from '../streams/mblk/types.ts'
-import type { AnyQueue, DriverInfo } from '../streams/module.ts'
+import { type AnyQueue, builtIn, type DriverInfo } from '../streams/module.ts'
 import { putnext } from '../streams/putnext.ts'
 import type { Runtime } from '../streams/runtime.ts'
 import { Stream } from '../streams/stream.ts'

@@ -1,7 +1,6 @@
 /** Frames from one process to another, in order, and the interface of their receiver. */
 
-import { declareCounters, plainCounters, SPLIT, TALLY } from '../base/counter-classes.ts'
-import type { Counters } from '../base/counters.ts'
+import { type Counters, declareCounters, plainCounters, SPLIT, TALLY } from '../base/counters.ts'
 import type { Mblk } from '../streams/mblk/mblk.ts'
 
 const COUNTERS = declareCounters({

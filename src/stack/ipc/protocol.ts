@@ -10,7 +10,7 @@ import type { Arena } from '../streams/mblk/arena.ts'
 import type { BorrowedMblk, Mblk } from '../streams/mblk/mblk.ts'
 import { messageBytes } from '../streams/mblk/message.ts'
 import { messageFrom, readMessage } from '../streams/mblk/pullup.ts'
-import type { TcpListenOptions } from '../transport/tcp-options.ts'
+import type { TcpListenOptions } from '../transport/settings.ts'
 
 /** Both ends must use the same version. */
 export const PROTOCOL_VERSION = 3

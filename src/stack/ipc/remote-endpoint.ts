@@ -6,8 +6,7 @@
  */
 
 import { readZone } from '../base/address/zone.ts'
-import { declareCounters, plainCounters, REQUESTED } from '../base/counter-classes.ts'
-import type { Counters } from '../base/counters.ts'
+import { type Counters, declareCounters, plainCounters, REQUESTED } from '../base/counters.ts'
 import type { StackError } from '../base/errors.ts'
 import { deserializeStackError, type ErrorSummary } from '../base/serialized-error.ts'
 import { makeError, makeHangup } from '../streams/condition.ts'

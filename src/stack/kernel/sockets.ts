@@ -1,7 +1,6 @@
 /** State shared by all sockets of one kernel host: its loop, and the waiters for memory. */
 
-import { declareCounters, NO_MEMORY, PROTOCOL, REQUESTED, TALLY } from '../base/counter-classes.ts'
-import type { Counters } from '../base/counters.ts'
+import { type Counters, declareCounters, NO_MEMORY, PROTOCOL, REQUESTED, TALLY } from '../base/counters.ts'
 import { after, milliseconds } from '../base/time.ts'
 import { Timer } from '../base/timers.ts'
 import type { BorrowedMblk } from '../streams/mblk/mblk.ts'

@@ -1,13 +1,12 @@
 /** The driver `udp` of a kernel host: its streams are endpoints of the kernel's UDP, by `node:dgram`. */
 
 import { StackError } from '../base/errors.ts'
-import { builtIn } from '../streams/built-in.ts'
 import { driverFlush } from '../streams/flush.ts'
 import { answerIoctl, readIoctl } from '../streams/ioctl.ts'
 import { freemsg } from '../streams/mblk/alloc.ts'
 import type { Mblk } from '../streams/mblk/mblk.ts'
 import { M_DATA, M_FLUSH, M_IOCTL, M_PROTO } from '../streams/mblk/types.ts'
-import type { AnyQueue, DriverInfo } from '../streams/module.ts'
+import { type AnyQueue, builtIn, type DriverInfo } from '../streams/module.ts'
 import { putnext } from '../streams/putnext.ts'
 import type { Queue } from '../streams/queue.ts'
 import { fields, integer } from '../transport/arguments.ts'

@@ -1,7 +1,7 @@
 /** Keeps one machine alarm set for a stack's earliest deadline. */
 
 import type { Instant } from '../base/time.ts'
-import type { Timers } from '../base/timers.ts'
+import { Timers } from '../base/timers.ts'
 import type { Alarm, Machine } from './machine.ts'
 import type { PreciseAlarm } from './precise-alarm.ts'
 
@@ -61,4 +61,14 @@ export class Deadline {
     if (this.alarm !== null) this.machine.cancelAlarm(this.alarm)
     this.alarm = null
   }
+}
+
+/** Creates timers driven by the machine's alarms. */
+export function createTimers(machine: Machine): Timers {
+  const timers = new Timers(() => deadline.set())
+  const deadline: Deadline = new Deadline(machine, timers, () => {
+    timers.expire(machine.clock.now())
+    deadline.set()
+  })
+  return timers
 }

@@ -24,6 +24,9 @@ export interface Incarnation {
 /** An alarm that has been set, for {@link Machine.cancelAlarm}. */
 export type Alarm = object
 
+/** Wall-clock time at which a simulation starts: 2026-01-01, UTC. */
+export const START_WALL_MS = 1_767_225_600_000
+
 export interface Machine {
   /** Monotonic clock that keeps running during suspend. Use it for all timeouts and measurements. */
   readonly clock: Clock

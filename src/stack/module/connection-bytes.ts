@@ -1,7 +1,6 @@
 /** Moves a connection module's data out of messages and back into them. The module never sees the arena's memory. */
 import { newChunk, zeroedChunk } from '../memory/chunks.ts'
-import { ADOPT_BYTES, adopt, nextBlockBytes } from '../streams/mblk/adopt.ts'
-import { allocb, esballoc, freemsg } from '../streams/mblk/alloc.ts'
+import { ADOPT_BYTES, adopt, allocb, esballoc, freemsg, nextBlockBytes } from '../streams/mblk/alloc.ts'
 import { type Arena, HEADROOM_BYTES, SUPER_BLOCK_BYTES } from '../streams/mblk/arena.ts'
 import { copyBytes } from '../streams/mblk/copy.ts'
 import type { BorrowedMblk, Mblk } from '../streams/mblk/mblk.ts'

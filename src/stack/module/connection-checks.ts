@@ -1,8 +1,8 @@
 /** Checks the arguments of a connection module's calls, and the results of its hooks. */
 
 import { StackError } from '../base/errors.ts'
-import { isBytes, resultError } from '../base/user-code.ts'
-import { type Call, misuse, shown } from '../checks/calls/misuse.ts'
+import { isBytes, resultError, shown } from '../base/user-code.ts'
+import { type Call, misuse } from '../checks/calls/misuse.ts'
 import type { HookRunner } from '../checks/runner.ts'
 import { countChunk } from '../memory/chunks.ts'
 

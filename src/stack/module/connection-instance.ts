@@ -6,7 +6,7 @@
  * is room, so a peer cannot flood it with data that expands.
  */
 
-import { declareCounters, plainCounters, TALLY } from '../base/counter-classes.ts'
+import { declareCounters, plainCounters, TALLY } from '../base/counters.ts'
 import { StackError } from '../base/errors.ts'
 import { withSite } from '../base/user-code.ts'
 import { type Call, misuse } from '../checks/calls/misuse.ts'

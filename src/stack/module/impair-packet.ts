@@ -1,6 +1,6 @@
 /** Packet helpers for impair: counting segments, matching the other end's address, and flipping a bit. */
 
-import type { IpPrefix } from '../base/address/address-bytes.ts'
+import type { IpPrefix } from '../base/address/address.ts'
 import type { MacAddress } from '../base/address/mac.ts'
 import type { Random } from '../base/prng.ts'
 import { ceilDiv } from '../base/quotient.ts'

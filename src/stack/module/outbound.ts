@@ -1,9 +1,8 @@
 /** The module "(outbound)" stands above and below other modules, and leads incoming packets past them. */
 
-import { builtIn } from '../streams/built-in.ts'
 import type { Mblk } from '../streams/mblk/mblk.ts'
 import { M_DATA } from '../streams/mblk/types.ts'
-import type { AnyQueue, ModuleInfo } from '../streams/module.ts'
+import { type AnyQueue, builtIn, type ModuleInfo } from '../streams/module.ts'
 import { putnext } from '../streams/putnext.ts'
 import type { Queue } from '../streams/queue.ts'
 

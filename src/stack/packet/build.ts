@@ -1,5 +1,5 @@
 /** Builds packets for tests. It allocates freely, and shares no code with the setters that its packets test. */
-import { addressBytes } from '../base/address/address-bytes.ts'
+import { addressBytes } from '../base/address/address.ts'
 import { parseMac } from '../base/address/mac.ts'
 import { putU16 } from '../base/bytes.ts'
 import { fold, sumBytes } from '../base/checksum.ts'

@@ -1,9 +1,8 @@
 /** Makes a module of functions over packets. It has no service procedures, so flow control passes through it. */
 
 import type { Counters } from '../base/counters.ts'
-import { isPromise } from '../base/is-promise.ts'
 import { PacketModuleOptions } from '../base/module-options.ts'
-import { shown } from '../checks/calls/misuse.ts'
+import { isPromise, shown } from '../base/user-code.ts'
 import { listedName } from '../checks/code-failure.ts'
 import { madeFrom } from '../checks/declaration.ts'
 import { boundMembers, checkDefinition, refusal } from '../checks/definition.ts'

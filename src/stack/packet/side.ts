@@ -1,5 +1,5 @@
 /** One direction of a packet module's instance: lends packets to the module's hook, and carries out its verdicts. */
-import { isPromise } from '../base/is-promise.ts'
+import { isPromise } from '../base/user-code.ts'
 import { putnext } from '../checks/calls/queues.ts'
 import { isFirstWarning } from '../checks/first-warning.ts'
 import { policyOf } from '../checks/instance.ts'

@@ -1,5 +1,4 @@
-import { declareCounters, limit, NO_MEMORY, plainCounters, TALLY } from '../base/counter-classes.ts'
-import type { Counters } from '../base/counters.ts'
+import { type Counters, declareCounters, limit, NO_MEMORY, plainCounters, TALLY } from '../base/counters.ts'
 import type { UnintendedDrops } from '../streams/health/drops.ts'
 
 const COUNTERS = declareCounters({

@@ -7,7 +7,7 @@ import { delay, pause } from '../base/delay.ts'
 import { StackError } from '../base/errors.ts'
 import { raceAddresses } from '../base/happy-eyeballs.ts'
 import type { Runtime } from '../streams/runtime.ts'
-import type { TcpConnectOptions } from '../transport/tcp-options.ts'
+import type { TcpConnectOptions } from '../transport/settings.ts'
 import type { SocketHost } from './host.ts'
 import { TcpConnection } from './tcp/connection.ts'
 

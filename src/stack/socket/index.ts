@@ -4,10 +4,7 @@
  * the usual arguments. `UdpEndpoint` sends and receives datagrams without copying them. See docs/guides/sockets.md.
  */
 
-export type {
-  TcpConnectOptions,
-  TcpListenOptions,
-} from '../transport/tcp-options.ts'
+export type { TcpConnectOptions, TcpListenOptions } from '../transport/settings.ts'
 export type { CodedError } from './coded-error.ts'
 export { createSocket, DatagramSocket, type Dgram, dgramOn } from './dgram/dgram.ts'
 export type {

@@ -3,7 +3,7 @@ import { type Prefix, parseAddress, parsePrefix, prefixContains } from '../base/
 import { sharedTable } from '../base/shared-table.ts'
 import type { Runtime } from '../streams/runtime.ts'
 import type { Stream } from '../streams/stream.ts'
-import type { TcpConnectOptions } from '../transport/tcp-options.ts'
+import type { TcpConnectOptions } from '../transport/settings.ts'
 import { type Seal, type SealOptions, type Trust, trustOf } from '../transport/trust.ts'
 import { TcpConnection } from './tcp/connection.ts'
 

@@ -3,9 +3,8 @@
  * @see I_LINK and I_UNLINK of streamio(7I)
  */
 import { StackError } from '../base/errors.ts'
-import { isBuiltIn } from './built-in.ts'
 import { dropQueued, setState } from './instance.ts'
-import type { AnyQueue, LowerInfo } from './module.ts'
+import { type AnyQueue, isBuiltIn, type LowerInfo } from './module.ts'
 import { plumbingChanged, updateShortcuts } from './plumbing.ts'
 import { put } from './putnext.ts'
 import { getq, lowerSideNames } from './queue.ts'

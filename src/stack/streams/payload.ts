@@ -1,5 +1,5 @@
 /** Counts the payload at the stream head, so that no header, retransmission or forwarded packet is part of it. */
-import { declareCounters, plainCounters, TALLY } from '../base/counter-classes.ts'
+import { declareCounters, plainCounters, TALLY } from '../base/counters.ts'
 import { type PayloadCounts, payloadWatcher } from '../base/payload.ts'
 import type { BorrowedMblk } from './mblk/mblk.ts'
 import { msgdsize } from './mblk/message.ts'

@@ -3,7 +3,7 @@
  * called it. Its stream is repaired, and everything else keeps running.
  */
 
-import { isPromise } from '../base/is-promise.ts'
+import { isPromise } from '../base/user-code.ts'
 import { freemsg } from './mblk/alloc.ts'
 import { cutDatagrams } from './mblk/datagrams.ts'
 import type { Mblk } from './mblk/mblk.ts'

@@ -3,14 +3,19 @@
  * qenable(9F), noenable(9F), and back-enabling. A queue keeps high-priority messages first, then bands from the
  * highest down, then band 0; each band has its own count and water marks.
  */
-import { assert } from '../base/assert.ts'
-import { isBuiltIn } from './built-in.ts'
+import { assert } from '../base/errors.ts'
 import { freemsg } from './mblk/alloc.ts'
 import type { Mblk } from './mblk/mblk.ts'
 import { messageBytes } from './mblk/message.ts'
 import { INSPECT } from './mblk/print.ts'
 import { isHighPriority, M_DATA, M_PCPROTO, M_PROTO, QPCTL } from './mblk/types.ts'
-import type { AnyModule, AnyQueue, PutProcedure, ServiceProcedure } from './module.ts'
+import {
+  type AnyModule,
+  type AnyQueue,
+  isBuiltIn,
+  type PutProcedure,
+  type ServiceProcedure,
+} from './module.ts'
 import type { RunLevel, Scheduler } from './scheduler.ts'
 import type { Stream } from './stream.ts'
 import type { InstanceSupervisor } from './supervisor.ts'

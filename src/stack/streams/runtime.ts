@@ -3,8 +3,7 @@
  * listener.
  */
 
-import { declareCounters, plainCounters, REQUESTED, TALLY } from '../base/counter-classes.ts'
-import type { Counters } from '../base/counters.ts'
+import { type Counters, declareCounters, plainCounters, REQUESTED, TALLY } from '../base/counters.ts'
 import type { StackError } from '../base/errors.ts'
 import { HostRandom } from '../base/host-random.ts'
 import { LinkedSet } from '../base/linked-set.ts'

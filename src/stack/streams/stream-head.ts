@@ -5,7 +5,6 @@
 
 import { StackError } from '../base/errors.ts'
 import { callGuarded, rethrow } from '../base/rethrow.ts'
-import { builtIn } from './built-in.ts'
 import { readError } from './condition.ts'
 import { headFlush } from './flush.ts'
 import { readIoctl } from './ioctl.ts'
@@ -23,7 +22,7 @@ import {
   M_IOCTL,
   M_SETOPTS,
 } from './mblk/types.ts'
-import type { ModuleInfo } from './module.ts'
+import { builtIn, type ModuleInfo } from './module.ts'
 import { countReceived } from './payload.ts'
 import { FLUSHALL, flushq, getq, putq, type Queue, qenable } from './queue.ts'
 

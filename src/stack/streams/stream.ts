@@ -5,9 +5,9 @@
  */
 
 import { StackError } from '../base/errors.ts'
-import { isPromise } from '../base/is-promise.ts'
 import type { PayloadCounts } from '../base/payload.ts'
 import { callGuarded } from '../base/rethrow.ts'
+import { isPromise } from '../base/user-code.ts'
 import { hasServerPort } from './autopush-port.ts'
 import { makeEnds, parkStream, type QueueLender, unparkStream } from './idle-streams.ts'
 import { closeModule, openInstance, retire } from './instance.ts'

@@ -2,7 +2,7 @@
 
 import { type IpAddress, parseAddress, unmapped } from '../base/address/address.ts'
 import { StackError } from '../base/errors.ts'
-import { checkKnownKeys } from '../base/known-keys.ts'
+import { checkKnownKeys } from '../base/text/did-you-mean.ts'
 
 export type Fields = Readonly<Record<string, unknown>>
 

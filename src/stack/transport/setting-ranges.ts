@@ -1,8 +1,8 @@
 /** The valid ranges of settings, by unit, and their checks. Configurations, commands and programs all use them. */
 
 import { type ErrorCode, StackError } from '../base/errors.ts'
-import { checkKnownKeys } from '../base/known-keys.ts'
-import { parseBytes } from '../base/text/size.ts'
+import { checkKnownKeys } from '../base/text/did-you-mean.ts'
+import { parseBytes } from '../base/text/quantities.ts'
 import { parseTimeMs } from '../base/text/units.ts'
 import { CONGESTION_CONTROLS, type KnownControls, readCongestion } from './congestion/controls.ts'
 import { CONNECTION_SETTINGS, type ConnectionSettings, TCP_SETTINGS, type TcpSettings } from './settings.ts'

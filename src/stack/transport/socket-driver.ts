@@ -2,18 +2,17 @@
 
 import type { Counters } from '../base/counters.ts'
 import { StackError } from '../base/errors.ts'
-import { builtIn } from '../streams/built-in.ts'
 import { driverFlush } from '../streams/flush.ts'
 import { answerIoctl, readIoctl } from '../streams/ioctl.ts'
 import { freemsg } from '../streams/mblk/alloc.ts'
 import type { Mblk } from '../streams/mblk/mblk.ts'
 import { M_DATA, M_FLUSH, M_IOCTL, M_PROTO } from '../streams/mblk/types.ts'
-import type { AnyQueue, DriverInfo } from '../streams/module.ts'
+import { type AnyQueue, builtIn, type DriverInfo } from '../streams/module.ts'
 import { putnext } from '../streams/putnext.ts'
 import type { Queue } from '../streams/queue.ts'
 import type { ConnectionEnd, ListeningEnd } from './ends.ts'
 import { formatSocketName } from './names.ts'
-import type { TcpConnectOptions, TcpListenOptions } from './tcp-options.ts'
+import type { TcpConnectOptions, TcpListenOptions } from './settings.ts'
 
 type WritingEnd = ConnectionEnd & { write(mp: Mblk): void; serveWrite(): void }
 export type DriverEnd = (WritingEnd | ListeningEnd) & {

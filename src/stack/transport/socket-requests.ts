@@ -3,8 +3,7 @@ import type { IpAddress } from '../base/address/address.ts'
 import { StackError } from '../base/errors.ts'
 import { fields, integer } from './arguments.ts'
 import { readConnectionSettings } from './setting-ranges.ts'
-import { CONNECTION_SETTINGS, type ConnectionSettings } from './settings.ts'
-import { CONNECT_FIELDS, LISTEN_FIELDS } from './tcp-options.ts'
+import { CONNECT_FIELDS, CONNECTION_SETTINGS, type ConnectionSettings, LISTEN_FIELDS } from './settings.ts'
 
 /** Default size of the accept queue. */
 const BACKLOG = 511

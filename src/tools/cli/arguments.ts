@@ -1,5 +1,6 @@
 /** Typed access to a parsed command line. */
-import { assert } from '../../stack/base/assert.ts'
+import { assert } from '../../stack/base/errors.ts'
+import { UsageError } from './exit-codes.ts'
 
 /** The value of an option. */
 export type OptionValue = string | number | boolean | readonly string[]
@@ -55,4 +56,11 @@ export class Arguments {
   strings(name: string): readonly string[] {
     return (this.values.get(name) as readonly string[] | undefined) ?? []
   }
+}
+
+/** Splits a word at its first `=`. @param form - for the message @throws UsageError */
+export function splitKeyValue(word: string, form = 'KEY=VALUE'): [string, string] {
+  const at = word.indexOf('=')
+  if (at < 1) throw new UsageError(`${JSON.stringify(word)} is not ${form}`)
+  return [word.slice(0, at), word.slice(at + 1)]
 }

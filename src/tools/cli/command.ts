@@ -5,8 +5,7 @@
 
 import type { Features } from '../../node/features.ts'
 import type { Arguments } from './arguments.ts'
-import type { CommandHost } from './command-host.ts'
-import type { Output } from './output.ts'
+import type { CommandHost, Output } from './output.ts'
 
 /**
  * How an option's value is parsed. A duration (`500ms`, `2s`, `1m`) yields milliseconds. A size (`8GiB`, `512M`, or a

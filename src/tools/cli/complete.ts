@@ -14,9 +14,9 @@ import {
   PROGRAM_OPTIONS,
   type TypedLine,
 } from './command.ts'
-import type { CommandHost } from './command-host.ts'
 import { FILES_TOO } from './completion.ts'
 import { runningNames } from './names.ts'
+import type { CommandHost } from './output.ts'
 import { allOptions, splitterOptions } from './parse.ts'
 import type { CliProgram } from './program.ts'
 import { commandsOf } from './topics.ts'

@@ -1,10 +1,10 @@
 /** Explains a command's failure by a lab that has ended by itself, or that belongs to another job or machine. */
 import { foreignLabs } from '../../lab/state/lab-directory.ts'
 import { endedLabs, labEndReason, readEnd } from '../../lab/state/launcher-state.ts'
-import { NoSuchLab, NoSuchNode } from '../../node/base/not-found.ts'
+import { NoSuchLab, NoSuchNode } from '../../node/base/find-node.ts'
 import { stateDirectory } from '../../node/base/state-dir.ts'
 import { hasCause, StackError } from '../../stack/base/errors.ts'
-import type { CommandHost } from './command-host.ts'
+import type { CommandHost } from './output.ts'
 
 /** @returns the error with the reason as its hint, if the command line names such a lab or one of its nodes */
 export function withEndedLab(error: StackError, words: readonly string[], host: CommandHost): StackError {

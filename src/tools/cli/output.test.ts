@@ -1,8 +1,7 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
 import { EventLog } from '../../node/base/event-log.ts'
 import { tableText } from '../../stack/base/text/table.ts'
-import type { CommandHost } from './command-host.ts'
-import { Output } from './output.ts'
+import { type CommandHost, Output } from './output.ts'
 
 beforeEach(() => {
   vi.useFakeTimers()

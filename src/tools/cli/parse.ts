@@ -2,8 +2,8 @@
 
 import { type ParseArgsConfig, parseArgs } from 'node:util'
 import { didYouMean } from '../../stack/base/text/did-you-mean.ts'
+import { parseBytes } from '../../stack/base/text/quantities.ts'
 import { quoteIfNeeded } from '../../stack/base/text/shell.ts'
-import { parseBytes } from '../../stack/base/text/size.ts'
 import { parseTimeMs } from '../../stack/base/text/units.ts'
 import { withPackagePaths } from '../../stack/host/package-path.ts'
 import { Arguments, type OptionValue } from './arguments.ts'
@@ -328,11 +328,4 @@ function namePositionals(
   }
   if (at < given.length) throw tooMany(at)
   return named
-}
-
-/** Splits a word at its first `=`. @param form - for the message @throws UsageError */
-export function splitKeyValue(word: string, form = 'KEY=VALUE'): [string, string] {
-  const at = word.indexOf('=')
-  if (at < 1) throw new UsageError(`${JSON.stringify(word)} is not ${form}`)
-  return [word.slice(0, at), word.slice(at + 1)]
 }

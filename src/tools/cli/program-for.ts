@@ -1,7 +1,7 @@
 /** Loads only the tables of commands that a command line needs. */
 import type { CommandSpec } from './command.ts'
-import type { CommandHost } from './command-host.ts'
 import { NODE_RUN_COMMAND } from './node/node-run-command.ts'
+import type { CommandHost } from './output.ts'
 import type { CliProgram } from './program.ts'
 import { toolHooks } from './tool-hooks.ts'
 import { CORE_TOPICS } from './topics.ts'

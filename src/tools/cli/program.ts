@@ -6,7 +6,6 @@ import { PACKAGE_ROOT } from '../../stack/host/package-path.ts'
 import { interruptionOf } from '../../stack/host/process/interruption.ts'
 import type { Arguments } from './arguments.ts'
 import { type CommandSpec, type GroupSpec, PROGRAM_OPTIONS, type Topic } from './command.ts'
-import type { CommandHost } from './command-host.ts'
 import {
   EXIT_DONE,
   EXIT_INTERRUPTED,
@@ -16,7 +15,7 @@ import {
   UsageError,
 } from './exit-codes.ts'
 import type { FailedLine } from './hints/typed-line.ts'
-import { type ErrorDocument, Output } from './output.ts'
+import { type CommandHost, type ErrorDocument, Output } from './output.ts'
 import { parseArguments, resolveCommand } from './parse.ts'
 
 export interface CliProgram {

@@ -1,5 +1,5 @@
 /** Says in plain words what the places without a line of the program are. */
-import { decimalBytesText } from '../../stack/base/text/size.ts'
+import { decimalBytesText } from '../../stack/base/text/quantities.ts'
 import type { CopyProfile, ProfiledPlace } from './profile.ts'
 
 /** Share of the payload from which a place is explained. */

@@ -1,7 +1,6 @@
 /** A profile as text for a terminal. */
 
-import { counted } from '../../stack/base/text/counted.ts'
-import { decimalBytesText } from '../../stack/base/text/size.ts'
+import { counted, decimalBytesText } from '../../stack/base/text/quantities.ts'
 import { explanationLines, startLines } from './explanations.ts'
 import { hasBothEnds, hasSeveralHops, type ProfiledPayload } from './payload.ts'
 import type { CopyProfile, ProfiledPlace } from './profile.ts'

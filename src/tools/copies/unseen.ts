@@ -1,6 +1,6 @@
 /** Names what a program uses that may copy where the profiler cannot see it. */
 import { basename } from 'node:path'
-import { decimalBytesText } from '../../stack/base/text/size.ts'
+import { decimalBytesText } from '../../stack/base/text/quantities.ts'
 import type { CountedRow, RowKey, UnseenKind } from './table.ts'
 
 export interface UnseenCopies {

@@ -1,7 +1,7 @@
 /** Numbers for display. */
 
 export { bitsText, msText } from '../../node/watch/figures.ts'
-export { bytesText } from '../../stack/base/text/size.ts'
+export { bytesText } from '../../stack/base/text/quantities.ts'
 
 /** The first use of `toLocaleString` would delay a click by 20 ms. */
 export const countText = (count: number): string => `${Math.round(count)}`.replace(/\B(?=(\d{3})+$)/g, ',')

@@ -1,5 +1,5 @@
 /** Axis scales and ticks. A log axis that must show 0 gets a separate position for it. */
-import { BINARY_UNITS, formatInUnits } from '../../stack/base/text/size.ts'
+import { BINARY_UNITS, formatInUnits } from '../../stack/base/text/quantities.ts'
 import { line, TICK_FONT_SIZE, textAt, textWidth } from './svg.ts'
 
 interface Tick {

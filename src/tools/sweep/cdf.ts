@@ -1,5 +1,5 @@
 /** The distribution of completion times: one curve for each combination and workload, with all seeds pooled. */
-import { counted } from '../../stack/base/text/counted.ts'
+import { counted } from '../../stack/base/text/quantities.ts'
 import { makeAxis, type PlotAxis } from '../plot/axis.ts'
 import { element, units } from '../plot/svg.ts'
 import { AREA, COLOURS, legendY, SERIES_MAX, sheetSvg, tickNumber } from './sheet.ts'

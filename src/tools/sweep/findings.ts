@@ -1,5 +1,5 @@
 /** The facts that a sweep reports beside its figures: failures, deviations, unfinished flows, and equal runs. */
-import { counted } from '../../stack/base/text/counted.ts'
+import { counted } from '../../stack/base/text/quantities.ts'
 import type { DeviationKind, Verdict } from '../../stack/base/verdict.ts'
 import { deviationTexts } from '../../stack/base/verdict-rules.ts'
 import { CLEAN_VERDICT, uniteVerdicts } from '../../stack/base/verdict-sum.ts'

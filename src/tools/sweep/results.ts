@@ -3,7 +3,7 @@
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { type IgnoredSetting, ignoredSetting } from '../../stack/base/ignored-setting.ts'
-import { counted } from '../../stack/base/text/counted.ts'
+import { counted } from '../../stack/base/text/quantities.ts'
 import type { Verdict } from '../../stack/base/verdict.ts'
 import type { VerdictRules } from '../../stack/base/verdict-rules.ts'
 import { replaceFile } from '../../stack/host/file/replace-file.ts'

@@ -1,5 +1,5 @@
 /** The verdicts of a sweep's runs, as its table and its summary show them. */
-import { counted } from '../../stack/base/text/counted.ts'
+import { counted } from '../../stack/base/text/quantities.ts'
 import type { Deviation, DeviationKind, Verdict } from '../../stack/base/verdict.ts'
 import {
   deviationText,

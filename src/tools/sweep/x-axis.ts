@@ -1,5 +1,5 @@
 /** The x axis of a sweep's plots, whose values are texts such as `1%`, `20ms` or `cubic`. */
-import { parseBytes } from '../../stack/base/text/size.ts'
+import { parseBytes } from '../../stack/base/text/quantities.ts'
 import { parseRate, parseTimeMs } from '../../stack/base/text/units.ts'
 import { makeAxis, type PlotAxis } from '../plot/axis.ts'
 import { textWidth } from '../plot/svg.ts'

@@ -1,6 +1,6 @@
 /** Finds the causes of a packet: the step that sent it or the packet that it answers, and why it was late or lost. */
 import { HELD_NAME } from '../../stack/base/mark.ts'
-import { counted } from '../../stack/base/text/counted.ts'
+import { counted } from '../../stack/base/text/quantities.ts'
 import { type CauseList, PROMPT_US, quoted } from './cause-list.ts'
 import {
   BARE_ACK,

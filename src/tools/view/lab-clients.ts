@@ -1,7 +1,7 @@
 import type { LabDirectory } from '../../lab/state/lab-directory.ts'
 import { isKernelHost } from '../../lab/topology/is-kernel-host.ts'
 import type { Topology } from '../../lab/topology/topology.ts'
-import { NoSuchNode } from '../../node/base/not-found.ts'
+import { NoSuchNode } from '../../node/base/find-node.ts'
 import { ControlClient } from '../../node/control/client.ts'
 import type { Features } from '../../node/features.ts'
 import { StackError } from '../../stack/base/errors.ts'

@@ -16,7 +16,7 @@ import {
 } from '../../../src/distributed/store/protocol/store-types.ts'
 import { savedParts } from '../../../src/distributed/store/state/saved.ts'
 import { StoreState } from '../../../src/distributed/store/state/state.ts'
-import { createTimers } from '../../../src/stack/machine/timers.ts'
+import { createTimers } from '../../../src/stack/machine/deadline.ts'
 import { Site, text } from '../site.ts'
 import { StoreGroup } from '../store-group.ts'
 

@@ -6,8 +6,8 @@ import { Leases, type LeaseTime } from '../../../src/distributed/store/lease/ind
 import { Names } from '../../../src/features/naming/service/names.ts'
 import { lockFile } from '../../../src/features/nfs/client/lock-file.ts'
 import { FileLocks } from '../../../src/features/nfs/service/file/locks.ts'
-import { anyAborted } from '../../../src/stack/base/abort.ts'
-import { createTimers } from '../../../src/stack/machine/timers.ts'
+import { anyAborted } from '../../../src/stack/base/delay.ts'
+import { createTimers } from '../../../src/stack/machine/deadline.ts'
 import { Site } from '../site.ts'
 import { LATE_MS, lateLink } from './late-link.ts'
 

@@ -1,6 +1,6 @@
 /** One group under faults that a seed draws, and then a settled world, in which it has to work. */
 
-import { assert } from '../../../src/stack/base/assert.ts'
+import { assert } from '../../../src/stack/base/errors.ts'
 import { Prng } from '../../../src/stack/base/prng.ts'
 import { milliseconds } from '../../../src/stack/base/time.ts'
 import { Device } from './device.ts'

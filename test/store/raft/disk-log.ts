@@ -3,7 +3,7 @@
 import type { Vote } from '../../../src/distributed/store/journal/index.ts'
 import type { LogEnd } from '../../../src/distributed/store/journal/log-index.ts'
 import type { Entry, Members, RaftLog } from '../../../src/distributed/store/raft/index.ts'
-import { assert } from '../../../src/stack/base/assert.ts'
+import { assert } from '../../../src/stack/base/errors.ts'
 import type { Random } from '../../../src/stack/base/prng.ts'
 
 const ENTRIES_AT_ONCE = 3

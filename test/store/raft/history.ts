@@ -1,7 +1,7 @@
 /** What all members did, and what can never be: the five promises of Raft (its Figure 3), and reads that are not stale. */
 
 import type { Entry, Raft } from '../../../src/distributed/store/raft/index.ts'
-import { assert } from '../../../src/stack/base/assert.ts'
+import { assert } from '../../../src/stack/base/errors.ts'
 import type { DiskLog } from './disk-log.ts'
 
 /** More terms than a run has entries would be a problem of its own. */

@@ -11,7 +11,7 @@ import { type Members, RaftKind } from '../../../src/distributed/store/raft/raft
 import { World } from '../../../src/entry/sim.ts'
 import { Prng } from '../../../src/stack/base/prng.ts'
 import { type Instant, milliseconds } from '../../../src/stack/base/time.ts'
-import { createTimers } from '../../../src/stack/machine/timers.ts'
+import { createTimers } from '../../../src/stack/machine/deadline.ts'
 
 const [LEADER, LATE] = [1n, 2n]
 const place = { address: '192.0.2.1', port: 1 }

@@ -12,8 +12,7 @@ import {
   readMembers,
 } from '../../../src/distributed/store/raft/index.ts'
 import { VOTE_LOST } from '../../../src/distributed/store/raft/raft-state.ts'
-import { assert } from '../../../src/stack/base/assert.ts'
-import { StackError } from '../../../src/stack/base/errors.ts'
+import { assert, StackError } from '../../../src/stack/base/errors.ts'
 import type { Random } from '../../../src/stack/base/prng.ts'
 import type { Instant } from '../../../src/stack/base/time.ts'
 import type { Device } from './device.ts'

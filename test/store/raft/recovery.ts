@@ -4,7 +4,7 @@
  */
 
 import { mayVote } from '../../../src/distributed/store/raft/members.ts'
-import { assert } from '../../../src/stack/base/assert.ts'
+import { assert } from '../../../src/stack/base/errors.ts'
 import type { Member, World } from './member.ts'
 
 /** In this time somebody leads, and all who are connected vote and have what is written then. */

@@ -2,7 +2,7 @@
 
 import { PassThrough } from 'node:stream'
 import { FEATURES } from '../../../src/entry/features.ts'
-import type { CommandHost } from '../../../src/tools/cli/command-host.ts'
+import type { CommandHost } from '../../../src/tools/cli/output.ts'
 import { type CliProgram, runCli } from '../../../src/tools/cli/program.ts'
 
 export interface Said {

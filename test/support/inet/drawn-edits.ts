@@ -1,5 +1,5 @@
 /** Drawn packets, and drawn calls of the kit's setters, each with its effect on the packet's description. */
-import { addressBytes, addressText } from '../../../src/stack/base/address/address-bytes.ts'
+import { addressBytes, addressText } from '../../../src/stack/base/address/address.ts'
 import { formatMac } from '../../../src/stack/base/address/mac.ts'
 import type { Random } from '../../../src/stack/base/prng.ts'
 import {

@@ -1,6 +1,5 @@
 /** A node on a cable that can be moved between LANs. The test plays their DHCP servers and routers, in virtual time. */
-import { formatAddress, parseAddress } from '../../../src/stack/base/address/address.ts'
-import { addressBytes } from '../../../src/stack/base/address/address-bytes.ts'
+import { addressBytes, formatAddress, parseAddress } from '../../../src/stack/base/address/address.ts'
 import {
   DHCP_ACK,
   DHCP_DISCOVER,

@@ -5,7 +5,7 @@
  * one side may commit while the other aborts. So this is for teaching; E3PC is for real use. See Skeen, "Nonblocking
  * commit protocols" (1981).
  */
-import { unreachable } from '../../../stack/base/assert.ts'
+import { unreachable } from '../../../stack/base/errors.ts'
 import {
   allOf,
   type Envelope,

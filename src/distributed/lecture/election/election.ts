@@ -10,7 +10,7 @@
  * A nomination counts only once its sender and a majority hear each other, and only at members that the sender hears.
  * So a member that cannot receive answers can neither win nor block others.
  */
-import { unreachable } from '../../../stack/base/assert.ts'
+import { unreachable } from '../../../stack/base/errors.ts'
 import {
   allOf,
   type Envelope,

@@ -1,5 +1,5 @@
 /** Rules by which members rank nominations. All members need the same rule, and it must order any two nominations. */
-import { unreachable } from '../../../stack/base/assert.ts'
+import { unreachable } from '../../../stack/base/errors.ts'
 
 /** `turn`: the next member each time, so that all take turns. */
 export const RULES = ['largest', 'smallest', 'turn'] as const

@@ -1,5 +1,5 @@
 /** The wire format of members' messages. */
-import { unreachable } from '../../../stack/base/assert.ts'
+import { unreachable } from '../../../stack/base/errors.ts'
 import type { ElectionMessage } from './election.ts'
 import { type Vote, VoteKind } from './election-types.ts'
 

@@ -6,8 +6,9 @@
  * {@link RecordSplitter.looseMax} bytes in total; further ones are copied (counted under `stack`). So memory use is
  * bounded by the record's size, whatever a peer does.
  */
-import { assert } from '../../../stack/base/assert.ts'
+
 import { i32, putI32 } from '../../../stack/base/bytes.ts'
+import { assert } from '../../../stack/base/errors.ts'
 import { allocb, dupb, freeb, freemsg } from '../../../stack/streams/mblk/alloc.ts'
 import { type Arena, FRAME_BLOCK_BYTES, HEADER_BLOCK_BYTES } from '../../../stack/streams/mblk/arena.ts'
 import { copyBytes } from '../../../stack/streams/mblk/copy.ts'

@@ -5,17 +5,16 @@
  */
 
 import {
+  type Counters,
   classifyAll,
   declareCounters,
   limit,
   NO_MEMORY,
   PROTOCOL,
   TALLY,
-} from '../../../stack/base/counter-classes.ts'
-import type { Counters } from '../../../stack/base/counters.ts'
+} from '../../../stack/base/counters.ts'
 import { StackError } from '../../../stack/base/errors.ts'
-import { checkKnownKeys } from '../../../stack/base/known-keys.ts'
-import { builtIn } from '../../../stack/streams/built-in.ts'
+import { checkKnownKeys } from '../../../stack/base/text/did-you-mean.ts'
 import { makeError } from '../../../stack/streams/condition.ts'
 import { flushAsAsked } from '../../../stack/streams/flush.ts'
 import { allocb, freemsg } from '../../../stack/streams/mblk/alloc.ts'
@@ -24,7 +23,7 @@ import type { Mblk, UniqueMblk } from '../../../stack/streams/mblk/mblk.ts'
 import { messageBytes } from '../../../stack/streams/mblk/message.ts'
 import { readMessage } from '../../../stack/streams/mblk/pullup.ts'
 import { FLUSHR, FLUSHW, isHighPriority, M_DATA, M_FLUSH } from '../../../stack/streams/mblk/types.ts'
-import type { ModuleInfo } from '../../../stack/streams/module.ts'
+import { builtIn, type ModuleInfo } from '../../../stack/streams/module.ts'
 import { putnext } from '../../../stack/streams/putnext.ts'
 import { canputnext, getq, putbq, putq, type Queue } from '../../../stack/streams/queue.ts'
 import {

@@ -11,7 +11,7 @@ import { trustFor } from '../../../stack/socket/trusted.ts'
 import { freemsg } from '../../../stack/streams/mblk/alloc.ts'
 import type { Mblk } from '../../../stack/streams/mblk/mblk.ts'
 import type { Runtime } from '../../../stack/streams/runtime.ts'
-import type { TcpConnectOptions, TcpListenOptions } from '../../../stack/transport/tcp-options.ts'
+import type { TcpConnectOptions, TcpListenOptions } from '../../../stack/transport/settings.ts'
 import {
   FORWARDED_PROTOCOL,
   type GateOptions,

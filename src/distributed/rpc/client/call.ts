@@ -1,12 +1,6 @@
 /** The state and encoding of one client call. */
 
-import {
-  classifyAll,
-  declareCounters,
-  PROTOCOL,
-  REQUESTED,
-  TALLY,
-} from '../../../stack/base/counter-classes.ts'
+import { classifyAll, declareCounters, PROTOCOL, REQUESTED, TALLY } from '../../../stack/base/counters.ts'
 import { freemsg } from '../../../stack/streams/mblk/alloc.ts'
 import type { Mblk } from '../../../stack/streams/mblk/mblk.ts'
 import { adjmsg, dropEmptyHead, linkb, messageBytes } from '../../../stack/streams/mblk/message.ts'

@@ -5,7 +5,7 @@
  * Each xid is used once. They count up from a random start, and a call is refused if its xid would be 2^31 or more
  * ahead of the oldest outstanding one.
  */
-import { assert } from '../../../stack/base/assert.ts'
+import { assert } from '../../../stack/base/errors.ts'
 import type { Random } from '../../../stack/base/prng.ts'
 
 /** Call states: unused; waiting to be sent; sent and awaiting a reply. */

@@ -3,8 +3,7 @@
  * {@link ClientSender} decides which calls are sent, when, and under which session.
  */
 
-import { plainCounters } from '../../../stack/base/counter-classes.ts'
-import type { Counters } from '../../../stack/base/counters.ts'
+import { type Counters, plainCounters } from '../../../stack/base/counters.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import type { Instant } from '../../../stack/base/time.ts'
 import { Timer } from '../../../stack/base/timers.ts'

@@ -7,7 +7,7 @@
  * the next call requests one again. A session that the server has forgotten is requested again. Every call belongs to
  * the epoch in which it was sent.
  */
-import { assert } from '../../../stack/base/assert.ts'
+import { assert } from '../../../stack/base/errors.ts'
 import type { Random } from '../../../stack/base/prng.ts'
 import { AUTH_SHORT, AUTH_SYS, NO_AUTH, type OpaqueAuth, readSysAuth, shortAuth } from '../auth.ts'
 import { NO_DEADLINE, readSessionHandle, SessionVerifier, sessionRequest } from '../session-wire.ts'

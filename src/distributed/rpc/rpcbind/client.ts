@@ -2,7 +2,7 @@
 
 import { parseAddress, withZoneOf } from '../../../stack/base/address/address.ts'
 import { StackError } from '../../../stack/base/errors.ts'
-import { requireTime } from '../../../stack/base/require-time.ts'
+import { requireTime } from '../../../stack/base/time.ts'
 import type { SocketHost } from '../../../stack/socket/host.ts'
 import type { OpaqueAuth } from '../auth.ts'
 import { RpcClient } from '../client/client.ts'

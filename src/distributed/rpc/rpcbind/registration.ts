@@ -11,9 +11,8 @@ import {
   UNSPECIFIED_V4,
 } from '../../../stack/base/address/address.ts'
 import { StackError } from '../../../stack/base/errors.ts'
-import { requireTime } from '../../../stack/base/require-time.ts'
 import { callGuarded } from '../../../stack/base/rethrow.ts'
-import { after, milliseconds } from '../../../stack/base/time.ts'
+import { after, milliseconds, requireTime } from '../../../stack/base/time.ts'
 import { Timer } from '../../../stack/base/timers.ts'
 import type { Runtime } from '../../../stack/streams/runtime.ts'
 import type { RpcListening } from '../server/listening.ts'

@@ -7,8 +7,13 @@
  * entry never evicts an existing one.
  */
 
-import { declareCounters, plainCounters, REQUESTED, TALLY } from '../../../stack/base/counter-classes.ts'
-import type { Counters } from '../../../stack/base/counters.ts'
+import {
+  type Counters,
+  declareCounters,
+  plainCounters,
+  REQUESTED,
+  TALLY,
+} from '../../../stack/base/counters.ts'
 import { after, type Duration, earlier, type Instant } from '../../../stack/base/time.ts'
 
 export interface RpcbindEntry {

@@ -8,8 +8,7 @@
  */
 
 import { isUnspecified, UNSPECIFIED_V4 } from '../../../stack/base/address/address.ts'
-import { declareCounters, PROTOCOL, plainCounters } from '../../../stack/base/counter-classes.ts'
-import type { Counters } from '../../../stack/base/counters.ts'
+import { type Counters, declareCounters, PROTOCOL, plainCounters } from '../../../stack/base/counters.ts'
 import { type Instant, seconds } from '../../../stack/base/time.ts'
 import { RpcStatusError } from '../server/status-error.ts'
 import { AUTH_TOOWEAK, PROC_UNAVAIL } from '../status.ts'

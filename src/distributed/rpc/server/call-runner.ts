@@ -1,9 +1,9 @@
 /** Runs a call: decodes the arguments, calls the handler, encodes the result, then caches and sends the reply. */
 
 import { StackError } from '../../../stack/base/errors.ts'
-import { isPromise } from '../../../stack/base/is-promise.ts'
 import { callGuarded, followsFromAbort, rethrow } from '../../../stack/base/rethrow.ts'
 import { Timer } from '../../../stack/base/timers.ts'
+import { isPromise } from '../../../stack/base/user-code.ts'
 import { freemsg } from '../../../stack/streams/mblk/alloc.ts'
 import type { Mblk } from '../../../stack/streams/mblk/mblk.ts'
 import type { Runtime } from '../../../stack/streams/runtime.ts'

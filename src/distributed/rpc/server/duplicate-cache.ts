@@ -8,7 +8,7 @@
  *
  * Pure: takes the time as input and returns what to do.
  */
-import { assert } from '../../../stack/base/assert.ts'
+import { assert } from '../../../stack/base/errors.ts'
 import { HEADER_BLOCK_BYTES } from '../../../stack/streams/mblk/arena.ts'
 import type { Mblk } from '../../../stack/streams/mblk/mblk.ts'
 import { type CachedState, type CallRecord, freeReply, type ReplyBudget, replyBytes } from './cached-reply.ts'

@@ -22,8 +22,7 @@
  */
 import type { Counters } from '../../../stack/base/counters.ts'
 import { StackError } from '../../../stack/base/errors.ts'
-import { requireTime } from '../../../stack/base/require-time.ts'
-import { after, type Instant, milliseconds } from '../../../stack/base/time.ts'
+import { after, type Instant, milliseconds, requireTime } from '../../../stack/base/time.ts'
 import { Timer } from '../../../stack/base/timers.ts'
 import { keepaliveOf, type SocketHost } from '../../../stack/socket/host.ts'
 import { freemsg } from '../../../stack/streams/mblk/alloc.ts'

@@ -7,7 +7,7 @@
  *
  * Pure: decides what to do with a call, and never runs one.
  */
-import { assert } from '../../../stack/base/assert.ts'
+import { assert } from '../../../stack/base/errors.ts'
 import type { Mblk } from '../../../stack/streams/mblk/mblk.ts'
 import { type CachedState, type CallRecord, freeReply, type ReplyBudget, replyBytes } from './cached-reply.ts'
 import { type SavedCall, savedReply } from './saved-sessions.ts'

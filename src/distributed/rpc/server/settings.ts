@@ -8,7 +8,7 @@ import {
   PROTOCOL,
   REQUESTED,
   TALLY,
-} from '../../../stack/base/counter-classes.ts'
+} from '../../../stack/base/counters.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import type { CallerGate, CallerGateOptions } from '../../../stack/socket/caller-gate.ts'
 import type { RpcmodOptions } from '../channel/rpcmod.ts'

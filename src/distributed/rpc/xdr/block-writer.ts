@@ -1,6 +1,6 @@
 /** Appends bytes to a message's blocks. The base of the XDR encoder. */
 
-import { assert } from '../../../stack/base/assert.ts'
+import { assert } from '../../../stack/base/errors.ts'
 import { rethrow } from '../../../stack/base/rethrow.ts'
 import { allocb, dupb, esballoc, freemsg } from '../../../stack/streams/mblk/alloc.ts'
 import { type Arena, FRAME_BLOCK_BYTES, SUPER_BLOCK_BYTES } from '../../../stack/streams/mblk/arena.ts'

@@ -1,5 +1,5 @@
 /** Large buffers that never change again. The encoder links them into messages without a copy. */
-import { ADOPT_BYTES, adopt, makeReadOnly } from '../../../stack/streams/mblk/adopt.ts'
+import { ADOPT_BYTES, adopt, makeReadOnly } from '../../../stack/streams/mblk/alloc.ts'
 import type { Arena } from '../../../stack/streams/mblk/arena.ts'
 import type { Mblk } from '../../../stack/streams/mblk/mblk.ts'
 

@@ -6,9 +6,9 @@
 
 import { isDeepStrictEqual } from 'node:util'
 import { chance, logUniform, pick } from '../../../lab/sim/fault-kinds.ts'
-import { START_WALL_MS } from '../../../lab/sim/machine.ts'
 import type { Random } from '../../../stack/base/prng.ts'
-import { bytesText } from '../../../stack/base/text/size.ts'
+import { bytesText } from '../../../stack/base/text/quantities.ts'
+import { START_WALL_MS } from '../../../stack/machine/machine.ts'
 import { UNDONE_BYTES_MAX } from '../limits.ts'
 import { Schedule, type ScheduleRequest } from '../schedule.ts'
 import { sizeWithin } from '../state.ts'

@@ -1,7 +1,7 @@
 /** The part of the check that needs no group: rehearsals from a new state and from a migrated one. */
 import { pick } from '../../../lab/sim/fault-kinds.ts'
-import { START_WALL_MS } from '../../../lab/sim/machine.ts'
 import { Prng, type Random, seedOf } from '../../../stack/base/prng.ts'
+import { START_WALL_MS } from '../../../stack/machine/machine.ts'
 import { type DeepCopy, deepCopyOf, pathOfNaN } from './deep-copy.ts'
 import { type Effect, Rehearsal } from './dry-run.ts'
 import type { Mistake } from './mistake.ts'

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { START_WALL_MS } from '../../../lab/sim/machine.ts'
+import { START_WALL_MS } from '../../../stack/machine/machine.ts'
 import type { Operation } from '../../campaign/history.ts'
 import { findWrongTime } from './judge-time.ts'
 

@@ -1,6 +1,6 @@
 /** Judges the times that a group gave its commands against the true time of the simulation. */
 
-import { START_WALL_MS } from '../../../lab/sim/machine.ts'
+import { START_WALL_MS } from '../../../stack/machine/machine.ts'
 import type { Operation } from '../../campaign/history.ts'
 import type { LedgerLine } from './ledger.ts'
 

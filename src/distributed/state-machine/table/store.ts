@@ -1,5 +1,5 @@
 /** What lies behind a `Table`: its encoded rows, and the decoded ones that the running command may change. */
-import { bytesText } from '../../../stack/base/text/size.ts'
+import { bytesText } from '../../../stack/base/text/quantities.ts'
 import { ROW_BYTES_MAX } from '../limits.ts'
 import { decodeValue } from '../values/reader.ts'
 import { encodeRow, type StoredTable } from '../values/state-writers.ts'

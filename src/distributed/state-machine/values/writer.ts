@@ -3,7 +3,7 @@
  * Unlike V8's serializer, CBOR keeps a member's files independent of the version of Node.js. Of an object, only the
  * enumerable properties with string keys are written.
  */
-import { assert } from '../../../stack/base/assert.ts'
+import { assert } from '../../../stack/base/errors.ts'
 import { DEPTH_MAX } from '../limits.ts'
 import * as cbor from './cbor.ts'
 

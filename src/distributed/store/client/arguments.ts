@@ -4,7 +4,7 @@
  */
 
 import { StackError } from '../../../stack/base/errors.ts'
-import { checkKnownKeys } from '../../../stack/base/known-keys.ts'
+import { checkKnownKeys } from '../../../stack/base/text/did-you-mean.ts'
 
 /** @throws StackError `ERR_BAD_ARGUMENT` for an option that `call` does not know */
 export function checkOptions(call: string, options: object, known: readonly string[]): void {

@@ -1,6 +1,6 @@
 /** A store as programs see it, whether it is in this process or behind RPC. */
 
-import { requireTime } from '../../../stack/base/require-time.ts'
+import { requireTime } from '../../../stack/base/time.ts'
 import type { Awaitable } from '../../rpc/stub-types.ts'
 import { type Bytes, keyOf, storedValue } from '../protocol/bytes.ts'
 import { keyAsText } from '../protocol/key-text.ts'

@@ -1,7 +1,6 @@
 /** A store on another node, or on several. */
 import { backoff, delay } from '../../../stack/base/delay.ts'
-import { requireTime } from '../../../stack/base/require-time.ts'
-import { after, milliseconds } from '../../../stack/base/time.ts'
+import { after, milliseconds, requireTime } from '../../../stack/base/time.ts'
 import type { SocketHost } from '../../rpc/index.ts'
 import { STORE_PORT } from '../protocol/port.ts'
 import { type RefusalReason, StoreRefusal } from '../protocol/refusal.ts'

@@ -7,7 +7,7 @@
  * coordinator a site promised to follow, and `attempt` the last round in which the site prepared. The latest attempt
  * among a majority wins, since an earlier attempt cannot have reached a decision.
  */
-import { unreachable } from '../../../stack/base/assert.ts'
+import { unreachable } from '../../../stack/base/errors.ts'
 import { allOf, type Envelope, type SiteSet, type SiteStep, setOf, siteCount, toAll } from './sites.ts'
 
 export const PHASES = ['idle', 'waiting', 'pre-commit', 'pre-abort', 'committed', 'aborted'] as const

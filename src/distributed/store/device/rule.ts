@@ -6,7 +6,7 @@
  * sends the device the list of members that will have those entries (the holders). The list is valid for a period
  * called a subterm, during which the leader need not contact the device again.
  */
-import { unreachable } from '../../../stack/base/assert.ts'
+import { unreachable } from '../../../stack/base/errors.ts'
 import {
   type Answer,
   type Ask,

@@ -3,8 +3,7 @@
  * are collected for the next, so that many callers share a sync. An entry is never reported as durable before it is.
  */
 
-import { assert } from '../../../stack/base/assert.ts'
-import { StackError } from '../../../stack/base/errors.ts'
+import { assert, StackError } from '../../../stack/base/errors.ts'
 import type { Random } from '../../../stack/base/prng.ts'
 import type { Clock } from '../../../stack/base/time.ts'
 import type { Timers } from '../../../stack/base/timers.ts'

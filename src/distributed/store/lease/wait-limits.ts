@@ -1,6 +1,5 @@
 /** Makes every step of an `acquire` obey its `waitMs` and its `signal`, whether or not the store answers. */
-import { unlessAborted } from '../../../stack/base/abort.ts'
-import { pause, type TimeSource } from '../../../stack/base/delay.ts'
+import { pause, type TimeSource, unlessAborted } from '../../../stack/base/delay.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { after, type Instant, milliseconds } from '../../../stack/base/time.ts'
 import { Timer } from '../../../stack/base/timers.ts'

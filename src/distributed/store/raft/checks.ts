@@ -4,7 +4,7 @@
  */
 
 import { StackError } from '../../../stack/base/errors.ts'
-import { checkKnownKeys } from '../../../stack/base/known-keys.ts'
+import { checkKnownKeys } from '../../../stack/base/text/did-you-mean.ts'
 import type { MembersAt, MembersChange, RaftOptions, RaftSettings } from './core-types.ts'
 import { MEMBERS_MARK } from './members.ts'
 import { VOTE_LOST } from './raft-state.ts'

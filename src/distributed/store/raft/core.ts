@@ -2,7 +2,7 @@
  * The core of Raft: one member of a replicated log. It calls its log synchronously, is notified later when entries are
  * durable, and outputs the messages to send. After any calls, {@link Raft.take} returns the work to do.
  */
-import { assert, unreachable } from '../../../stack/base/assert.ts'
+import { assert, unreachable } from '../../../stack/base/errors.ts'
 import { between, type Instant } from '../../../stack/base/time.ts'
 import { type Answer, type Question, Verdict } from '../device/witness-types.ts'
 import { Candidate } from './candidate.ts'

@@ -1,5 +1,5 @@
 /** A follower makes its log match the leader's, and reports how much of it is durable. */
-import { assert } from '../../../stack/base/assert.ts'
+import { assert } from '../../../stack/base/errors.ts'
 import { checkDurable } from './checks.ts'
 import { readMembers } from './members.ts'
 import { lastOfTerm, type RaftState } from './raft-state.ts'

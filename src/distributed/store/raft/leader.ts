@@ -1,6 +1,5 @@
 /** A leader writes the log for all members, and must verify that it still leads. */
-import { assert } from '../../../stack/base/assert.ts'
-import { StackError } from '../../../stack/base/errors.ts'
+import { assert, StackError } from '../../../stack/base/errors.ts'
 import { after, type Duration, type Instant, milliseconds } from '../../../stack/base/time.ts'
 import type { Answer, Question } from '../device/witness-types.ts'
 import { asOfEntry, changed, settled } from './change-members.ts'

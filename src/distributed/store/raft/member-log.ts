@@ -31,8 +31,8 @@
  * After a failed flush or a leader's snapshot this object stops for good, and its owner opens the journal again.
  */
 
-import { assert } from '../../../stack/base/assert.ts'
 import { delay, type TimeSource } from '../../../stack/base/delay.ts'
+import { assert } from '../../../stack/base/errors.ts'
 import type { Random } from '../../../stack/base/prng.ts'
 import { after, type Duration, type Instant, microseconds, milliseconds } from '../../../stack/base/time.ts'
 import { Timer } from '../../../stack/base/timers.ts'

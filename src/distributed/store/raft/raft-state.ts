@@ -1,6 +1,6 @@
 /** The state of a member that is independent of its role. */
 
-import { assert } from '../../../stack/base/assert.ts'
+import { assert } from '../../../stack/base/errors.ts'
 import type { ElectionObserver, RaftSettings } from './core-types.ts'
 import type { MemberHistory } from './members.ts'
 import { RaftOutbox } from './outbox.ts'

@@ -1,5 +1,5 @@
 /** Runs a `PlainState` on a log. It owns the group's id and the members in a snapshot, so the state sees neither. */
-import { assert } from '../../../stack/base/assert.ts'
+import { assert } from '../../../stack/base/errors.ts'
 import type { Finding } from '../journal/cases.ts'
 import type { CommandLog } from '../journal/command-log.ts'
 import { refuseIf, StoreRefusal } from '../protocol/refusal.ts'

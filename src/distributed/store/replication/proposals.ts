@@ -1,6 +1,5 @@
 /** Appends commands to a log, applies them in order once they are committed, and answers the waiting callers. */
-import { assert } from '../../../stack/base/assert.ts'
-import type { StackError } from '../../../stack/base/errors.ts'
+import { assert, type StackError } from '../../../stack/base/errors.ts'
 import type { OpaqueSource } from '../../rpc/xdr/opaque.ts'
 import type { CommandLog } from '../journal/command-log.ts'
 import { StoreRefusal } from '../protocol/refusal.ts'

@@ -1,5 +1,5 @@
 /** Words for a store's commands on the timeline. They name keys, and never show values or cookies. */
-import { unreachable } from '../../../stack/base/assert.ts'
+import { unreachable } from '../../../stack/base/errors.ts'
 import type { Mark } from '../../../stack/base/mark.ts'
 import { XdrBytes } from '../../rpc/xdr/bytes.ts'
 import { shortLease } from '../lease/marks.ts'

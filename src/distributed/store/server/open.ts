@@ -1,7 +1,8 @@
 /** A store in a folder of this machine, for one program. */
+
+import { createTimers } from '../../../stack/machine/deadline.ts'
 import { HostMachine } from '../../../stack/machine/host.ts'
 import type { Machine } from '../../../stack/machine/machine.ts'
-import { createTimers } from '../../../stack/machine/timers.ts'
 import type { RpcCaller, RpcCallOptions, RpcContext, RpcProcedure } from '../../rpc/stub-types.ts'
 import { XdrBytes } from '../../rpc/xdr/bytes.ts'
 import { signalOptions } from '../client/abortable.ts'

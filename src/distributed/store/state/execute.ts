@@ -1,7 +1,7 @@
 /**
  * Executes transactions on a history. All comparisons and checks come before any change, so a transaction is atomic.
  */
-import { unreachable } from '../../../stack/base/assert.ts'
+import { unreachable } from '../../../stack/base/errors.ts'
 import type { Steps } from '../../../stack/base/steps.ts'
 import { refuseIf } from '../protocol/refusal.ts'
 import {

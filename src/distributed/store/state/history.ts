@@ -1,6 +1,5 @@
 /** All values that keys had since the last compaction, by revision. */
-import { assert } from '../../../stack/base/assert.ts'
-import { StackError } from '../../../stack/base/errors.ts'
+import { assert, StackError } from '../../../stack/base/errors.ts'
 import { Budget, runStepsSync, type Steps } from '../../../stack/base/steps.ts'
 import { keyAfter } from '../protocol/bytes.ts'
 import type { KeyValue, SavedOrder } from '../protocol/store-types.ts'

@@ -1,5 +1,5 @@
 /** Reads a range of keys, as of a revision, sorted and filtered. */
-import { unreachable } from '../../../stack/base/assert.ts'
+import { unreachable } from '../../../stack/base/errors.ts'
 import { runStepsSync, type Steps, sortInSteps } from '../../../stack/base/steps.ts'
 import { refuseCompacted, refuseIf } from '../protocol/refusal.ts'
 import {

@@ -2,7 +2,7 @@
  * A store's deterministic state machine: the same commands in the same order give the same state. It reads no clock;
  * lease expiry and compaction are commands too.
  */
-import { unreachable } from '../../../stack/base/assert.ts'
+import { unreachable } from '../../../stack/base/errors.ts'
 import { parseTurnQuery } from '../protocol/queue.ts'
 import { refuseCompacted, refuseIf } from '../protocol/refusal.ts'
 import {

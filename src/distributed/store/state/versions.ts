@@ -4,7 +4,7 @@
  * when none of its versions is needed any more.
  */
 
-import { assert } from '../../../stack/base/assert.ts'
+import { assert } from '../../../stack/base/errors.ts'
 import type { Budget, Steps } from '../../../stack/base/steps.ts'
 import { allocUninitialized } from '../../base/alloc-uninitialized.ts'
 

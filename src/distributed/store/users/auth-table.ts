@@ -3,7 +3,7 @@
  * reaches them. A role is also a group: tickets list a user's roles as groups. A table never changes; a change returns
  * the next one.
  */
-import { unreachable } from '../../../stack/base/assert.ts'
+import { unreachable } from '../../../stack/base/errors.ts'
 import { refuseIf, StoreRefusal } from '../protocol/refusal.ts'
 import {
   type AuthChange,

@@ -1,7 +1,7 @@
 /** Every reason to refuse a certificate, each with its own message and remedy. */
 
 import { StackError } from '../../../stack/base/errors.ts'
-import { timeText } from '../../../stack/base/text/timestamp.ts'
+import { timeText } from '../../../stack/base/text/quantities.ts'
 import { type Certificate, quoteHolder } from './certificate.ts'
 import { ACCEPTED_KEYS_HINT, keyText } from './keys.ts'
 import type { Revocation } from './revocation-list.ts'

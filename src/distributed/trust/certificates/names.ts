@@ -8,8 +8,13 @@ import {
   RelativeDistinguishedName,
   SubjectAlternativeName,
 } from '@peculiar/asn1-x509'
-import { formatAddress, fromV4Word, isMapped, parseAddress } from '../../../stack/base/address/address.ts'
-import { addressBytes } from '../../../stack/base/address/address-bytes.ts'
+import {
+  addressBytes,
+  formatAddress,
+  fromV4Word,
+  isMapped,
+  parseAddress,
+} from '../../../stack/base/address/address.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { printable } from '../../../stack/base/text/printable.ts'
 

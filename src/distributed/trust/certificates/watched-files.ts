@@ -3,7 +3,7 @@
 import { statSync } from 'node:fs'
 import type { StackError } from '../../../stack/base/errors.ts'
 import { isPem } from '../../../stack/base/text/pem.ts'
-import { timeText } from '../../../stack/base/text/timestamp.ts'
+import { timeText } from '../../../stack/base/text/quantities.ts'
 import { after, seconds } from '../../../stack/base/time.ts'
 import { Timer } from '../../../stack/base/timers.ts'
 import type { Runtime } from '../../../stack/streams/runtime.ts'

@@ -1,5 +1,5 @@
 /** The counters of the module `integrity`. */
-import { declareCounters, limit, NO_MEMORY, PROTOCOL, TALLY } from '../../../stack/base/counter-classes.ts'
+import { declareCounters, limit, NO_MEMORY, PROTOCOL, TALLY } from '../../../stack/base/counters.ts'
 
 export const COUNTERS = declareCounters({
   sent: TALLY,

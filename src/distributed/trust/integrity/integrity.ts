@@ -10,10 +10,9 @@
  */
 
 import { createHmac, timingSafeEqual } from 'node:crypto'
-import type { CountersOf } from '../../../stack/base/counter-classes.ts'
+import type { CountersOf } from '../../../stack/base/counters.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { isLinkStream } from '../../../stack/checks/hosted-driver.ts'
-import { builtIn } from '../../../stack/streams/built-in.ts'
 import {
   CTL_LINK_INFO,
   controlCode,
@@ -31,7 +30,7 @@ import type { Mblk } from '../../../stack/streams/mblk/mblk.ts'
 import { adjmsg, dropEmptyHead, messageBytes, prepend } from '../../../stack/streams/mblk/message.ts'
 import { readMessage, unshare } from '../../../stack/streams/mblk/pullup.ts'
 import { M_DATA } from '../../../stack/streams/mblk/types.ts'
-import type { ModuleInfo } from '../../../stack/streams/module.ts'
+import { builtIn, type ModuleInfo } from '../../../stack/streams/module.ts'
 import { putnext } from '../../../stack/streams/putnext.ts'
 import type { Queue } from '../../../stack/streams/queue.ts'
 import type { Runtime } from '../../../stack/streams/runtime.ts'

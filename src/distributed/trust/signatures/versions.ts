@@ -3,7 +3,7 @@
 import { dirname } from 'node:path'
 import type { SignedFiles } from '../../../node/base/code-source.ts'
 import { StackError } from '../../../stack/base/errors.ts'
-import { isoTime } from '../../../stack/base/text/timestamp.ts'
+import { isoTime } from '../../../stack/base/text/quantities.ts'
 import type { Disk } from '../../../stack/machine/disk.ts'
 import { readIfExists, replaceFile } from '../../base/whole-file.ts'
 import { compareVersions } from './claims.ts'

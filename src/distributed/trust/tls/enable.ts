@@ -1,6 +1,5 @@
 /** Gives a stack its `Trust`. */
 import { StackError } from '../../../stack/base/errors.ts'
-import { tryTlsShim } from '../../../stack/host/tls-shim.ts'
 import { getq, putq, qenable } from '../../../stack/streams/queue.ts'
 import type { Runtime } from '../../../stack/streams/runtime.ts'
 import type { Stream } from '../../../stack/streams/stream.ts'
@@ -26,6 +25,7 @@ import {
   type TlsFault,
   type TlsSession,
 } from './session.ts'
+import { tryTlsShim } from './shim-calls.ts'
 import { shimEngine } from './shim-engine.ts'
 
 /** Shortest time between two log lines about the same kind of fault, in µs. The counters have all of them. */

@@ -5,11 +5,10 @@
  * Both sides work in their service procedures. So messages of one turn share records and blocks, and the program's
  * callbacks come from the run queue.
  */
-import { builtIn } from '../../../stack/streams/built-in.ts'
 import { freemsg } from '../../../stack/streams/mblk/alloc.ts'
 import type { Mblk } from '../../../stack/streams/mblk/mblk.ts'
 import { isHighPriority, M_FLUSH, M_IOCTL } from '../../../stack/streams/mblk/types.ts'
-import type { ModuleInfo } from '../../../stack/streams/module.ts'
+import { builtIn, type ModuleInfo } from '../../../stack/streams/module.ts'
 import { putnext } from '../../../stack/streams/putnext.ts'
 import { putq, type Queue } from '../../../stack/streams/queue.ts'
 import { readService } from './read-side.ts'

@@ -2,13 +2,13 @@
 
 import { isLocalhost } from '../../../stack/base/address/hosts.ts'
 import {
+  type Counters,
   classifyAll,
   declareCounters,
   PROTOCOL,
   plainCounters,
   TALLY,
-} from '../../../stack/base/counter-classes.ts'
-import type { Counters } from '../../../stack/base/counters.ts'
+} from '../../../stack/base/counters.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { callGuarded } from '../../../stack/base/rethrow.ts'
 import { after, milliseconds } from '../../../stack/base/time.ts'

@@ -2,14 +2,6 @@
 import { constants } from 'node:os'
 import { StackError } from '../../../stack/base/errors.ts'
 import {
-  STATUS_CONSUMED,
-  STATUS_MORE,
-  STATUS_PENDING,
-  STATUS_WORDS,
-  type TlsHandle,
-  type TlsShim,
-} from '../../../stack/host/tls-shim.ts'
-import {
   type CertificateAlert,
   CIPHERS,
   type EngineInfo,
@@ -19,6 +11,14 @@ import {
   SUITES,
   type TlsEngine,
 } from './engine.ts'
+import {
+  STATUS_CONSUMED,
+  STATUS_MORE,
+  STATUS_PENDING,
+  STATUS_WORDS,
+  type TlsHandle,
+  type TlsShim,
+} from './shim-calls.ts'
 
 const { EAGAIN, EPIPE } = constants.errno
 /** The `X509_V_ERR` number that makes OpenSSL send each alert. */

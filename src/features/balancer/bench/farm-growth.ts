@@ -4,7 +4,7 @@
  */
 
 import type { Features } from '../../../node/features.ts'
-import { counted } from '../../../stack/base/text/counted.ts'
+import { counted } from '../../../stack/base/text/quantities.ts'
 import { type BenchRequirement, once } from '../../../tools/bench/harness/requirements.ts'
 import type { ScenarioOptions, ScenarioReport } from '../../../tools/bench/harness/scenario-run.ts'
 import { summarizeSamples } from '../../../tools/bench/harness/statistics.ts'

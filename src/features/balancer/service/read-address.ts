@@ -5,8 +5,7 @@ import {
   isUnspecified,
   parseAddress,
 } from '../../../stack/base/address/address.ts'
-import { splitHostPort } from '../../../stack/base/address/hosts.ts'
-import { isPort } from '../../../stack/base/address/port-mapping.ts'
+import { isPort, splitHostPort } from '../../../stack/base/address/hosts.ts'
 
 /** Returns an address in canonical form, so that all its spellings compare equal; null if a server cannot have it. */
 export function readHost(text: string): string | null {

@@ -1,12 +1,6 @@
 /** The ports of DHCP: receives messages, saves leases, and sends each reply to its place (RFC 2131 §4.1). */
 import { LIMITED_BROADCAST } from '../../../stack/base/address/address.ts'
-import {
-  declareCounters,
-  PROTOCOL,
-  plainCounters,
-  REQUESTED,
-  TALLY,
-} from '../../../stack/base/counter-classes.ts'
+import { declareCounters, PROTOCOL, plainCounters, REQUESTED, TALLY } from '../../../stack/base/counters.ts'
 import {
   DHCP_ACK,
   DHCP_CLIENT_PORT,

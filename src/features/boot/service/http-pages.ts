@@ -3,7 +3,7 @@
 import { readRequestPath } from '../../../node/services/files/served-directory.ts'
 import { textReply, type WebReply, type WebRequest } from '../../../node/services/http1/server.ts'
 import { isHostMac, parseMac } from '../../../stack/base/address/mac.ts'
-import { declareCounters, plainCounters, REQUESTED, TALLY } from '../../../stack/base/counter-classes.ts'
+import { declareCounters, plainCounters, REQUESTED, TALLY } from '../../../stack/base/counters.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import type { AuthorityService } from '../../trust/service/authority/service.ts'
 import type { FileOpener } from './boot-files.ts'

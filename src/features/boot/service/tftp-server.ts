@@ -1,13 +1,7 @@
 /** A TFTP server that only reads. */
 
 import type { WebFile } from '../../../node/services/http1/server.ts'
-import {
-  declareCounters,
-  PROTOCOL,
-  plainCounters,
-  REQUESTED,
-  TALLY,
-} from '../../../stack/base/counter-classes.ts'
+import { declareCounters, PROTOCOL, plainCounters, REQUESTED, TALLY } from '../../../stack/base/counters.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { IPV4_HEADER_SIZE, UDP_HEADER_SIZE } from '../../../stack/base/wire.ts'
 import type { Runtime } from '../../../stack/streams/runtime.ts'

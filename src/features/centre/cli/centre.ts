@@ -1,8 +1,8 @@
 /** `putnext centre status`, `nodes` and `forget`. */
 
 import { setTimeout as delay } from 'node:timers/promises'
-import { counted } from '../../../stack/base/text/counted.ts'
 import { printable } from '../../../stack/base/text/printable.ts'
+import { counted } from '../../../stack/base/text/quantities.ts'
 import { tableText } from '../../../stack/base/text/table.ts'
 import type { CommandRun } from '../../../tools/cli/command.ts'
 import { EXIT_CHECK_FAILED, EXIT_DONE } from '../../../tools/cli/exit-codes.ts'

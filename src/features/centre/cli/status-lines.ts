@@ -1,4 +1,4 @@
-import { counted } from '../../../stack/base/text/counted.ts'
+import { counted } from '../../../stack/base/text/quantities.ts'
 import type { ProductStatus } from '../../shared/product-types.ts'
 
 export function centreLines(centre: NonNullable<ProductStatus['centre']>): string[] {

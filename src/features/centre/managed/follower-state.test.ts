@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import type { NodeConfig } from '../../../node/config/config.ts'
-import { AssertionError } from '../../../stack/base/assert.ts'
+import { AssertionError } from '../../../stack/base/errors.ts'
 import { instant } from '../../../stack/base/time.ts'
 import type { Assignment } from '../service/protocol/messages.ts'
 import { FollowerState, restartCause } from './follower-state.ts'

@@ -9,7 +9,7 @@
  */
 import { isIP } from 'node:net'
 import type { NodeConfig } from '../../../node/config/config.ts'
-import { assert } from '../../../stack/base/assert.ts'
+import { assert } from '../../../stack/base/errors.ts'
 import { after, type Instant, milliseconds } from '../../../stack/base/time.ts'
 import type { CentreConfig } from '../options.ts'
 import type { Assignment } from '../service/protocol/messages.ts'

@@ -5,7 +5,7 @@
  */
 import type { LifeListener, Supervisor, SupervisorContext } from '../../../lab/lab-feature.ts'
 import type { CloseReport, Node } from '../../../node/node.ts'
-import { anyAborted } from '../../../stack/base/abort.ts'
+import { anyAborted } from '../../../stack/base/delay.ts'
 import type { DiskImages } from './disk-images.ts'
 import type { ManagedOptions } from './image.ts'
 import {

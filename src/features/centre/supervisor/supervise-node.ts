@@ -8,8 +8,8 @@
 import { spawn } from 'node:child_process'
 import { type AddressInfo, createServer, type Socket } from 'node:net'
 import { dirname, join } from 'node:path'
-import { SUPERVISOR_VARIABLE } from '../../../node/base/supervisor-variable.ts'
 import { ownFileOf, withOwnFile } from '../../../node/config/semantic-checks.ts'
+import { SUPERVISOR_VARIABLE } from '../../../node/node-feature.ts'
 import {
   type IncarnationOutcome,
   type IncarnationProcess,

@@ -4,7 +4,7 @@ import { once } from 'node:events'
 import type { AddressInfo, Socket } from 'node:net'
 import { constants } from 'node:os'
 import { dirname } from 'node:path'
-import { SUPERVISOR_VARIABLE } from '../../../node/base/supervisor-variable.ts'
+import { SUPERVISOR_VARIABLE } from '../../../node/node-feature.ts'
 import type { NodeHost } from '../../../node/node-host.ts'
 import {
   type IncarnationOutcome,

@@ -9,8 +9,7 @@ import {
   type MembersReply,
 } from '../../../distributed/store/protocol/store-types.ts'
 import { isReachable } from '../../../node/network/live-addresses.ts'
-import { joinHostPort, splitHostPort } from '../../../stack/base/address/hosts.ts'
-import { isPort } from '../../../stack/base/address/port-mapping.ts'
+import { isPort, joinHostPort, splitHostPort } from '../../../stack/base/address/hosts.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import type { Invocation } from '../../../tools/cli/command.ts'
 import { nodeClient } from '../../../tools/cli/remote/node-target.ts'

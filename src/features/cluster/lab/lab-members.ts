@@ -6,7 +6,7 @@
 import type { Piece } from '../../../distributed/cluster/piece.ts'
 import { Player, type Plays } from '../../../lab/player/player.ts'
 import type { NodeHost } from '../../../node/node-host.ts'
-import { anyAborted } from '../../../stack/base/abort.ts'
+import { anyAborted } from '../../../stack/base/delay.ts'
 import { memberOf } from '../node-member.ts'
 
 const GROUP = 'work'

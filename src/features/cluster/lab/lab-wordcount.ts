@@ -3,7 +3,7 @@
 import type { StoreClient } from '../../../distributed/store/client/client.ts'
 import { lazyStore } from '../../../distributed/store/client/lazy-store.ts'
 import { Player, type Plays, runSimProgram } from '../../../lab/player/player.ts'
-import { anyAborted } from '../../../stack/base/abort.ts'
+import { anyAborted } from '../../../stack/base/delay.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { Prng } from '../../../stack/base/prng.ts'
 import type { ProductNode } from '../../shared/product-types.ts'

@@ -1,7 +1,6 @@
 /** Connects to the console that a command line names. */
 import type { Duplex } from 'node:stream'
-import { knownNodes } from '../../../node/base/find-node.ts'
-import { isRemoteNode } from '../../../node/base/remote-node.ts'
+import { isRemoteNode, knownNodes } from '../../../node/base/find-node.ts'
 import type { ControlClient } from '../../../node/control/client.ts'
 import { existingTicketPaths } from '../../../node/control/signing/ticket-paths.ts'
 import { kernelAddressOf } from '../../../node/services/options.ts'

@@ -2,7 +2,7 @@
 
 import { endsOfSocket } from '../../../node/services/admission.ts'
 import type { RunningService, ServiceContext } from '../../../node/services/declaration.ts'
-import { declareCounters, plainCounters, REQUESTED, TALLY } from '../../../stack/base/counter-classes.ts'
+import { declareCounters, plainCounters, REQUESTED, TALLY } from '../../../stack/base/counters.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { CallerGate } from '../../../stack/socket/caller-gate.ts'
 import type { StreamListener, StreamSocket } from '../../../stack/socket/stream-listener.ts'

@@ -1,6 +1,6 @@
 /** `putnext name list`, `find` and `watch`. */
 
-import { anyAborted } from '../../../stack/base/abort.ts'
+import { anyAborted } from '../../../stack/base/delay.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import type { CommandRun, Invocation } from '../../../tools/cli/command.ts'
 import { nodeClient } from '../../../tools/cli/remote/node-target.ts'

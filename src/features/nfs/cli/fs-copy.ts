@@ -1,7 +1,6 @@
 /** `putnext fs cp`: files and directories, to and from a server. */
 
-import { counted } from '../../../stack/base/text/counted.ts'
-import { sizeText } from '../../../stack/base/text/size.ts'
+import { counted, sizeText } from '../../../stack/base/text/quantities.ts'
 import type { CommandRun } from '../../../tools/cli/command.ts'
 import { EXIT_DONE, EXIT_FAILED, UsageError } from '../../../tools/cli/exit-codes.ts'
 import type { Output } from '../../../tools/cli/output.ts'

@@ -1,9 +1,8 @@
 /** `putnext fs ls`, `cat`, `put`, `mkdir`, `rm` and `mount-info`. */
 
 import { StackError } from '../../../stack/base/errors.ts'
-import { sizeText } from '../../../stack/base/text/size.ts'
+import { dateAndTime, sizeText } from '../../../stack/base/text/quantities.ts'
 import { tableText } from '../../../stack/base/text/table.ts'
-import { dateAndTime } from '../../../stack/base/text/timestamp.ts'
 import type { CommandRun } from '../../../tools/cli/command.ts'
 import { inLine } from '../../shared/cli/remote/node-store.ts'
 import { endsWith, FilesError, isStatus, UnsupportedCredentials, withChange } from '../client/failure.ts'

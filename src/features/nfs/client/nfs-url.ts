@@ -1,5 +1,5 @@
 /** The location of files, as users write it: `nfs://HOST[:PORT]/EXPORT/PATH`. */
-import { isPort } from '../../../stack/base/address/port-mapping.ts'
+import { isPort } from '../../../stack/base/address/hosts.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 
 /** The location of a file or directory on an NFS server. */

@@ -13,7 +13,7 @@ import {
 } from '../../../stack/base/address/address.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { type Identity, OWN_IDENTITY } from '../../../stack/host/file/calls.ts'
-import { linuxHint } from '../../../stack/host/other-system.ts'
+import { linuxHint } from '../../../stack/host/host-error.ts'
 import { isOwnUserNamespace } from '../../../stack/host/privilege.ts'
 import { callerIdentity, canActAsOthers, type Squash } from './caller.ts'
 import { isKeySecret, KEY_FILE, loadExportKey } from './export-key.ts'

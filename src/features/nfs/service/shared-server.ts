@@ -7,7 +7,7 @@
 import { Standby } from '../../../distributed/serving/standby.ts'
 import type { StoreClient } from '../../../distributed/store/client/client.ts'
 import { type Lease, Leases } from '../../../distributed/store/lease/index.ts'
-import { anyAborted } from '../../../stack/base/abort.ts'
+import { anyAborted } from '../../../stack/base/delay.ts'
 import { after, milliseconds } from '../../../stack/base/time.ts'
 import { Timer } from '../../../stack/base/timers.ts'
 import type { SocketHost } from '../../../stack/socket/host.ts'

@@ -1,7 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
 import type { RpcCallLine } from '../../../node/control/rpc-messages.ts'
-import type { CommandHost } from '../../../tools/cli/command-host.ts'
-import { Output } from '../../../tools/cli/output.ts'
+import { type CommandHost, Output } from '../../../tools/cli/output.ts'
 import type { RpcCallsRequest } from '../rpc-calls.ts'
 import { reportingWaits } from './rpc-target.ts'
 

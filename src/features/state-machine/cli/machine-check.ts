@@ -8,7 +8,7 @@ import { type MachineRule, RULES } from '../../../distributed/state-machine/chec
 import type { StateMachineCheckOptions } from '../../../distributed/state-machine/check/options.ts'
 import type { StateMachine } from '../../../distributed/state-machine/definition.ts'
 import { parseSeeds, type SeedList, selectShard } from '../../../lab/sim/seeds.ts'
-import { counted } from '../../../stack/base/text/counted.ts'
+import { counted } from '../../../stack/base/text/quantities.ts'
 import { quoteIfNeeded } from '../../../stack/base/text/shell.ts'
 import { withLocation } from '../../../stack/base/user-code.ts'
 import type { Invocation } from '../../../tools/cli/command.ts'

@@ -1,6 +1,6 @@
 /** A state machine's line in `putnext node status`. */
 import type { StateMachineStatus } from '../../../distributed/state-machine/member/start.ts'
-import { counted } from '../../../stack/base/text/counted.ts'
+import { counted } from '../../../stack/base/text/quantities.ts'
 
 const ROLES = {
   waiting: 'waits to be founded or added',

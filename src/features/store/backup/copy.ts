@@ -18,7 +18,7 @@ import {
 import { weightOf } from '../../../distributed/store/protocol/weight.ts'
 import { CENTRE_MARK } from '../../../distributed/store/users/centre-keys.ts'
 import { type ErrorCode, StackError } from '../../../stack/base/errors.ts'
-import { counted } from '../../../stack/base/text/counted.ts'
+import { counted } from '../../../stack/base/text/quantities.ts'
 import { ACTIVE_KEY, CANDIDATES, LOADING_KEY, STORE_IS_LOADING } from '../../centre/service/server/keys.ts'
 import type { Backup, BackupSource } from './backup.ts'
 import { restoreLeasedKeys, suspendGrants } from './former-holders.ts'

@@ -4,8 +4,8 @@ import { StoreClient } from '../../../distributed/store/client/client.ts'
 import { OperationKind, type Txn } from '../../../distributed/store/protocol/store-types.ts'
 import { StoreService } from '../../../distributed/store/server/service.ts'
 import { Store } from '../../../distributed/store/server/store.ts'
+import { createTimers } from '../../../stack/machine/deadline.ts'
 import { HostMachine } from '../../../stack/machine/host.ts'
-import { createTimers } from '../../../stack/machine/timers.ts'
 import type { OneCall } from '../../../tools/bench/harness/loads.ts'
 
 const filledWith = (bytes: number): Uint8Array => new Uint8Array(bytes).fill(0x78)

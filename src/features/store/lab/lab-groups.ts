@@ -4,7 +4,7 @@ import { foundGroup, Group } from '../../../distributed/store/client/group.ts'
 import { STORE_PORT } from '../../../distributed/store/protocol/port.ts'
 import { readTimeMs } from '../../../lab/file/events/events.ts'
 import { Player, type Plays, type ResultLine } from '../../../lab/player/player.ts'
-import { counted } from '../../../stack/base/text/counted.ts'
+import { counted } from '../../../stack/base/text/quantities.ts'
 import { Counter } from './lab-counters.ts'
 
 export interface CountReport {

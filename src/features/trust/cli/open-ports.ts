@@ -4,7 +4,7 @@ import { knownNodes, resolveNode } from '../../../node/base/find-node.ts'
 import { ControlClient } from '../../../node/control/client.ts'
 import { tableText } from '../../../stack/base/text/table.ts'
 import type { Invocation } from '../../../tools/cli/command.ts'
-import type { CommandHost } from '../../../tools/cli/command-host.ts'
+import type { CommandHost } from '../../../tools/cli/output.ts'
 import type { CertificateValidity, NodeAccess, PortAccess } from '../access.ts'
 
 /** Longest wait for one node, in ms. */

@@ -9,7 +9,7 @@
 import { existsSync, statSync } from 'node:fs'
 import { resolve } from 'node:path'
 import type { SizeTable } from '../../../node/flows/orders.ts'
-import { parseBytes } from '../../../stack/base/text/size.ts'
+import { parseBytes } from '../../../stack/base/text/quantities.ts'
 import { readTextFile } from '../../../stack/host/file/text-file.ts'
 import { SOCKET_SAFE } from '../../../stack/host/socket-file.ts'
 import {

@@ -1,6 +1,6 @@
 /** Finds the unit of the sizes in the words of a table: in a column's name, in a comment, or behind a number. */
 
-import { parseBytes } from '../../../stack/base/text/size.ts'
+import { parseBytes } from '../../../stack/base/text/quantities.ts'
 
 const LONG_PREFIX = '(?:kilo|mega|giga|tera|kibi|mebi|gibi|tebi)'
 /** Units with a fixed number of bytes. */

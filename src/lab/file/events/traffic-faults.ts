@@ -3,9 +3,9 @@
 import type { Features } from '../../../node/features.ts'
 import { seedOf } from '../../../stack/base/prng.ts'
 import { withoutPreset } from '../../../stack/module/impair/impair-presets.ts'
+import { announcedAddresses } from '../../lab-feature.ts'
 import { asHostRoute, isCidr } from '../../topology/addressing.ts'
 import { type LabEvent, type LabLink, linksOf, nodeOf, type Topology } from '../../topology/topology.ts'
-import { announcedAddresses } from '../feature-settings.ts'
 import { mergeValues } from './plain-events.ts'
 import {
   addressesOfNode,

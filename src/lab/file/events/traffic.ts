@@ -1,6 +1,6 @@
 /** Targets of faults that name some of a node's traffic in place of a link: `db:5432`, `app--db:5432` and `app--db`. */
 import { type NodeTraffic, splitTraffic } from '../../../node/watch/traffic-name.ts'
-import { addressBytes, addressText } from '../../../stack/base/address/address-bytes.ts'
+import { addressBytes, addressText } from '../../../stack/base/address/address.ts'
 import type { ConnectionFilter } from '../../../stack/base/address/connection-filter.ts'
 import { cidrAddress } from '../../topology/addressing.ts'
 import type { ImpairInput } from '../../topology/schema.ts'

@@ -6,7 +6,7 @@ import {
   PAIR_CONNECTIONS_MAX,
   WORKLOAD_FLOWS_MAX,
 } from '../../../node/flows/orders.ts'
-import { parseBytes } from '../../../stack/base/text/size.ts'
+import { parseBytes } from '../../../stack/base/text/quantities.ts'
 import { parseRate, parseTime } from '../../../stack/base/text/units.ts'
 import { DSCP } from '../../../stack/inet/filter/rules/value-types.ts'
 import type { LabEvent } from '../../topology/topology.ts'

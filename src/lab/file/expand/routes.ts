@@ -2,6 +2,7 @@
 import { isIP } from 'node:net'
 import type { Features } from '../../../node/features.ts'
 import { parseAddress, parsePrefix, prefixContains } from '../../../stack/base/address/address.ts'
+import { announcedAddresses } from '../../lab-feature.ts'
 import { asHostRoute, canonicalHost, familyOf, subnetOf } from '../../topology/addressing.ts'
 import { attempt, type ReportDiagnostic } from '../../topology/diagnostics.ts'
 import { COST_MAX } from '../../topology/link-keys.ts'
@@ -19,7 +20,6 @@ import {
 } from '../../topology/topology.ts'
 import { namedByOtherEnd } from '../../topology/tunnel-ends.ts'
 import { readTimeMs } from '../events/events.ts'
-import { announcedAddresses } from '../feature-settings.ts'
 import { asRouted } from './switched.ts'
 
 const DELAY_MS = 200

@@ -2,6 +2,7 @@
 
 import type { RouteConfig } from '../../../node/config/schema.ts'
 import type { Features } from '../../../node/features.ts'
+import { announcedAddresses } from '../../lab-feature.ts'
 import {
   asHostRoute,
   canonicalHost,
@@ -21,7 +22,6 @@ import {
 } from '../../topology/topology.ts'
 import { nextHops } from '../expand/routes.ts'
 import { asRouted } from '../expand/switched.ts'
-import { announcedAddresses } from '../feature-settings.ts'
 import { prefixesOf } from './destinations.ts'
 import { type Hop, ShortestPaths } from './paths.ts'
 import { type RouteDestination, RouteTree } from './route-tree.ts'

@@ -1,6 +1,6 @@
 /** A spawned program through all its runs. {@link LabProgram} has the rules. */
 import { performance } from 'node:perf_hooks'
-import { isPort } from '../../../stack/base/address/port-mapping.ts'
+import { isPort } from '../../../stack/base/address/hosts.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import type { LabExecResult, LabProgram } from './lab-program.ts'
 import type { LabSpawnOptions } from './program-options.ts'

@@ -1,7 +1,7 @@
 /** Refuses a lab whose shared processes would run out of descriptors, before anything is made or changed. */
 import { readFileSync } from 'node:fs'
 import { StackError } from '../../../stack/base/errors.ts'
-import { counted } from '../../../stack/base/text/counted.ts'
+import { counted } from '../../../stack/base/text/quantities.ts'
 import { isOwnUserNamespace, readText } from '../../../stack/host/privilege.ts'
 import type { ProcessRecord } from '../../state/journal.ts'
 import { isAlive } from '../../state/marks.ts'

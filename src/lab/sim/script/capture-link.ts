@@ -4,7 +4,6 @@
  */
 import type { Clock } from '../../../stack/base/time.ts'
 import { driverControl } from '../../../stack/driver/index.ts'
-import { builtIn } from '../../../stack/streams/built-in.ts'
 import {
   LINK_CSUM,
   LINK_TSO4,
@@ -18,7 +17,7 @@ import { type Mblk, OFFLOAD_GSO_TCP4, OFFLOAD_GSO_TCP6 } from '../../../stack/st
 import { messageBytes } from '../../../stack/streams/mblk/message.ts'
 import { messageFrom, readMessage } from '../../../stack/streams/mblk/pullup.ts'
 import { M_DATA } from '../../../stack/streams/mblk/types.ts'
-import type { DriverInfo } from '../../../stack/streams/module.ts'
+import { builtIn, type DriverInfo } from '../../../stack/streams/module.ts'
 import { putnext } from '../../../stack/streams/putnext.ts'
 import { getq, putq, type Queue, qenable } from '../../../stack/streams/queue.ts'
 import type { Runtime } from '../../../stack/streams/runtime.ts'

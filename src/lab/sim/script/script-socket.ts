@@ -8,9 +8,12 @@ import { TcpConnection } from '../../../stack/socket/tcp/connection.ts'
 import { TcpListener } from '../../../stack/socket/tcp/listener.ts'
 import type { Runtime } from '../../../stack/streams/runtime.ts'
 import type { CloseReason } from '../../../stack/transport/close-reason.ts'
-import { CONNECTION_SETTINGS, type ConnectionSettings } from '../../../stack/transport/settings.ts'
+import {
+  CONNECTION_SETTINGS,
+  type ConnectionSettings,
+  type TcpConnectOptions,
+} from '../../../stack/transport/settings.ts'
 import type { TcpInfo } from '../../../stack/transport/tcp-info.ts'
-import type { TcpConnectOptions } from '../../../stack/transport/tcp-options.ts'
 import type { CallAttempt, CallResult } from './call.ts'
 import { asErrno, Errno, scriptErrno } from './errno.ts'
 import {

@@ -8,8 +8,7 @@ import { PacketTrial } from '../../../stack/checks/testing/packet-trial.ts'
 import { numberedPacket } from '../../../stack/checks/testing/packets.ts'
 import type { Probe } from '../../../stack/checks/testing/probe.ts'
 import type { TestRuntime } from '../../../stack/checks/testing/runtime.ts'
-import { moduleFiles } from '../../../stack/streams/built-in.ts'
-import type { AnyDriver } from '../../../stack/streams/module.ts'
+import { type AnyDriver, moduleFiles } from '../../../stack/streams/module.ts'
 import type { Stream } from '../../../stack/streams/stream.ts'
 
 interface DriverPacketRig {

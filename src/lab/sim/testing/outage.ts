@@ -1,10 +1,9 @@
 /** A module right above a link's driver, with which a rule breaks that link and repairs it. */
-import { builtIn } from '../../../stack/streams/built-in.ts'
 import * as link from '../../../stack/streams/link-info.ts'
 import { freemsg } from '../../../stack/streams/mblk/alloc.ts'
 import type { Mblk } from '../../../stack/streams/mblk/mblk.ts'
 import { M_DATA } from '../../../stack/streams/mblk/types.ts'
-import type { AnyQueue, ModuleInfo } from '../../../stack/streams/module.ts'
+import { type AnyQueue, builtIn, type ModuleInfo } from '../../../stack/streams/module.ts'
 import { putnext } from '../../../stack/streams/putnext.ts'
 import type { Stream } from '../../../stack/streams/stream.ts'
 

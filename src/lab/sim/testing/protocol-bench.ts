@@ -1,7 +1,7 @@
 /** Two nodes that run a user's protocol without connections. */
 import type { TrialEnds } from '../../../node/links/trial-link.ts'
 import { formatAddress, isMulticast } from '../../../stack/base/address/address.ts'
-import { assert } from '../../../stack/base/assert.ts'
+import { assert } from '../../../stack/base/errors.ts'
 import { seconds } from '../../../stack/base/time.ts'
 import { errorLocation } from '../../../stack/base/user-code.ts'
 import { IPPROTO_UDP } from '../../../stack/base/wire.ts'

@@ -1,7 +1,7 @@
 /** The rules that programs rely on when a transport takes TCP's place, as cases for any test runner. */
 
 import { optionsOfEnds, type TrialEnds } from '../../../node/links/trial-link.ts'
-import { assert } from '../../../stack/base/assert.ts'
+import { assert } from '../../../stack/base/errors.ts'
 import type { ComplianceCase } from '../../../stack/checks/testing/compliance.ts'
 import { HELD_MAX } from '../../../stack/inet/custom/buffers.ts'
 import type { CustomTransport } from '../../../stack/inet/custom/define.ts'

@@ -1,5 +1,5 @@
 /** The rules for a driver that sends through its node's own IP, between two nodes. */
-import { assert } from '../../../stack/base/assert.ts'
+import { assert } from '../../../stack/base/errors.ts'
 import { Prng } from '../../../stack/base/prng.ts'
 import { milliseconds, seconds } from '../../../stack/base/time.ts'
 import { thrownMessage } from '../../../stack/base/user-code.ts'

@@ -1,6 +1,6 @@
 /** Where Putnext's stack forgives more than Linux, a host gets Linux's rule, so that its program fares no better. */
 import type { Node } from '../../../node/node.ts'
-import { declareCounters, limit } from '../../../stack/base/counter-classes.ts'
+import { declareCounters, limit } from '../../../stack/base/counters.ts'
 import type { InetStack } from '../../../stack/inet/stack.ts'
 import { makeClientPorts } from '../../../stack/inet/tcp/open/client-ports.ts'
 import type { HostedProgram } from '../../../stack/socket/host.ts'

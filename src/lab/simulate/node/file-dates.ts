@@ -5,7 +5,7 @@
 import fs from 'node:fs'
 import { dirname, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { START_WALL_MS } from '../../sim/machine.ts'
+import { START_WALL_MS } from '../../../stack/machine/machine.ts'
 import { outsideIncarnations, type ProgramIncarnation } from '../incarnation.ts'
 import { fsBinding, STAT } from '../internals.ts'
 import type { Patches, Untyped } from '../patches.ts'

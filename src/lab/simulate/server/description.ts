@@ -3,7 +3,7 @@ import { realpathSync } from 'node:fs'
 import { basename, dirname, join, resolve } from 'node:path'
 import * as v from 'valibot'
 import { StackError } from '../../../stack/base/errors.ts'
-import { linuxHint } from '../../../stack/host/other-system.ts'
+import { linuxHint } from '../../../stack/host/host-error.ts'
 import { findProgram } from '../../../stack/host/privilege.ts'
 import { refuse } from '../options.ts'
 

@@ -1,6 +1,6 @@
 /** The data with which a server begins in each seed. It is made once in a process, and then copied. */
 import { dirname, join, resolve } from 'node:path'
-import { START_WALL_MS } from '../../sim/machine.ts'
+import { START_WALL_MS } from '../../../stack/machine/machine.ts'
 import type { Driver } from '../driver.ts'
 import { refuse } from '../options.ts'
 import { ServerChild } from './child.ts'

@@ -1,5 +1,5 @@
 /** One incarnation of a host with a real server. The server gets a turn for each input and each of its timers. */
-import { counted } from '../../../stack/base/text/counted.ts'
+import { counted } from '../../../stack/base/text/quantities.ts'
 import { instant } from '../../../stack/base/time.ts'
 import type { Timer } from '../../../stack/base/timers.ts'
 import type { Shim } from '../../../stack/host/shim.ts'

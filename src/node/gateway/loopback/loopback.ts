@@ -5,13 +5,12 @@
  */
 
 import { type PacketAddress, packetAddress } from '../../../stack/base/address/packet-address.ts'
-import { declareCounters, plainCounters, TALLY } from '../../../stack/base/counter-classes.ts'
+import { declareCounters, plainCounters, TALLY } from '../../../stack/base/counters.ts'
 import { ACK, IPPROTO_TCP, IPPROTO_UDP, SYN } from '../../../stack/base/wire.ts'
 import type { GuestLoopback } from '../../../stack/host/guest/loopback.ts'
 import { localhostAlias } from '../../../stack/host/guest/subnets.ts'
 import { PacketCursor } from '../../../stack/packet/reader.ts'
 import { PacketWriter } from '../../../stack/packet/writer.ts'
-import { builtIn } from '../../../stack/streams/built-in.ts'
 import {
   type Mblk,
   OFFLOAD_CSUM_NEEDED,
@@ -19,7 +18,7 @@ import {
   OFFLOAD_GSO_TCP6,
 } from '../../../stack/streams/mblk/mblk.ts'
 import { M_DATA } from '../../../stack/streams/mblk/types.ts'
-import type { AnyQueue, ModuleInfo } from '../../../stack/streams/module.ts'
+import { type AnyQueue, builtIn, type ModuleInfo } from '../../../stack/streams/module.ts'
 import { putnext } from '../../../stack/streams/putnext.ts'
 import type { Stream } from '../../../stack/streams/stream.ts'
 import type { DestinationRule } from '../rules/rules.ts'

@@ -2,13 +2,7 @@
 
 import { isLoopback, parseAddress } from '../../../stack/base/address/address.ts'
 import { u16 } from '../../../stack/base/bytes.ts'
-import {
-  type CountersOf,
-  declareCounters,
-  PROTOCOL,
-  REQUESTED,
-  TALLY,
-} from '../../../stack/base/counter-classes.ts'
+import { type CountersOf, declareCounters, PROTOCOL, REQUESTED, TALLY } from '../../../stack/base/counters.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { RCODE, TYPE } from '../../dns/constants.ts'
 import { addressesIn } from '../../dns/queries.ts'

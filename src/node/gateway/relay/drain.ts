@@ -7,7 +7,7 @@
  */
 
 import { setImmediate, setTimeout } from 'node:timers/promises'
-import { counted } from '../../../stack/base/text/counted.ts'
+import { counted } from '../../../stack/base/text/quantities.ts'
 import type { Node } from '../../node.ts'
 import type { GatewayPart } from '../types.ts'
 

@@ -1,7 +1,6 @@
 /** Ports of the host that lead to the guest. */
 import { formatAddress, type IpAddress, parseAddress } from '../../../stack/base/address/address.ts'
-import { declareCounters, plainCounters, TALLY } from '../../../stack/base/counter-classes.ts'
-import type { Counters } from '../../../stack/base/counters.ts'
+import { type Counters, declareCounters, plainCounters, TALLY } from '../../../stack/base/counters.ts'
 import { IPPROTO_UDP } from '../../../stack/base/wire.ts'
 import { type Advice, ERRNO, orThrow } from '../../../stack/host/host-error.ts'
 import { SOCK_DGRAM, SOCK_STREAM } from '../../../stack/host/socket-calls.ts'

@@ -1,6 +1,6 @@
 /** The words for a port of the host that leads inwards. */
 import { parseAddress } from '../../../stack/base/address/address.ts'
-import { isPort, splitPortMapping } from '../../../stack/base/address/port-mapping.ts'
+import { isPort, splitPortMapping } from '../../../stack/base/address/hosts.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 
 /** A port on the host that is forwarded to a program behind the gateway. */

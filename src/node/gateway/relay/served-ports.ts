@@ -1,6 +1,6 @@
 /** Makes a guest's TCP servers those of the node outside: that node listens on each port on which the guest does. */
 import { isLoopback, parseAddress } from '../../../stack/base/address/address.ts'
-import { declareCounters, plainCounters, TALLY } from '../../../stack/base/counter-classes.ts'
+import { declareCounters, plainCounters, TALLY } from '../../../stack/base/counters.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { TcpConnection } from '../../../stack/socket/tcp/connection.ts'
 import { TcpListener } from '../../../stack/socket/tcp/listener.ts'

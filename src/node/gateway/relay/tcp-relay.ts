@@ -10,7 +10,7 @@
  * - A server gets a reset if it keeps a connection open for about two minutes after the program has closed it.
  */
 
-import { type CountersOf, declareCounters, TALLY } from '../../../stack/base/counter-classes.ts'
+import { type CountersOf, declareCounters, TALLY } from '../../../stack/base/counters.ts'
 import { ERRNO } from '../../../stack/host/host-error.ts'
 import { SOCK_STREAM } from '../../../stack/host/socket-calls.ts'
 import { enableForeignAddresses, type HeldSyn, type UnreachableKind } from '../../../stack/inet/foreign.ts'

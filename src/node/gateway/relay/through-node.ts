@@ -6,7 +6,7 @@
  */
 import type { Socket } from 'node:net'
 import { isLoopback, parseAddress } from '../../../stack/base/address/address.ts'
-import { declareCounters, plainCounters, SPLIT, TALLY } from '../../../stack/base/counter-classes.ts'
+import { declareCounters, plainCounters, SPLIT, TALLY } from '../../../stack/base/counters.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { type HeldSyn, type UnreachableKind, windowRoom } from '../../../stack/inet/foreign.ts'
 import type { IpcClient } from '../../../stack/ipc/index.ts'

@@ -8,7 +8,7 @@ import {
   REQUESTED,
   SPLIT,
   TALLY,
-} from '../../../stack/base/counter-classes.ts'
+} from '../../../stack/base/counters.ts'
 import { freemsg } from '../../../stack/streams/mblk/alloc.ts'
 import type { Mblk } from '../../../stack/streams/mblk/mblk.ts'
 import type { Stream } from '../../../stack/streams/stream.ts'

@@ -11,8 +11,7 @@ import {
   parsePrefix,
   prefixContains,
 } from '../../../stack/base/address/address.ts'
-import { canonicalName, splitHostPort } from '../../../stack/base/address/hosts.ts'
-import { isPort } from '../../../stack/base/address/port-mapping.ts'
+import { canonicalName, isPort, splitHostPort } from '../../../stack/base/address/hosts.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { embeddedV4, scopeOf } from './rules-scope.ts'
 

@@ -1,5 +1,5 @@
 /** Keeps the addresses, rules and routes of the kernel above a node equal to what the node's stack needs. */
-import { addressBytes, prefixBytes } from '../../../stack/base/address/address-bytes.ts'
+import { addressBytes, prefixBytes } from '../../../stack/base/address/address.ts'
 import { HostErrnoError } from '../../../stack/host/host-error.ts'
 import type { LinkControl } from '../../../stack/host/netlink/links.ts'
 import * as rt from '../../../stack/host/netlink/rtnetlink.ts'

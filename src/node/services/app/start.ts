@@ -1,6 +1,6 @@
 /** Runs a program on this thread as `node FILE` would, with the node's sockets behind Node's modules. */
 
-import { declareCounters, plainCounters, TALLY } from '../../../stack/base/counter-classes.ts'
+import { declareCounters, plainCounters, TALLY } from '../../../stack/base/counters.ts'
 import { loadAsMain, refuseWorkers } from '../../../stack/host/process/main-module.ts'
 import { expectProgram } from '../../../stack/host/process/uncaught.ts'
 import { interceptNodeSockets } from '../../../stack/socket/behind-node.ts'

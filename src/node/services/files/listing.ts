@@ -3,8 +3,7 @@
 import type { Dir } from 'node:fs'
 import { stat } from 'node:fs/promises'
 import { join } from 'node:path'
-import { sizeText } from '../../../stack/base/text/size.ts'
-import { dateAndTime } from '../../../stack/base/text/timestamp.ts'
+import { dateAndTime, sizeText } from '../../../stack/base/text/quantities.ts'
 
 interface ListingEntry {
   readonly name: string

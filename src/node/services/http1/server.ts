@@ -7,13 +7,13 @@ import {
   plainCounters,
   SPLIT,
   TALLY,
-} from '../../../stack/base/counter-classes.ts'
+} from '../../../stack/base/counters.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { STATUS_CODES } from '../../../stack/host/node-http.ts'
 import type { TcpConnection } from '../../../stack/socket/tcp/connection.ts'
 import { TcpListener } from '../../../stack/socket/tcp/listener.ts'
 import type { Runtime } from '../../../stack/streams/runtime.ts'
-import type { TcpListenOptions } from '../../../stack/transport/tcp-options.ts'
+import type { TcpListenOptions } from '../../../stack/transport/settings.ts'
 import type { GateOptions, PeerIdentity, Trust } from '../../../stack/transport/trust.ts'
 import { type BufferedMessage, BufferedMessageReader, parseRequestHead } from './buffered-message.ts'
 import { HttpExchange, type OutgoingContent, serializeMessage } from './exchange.ts'

@@ -1,6 +1,6 @@
 /** Formats a throughput test like iperf3. */
 
-import { formatInUnits } from '../../../stack/base/text/size.ts'
+import { formatInUnits } from '../../../stack/base/text/quantities.ts'
 import type { DatagramFigures } from './datagram-header.ts'
 import type { EndLine, EndStream, IntervalLine, StartLine } from './lines.ts'
 import { datagramSum, endDatagrams, endSum, type IperfSide, intervalSum, rate } from './report.ts'

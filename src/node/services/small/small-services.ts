@@ -7,8 +7,14 @@
  * generator sends no more than it received unless configured to.
  */
 
-import { declareCounters, NO_MEMORY, PROTOCOL, SPLIT, TALLY } from '../../../stack/base/counter-classes.ts'
-import type { Counters } from '../../../stack/base/counters.ts'
+import {
+  type Counters,
+  declareCounters,
+  NO_MEMORY,
+  PROTOCOL,
+  SPLIT,
+  TALLY,
+} from '../../../stack/base/counters.ts'
 import { dropRepliesAfterHangup, UdpEndpoint } from '../../../stack/socket/endpoint.ts'
 import { SHORTAGES } from '../../../stack/streams/health/drops.ts'
 import { allocb, freemsg } from '../../../stack/streams/mblk/alloc.ts'

@@ -6,8 +6,14 @@
  * costs only its callbacks, and no buffer.
  */
 
-import { declareCounters, limit, NO_MEMORY, SPLIT, TALLY } from '../../../stack/base/counter-classes.ts'
-import type { Counters } from '../../../stack/base/counters.ts'
+import {
+  type Counters,
+  declareCounters,
+  limit,
+  NO_MEMORY,
+  SPLIT,
+  TALLY,
+} from '../../../stack/base/counters.ts'
 import { TcpConnection } from '../../../stack/socket/tcp/connection.ts'
 import { TcpListener } from '../../../stack/socket/tcp/listener.ts'
 import { freemsg } from '../../../stack/streams/mblk/alloc.ts'

@@ -1,5 +1,5 @@
 /** The destination of a request to an HTTP proxy (RFC 9112 §3.2), and the fields to forward. */
-import { isPort } from '../../../stack/base/address/port-mapping.ts'
+import { isPort } from '../../../stack/base/address/hosts.ts'
 import type { SocksDestination } from './socks-messages.ts'
 
 const AUTHORITY = /^(?:\[([0-9a-f:.]+(?:%[\w.~-]+)?)\]|([\w.~-]+))(?::([0-9]*))?$/i

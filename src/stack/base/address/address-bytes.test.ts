@@ -1,9 +1,9 @@
 import * as fc from 'fast-check'
 import ipaddr from 'ipaddr.js'
 import { describe, expect, it } from 'vitest'
-import { addressBytes, addressText, prefixBytes } from './address-bytes.ts'
+import { addressBytes, addressText, prefixBytes } from './address.ts'
 
-describe('base/address/address-bytes', () => {
+describe('base/address/address: as bytes', () => {
   it.each([
     ['10.77.1.2', '0a4d0102'],
     ['fd77:1::2', 'fd770001000000000000000000000002'],

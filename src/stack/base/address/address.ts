@@ -2,6 +2,9 @@
  * IP addresses for display and configuration: parsing (RFC 4291 §2.2), formatting (RFC 5952), prefixes and
  * classification. The data path uses the int32 words directly.
  */
+
+import { i32 } from '../bytes.ts'
+import { StackError } from '../errors.ts'
 import { hasZone, readZone, zoneName } from './zone.ts'
 
 /** The IP version of an address. */
@@ -303,4 +306,45 @@ export function isMulticast({ family, words }: IpAddress): boolean {
 /** Returns true for an address in `169.254.0.0/16` or `fe80::/10`. */
 export function isLinkLocal({ family, words }: IpAddress): boolean {
   return family === 4 ? isLinkLocalV4(words[3]) : isLinkLocalV6(words[0])
+}
+
+/** A prefix whose address is bytes in network order, as in netlink messages and packets. */
+export interface IpPrefix {
+  /** 4 or 16 bytes */
+  readonly address: Uint8Array
+  /** Prefix length in bits. */
+  readonly length: number
+}
+
+/**
+ * @param text - an IP address without zone or prefix length
+ * @throws {@link StackError} `ERR_BAD_ADDRESS`
+ */
+export function addressBytes(text: string): Uint8Array {
+  const address = text.includes('%') ? null : parseAddress(text)
+  if (address === null)
+    throw new StackError('ERR_BAD_ADDRESS', `${JSON.stringify(text)} is not an IP address`)
+  const words = address.family === 4 ? address.words.slice(3) : address.words
+  const bytes = new Uint8Array(4 * words.length)
+  for (let i = 0; i < bytes.length; i++) bytes[i] = words[i >> 2]! >>> (24 - 8 * (i & 3))
+  return bytes
+}
+
+/**
+ * @param text - a prefix such as `10.0.0.1/24`; the length defaults to 32 (IPv4) or 128 (IPv6)
+ * @throws {@link StackError} `ERR_BAD_ADDRESS`
+ */
+export function prefixBytes(text: string): IpPrefix {
+  const host = text.split('/', 1)[0]!
+  const address = addressBytes(host)
+  const prefix = parsePrefix(text)
+  if (prefix !== null) return { address, length: prefix.length }
+  const most = address.length * 8
+  throw new StackError('ERR_BAD_ADDRESS', `${JSON.stringify(text)} has no prefix length from 0 to ${most}`)
+}
+
+/** Formats an address of 4 or 16 bytes. IPv6 follows RFC 5952. */
+export function addressText(bytes: Uint8Array): string {
+  if (bytes.length === 4) return formatV4Word(i32(bytes, 0))
+  return formatV6Words(i32(bytes, 0), i32(bytes, 4), i32(bytes, 8), i32(bytes, 12))
 }

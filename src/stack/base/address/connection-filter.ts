@@ -1,5 +1,5 @@
 /** Chooses among a host's connections. */
-import { addressBytes } from './address-bytes.ts'
+import { addressBytes } from './address.ts'
 
 export interface ConnectionFilter {
   /** Only the connections with this local port. */

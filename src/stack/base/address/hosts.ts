@@ -1,4 +1,4 @@
-/** Hosts as text, and their lookup in a hosts table, ignoring case and a trailing dot (RFC 4343, hosts(5)). */
+/** Hosts and ports as text, and the lookup of hosts in a table, ignoring case and a trailing dot (RFC 4343, hosts(5)). */
 
 /** Lower case, without a final dot. */
 export const canonicalName = (name: string): string => name.toLowerCase().replace(/\.$/, '')
@@ -31,6 +31,20 @@ export function splitHostPort(text: string, form?: 'needsPort' | 'anyPort'): [ho
 /** Writes `HOST:PORT`, or `[ADDRESS]:PORT` for IPv6. */
 export const joinHostPort = (host: string, port: number | string): string =>
   host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`
+
+/** True for a port that can be called: 1 to 65535. */
+export const isPort = (port: number): boolean => Number.isInteger(port) && port >= 1 && port <= 65_535
+
+/** Splits `[ADDRESS:]HOST_PORT:PORT`. The caller checks the values; a missing port is NaN. */
+export function splitPortMapping(text: string): { address: string; port: number; to: number } {
+  const [to, port, ...rest] = text.split(':').reverse()
+  const address = rest.reverse().join(':')
+  return {
+    address: address.replace(/^\[(.*)\]$/, '$1') || '127.0.0.1',
+    port: Number(port || Number.NaN),
+    to: Number(to),
+  }
+}
 
 const V6_WORDS = 8
 

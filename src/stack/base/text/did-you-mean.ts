@@ -1,4 +1,6 @@
 /** "Did you mean": the known word that is closest to an unknown one. The core uses it, and so it uses no package. */
+
+import { type ErrorCode, StackError } from '../errors.ts'
 import { synonymsOf } from './synonyms.ts'
 
 /** Edits (insert, delete, replace, or swap adjacent letters) needed to turn `b` into `a`. */
@@ -48,4 +50,21 @@ export function didYouMean(word: string, known: readonly string[]): string {
 export function suggestion(word: string, known: readonly string[]): string {
   const near = nearest(word, known)
   return near === null ? '' : `; did you mean "${near}"?`
+}
+
+/**
+ * Refuses a key that is not known, since a misspelled option must not be ignored.
+ * @param owner - names the module or call in the message
+ * @param noun - the message's word for a key
+ */
+export function checkKnownKeys(
+  owner: string,
+  given: object,
+  known: readonly string[],
+  code: ErrorCode = 'ERR_BAD_CONFIG',
+  noun = 'option',
+): void {
+  const key = Object.keys(given).find(one => !known.includes(one))
+  if (key !== undefined)
+    throw new StackError(code, `${owner}: unknown ${noun} "${key}"`, { hint: didYouMean(key, known) })
 }

@@ -1,4 +1,4 @@
-/** Times and rates as users type them. Sizes are in size.ts. */
+/** Times and rates as users type them. Sizes are in quantities.ts. */
 
 const TIME_UNITS_US = new Map([
   ['us', 1],

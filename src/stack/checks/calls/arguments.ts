@@ -1,7 +1,9 @@
 /** The checks of the plain arguments of the checked calls. */
+
+import { shown } from '../../base/user-code.ts'
 import type { Arena } from '../../streams/mblk/arena.ts'
 import type { AnyQueue } from '../../streams/module.ts'
-import { type Call, misuse, shown } from './misuse.ts'
+import { type Call, misuse } from './misuse.ts'
 
 /** @param name - of the parameter */
 export function mustBeInteger(call: Call, name: string, value: number, min: number, max: number): void {

@@ -1,6 +1,6 @@
 /** The calls on control messages as users get them: each checks its arguments, and then calls the built-in one. */
 import { ERROR_CODES, type ErrorCode, StackError } from '../../base/errors.ts'
-import { isPromise } from '../../base/is-promise.ts'
+import { isPromise, shown } from '../../base/user-code.ts'
 import * as condition from '../../streams/condition.ts'
 import * as flush from '../../streams/flush.ts'
 import * as ioctl from '../../streams/ioctl.ts'
@@ -20,7 +20,7 @@ import type { AnyQueue } from '../../streams/module.ts'
 import { BAND_MAX } from '../../streams/queue.ts'
 import { runnerOf } from '../module-supervisor.ts'
 import { mustBeArena, mustBeInteger, mustBeQueue } from './arguments.ts'
-import { type Call, misuse, shown } from './misuse.ts'
+import { type Call, misuse } from './misuse.ts'
 import { acquire, checkBorrowed, checkHeld } from './ownership.ts'
 import { checkQueued, suspend } from './queues.ts'
 

@@ -1,5 +1,6 @@
 /** The calls on messages as users get them: each checks its arguments, and then calls its namesake in `mblk/`. */
 import type { ReadonlyBytes } from '../../base/checksum.ts'
+import { shown } from '../../base/user-code.ts'
 import * as alloc from '../../streams/mblk/alloc.ts'
 import { type Arena, SUPER_BLOCK_BYTES } from '../../streams/mblk/arena.ts'
 import type { CopyContext, CopyCounts, CopyPlace, PortCopyPlace } from '../../streams/mblk/copy.ts'
@@ -23,7 +24,7 @@ import {
   mustFit,
   mustStayInBlock,
 } from './arguments.ts'
-import { type Call, misuse, shown } from './misuse.ts'
+import { type Call, misuse } from './misuse.ts'
 import { acquire, checkBlock, checkBorrowed, checkHeld, checkNotPassed, release } from './ownership.ts'
 
 /**

@@ -22,13 +22,3 @@ export function misuse(
   if (arena?.running && code === 'ERR_MODULE_FAULT') arena.running.violation ??= error
   return error
 }
-
-/** Names a wrong argument in a few words. */
-export function shown(value: unknown): string {
-  if (typeof value === 'string') return JSON.stringify(value.slice(0, 40))
-  if (typeof value === 'function') return 'a function'
-  if (typeof value !== 'object' || value === null) return String(value)
-  if ('rptr' in value) return 'a message'
-  if ('isRead' in value) return 'a queue'
-  return `an object (${value.constructor?.name ?? 'without a class'})`
-}

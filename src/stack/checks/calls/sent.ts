@@ -1,8 +1,9 @@
 /** The checks at a stream's head, and the errors of ownership. Every node loads this file, unlike `ownership.ts`. */
 
+import { shown } from '../../base/user-code.ts'
 import type { BlockOwner, Mblk } from '../../streams/mblk/mblk.ts'
 import { lastPassed } from '../last-passed.ts'
-import { type Call, misuse, shown } from './misuse.ts'
+import { type Call, misuse } from './misuse.ts'
 
 const ONCE_RULE = 'A message is passed on, queued or freed exactly once'
 const FREED_TEXT = `has been freed. ${ONCE_RULE}: add the missing "return", or use the result of a call such as pullupmsg`

@@ -1,5 +1,5 @@
 /** Rules for connection modules: two instances talk to each other, and each program must get what the other wrote. */
-import { assert } from '../../base/assert.ts'
+import { assert } from '../../base/errors.ts'
 import { readError } from '../../streams/condition.ts'
 import { messageFrom } from '../../streams/mblk/pullup.ts'
 import { M_DATA, M_ERROR } from '../../streams/mblk/types.ts'

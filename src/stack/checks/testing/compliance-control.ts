@@ -1,6 +1,6 @@
 /** Cases for control messages: they must be passed on, and M_FLUSH must be obeyed. */
 
-import { assert } from '../../base/assert.ts'
+import { assert } from '../../base/errors.ts'
 import { makeError, makeHangup } from '../../streams/condition.ts'
 import { makeFlush } from '../../streams/flush.ts'
 import { makeIoctl, readIoctl } from '../../streams/ioctl.ts'

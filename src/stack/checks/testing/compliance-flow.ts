@@ -1,6 +1,6 @@
 /** Order, priority and flow control. */
 
-import { assert } from '../../base/assert.ts'
+import { assert } from '../../base/errors.ts'
 import { readError } from '../../streams/condition.ts'
 import { dupmsg, freemsg } from '../../streams/mblk/alloc.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'

@@ -2,7 +2,7 @@
  * Life cycle cases: a module must not leak when it is opened, popped or closed at any moment, or runs out of memory.
  */
 
-import { assert } from '../../base/assert.ts'
+import { assert } from '../../base/errors.ts'
 import { freemsg } from '../../streams/mblk/alloc.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
 import type { Check } from './compliance-bench.ts'

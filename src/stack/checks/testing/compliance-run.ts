@@ -1,8 +1,7 @@
 /** Runs the check of one rule on a new bench. If it fails, the error names the mistake wherever that can be found. */
-import { assert } from '../../base/assert.ts'
+import { assert } from '../../base/errors.ts'
 import { type Duration, seconds } from '../../base/time.ts'
-import { moduleFiles } from '../../streams/built-in.ts'
-import type { AnyModule } from '../../streams/module.ts'
+import { type AnyModule, moduleFiles } from '../../streams/module.ts'
 import { missingMembers } from '../declaration.ts'
 import { errorLocators } from '../open-error.ts'
 import { locationInStack } from '../stack-frames.ts'

@@ -4,8 +4,7 @@
  */
 
 import { parseAddress } from '../../base/address/address.ts'
-import { assert } from '../../base/assert.ts'
-import { StackError } from '../../base/errors.ts'
+import { assert, StackError } from '../../base/errors.ts'
 import type { AnyModule, ModuleInfo } from '../../streams/module.ts'
 import { canChangePackets } from './can-change.ts'
 import type { Bench, Check, ComplianceOptions } from './compliance-bench.ts'

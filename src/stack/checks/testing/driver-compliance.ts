@@ -1,6 +1,5 @@
 /** The rules that every driver must follow on its stream, as cases like those of {@link moduleCompliance}. */
-import { assert } from '../../base/assert.ts'
-import { StackError } from '../../base/errors.ts'
+import { assert, StackError } from '../../base/errors.ts'
 import { type Duration, seconds } from '../../base/time.ts'
 import { makeFlush } from '../../streams/flush.ts'
 import { makeIoctl, readIoctl } from '../../streams/ioctl.ts'

@@ -1,11 +1,10 @@
 /** The two ends between which a module is tested: each records what reaches it, can be blocked, and can send. */
 
-import { assert } from '../../base/assert.ts'
-import { builtIn } from '../../streams/built-in.ts'
+import { assert } from '../../base/errors.ts'
 import { freemsg } from '../../streams/mblk/alloc.ts'
 import { type Mblk, toProgram } from '../../streams/mblk/mblk.ts'
 import { isHighPriority } from '../../streams/mblk/types.ts'
-import type { AnyModule, DriverInfo, ModuleInfo } from '../../streams/module.ts'
+import { type AnyModule, builtIn, type DriverInfo, type ModuleInfo } from '../../streams/module.ts'
 import { putnext } from '../../streams/putnext.ts'
 import { bcanputnext, getq, putq, type Queue } from '../../streams/queue.ts'
 import { Stream } from '../../streams/stream.ts'

@@ -16,8 +16,7 @@ import {
   parsePrefix,
   sameAddress,
 } from '../../base/address/address.ts'
-import { splitHostPort } from '../../base/address/hosts.ts'
-import { isPort } from '../../base/address/port-mapping.ts'
+import { isPort, splitHostPort } from '../../base/address/hosts.ts'
 import { StackError } from '../../base/errors.ts'
 import { MTU_MIN } from '../../base/wire.ts'
 import { formatKey, KeyPair, parseKey } from './primitives.ts'

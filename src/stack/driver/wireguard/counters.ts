@@ -1,6 +1,7 @@
 /** The counters of a WireGuard link. */
 
 import {
+  type Counters,
   declareCounters,
   limit,
   NO_MEMORY,
@@ -8,8 +9,7 @@ import {
   PROTOCOL,
   SPLIT,
   TALLY,
-} from '../../base/counter-classes.ts'
-import type { Counters } from '../../base/counters.ts'
+} from '../../base/counters.ts'
 
 export const TUNNEL_COUNTERS = declareCounters({
   'rx-packets': TALLY,

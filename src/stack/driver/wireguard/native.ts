@@ -1,6 +1,6 @@
 /** The fast way: the shim encrypts a batch with one call, and moves it with one system call. */
 
-import { assert } from '../../base/assert.ts'
+import { assert } from '../../base/errors.ts'
 import { payloadWatcher } from '../../base/payload.ts'
 import { ERRNO, errnoName, orThrow } from '../../host/host-error.ts'
 import { DESC_WORDS, POLL_READABLE, POLL_WRITABLE, type Shim } from '../../host/shim.ts'

@@ -4,7 +4,7 @@ import { closeSync, existsSync, openSync, readSync } from 'node:fs'
 import { isAbsolute } from 'node:path'
 import { StackError } from '../../base/errors.ts'
 import { decodeText } from '../../base/text/decode.ts'
-import { exactBytesText } from '../../base/text/size.ts'
+import { exactBytesText } from '../../base/text/quantities.ts'
 import { PACKAGE_ROOT, packagePath } from '../package-path.ts'
 
 export interface TextFileOptions {

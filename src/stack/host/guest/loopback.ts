@@ -1,6 +1,6 @@
 /** The kernel's side of a guest's loopback: it diverts chosen packets to the TUN device, and finds their sockets. */
 
-import { prefixBytes } from '../../base/address/address-bytes.ts'
+import { prefixBytes } from '../../base/address/address.ts'
 import { IPPROTO_TCP, IPPROTO_UDP } from '../../base/wire.ts'
 import { LinkControl } from '../netlink/links.ts'
 import {

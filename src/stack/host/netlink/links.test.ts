@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { addressBytes } from '../../base/address/address-bytes.ts'
+import { addressBytes } from '../../base/address/address.ts'
 import { createNamespace, deleteNamespace } from '../namespace.ts'
 import type { Shim } from '../shim.ts'
 import { shim as loaded, missing, titleWithSkipReason } from '../testing/requirements.ts'

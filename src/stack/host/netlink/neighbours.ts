@@ -1,5 +1,5 @@
 /** Reserves entries in the kernel's neighbour table. @see neigh_add and neigh_alloc, net/core/neighbour.c */
-import { addressText } from '../../base/address/address-bytes.ts'
+import { addressText } from '../../base/address/address.ts'
 import { StackError } from '../../base/errors.ts'
 import type { LinkControl } from './links.ts'
 import {

@@ -2,7 +2,7 @@
  * Makes the new TCP connections to one address and port start with a congestion control. A rule leads them to a table
  * of their own, which holds a copy of the address's route with `congctl`. No other connection is affected.
  */
-import { addressBytes } from '../../base/address/address-bytes.ts'
+import { addressBytes } from '../../base/address/address.ts'
 import { IPPROTO_TCP } from '../../base/wire.ts'
 import { HostErrnoError } from '../host-error.ts'
 import type { LinkControl } from './links.ts'

@@ -4,7 +4,7 @@
  * @see rtnetlink(7), linux/if_link.h, linux/if_addr.h, linux/rtnetlink.h
  */
 
-import { addressText, type IpPrefix } from '../../base/address/address-bytes.ts'
+import { addressText, type IpPrefix } from '../../base/address/address.ts'
 import { IFF_MULTI_QUEUE, IFF_NO_PI, IFF_VNET_HDR } from '../tun.ts'
 import {
   attributeBytes,

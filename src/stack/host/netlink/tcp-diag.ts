@@ -1,5 +1,5 @@
 /** Samples the kernel's TCP connections, as `ss -ti` does. @see sock_diag(7), struct tcp_info in linux/tcp.h */
-import { addressText } from '../../base/address/address-bytes.ts'
+import { addressText } from '../../base/address/address.ts'
 import type { TcpSample, TcpSamples } from '../../base/tcp-sample.ts'
 import type { Shim } from '../shim.ts'
 import * as netlink from './netlink.ts'

@@ -1,5 +1,6 @@
 /** Runs programs in a command's foreground. They share its terminal and receive each Ctrl-C exactly once. */
 import { type ChildProcess, spawn } from 'node:child_process'
+import { StackError } from '../../base/errors.ts'
 import { interruptionOf } from './interruption.ts'
 import { processGroupOf, shellExitCode } from './processes.ts'
 
@@ -74,3 +75,6 @@ export async function rerunInForeground(start: () => ChildProcess, interrupt: Ab
   if (child?.signalCode) interrupt.throwIfAborted()
   return code
 }
+
+export const cannotRun = (program: string, errno = 'EIO'): StackError =>
+  new StackError(errno === 'ENOENT' ? 'ERR_NOT_FOUND' : 'ERR_ACCESS', `cannot run ${program}: ${errno}`)

@@ -9,8 +9,7 @@ import {
   udpDatagram,
 } from '../../../../test/support/inet/packets.ts'
 import type { TestLink } from '../../../../test/support/inet/test-link.ts'
-import { formatAddress, parseAddress } from '../../base/address/address.ts'
-import { addressBytes } from '../../base/address/address-bytes.ts'
+import { addressBytes, formatAddress, parseAddress } from '../../base/address/address.ts'
 import { fold, sumBytes } from '../../base/checksum.ts'
 import { milliseconds } from '../../base/time.ts'
 import { ACK, FIN, RST, SYN } from '../../base/wire.ts'

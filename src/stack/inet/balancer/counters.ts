@@ -1,7 +1,6 @@
 /** The counters of a balancer. */
 
-import { declareCounters, limit, PROTOCOL, TALLY } from '../../base/counter-classes.ts'
-import type { Counters } from '../../base/counters.ts'
+import { type Counters, declareCounters, limit, PROTOCOL, TALLY } from '../../base/counters.ts'
 import type { UnintendedDrops } from '../../streams/health/drops.ts'
 
 const COUNTERS = declareCounters({

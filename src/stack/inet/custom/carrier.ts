@@ -2,14 +2,14 @@
 
 import { formatAddress, type IpAddress, resolveDestination } from '../../base/address/address.ts'
 import {
+  type Counters,
   declareCounters,
   PROTOCOL,
   plainCounters,
   REQUESTED,
   SPLIT,
   TALLY,
-} from '../../base/counter-classes.ts'
-import type { Counters } from '../../base/counters.ts'
+} from '../../base/counters.ts'
 import { StackError } from '../../base/errors.ts'
 import {
   IPPROTO_UDP,

@@ -2,7 +2,9 @@
  * A connection as a user's transport gets it. It checks the arguments of each call, and hides the stack's own members.
  * The calls are bound, so they can be destructured.
  */
-import { type Call, misuse, shown } from '../../checks/calls/misuse.ts'
+
+import { shown } from '../../base/user-code.ts'
+import { type Call, misuse } from '../../checks/calls/misuse.ts'
 import type { BorrowedMblk } from '../../streams/mblk/mblk.ts'
 import { INSPECT } from '../../streams/mblk/print.ts'
 import type { Runtime } from '../../streams/runtime.ts'

@@ -1,5 +1,7 @@
 /** Checks the messages and timers that a user's protocol passes to the stack, and frees those that it was lent. */
-import { type Call, misuse, shown } from '../../checks/calls/misuse.ts'
+
+import { shown } from '../../base/user-code.ts'
+import { type Call, misuse } from '../../checks/calls/misuse.ts'
 import { checkBorrowed, release } from '../../checks/calls/ownership.ts'
 import type { BorrowedMblk, Mblk } from '../../streams/mblk/mblk.ts'
 import { M_DATA } from '../../streams/mblk/types.ts'

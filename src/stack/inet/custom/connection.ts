@@ -1,6 +1,6 @@
 /** One connection of a user's transport: the driver's end of the program's stream, and the calls of the protocol, unchecked. */
 
-import { plainCounters } from '../../base/counter-classes.ts'
+import { plainCounters } from '../../base/counters.ts'
 import type { StackError } from '../../base/errors.ts'
 import { refuseUnusedHandlers } from '../../checks/definition.ts'
 import { KINDS } from '../../checks/kinds.ts'

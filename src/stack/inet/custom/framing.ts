@@ -1,7 +1,7 @@
 /** The packets of a user's transport: two ports, the protocol's header, and the payload. */
 import { putU16 } from '../../base/bytes.ts'
+import { shown } from '../../base/user-code.ts'
 import { IPPROTO_TCP } from '../../base/wire.ts'
-import { shown } from '../../checks/calls/misuse.ts'
 import { allocb, dupmsg, freemsg } from '../../streams/mblk/alloc.ts'
 import { type Arena, HEADROOM_BYTES } from '../../streams/mblk/arena.ts'
 import { byteAt } from '../../streams/mblk/byte-at.ts'

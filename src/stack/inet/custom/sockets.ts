@@ -1,7 +1,7 @@
 /** A running protocol below datagram sockets: an instance of UDP's multiplexor, with the user's code for the header. */
 import { StackError } from '../../base/errors.ts'
-import { resultError } from '../../base/user-code.ts'
-import { type Call, misuse, shown } from '../../checks/calls/misuse.ts'
+import { resultError, shown } from '../../base/user-code.ts'
+import { type Call, misuse } from '../../checks/calls/misuse.ts'
 import { refuseUnusedHandlers } from '../../checks/definition.ts'
 import { KINDS, type Kind } from '../../checks/kinds.ts'
 import { refusePromise } from '../../checks/runner.ts'

@@ -7,7 +7,7 @@ import {
   PROTOCOL,
   SPLIT,
   TALLY,
-} from '../../base/counter-classes.ts'
+} from '../../base/counters.ts'
 
 export const ETHER_COUNTERS = declareCounters({
   'frames-in': TALLY,

@@ -7,8 +7,7 @@ import {
   PEER_MAC,
 } from '../../../../test/support/inet/ether-fixture.ts'
 import { ipv4Packet, ipv6Packet, pattern } from '../../../../test/support/inet/packets.ts'
-import { parseAddress } from '../../base/address/address.ts'
-import { addressBytes } from '../../base/address/address-bytes.ts'
+import { addressBytes, parseAddress } from '../../base/address/address.ts'
 import { parseMac } from '../../base/address/mac.ts'
 import { fold, sumBytes } from '../../base/checksum.ts'
 import { nonZero } from '../../base/counters.ts'

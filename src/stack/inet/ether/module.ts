@@ -5,7 +5,6 @@
 
 import { formatAddress, fromWords, isMapped } from '../../base/address/address.ts'
 import { formatMac, localMac } from '../../base/address/mac.ts'
-import { builtIn } from '../../streams/built-in.ts'
 import {
   CTL_LINK_INFO,
   controlCode,
@@ -17,7 +16,7 @@ import {
 import { freemsg } from '../../streams/mblk/alloc.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
 import { M_CTL, M_DATA } from '../../streams/mblk/types.ts'
-import type { ModuleInfo } from '../../streams/module.ts'
+import { builtIn, type ModuleInfo } from '../../streams/module.ts'
 import { putnext } from '../../streams/putnext.ts'
 import type { Queue } from '../../streams/queue.ts'
 import type { Ip } from '../ip/ip.ts'

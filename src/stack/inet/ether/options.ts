@@ -3,7 +3,7 @@
 import { parseAddress } from '../../base/address/address.ts'
 import { isHostMac, type MacAddress, parseMac } from '../../base/address/mac.ts'
 import { StackError } from '../../base/errors.ts'
-import { checkKnownKeys } from '../../base/known-keys.ts'
+import { checkKnownKeys } from '../../base/text/did-you-mean.ts'
 import type { PermanentNeighbour } from './neighbours.ts'
 
 /** Most permanent entries per link. The rest of the table stays free for other addresses. */

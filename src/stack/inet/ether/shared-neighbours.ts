@@ -11,10 +11,9 @@ import {
   IPV4_HEADER_SIZE,
   IPV6_HEADER_SIZE,
 } from '../../base/wire.ts'
-import { builtIn } from '../../streams/built-in.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
 import { M_DATA } from '../../streams/mblk/types.ts'
-import type { ModuleInfo } from '../../streams/module.ts'
+import { builtIn, type ModuleInfo } from '../../streams/module.ts'
 import type { Queue } from '../../streams/queue.ts'
 import type { IpInterface } from '../ip/addresses/interfaces.ts'
 import type { Ip } from '../ip/ip.ts'

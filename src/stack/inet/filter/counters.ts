@@ -1,7 +1,14 @@
 /** The counters of a filter. */
 
-import { declareCounters, limit, PROTOCOL, REQUESTED, SPLIT, TALLY } from '../../base/counter-classes.ts'
-import type { Counters } from '../../base/counters.ts'
+import {
+  type Counters,
+  declareCounters,
+  limit,
+  PROTOCOL,
+  REQUESTED,
+  SPLIT,
+  TALLY,
+} from '../../base/counters.ts'
 import type { UnintendedDrops } from '../../streams/health/drops.ts'
 
 const TABLE_FULL = limit(

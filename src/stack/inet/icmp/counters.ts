@@ -1,5 +1,5 @@
 /** The counters of the ICMP driver. */
-import { declareCounters, NO_MEMORY, PROTOCOL, REQUESTED, TALLY } from '../../base/counter-classes.ts'
+import { declareCounters, NO_MEMORY, PROTOCOL, REQUESTED, TALLY } from '../../base/counters.ts'
 
 export const ICMP_COUNTERS = declareCounters({
   'requests-out': TALLY,

@@ -7,7 +7,7 @@
 import { isMapped, MAPPED_WORD } from '../../base/address/address.ts'
 import { LINK_LOCAL_WORD } from '../../base/address/zone.ts'
 import { fold } from '../../base/checksum.ts'
-import { declareCounters, limit } from '../../base/counter-classes.ts'
+import { declareCounters, limit } from '../../base/counters.ts'
 import {
   FRAGMENT_HEADER_SIZE,
   ICMP_HEADER_SIZE,

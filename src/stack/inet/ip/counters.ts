@@ -1,7 +1,14 @@
 /** All counters of IP and ICMP: traffic and drop reasons. */
 
-import { declareCounters, NO_MEMORY, PROTOCOL, REQUESTED, SPLIT, TALLY } from '../../base/counter-classes.ts'
-import type { Counters } from '../../base/counters.ts'
+import {
+  type Counters,
+  declareCounters,
+  NO_MEMORY,
+  PROTOCOL,
+  REQUESTED,
+  SPLIT,
+  TALLY,
+} from '../../base/counters.ts'
 
 export const IP_COUNTERS = declareCounters({
   // Packets that passed

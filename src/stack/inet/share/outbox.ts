@@ -1,7 +1,6 @@
 /** Writes records for the other processors. A record that finds its ring full is lost, as on a link, and counted. */
 import type { AddressWords } from '../../base/address/address.ts'
-import { declareCounters, NO_MEMORY, OVERRUN, REQUESTED, TALLY } from '../../base/counter-classes.ts'
-import type { Counters } from '../../base/counters.ts'
+import { type Counters, declareCounters, NO_MEMORY, OVERRUN, REQUESTED, TALLY } from '../../base/counters.ts'
 import type { UnintendedDrops } from '../../streams/health/drops.ts'
 import { freemsg } from '../../streams/mblk/alloc.ts'
 import type { BorrowedMblk, Mblk } from '../../streams/mblk/mblk.ts'

@@ -18,11 +18,10 @@ import {
   IPV4_HEADER_SIZE,
   IPV6_HEADER_SIZE,
 } from '../../base/wire.ts'
-import { builtIn } from '../../streams/built-in.ts'
 import { freemsg } from '../../streams/mblk/alloc.ts'
 import type { BorrowedMblk, Mblk } from '../../streams/mblk/mblk.ts'
 import { messageBytes } from '../../streams/mblk/message.ts'
-import type { AnyQueue, DriverInfo } from '../../streams/module.ts'
+import { type AnyQueue, builtIn, type DriverInfo } from '../../streams/module.ts'
 import { putnext } from '../../streams/putnext.ts'
 import { qenable, WR } from '../../streams/queue.ts'
 import { holdsRead, READ_PACKETS, readCost } from '../../streams/read-bound.ts'

@@ -8,18 +8,17 @@
 import { isGroupMac } from '../../base/address/mac.ts'
 import {
   type CounterLimit,
+  type Counters,
   declareCounters,
   limit,
   NO_MEMORY,
   PROTOCOL,
   SPLIT,
   TALLY,
-} from '../../base/counter-classes.ts'
-import type { Counters } from '../../base/counters.ts'
+} from '../../base/counters.ts'
 import { StackError } from '../../base/errors.ts'
 import { vlanOf } from '../../base/vlan.ts'
 import { ETHERNET_HEADER_SIZE } from '../../base/wire.ts'
-import { builtIn } from '../../streams/built-in.ts'
 import { readError } from '../../streams/condition.ts'
 import { driverFlush, headFlush } from '../../streams/flush.ts'
 import { answerIoctl, readIoctl } from '../../streams/ioctl.ts'
@@ -35,7 +34,7 @@ import type { Mblk } from '../../streams/mblk/mblk.ts'
 import { messageBytes } from '../../streams/mblk/message.ts'
 import { pullupmsg } from '../../streams/mblk/pullup.ts'
 import { M_CTL, M_DATA, M_ERROR, M_FLUSH, M_HANGUP, M_IOCTL } from '../../streams/mblk/types.ts'
-import type { AnyQueue, DriverInfo, LowerInfo } from '../../streams/module.ts'
+import { type AnyQueue, builtIn, type DriverInfo, type LowerInfo } from '../../streams/module.ts'
 import { putnext } from '../../streams/putnext.ts'
 import type { Queue } from '../../streams/queue.ts'
 import type { Runtime } from '../../streams/runtime.ts'

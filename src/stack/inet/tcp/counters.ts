@@ -3,8 +3,15 @@
  * spelling.
  */
 
-import { declareCounters, limit, NO_MEMORY, PROTOCOL, SPLIT, TALLY } from '../../base/counter-classes.ts'
-import type { Counters } from '../../base/counters.ts'
+import {
+  type Counters,
+  declareCounters,
+  limit,
+  NO_MEMORY,
+  PROTOCOL,
+  SPLIT,
+  TALLY,
+} from '../../base/counters.ts'
 
 const MORE_MEMORY =
   'raise "tcp: {memoryBytes}", by default 48MiB or 6 times the largest buffer; ' +

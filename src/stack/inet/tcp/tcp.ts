@@ -51,7 +51,7 @@
  *   servers rely on that for their last message. A longer message is cut short.
  */
 
-import type { CountersOf } from '../../base/counter-classes.ts'
+import type { CountersOf } from '../../base/counters.ts'
 import type { Random } from '../../base/prng.ts'
 import type { UnintendedDrops } from '../../streams/health/drops.ts'
 import type { Arena } from '../../streams/mblk/arena.ts'

@@ -1,6 +1,7 @@
 /** All UDP counters: traffic and drop reasons. */
 
 import {
+  type Counters,
   declareCounters,
   limit,
   NO_MEMORY,
@@ -8,8 +9,7 @@ import {
   REQUESTED,
   SPLIT,
   TALLY,
-} from '../../base/counter-classes.ts'
-import type { Counters } from '../../base/counters.ts'
+} from '../../base/counters.ts'
 
 export const UDP_COUNTERS = declareCounters({
   // In

@@ -3,7 +3,7 @@
  * limited in bytes and messages, uses blocks no larger than needed, and is cut first when the arena runs low.
  */
 
-import { declareCounters, limit } from '../../base/counter-classes.ts'
+import { declareCounters, limit } from '../../base/counters.ts'
 import { allocb, dupmsg, freemsg } from '../../streams/mblk/alloc.ts'
 import { FRAME_BLOCK_BYTES, HEADROOM_BYTES } from '../../streams/mblk/arena.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'

@@ -1,8 +1,14 @@
 /** UDP's state for one endpoint: its local address, its peer, its settings and its counters. */
 
 import { fromWords, type IpAddress, isMapped } from '../../base/address/address.ts'
-import { declareCounters, plainCounters, REQUESTED, SPLIT, TALLY } from '../../base/counter-classes.ts'
-import type { Counters } from '../../base/counters.ts'
+import {
+  type Counters,
+  declareCounters,
+  plainCounters,
+  REQUESTED,
+  SPLIT,
+  TALLY,
+} from '../../base/counters.ts'
 import type { AnyQueue } from '../../streams/module.ts'
 import { HEAD_HIWAT } from '../../streams/stream-head.ts'
 import type { DatagramEnd, EndpointNames } from '../../transport/datagram-end.ts'

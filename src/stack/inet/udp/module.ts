@@ -5,14 +5,13 @@
  */
 
 import { StackError } from '../../base/errors.ts'
-import { builtIn } from '../../streams/built-in.ts'
 import { makeHangup } from '../../streams/condition.ts'
 import { driverFlush, headFlush } from '../../streams/flush.ts'
 import { answerIoctl, readIoctl } from '../../streams/ioctl.ts'
 import { freemsg } from '../../streams/mblk/alloc.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
 import { M_DATA, M_FLUSH, M_IOCTL, M_PROTO } from '../../streams/mblk/types.ts'
-import type { AnyQueue, DriverInfo } from '../../streams/module.ts'
+import { type AnyQueue, builtIn, type DriverInfo } from '../../streams/module.ts'
 import { putnext } from '../../streams/putnext.ts'
 import { canputnext, FLUSHALL, flushq, getq, putq, type Queue, WR } from '../../streams/queue.ts'
 import type { Runtime } from '../../streams/runtime.ts'

@@ -11,8 +11,7 @@
  *   disconnected (`ended-overrun`).
  */
 
-import { declareCounters, plainCounters, REQUESTED, TALLY } from '../../base/counter-classes.ts'
-import type { Counters } from '../../base/counters.ts'
+import { type Counters, declareCounters, plainCounters, REQUESTED, TALLY } from '../../base/counters.ts'
 import { StackError } from '../../base/errors.ts'
 import { errnoName } from '../../host/host-error.ts'
 import { type Shim, shimHint, tryShim } from '../../host/shim.ts'

@@ -1,7 +1,7 @@
 /** The relay's TCP listeners: one on the node for each of the program's servers. */
 import { OPEN_LISTENER, Server } from '../../socket/net/server.ts'
 import { TcpListener } from '../../socket/tcp/listener.ts'
-import type { TcpListenOptions } from '../../transport/tcp-options.ts'
+import type { TcpListenOptions } from '../../transport/settings.ts'
 import type { IpcClient } from '../interface.ts'
 import type { ConnectionRelay } from './connection-relay.ts'
 import type { AddressAndPort, Listen } from './messages.ts'

@@ -1,7 +1,7 @@
 /** Options of a capture: which packets it records, and how much of each. */
 
 import { StackError } from '../../base/errors.ts'
-import { checkKnownKeys } from '../../base/known-keys.ts'
+import { checkKnownKeys } from '../../base/text/did-you-mean.ts'
 import { type PacketFilter, parseCaptureFilter } from './capture-filter.ts'
 
 /** @sealed */

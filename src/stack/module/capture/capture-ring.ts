@@ -2,7 +2,7 @@
  * A preallocated ring buffer for blocks not yet written. When it is full, it either refuses new blocks or evicts the
  * oldest.
  */
-import { assert } from '../../base/assert.ts'
+import { assert } from '../../base/errors.ts'
 
 /** Bytes 4 to 7 of every pcapng block are its length. */
 const LENGTH_AT = 4

@@ -1,5 +1,5 @@
 /** The packet tests behind the words of a capture filter, and the parsing of their values. */
-import { type IpPrefix, prefixBytes } from '../../base/address/address-bytes.ts'
+import { type IpPrefix, prefixBytes } from '../../base/address/address.ts'
 import { isTagType, TAG_AT, TAG_BYTES } from '../../base/vlan.ts'
 import { ETHERTYPE_ARP, IPV6_NEXT_HEADER } from '../../base/wire.ts'
 import { type PacketCursor, VLAN_MASK } from '../../packet/reader.ts'

@@ -1,7 +1,7 @@
 /** Makes a `DriverInfo` of a few functions. It handles link queries, flushes, requests and flow control for them. */
 import { StackError } from '../../base/errors.ts'
-import { isPromise } from '../../base/is-promise.ts'
 import { PacketModuleOptions } from '../../base/module-options.ts'
+import { isPromise } from '../../base/user-code.ts'
 import { MTU_MAX, MTU_MIN } from '../../base/wire.ts'
 import { driverFlush, headFlush, makeLinkInfo, makeLinkQuery, nakIoctl } from '../../checks/calls/control.ts'
 import { freemsg } from '../../checks/calls/messages.ts'

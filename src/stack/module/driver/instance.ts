@@ -1,15 +1,15 @@
 /** One open instance of a defined driver: its link's state, its flow control, and the calls that the user makes. */
 
-import { declareCounters, plainCounters, TALLY } from '../../base/counter-classes.ts'
-import { countByName } from '../../base/counters.ts'
+import { countByName, declareCounters, plainCounters, TALLY } from '../../base/counters.ts'
 import { StackError } from '../../base/errors.ts'
 import { after, milliseconds } from '../../base/time.ts'
 import type { Timer } from '../../base/timers.ts'
+import { shown } from '../../base/user-code.ts'
 import { ETHERNET_HEADER_SIZE, MTU_DEFAULT, MTU_MAX } from '../../base/wire.ts'
 import { mustBeInteger } from '../../checks/calls/arguments.ts'
 import { makeLinkInfo } from '../../checks/calls/control.ts'
 import { freemsg, messageFrom, readMessage } from '../../checks/calls/messages.ts'
-import { type Call, misuse, shown } from '../../checks/calls/misuse.ts'
+import { type Call, misuse } from '../../checks/calls/misuse.ts'
 import { checkHeld } from '../../checks/calls/ownership.ts'
 import { putnext, putq } from '../../checks/calls/queues.ts'
 import { reportCloseFault } from '../../checks/code-failure.ts'

@@ -11,9 +11,9 @@ import {
 } from '../../base/address/address.ts'
 import type { PacketAddress } from '../../base/address/packet-address.ts'
 import { StackError } from '../../base/errors.ts'
-import { checkKnownKeys } from '../../base/known-keys.ts'
+import { checkKnownKeys } from '../../base/text/did-you-mean.ts'
+import { shown } from '../../base/user-code.ts'
 import { IPPROTO_UDP, NH_DESTINATION, NH_FRAGMENT, NH_NONE, NH_ROUTING } from '../../base/wire.ts'
-import { shown } from '../../checks/calls/misuse.ts'
 import type { OuterSettings } from '../../transport/tunnels.ts'
 import type { DriverTunnel } from './definition.ts'
 

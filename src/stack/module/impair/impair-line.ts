@@ -1,5 +1,5 @@
 /** The delay queue of one direction, ordered by due time. Its entries are pooled. */
-import { assert } from '../../base/assert.ts'
+import { assert } from '../../base/errors.ts'
 import type { Instant } from '../../base/time.ts'
 import type { Holder, Mblk } from '../../streams/mblk/mblk.ts'
 import { messageBytes } from '../../streams/mblk/message.ts'

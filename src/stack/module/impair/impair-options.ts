@@ -1,10 +1,10 @@
 /** Impairments of a link, as users write them: `delay: 10ms`, `loss: 0.5%`, `rate: 20mbit`. */
 
-import { addressText, type IpPrefix, prefixBytes } from '../../base/address/address-bytes.ts'
+import { addressText, type IpPrefix, prefixBytes } from '../../base/address/address.ts'
 import { formatMac, type MacAddress, parseMac } from '../../base/address/mac.ts'
 import { StackError } from '../../base/errors.ts'
 import { didYouMean } from '../../base/text/did-you-mean.ts'
-import { parseBytes } from '../../base/text/size.ts'
+import { parseBytes } from '../../base/text/quantities.ts'
 import { parseRate, parseTime, RATE_FORMS } from '../../base/text/units.ts'
 import { EXCLUSIVE_KEYS, IMPAIR_KEYS } from './impair-keys.ts'
 import { withoutPreset } from './impair-presets.ts'

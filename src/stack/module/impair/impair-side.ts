@@ -4,8 +4,7 @@
  * delay line too.
  */
 
-import { declareCounters, NO_MEMORY, REQUESTED, SPLIT, TALLY } from '../../base/counter-classes.ts'
-import type { Counters } from '../../base/counters.ts'
+import { type Counters, declareCounters, NO_MEMORY, REQUESTED, SPLIT, TALLY } from '../../base/counters.ts'
 import type { Random } from '../../base/prng.ts'
 import { SharedNumber } from '../../base/shared-number.ts'
 import { earlier, type Instant, instant } from '../../base/time.ts'

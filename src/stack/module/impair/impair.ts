@@ -21,7 +21,6 @@ import type { Instant } from '../../base/time.ts'
 import type { Timer } from '../../base/timers.ts'
 import { isLinkStream } from '../../checks/hosted-driver.ts'
 import { instanceName } from '../../checks/instance.ts'
-import { builtIn } from '../../streams/built-in.ts'
 import { flushAsAsked } from '../../streams/flush.ts'
 import { answerIoctl, readIoctl } from '../../streams/ioctl.ts'
 import {
@@ -48,7 +47,7 @@ import {
   M_FLUSH,
   M_IOCTL,
 } from '../../streams/mblk/types.ts'
-import type { ModuleInfo } from '../../streams/module.ts'
+import { builtIn, type ModuleInfo } from '../../streams/module.ts'
 import { putnext } from '../../streams/putnext.ts'
 import { bcanputnext, getq, putbq, type Queue } from '../../streams/queue.ts'
 import type { Runtime } from '../../streams/runtime.ts'

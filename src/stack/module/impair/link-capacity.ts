@@ -1,6 +1,6 @@
 /** How much one direction of a link may hold: by the user's `limitBytes`, and by Putnext's own bounds. */
 
-import { declareCounters, limit } from '../../base/counter-classes.ts'
+import { declareCounters, limit } from '../../base/counters.ts'
 import { FRAME_BLOCK_BYTES } from '../../streams/mblk/arena.ts'
 import type { ImpairSettings } from './impair-options.ts'
 

@@ -2,9 +2,10 @@
 import { formatAddress as formatIp, type IpAddress, parseAddress } from '../../base/address/address.ts'
 import { type MacAddress, parseMac } from '../../base/address/mac.ts'
 import { type PacketAddress, packetAddress } from '../../base/address/packet-address.ts'
+import { shown } from '../../base/user-code.ts'
 import { ETHERNET_HEADER_SIZE } from '../../base/wire.ts'
 import { mustBeBytes } from '../../checks/calls/arguments.ts'
-import { type Call, misuse, shown } from '../../checks/calls/misuse.ts'
+import { type Call, misuse } from '../../checks/calls/misuse.ts'
 import { PacketCursor } from '../reader.ts'
 
 /**

@@ -1,8 +1,9 @@
 /** The builders as users get them. They check the types in a description, and `../build.ts` checks its values. */
 import { StackError } from '../../base/errors.ts'
 import { didYouMean } from '../../base/text/did-you-mean.ts'
+import { shown } from '../../base/user-code.ts'
 import { mustBeArena, mustBeInteger } from '../../checks/calls/arguments.ts'
-import { type Call, misuse, shown } from '../../checks/calls/misuse.ts'
+import { type Call, misuse } from '../../checks/calls/misuse.ts'
 import { acquire } from '../../checks/calls/ownership.ts'
 import type { Arena } from '../../streams/mblk/arena.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'

@@ -1,7 +1,9 @@
 /** The calls that add and remove headers, as users get them: each checks its arguments, and then calls its namesake. */
+
+import { shown } from '../../base/user-code.ts'
 import { MTU_MIN } from '../../base/wire.ts'
 import { mustBeInteger } from '../../checks/calls/arguments.ts'
-import { type Call, misuse, shown } from '../../checks/calls/misuse.ts'
+import { type Call, misuse } from '../../checks/calls/misuse.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
 import * as fragments from '../fragments.ts'
 import * as headers from '../headers.ts'

@@ -7,7 +7,7 @@
 import dgram from 'node:dgram'
 import { errorMonitor } from 'node:events'
 import { isIP } from 'node:net'
-import { isPort } from '../../base/address/port-mapping.ts'
+import { isPort } from '../../base/address/hosts.ts'
 import { requireNode } from '../../base/other-runtime.ts'
 import { newChunk } from '../../memory/chunks.ts'
 import type { Stream } from '../../streams/stream.ts'

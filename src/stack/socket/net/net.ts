@@ -13,10 +13,7 @@ import { type ConnectArguments, connect, Socket } from './socket.ts'
 import { checkStack } from './stack.ts'
 import type { ServerOptions, SocketOptions } from './types.ts'
 
-export type {
-  TcpConnectOptions,
-  TcpListenOptions,
-} from '../../transport/tcp-options.ts'
+export type { TcpConnectOptions, TcpListenOptions } from '../../transport/settings.ts'
 export type { CodedError } from '../coded-error.ts'
 export type { SystemCallError } from '../errors.ts'
 export type { Hosts, Keepalive, SocketHost } from '../host.ts'

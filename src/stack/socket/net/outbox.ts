@@ -2,8 +2,7 @@
  * A program's writes on their way into the stack. Data is copied once, since the program may change it as soon as the
  * write completes. The chunks of one `_writev`, however small, go into large blocks. Lent chunks are not copied.
  */
-import { ADOPT_BYTES, adopt, nextBlockBytes } from '../../streams/mblk/adopt.ts'
-import { allocb, freemsg } from '../../streams/mblk/alloc.ts'
+import { ADOPT_BYTES, adopt, allocb, freemsg, nextBlockBytes } from '../../streams/mblk/alloc.ts'
 import { type Arena, FRAME_BLOCK_BYTES, HEADROOM_BYTES } from '../../streams/mblk/arena.ts'
 import { copyBytes, writeText } from '../../streams/mblk/copy.ts'
 import type { Mblk, UniqueMblk } from '../../streams/mblk/mblk.ts'

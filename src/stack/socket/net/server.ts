@@ -2,7 +2,7 @@
 import { channel } from 'node:diagnostics_channel'
 import dns from 'node:dns'
 import net, { type LookupFunction } from 'node:net'
-import type { TcpListenOptions } from '../../transport/tcp-options.ts'
+import type { TcpListenOptions } from '../../transport/settings.ts'
 import { errnoNameOf } from '../errors.ts'
 import { onTransportOf, type SocketHost } from '../host.ts'
 import { lookupOf } from '../lookup.ts'

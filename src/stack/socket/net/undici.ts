@@ -2,7 +2,7 @@
 import net from 'node:net'
 import type tls from 'node:tls'
 import { BoundedMap } from '../../base/bounded-map.ts'
-import { requireTime } from '../../base/require-time.ts'
+import { requireTime } from '../../base/time.ts'
 import { coded } from '../coded-error.ts'
 import type { SocketHost } from '../host.ts'
 import { connect } from './socket.ts'

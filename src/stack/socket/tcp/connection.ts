@@ -36,10 +36,9 @@ import {
   URGENT_IND,
   URGENT_REQ,
 } from '../../transport/primitives.ts'
-import type { ConnectionSettings } from '../../transport/settings.ts'
+import type { ConnectionSettings, TcpConnectOptions } from '../../transport/settings.ts'
 import type { StateName } from '../../transport/states.ts'
 import type { TcpInfo } from '../../transport/tcp-info.ts'
-import type { TcpConnectOptions } from '../../transport/tcp-options.ts'
 import type { Admission } from '../../transport/trust.ts'
 import { checkMessage, checkOwned } from './arguments.ts'
 import { openTcp } from './open.ts'

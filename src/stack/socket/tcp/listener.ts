@@ -11,8 +11,7 @@ import type { ListeningEnd } from '../../transport/ends.ts'
 import type { SocketName } from '../../transport/names.ts'
 import { openAs, portClaimsOf } from '../../transport/port-claims.ts'
 import { CONN_CON, CONN_IND, DISCON_IND, primitiveOf } from '../../transport/primitives.ts'
-import type { ConnectionSettings } from '../../transport/settings.ts'
-import type { TcpListenOptions } from '../../transport/tcp-options.ts'
+import type { ConnectionSettings, TcpListenOptions } from '../../transport/settings.ts'
 import {
   type GateOptions,
   gatedPort,

@@ -4,7 +4,7 @@ import type { Runtime } from '../../streams/runtime.ts'
 import { Stream } from '../../streams/stream.ts'
 import { protocolHosts } from '../../transport/custom.ts'
 import { checkPort } from '../../transport/rpc-transport.ts'
-import type { TcpListenOptions } from '../../transport/tcp-options.ts'
+import type { TcpListenOptions } from '../../transport/settings.ts'
 
 /** @throws StackError `ERR_NETWORK_DOWN` if there is no TCP any more, or none yet; `ERR_NOT_FOUND` for a transport */
 export function openTcp(runtime: Runtime, call: 'connect' | 'listen', given: TcpListenOptions): Stream {

@@ -1,12 +1,13 @@
 /** The one path by which the limits that counters declare reach the verdict. */
 import {
   type CounterLimit,
+  type Counters,
   type DeclaredCounters,
   declareCounters,
+  makeCounters,
   NO_MEMORY,
   OVERRUN,
-} from '../../base/counter-classes.ts'
-import { type Counters, makeCounters } from '../../base/counters.ts'
+} from '../../base/counters.ts'
 import type { Deviation } from '../../base/verdict.ts'
 import type { AnyQueue } from '../module.ts'
 

@@ -1,10 +1,9 @@
 import { expect, it } from 'vitest'
 import { seconds } from '../../base/time.ts'
 import { makeTestRuntime } from '../../checks/testing/runtime.ts'
-import { builtIn } from '../built-in.ts'
 import { allocb, freemsg } from '../mblk/alloc.ts'
 import type { Mblk } from '../mblk/mblk.ts'
-import type { DriverInfo, ModuleInfo } from '../module.ts'
+import { builtIn, type DriverInfo, type ModuleInfo } from '../module.ts'
 import { putnext } from '../putnext.ts'
 import { Stream } from '../stream.ts'
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { AssertionError } from '../../base/assert.ts'
+import { AssertionError } from '../../base/errors.ts'
 import { allocb, dupb, esballoc, freeb, freemsg } from './alloc.ts'
 import { Arena, FRAME_BLOCK_BYTES, HEADER_BLOCK_BYTES, HEADROOM_BYTES, SUPER_BLOCK_BYTES } from './arena.ts'
 import { bytes, type Mblk } from './mblk.ts'

@@ -4,7 +4,7 @@
  * counter is incremented. Medium blocks are parts of the largest size (`split-block.ts`).
  */
 
-import { AssertionError, assert } from '../../base/assert.ts'
+import { AssertionError, assert } from '../../base/errors.ts'
 import { rethrow } from '../../base/rethrow.ts'
 import { type CopyCounts, type Memory, makeCopyCounts, portableMemory } from './copy.ts'
 import {

@@ -3,7 +3,7 @@
  * verify the "zero copy" claim.
  */
 import { type ReadonlyBytes, sumBytes } from '../../base/checksum.ts'
-import { declareCounters, plainCounters, TALLY } from '../../base/counter-classes.ts'
+import { declareCounters, plainCounters, TALLY } from '../../base/counters.ts'
 import { payloadWatcher } from '../../base/payload.ts'
 
 const COPY_COUNTERS = declareCounters({

@@ -3,9 +3,8 @@
  * reference count; `cont` chains the blocks of one message. Both are pooled objects of one shape, made once, so
  * that moving a packet allocates nothing. Shapes after msgb(9S) and datab(9S).
  */
-import { AssertionError } from '../../base/assert.ts'
 import type { ReadonlyBytes } from '../../base/checksum.ts'
-import { StackError } from '../../base/errors.ts'
+import { AssertionError, StackError } from '../../base/errors.ts'
 import type { Arena, SizeClass } from './arena.ts'
 import { formatBlocks, INSPECT } from './print.ts'
 import type { SplitBlock } from './split-block.ts'

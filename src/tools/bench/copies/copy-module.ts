@@ -3,7 +3,6 @@
  * it contiguous, so all arms can use the same modules. On a link it can also hide the device's offloads.
  */
 import { type Counters, makeCounters } from '../../../stack/base/counters.ts'
-import { builtIn } from '../../../stack/streams/built-in.ts'
 import { CTL_LINK_INFO, controlCode, maskLinkCapabilities } from '../../../stack/streams/link-info.ts'
 import { allocb, copyHead, freemsg } from '../../../stack/streams/mblk/alloc.ts'
 import { HEADROOM_BYTES, SUPER_BLOCK_BYTES } from '../../../stack/streams/mblk/arena.ts'
@@ -11,7 +10,7 @@ import type { Mblk } from '../../../stack/streams/mblk/mblk.ts'
 import { messageBytes } from '../../../stack/streams/mblk/message.ts'
 import { readMessage } from '../../../stack/streams/mblk/pullup.ts'
 import { M_DATA, M_PROTO } from '../../../stack/streams/mblk/types.ts'
-import type { ModuleInfo } from '../../../stack/streams/module.ts'
+import { builtIn, type ModuleInfo } from '../../../stack/streams/module.ts'
 import { putnext } from '../../../stack/streams/putnext.ts'
 import type { Queue } from '../../../stack/streams/queue.ts'
 

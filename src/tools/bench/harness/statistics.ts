@@ -1,5 +1,5 @@
 /** Statistics of samples: medians and ranges, ratios between candidates, slopes, and whether they are conclusive. */
-import { assert } from '../../../stack/base/assert.ts'
+import { assert } from '../../../stack/base/errors.ts'
 
 /** Minimum number of rounds for a conclusive comparison. */
 export const ROUNDS_MIN = 5

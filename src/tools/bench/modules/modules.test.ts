@@ -1,6 +1,6 @@
 // @module-tag long
 import { describe, expect, it } from 'vitest'
-import { hasBuiltInCode, isBuiltIn } from '../../../stack/streams/built-in.ts'
+import { hasBuiltInCode, isBuiltIn } from '../../../stack/streams/module.ts'
 import { runOf } from '../report/run.ts'
 import { formatRun } from '../report/tables.ts'
 import { run } from './modules.ts'

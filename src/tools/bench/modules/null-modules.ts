@@ -4,9 +4,8 @@
  */
 
 import { putnext as checkedPutnext } from '../../../stack/checks/calls/queues.ts'
-import { builtIn } from '../../../stack/streams/built-in.ts'
 import type { Mblk } from '../../../stack/streams/mblk/mblk.ts'
-import type { AnyModule, PutProcedure } from '../../../stack/streams/module.ts'
+import { type AnyModule, builtIn, type PutProcedure } from '../../../stack/streams/module.ts'
 import { putnext } from '../../../stack/streams/putnext.ts'
 import type { Queue } from '../../../stack/streams/queue.ts'
 

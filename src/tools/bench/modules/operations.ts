@@ -1,5 +1,5 @@
 /** The message operations that `bench modules` times, each as a loop over preallocated messages. */
-import { assert } from '../../../stack/base/assert.ts'
+import { assert } from '../../../stack/base/errors.ts'
 import { IPV4_HEADER_SIZE } from '../../../stack/base/wire.ts'
 import { putnext } from '../../../stack/checks/calls/queues.ts'
 import { discardDriver, nullModule } from '../../../stack/driver/null.ts'

@@ -4,7 +4,7 @@
  */
 
 import { StackError } from '../../../stack/base/errors.ts'
-import { counted } from '../../../stack/base/text/counted.ts'
+import { counted } from '../../../stack/base/text/quantities.ts'
 import { type BenchFigure, type Better, figureInfo, figureName } from '../harness/figures.ts'
 import { ROUNDS_MIN, type Summary, summarizeSamples } from '../harness/statistics.ts'
 import { digits, formatRange } from './numbers.ts'

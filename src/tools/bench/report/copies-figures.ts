@@ -2,7 +2,7 @@
  * The plots of `bench copies`, each with the table it was drawn from. Quantities that were not measured are omitted.
  */
 
-import { counted } from '../../../stack/base/text/counted.ts'
+import { counted } from '../../../stack/base/text/quantities.ts'
 import { formatBytes } from '../../plot/axis.ts'
 import type {
   CopiesComparison,

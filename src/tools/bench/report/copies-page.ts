@@ -1,6 +1,6 @@
 /** Renders the report of `putnext bench copies` as an HTML page. */
 
-import { counted } from '../../../stack/base/text/counted.ts'
+import { counted } from '../../../stack/base/text/quantities.ts'
 import { formatBytes } from '../../plot/axis.ts'
 import type { CopiesResult } from '../copies/copies-result.ts'
 import { armName } from '../copies/copies-steps.ts'

@@ -1,6 +1,5 @@
 /** Renders the report of `copies --compare`, for a terminal and as a page. */
-import { counted } from '../../../stack/base/text/counted.ts'
-import { decimalBytesText } from '../../../stack/base/text/size.ts'
+import { counted, decimalBytesText } from '../../../stack/base/text/quantities.ts'
 import { formatPlace } from '../../copies/profile-text.ts'
 import { gapsInTotal } from '../../copies/unseen.ts'
 import { compare } from '../harness/statistics.ts'

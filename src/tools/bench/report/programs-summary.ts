@@ -1,6 +1,5 @@
 /** The answer of `copies --compare`: one sentence, what would make it surer, and the limits of its figures. */
-import { counted } from '../../../stack/base/text/counted.ts'
-import { decimalBytesText } from '../../../stack/base/text/size.ts'
+import { counted, decimalBytesText } from '../../../stack/base/text/quantities.ts'
 import { explanationLines } from '../../copies/explanations.ts'
 import { payloadLines } from '../../copies/profile-text.ts'
 import { gapsInTotal, unseenLines } from '../../copies/unseen.ts'

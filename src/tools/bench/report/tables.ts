@@ -1,6 +1,6 @@
 /** Tables of figures: made once, written as plain text, as Markdown, or by `report/page.ts` as HTML. */
 
-import { counted } from '../../../stack/base/text/counted.ts'
+import { counted } from '../../../stack/base/text/quantities.ts'
 import { tableText } from '../../../stack/base/text/table.ts'
 import { figureInfo, figureName, roundsOf } from '../harness/figures.ts'
 import { formatGap, gapOf } from '../harness/gaps.ts'

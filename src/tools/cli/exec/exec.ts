@@ -10,7 +10,7 @@ import {
   openNetwork,
 } from '../../../node/gateway/network/open-network.ts'
 import { openRulesFile } from '../../../node/gateway/rules/rules-file.ts'
-import { counted } from '../../../stack/base/text/counted.ts'
+import { counted } from '../../../stack/base/text/quantities.ts'
 import { CLEAN_VERDICT } from '../../../stack/base/verdict-sum.ts'
 import { writeError } from '../../../stack/host/file/write-error.ts'
 import { setIdFailure } from '../../../stack/host/guest/errors.ts'

@@ -3,8 +3,8 @@
 import { kernelHostOf } from '../../../node/base/find-node.ts'
 import { findProgram } from '../../../stack/host/privilege.ts'
 import type { CommandSpec } from '../command.ts'
-import type { CommandHost } from '../command-host.ts'
 import { runningNames } from '../names.ts'
+import type { CommandHost } from '../output.ts'
 import {
   formatCommandLine,
   isAmong,

@@ -7,7 +7,7 @@ import { statSync } from 'node:fs'
 import { nearest } from '../../../stack/base/text/did-you-mean.ts'
 import { findProgram } from '../../../stack/host/privilege.ts'
 import type { CommandSpec } from '../command.ts'
-import type { CommandHost } from '../command-host.ts'
+import type { CommandHost } from '../output.ts'
 import {
   formatCommandLine,
   isAmong,

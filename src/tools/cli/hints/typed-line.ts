@@ -3,8 +3,8 @@
 import { parseArgs } from 'node:util'
 import { quoteIfNeeded } from '../../../stack/base/text/shell.ts'
 import type { CommandSpec } from '../command.ts'
-import type { CommandHost } from '../command-host.ts'
 import { runningNames } from '../names.ts'
+import type { CommandHost } from '../output.ts'
 import { allOptions, parseArguments, splitterOptions } from '../parse.ts'
 
 export interface FailedLine {

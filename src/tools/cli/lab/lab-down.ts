@@ -6,7 +6,7 @@ import { foreignLabs, type LabDirectory } from '../../../lab/state/lab-directory
 import { endedLabs, labEndReason, readEnd, removeEndNote } from '../../../lab/state/launcher-state.ts'
 import { resolveLabName } from '../../../lab/state/targets.ts'
 import { stateDirectory } from '../../../node/base/state-dir.ts'
-import { counted } from '../../../stack/base/text/counted.ts'
+import { counted } from '../../../stack/base/text/quantities.ts'
 import { tryShim } from '../../../stack/host/shim.ts'
 import type { CommandRun } from '../command.ts'
 import { EXIT_FAILED } from '../exit-codes.ts'

@@ -7,7 +7,7 @@ import { delayWarnings, formatRoundTrip } from '../../../lab/machines/round-trip
 import { LabDirectory } from '../../../lab/state/lab-directory.ts'
 import type { Topology } from '../../../lab/topology/topology.ts'
 import { StackError } from '../../../stack/base/errors.ts'
-import { counted } from '../../../stack/base/text/counted.ts'
+import { counted } from '../../../stack/base/text/quantities.ts'
 import { readTextFile } from '../../../stack/host/file/text-file.ts'
 import type { Invocation } from '../command.ts'
 import { UsageError } from '../exit-codes.ts'

@@ -7,7 +7,7 @@ import type { WorkloadReports } from '../../../lab/play/workloads.ts'
 import { flowTitle } from '../../../lab/player/flow-names.ts'
 import { trafficLine } from '../../../lab/sim/lab-traffic.ts'
 import { formatBytes, formatRate } from '../../../node/services/iperf/text.ts'
-import { counted } from '../../../stack/base/text/counted.ts'
+import { counted } from '../../../stack/base/text/quantities.ts'
 import { EXIT_DONE, EXIT_FAILED } from '../exit-codes.ts'
 import type { Output } from '../output.ts'
 

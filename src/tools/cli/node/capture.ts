@@ -8,7 +8,7 @@ import { captureAborted, type PacketRecorder, type RecordingOptions } from '../.
 import type { LabNode, Topology } from '../../../lab/topology/topology.ts'
 import { labNodeOf } from '../../../node/base/find-node.ts'
 import type { ControlClient } from '../../../node/control/client.ts'
-import { counted } from '../../../stack/base/text/counted.ts'
+import { counted } from '../../../stack/base/text/quantities.ts'
 import { openPrivateFile } from '../../../stack/host/file/private-file.ts'
 import { writeError } from '../../../stack/host/file/write-error.ts'
 import type { CaptureTotals } from '../../../stack/module/capture/capture-recording.ts'

@@ -7,7 +7,7 @@ import { runLine } from '../../../../test/support/cli/run-line.ts'
 import { COMMANDS, GROUPS } from '../../../entry/commands.ts'
 import { checkNodeConfig, Node } from '../../../entry/node.ts'
 import { ControlPort } from '../../../node/control/control.ts'
-import { decimalBytesText } from '../../../stack/base/text/size.ts'
+import { decimalBytesText } from '../../../stack/base/text/quantities.ts'
 import { createSocket } from '../../../stack/socket/index.ts'
 
 it('a datagram that comes back: what was copied, where, and for each byte of payload', async () => {

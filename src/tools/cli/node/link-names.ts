@@ -1,7 +1,6 @@
 /** The links and modules of a running node that completion offers. */
 
-import { kernelHostOf, resolveNode } from '../../../node/base/find-node.ts'
-import { isRemoteNode } from '../../../node/base/remote-node.ts'
+import { isRemoteNode, kernelHostOf, resolveNode } from '../../../node/base/find-node.ts'
 import { ControlClient } from '../../../node/control/client.ts'
 import type { TypedLine } from '../command.ts'
 import { interfacesOf } from '../names.ts'

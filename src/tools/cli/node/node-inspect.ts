@@ -5,7 +5,7 @@
 import { chownSync } from 'node:fs'
 import { createServer, type Socket } from 'node:net'
 import { resolve } from 'node:path'
-import { isRemoteNode } from '../../../node/base/remote-node.ts'
+import { isRemoteNode } from '../../../node/base/find-node.ts'
 import type { ControlClient } from '../../../node/control/client.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { hasTcpTable } from '../../../stack/host/proc-tcp.ts'

@@ -3,7 +3,7 @@
 import { createWriteStream } from 'node:fs'
 import { Writable } from 'node:stream'
 import { finished } from 'node:stream/promises'
-import { counted } from '../../../stack/base/text/counted.ts'
+import { counted } from '../../../stack/base/text/quantities.ts'
 import { linkOfPacket } from '../../../stack/module/capture/link-comment.ts'
 import {
   FLAG_INBOUND,
@@ -18,7 +18,7 @@ import {
 } from '../../../stack/module/capture/pcapng-reader.ts'
 import { frameLine, packetLine } from '../../timeline/packet/line.ts'
 import type { Invocation } from '../command.ts'
-import type { CommandHost } from '../command-host.ts'
+import type { CommandHost } from '../output.ts'
 
 /** Most characters that wait for a terminal: about 10,000 lines. Further packets are counted instead of printed. */
 const WAITING_MAX = 1024 * 1024

@@ -1,7 +1,7 @@
 /** `putnext copies -- COMMAND`: runs a program under the copy profiler. */
 
 import { writeFileSync } from 'node:fs'
-import { parseBytes } from '../../../stack/base/text/size.ts'
+import { parseBytes } from '../../../stack/base/text/quantities.ts'
 import { writeError } from '../../../stack/host/file/write-error.ts'
 import { GuestStartError } from '../../../stack/host/guest/errors.ts'
 import { runInForeground } from '../../../stack/host/guest/foreground.ts'

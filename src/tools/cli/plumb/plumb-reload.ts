@@ -8,7 +8,7 @@ import { withImports } from '../../../node/modules/imported-paths.ts'
 import { findModuleFile } from '../../../node/modules/module-path.ts'
 import type { Reloaded } from '../../../node/modules/reload.ts'
 import { lineInFile } from '../../../stack/base/stack-trace.ts'
-import { counted } from '../../../stack/base/text/counted.ts'
+import { counted } from '../../../stack/base/text/quantities.ts'
 import type { Invocation } from '../command.ts'
 import { noteRemotePath } from '../remote/node-target.ts'
 

@@ -1,7 +1,7 @@
 /** Shows a node's TCP settings with value, range and description. Also generates their manual page. */
 
 import type { ControlClient } from '../../../node/control/client.ts'
-import { exactBytesText } from '../../../stack/base/text/size.ts'
+import { exactBytesText } from '../../../stack/base/text/quantities.ts'
 import { tableText } from '../../../stack/base/text/table.ts'
 import {
   CONGESTION_TEXT,

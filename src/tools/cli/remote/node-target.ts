@@ -1,7 +1,6 @@
 /** The node that a command line names. */
 
-import { resolveNode } from '../../../node/base/find-node.ts'
-import { isRemoteNode } from '../../../node/base/remote-node.ts'
+import { isRemoteNode, resolveNode } from '../../../node/base/find-node.ts'
 import { ControlClient } from '../../../node/control/client.ts'
 import type { Invocation } from '../command.ts'
 import type { Output } from '../output.ts'

@@ -1,7 +1,6 @@
 /** Runs a child program on the command's terminal. Its exit code becomes the command's. */
 import { type ChildProcess, type StdioOptions, spawn } from 'node:child_process'
-import { StackError } from '../../../stack/base/errors.ts'
-import { runInForeground } from '../../../stack/host/process/foreground.ts'
+import { cannotRun, runInForeground } from '../../../stack/host/process/foreground.ts'
 
 export interface ChildOptions {
   /** Added to the environment of this process. */
@@ -32,6 +31,3 @@ export async function runChild(
     throw error === interrupt.reason ? error : cannotRun(program!, (error as NodeJS.ErrnoException).code)
   }
 }
-
-export const cannotRun = (program: string, errno = 'EIO'): StackError =>
-  new StackError(errno === 'ENOENT' ? 'ERR_NOT_FOUND' : 'ERR_ACCESS', `cannot run ${program}: ${errno}`)

@@ -9,6 +9,7 @@ import { type EnrolledProgram, enrolProgram } from '../../../lab/state/outside-p
 import { portPathBeside } from '../../../node/base/state-dir.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { closedNetworkArgv, execErrno, serveHostProxy } from '../../../stack/host/closed-network.ts'
+import { cannotRun } from '../../../stack/host/process/foreground.ts'
 import {
   clusterEnvironment,
   dropsPreload,
@@ -19,7 +20,7 @@ import {
 import type { CommandRun } from '../command.ts'
 import { UsageError } from '../exit-codes.ts'
 import { nodeClient } from '../remote/node-target.ts'
-import { type ChildOptions, cannotRun, runChild } from './child.ts'
+import { type ChildOptions, runChild } from './child.ts'
 import { isForNode, runAdvice } from './run-advice.ts'
 
 export const run: CommandRun = async invocation => {

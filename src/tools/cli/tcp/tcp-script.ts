@@ -5,8 +5,8 @@ import { COMMANDS } from '../../../lab/sim/script/commands.ts'
 import { LINE_MAX, Session } from '../../../lab/sim/script/session.ts'
 import { LineSplitter } from '../../../stack/base/text/lines.ts'
 import type { CommandRun } from '../command.ts'
-import type { CommandHost } from '../command-host.ts'
 import { EXIT_DONE, EXIT_FAILED } from '../exit-codes.ts'
+import type { CommandHost } from '../output.ts'
 import { loadControls } from './load-controls.ts'
 
 export const tcpScript: CommandRun = async ({ args, host, out, signal }) => {

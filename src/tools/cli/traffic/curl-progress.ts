@@ -1,5 +1,5 @@
 /** The line that shows how far a download has come. */
-import { sizeText } from '../../../stack/base/text/size.ts'
+import { sizeText } from '../../../stack/base/text/quantities.ts'
 
 const INTERVAL_MS = 100
 const BAR_CELLS = 24

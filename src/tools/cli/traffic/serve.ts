@@ -3,7 +3,7 @@
 import { resolve } from 'node:path'
 import { isReachable } from '../../../node/network/live-addresses.ts'
 import type { RequestEntry } from '../../../node/services/files/file-server.ts'
-import { sizeText } from '../../../stack/base/text/size.ts'
+import { sizeText } from '../../../stack/base/text/quantities.ts'
 import type { CommandRun } from '../command.ts'
 import { EXIT_DONE } from '../exit-codes.ts'
 import { nodeClient, noteRemotePath } from '../remote/node-target.ts'

@@ -3,7 +3,7 @@ import { spawn } from 'node:child_process'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import type { CommandHost } from '../command-host.ts'
+import type { CommandHost } from '../output.ts'
 
 /** @returns the program that opens links; null unless a user sits at a terminal on a desktop */
 export function findOpener({ stdout, env }: CommandHost, platform: string = process.platform): string | null {

@@ -12,7 +12,7 @@ import { readJournal, summarize } from '../../../lab/state/journal.ts'
 import { titleWithSkipReason } from '../../../stack/host/testing/requirements.ts'
 import type { LabReply, NowReply } from '../../timeline/api-types.ts'
 import type { ConnectionsReply } from '../../timeline/connection-api-types.ts'
-import type { CommandHost } from '../command-host.ts'
+import type { CommandHost } from '../output.ts'
 import { findOpener } from './open-browser.ts'
 
 const PROGRAM = { commands: COMMANDS, groups: GROUPS }

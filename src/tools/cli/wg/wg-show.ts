@@ -2,8 +2,7 @@
 
 import { knownNodes } from '../../../node/base/find-node.ts'
 import { StackError } from '../../../stack/base/errors.ts'
-import { counted } from '../../../stack/base/text/counted.ts'
-import { BINARY_UNITS, formatInUnits } from '../../../stack/base/text/size.ts'
+import { BINARY_UNITS, counted, formatInUnits } from '../../../stack/base/text/quantities.ts'
 import type { TunnelPeerStatus, TunnelStatus } from '../../../stack/driver/wireguard/status.ts'
 import type { CommandRun, Invocation } from '../command.ts'
 import { UsageError } from '../exit-codes.ts'

@@ -1,6 +1,5 @@
 /** The numbers in the first bytes of an IP packet, or in an ARP message. A byte that is missing reads as 0, so nothing here throws. */
-import { formatV4Word } from '../../../stack/base/address/address.ts'
-import { addressText } from '../../../stack/base/address/address-bytes.ts'
+import { addressText, formatV4Word } from '../../../stack/base/address/address.ts'
 import { RecentMap } from '../../../stack/base/bounded-map.ts'
 import { i32, u16 } from '../../../stack/base/bytes.ts'
 import * as wire from '../../../stack/base/wire.ts'

@@ -1,5 +1,5 @@
 /** Packets between two ends, for the tests of the filter. */
-import { addressBytes } from '../../../../src/stack/base/address/address-bytes.ts'
+import { addressBytes } from '../../../../src/stack/base/address/address.ts'
 import { putI32, putU16 } from '../../../../src/stack/base/bytes.ts'
 import { fold, sumBytes } from '../../../../src/stack/base/checksum.ts'
 import {

@@ -2,8 +2,8 @@
 
 import { setTimeout as delay } from 'node:timers/promises'
 import { StackError } from '../../../../stack/base/errors.ts'
-import { counted } from '../../../../stack/base/text/counted.ts'
 import { printable } from '../../../../stack/base/text/printable.ts'
+import { counted } from '../../../../stack/base/text/quantities.ts'
 import type { Invocation } from '../../../../tools/cli/command.ts'
 import type { ChangeAnswer, NodeProgress } from '../../service/config/part.ts'
 import { namesText } from '../../service/config/reach.ts'

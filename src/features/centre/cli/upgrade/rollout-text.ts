@@ -1,9 +1,8 @@
 /** The texts of the `putnext upgrade` commands. */
 
-import { counted } from '../../../../stack/base/text/counted.ts'
 import { printable } from '../../../../stack/base/text/printable.ts'
+import { counted, isoTime } from '../../../../stack/base/text/quantities.ts'
 import { tableText } from '../../../../stack/base/text/table.ts'
-import { isoTime } from '../../../../stack/base/text/timestamp.ts'
 import { shortId } from '../../service/config/approvals.ts'
 import type { PackageStatus, UpgradeStatus, UpgradeSummary } from '../../service/upgrade/answers.ts'
 import { namesText } from '../../service/upgrade/upgrade.ts'

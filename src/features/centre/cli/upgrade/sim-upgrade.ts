@@ -1,7 +1,7 @@
 /** `putnext sim run bad-upgrade` and `good-upgrade`. */
 
 import type { SeedList } from '../../../../lab/sim/seeds.ts'
-import { counted } from '../../../../stack/base/text/counted.ts'
+import { counted } from '../../../../stack/base/text/quantities.ts'
 import type { Invocation } from '../../../../tools/cli/command.ts'
 import { EXIT_CHECK_FAILED, EXIT_DONE } from '../../../../tools/cli/exit-codes.ts'
 import { runUpgrade } from '../../lab/upgrade/run.ts'

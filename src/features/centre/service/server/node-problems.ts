@@ -1,5 +1,5 @@
 /** Compares nodes with their assignments, and groups the differences. */
-import { counted } from '../../../../stack/base/text/counted.ts'
+import { counted } from '../../../../stack/base/text/quantities.ts'
 import type { Assignment } from '../protocol/messages.ts'
 import {
   NODE_PROBLEMS,

@@ -2,7 +2,7 @@
 import * as v from 'valibot'
 import { compareVersions } from '../../../../distributed/trust/signatures/claims.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
-import { counted } from '../../../../stack/base/text/counted.ts'
+import { counted } from '../../../../stack/base/text/quantities.ts'
 import type { AuditAsker } from '../../../../stack/transport/audit.ts'
 import { type Approval, type Approvals, approvalsOf, findProposal } from '../config/approvals.ts'
 import { readRelease } from '../package/release.ts'

@@ -4,7 +4,7 @@
  * centre that takes over watches the current batch again, and never counts time in which no centre looked.
  * A shorter `--timeout` also shortens the time for which health checks may fail, and a later report must confirm them.
  */
-import { counted } from '../../../../stack/base/text/counted.ts'
+import { counted } from '../../../../stack/base/text/quantities.ts'
 import { chooseBatch, criticalRolesOf, isCritical } from './batches.ts'
 import { BASELINE_CALLS_MIN, ERRORS_MIN, judgeRates, type RateSample } from './error-rates.ts'
 import { MemoryTrend } from './memory-trend.ts'

@@ -1,5 +1,5 @@
 /** Reports which nodes run which version, and what is not as it should be. */
-import { counted } from '../../../../stack/base/text/counted.ts'
+import { counted } from '../../../../stack/base/text/quantities.ts'
 import type { Release } from '../protocol/messages.ts'
 import type { KnownNode } from '../server/parts.ts'
 import type { PackageStatus, VersionGroup } from './answers.ts'

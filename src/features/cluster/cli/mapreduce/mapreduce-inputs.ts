@@ -1,6 +1,6 @@
 /** The notes that `putnext mapreduce` prints last, about inputs that it skipped or that may surprise the user. */
 
-import { counted } from '../../../../stack/base/text/counted.ts'
+import { counted } from '../../../../stack/base/text/quantities.ts'
 import { kindOf, type LeftOut } from '../../service/mapreduce/job/inputs.ts'
 import type { InputFile } from '../../service/mapreduce/job/splits.ts'
 

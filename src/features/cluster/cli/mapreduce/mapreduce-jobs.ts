@@ -1,7 +1,7 @@
 /** MapReduce jobs in a cluster's job list. They keep running after the submitting command has exited. */
 
 import { StackError } from '../../../../stack/base/errors.ts'
-import { counted } from '../../../../stack/base/text/counted.ts'
+import { counted } from '../../../../stack/base/text/quantities.ts'
 import { Arguments } from '../../../../tools/cli/arguments.ts'
 import type { Invocation } from '../../../../tools/cli/command.ts'
 import { nodeClient } from '../../../../tools/cli/remote/node-target.ts'

@@ -2,7 +2,7 @@
  * Decides, from the state in the store, which node runs which task, and what happens to the tasks of nodes that are
  * gone.
  */
-import { counted } from '../../../../stack/base/text/counted.ts'
+import { counted } from '../../../../stack/base/text/quantities.ts'
 import { mayRun } from './access.ts'
 import { hasJobEnded, taskPlaced } from './job.ts'
 import { type Job, type Order, type ResourceOffer, type TaskHistory, TaskState } from './jobs-types.ts'

@@ -3,7 +3,7 @@
 import { chmod, copyFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { CodeGate } from '../../../../node/base/code-source.ts'
-import { anyAborted } from '../../../../stack/base/abort.ts'
+import { anyAborted } from '../../../../stack/base/delay.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
 import { execErrno } from '../../../../stack/host/closed-network.ts'
 import { GuardedPrograms, type ProgramEnd } from '../../../../stack/host/process/guarded-programs.ts'

@@ -11,13 +11,13 @@ import { readName } from '../../../../node/dns/names-text.ts'
 import { DnsStreams } from '../../../../node/dns/streams.ts'
 import { u16 } from '../../../../stack/base/bytes.ts'
 import {
+  type Counters,
   declareCounters,
   NO_MEMORY,
   OVERRUN,
   PROTOCOL,
   TALLY,
-} from '../../../../stack/base/counter-classes.ts'
-import type { Counters } from '../../../../stack/base/counters.ts'
+} from '../../../../stack/base/counters.ts'
 import { dropRepliesAfterHangup, UdpEndpoint } from '../../../../stack/socket/endpoint.ts'
 import type { SocketHost } from '../../../../stack/socket/host.ts'
 import { allocb, freemsg } from '../../../../stack/streams/mblk/alloc.ts'

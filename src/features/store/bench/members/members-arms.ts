@@ -3,7 +3,7 @@
 import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
-import { counted } from '../../../../stack/base/text/counted.ts'
+import { counted } from '../../../../stack/base/text/quantities.ts'
 import { findProgram } from '../../../../stack/host/privilege.ts'
 import { setSysctl } from '../../../../stack/host/sysctl.ts'
 import type { StackOptions } from '../../../../tools/bench/end/stack.ts'

@@ -10,7 +10,7 @@ import type { MemberAddress } from '../../../../distributed/store/client/leader-
 import { connectStore } from '../../../../distributed/store/client/remote.ts'
 import { STORE_PORT } from '../../../../distributed/store/protocol/port.ts'
 import { StoreRefusal } from '../../../../distributed/store/protocol/refusal.ts'
-import { unlessAborted } from '../../../../stack/base/abort.ts'
+import { unlessAborted } from '../../../../stack/base/delay.ts'
 import { kernelHost } from '../../../../stack/kernel/host.ts'
 import type { SocketHost } from '../../../../stack/socket/host.ts'
 import type { OneCall } from '../../../../tools/bench/harness/loads.ts'

@@ -10,8 +10,8 @@ import { canBootstrap } from '../../../../distributed/store/replication/bootstra
 import { openStore } from '../../../../distributed/store/server/open.ts'
 import { STORE_WORDING } from '../../../../distributed/store/server/wording.ts'
 import { missing, skipFor } from '../../../../stack/host/testing/requirements.ts'
+import { createTimers } from '../../../../stack/machine/deadline.ts'
 import { HostMachine } from '../../../../stack/machine/host.ts'
-import { createTimers } from '../../../../stack/machine/timers.ts'
 import { makeBackup, openBackup } from '../../backup/backup.ts'
 
 const node = new StoreNode()

@@ -1,6 +1,6 @@
 /** `putnext kv save` and `kv load`: back up a store to a folder and restore it. The backup is itself a store. */
 
-import { counted } from '../../../../stack/base/text/counted.ts'
+import { counted } from '../../../../stack/base/text/quantities.ts'
 import type { CommandRun } from '../../../../tools/cli/command.ts'
 import { UsageError } from '../../../../tools/cli/exit-codes.ts'
 import { storeApi } from '../../../shared/cli/remote/node-store.ts'

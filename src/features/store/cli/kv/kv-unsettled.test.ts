@@ -14,8 +14,8 @@ import { openStore } from '../../../../distributed/store/server/open.ts'
 import { StoreService } from '../../../../distributed/store/server/service.ts'
 import { Store } from '../../../../distributed/store/server/store.ts'
 import { toTxnReply } from '../../../../distributed/store/state/replies.ts'
+import { createTimers } from '../../../../stack/machine/deadline.ts'
 import { HostMachine } from '../../../../stack/machine/host.ts'
-import { createTimers } from '../../../../stack/machine/timers.ts'
 import { allKeys, committedKeys, type SavedKey } from '../../backup/keys.ts'
 
 const node = new StoreNode()

@@ -4,8 +4,8 @@ import type { Bytes } from '../../../../distributed/store/protocol/bytes.ts'
 import { VALUE_BYTES } from '../../../../distributed/store/protocol/store-types.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
 import type { CommandRun, Invocation } from '../../../../tools/cli/command.ts'
-import type { CommandHost } from '../../../../tools/cli/command-host.ts'
 import { UsageError } from '../../../../tools/cli/exit-codes.ts'
+import type { CommandHost } from '../../../../tools/cli/output.ts'
 import {
   followedStore,
   inLine,

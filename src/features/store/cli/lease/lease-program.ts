@@ -2,10 +2,9 @@
 
 import type { Lease } from '../../../../distributed/store/lease/lease.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
-import { GroupSignalDetector } from '../../../../stack/host/process/foreground.ts'
+import { cannotRun, GroupSignalDetector } from '../../../../stack/host/process/foreground.ts'
 import { GuardedPrograms } from '../../../../stack/host/process/guarded-programs.ts'
 import type { Invocation } from '../../../../tools/cli/command.ts'
-import { cannotRun } from '../../../../tools/cli/run/child.ts'
 
 /** Longest time between SIGTERM and SIGKILL. */
 const GRACE_MS = 1_000

@@ -1,6 +1,5 @@
 /** Shows a campaign's progress and estimated time left. */
-import type { CommandHost } from '../../../../tools/cli/command-host.ts'
-import type { Output } from '../../../../tools/cli/output.ts'
+import type { CommandHost, Output } from '../../../../tools/cli/output.ts'
 
 /** Progress intervals in ms. A terminal redraws the line; other outputs get a new line each time. */
 const TERMINAL_MS = 500

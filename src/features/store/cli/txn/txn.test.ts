@@ -3,8 +3,8 @@ import { afterAll, beforeAll, expect, it } from 'vitest'
 import { StoreNode } from '../../../../../test/support/cli/store-node.ts'
 import { Transaction } from '../../../../distributed/store/client/transaction.ts'
 import { Store } from '../../../../distributed/store/server/store.ts'
+import { createTimers } from '../../../../stack/machine/deadline.ts'
 import { HostMachine } from '../../../../stack/machine/host.ts'
-import { createTimers } from '../../../../stack/machine/timers.ts'
 
 const node = new StoreNode()
 const run = node.run.bind(node)

@@ -29,8 +29,7 @@ import {
   undoCountsXdr,
 } from '../../../../distributed/store/protocol/store-types.ts'
 import { backoff, delay } from '../../../../stack/base/delay.ts'
-import { requireTime } from '../../../../stack/base/require-time.ts'
-import { milliseconds } from '../../../../stack/base/time.ts'
+import { milliseconds, requireTime } from '../../../../stack/base/time.ts'
 import { compactionRequest, kvMethods, rangeRequest } from '../etcd/messages/kv.ts'
 import { savepointsMethod } from '../etcd/messages/savepoints.ts'
 import { EtcdChanges } from './changes.ts'

@@ -1,8 +1,7 @@
 /** The client endpoints of an etcd cluster's members. */
 
 import { parseAddress } from '../../../../stack/base/address/address.ts'
-import { splitHostPort } from '../../../../stack/base/address/hosts.ts'
-import { isPort } from '../../../../stack/base/address/port-mapping.ts'
+import { isPort, splitHostPort } from '../../../../stack/base/address/hosts.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
 
 export interface EtcdEndpoint {

@@ -10,7 +10,7 @@ import {
   type Range,
   type Txn,
 } from '../../../../distributed/store/protocol/store-types.ts'
-import { unreachable } from '../../../../stack/base/assert.ts'
+import { unreachable } from '../../../../stack/base/errors.ts'
 import {
   compare,
   deleteRangeRequest,

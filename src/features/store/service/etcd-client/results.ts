@@ -11,8 +11,7 @@ import {
   type TxnResult,
 } from '../../../../distributed/store/protocol/store-types.ts'
 import { weightOf } from '../../../../distributed/store/protocol/weight.ts'
-import { unreachable } from '../../../../stack/base/assert.ts'
-import { StackError } from '../../../../stack/base/errors.ts'
+import { StackError, unreachable } from '../../../../stack/base/errors.ts'
 import type { KeyValueMessage, RangeResponse, ResponseOp, TxnResponse } from '../etcd/messages/kv.ts'
 import { isPaged } from './requests.ts'
 

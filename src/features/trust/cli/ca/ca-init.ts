@@ -10,8 +10,8 @@ import { readKeyHolder } from '../../../../distributed/trust/certificates/files.
 import { makeAuthority, makeRoot } from '../../../../distributed/trust/certificates/issue.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
 import { HostRandom } from '../../../../stack/base/host-random.ts'
+import { timeText } from '../../../../stack/base/text/quantities.ts'
 import { tableText } from '../../../../stack/base/text/table.ts'
-import { timeText } from '../../../../stack/base/text/timestamp.ts'
 import type { CommandRun } from '../../../../tools/cli/command.ts'
 import { UsageError } from '../../../../tools/cli/exit-codes.ts'
 

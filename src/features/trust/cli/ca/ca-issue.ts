@@ -23,7 +23,7 @@ import { isCertifiable } from '../../../../distributed/trust/certificates/names.
 import { parseRequest } from '../../../../distributed/trust/certificates/request.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
 import { HostRandom } from '../../../../stack/base/host-random.ts'
-import { timeText } from '../../../../stack/base/text/timestamp.ts'
+import { timeText } from '../../../../stack/base/text/quantities.ts'
 import type { CommandRun, Invocation } from '../../../../tools/cli/command.ts'
 import { UsageError } from '../../../../tools/cli/exit-codes.ts'
 

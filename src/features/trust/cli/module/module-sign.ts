@@ -26,7 +26,7 @@ import type { CodeSource, SignedClaims } from '../../../../node/base/code-source
 import { importFile } from '../../../../node/modules/module-loader.ts'
 import { findModuleFile } from '../../../../node/modules/module-path.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
-import { counted } from '../../../../stack/base/text/counted.ts'
+import { counted } from '../../../../stack/base/text/quantities.ts'
 import { replaceFile } from '../../../../stack/host/file/replace-file.ts'
 import { readTextFile } from '../../../../stack/host/file/text-file.ts'
 import type { CommandRun, Invocation } from '../../../../tools/cli/command.ts'

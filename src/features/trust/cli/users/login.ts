@@ -18,8 +18,8 @@ import {
   ticketPaths,
 } from '../../../../node/control/signing/ticket-paths.ts'
 import { hasCause, StackError } from '../../../../stack/base/errors.ts'
+import { timeText } from '../../../../stack/base/text/quantities.ts'
 import { quoteIfNeeded } from '../../../../stack/base/text/shell.ts'
-import { timeText } from '../../../../stack/base/text/timestamp.ts'
 import { replaceFile } from '../../../../stack/host/file/replace-file.ts'
 import { writeError } from '../../../../stack/host/file/write-error.ts'
 import type { SocketHost } from '../../../../stack/socket/host.ts'

@@ -18,7 +18,7 @@ import {
 import { hasUniqueSerial } from '../../../../distributed/trust/certificates/revocation-list.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
 import type { Random } from '../../../../stack/base/prng.ts'
-import { timeText } from '../../../../stack/base/text/timestamp.ts'
+import { timeText } from '../../../../stack/base/text/quantities.ts'
 import type { AuditAsker } from '../../../../stack/transport/audit.ts'
 import { bindingOfCode, makeCode } from './codes.ts'
 import { isReplaced, recordAsLast, recordAsRevoked, revocationByName } from './last-certificate.ts'

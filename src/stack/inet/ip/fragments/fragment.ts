@@ -2,9 +2,10 @@
  * Fragments a packet that is too big for its link: RFC 791 §3.2, RFC 8200 §4.5. The payload is not copied: each
  * fragment is a new header followed by views (references into the packet's blocks).
  */
-import { assert } from '../../../base/assert.ts'
+
 import { putU16, u16 } from '../../../base/bytes.ts'
 import { fold, type ReadonlyBytes, sumBytes } from '../../../base/checksum.ts'
+import { assert } from '../../../base/errors.ts'
 import {
   FRAGMENT_HEADER_SIZE,
   FRAGMENT_IDENTIFICATION,

@@ -12,8 +12,15 @@
  * Exceeded is sent only if the first fragment arrived.
  */
 
-import { declareCounters, limit, NO_MEMORY, PROTOCOL, SPLIT, TALLY } from '../../../base/counter-classes.ts'
-import type { Counters } from '../../../base/counters.ts'
+import {
+  type Counters,
+  declareCounters,
+  limit,
+  NO_MEMORY,
+  PROTOCOL,
+  SPLIT,
+  TALLY,
+} from '../../../base/counters.ts'
 import { StackError } from '../../../base/errors.ts'
 import { after, type Duration, type Instant, seconds } from '../../../base/time.ts'
 import {

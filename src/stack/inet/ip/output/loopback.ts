@@ -5,7 +5,6 @@
 
 import { StackError } from '../../../base/errors.ts'
 import { MTU_MAX } from '../../../base/wire.ts'
-import { builtIn } from '../../../streams/built-in.ts'
 import { driverFlush } from '../../../streams/flush.ts'
 import { nakIoctl } from '../../../streams/ioctl.ts'
 import {
@@ -22,7 +21,7 @@ import { freemsg } from '../../../streams/mblk/alloc.ts'
 import type { Mblk } from '../../../streams/mblk/mblk.ts'
 import { clearSendOnly } from '../../../streams/mblk/only-sent.ts'
 import { M_CTL, M_DATA, M_FLUSH, M_IOCTL } from '../../../streams/mblk/types.ts'
-import type { DriverInfo } from '../../../streams/module.ts'
+import { builtIn, type DriverInfo } from '../../../streams/module.ts'
 import { putnext, qreply } from '../../../streams/putnext.ts'
 import { canputnext, getq, putbq, putq, type Queue } from '../../../streams/queue.ts'
 import { fitsRead, holdsRead, readCost } from '../../../streams/read-bound.ts'

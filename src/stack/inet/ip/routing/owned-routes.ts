@@ -4,7 +4,7 @@
  */
 import { formatPrefix, type IpAddress, network, type Prefix } from '../../../base/address/address.ts'
 import { LINK_LOCAL_WORD, zoneNumber } from '../../../base/address/zone.ts'
-import { declareCounters, limit } from '../../../base/counter-classes.ts'
+import { declareCounters, limit } from '../../../base/counters.ts'
 import { StackError } from '../../../base/errors.ts'
 import type { Instant } from '../../../base/time.ts'
 import { Timer } from '../../../base/timers.ts'

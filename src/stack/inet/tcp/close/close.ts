@@ -1,6 +1,6 @@
 /** How connections end (RFC 9293 §3.6, §3.10.4, §3.10.5). */
 
-import { assert } from '../../../base/assert.ts'
+import { assert } from '../../../base/errors.ts'
 import type { CloseReason } from '../../../transport/close-reason.ts'
 import { ERROR_HOST_UNREACHABLE } from '../../../transport/path-errors.ts'
 import {

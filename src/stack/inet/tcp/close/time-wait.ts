@@ -4,7 +4,7 @@
  * is evicted. All operations take constant time. Memory is allocated only when the table grows, in steps up to its
  * limit.
  */
-import { assert } from '../../../base/assert.ts'
+import { assert } from '../../../base/errors.ts'
 import { ipMarks } from '../../../transport/settings.ts'
 import { REC_LOCAL, REC_OWN, REC_PORTS, REC_REMOTE, TupleTable } from '../tables/tuple-table.ts'
 import type { Tcb } from '../tcb.ts'

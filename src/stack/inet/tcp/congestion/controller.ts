@@ -1,8 +1,13 @@
 /** Runs the congestion control of one connection. The control sees only copies, and CUBIC replaces it if it fails. */
 
-import { isPromise } from '../../../base/is-promise.ts'
 import { withoutOptions } from '../../../base/named-options.ts'
-import { errorLocation, resultError, thrownMessage, withLocation } from '../../../base/user-code.ts'
+import {
+  errorLocation,
+  isPromise,
+  resultError,
+  thrownMessage,
+  withLocation,
+} from '../../../base/user-code.ts'
 import { HookRunner } from '../../../checks/runner.ts'
 import type {
   AckSample,

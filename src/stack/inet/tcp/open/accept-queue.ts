@@ -1,5 +1,5 @@
 /** Adds connections to a listener's accept queue, and checks for room. */
-import { assert } from '../../../base/assert.ts'
+import { assert } from '../../../base/errors.ts'
 import { FIN } from '../../../base/wire.ts'
 import { canAddConnection, makeRoomForConnection } from '../close/orphans.ts'
 import { textIn } from '../receive/input-text.ts'

@@ -3,7 +3,7 @@
  * and deadline, each takes at most 128 bytes and no object (RFC 4987 §3). All operations take constant time. Memory is
  * allocated only when the table grows, in steps up to its limit.
  */
-import { assert } from '../../../base/assert.ts'
+import { assert } from '../../../base/errors.ts'
 import { LOCAL, REMOTE } from '../../../transport/unitdata.ts'
 import { DeadlineWheel } from '../tables/timer-wheel.ts'
 import { REC_LOCAL, REC_OWN, REC_PORTS, REC_REMOTE, TupleTable } from '../tables/tuple-table.ts'

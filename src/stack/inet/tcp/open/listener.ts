@@ -1,7 +1,7 @@
 /** Listeners and their accept queues (RFC 9293 §3.10.1). */
 
 import type { IpAddress } from '../../../base/address/address.ts'
-import { assert } from '../../../base/assert.ts'
+import { assert } from '../../../base/errors.ts'
 import type { CloseReason } from '../../../transport/close-reason.ts'
 import { ACCEPT_NONE } from '../../../transport/reuse-port.ts'
 import type { ConnectionSettings } from '../../../transport/settings.ts'

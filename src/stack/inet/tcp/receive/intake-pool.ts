@@ -1,5 +1,5 @@
 /** The pool of intake records, and the scan order of those in use. */
-import { assert } from '../../../base/assert.ts'
+import { assert } from '../../../base/errors.ts'
 import { Intake, type Tcb } from '../tcb.ts'
 import { TcpReassembly } from './reassembly.ts'
 

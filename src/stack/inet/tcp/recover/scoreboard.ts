@@ -7,7 +7,7 @@
  * -11479).
  */
 
-import { assert } from '../../../base/assert.ts'
+import { assert } from '../../../base/errors.ts'
 import { ceilDiv } from '../../../base/quotient.ts'
 import type { Mblk } from '../../../streams/mblk/mblk.ts'
 import type { RateSampler } from '../congestion/rate.ts'

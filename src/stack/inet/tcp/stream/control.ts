@@ -8,13 +8,14 @@ import { StackError } from '../../../base/errors.ts'
 import { addressArgument, fields, integer } from '../../../transport/arguments.ts'
 import type { ConnectionEnd } from '../../../transport/ends.ts'
 import { readTcpSettings } from '../../../transport/setting-ranges.ts'
-import type { ConnectionSettings, TcpSettings } from '../../../transport/settings.ts'
 import {
   CONNECT_FIELDS,
+  type ConnectionSettings,
   LISTEN_FIELDS,
   type TcpConnectOptions,
   type TcpListenOptions,
-} from '../../../transport/tcp-options.ts'
+  type TcpSettings,
+} from '../../../transport/settings.ts'
 import type { ListenRequest } from '../open/listener.ts'
 import type { ConnectRequest } from '../open/open.ts'
 import type { ConnectionUser } from '../tcb.ts'

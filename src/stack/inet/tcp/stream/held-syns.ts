@@ -6,7 +6,7 @@
  * client has stopped retransmitting is removed. `syn-gone` counts both kinds of removal.
  */
 
-import { type CountersOf, declareCounters, limit, REQUESTED, TALLY } from '../../../base/counter-classes.ts'
+import { type CountersOf, declareCounters, limit, REQUESTED, TALLY } from '../../../base/counters.ts'
 import { StackError } from '../../../base/errors.ts'
 import { ACK, FIN, RST, SYN } from '../../../base/wire.ts'
 import { freemsg } from '../../../streams/mblk/alloc.ts'

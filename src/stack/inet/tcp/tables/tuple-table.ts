@@ -2,7 +2,7 @@
  * A chained hash table of fixed-size int32 records, keyed by addresses and ports. A record starts with the remote and
  * local address (four words each, as in a control block) and the ports. The subclass defines the rest.
  */
-import { assert } from '../../../base/assert.ts'
+import { assert } from '../../../base/errors.ts'
 import { LOCAL, REMOTE } from '../../../transport/unitdata.ts'
 import { TUPLE_HASH_BITS, TupleHash } from './tuple-hash.ts'
 

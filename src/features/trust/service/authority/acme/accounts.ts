@@ -3,7 +3,7 @@
 import type { KeyObject } from 'node:crypto'
 import * as v from 'valibot'
 import { parseCertificate } from '../../../../../distributed/trust/certificates/certificate.ts'
-import { timeText } from '../../../../../stack/base/text/timestamp.ts'
+import { timeText } from '../../../../../stack/base/text/quantities.ts'
 import type { Issuer } from '../issuer.ts'
 import { canonicalSubject, isAddress } from '../policy.ts'
 import type { AccountRecord, NodeGrant } from '../records.ts'

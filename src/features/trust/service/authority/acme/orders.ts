@@ -1,5 +1,5 @@
 /** Orders with their authorizations (RFC 8555 §7.1.3 to §7.1.6). They are kept in memory, for an hour. */
-import { isoTime } from '../../../../../stack/base/text/timestamp.ts'
+import { isoTime } from '../../../../../stack/base/text/quantities.ts'
 import { isAddress } from '../policy.ts'
 import { randomToken } from './nonces.ts'
 import type { AcmeProblem } from './problem.ts'

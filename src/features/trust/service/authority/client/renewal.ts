@@ -18,7 +18,7 @@ import { listsPem } from '../../../../../distributed/trust/certificates/issuer-l
 import { isSamePair } from '../../../../../distributed/trust/certificates/keys.ts'
 import type { CertifiedKey } from '../../../../../distributed/trust/credentials.ts'
 import { StackError } from '../../../../../stack/base/errors.ts'
-import { timeText } from '../../../../../stack/base/text/timestamp.ts'
+import { timeText } from '../../../../../stack/base/text/quantities.ts'
 import type { Runtime } from '../../../../../stack/streams/runtime.ts'
 import { type ListReceipt, receiptFor } from '../revocation-lists.ts'
 import { RepeatedJob } from './repeated-job.ts'

@@ -1,5 +1,6 @@
 /** The shim's calls into Node's OpenSSL. `native-shims/tls.c` describes each of them. */
-import { tryShim } from './shim.ts'
+
+import { tryShim } from '../../../stack/host/shim.ts'
 
 /** An `SSL_CTX` or an `SSL`, freed by the garbage collector. */
 export type TlsHandle = object

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { parseBytes } from './size.ts'
+import { parseBytes } from './quantities.ts'
 
 it.each([
   ['65536', 65_536],

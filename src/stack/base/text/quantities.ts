@@ -1,4 +1,10 @@
-/** Sizes as users type and read them. */
+/** Counts, sizes and dates as users type and read them. */
+
+/** Formats a count with its noun: `1 link`, `2 links`, `3 processes`. */
+export function counted(count: number, noun: string): string {
+  const end = count === 1 ? '' : noun.endsWith('s') ? 'es' : 's'
+  return `${count} ${noun}${end}`
+}
 
 const PREFIXES = ['', 'k', 'm', 'g', 't']
 
@@ -55,3 +61,12 @@ export function exactBytesText(bytes: number): string {
   for (; bytes > 0 && bytes % 1_024 === 0 && power < BINARY_UNITS.length - 1; power++) bytes /= 1_024
   return `${bytes} ${BINARY_UNITS[power]}`
 }
+
+/** A date in UTC and to the second, from ms since 1970. As in RFC 3339: `2026-01-31T12:00:00Z`. */
+export const isoTime = (ms: number): string => new Date(ms).toISOString().replace(/\.\d+Z$/, 'Z')
+
+/** For a column whose head names the zone: `2026-01-31 12:00:00`. */
+export const dateAndTime = (ms: number): string => isoTime(ms).replace('T', ' ').slice(0, -1)
+
+/** For a sentence: `2026-01-31 12:00:00 UTC`. */
+export const timeText = (ms: number): string => `${dateAndTime(ms)} UTC`
