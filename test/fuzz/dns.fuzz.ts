@@ -1,8 +1,8 @@
 /** DNS: queries that reach the server, and answers that reach the resolver and the forwarder. */
 import { isIP } from 'node:net'
-import { DnsAnswers } from '../../src/features/naming/service/dns/answers.ts'
 import { Zone } from '../../src/features/naming/service/dns/zone.ts'
 import type { Instance } from '../../src/features/naming/service/instance.ts'
+import { DnsAnswers } from '../../src/node/dns/answers.ts'
 import { FLAG, TYPE, UDP_BYTES } from '../../src/node/dns/constants.ts'
 import { withOpt, withoutOpt } from '../../src/node/dns/edns.ts'
 import { addressesIn } from '../../src/node/dns/queries.ts'

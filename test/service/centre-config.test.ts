@@ -5,10 +5,11 @@ import { StoreClient } from '../../src/distributed/store/client/client.ts'
 import { StoreV1Client } from '../../src/distributed/store/protocol/store-types.ts'
 import { FEATURES } from '../../src/entry/features.ts'
 import { World } from '../../src/entry/sim.ts'
-import { findMistakes, restartKeysOf } from '../../src/features/centre/file-mistakes.ts'
+import { restartKeysOf } from '../../src/features/centre/file-mistakes.ts'
 import { type ChangeAnswer, openConfig } from '../../src/features/centre/service/config/part.ts'
 import type { Labels, NodeFile } from '../../src/features/centre/service/protocol/messages.ts'
 import type { CentreContext, ConfigPart, KnownNode } from '../../src/features/centre/service/server/parts.ts'
+import { findMistakes } from '../../src/node/process/file-mistakes.ts'
 import { place, routerConfig, storeConfig } from '../store/site.ts'
 
 let world: World

@@ -1,7 +1,6 @@
 /** Whether clients can reach an address at which a service of this node answers, or would answer after a failover. */
 
-import type { AddressLinks } from '../../node/base/address-link.ts'
-import { isDown } from '../../node/links/link-status.ts'
+import { type AddressLinks, isDown } from '../../node/links/link-status.ts'
 
 export class ServedAddress {
   readonly address: string

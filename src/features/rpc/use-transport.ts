@@ -4,8 +4,11 @@ import type { Features } from '../../node/features.ts'
 import { loadModuleFile, trialCode } from '../../node/modules/module-loader.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { suggestion } from '../../stack/base/text/did-you-mean.ts'
-import { protocolHosts } from '../../stack/transport/custom.ts'
-import { type ChosenTransport, chooseTransport } from '../../stack/transport/rpc-transport.ts'
+import {
+  type ChosenTransport,
+  chooseTransport,
+  reliableTransports,
+} from '../../stack/transport/rpc-transport.ts'
 import type { ProductNode } from '../shared/product-types.ts'
 
 /** The usual ports of the services, and those that the file names. Any other is checked when it is first called. */
@@ -41,8 +44,7 @@ export async function checkTransportFile(
 
 /** @throws StackError `ERR_BAD_CONFIG` if the node lacks the transport, or it would get around a rule of a filter */
 export function useTransport(node: ProductNode, name: string): void {
-  const installed = [...(protocolHosts.get(node.runtime)?.installed.values() ?? [])]
-  const reliable = installed.filter(({ driver }) => driver !== undefined).map(one => one.definition)
+  const reliable = reliableTransports(node.runtime)
   const found = reliable.find(definition => definition.name === name)
   if (found === undefined) throw unknownTransport(name, reliable)
   chooseTransport(node.runtime, {

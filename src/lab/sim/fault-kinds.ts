@@ -1,5 +1,9 @@
-/** The kinds of faults that a seed can draw, as events of a lab. */
+/** The kinds of faults that a seed can draw, as events of a lab, and what a campaign must know of the network to choose. */
 import type { Random } from '../../stack/base/prng.ts'
+import { parseImpairOptions } from '../../stack/module/impair/impair-options.ts'
+import { impairOf } from '../file/impairments.ts'
+import { ShortestPaths } from '../file/routes/paths.ts'
+import { hasCable } from '../topology/stacked-links.ts'
 import type { LabAction, LabEvent, LabLink, Topology } from '../topology/topology.ts'
 
 const MINUTES_PER_DAY = 1_440
@@ -81,6 +85,27 @@ export const formatFault = ({ action, targets, options }: Fault): string =>
   [action, ...targets, ...Object.entries(options).map(pair => pair.join('='))].join(' ')
 
 // The faults below have no end: the world settles in the state that they leave.
+
+/** Whether packets take the paths with the fewest links, and only a fixed delay holds them up. */
+export function isPlainNetwork({ nodes, links, routing, routes, events = [] }: Topology): boolean {
+  const onlyDelays = (link: LabLink): boolean =>
+    link.ends.every(({ node }) => Object.keys(impairOf(link, node) ?? {}).every(key => key === 'delay'))
+  return (
+    routing === undefined &&
+    routes === undefined &&
+    nodes.every(({ kind }) => kind !== 'switch') &&
+    links.every(link => hasCable(link) && link.cost === undefined && onlyDelays(link)) &&
+    events.every(({ action }) => action !== 'impair')
+  )
+}
+
+/** The longer of the delays of a link's directions, in µs. */
+export const longestDelayUs = (link: LabLink): number =>
+  Math.max(...link.ends.map(({ node }) => parseImpairOptions(impairOf(link, node)).out.delay))
+
+/** By node index: the number of links on the path from a node, in a plain network. */
+export const hopsFrom = (topology: Topology, node: string): Float64Array =>
+  new ShortestPaths(topology, node).costs
 
 /**
  * Draws a new delay for a link, which may be longer or shorter than its present one. Its other impairments stay.

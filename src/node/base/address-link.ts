@@ -14,8 +14,3 @@ export interface AddressLink {
   /** Whether this link has it as a virtual address. */
   readonly isHeld: boolean
 }
-
-export interface AddressLinks {
-  /** Returns the link of an address, even if that link is down; null if the node has no links. */
-  linkOf?(address: string): AddressLink | null
-}

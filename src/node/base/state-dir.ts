@@ -4,7 +4,12 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { StackError } from '../../stack/base/errors.ts'
 import { isOwnUser } from '../../stack/host/own-user.ts'
-import { isListening, removeSocketFile, statSocketFile } from '../../stack/host/socket-file.ts'
+import {
+  isListening,
+  makeStateDirectory,
+  removeSocketFile,
+  statSocketFile,
+} from '../../stack/host/socket-file.ts'
 
 export const SOCKET_SUFFIX = '.sock'
 /** File suffix of a node's IPC socket, if the configuration enables the port without giving a path. */
@@ -53,6 +58,13 @@ function checkCustomDirectory(path: string): string {
     throw new StackError('ERR_ACCESS', `other users can write to the state directory ${path}`, {
       hint: 'choose a private one, as with "export PUTNEXT_STATE_DIR=$(mktemp -d)"',
     })
+  return path
+}
+
+/** Makes the state directory, unless it exists. @returns its path @throws StackError `ERR_ACCESS` */
+export function ensureStateDirectory(env: Environment = process.env): string {
+  const path = stateDirectory(env)
+  makeStateDirectory(path)
   return path
 }
 

@@ -5,6 +5,7 @@ import type { Features } from '../features.ts'
 import { refuseLabFile } from './file-kind.ts'
 import { orphanImpairKeys, tinyBursts } from './impair-entries.ts'
 import { type NodeConfig, nodeSchema } from './schema.ts'
+import { defaultAt, type KeyPath } from './schema-keys.ts'
 import { semanticErrors, validNodeConfig, withOwnFile } from './semantic-checks.ts'
 import { TraceFiles } from './trace-file.ts'
 import { ConfigFile, formatProblem } from './yaml-reader.ts'
@@ -75,3 +76,7 @@ export function checkAcceptedConfig(features: Features, value: unknown): NodeCon
   // Serialize only if there are errors to report: a lab checks hundreds of nodes.
   return validNodeConfig(features, value) ?? parseNodeConfig(features, JSON.stringify(value), 'configuration')
 }
+
+/** The default of a key of node files, as text; null if the schema names none. */
+export const defaultOfKey = (features: Features, path: KeyPath): string | null =>
+  defaultAt(nodeSchema(features), path)

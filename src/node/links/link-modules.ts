@@ -13,10 +13,6 @@ import { splitAtEther } from './links.ts'
 
 type Pushes = LinkConfig['modules']
 
-/** Whether two configurations of a link differ only in what can change while it is open. */
-export const staysOpen = (one: object, other: object): boolean =>
-  isDeepStrictEqual({ ...one, modules: [], neighbours: {} }, { ...other, modules: [], neighbours: {} })
-
 export const neighboursOf = (link: LinkConfig): WireLinkConfig['neighbours'] =>
   'neighbours' in link ? link.neighbours : undefined
 

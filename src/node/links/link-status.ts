@@ -104,5 +104,10 @@ export function linkStatus(
   }
 }
 
+export interface AddressLinks {
+  /** Returns the link of an address, even if that link is down; null if the node has no links. */
+  linkOf?(address: string): AddressLink | null
+}
+
 export const isDown = (link: AddressLink): boolean =>
   !link.isUp || isUnplugged(link.stream) || linkState(link) !== 'up'

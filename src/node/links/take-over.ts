@@ -21,6 +21,10 @@ export interface ChangingNode {
   addRoute(route: RouteConfig): void
 }
 
+/** Whether two configurations of a link differ only in what can change while it is open. */
+export const staysOpen = (one: object, other: object): boolean =>
+  isDeepStrictEqual({ ...one, modules: [], neighbours: {} }, { ...other, modules: [], neighbours: {} })
+
 const isLower = (link: LinkConfig): boolean => upperOf(link) !== undefined
 
 /**

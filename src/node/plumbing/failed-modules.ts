@@ -10,6 +10,7 @@ import type { Runtime } from '../../stack/streams/runtime.ts'
 import type { Stream } from '../../stack/streams/stream.ts'
 import { kindOfStream } from '../../stack/streams/stream-kinds.ts'
 import { type FailedModule, type FailureChoice, failureName, isOnLink } from '../base/failed-module.ts'
+import { formatFailure } from '../base/failure-words.ts'
 
 /** Longest reason in a report, in characters. The node's log has all of it. */
 const REASON_MAX = 1_000
@@ -43,6 +44,10 @@ export function failedModulesOf(runtime: Runtime): FailedModule[] {
     }
   })
 }
+
+/** One line for each failure that has stopped a link, or left it without the module. */
+export const linkFailureTexts = (runtime: Runtime): string[] =>
+  failedModulesOf(runtime).filter(isOnLink).map(formatFailure)
 
 /** Forgets failures, and opens the links that they had stopped. @returns them as they were */
 export function dismissOn(runtime: Runtime, choice: FailureChoice): FailedModule[] {

@@ -223,6 +223,11 @@ export class UdpEndpoint {
     this.stream.onWritable = callback
   }
 
+  /** The next datagram or error, for a reader without `onMessage`. It does not throw on a failed stream. @internal */
+  takeQueued(): Mblk | null {
+    return takeQueued(this.stream.topNow)
+  }
+
   private deliver(): void {
     const { stream } = this
     let left = TURN_MESSAGES

@@ -2,6 +2,7 @@
 import { StackError } from '../base/errors.ts'
 import { sharedTable } from '../base/shared-table.ts'
 import type { Runtime } from '../streams/runtime.ts'
+import { type InstalledProtocol, protocolHosts } from './custom.ts'
 
 /** The connections of a transport that pass a stack's filters. */
 export interface TransportUse {
@@ -28,6 +29,12 @@ export interface FilterGap {
 export const rpcTransports = sharedTable<Runtime, string>('rpcTransports')
 export const chosenTransports = new WeakMap<Runtime, ChosenTransport>()
 export const packetFilters = new WeakMap<Runtime, Set<{ gap(use: TransportUse): FilterGap | null }>>()
+
+/** The definitions of the stack's own protocols that could carry RPC. */
+export function reliableTransports(runtime: Runtime): InstalledProtocol['definition'][] {
+  const installed = [...(protocolHosts.get(runtime)?.installed.values() ?? [])]
+  return installed.filter(({ driver }) => driver !== undefined).map(one => one.definition)
+}
 
 /** @throws StackError `ERR_BAD_CONFIG` if this use gets around a rule of one of the stack's filters */
 function checkFilters(runtime: Runtime, use: TransportUse): void {

@@ -129,6 +129,9 @@ export function limitsForBuffers(
   }
 }
 
+/** Maximum next hops in addition to those of routes. A balancer uses one per backend. */
+export const HOPS_MAX = 1_024
+
 /**
  * Settings of one connection. Immutable: a change makes a new object, so that connections with equal settings share
  * one.

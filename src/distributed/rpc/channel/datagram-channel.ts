@@ -9,7 +9,6 @@ import { freemsg } from '../../../stack/streams/mblk/alloc.ts'
 import type { BorrowedMblk, Mblk } from '../../../stack/streams/mblk/mblk.ts'
 import { messageBytes } from '../../../stack/streams/mblk/message.ts'
 import type { Runtime } from '../../../stack/streams/runtime.ts'
-import { takeQueued } from '../../../stack/streams/stream-head.ts'
 import { ERROR_IND, KIND, REMOTE_PORT } from '../../../stack/transport/unitdata.ts'
 import { type RpcChannel, takeEnvelope } from './channel.ts'
 
@@ -66,8 +65,8 @@ export class DatagramChannel implements RpcChannel {
   }
 
   receive(): Mblk | null {
-    const { stream } = this.endpoint
-    for (let mp = takeQueued(stream.topNow); mp !== null; mp = takeQueued(stream.topNow)) {
+    const { endpoint } = this
+    for (let mp = endpoint.takeQueued(); mp !== null; mp = endpoint.takeQueued()) {
       if (mp.dblk.arena.words[(mp.rptr >> 2) + KIND] === ERROR_IND) this.onControl(mp)
       // An empty datagram is not a message.
       else if (mp.cont === null || messageBytes(mp.cont) === 0) freemsg(mp)

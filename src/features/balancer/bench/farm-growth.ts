@@ -5,9 +5,8 @@
 
 import type { Features } from '../../../node/features.ts'
 import { counted } from '../../../stack/base/text/quantities.ts'
-import { type BenchRequirement, once } from '../../../tools/bench/harness/requirements.ts'
 import type { ScenarioOptions, ScenarioReport } from '../../../tools/bench/harness/scenario-run.ts'
-import { summarizeSamples } from '../../../tools/bench/harness/statistics.ts'
+import { type BenchRequirement, once, summarizeSamples } from '../../../tools/bench/harness/statistics.ts'
 import {
   type Capacity,
   FARM_COSTS,

@@ -5,8 +5,7 @@
  */
 
 import type { TlsTrust } from '../../../distributed/trust/tls/enable.ts'
-import { staysOpen } from '../../../node/links/link-modules.ts'
-import { takeOver } from '../../../node/links/take-over.ts'
+import { staysOpen, takeOver } from '../../../node/links/take-over.ts'
 import { applySettings, type ConfiguredParts, hasKey } from '../../../node/running/apply-settings.ts'
 import { trustOf } from '../../../stack/transport/trust.ts'
 import type { ProductConfig } from '../../shared/product-types.ts'

@@ -1,11 +1,8 @@
 /** Checks an assignment before the node changes, as `putnext node run --dry-run` checks a file. */
 
 import type { NodeConfig } from '../../../node/config/config.ts'
-import { checkFilter } from '../../../node/config/filter.ts'
 import type { Features } from '../../../node/features.ts'
-import { checkNodeFiles } from '../../../node/process/dry-run.ts'
-import { checkOwnServices } from '../../../node/running/check-own-services.ts'
-import { StackError } from '../../../stack/base/errors.ts'
+import { checkNodeFiles, checkNodeFilter, requireOwnServices } from '../../../node/process/dry-run.ts'
 import { checkTransportFile } from '../../rpc/use-transport.ts'
 import type { Assignment } from '../service/protocol/messages.ts'
 import type { Keeping } from './image.ts'
@@ -39,14 +36,10 @@ export async function checkAssignment(
   if (hasOtherPackages(running, assignment, 'putnext')) return null
   const config = await managedConfig(features, own, assignment, images)
   if (hasOtherPackages(running, assignment)) {
-    if (config.filter !== undefined) await checkFilter(config.filter, directory)
+    await checkNodeFilter(config, directory)
     return null
   }
-  const problems = await checkOwnServices(features, config.services, directory, config.signing)
-  if (problems.length > 0) {
-    const lines = problems.map(({ path, message }) => `${path.join('.')}: ${message}`)
-    throw new StackError('ERR_BAD_CONFIG', lines.join('\n'))
-  }
+  await requireOwnServices(features, config, directory)
   await checkNodeFiles(features, config, directory)
   await checkTransportFile(features, config, directory)
   return config

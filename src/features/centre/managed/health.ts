@@ -5,10 +5,8 @@
  * answered for 15 s, or if it cannot load its records.
  */
 
-import { isOnLink } from '../../../node/base/failed-module.ts'
-import { formatFailure } from '../../../node/base/failure-words.ts'
 import { linkState } from '../../../node/links/link-status.ts'
-import { failedModulesOf } from '../../../node/plumbing/failed-modules.ts'
+import { linkFailureTexts } from '../../../node/plumbing/failed-modules.ts'
 import type { ConfiguredParts } from '../../../node/running/apply-settings.ts'
 import { callTallies, type ServiceCalls } from '../../../stack/transport/call-tally.ts'
 import { ownCertificateProblem } from '../../trust/in-node.ts'
@@ -47,7 +45,7 @@ export function collectHealth(
     if (state !== 'up') problems.push(`the link ${name} is down: ${state}`)
   }
   // Each thread has the failures of links. Those of connections count as errors, below.
-  problems.push(...failedModulesOf(runtime).filter(isOnLink).map(formatFailure))
+  problems.push(...linkFailureTexts(runtime))
   const certificate = ownCertificateProblem(runtime)
   if (certificate !== null) problems.push(certificate.message)
   const { sum: ofServers, programs } = callTallies.get(runtime)!

@@ -9,7 +9,7 @@ import {
 } from '../../../node/config/services.ts'
 import type { Features } from '../../../node/features.ts'
 import { isDynamic } from '../../../node/links/dynamic-addresses.ts'
-import { staysOpen } from '../../../node/links/link-modules.ts'
+import { staysOpen } from '../../../node/links/take-over.ts'
 import { kernelAddressOf } from '../../../node/services/options.ts'
 import type { ProductConfig } from '../../shared/product-types.ts'
 

@@ -1,15 +1,12 @@
 /** Connects to the file servers named on a command line, through a node's stack or the kernel's. */
 
-import { portPathBeside } from '../../../node/base/state-dir.ts'
 import { StackError } from '../../../stack/base/errors.ts'
-import { attach } from '../../../stack/ipc/index.ts'
-import { borrowTrust } from '../../../stack/ipc/node-trust.ts'
 import { kernelHost } from '../../../stack/kernel/host.ts'
 import type { SocketHost } from '../../../stack/socket/host.ts'
 import type { Invocation } from '../../../tools/cli/command.ts'
 import { UsageError } from '../../../tools/cli/exit-codes.ts'
 import { chooseAddress, serverNameOption } from '../../../tools/cli/remote/dial.ts'
-import { nodeClient } from '../../../tools/cli/remote/node-target.ts'
+import { attachToNode, nodeClient } from '../../../tools/cli/remote/node-target.ts'
 import { useTicket } from '../../trust/ticket/use-ticket.ts'
 import { Files, type FilesPlace, readPlace, type WaitReason } from '../client/index.ts'
 import { NFS_PORT } from '../service/port.ts'
@@ -35,7 +32,7 @@ export class FileServers {
     const node = invocation.args.string('node')
     const servers = new FileServers(
       invocation,
-      node === undefined ? kernelHost({}) : await attachTo(invocation, node),
+      node === undefined ? kernelHost({}) : await attachToNode(invocation, node),
     )
     try {
       if (node === undefined) await useTicket(servers.host.runtime, invocation.host.env)
@@ -106,13 +103,4 @@ function parseEndpoint(url: string): FilesPlace {
   } catch (error) {
     throw new UsageError((error as Error).message, (error as { hint?: string }).hint)
   }
-}
-
-/** Attaches to a node's stack. The node opens its IPC port for programs on request. */
-async function attachTo(invocation: Invocation, node: string): Promise<Awaited<ReturnType<typeof attach>>> {
-  const client = nodeClient(invocation, node)
-  const { path, trust } = await client.programPort(portPathBeside(client.path))
-  const attached = await attach(path)
-  if (trust !== undefined) borrowTrust(attached.runtime, trust.plain)
-  return attached
 }

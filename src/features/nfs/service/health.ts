@@ -2,7 +2,7 @@
 
 import { SerialTask } from '../../../distributed/base/serial-task.ts'
 import { firstAddressProblem, ServedAddress } from '../../../distributed/serving/served-address.ts'
-import type { AddressLinks } from '../../../node/base/address-link.ts'
+import type { AddressLinks } from '../../../node/links/link-status.ts'
 import type { TimeSource } from '../../../stack/base/delay.ts'
 import { ExportHealth } from './export-health.ts'
 import type { NfsServerOptions } from './server.ts'

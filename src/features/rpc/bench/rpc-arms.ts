@@ -1,7 +1,7 @@
 /** The arms of the `bench rpc` scenarios: clients and servers in different namespaces. */
 
 import { existsSync } from 'node:fs'
-import type { EndCopies } from '../../../tools/bench/end/end-types.ts'
+import type { EndCopies } from '../../../tools/bench/end/meter.ts'
 import {
   type Arm,
   type LoadTimes,
@@ -9,11 +9,16 @@ import {
   withoutSignal,
 } from '../../../tools/bench/harness/harness.ts'
 import type { LatencyResult, ThroughputResult } from '../../../tools/bench/harness/loads.ts'
-import { ensurePair, pairStack, RIGHT_KERNEL, RIGHT_STACK } from '../../../tools/bench/harness/network.ts'
-import { atEnd, peerPath, runPeer } from '../../../tools/bench/harness/peers.ts'
+import {
+  ensurePair,
+  pairArm,
+  pairStack,
+  RIGHT_KERNEL,
+  RIGHT_STACK,
+} from '../../../tools/bench/harness/network.ts'
+import { atEnd, HOUR, peerPath, runPeer } from '../../../tools/bench/harness/peers.ts'
 import { MeasuringProcess, PeerProcess } from '../../../tools/bench/harness/processes.ts'
 import type { BenchSite } from '../../../tools/bench/harness/site.ts'
-import { HOUR, pairArm } from '../../../tools/bench/tcp/tcp-arms.ts'
 import type { RpcBenchRequest, RpcEndOptions, RpcLoad } from './rpc-end.ts'
 import { PORT_RPC } from './rpc-program.ts'
 

@@ -13,8 +13,12 @@ import {
 import { StackError } from '../../../stack/base/errors.ts'
 import { HostRandom } from '../../../stack/base/host-random.ts'
 import type { ResourceUsage } from '../../../tools/bench/end/meter.ts'
-import { type Arm, loadTimeoutMs, withoutSignal } from '../../../tools/bench/harness/harness.ts'
-import type { LatencyResult, ThroughputResult } from '../../../tools/bench/harness/loads.ts'
+import { type Arm, during, loadTimeoutMs, withoutSignal } from '../../../tools/bench/harness/harness.ts'
+import {
+  type LatencyResult,
+  type ThroughputResult,
+  toGbitPerSecond,
+} from '../../../tools/bench/harness/loads.ts'
 import { ensurePair, pairStack, RIGHT_KERNEL, RIGHT_STACK } from '../../../tools/bench/harness/network.ts'
 import { MeasuringProcess } from '../../../tools/bench/harness/processes.ts'
 import {
@@ -25,7 +29,6 @@ import {
   type SuiteReport,
 } from '../../../tools/bench/harness/scenario-run.ts'
 import type { BenchSite } from '../../../tools/bench/harness/site.ts'
-import { during, toGbitPerSecond } from '../../../tools/bench/tcp/tcp-arms.ts'
 import { IN_FLIGHT, P50, P99, RATE } from '../../rpc/bench/rpc-arms.ts'
 import type { TlsIdentity } from './tls-candidates.ts'
 import type { TlsBenchRequest, TlsEndOptions } from './tls-end.ts'

@@ -104,15 +104,14 @@ export class OpenNetwork {
 async function controlFiles(plan: NetworkPlan): Promise<{ temporary: string[]; hidden: string[] }> {
   const { allow, connect, name, through } = plan
   if ((name ?? through) === undefined) return { temporary: [], hidden: [] }
-  const { controlSocketPath, stateDirectory } = await import('../../base/state-dir.ts')
-  const { assertFree, makeStateDirectory } = await import('../../../stack/host/socket-file.ts')
+  const { controlSocketPath, ensureStateDirectory } = await import('../../base/state-dir.ts')
+  const { assertFree } = await import('../../../stack/host/socket-file.ts')
   const temporary = name === undefined ? [] : [controlSocketPath(name)]
   // The end of this guest would remove another node's socket.
   for (const path of temporary) await assertFree(path)
   if ((allow ?? connect) === undefined) return { temporary, hidden: [] }
   // Through the control port of its nodes, a program could lift its rules.
-  makeStateDirectory(stateDirectory())
-  const state = realpathSync(stateDirectory())
+  const state = realpathSync(ensureStateDirectory())
   const isNeeded = [process.cwd(), tmpdir()].some(path => `${path}/`.startsWith(`${state}/`))
   return { temporary, hidden: isNeeded ? [] : [state] }
 }

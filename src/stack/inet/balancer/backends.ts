@@ -1,7 +1,7 @@
 /** The backends of all services, numbered so that the data path can use flat arrays. */
 import type { IpAddress } from '../../base/address/address.ts'
 import { StackError } from '../../base/errors.ts'
-import { HOPS_MAX } from '../../transport/next-hops.ts'
+import { HOPS_MAX } from '../../transport/settings.ts'
 import type { Gateways } from '../ip/routing/gateways.ts'
 
 /** Maximum backends across all services of a node. */

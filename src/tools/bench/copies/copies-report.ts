@@ -3,10 +3,11 @@
 import type { Demand } from '../harness/demands.ts'
 import { type BenchFigure, FIGURES, roundsOf } from '../harness/figures.ts'
 import { machineWarnings } from '../harness/machine.ts'
-import { once, overRounds } from '../harness/requirements.ts'
 import {
   compareCommon,
   judge,
+  once,
+  overRounds,
   type Ratio,
   ROUNDS_MIN,
   summarizeSamples,

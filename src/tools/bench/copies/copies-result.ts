@@ -1,8 +1,7 @@
 /** The result of `putnext bench copies`: one JSON document, used to draw the report and to compare runs. */
 import type { FIGURES } from '../harness/figures.ts'
 import type { MachineInfo } from '../harness/machine.ts'
-import type { BenchRequirement } from '../harness/requirements.ts'
-import type { Ratio, Summary } from '../harness/statistics.ts'
+import type { BenchRequirement, Ratio, Summary } from '../harness/statistics.ts'
 
 /** Format version of this document; a reader refuses other versions. */
 export const COPIES_VERSION = 1

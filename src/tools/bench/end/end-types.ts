@@ -66,8 +66,3 @@ export interface EndUsage extends ResourceUsage {
   /** Byte count per connection. */
   readonly each: readonly number[]
 }
-
-export interface EndCopies {
-  readonly stack: number
-  readonly edge: number
-}

@@ -25,6 +25,11 @@ export interface ResourceUsage {
   readonly pauseMaxMs: number
 }
 
+export interface EndCopies {
+  readonly stack: number
+  readonly edge: number
+}
+
 /** The measurement window. `startAt` is in milliseconds on the system clock. */
 export interface Window {
   readonly startAt: number

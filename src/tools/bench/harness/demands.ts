@@ -1,7 +1,15 @@
 /** The comparisons and limits of a scenario, and their verdicts on the rounds so far. */
 import { type BenchFigure, roundsOf } from './figures.ts'
-import { type BenchRequirement, inEveryRound, overRounds } from './requirements.ts'
-import { compareCommon, type Limit, median, type Ratio, ROUNDS_MIN } from './statistics.ts'
+import {
+  type BenchRequirement,
+  compareCommon,
+  inEveryRound,
+  type Limit,
+  median,
+  overRounds,
+  type Ratio,
+  ROUNDS_MIN,
+} from './statistics.ts'
 
 /** A comparison or a limit of an arm's figure. Times and rates are compared with another arm in the same round. */
 export interface Demand {

@@ -22,6 +22,13 @@ export function loadTimeoutMs({ seconds, warmupSeconds }: LoadSeconds): number {
   return Math.ceil((seconds + warmupSeconds) * 1_000) + TIMEOUT_MS
 }
 
+/** Returns the measurement window and the timeout for the reply. */
+export const during = ({ seconds, warmupSeconds }: Pick<LoadTimes, 'seconds' | 'warmupSeconds'>) =>
+  [
+    { startAt: Date.now() + warmupSeconds * 1_000, seconds },
+    loadTimeoutMs({ seconds, warmupSeconds }),
+  ] as const
+
 /** A process of an arm. */
 export interface ArmProcess {
   start(): Promise<void>

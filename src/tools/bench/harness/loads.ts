@@ -20,6 +20,8 @@ export interface ThroughputResult {
   readonly gbitPerSecond: number
 }
 
+export const toGbitPerSecond = (bytes: number, seconds: number): number => (bytes * 8e-9) / seconds
+
 /** Makes one call. Resolves with the size of its result in bytes, or with nothing. */
 export type OneCall = () => Promise<unknown>
 

@@ -1,10 +1,13 @@
 /** The network of a measurement: its namespaces, and how the ends in them reach each other. */
 import { readFileSync } from 'node:fs'
 import { StackError } from '../../../stack/base/errors.ts'
+import type { BypassOptions } from '../../../stack/driver/bypass.ts'
 import { setSysctl } from '../../../stack/host/sysctl.ts'
 import type { StackOptions } from '../end/stack.ts'
+import type { Arm } from './harness.ts'
 import { atEnd, type PeerSite } from './peers.ts'
 import { getPlacement } from './placement.ts'
+import { checkedStream, EndProcess } from './processes.ts'
 import type { BenchSite } from './site.ts'
 
 /** Configures the kernel as documented for the C peers: no pacing, and windows too large to limit throughput. */
@@ -94,4 +97,64 @@ const pairs = new WeakMap<BenchSite, Map<string, Pair>>()
 
 export function ensurePair(site: BenchSite, label: string, prepare = (_left: PeerSite): void => {}): Pair {
   return pairs.getOrInsert(site, new Map()).getOrInsertComputed(label, () => makePair(site, label, prepare))
+}
+
+/** A stack between two devices, from one namespace to another; or Node's own sockets over the veth pair. */
+export function pairArm(
+  site: BenchSite,
+  name: string,
+  title: string,
+  by: 'messages' | 'sockets',
+  isKernel = false,
+): Arm {
+  const pair = ensurePair(site, name)
+  const [left, right] = (['left', 'right'] as const).map(
+    side =>
+      new EndProcess(pair[side], {
+        ...(isKernel ? {} : { stack: pairStack(pair[side], side) }),
+        program: {
+          by,
+          peer: isKernel ? RIGHT_KERNEL : RIGHT_STACK,
+          isRepeated: true,
+          isServer: side === 'right',
+        },
+      }),
+  ) as [EndProcess, EndProcess]
+  return { name, title, parts: [right, left], ...checkedStream(left) }
+}
+
+/** Name of a cable's device. */
+export const DEVICE = 'eth0'
+
+interface Cable {
+  readonly near: BypassOptions
+  readonly far: BypassOptions
+}
+
+/**
+ * Joins two namespaces as a lab does, with a veth pair and shared memory for large frames.
+ * @param number - unique for each cable
+ */
+export function cable(
+  site: BenchSite,
+  from: PeerSite,
+  to: PeerSite,
+  number: number,
+  farDevice = DEVICE,
+): Cable {
+  site.control(from.namespace, control =>
+    control.createVeth(DEVICE, { name: farDevice, namespace: to.namespace, up: true }, { up: true }),
+  )
+  const folder = site.memory
+  const [there, back] = [2 * number, 2 * number + 1]
+  return { near: { folder, out: there, in: back }, far: { folder, out: back, in: there } }
+}
+
+/** A namespace whose kernel routes between its devices. */
+export function routingSite(site: BenchSite, label: string): PeerSite {
+  const peerSite = site.namespace(label)
+  setSysctl(peerSite.shim, peerSite.namespace, 'net.ipv4.ip_forward', 1)
+  // Lift the limit of one ICMP unreachable per second: a benchmark may stop a node every other second.
+  setSysctl(peerSite.shim, peerSite.namespace, 'net.ipv4.icmp_ratelimit', 0)
+  return peerSite
 }

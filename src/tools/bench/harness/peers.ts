@@ -26,6 +26,9 @@ const EXIT_COMPILE_ERROR = 3
 /** Time in microseconds that C peers busy-poll before they sleep. At least as long as a node's loop spins. */
 export const LINGER_US = 1.5 * SPIN_US
 
+/** The argument of a peer that runs until it is stopped. */
+export const HOUR = '--seconds=3600'
+
 const PEERS = ['udp-load', 'tun-echo', 'tcp-load', 'tun-tcp', 'syn-flood', 'copy-work', 'one-way'] as const
 /** Those beyond `PEERS` are built only where their libraries are, so callers check that they exist. */
 export type PeerProgram = (typeof PEERS)[number] | 'rpc-load' | 'sqlite-load' | 'tun-gvisor' | 'tun-lwip'

@@ -10,10 +10,18 @@ import { ControlClient } from '../../../node/control/client.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { insideNamespace } from '../../../stack/host/namespace.ts'
 import { compiledFile } from '../../../stack/host/package-path.ts'
-import type { EndOptions, EndRequest } from '../end/end-types.ts'
+import type { EndOptions, EndRequest, EndUsage } from '../end/end-types.ts'
 import { type CopiesByPlace, copiesByPlace } from './copy-counts.ts'
-import type { ArmProcess } from './harness.ts'
+import {
+  type Arm,
+  type ArmProcess,
+  during,
+  type LoadTimes,
+  requireSameDigest,
+  TIMEOUT_MS,
+} from './harness.ts'
 import type { HeapState } from './heap.ts'
+import { toGbitPerSecond } from './loads.ts'
 import { describeExit, type PeerProgram, type PeerSite, peerPath, spawnIn } from './peers.ts'
 import { type End, pinProcess } from './placement.ts'
 
@@ -337,3 +345,25 @@ export class DaemonProcess implements ArmProcess {
     if (this.child !== null) await endChild(this.child, 'SIGKILL')
   }
 }
+
+const CHUNK_BYTES = 64 * 1024
+
+/** Makes a measuring process send bulk data. */
+export function sendFrom(
+  end: EndProcess,
+  times: LoadTimes,
+  connections = 1,
+  drains = false,
+): Promise<EndUsage> {
+  const [window, limitMs] = during(times)
+  return end.ask<EndUsage>({ ask: 'send', bytes: CHUNK_BYTES, connections, drains, ...window }, limitMs)
+}
+
+/** One stream between two measuring processes. At the end, they also compare the digest of a transfer. */
+export const checkedStream = (sender: EndProcess): Pick<Arm, 'run' | 'verify'> => ({
+  async run(times) {
+    const { bytes, seconds } = await sendFrom(sender, times, 1, true)
+    return { 'Gbit/s': toGbitPerSecond(bytes, seconds) }
+  },
+  verify: async () => requireSameDigest(await sender.ask({ ask: 'check' }, TIMEOUT_MS * 2)),
+})

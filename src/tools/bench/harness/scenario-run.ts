@@ -12,10 +12,9 @@ import {
   stolenTimeWarnings,
 } from './machine.ts'
 import { describePlacement } from './placement.ts'
-import type { BenchRequirement } from './requirements.ts'
 import { measure, type RoundOptions } from './rounds.ts'
 import { BenchSite } from './site.ts'
-import { type Ratio, type Summary, summarizeSamples } from './statistics.ts'
+import { type BenchRequirement, type Ratio, type Summary, summarizeSamples } from './statistics.ts'
 
 export type { Demand }
 

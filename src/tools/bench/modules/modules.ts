@@ -18,9 +18,14 @@ import { type Arm, wrongLength } from '../harness/harness.ts'
 import { HEAP_BYTES_MAX, type HeapGrowth, HeapWatch, heapGrowth } from '../harness/heap.ts'
 import { describeMachine, type MachineInfo, machineWarnings } from '../harness/machine.ts'
 import { microbenchArm, type RepeatOperation } from '../harness/microbench.ts'
-import { type BenchRequirement, byMedian } from '../harness/requirements.ts'
 import { type MeasureOptions, measure, type RoundOptions } from '../harness/rounds.ts'
-import { fitLine, type Summary, summarizeSamples } from '../harness/statistics.ts'
+import {
+  type BenchRequirement,
+  byMedian,
+  fitLine,
+  type Summary,
+  summarizeSamples,
+} from '../harness/statistics.ts'
 import { NULL_MODULES, USER_MODULES } from './null-modules.ts'
 import { makeOperations } from './operations.ts'
 

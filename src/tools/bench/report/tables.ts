@@ -4,8 +4,8 @@ import { counted } from '../../../stack/base/text/quantities.ts'
 import { tableText } from '../../../stack/base/text/table.ts'
 import { figureInfo, figureName, roundsOf } from '../harness/figures.ts'
 import { formatGap, gapOf } from '../harness/gaps.ts'
-import type { BenchRequirement } from '../harness/requirements.ts'
 import {
+  type BenchRequirement,
   intervalOf,
   judge,
   type Ratio,

@@ -4,54 +4,15 @@ import { readFile } from 'node:fs/promises'
 import { setTimeout as delay } from 'node:timers/promises'
 import { StackError } from '../../../stack/base/errors.ts'
 import type { TcpSettings } from '../../../stack/transport/settings.ts'
-import type { EndCopies, EndUsage } from '../end/end-types.ts'
+import type { EndCopies } from '../end/meter.ts'
 import { PORT_CHARGEN, PORT_DISCARD, PORT_ECHO } from '../end/services.ts'
 import { BASELINE_ARGUMENTS, type BaselineStack } from '../harness/baselines.ts'
-import { type Arm, type LoadTimes, loadTimeoutMs, requireSameDigest, TIMEOUT_MS } from '../harness/harness.ts'
-import {
-  ensurePair,
-  LEFT_STACK,
-  pairStack,
-  RIGHT_KERNEL,
-  RIGHT_STACK,
-  tuneKernel,
-} from '../harness/network.ts'
-import { atEnd, FAR, LINGER_US, NEAR, outputIn, type PeerSite, runPeer, TUN } from '../harness/peers.ts'
+import { type Arm, type LoadTimes, loadTimeoutMs, TIMEOUT_MS } from '../harness/harness.ts'
+import { ensurePair, LEFT_STACK, RIGHT_KERNEL, RIGHT_STACK, tuneKernel } from '../harness/network.ts'
+import { atEnd, FAR, HOUR, LINGER_US, NEAR, outputIn, type PeerSite, runPeer, TUN } from '../harness/peers.ts'
 import { EndProcess, NodeProcess, PeerProcess } from '../harness/processes.ts'
 import type { BenchSite } from '../harness/site.ts'
 import { type EmptyKind, emptyTitle, writeEmptyModules } from '../modules/empty-modules.ts'
-
-export const HOUR = '--seconds=3600'
-const CHUNK_BYTES = 64 * 1024
-
-/** Returns the measurement window and the timeout for the reply. */
-export const during = ({ seconds, warmupSeconds }: Pick<LoadTimes, 'seconds' | 'warmupSeconds'>) =>
-  [
-    { startAt: Date.now() + warmupSeconds * 1_000, seconds },
-    loadTimeoutMs({ seconds, warmupSeconds }),
-  ] as const
-
-export const toGbitPerSecond = (bytes: number, seconds: number): number => (bytes * 8e-9) / seconds
-
-/** Makes a measuring process send bulk data. */
-export function sendFrom(
-  end: EndProcess,
-  times: LoadTimes,
-  connections = 1,
-  drains = false,
-): Promise<EndUsage> {
-  const [window, limitMs] = during(times)
-  return end.ask<EndUsage>({ ask: 'send', bytes: CHUNK_BYTES, connections, drains, ...window }, limitMs)
-}
-
-/** One stream between two measuring processes. At the end, they also compare the digest of a transfer. */
-export const checkedStream = (sender: EndProcess): Pick<Arm, 'run' | 'verify'> => ({
-  async run(times) {
-    const { bytes, seconds } = await sendFrom(sender, times, 1, true)
-    return { 'Gbit/s': toGbitPerSecond(bytes, seconds) }
-  },
-  verify: async () => requireSameDigest(await sender.ask({ ask: 'check' }, TIMEOUT_MS * 2)),
-})
 
 /** Runs bulk transfers in both directions and ping-pong, from kernel sockets to the far end. */
 async function bulkLoads(
@@ -192,30 +153,6 @@ export function stackArm(site: BenchSite): Arm {
       return { ...figures, 'copied bytes': (await copied()) - before }
     },
   }
-}
-
-/** A stack between two devices, from one namespace to another; or Node's own sockets over the veth pair. */
-export function pairArm(
-  site: BenchSite,
-  name: string,
-  title: string,
-  by: 'messages' | 'sockets',
-  isKernel = false,
-): Arm {
-  const pair = ensurePair(site, name)
-  const [left, right] = (['left', 'right'] as const).map(
-    side =>
-      new EndProcess(pair[side], {
-        ...(isKernel ? {} : { stack: pairStack(pair[side], side) }),
-        program: {
-          by,
-          peer: isKernel ? RIGHT_KERNEL : RIGHT_STACK,
-          isRepeated: true,
-          isServer: side === 'right',
-        },
-      }),
-  ) as [EndProcess, EndProcess]
-  return { name, title, parts: [right, left], ...checkedStream(left) }
 }
 
 /** More packets than a handshake and the kernel's own messages bring. */

@@ -6,10 +6,11 @@ import { jainIndex } from '../../../lab/base/jain-index.ts'
 import { setSysctl } from '../../../stack/host/sysctl.ts'
 import { PORT_DISCARD } from '../end/services.ts'
 import type { Arm, ArmProcess, LoadTimes } from '../harness/harness.ts'
+import { toGbitPerSecond } from '../harness/loads.ts'
 import { runPeer } from '../harness/peers.ts'
-import { EndProcess, NodeProcess } from '../harness/processes.ts'
+import { EndProcess, NodeProcess, sendFrom } from '../harness/processes.ts'
 import type { BenchSite } from '../harness/site.ts'
-import { sendFrom, service, toGbitPerSecond } from './tcp-arms.ts'
+import { service } from './tcp-arms.ts'
 
 /** Options of the "impair" module in the direction of the receiver. The delay applies in both directions. */
 export type Impairment = Readonly<Record<string, string | number>>

@@ -2,6 +2,7 @@
 import { findProgram } from '../../../stack/host/privilege.ts'
 import type { BaselineStack } from '../harness/baselines.ts'
 import { type Arm, asBaseline, withWarmup } from '../harness/harness.ts'
+import { pairArm } from '../harness/network.ts'
 import type { BenchScenario, Demand } from '../harness/scenario-run.ts'
 import type { BenchSite } from '../harness/site.ts'
 import { EMPTY_KINDS } from '../modules/empty-modules.ts'
@@ -15,7 +16,6 @@ import {
   kernelPairArm,
   moduleArm,
   nodeArm,
-  pairArm,
   stackArm,
 } from './tcp-arms.ts'
 import { HELD, holdArm } from './tcp-hold.ts'

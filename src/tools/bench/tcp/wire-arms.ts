@@ -2,42 +2,16 @@
 import type { BypassOptions } from '../../../stack/driver/bypass.ts'
 import { availableCpus } from '../../../stack/host/process/resource-limits.ts'
 import type { Arm } from '../harness/harness.ts'
+import { cable, DEVICE } from '../harness/network.ts'
 import { atEnd, type PeerSite } from '../harness/peers.ts'
-import { EndProcess, NodeProcess } from '../harness/processes.ts'
+import { checkedStream, EndProcess, NodeProcess } from '../harness/processes.ts'
 import type { BenchSite } from '../harness/site.ts'
-import { checkedStream } from './tcp-arms.ts'
 
 const LEFT = '10.77.4.1'
 const NEIGHBOUR = '10.77.4.2'
 const BEHIND_ROUTER = '10.77.5.1'
 /** The router's address in each end's subnet. */
 const ROUTERS = ['10.77.4.254', '10.77.5.254'] as const
-const DEVICE = 'eth0'
-
-interface Cable {
-  readonly near: BypassOptions
-  readonly far: BypassOptions
-}
-
-/**
- * Joins two namespaces as a lab does, with a veth pair and shared memory for large frames.
- * @param number - unique for each cable
- */
-export function cable(
-  site: BenchSite,
-  from: PeerSite,
-  to: PeerSite,
-  number: number,
-  farDevice = DEVICE,
-): Cable {
-  site.control(from.namespace, control =>
-    control.createVeth(DEVICE, { name: farDevice, namespace: to.namespace, up: true }, { up: true }),
-  )
-  const folder = site.memory
-  const [there, back] = [2 * number, 2 * number + 1]
-  return { near: { folder, out: there, in: back }, far: { folder, out: back, in: there } }
-}
-
 /** @param router - gateway to the peer; omit if the peer is a neighbour */
 function makeEnd(
   peerSite: PeerSite,

@@ -16,9 +16,8 @@ import { type CopiesByPlace, type CopiesPerDatagram, copiesPerDatagram } from '.
 import type { Arm } from '../harness/harness.ts'
 import { HEAP_BYTES_MAX, type HeapGrowth, HeapWatch, heapGrowth } from '../harness/heap.ts'
 import { describeMachine, machineWarnings } from '../harness/machine.ts'
-import { byMedian, once } from '../harness/requirements.ts'
 import { measure } from '../harness/rounds.ts'
-import { quantile, type Summary, summarizeSamples } from '../harness/statistics.ts'
+import { byMedian, once, quantile, type Summary, summarizeSamples } from '../harness/statistics.ts'
 import type { UdpPlan, UdpReportBase } from './udp-report.ts'
 
 export interface UdpInprocReport extends UdpReportBase {

@@ -8,8 +8,15 @@ import { HEAP_BYTES_MAX, type HeapGrowth } from '../harness/heap.ts'
 import { type MachineInfo, machineWarnings } from '../harness/machine.ts'
 import type { PingResult } from '../harness/peers.ts'
 import type { OnProgress } from '../harness/progress.ts'
-import { type BenchRequirement, byMedian, once } from '../harness/requirements.ts'
-import { compareCommon, type Ratio, type Summary, summarizeSamples } from '../harness/statistics.ts'
+import {
+  type BenchRequirement,
+  byMedian,
+  compareCommon,
+  once,
+  type Ratio,
+  type Summary,
+  summarizeSamples,
+} from '../harness/statistics.ts'
 
 const CANDIDATES = [
   'ceiling',

@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest'
 import { missing, titleWithSkipReason } from '../../../stack/host/testing/requirements.ts'
 
-import { once, overRounds } from '../harness/requirements.ts'
+import { once, overRounds } from '../harness/statistics.ts'
 import { runOf } from '../report/run.ts'
 import { formatRun, requirementsTable, textTable } from '../report/tables.ts'
 import { run } from './udp.ts'

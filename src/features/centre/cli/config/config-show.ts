@@ -1,8 +1,7 @@
 /** The commands of `putnext config` that only read. */
 
 import { Document, visit } from 'yaml'
-import { nodeSchema } from '../../../../node/config/schema.ts'
-import { defaultAt } from '../../../../node/config/schema-keys.ts'
+import { defaultOfKey } from '../../../../node/config/config.ts'
 import type { Features } from '../../../../node/features.ts'
 import { printable, printableLines } from '../../../../stack/base/text/printable.ts'
 import { timeText } from '../../../../stack/base/text/quantities.ts'
@@ -59,7 +58,7 @@ export const configExport: CommandRun = async invocation => {
 }
 
 function defaultText(features: Features, key: string): string {
-  const value = defaultAt(nodeSchema(features), parseKey(key))
+  const value = defaultOfKey(features, parseKey(key))
   return `${key} has no value, so its default applies${value === null ? '' : `: ${value}`}`
 }
 

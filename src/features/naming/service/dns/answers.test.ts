@@ -1,5 +1,6 @@
 // @module-tag long
 import { describe, expect, it } from 'vitest'
+import { DnsAnswers, DROP, FORWARD } from '../../../../node/dns/answers.ts'
 import { FLAG, HEADER_BYTES, RCODE, TYPE } from '../../../../node/dns/constants.ts'
 import { readName } from '../../../../node/dns/names-text.ts'
 import { skipName } from '../../../../node/dns/question.ts'
@@ -8,7 +9,6 @@ import { u16 } from '../../../../stack/base/bytes.ts'
 import { Prng } from '../../../../stack/base/prng.ts'
 import { Arena } from '../../../../stack/streams/mblk/arena.ts'
 import type { Instance } from '../instance.ts'
-import { DnsAnswers, DROP, FORWARD } from './answers.ts'
 import { Zone } from './zone.ts'
 
 const instance = (name: string, more: Partial<Instance> = {}): Instance => ({

@@ -2,11 +2,11 @@
 
 import type { ClusterServiceContext } from '../../../../distributed/serving/cluster-service.ts'
 import { DNS_PORT, DNS_TLS_PORT } from '../../../../node/dns/constants.ts'
+import { DnsServer } from '../../../../node/dns/server.ts'
 import type { RunningService } from '../../../../node/services/declaration.ts'
 import type { KernelBinding } from '../../../../node/services/options.ts'
 import { admitsPlainText, trustOf } from '../../../../stack/transport/trust.ts'
 import { names as naming } from '../declaration.ts'
-import { DnsServer } from './server.ts'
 import { Zone } from './zone.ts'
 
 export interface DnsConfig extends KernelBinding {

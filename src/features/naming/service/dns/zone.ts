@@ -1,5 +1,6 @@
 /** The zone of a node's DNS server: the services in its domain, and the hosts of the node. */
 
+import type { DnsZone, ZoneAnswer } from '../../../../node/dns/answers.ts'
 import { RCODE, TYPE } from '../../../../node/dns/constants.ts'
 import type { DnsRecord } from '../../../../node/dns/writer.ts'
 import { parseAddress } from '../../../../stack/base/address/address.ts'
@@ -22,13 +23,6 @@ export interface ZoneOptions {
   readonly hosts: () => Hosts
   /** Addresses of the server itself. */
   readonly addresses: () => readonly string[]
-}
-
-export interface ZoneAnswer {
-  readonly rcode: number
-  readonly answers: readonly DnsRecord[]
-  /** Records that the client would ask for next. */
-  readonly additional: readonly DnsRecord[]
 }
 
 const NONE: readonly never[] = []
@@ -63,7 +57,7 @@ const distinctByText = (instances: readonly Instance[]): readonly Instance[] => 
   ...new Map(instances.map(each => [JSON.stringify(each.text), each])).values(),
 ]
 
-export class Zone {
+export class Zone implements DnsZone {
   private readonly options: ZoneOptions
   /** Host names by the name of their PTR query; null until needed. */
   private owners: Map<string, string[]> | null = null

@@ -3,10 +3,11 @@
 import { join } from 'node:path'
 import type { Arm } from '../../../../tools/bench/harness/harness.ts'
 import { residentBytes } from '../../../../tools/bench/harness/heap.ts'
+import { routingSite } from '../../../../tools/bench/harness/network.ts'
 import type { BenchSite } from '../../../../tools/bench/harness/site.ts'
 import type { MemberEndpoints, StoreBenchRequest } from '../store-end.ts'
 import { StoreProcess } from '../store-process.ts'
-import { ETCD_PORT, etcdProcess, memberSite, type SuspendedProcess, stackOf } from './members-arms.ts'
+import { ETCD_PORT, etcdProcess, type SuspendedProcess, stackOf } from './members-arms.ts'
 
 export const RECOVERY = 'ms until it answers again'
 export const RESIDENT = 'MB resident'
@@ -14,7 +15,7 @@ export const RESIDENT = 'MB resident'
 const LONG_MS = 600_000
 
 export function storeKeysArm(site: BenchSite, keys: number): Arm {
-  const peerSite = memberSite(site, 'keys')
+  const peerSite = routingSite(site, 'keys')
   const folder = (name: string): string => join(site.directory, `keys-${name}`)
   const store = new StoreProcess(peerSite, {
     folder: folder('s'),
@@ -30,7 +31,7 @@ export function storeKeysArm(site: BenchSite, keys: number): Arm {
 }
 
 export function etcdKeysArm(site: BenchSite, keys: number): Arm {
-  const peerSite = memberSite(site, 'etcdkeys')
+  const peerSite = routingSite(site, 'etcdkeys')
   const store = etcdProcess(peerSite, 0, join(site.directory, 'keys-etcd'), 1)
   const caller = new StoreProcess(peerSite, { folder: join(site.directory, 'keys-e'), hasNoStore: true })
   return keysArm('etcd', 'etcd', { store, caller, endpoints: { ports: [ETCD_PORT] }, keys })

@@ -5,7 +5,6 @@ import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { counted } from '../../../../stack/base/text/quantities.ts'
 import { findProgram } from '../../../../stack/host/privilege.ts'
-import { setSysctl } from '../../../../stack/host/sysctl.ts'
 import type { StackOptions } from '../../../../tools/bench/end/stack.ts'
 import {
   type Arm,
@@ -14,6 +13,7 @@ import {
   loadTimeoutMs,
 } from '../../../../tools/bench/harness/harness.ts'
 import type { ThroughputResult } from '../../../../tools/bench/harness/loads.ts'
+import { routingSite } from '../../../../tools/bench/harness/network.ts'
 import type { PeerSite } from '../../../../tools/bench/harness/peers.ts'
 import { DaemonProcess } from '../../../../tools/bench/harness/processes.ts'
 import type { BenchSite } from '../../../../tools/bench/harness/site.ts'
@@ -93,14 +93,6 @@ export const stackOf = ({ namespace }: PeerSite, number: number): StackOptions =
   peer: `10.78.${number}.1`,
 })
 
-export function memberSite(site: BenchSite, label: string): PeerSite {
-  const peerSite = site.namespace(label)
-  setSysctl(peerSite.shim, peerSite.namespace, 'net.ipv4.ip_forward', 1)
-  // Lift the limit of one ICMP unreachable per second: this benchmark stops a node every other second.
-  setSysctl(peerSite.shim, peerSite.namespace, 'net.ipv4.icmp_ratelimit', 0)
-  return peerSite
-}
-
 /** @param counts - numbers of clients, each of which gives a figure */
 function commitsArm(
   { members, caller, endpoints }: Members,
@@ -138,7 +130,7 @@ export interface Members {
 
 /** Our members, each on its own stack, and their clients on a separate stack. */
 export function createMembers(site: BenchSite, label: string, more: Partial<StoreEndOptions> = {}): Members {
-  const peerSite = memberSite(site, label)
+  const peerSite = routingSite(site, label)
   const folder = (number: number): string => join(site.directory, `${label}${number}`)
   const members = NUMBERS.map(number => {
     const own = { folder: folder(number), stack: stackOf(peerSite, number), isMember: true }
@@ -244,7 +236,7 @@ export function etcdProcess(site: PeerSite, number: number, folder: string, coun
 
 /** Debian's etcd on the kernel's loopback, driven by a gRPC client fast enough to saturate it. */
 function createEtcdMembers(site: BenchSite, label: string): Members {
-  const peerSite = memberSite(site, label)
+  const peerSite = routingSite(site, label)
   const numbers = Array.from({ length: MEMBERS }, (_, i) => i)
   // Keep etcd's files between rounds, as for our stores.
   const members = numbers.map(number =>

@@ -11,12 +11,12 @@ import {
   loadTimeoutMs,
 } from '../../../../tools/bench/harness/harness.ts'
 import type { ThroughputResult } from '../../../../tools/bench/harness/loads.ts'
+import { cable, routingSite } from '../../../../tools/bench/harness/network.ts'
 import type { PeerSite } from '../../../../tools/bench/harness/peers.ts'
 import { NodeProcess } from '../../../../tools/bench/harness/processes.ts'
 import type { BenchSite } from '../../../../tools/bench/harness/site.ts'
-import { cable } from '../../../../tools/bench/tcp/wire-arms.ts'
 import { StoreProcess } from '../store-process.ts'
-import { commitsBy, createMembers, memberSite, stackOf } from './members-arms.ts'
+import { commitsBy, createMembers, stackOf } from './members-arms.ts'
 
 const CLIENTS = 256
 export const LAN_FIGURE = commitsBy(CLIENTS)
@@ -74,8 +74,8 @@ export function tunMembersArm(site: BenchSite): Arm {
  * node.
  */
 export function routedTunMembersArm(site: BenchSite): Arm {
-  const near = memberSite(site, 'tunnear')
-  const routedSite = memberSite(site, 'tunbehind')
+  const near = routingSite(site, 'tunnear')
+  const routedSite = routingSite(site, 'tunbehind')
   const links = [
     tunTo(near, 'near', '10.78.8', '10.78.3.0/24'),
     tunTo(routedSite, 'behind', '10.78.9', '10.78.0.0/16'),

@@ -9,14 +9,13 @@ import { readLab } from '../../../../lab/file/lab-file.ts'
 import type { SeedList } from '../../../../lab/sim/seeds.ts'
 import { shrink } from '../../../../lab/sim/shrink.ts'
 import type { LabEvent, Topology } from '../../../../lab/topology/topology.ts'
-import { stateDirectory } from '../../../../node/base/state-dir.ts'
+import { ensureStateDirectory, stateDirectory } from '../../../../node/base/state-dir.ts'
 import type { Features } from '../../../../node/features.ts'
 import { unlessAborted } from '../../../../stack/base/delay.ts'
 import { counted } from '../../../../stack/base/text/quantities.ts'
 import { quoteIfNeeded } from '../../../../stack/base/text/shell.ts'
 import { replaceFile } from '../../../../stack/host/file/replace-file.ts'
 import { checkWritable } from '../../../../stack/host/file/write-error.ts'
-import { makeStateDirectory } from '../../../../stack/host/socket-file.ts'
 import type { CommandRun, Invocation } from '../../../../tools/cli/command.ts'
 import { EXIT_CHECK_FAILED, EXIT_DONE, UsageError } from '../../../../tools/cli/exit-codes.ts'
 import { parseVariables } from '../../../../tools/cli/lab/set-option.ts'
@@ -40,9 +39,8 @@ interface FailedCampaign {
  */
 function rememberFailure({ env }: CommandHost, { file, seconds, settings }: FailedCampaign): void {
   try {
-    makeStateDirectory(stateDirectory(env))
     writeFileSync(
-      join(stateDirectory(env), LAST_FAILURE_FILE),
+      join(ensureStateDirectory(env), LAST_FAILURE_FILE),
       JSON.stringify({ file: resolve(file), seconds, settings }),
     )
   } catch {}

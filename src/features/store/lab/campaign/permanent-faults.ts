@@ -7,19 +7,18 @@
  * - Both need default routes, no switches, and no impairment other than `delay`.
  */
 
-import { impairOf } from '../../../../lab/file/impairments.ts'
-import { ShortestPaths } from '../../../../lab/file/routes/paths.ts'
 import {
   chance,
   clockStep,
   type Fault,
+  hopsFrom,
+  isPlainNetwork,
+  longestDelayUs,
   permanentCut,
   permanentDelay,
 } from '../../../../lab/sim/fault-kinds.ts'
-import { hasCable } from '../../../../lab/topology/stacked-links.ts'
 import { type LabEvent, type LabLink, nodeIndex } from '../../../../lab/topology/topology.ts'
 import { Prng, seedOf } from '../../../../stack/base/prng.ts'
-import { parseImpairOptions } from '../../../../stack/module/impair/impair-options.ts'
 import type { ProductTopology } from '../../../shared/product-types.ts'
 import { hasOnlyStores, membersOf, roundTripMsMax, storeNodesOf } from './lab-stores.ts'
 
@@ -58,38 +57,19 @@ export function tolerableCut(topology: ProductTopology, faults: readonly LabEven
   )
 }
 
-/** Whether packets take the paths with the fewest links, and only a fixed delay holds them up. */
-function isPlain({ nodes, links, routing, routes, events = [] }: ProductTopology): boolean {
-  const onlyDelays = (link: LabLink): boolean =>
-    link.ends.every(({ node }) => Object.keys(impairOf(link, node) ?? {}).every(key => key === 'delay'))
-  return (
-    routing === undefined &&
-    routes === undefined &&
-    nodes.every(({ kind }) => kind !== 'switch') &&
-    links.every(link => hasCable(link) && link.cost === undefined && onlyDelays(link)) &&
-    events.every(({ action }) => action !== 'impair')
-  )
-}
-
-/** By node index: the number of links on the path from a node. */
-const hopsFrom = (topology: ProductTopology, node: string): Float64Array =>
-  new ShortestPaths(topology, node).costs
-
 /** The longest delay that every link may have at once, in ms; 0 if the delays must stay as they are. */
 function linkDelayMsMax(topology: ProductTopology): number {
   const stores = storeNodesOf(topology)
-  if (stores.length === 0 || !isPlain(topology)) return 0
+  if (stores.length === 0 || !isPlainNetwork(topology)) return 0
   const hops = Math.max(1, ...stores.map(({ name }) => Math.max(...hopsFrom(topology, name))))
   const maxMs = Math.floor(roundTripMsMax(topology) / (2 * hops))
-  const isSlower = (link: LabLink): boolean =>
-    link.ends.some(({ node }) => parseImpairOptions(impairOf(link, node)).out.delay > maxMs * 1_000)
-  return topology.links.some(isSlower) ? 0 : maxMs
+  return topology.links.some(link => longestDelayUs(link) > maxMs * 1_000) ? 0 : maxMs
 }
 
 /** The links that only two members of a larger store use. The others connect both of them to a majority. */
 function spareLinks(topology: ProductTopology): LabLink[] {
   const members = membersOf(topology).map(({ name }) => name)
-  if (members.length < 3 || !isPlain(topology)) return []
+  if (members.length < 3 || !isPlainNetwork(topology)) return []
   // A client on one member needs the link to the other, which may lead.
   if (hasOnlyStores(topology)) return []
   return topology.links.filter(({ ends }) => {

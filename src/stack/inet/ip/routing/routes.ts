@@ -16,7 +16,7 @@ import {
 import { StackError } from '../../../base/errors.ts'
 import { IPV6_MTU_MIN } from '../../../base/wire.ts'
 import type { DeferredLinks } from '../../../streams/deferred-links.ts'
-import { HOPS_MAX } from '../../../transport/next-hops.ts'
+import { HOPS_MAX } from '../../../transport/settings.ts'
 import type { IpInterface } from '../addresses/interfaces.ts'
 import { Gateways } from './gateways.ts'
 

@@ -4,12 +4,7 @@
  * A name that has only subdomains, such as `_tcp.lan`, gets an empty answer instead of NXDOMAIN (RFC 8020).
  */
 
-import { HEADER_BYTES, MESSAGE_BYTES_MAX, RCODE, UDP_BYTES } from '../../../../node/dns/constants.ts'
-import type { ServerAddress } from '../../../../node/dns/exchange.ts'
-import { Forwarder } from '../../../../node/dns/forwarder.ts'
-import { readName } from '../../../../node/dns/names-text.ts'
-import { DnsStreams } from '../../../../node/dns/streams.ts'
-import { u16 } from '../../../../stack/base/bytes.ts'
+import { u16 } from '../../stack/base/bytes.ts'
 import {
   type Counters,
   declareCounters,
@@ -17,19 +12,23 @@ import {
   OVERRUN,
   PROTOCOL,
   TALLY,
-} from '../../../../stack/base/counters.ts'
-import { dropRepliesAfterHangup, UdpEndpoint } from '../../../../stack/socket/endpoint.ts'
-import type { SocketHost } from '../../../../stack/socket/host.ts'
-import { allocb, freemsg } from '../../../../stack/streams/mblk/alloc.ts'
-import { HEADROOM_BYTES } from '../../../../stack/streams/mblk/arena.ts'
-import type { Mblk } from '../../../../stack/streams/mblk/mblk.ts'
-import { pullupmsg } from '../../../../stack/streams/mblk/pullup.ts'
-import { FLAGS, REMOTE_PORT, UD_NOT_UNICAST } from '../../../../stack/transport/unitdata.ts'
-import { DnsAnswers, DROP, FORWARD } from './answers.ts'
-import type { Zone } from './zone.ts'
+} from '../../stack/base/counters.ts'
+import { dropRepliesAfterHangup, UdpEndpoint } from '../../stack/socket/endpoint.ts'
+import type { SocketHost } from '../../stack/socket/host.ts'
+import { allocb, freemsg } from '../../stack/streams/mblk/alloc.ts'
+import { HEADROOM_BYTES } from '../../stack/streams/mblk/arena.ts'
+import type { Mblk } from '../../stack/streams/mblk/mblk.ts'
+import { pullupmsg } from '../../stack/streams/mblk/pullup.ts'
+import { FLAGS, REMOTE_PORT, UD_NOT_UNICAST } from '../../stack/transport/unitdata.ts'
+import { DnsAnswers, type DnsZone, DROP, FORWARD } from './answers.ts'
+import { HEADER_BYTES, MESSAGE_BYTES_MAX, RCODE, UDP_BYTES } from './constants.ts'
+import type { ServerAddress } from './exchange.ts'
+import { Forwarder } from './forwarder.ts'
+import { readName } from './names-text.ts'
+import { DnsStreams } from './streams.ts'
 
 export interface DnsServerOptions {
-  readonly zone: Zone
+  readonly zone: DnsZone
   /** Port on UDP and TCP without TLS; null for none. */
   readonly port: number | null
   /** Port of DNS over TLS, on a node with `trust`. */
@@ -50,7 +49,7 @@ const COUNTERS = declareCounters({
 export class DnsServer {
   readonly counters: Counters<(typeof COUNTERS.names)[number]>
   private readonly host: SocketHost
-  private readonly zone: Zone
+  private readonly zone: DnsZone
   private readonly answers: DnsAnswers
   private readonly endpoint: UdpEndpoint | null = null
   private readonly streams: DnsStreams[] = []

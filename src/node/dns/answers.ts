@@ -3,14 +3,13 @@
  * hash, a comparison and a copy, and allocates nothing. A change of the zone discards all cached messages.
  */
 
-import { FLAG, HEADER_BYTES, LOWER, RCODE, TYPE, UDP_BYTES } from '../../../../node/dns/constants.ts'
-import { appendOpt } from '../../../../node/dns/edns.ts'
-import { readName } from '../../../../node/dns/names-text.ts'
-import { DnsQuestion } from '../../../../node/dns/question.ts'
-import { DnsWriter } from '../../../../node/dns/writer.ts'
-import { u16 } from '../../../../stack/base/bytes.ts'
-import { type CopyContext, copyBytes } from '../../../../stack/streams/mblk/copy.ts'
-import type { Zone, ZoneAnswer } from './zone.ts'
+import { u16 } from '../../stack/base/bytes.ts'
+import { type CopyContext, copyBytes } from '../../stack/streams/mblk/copy.ts'
+import { FLAG, HEADER_BYTES, LOWER, RCODE, TYPE, UDP_BYTES } from './constants.ts'
+import { appendOpt } from './edns.ts'
+import { readName } from './names-text.ts'
+import { DnsQuestion } from './question.ts'
+import { type DnsRecord, DnsWriter } from './writer.ts'
 
 /** Maximum prepared answers, one per name and type: about a megabyte. */
 const PREPARED_MAX = 4_096
@@ -19,6 +18,26 @@ const PREPARED_MAX = 4_096
 export const DROP = 0
 /** Result meaning that the query should be forwarded to other servers. */
 export const FORWARD = -1
+
+export interface ZoneAnswer {
+  readonly rcode: number
+  readonly answers: readonly DnsRecord[]
+  /** Records that the client would ask for next. */
+  readonly additional: readonly DnsRecord[]
+}
+
+/** The names for which a server has authority. All are in lower case. */
+export interface DnsZone {
+  readonly soa: DnsRecord
+  /** Whether earlier answers may be wrong by now. The server then calls {@link invalidate}. */
+  readonly isStale: boolean
+  invalidate(): void
+  /** @returns null if the query should be forwarded */
+  find(name: string, type: number): ZoneAnswer | null
+  /** Whether a negative answer for the name comes with {@link soa}. */
+  has(name: string): boolean
+  hasNamesBelow(name: string): boolean
+}
 
 interface PreparedAnswer {
   /** Name in lower case, type and class. */
@@ -39,7 +58,7 @@ interface PreparedAnswer {
 const ADDRESS_RECORD_BYTES: Readonly<Record<number, number>> = { [TYPE.A]: 16, [TYPE.AAAA]: 28 }
 
 export class DnsAnswers {
-  private readonly zone: Zone
+  private readonly zone: DnsZone
   private readonly copies: CopyContext
   /** Whether queries for other names are forwarded. */
   private readonly forwards: boolean
@@ -47,7 +66,7 @@ export class DnsAnswers {
   readonly question = new DnsQuestion()
 
   /** @param copies - the arena in which copies are counted */
-  constructor(zone: Zone, copies: CopyContext, forwards: boolean) {
+  constructor(zone: DnsZone, copies: CopyContext, forwards: boolean) {
     this.zone = zone
     this.copies = copies
     this.forwards = forwards
