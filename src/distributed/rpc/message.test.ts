@@ -1,6 +1,8 @@
 import { afterEach, describe, expect, it } from 'vitest'
 import { hex, toHex } from '../../../test/support/xdr/values.ts'
+import { StackError } from '../../stack/base/errors.ts'
 import { chainOf, flat } from '../../stack/checks/testing/messages.ts'
+import { GateRefusal } from '../../stack/socket/caller-gate.ts'
 import { freemsg } from '../../stack/streams/mblk/alloc.ts'
 import { Arena } from '../../stack/streams/mblk/arena.ts'
 import { blockCount, messageBytes } from '../../stack/streams/mblk/message.ts'
@@ -14,9 +16,10 @@ import {
   writeAuthError,
   writeCall,
   writeProgramMismatch,
+  writeRefusal,
   writeRpcMismatch,
 } from './message.ts'
-import { acceptName, authName } from './status.ts'
+import { AUTH_TOOWEAK, acceptName, authName } from './status.ts'
 import { XdrDecoder, XdrEncoder } from './xdr/index.ts'
 
 const arena = new Arena({ sizeBytes: 4 * 1024 * 1024, poison: true })
@@ -260,5 +263,31 @@ describe('rpc/auth: RFC 5531 appendix A, AUTH_SYS', () => {
     expect(readSysAuth(hex(`${words(0, 0xffff_fffd, 0, 0, 0)}`))).toBe(null)
     expect(readSysAuth(hex(`${words(0, 0, 0, 0, 17)}${'00'.repeat(68)}`))).toBe(null)
     expect(() => shortAuth(new Uint8Array(401))).toThrow('at most 400 bytes')
+  })
+})
+
+describe('rpc/message: the reason of a denial', () => {
+  const denial = (error: StackError): string =>
+    written(() => {
+      writeAuthError(encoder, 1, AUTH_TOOWEAK)
+      writeRefusal(encoder, error)
+    })
+  const other = (message: string, hint: string) => new StackError('ERR_ACCESS', message, { hint })
+
+  it.each([
+    ['host', new GateRefusal('host', 'no', 'ask')],
+    ['user', new GateRefusal('user', 'no', 'ask')],
+    [undefined, other('a rule does not admit the host 10.0.0.2', 'leave "from" alone')],
+  ])('says that the gate rejects: %s, whatever its words', (rejected, error) => {
+    expect(readReplyOf(denial(error)).refusal).toEqual({ message: error.message, hint: error.hint, rejected })
+  })
+
+  it.each([
+    ['host', 'the store does not admit the host 10.0.0.2', 'add 10.0.0.2 to "from"'],
+    ['user', 'the store admits only its user and root', 'add "from: [127.0.0.1]"'],
+    [undefined, 'the store does not admit the person carol', 'log in'],
+  ])('from 0.7.0 has only words, which mean: %s', (rejected, message, hint) => {
+    const withoutNumber = denial(other(message, hint)).slice(0, -8)
+    expect(readReplyOf(withoutNumber).refusal).toEqual({ message, hint, rejected })
   })
 })

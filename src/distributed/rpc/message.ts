@@ -26,11 +26,13 @@
  *   known xid and a different checksum is dropped. Restarted clients reuse xids. A client that changes a call when it
  *   repeats it may have it run twice.
  * - RFC 5531 §9: a denial has only an `auth_stat`. In Putnext, with `trust`, a denial over TCP is followed by two
- *   strings: the reason and the remedy. AUTH_TOOWEAK does not say which rule denied the call. Other clients show only
- *   the status.
+ *   strings, the reason and the remedy, and a number that says whether `from` rejects the caller. AUTH_TOOWEAK does not
+ *   say which rule denied the call. Other clients show only the status.
  * - RFC 9289 §5.1.2: DTLS protects UDP. In Putnext, clients with `trust` use TCP. Node has no DTLS. Servers that offer
  *   only UDP cannot be called with `trust`.
  */
+import type { StackError } from '../../stack/base/errors.ts'
+import type { GateRefusal } from '../../stack/socket/caller-gate.ts'
 import { AUTH_MAX_BYTES, AUTH_NONE, NO_AUTH, type OpaqueAuth } from './auth.ts'
 import {
   AUTH_ERROR,
@@ -82,10 +84,14 @@ export type ReplyFault = (typeof REPLY_FAULTS)[number]
 /** Longest message or hint in a denial, in bytes. */
 const REFUSAL_BYTES_MAX = 512
 
+/** The callers that a server's gate rejects, by their number in a denial. With 0, another rule has denied the call. */
+const REJECTED = [undefined, 'host', 'user'] as const
+
 /** The reason for a denial, and its remedy. */
 export interface RefusalText {
   readonly message: string
   readonly hint: string
+  readonly rejected?: GateRefusal['rejected'] | undefined
 }
 
 /** The header of a call. One object is reused for all calls. */
@@ -201,10 +207,19 @@ function readDenied(xdr: XdrDecoder, reply: ReplyHeader): ReplyFault | null {
 /** The text of a peer is shown to users, so it is limited to printable ASCII. */
 const printable = (text: string): string => text.replace(/[^\x20-\x7e]/g, '?').slice(0, REFUSAL_BYTES_MAX)
 
+/** A server of 0.7.0 sends only the two texts. Remove this once `OLDEST_PEER` is above 0.7.0. */
+function rejectedByWords(message: string, hint: string): RefusalText['rejected'] {
+  if (message.includes('does not admit the host')) return 'host'
+  return hint.includes('"from') ? 'user' : undefined
+}
+
 function readRefusal(xdr: XdrDecoder): RefusalText | null {
   try {
     const message = printable(xdr.latin1('message', REFUSAL_BYTES_MAX))
-    return message === '' ? null : { message, hint: printable(xdr.latin1('hint', REFUSAL_BYTES_MAX)) }
+    if (message === '') return null
+    const hint = printable(xdr.latin1('hint', REFUSAL_BYTES_MAX))
+    const rejected = xdr.left < 4 ? rejectedByWords(message, hint) : REJECTED[xdr.uint('rejected')]
+    return { message, hint, rejected }
   } catch (error) {
     if (error instanceof XdrError) return null
     throw error
@@ -301,9 +316,11 @@ export function writeAuthError(xdr: XdrEncoder, xid: number, status: number): vo
 }
 
 /** Appends the reason to an AUTH_ERROR. Other implementations ignore the rest of a record. */
-export function writeRefusal(xdr: XdrEncoder, message: string, hint = ''): void {
+export function writeRefusal(xdr: XdrEncoder, refusal: StackError & Pick<RefusalText, 'rejected'>): void {
+  const { message, hint = '', rejected } = refusal
   xdr.putLatin1('message', printable(message))
   xdr.putLatin1('hint', printable(hint))
+  word(xdr, REJECTED.indexOf(rejected))
 }
 
 function startReply(xdr: XdrEncoder, xid: number, reply: number): void {

@@ -3,7 +3,7 @@ import { StackError } from '../../stack/base/errors.ts'
 import { RECORD_FAULTS } from './channel/record-mark.ts'
 import { ReplyHeader } from './message.ts'
 import { refused, replyError, unknownOutcome } from './outcome.ts'
-import { MSG_ACCEPTED, PROG_MISMATCH } from './status.ts'
+import { AUTH_BADCRED, AUTH_ERROR, AUTH_TOOWEAK, MSG_ACCEPTED, MSG_DENIED, PROG_MISMATCH } from './status.ts'
 import { XdrError } from './xdr/index.ts'
 
 describe('rpc/outcome: a hint says what to do', () => {
@@ -57,3 +57,23 @@ describe('rpc/outcome: a hint says what to do', () => {
     })
   })
 })
+
+it.each([
+  ['user', AUTH_TOOWEAK, { message: 'no', hint: 'ask', rejected: 'user' }],
+  [undefined, AUTH_TOOWEAK, { message: 'no', hint: 'ask' }],
+  ['unknown', AUTH_TOOWEAK, null],
+  [undefined, AUTH_BADCRED, null],
+])(
+  'a denied call, and a call that fails because of it, know who is rejected: %s',
+  (rejected, authStatus, refusal) => {
+    const reply = Object.assign(new ReplyHeader(), {
+      reply: MSG_DENIED,
+      status: AUTH_ERROR,
+      authStatus,
+      refusal,
+    })
+    const denied = replyError('SESSION', reply)
+    const waiting = refused('ERR_ACCESS', 'SUM', 'no', new StackError('ERR_ACCESS', 'no', { cause: denied }))
+    expect([denied.rejected, waiting.rejected]).toEqual([rejected, rejected])
+  },
+)

@@ -31,6 +31,8 @@ export type FailureReason =
       readonly server: string
       readonly detail?: string
       readonly isUnreachable?: true
+      /** The callers that the server's `from` rejects; `unknown` if it denies the call and names no remedy. */
+      readonly rejected?: 'host' | 'user' | 'unknown' | undefined
       /** The name that a client has given to the server. */
       readonly subject?: string
     }
@@ -91,6 +93,14 @@ export class RpcError extends StackError {
   /** Why the server has denied the call, or why it cannot be reached. @internal */
   get detail(): string | undefined {
     return typeof this.#reason === 'string' ? undefined : this.#reason.detail
+  }
+
+  /** See {@link FailureReason}. An error that results from a denied call has that of its cause. @internal */
+  get rejected(): 'host' | 'user' | 'unknown' | undefined {
+    const own = typeof this.#reason === 'string' ? undefined : this.#reason.rejected
+    for (let cause = this.cause; own === undefined && cause instanceof StackError; cause = cause.cause)
+      if (cause instanceof RpcError) return cause.rejected
+    return own
   }
 
   /** True if the client could not connect to the server. @internal */
@@ -243,11 +253,12 @@ function deniedError(procedure: string, reply: ReplyHeader): RpcError {
   const name = authName(authStatus)
   const isCredentials = authStatus === AUTH_BADCRED || authStatus === AUTH_REJECTEDCRED
   const { refusal } = reply
+  const rejected = refusal?.hint || isCredentials ? refusal?.rejected : 'unknown'
   return createError(
     'answered',
     'ERR_ACCESS',
     procedure,
-    { server: 'denied the call', detail: refusal?.message ?? name },
+    { server: 'denied the call', detail: refusal?.message ?? name, rejected },
     {
       status: name,
       hint:

@@ -86,7 +86,20 @@ export function clientAt(runtime: Runtime, { remote, local }: SocketEnds): Forwa
 /** As `members`, for a server that checks the callers from other hosts itself. */
 export const ALL_HOSTS: readonly string[] = ['0.0.0.0/0', '::/0']
 
-export const NOT_ADMITTED = 'does not admit the host'
+/** A refusal that an entry in `from` would end. The gate rejects a whole host, or some of its users. */
+export class GateRefusal extends StackError {
+  readonly #rejected: 'host' | 'user'
+
+  constructor(rejected: 'host' | 'user', message: string, hint: string) {
+    super('ERR_ACCESS', message, { hint })
+    this.#rejected = rejected
+  }
+
+  get rejected(): 'host' | 'user' {
+    return this.#rejected
+  }
+}
+
 const NO_CALLERS: readonly string[] = []
 
 /** A gate logs this many different callers in a period, each once. */
@@ -215,8 +228,11 @@ export class CallerGate {
     if (from === 'anyone' || isListed(from, address)) return null
     return this.refusal(
       `${address} outside`,
-      `through a published port, ${noun} admits only the lab's user and root`,
-      `to admit every user of ${address}, ${this.suggestEdit(address)}`,
+      new GateRefusal(
+        'user',
+        `through a published port, ${noun} admits only the lab's user and root`,
+        `to admit every user of ${address}, ${this.suggestEdit(address)}`,
+      ),
     )
   }
 
@@ -226,19 +242,23 @@ export class CallerGate {
       protocol === 'udp' ? 'call over TCP, since UDP does not show the user' : 'call as that user'
     return this.refusal(
       address,
-      `on its own machine, ${noun} admits only its user and root`,
-      `${advice}; or, to admit every user, ${this.suggestEdit(address)}`,
+      new GateRefusal(
+        'user',
+        `on its own machine, ${noun} admits only its user and root`,
+        `${advice}; or, to admit every user, ${this.suggestEdit(address)}`,
+      ),
     )
   }
 
   private refuseAnonymous(): StackError {
     const message = `${this.options.noun} does not admit a proxy's client that has no address`
-    return this.refusal('', message, 'let the proxy put only addresses into X-Forwarded-For')
+    const hint = 'let the proxy put only addresses into X-Forwarded-For'
+    return this.refusal('', new StackError('ERR_ACCESS', message, { hint }))
   }
 
-  private refusal(caller: string, message: string, hint: string): StackError {
-    this.log(caller, `${message}; ${hint}`)
-    return new StackError('ERR_ACCESS', message, { hint })
+  private refusal(caller: string, error: StackError): StackError {
+    this.log(caller, `${error.message}; ${error.hint}`)
+    return error
   }
 
   private isMember(caller: IpAddress): boolean {
@@ -267,7 +287,8 @@ export class CallerGate {
 
   private refuse(address: string, from: readonly string[]): StackError {
     const hint = `on the server, ${this.suggestEdit(address)}${from.length === 0 ? '; or set up "trust"' : ''}`
-    return this.refusal(address, `${this.options.noun} ${NOT_ADMITTED} ${address}`, hint)
+    const message = `${this.options.noun} does not admit the host ${address}`
+    return this.refusal(address, new GateRefusal('host', message, hint))
   }
 
   private log(caller: string, text: string): void {

@@ -290,9 +290,10 @@ export class ClientEngine implements ConnectionOwner, DueHandler<ClientCall>, Re
     if (this.isChannelSpecific(call, reply)) this.watch.refused()
     if (call.isSessionRequest && reply.refusal !== null) {
       // The waiting calls would be denied too, and should say why.
-      this.fail(call, replyError(call.procedure.name, reply))
+      const cause = replyError(call.procedure.name, reply)
+      this.fail(call, cause)
       const { message, hint } = reply.refusal
-      return this.failWaiting('ERR_ACCESS', message, new StackError('ERR_ACCESS', message, { hint }))
+      return this.failWaiting('ERR_ACCESS', message, new StackError('ERR_ACCESS', message, { hint, cause }))
     }
     if (call.isSessionRequest) return this.onSessionReply(call, null)
     const isAuth = reply.reply === MSG_DENIED && reply.status === AUTH_ERROR

@@ -256,21 +256,16 @@ export class CallIntake {
     }
   }
 
-  private refuseCaller(
-    from: CallChannel,
-    envelope: Mblk | null,
-    body: Mblk,
-    { message, hint }: StackError,
-  ): void {
+  private refuseCaller(from: CallChannel, envelope: Mblk | null, body: Mblk, refusal: StackError): void {
     const { encoder } = this.runner
     this.discard(body)
     this.counters['denied-auth']++
     this.counters['denied-trust']++
-    this.runtime.watcher?.mark({ kind: 'trust', text: `refuses a call: ${message}` })
+    this.runtime.watcher?.mark({ kind: 'trust', text: `refuses a call: ${refusal.message}` })
     this.reply(from, envelope, () => {
       writeAuthError(encoder, this.header.xid, AUTH_TOOWEAK)
       // A datagram's source may be forged, so its reply must not be longer than the call.
-      if (from.isStream) writeRefusal(encoder, message, hint)
+      if (from.isStream) writeRefusal(encoder, refusal)
     })
   }
 

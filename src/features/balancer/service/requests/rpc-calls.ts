@@ -127,10 +127,10 @@ export class RpcReader {
   }
 
   /** Builds the reply for a caller that the rule does not admit. @throws XdrError `xdr-no-buffers` */
-  refusalReply(xid: number, { message, hint }: StackError): Mblk {
+  refusalReply(xid: number, refusal: StackError): Mblk {
     this.encoder.start()
     writeAuthError(this.encoder, xid, AUTH_TOOWEAK)
-    writeRefusal(this.encoder, message, hint)
+    writeRefusal(this.encoder, refusal)
     return this.encoder.finish()
   }
 

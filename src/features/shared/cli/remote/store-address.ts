@@ -1,6 +1,7 @@
 /** Calls a store by address over this machine's sockets, so no local node is needed. */
 
 import { ServerNotNode, ServerWithoutTls } from '../../../../distributed/rpc/channel/tls-refusals.ts'
+import type { RpcError } from '../../../../distributed/rpc/outcome.ts'
 import type { RpcCaller } from '../../../../distributed/rpc/stub-types.ts'
 import { expectStore, type FoundStore } from '../../../../distributed/store/client/identity.ts'
 import { RAFT_RULE } from '../../../../distributed/store/protocol/port.ts'
@@ -100,9 +101,9 @@ export function throughKernel(service: NodeService, signal: AbortSignal, env: Co
 }
 
 /** The hints of RPC are written for the node file of a caller, which a user does not have. */
-function accessHint({ cause, hint }: StackError, env: CommandHost['env']): string {
+function accessHint({ cause, hint, rejected }: RpcError, env: CommandHost['env']): string {
   // A gate has refused this host or user, and names the line to add.
-  if (hint?.includes('"from')) return hint
+  if (rejected !== undefined && hint !== undefined) return hint
   if (existingTicketPaths(env) === null) return 'get a ticket: "putnext login ADDRESS --root FINGERPRINT"'
   if (cause instanceof ServerWithoutTls)
     return 'you are logged in, so commands use only TLS; PUTNEXT_TICKET_DIR=none calls in plain text'
