@@ -4,7 +4,7 @@ import { FileSite } from '../../../test/support/nfs/file-site.ts'
 import { makeNetHost, type TestHost } from '../../../test/support/socket/host.ts'
 import { RpcbindServer } from '../../distributed/rpc/rpcbind/server.ts'
 import { RPCBIND_PORT } from '../../distributed/rpc/rpcbind/well-known.ts'
-import type { RpcCallLine } from '../../node/control/rpc-messages.ts'
+import { type RpcCallLine, reasonOf } from '../../node/control/rpc-messages.ts'
 import { TcpListener } from '../../stack/socket/tcp/listener.ts'
 import { type RpcCallsRequest, rpcCalls } from './rpc-calls.ts'
 
@@ -59,4 +59,20 @@ it('"rpc call" takes a privileged port', async () => {
   await rpcCalls(site.node, mount, new AbortController().signal, line => lines.push(line))
   // The result begins with the status MNT3_OK.
   expect(lines).toMatchObject([{ result: expect.stringMatching(/^AAAAAA/) }])
+})
+
+it('a failed call has the parts of its message, which a node of 0.7.0 does not send', async () => {
+  const host = makeNetHost()
+  onTestFinished(() => host.finish())
+  const rpcbind = await RpcbindServer.start(host)
+  const lines: RpcCallLine[] = []
+  await rpcCalls(host, { ...REQUEST, port: RPCBIND_PORT }, new AbortController().signal, line =>
+    lines.push(line),
+  )
+  await rpcbind.close()
+  const { reason, ...old } = lines[0] as Extract<RpcCallLine, { kind: 'failed' }>
+  expect(reason).toEqual({ text: 'the server answered PROG_UNAVAIL' })
+  expect(reasonOf(old)).toEqual(reason)
+  const message = 'procedure 1 of program 2 version 3: the server denied the call: not you'
+  expect(reasonOf({ ...old, message }).denial).toBe('not you')
 })

@@ -184,7 +184,8 @@ async function callOnce(
     if (!(error instanceof RpcError)) throw error
     const { code, message, hint, outcome, status, versions } = error
     const milliseconds = millisecondsSince(startedAt)
-    return { kind: 'failed', sequence, milliseconds, code, message, hint, outcome, status, versions }
+    const reason = { text: error.why(), denial: error.isUnreachable ? undefined : error.detail }
+    return { kind: 'failed', sequence, milliseconds, code, message, hint, outcome, status, versions, reason }
   }
 }
 

@@ -49,5 +49,22 @@ export type RpcCallLine = {
       /** Status of the server's answer: `PROG_MISMATCH`, … */
       readonly status: string | null
       readonly versions: readonly [low: number, high: number] | null
+      /** Read it with `reasonOf`. @internal */
+      readonly reason?: CallFailureReason
     }
 )
+
+/** The parts of a failed call's message. @internal */
+export interface CallFailureReason {
+  /** The message without the procedure. */
+  readonly text: string
+  /** The server's own reason, if it has denied the call. */
+  readonly denial?: string | undefined
+}
+
+/** A node of 0.7.0 sends only the message. Require the field once `OLDEST_PEER` is above 0.7.0. @internal */
+export function reasonOf({ reason, message }: Extract<RpcCallLine, { kind: 'failed' }>): CallFailureReason {
+  if (reason !== undefined) return reason
+  const text = message.replace(/^procedure [^:]*: /, '')
+  return { text, denial: /^the server denied the call: (.*)/s.exec(text)?.[1] }
+}

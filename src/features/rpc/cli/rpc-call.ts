@@ -12,7 +12,7 @@ import type {
 } from '../../../distributed/rpc/idl/model.ts'
 import { formatProblem } from '../../../distributed/rpc/idl/source.ts'
 import type { XdrCodec } from '../../../distributed/rpc/xdr/index.ts'
-import type { RpcCallLine } from '../../../node/control/rpc-messages.ts'
+import { type RpcCallLine, reasonOf } from '../../../node/control/rpc-messages.ts'
 import { decodeText } from '../../../stack/base/text/decode.ts'
 import type { CommandRun, Invocation } from '../../../tools/cli/command.ts'
 import {
@@ -76,7 +76,7 @@ export const rpcCall: CommandRun = async invocation => {
 /** Puts the procedure's name into a failure message, because the low-level caller knows only numbers. */
 function withName(line: RpcCallLine, { name }: Target): RpcCallLine {
   if (line.kind !== 'failed') return line
-  return { ...line, message: line.message.replace(/^procedure \d+ of program \d+ version \d+/, name) }
+  return { ...line, message: `${name}: ${reasonOf(line).text}` }
 }
 
 async function jsonArgument({ args, host }: Invocation): Promise<unknown> {

@@ -44,7 +44,9 @@ export const rpcPing: CommandRun = async invocation => {
   }
   const summary = statistics.summary()
   const transport = results[0]?.carrier ?? base.transport
-  const document = { address: base.address, program, version, transport, results, summary }
+  // The reason only repeats the message.
+  const shown = results.map(line => ({ ...line, reason: undefined }))
+  const document = { address: base.address, program, version, transport, results: shown, summary }
   out.report(document, `\n${summaryText(summary)}`)
   return summary.received > 0 ? EXIT_DONE : EXIT_FAILED
 }

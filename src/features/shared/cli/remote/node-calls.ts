@@ -6,7 +6,7 @@ import type { RpcCaller } from '../../../../distributed/rpc/stub-types.ts'
 import { XdrBytes } from '../../../../distributed/rpc/xdr/bytes.ts'
 import type { FoundStore } from '../../../../distributed/store/client/identity.ts'
 import type { ControlClient } from '../../../../node/control/client.ts'
-import type { RpcCallLine } from '../../../../node/control/rpc-messages.ts'
+import { type RpcCallLine, reasonOf } from '../../../../node/control/rpc-messages.ts'
 import { type ErrorCode, StackError, type StackErrorOptions } from '../../../../stack/base/errors.ts'
 import { chooseAddress, serverNameOption } from '../../../../tools/cli/remote/dial.ts'
 import { loadRpcDescriber } from '../../../audit/rpc-describer.ts'
@@ -99,13 +99,11 @@ function withoutService(error: unknown, { name, node = 'this node', port, hint }
 
 function refused(line: Extract<RpcCallLine, { kind: 'failed' }> | null, service: NodeService): StackError {
   if (line === null) return new UnansweredCall('ERR_CONN_ABORTED', 'the call was given up')
-  const cause = line.message.replace(/^procedure [^:]*: /, '')
-  if (line.code === 'ERR_ACCESS') {
-    const reason = cause.replace(/^the server denied the call: /, '')
-    return new StackError('ERR_ACCESS', reason, line.hint === undefined ? {} : { hint: line.hint })
-  }
+  const { text, denial = text } = reasonOf(line)
+  if (line.code === 'ERR_ACCESS')
+    return new StackError('ERR_ACCESS', denial, line.hint === undefined ? {} : { hint: line.hint })
   const endpoint = service.address === undefined ? '' : ` at ${service.address}`
-  return new UnansweredCall('ERR_HOST', `the ${service.name}${endpoint} did not answer: ${cause}`, {
+  return new UnansweredCall('ERR_HOST', `the ${service.name}${endpoint} did not answer: ${text}`, {
     mayHaveRun: line.outcome === 'unknown' || line.status === 'SYSTEM_ERR' || line.status === 'SUCCESS',
     hint: hintAfter(line, service),
     status: line.status,
