@@ -48,6 +48,14 @@ describe('campaign/serializable', () => {
     else expect(found?.text).toMatch(problem)
   })
 
+  it.each([
+    ['a read without its own append', ['1-2 ax1 ay1 ry']],
+    ['an element that is there twice', ['1-2 ax1 ay1', '3-4 rx1 ry1,1']],
+    ['a cycle that begins with the times', ['1-2 ax1 ay1', '3-4 ry']],
+  ])('names the list of %s', (_, lines) => {
+    expect(findDisorder(transactions(...lines))?.key).toBe('y')
+  })
+
   it('agrees with a search through all orders, for 5,000 small histories with random reads', () => {
     const random = new Prng(1)
     /** Whether the transactions can run in some order, starting from these lists. */

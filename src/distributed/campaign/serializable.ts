@@ -14,6 +14,8 @@ export type Step = readonly [f: 'append' | 'r', key: string, value: unknown]
 /** Why the transactions have no serial order. */
 export interface Disorder {
   readonly text: string
+  /** The list that shows the problem. For a cycle, the first one that orders two of its transactions. @internal */
+  readonly key?: string | undefined
   /**
    * The transactions involved. If there are several, they form a cycle: each came before the next, and the last before
    * the first.
@@ -21,10 +23,17 @@ export interface Disorder {
   readonly transactions: readonly Operation[]
 }
 
+/** The evidence that one transaction came before another. */
+interface Edge {
+  readonly reason: string
+  /** The list that shows it, unless the times do. */
+  readonly key: string | undefined
+}
+
 interface Txn {
   readonly operation: Operation
   /** The transactions that came after this one, each with the evidence. */
-  readonly after: Map<Txn, string>
+  readonly after: Map<Txn, Edge>
 }
 
 /** A list as the longest read shows it. */
@@ -40,7 +49,7 @@ interface List {
  * @returns null if a serial order exists
  */
 export function findDisorder(operations: readonly Operation[]): Disorder | null {
-  const txns = operations.map(operation => ({ operation, after: new Map<Txn, string>() }))
+  const txns = operations.map(operation => ({ operation, after: new Map<Txn, Edge>() }))
   for (const txn of txns) {
     const disorder = internalAnomaly(txn)
     if (disorder !== null) return disorder
@@ -83,7 +92,7 @@ function internalAnomaly(txn: Txn): Disorder | null {
     const label = endsWithOwn
       ? `reads ${early[0]} before it appends it`
       : `reads [${read}], which does not end with its own appends [${earlier}]`
-    return { text: `${key}: ${JSON.stringify(steps)} ${label}`, transactions: [txn.operation] }
+    return { text: `${key}: ${JSON.stringify(steps)} ${label}`, key, transactions: [txn.operation] }
   }
   return null
 }
@@ -105,6 +114,7 @@ function inferList(key: string, txns: readonly Txn[]): List | Disorder {
   let longest: Txn | null = null
   const problem = (text: string, ...of: readonly Txn[]): Disorder => ({
     text: `${key}: ${text}`,
+    key,
     transactions: of.map(({ operation }) => operation),
   })
   for (const txn of txns)
@@ -138,25 +148,28 @@ function inferList(key: string, txns: readonly Txn[]): List | Disorder {
 const unobservedWriters = ({ elements, writers }: List, done: ReadonlySet<Txn>): Txn[] =>
   [...writers].flatMap(([element, txn]) => (done.has(txn) && !elements.includes(element) ? [txn] : []))
 
-function addEdge(from: Txn | undefined, to: Txn | undefined, reason: string): void {
-  if (from !== undefined && to !== undefined && from !== to && !from.after.has(to)) from.after.set(to, reason)
+function addEdge(from: Txn | undefined, to: Txn | undefined, reason: string, key?: string): void {
+  if (from !== undefined && to !== undefined && from !== to && !from.after.has(to))
+    from.after.set(to, { reason, key })
 }
 
 function addAppendEdges(list: List, done: ReadonlySet<Txn>): void {
   const { key, elements, writers } = list
   const order = elements.map(element => writers.get(element)!)
-  for (const [at, writer] of order.entries()) addEdge(order[at - 1], writer, `appended to ${key} before`)
-  for (const txn of unobservedWriters(list, done)) addEdge(order.at(-1), txn, `appended to ${key} before`)
+  for (const [at, writer] of order.entries()) addEdge(order[at - 1], writer, `appended to ${key} before`, key)
+  for (const txn of unobservedWriters(list, done))
+    addEdge(order.at(-1), txn, `appended to ${key} before`, key)
 }
 
 function addReadEdges(txn: Txn, lists: ReadonlyMap<string, List>, done: ReadonlySet<Txn>): void {
   for (const { key, elements } of externalReads(txn)) {
     const list = lists.get(key)!
     const { writers } = list
-    addEdge(writers.get(elements.at(-1)), txn, `appended to ${key} what was read by`)
+    addEdge(writers.get(elements.at(-1)), txn, `appended to ${key} what was read by`, key)
     const next = list.elements[elements.length]
     const laterWriters = next === undefined ? unobservedWriters(list, done) : [writers.get(next)]
-    for (const writer of laterWriters) addEdge(txn, writer, `did not read in ${key} what was appended by`)
+    for (const writer of laterWriters)
+      addEdge(txn, writer, `did not read in ${key} what was appended by`, key)
   }
 }
 
@@ -186,12 +199,11 @@ function shortestCycle(txns: readonly Txn[]): Disorder | null {
     if (cycle !== null && (shortest === null || cycle.length < shortest.length)) shortest = cycle
   }
   if (shortest === null) return null
-  const reported = shortest.map((txn, at) => {
-    const reason = txn.after.get(shortest[(at + 1) % shortest.length]!)
-    return `${JSON.stringify(stepsOf(txn))} ${reason}`
-  })
+  const edges = shortest.map((txn, at) => txn.after.get(shortest[(at + 1) % shortest.length]!)!)
+  const reported = shortest.map((txn, at) => `${JSON.stringify(stepsOf(txn))} ${edges[at]!.reason}`)
   return {
     text: `no order: ${reported.join(' ')} the first`,
+    key: edges.find(({ key }) => key !== undefined)?.key,
     transactions: shortest.map(({ operation }) => operation),
   }
 }

@@ -52,10 +52,7 @@ export const REFUSALS = {
     'the store did not confirm the release, so the changes under a savepoint may be committed or rolled back',
   ],
   'savepoint-full': ['ERR_BUSY', 'too many keys were changed under a lease with a savepoint'],
-  'session-lost': [
-    'ERR_PERMISSION',
-    'the session has ended, so it is not known whether the change was done before',
-  ],
+  'session-lost': ['ERR_PERMISSION', 'the session has ended'],
   'lease-taken': ['ERR_ALREADY', 'a lease with this id exists'],
   compacted: ['ERR_NOT_FOUND', 'this revision is compacted: its values are no longer kept'],
   future: ['ERR_BAD_ARGUMENT', 'this revision is in the future'],
@@ -80,10 +77,7 @@ export const REFUSALS = {
     'the client has the answer to this change, or does not wait for it any more: it is not done again',
   ],
   'session-full': ['ERR_BUSY', 'too many answers are kept that the client has not settled'],
-  'disk-full': [
-    'ERR_DISK_FULL',
-    wording => `the disk of ${wording.theGroup} is full; what was under way may have been done`,
-  ],
+  'disk-full': ['ERR_DISK_FULL', wording => `the disk of ${wording.theGroup} is full`],
   'member-older': [
     'ERR_NOT_SUPPORTED',
     wording => `that node runs an older version, which does not know all that ${wording.thisGroup} uses`,
@@ -94,19 +88,14 @@ export const REFUSALS = {
   ],
   reopening: [
     'ERR_BUSY',
-    wording =>
-      `the disk of ${wording.theGroup} refused something, and it is opened anew; what was under way may have been done`,
+    wording => `the disk of ${wording.theGroup} refused something, and it is opened anew`,
   ],
   'not-leader': [
     'ERR_BUSY',
     wording =>
       `no member leads ${wording.thisGroup} now: that needs a majority of members that can reach each other`,
   ],
-  'leader-lost': [
-    'ERR_BUSY',
-    wording =>
-      `this member stopped leading its ${wording.noun} meanwhile; what was under way may have been done`,
-  ],
+  'leader-lost': ['ERR_BUSY', wording => `this member stopped leading its ${wording.noun} meanwhile`],
   waiting: ['ERR_BUSY', wording => `${wording.thisGroup} waits to be founded, or added to one that is there`],
   'one-node': ['ERR_NOT_SUPPORTED', 'one node has this store alone'],
   'founded-before': ['ERR_ALREADY', wording => `this node belongs to a ${wording.noun} already`],
@@ -193,7 +182,7 @@ export const REFUSALS = {
     'ERR_NOT_SUPPORTED',
     'a store that is kept in etcd takes no part in transactions over several',
   ],
-  'etcd-away': ['ERR_BUSY', 'no member of etcd answers; what was under way may have been done'],
+  'etcd-away': ['ERR_BUSY', 'no member of etcd answers'],
   'etcd-other': [
     'ERR_NOT_FOUND',
     'the addresses of etcd belong to another cluster now: to use that one, restart the program or node that names them',
@@ -358,8 +347,15 @@ const INDETERMINATE: readonly string[] = [
   'undecided',
 ] satisfies RefusalReason[]
 
-/** The end of a refusal's text that does not apply to a call that changed nothing. */
-const MAY_HAVE_RUN_SUFFIX = /(?:; what was under way|, so it is not known) .*/
+const UNDER_WAY = '; what was under way may have been done'
+/** The ends of refusals' texts, which do not apply to a call that changed nothing. */
+const MAY_HAVE_RUN_SUFFIXES: ReadonlyMap<string, string> = new Map<RefusalReason, string>([
+  ['disk-full', UNDER_WAY],
+  ['reopening', UNDER_WAY],
+  ['leader-lost', UNDER_WAY],
+  ['etcd-away', UNDER_WAY],
+  ['session-lost', ', so it is not known whether the change was done before'],
+])
 
 /** Adapts a hint that was written for the other outcome. */
 export function hintFor(mayHaveRun: boolean, defaultHint: string | undefined): string {
@@ -398,7 +394,7 @@ export class StoreRefusal extends StackError {
       transport === undefined ? known : `that node needs "transport: ${transport}" too; also ${known}`
     const isUnsure = mayHaveRun ?? INDETERMINATE.includes(reason)
     const hint = isUnsure === INDETERMINATE.includes(reason) ? defaultHint : hintFor(isUnsure, defaultHint)
-    super(code, isUnsure ? text : text.replace(MAY_HAVE_RUN_SUFFIX, ''), {
+    super(code, isUnsure ? text + (MAY_HAVE_RUN_SUFFIXES.get(reason) ?? '') : text, {
       mayHaveRun: isUnsure,
       ...(hint === undefined ? {} : { hint }),
     })

@@ -8,7 +8,7 @@ import {
   REGISTER,
   type SequentialModel,
 } from '../../../../distributed/campaign/linearizable.ts'
-import { findDisorder, type Step } from '../../../../distributed/campaign/serializable.ts'
+import { findDisorder } from '../../../../distributed/campaign/serializable.ts'
 
 /** Sequential models, by operation name. */
 const MODELS: Readonly<Record<string, SequentialModel<never>>> = {
@@ -39,9 +39,7 @@ const lastOf = ({ start, end }: Operation): number => (Number.isFinite(end) ? en
 function transactionProblems(operations: readonly Operation[]): HistoryProblem[] {
   const disorder = findDisorder(operations.filter(({ f }) => f === 'txn'))
   if (disorder === null) return []
-  const { text, transactions } = disorder
-  const keys = transactions.flatMap(({ argument }) => (argument as readonly Step[]).map(([, key]) => key))
-  const key = text.split(/[ :]/).find(word => keys.includes(word))
+  const { text, key, transactions } = disorder
   return [{ text: `transactions: ${text}`, key, at: Math.max(...transactions.map(lastOf)) }]
 }
 
