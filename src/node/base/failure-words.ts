@@ -48,6 +48,9 @@ export function failureMarks(marked: readonly string[], failures: readonly Faile
       .map(name => mark(name, null, `no longer has the failed module ${name}`)),
     ...failures
       .filter(one => !marked.includes(failureName(one)))
-      .map(one => mark(failureName(one), FAILED_ROLE, `reports that ${formatFailure(one)}`)),
+      .map(one => {
+        const detail = formatFailure(one)
+        return { ...mark(failureName(one), FAILED_ROLE, `reports that ${detail}`), detail }
+      }),
   ]
 }

@@ -90,7 +90,9 @@ export class NodeWatch {
     this.reportedUs = nowUs()
     this.stopListening = node.events.listen(({ name, text }) => {
       if (MARKED_EVENTS.has(name) || name.startsWith('tls.')) return
-      this.tap.mark({ kind: 'log', text: `${name}: ${text.split('\n', 1)[0]}`.slice(0, LOG_CHARACTERS_MAX) })
+      const head = `${name}: `
+      const detail = text.split('\n', 1)[0]!.slice(0, LOG_CHARACTERS_MAX - head.length)
+      this.tap.mark({ kind: 'log', text: head + detail, event: name, detail })
     })
   }
 

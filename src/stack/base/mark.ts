@@ -47,6 +47,10 @@ export interface Mark {
   readonly role?: readonly [part: string, role: string | null]
   /** The term for which the node has that role. If two nodes lead, the one with the lower term is outdated. */
   readonly term?: number
+  /** The name of the event in the node's log, if the mark repeats one. @internal */
+  readonly event?: string
+  /** The event or failure that the mark reports, without the words with which `text` begins. @internal */
+  readonly detail?: string
 }
 
 /** The end of the text of a mark that is repeated for a new watcher. */

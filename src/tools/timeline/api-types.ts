@@ -28,6 +28,8 @@ export interface EventView {
   readonly isProblem?: boolean
   /** True for such a finding if it does not fail the run. */
   readonly isWarning?: boolean
+  /** The action of a fault: "cut". */
+  readonly action?: string
   /** The role that the node takes with this event: "leader". */
   readonly role?: string
 }

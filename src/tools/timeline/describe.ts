@@ -12,7 +12,7 @@ import {
 } from './event-table.ts'
 import type { Lanes } from './lanes.ts'
 import { isArpReply } from './packet/arp.ts'
-import { dissect, pingIdOf } from './packet/dissect.ts'
+import { dissect, fragmentText, pingOf } from './packet/dissect.ts'
 import { ARP } from './packet/head.ts'
 import type { Dissection, PacketFieldList } from './packet/payload-dissectors.ts'
 import type { PacketLog } from './packet-log.ts'
@@ -65,6 +65,7 @@ export class Describer {
       ...(entry?.type === 'mark' && entry.role?.[1] != null && { role: entry.role[1] }),
       ...(this.isLost(index) && { isLost: true }),
       ...(table.has(index, REPEATED) && { isRetransmission: true }),
+      ...(entry?.type === 'fault' && { action: entry.action }),
       ...(entry?.type === 'finding' && { isProblem: entry.isProblem }),
       ...(entry?.type === 'finding' && entry.isWarning && { isWarning: true }),
     }
@@ -86,15 +87,22 @@ export class Describer {
     return dissect(table.headAt(index), call < 0 ? null : table.headAt(call))
   }
 
+  /** Whether the text of a packet begins with "to" or "from". A sent ARP request is for all on the link. */
+  namesPeer(index: number): boolean {
+    const head = this.table.headAt(index)
+    return head.protocol !== ARP || isArpReply(head) || !this.table.has(index, SENT)
+  }
+
   private packetText(index: number): string {
     const { table, lanes } = this
     const head = table.headAt(index)
     const [from, to] = [lanes.nameOf(head.source), lanes.nameOf(head.destination)]
     const summary = this.summaryAt(index)
-    // A request is for all on the link, and one that probes has no source.
+    if (!this.namesPeer(index)) return summary
+    // A request that probes has no source.
     if (head.protocol === ARP && !isArpReply(head)) {
       const sender = table.senderOf(index)
-      return table.has(index, SENT) ? summary : `from ${sender < 0 ? from : this.laneAt(sender)}: ${summary}`
+      return `from ${sender < 0 ? from : this.laneAt(sender)}: ${summary}`
     }
     if (table.has(index, FORWARDED)) return `to ${to}, from ${from}: ${summary}`
     if (table.has(index, SENT)) return `to ${to}${table.has(index, REPEATED) ? ' again' : ''}: ${summary}`
@@ -105,8 +113,10 @@ export class Describer {
   private summaryAt(index: number): string {
     const { summary } = this.dissectAt(index)
     const head = this.table.headAt(index)
-    const pinger = summary === 'ping 1' ? head.source : summary === 'ping reply 1' ? head.destination : ''
-    return this.lanes.isKernelAddress(pinger) ? `${summary}, id ${pingIdOf(head)}` : summary
+    const ping = pingOf(head)
+    if (ping?.sequence !== 1 || fragmentText(head) !== null) return summary
+    const pinger = ping.isReply ? head.destination : head.source
+    return this.lanes.isKernelAddress(pinger) ? `${summary}, id ${ping.id}` : summary
   }
 
   private entryText(entry: KeptEntry): string {

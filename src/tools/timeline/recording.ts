@@ -115,6 +115,8 @@ const ENTRY_FIELDS: ReadonlyMap<unknown, Readonly<Record<string, Guard>>> = new 
       name: optional(text),
       because: optional(texts),
       misses: optional(text),
+      event: optional(text),
+      detail: optional(text),
       term: optional(count),
       role: optional(
         value => Array.isArray(value) && value.length === 2 && text(value[0]) && orNull(text)(value[1]),

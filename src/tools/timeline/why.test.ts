@@ -143,3 +143,16 @@ describe('timeline/why', () => {
     )
   })
 })
+
+it('an ARP request goes to no peer', () => {
+  const head = Buffer.from(
+    '0001080006040001' + '020000000001' + '0a000001' + '000000000000' + '0a000002',
+    'hex',
+  )
+  const request = { ...sent(0, { from: 1, to: 2 }), bytes: head.length, head: head.toString('base64') }
+  expect(why([request])[0]).toMatch(/^n1 sends ARP/)
+})
+
+it('a fault has its action', () => {
+  expect(timelineOf([played(0, 'cut n1--n3')], outline).why(0)!.event.action).toBe('cut')
+})

@@ -60,7 +60,7 @@ class CauseFinder {
     const sentence = (words: string): string => (/[.?]$/.test(words) ? words : `${words}.`)
     if (kind === 'packet') {
       const verb = this.table.has(index, SENT) ? 'sends' : 'receives'
-      return sentence(`${lane} ${verb}${/^(?:to|from) /.test(text) ? ' a packet' : ''} ${text}`)
+      return sentence(`${lane} ${verb}${this.describer.namesPeer(index) ? ' a packet' : ''} ${text}`)
     }
     if (kind === 'fault') return `The lab plays "${text}".`
     if (kind === 'finding') return sentence(text)

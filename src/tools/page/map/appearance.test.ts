@@ -24,6 +24,9 @@ it.each([
     )
     const moment: Moment = { seconds: 0, nodes, links: {}, partition }
     expect(NODES.map(node => groupText(moment, node))).toEqual(texts)
+    expect(NODES.map(node => groupText(moment, node, true))).toEqual(
+      texts.map(text => text.split(' ').at(-1)),
+    )
     expect(NODES.filter(node => isParted({ link: LAN, nodes: [node, null] }, moment))).toEqual(parted)
   },
 )

@@ -45,10 +45,10 @@ export const isAlone = (moment: Moment, node: string): boolean =>
   moment.partition !== null && groupingOf(moment).sizes[groupOf(moment, node)] === 1
 
 /** The node's place in a partition. Empty if there is none, or if all nodes outside its group are alone. */
-export function groupText(moment: Moment, node: string): string {
-  if (isAlone(moment, node)) return 'cut off'
+export function groupText(moment: Moment, node: string, isShort = false): string {
+  if (isAlone(moment, node)) return isShort ? 'off' : 'cut off'
   return groupingOf(moment).sizes.filter(size => size > 1).length > 1
-    ? `group ${groupOf(moment, node) + 1}`
+    ? `${isShort ? '' : 'group '}${groupOf(moment, node) + 1}`
     : ''
 }
 
@@ -82,6 +82,8 @@ export interface NodeAppearance {
   /** True if a module has failed, or a program is missing. */
   readonly hasFailed: boolean
   readonly group: string
+  /** The group, as it fits on a compact tile. */
+  readonly shortGroup: string
   /** The faults of its ports, and those between it and another node. */
   readonly traffic: string
   /** The node's rate, or its state if it does not run. */
@@ -99,6 +101,7 @@ export function nodeAppearance({ name, kind }: OutlineNode, moment: Moment): Nod
   return {
     state,
     group,
+    shortGroup: groupText(moment, name, true),
     traffic: shortTrafficText(traffic),
     hasFailed: failure !== undefined,
     role: failure ?? [leading ?? all[0], ofTerm].filter(Boolean).join(', '),

@@ -63,7 +63,7 @@ function Badge(props: { text: string; kind: string; y: number; hasCrown?: boolea
 export function NodeTile(
   props: NodeAppearance & { readonly node: OutlineNode; readonly layout: MapLayout },
 ): VNode {
-  const { node, layout, state, role, leads, hasFailed, group, traffic, status, spoken } = props
+  const { node, layout, state, role, leads, hasFailed, group, shortGroup, traffic, status, spoken } = props
   const { tile, isCompact } = layout
   const [id, left] = [nodeId(node.name), -tile.width / 2]
   const icon = state !== 'runs' ? ICONS[state] : isCompact && leads ? ICONS.crown : ICONS[node.kind]
@@ -111,9 +111,7 @@ export function NodeTile(
         </>
       )}
       {group === '' && traffic !== '' && <Badge text={traffic} kind="impaired" y={tile.height / 2 + 4} />}
-      {group !== '' && (
-        <Badge text={isCompact ? group.replace(/^\w+ /, '') : group} kind="parted" y={tile.height / 2 + 4} />
-      )}
+      {group !== '' && <Badge text={isCompact ? shortGroup : group} kind="parted" y={tile.height / 2 + 4} />}
     </g>
   )
 }

@@ -17,12 +17,24 @@ export const elementIdOf = (id: number): string => `event-${id}`
 export const laneText = (lane: string): string => (lane === LAB_LANE ? 'lab' : lane)
 
 /** Actions of a lab that do harm. The others end a fault, or start a program. */
-const HARMFUL = /^(cut|impair|partition|kill|stop|restart|power-off|rot|pause|clock|disk|attack)\b/
+const HARMFUL = new Set([
+  'cut',
+  'impair',
+  'partition',
+  'kill',
+  'stop',
+  'restart',
+  'power-off',
+  'rot',
+  'pause',
+  'clock',
+  'disk',
+  'attack',
+])
 
 /** The colour of an event, where that of its kind would mislead. */
 export function toneOf({
-  kind,
-  text,
+  action,
   isLost,
   isProblem,
   isWarning,
@@ -31,7 +43,7 @@ export function toneOf({
   if (isWarning) return 'again'
   if (isLost || isProblem) return 'bad'
   if (isRetransmission) return 'again'
-  return kind === 'fault' && !HARMFUL.test(text) ? 'calm' : undefined
+  return action !== undefined && !HARMFUL.has(action) ? 'calm' : undefined
 }
 
 /** The event's sign and words. */

@@ -92,15 +92,35 @@ function dissectTcp(head: PacketHead): Dissection {
   }
 }
 
-export const pingIdOf = ({ bytes, transportAt }: PacketHead): number => u16(bytes, transportAt + 4)
+interface Ping {
+  readonly isReply: boolean
+  readonly id: number
+  readonly sequence: number
+}
 
-export function dissectIcmp({ bytes, transportAt, protocol }: PacketHead): Dissection {
+/** @returns null unless the packet is an ICMP echo request or reply */
+export function pingOf({ isIcmp, bytes, transportAt, protocol }: PacketHead): Ping | null {
+  const [request, reply] = protocol === wire.IPPROTO_ICMP ? [8, 0] : [128, 129]
+  const type = bytes[transportAt]
+  if (!isIcmp || (type !== request && type !== reply)) return null
+  return { isReply: type === reply, id: u16(bytes, transportAt + 4), sequence: u16(bytes, transportAt + 6) }
+}
+
+/** The name of an ICMP message. That of a ping ends with its sequence number. */
+export function icmpName(head: PacketHead): string {
+  const { bytes, transportAt, protocol } = head
   const [type, code] = [bytes[transportAt], bytes[transportAt + 1]]
   const names = protocol === wire.IPPROTO_ICMP ? ICMP_NAMES : ICMPV6_NAMES
   const name = names[`${type}/${code}`] ?? names[`${type}`] ?? `type ${type}`
+  const ping = pingOf(head)
+  return ping === null ? name : `${name} ${ping.sequence}`
+}
+
+function dissectIcmp(head: PacketHead): Dissection {
+  const { bytes, transportAt } = head
   return {
-    summary: name.startsWith('ping') ? `${name} ${u16(bytes, transportAt + 6)}` : `ICMP: ${name}`,
-    fields: [['type and code', `${type}, ${code}`]],
+    summary: pingOf(head) === null ? `ICMP: ${icmpName(head)}` : icmpName(head),
+    fields: [['type and code', `${bytes[transportAt]}, ${bytes[transportAt + 1]}`]],
   }
 }
 

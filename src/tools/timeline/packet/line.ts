@@ -3,14 +3,7 @@ import { formatMac } from '../../../stack/base/address/mac.ts'
 import { i32, u16 } from '../../../stack/base/bytes.ts'
 import * as wire from '../../../stack/base/wire.ts'
 import { dissectArp } from './arp.ts'
-import {
-  dissectApplication,
-  dissectIcmp,
-  flagNames,
-  fragmentText,
-  protocolName,
-  windowOf,
-} from './dissect.ts'
+import { dissectApplication, flagNames, fragmentText, icmpName, protocolName, windowOf } from './dissect.ts'
 import { ARP, NO_PROTOCOL, PacketHead } from './head.ts'
 
 /** Bytes of a packet that the decoders get. Their work grows with it. */
@@ -81,7 +74,7 @@ function formatEndpoint({ hasPorts, version }: PacketHead, address: string, port
 }
 
 function formatTransport(head: PacketHead): string {
-  if (head.isIcmp) return ` ${dissectIcmp(head).summary.replace('ICMP: ', '')}`
+  if (head.isIcmp) return ` ${icmpName(head)}`
   if (!head.isTcp) return ''
   const ack = head.flags & wire.ACK ? ` ack ${head.acknowledgment >>> 0}` : ''
   return ` [${flagNames(head.flags)}] seq ${head.sequence >>> 0}${ack} win ${windowOf(head)}`

@@ -3,6 +3,7 @@ import { readFileSync, realpathSync } from 'node:fs'
 import { relative } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { syntaxReport } from '../../../node/modules/load-errors.ts'
+import type { MarkEntry } from '../../../node/watch/entries.ts'
 import { stackOf } from '../../../stack/base/stack-trace.ts'
 import type { UnusedMemberError } from '../../../stack/checks/definition.ts'
 import type { CodeMistake } from '../../timeline/api-types.ts'
@@ -10,9 +11,9 @@ import type { CodeMistake } from '../../timeline/api-types.ts'
 /** Lines that are shown before and after the wrong one. */
 const CONTEXT_LINES = 1
 
-/** A line of a node's log that warns of a user's module: the event's name, and its text. */
+/** Names of the events that warn of a user's module. */
 const WARNING =
-  /^(module\.[\w-]+|stream\.(?:wrong-packet|bytes-missing|data-lost|close-fault|describe-fault)): (.*)/
+  /^(?:module\.[\w-]+|stream\.(?:wrong-packet|bytes-missing|data-lost|close-fault|describe-fault))$/
 
 interface Source {
   readonly real: string
@@ -79,13 +80,11 @@ function hookLocation(chain: readonly unknown[], files: readonly string[]) {
 
 /** For a line of a node's log. @returns null unless it warns of a user's module */
 export function warningDiagnostic(
-  node: string,
-  logged: string,
+  { node, event = '', detail: text = '' }: MarkEntry,
   files: readonly string[],
 ): CodeMistake | null {
-  const [, event, text] = WARNING.exec(logged) ?? []
   // A lab may run a transport on only some of its nodes. The others log that, and the timeline has no levels.
-  if (text === undefined || text.includes('the key "replace" does not name it')) return null
+  if (!WARNING.test(event) || text.includes('the key "replace" does not name it')) return null
   // A running node does not record where a module last used a message.
   const hint =
     event === 'module.leak' ? 'to find the line, run "putnext module check" on its file' : undefined

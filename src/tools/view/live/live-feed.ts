@@ -161,15 +161,14 @@ export class LiveFeed implements Feed {
     const warned = new Set<string>()
     return entry => {
       if (entry.type !== 'mark' || hasFailed) return
-      const { node, text } = entry
+      const { node, text, detail = text } = entry
       // The first failure is the cause of the others.
       hasFailed = entry.role?.[1] === FAILED_ROLE
-      if (hasFailed)
-        return this.report('runs', failureDiagnostic(`${node}: ${text.replace(/^reports that /, '')}`, files))
+      if (hasFailed) return this.report('runs', failureDiagnostic(`${node}: ${detail}`, files))
       // A warning comes again from other nodes and links, and with other counts.
       const key = text.replace(/\d+/g, '')
       if (entry.kind !== 'log' || warned.has(key)) return
-      const diagnostic = warningDiagnostic(node, text, files)
+      const diagnostic = warningDiagnostic(entry, files)
       if (diagnostic === null) return
       warned.add(key)
       // The page has room for one, and keeps the first.
