@@ -42,5 +42,14 @@ export function requireRedirects(mode: 'direct' | 'user-namespace'): void {
   const [helper, ...words] = enterArgv(mode === 'direct' ? ['network'] : ['user'])
   const probe = [process.execPath, compiledFile('cli/main.js'), 'doctor-probe', '--json']
   const { stdout } = spawnSync(helper, [...words, ...probe], { encoding: 'utf8', timeout: PROBE_TIMEOUT_MS })
-  if (stdout?.includes(redirectsUnsupported().message)) throw redirectsUnsupported()
+  if (probeResult(stdout)?.canRedirect === false) throw redirectsUnsupported()
+}
+
+/** A probe that did not start, or was killed, has no result. */
+function probeResult(stdout: string): { readonly canRedirect?: false } | undefined {
+  try {
+    return JSON.parse(stdout).result
+  } catch {
+    return undefined
+  }
 }

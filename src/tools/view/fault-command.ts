@@ -5,7 +5,6 @@
 
 import { execFile } from 'node:child_process'
 import { dirname } from 'node:path'
-import { stripVTControlCharacters } from 'node:util'
 import { readEvent } from '../../lab/file/events/events.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { deserializeStackError } from '../../stack/base/serialized-error.ts'
@@ -27,13 +26,12 @@ export function injectFault(
   const env = { ...process.env, PUTNEXT_STATE_DIR: dirname(directory.path) }
   return new Promise((resolve, reject) => {
     execFile(process.execPath, [compiledFile('cli/main.js'), ...words], { env }, (error, stdout, stderr) =>
-      error === null ? resolve(parseWarnings(stderr)) : reject(parseError(stdout, stderr)),
+      error === null ? resolve(parseWarnings(stdout)) : reject(parseError(stdout, stderr)),
     )
   })
 }
 
-const parseWarnings = (stderr: string): string[] =>
-  stripVTControlCharacters(stderr).match(/(?<=^warning: ).*/gm) ?? []
+const parseWarnings = (stdout: string): string[] => JSON.parse(stdout).result.warnings ?? []
 
 function parseError(stdout: string, stderr: string): StackError {
   try {

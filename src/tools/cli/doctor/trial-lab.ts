@@ -112,6 +112,10 @@ export const doctorProbe: CommandRun = async ({ out }) => {
   const control = new LinkControl(shim)
   try {
     redirectFrames(control, PROBE_DEVICE, 'lo')
+  } catch (error) {
+    // For `requireRedirects`, which ignores all other failures.
+    out.report({ canRedirect: false })
+    throw error
   } finally {
     control.close()
     shim.fdClose(device.fd)

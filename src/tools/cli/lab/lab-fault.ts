@@ -137,7 +137,8 @@ export const labFault: CommandRun = async invocation => {
     const undone = was!.filter(text => !is!.includes(text))
     out.note(undone.map(text => `undone: ${text}`).join('\n') || 'nothing differed from the file')
   }
-  for (const text of faultWarnings(topology, event, after)) out.warn(text)
+  const warnings = faultWarnings(topology, event, after)
+  for (const text of warnings) out.warn(text)
   const cutBy = remainingCuts(topology, event, after)
   out.report({
     lab,
@@ -145,6 +146,7 @@ export const labFault: CommandRun = async invocation => {
     target,
     ...(removed.length > 0 && { removed }),
     ...(cutBy.length > 0 && { cutBy }),
+    ...(warnings.length > 0 && { warnings }),
   })
   return
 }
