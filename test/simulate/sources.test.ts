@@ -93,6 +93,6 @@ it.each([
 
 it('says what to install for TypeScript that needs a compiler', async () => {
   await expect(logOf({ 'decorated.ts': 'let a: = 1' })).rejects.toThrow(
-    'install typescript, @swc/core or esbuild',
+    /^(?!.*decorated\.ts: .*decorated\.ts: ).*install typescript, @swc\/core or esbuild/s,
   )
 })

@@ -3,9 +3,10 @@
  */
 
 import { checkAcceptedConfig } from '../../node/config/config.ts'
+import type { ConfigPath } from '../../node/config/network.ts'
 import { LINKS_MAX, type NodeConfig, type NodeConfigInput } from '../../node/config/schema.ts'
 import { declaredServices } from '../../node/config/services.ts'
-import { ConfigError } from '../../node/config/yaml-reader.ts'
+import { ConfigError, formatKeyPath } from '../../node/config/yaml-reader.ts'
 import type { Features } from '../../node/features.ts'
 import { ROUTES_MAX } from '../../stack/inet/ip/routing/routes.ts'
 import type { LabDiagnostic } from '../topology/diagnostics.ts'
@@ -17,12 +18,12 @@ import { namespaceConfigOf, unlinkedConfigOf } from './namespace-wiring.ts'
 import { plainRoutesMax } from './routes/wire-routes.ts'
 
 /** Maps the node file keys that come from a lab file to their names in the lab file. */
-const INHERITED_KEYS: readonly (readonly [RegExp, string])[] = [
-  [/^links\[0\]\.modules(?:\.|\[|$)/, 'modules'],
-  [/^links\[0\]\.mtu$/, 'mtu'],
-  [/^links\[\d+\]\.driver$/, 'wireguard'],
-  [/^autopush(?:\.|\[|$)/, 'autopush'],
-]
+function inheritedKey([top, link, key, below]: ConfigPath): string | undefined {
+  if (top === 'autopush') return top
+  if (top !== 'links') return undefined
+  if (key === 'driver' && below === undefined) return 'wireguard'
+  return link === 0 && (key === 'modules' || key === 'mtu') ? key : undefined
+}
 
 const SOCKETS = { control: 'control', ipc: 'ipc' }
 const SETTING = { sockets: SOCKETS, fabric: '/fabric' }
@@ -120,13 +121,13 @@ function checkNode(features: Features, node: LabNode, check: () => NodeConfig): 
   } catch (error) {
     if (error instanceof NodeLimit) return [{ path, message: `${node.name} ${error.message}` }]
     if (!(error instanceof ConfigError)) throw error
-    return error.problems.map(({ where, message }) => {
-      const keys = where.split(/\.|(?=\[)/).map(key => (key.startsWith('[') ? Number(key.slice(1, -1)) : key))
+    return error.byPath().map(({ path: keys, message }) => {
       if (keys[0] === 'services' || Object.hasOwn(node.passedOn ?? {}, keys[0]!))
         return { path: [...path, ...keys], message }
       if (isLabWide(features, String(keys[0]))) return { path: keys, message }
-      const key = INHERITED_KEYS.find(([pattern]) => pattern.test(where))?.[1]
-      const rest = where.replace(/^(?:links\[0\]\.)?\w+\.?/, '')
+      const key = inheritedKey(keys)
+      const isInFirstLink = keys[0] === 'links' && keys[1] === 0 && keys.length > 2
+      const rest = formatKeyPath(keys.slice(isInFirstLink ? 3 : 1))
       return {
         path: [...path, ...(key === undefined ? [] : [key])],
         message: rest === '' ? message : `${rest}: ${message}`,

@@ -36,6 +36,11 @@ export interface ConfigProblem {
   readonly kind?: KeyProblem
 }
 
+/** A problem with the keys from which `where` is written. */
+interface KeyedProblem extends ConfigProblem {
+  readonly path?: ConfigPath
+}
+
 /** A problem of a configuration that has no file. */
 export interface FilelessProblem {
   /** One line, which begins with the key. */
@@ -60,16 +65,23 @@ export function formatProblem(file: string, problem: ConfigProblem): string {
 export class ConfigError extends StackError {
   /** The problems, in the order of their positions in the file. */
   readonly problems: readonly ConfigProblem[]
+  readonly #keyed: readonly KeyedProblem[]
   readonly #rest: readonly string[]
 
   /** @param more - number of further problems that were found but are not listed */
   constructor(file: string, problems: readonly ConfigProblem[], more = 0) {
-    const inOrder = [...problems].sort((a, b) => a.line - b.line || a.column - b.column)
+    const inOrder: KeyedProblem[] = problems.toSorted((a, b) => a.line - b.line || a.column - b.column)
     const lines = inOrder.map(problem => formatProblem(file, problem))
     const rest = more > 0 ? [`${more} more problems`] : []
     super('ERR_BAD_CONFIG', [...lines, ...rest.map(line => `${file}: ${line}`)].join('\n'))
-    this.problems = inOrder
+    this.problems = inOrder.map(({ path: _, ...problem }) => problem)
+    this.#keyed = inOrder
     this.#rest = rest
+  }
+
+  /** The problems with their keys as a list. @internal */
+  byPath(): { readonly path: ConfigPath; readonly message: string }[] {
+    return this.#keyed.map(({ path = [], message }) => ({ path, message }))
   }
 
   /** The message without file names and positions. @internal */
@@ -174,8 +186,8 @@ export class ConfigFile {
     return named(key) ?? this.pairIn(named('<<')?.value, key)
   }
 
-  problem(path: ConfigPath, message: string, atKey = false): ConfigProblem {
-    return { ...this.positionOf(path, atKey), where: formatKeyPath(path), message }
+  problem(path: ConfigPath, message: string, atKey = false): KeyedProblem {
+    return { ...this.positionOf(path, atKey), where: formatKeyPath(path), path, message }
   }
 
   /** @throws {@link ConfigError} unless the list is empty */
@@ -251,7 +263,7 @@ function emptyText(text: string): string {
   return text.trim() === '' ? 'the file is empty' : 'the file has nothing but comments'
 }
 
-function formatKeyPath(path: ConfigPath): string {
+export function formatKeyPath(path: ConfigPath): string {
   return path.map((key, i) => (typeof key === 'number' ? `[${key}]` : i === 0 ? key : `.${key}`)).join('')
 }
 

@@ -38,8 +38,11 @@ export interface FileDifference {
 }
 
 /** Returns each value as `delay 10ms`. */
-const valueTexts = (impair: LabLink['impair']): string[] =>
-  Object.entries(withUnits(impairForDisplay(impair ?? {}))).map(pair => pair.join(' '))
+/** @param except - the keys of this impairment are left out */
+const valueTexts = (impair: LabLink['impair'], except?: LabLink['impair']): string[] =>
+  Object.entries(withUnits(impairForDisplay(impair ?? {})))
+    .filter(([key]) => !(key in (except ?? {})))
+    .map(pair => pair.join(' '))
 
 export const impairmentText = (link: LinkImpairment): string =>
   impairSteps(link)
@@ -129,10 +132,7 @@ export function undoDifference({ kind, target }: FileDifference, { links }: Topo
 /** The values of impairments whose keys are gone, as `delay 10ms`. */
 export function removedValues(before: FaultState, after: FaultState): string[] {
   const texts = before.links.flatMap((link, i) =>
-    link.ends.flatMap(({ node }) => {
-      const remaining = impairOf(after.links[i]!, node) ?? {}
-      return valueTexts(impairOf(link, node)).filter(text => !(text.split(' ')[0]! in remaining))
-    }),
+    link.ends.flatMap(({ node }) => valueTexts(impairOf(link, node), impairOf(after.links[i]!, node))),
   )
   return [...new Set(texts)]
 }

@@ -27,28 +27,33 @@ const asWritten: Translator = (text, file) => {
 /** Without a compiler, the removal of types may still be enough for a file. */
 const withAdvice: Translator = (text, file, isModule) => {
   try {
-    cached(file, asWritten)
+    compile(file, text, asWritten)
   } catch (error) {
-    refuse(`${(error as Error).message.replace(`${file}: `, '')}\n${NO_COMPILER}`)
+    refuse(`${(error as Error).message}\n${NO_COMPILER}`)
   }
   return asWritten(text, file, isModule)
 }
 
+function compile(file: string, source: string, translator: Translator): HostScript | undefined {
+  const isDeclared = isDeclaredModule(file)
+  const output = translator(source, file, isDeclared)
+  if (output === undefined) return undefined
+  // ts-jest makes CommonJS of ES modules too.
+  const isModule = isDeclared && (typeof output === 'string' || !isCompiledToCommon(output.code))
+  try {
+    return new HostScript(file, source, output, isModule)
+  } catch (error) {
+    if (isModule) throw error
+    // As in Node, a text that is no valid CommonJS is an ES module.
+    return new HostScript(file, source, output, true)
+  }
+}
+
+/** Reads and compiles a file. The message of a compiler's error begins with the file's name. */
 function translate(file: string, translator: Translator): HostScript | undefined {
   const source = new TextDecoder().decode(readFileSync(file)).replace(/^#!/, '//')
-  const isDeclared = isDeclaredModule(file)
   try {
-    const output = translator(source, file, isDeclared)
-    if (output === undefined) return undefined
-    // ts-jest makes CommonJS of ES modules too.
-    const isModule = isDeclared && (typeof output === 'string' || !isCompiledToCommon(output.code))
-    try {
-      return new HostScript(file, source, output, isModule)
-    } catch (error) {
-      if (isModule) throw error
-      // As in Node, a text that is no valid CommonJS is an ES module.
-      return new HostScript(file, source, output, true)
-    }
+    return compile(file, source, translator)
   } catch (error) {
     throw Object.assign(error as Error, { message: `${file}: ${(error as Error).message}` })
   }
