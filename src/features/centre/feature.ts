@@ -37,5 +37,6 @@ export const centreFeature: ProductFeature = {
   dryRun: async config => (await import('./cli/dry-run.ts')).dryRun(config),
   statusText: async ({ centre }: ProductStatus) => ({
     lines: centre && (await import('./cli/status-lines.ts')).centreLines(centre),
+    problems: centre?.problems,
   }),
 }

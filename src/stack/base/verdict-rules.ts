@@ -112,8 +112,7 @@ export function verdictError(
   const first = failures.find(({ kind }) => kind === 'code') ?? failures[0]!
   const more = failures.length === 1 ? '' : ` (and ${counted(failures.length - 1, 'more deviation')})`
   const code = first.kind === 'code' ? 'ERR_MODULE_FAULT' : 'ERR_DEVIATION'
-  // The remedy of an ignored setting names a narrower way to accept it.
-  const namesExpect = isOfMeasurement && first.kind !== 'code' && !first.remedy.includes('"expect: ')
+  const namesExpect = isOfMeasurement && first.kind !== 'code'
   const hint = `${first.remedy}${namesExpect ? `. If this is intended, add "expect: [${first.kind}]" to the lab` : ''}`
   return new VerdictError(verdict, code, deviationText(first) + more, { hint })
 }

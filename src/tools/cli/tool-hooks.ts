@@ -42,6 +42,8 @@ export interface StatusText {
   readonly warnings?: readonly { readonly message: string; readonly hint?: string }[] | undefined
   /** They follow the line of the services. */
   readonly lines?: readonly string[] | undefined
+  /** The node's health problems that `lines` shows. They get no further warning. */
+  readonly problems?: readonly string[] | undefined
 }
 
 export const toolHooks = (features: Features): readonly ToolHooks[] => hooksOf(features)

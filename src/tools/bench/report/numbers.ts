@@ -28,5 +28,5 @@ const isSamePrinted = (one: number, other: number): boolean =>
 /** Formats a range for a narrow column: `12.3–14.0`. Empty if both ends round to the same text. */
 export function narrowRange(min: number, max: number): string {
   if (isSamePrinted(min, max)) return ''
-  return min < 0 ? formatRange(min, max) : formatRange(min, max).replace(' to ', '–')
+  return min < 0 ? formatRange(min, max) : `${digits(min)}–${digits(max)}`
 }

@@ -80,10 +80,10 @@ async function notesOn(features: Features, status: NodeStatus, node: string) {
     hint: failureHint(one, node),
   }))
   const lines = texts.flatMap(text => text.lines ?? [])
-  // A feature may list a problem already.
+  const listed = texts.flatMap(text => text.problems ?? [])
   const unhealthy: NonNullable<StatusText['warnings']> = Object.entries(status.unhealthyServices ?? {})
     .map(([name, problem]) => ({ message: `the service ${name} is unhealthy: ${problem}` }))
-    .filter(({ message }) => !lines.some(line => line.includes(message)))
+    .filter(({ message }) => !listed.includes(message))
   return {
     warnings: [...failures, ...unhealthy, ...texts.flatMap(text => text.warnings ?? [])],
     lines,

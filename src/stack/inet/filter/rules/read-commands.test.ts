@@ -154,3 +154,12 @@ describe('filter/rules', () => {
     expect(refusalOf(text)).toMatch(message)
   })
 })
+
+it.each([
+  ['size 7', 7],
+  ['', 65_535],
+])('a set with "%s" that a rule fills holds %d elements', (size, expected) => {
+  const text = `table inet t { set s { type ipv4_addr; ${size} }; chain c { add @s { ip saddr }; }; }`
+  const [table] = readCommands(text, 'f').rules.values()
+  expect(table!.sets.get('s')!.size).toBe(expected)
+})

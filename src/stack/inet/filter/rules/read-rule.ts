@@ -331,8 +331,7 @@ class RuleReader {
 
   /** A set that a rule changes needs no `flags dynamic`. */
   private makeDynamic(set: NamedSet): void {
-    const isSized = set.declaration.some(line => line.startsWith('size'))
-    const size = isSized ? set.size : Math.max(DYNAMIC_SET_SIZE, set.elements.size)
+    const size = set.isSized ? set.size : Math.max(DYNAMIC_SET_SIZE, set.elements.size)
     const dynamic = new DynamicSet(set.types, size, 0)
     for (const one of set.elements.values()) this.context.defer(nowUs => dynamic.addElement(one, nowUs))
     this.context.table.sets.set(set.name, { ...set, size, dynamic, elements: new Map() })
@@ -356,7 +355,7 @@ class RuleReader {
       const types = key.map(({ type }) => type)
       const dynamic = new DynamicSet(types, size, 0)
       const fixed = { data: null, isInterval: false, declaration: [], elements: new Map(), isMeter: true }
-      sets.set(name, { ...fixed, name, types, size, dynamic, timeoutMs: 0 })
+      sets.set(name, { ...fixed, name, types, size, isSized: false, dynamic, timeoutMs: 0 })
     }
     const set = sets.get(name)!
     if (set.isInterval || set.data !== null)

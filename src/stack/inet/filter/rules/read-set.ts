@@ -100,6 +100,7 @@ export function readSet(context: SetContext, isMap: boolean): void {
       isInterval,
       declaration,
       size,
+      isSized: draft.size > 0,
       timeoutMs: hasTimeouts ? timeoutMs : null,
     }
     return { ...declared, elements: new Map(), dynamic, isMeter: false }

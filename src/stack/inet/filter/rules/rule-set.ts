@@ -95,6 +95,8 @@ export interface NamedSet {
   /** Lines of the declaration, without the elements. */
   readonly declaration: readonly string[]
   readonly size: number
+  /** Whether the declaration gives the size. */
+  readonly isSized: boolean
   /** Timeout of elements that name none: 0 for never, and null if the set has no timeouts. */
   readonly timeoutMs: number | null
   /** Elements by their text. Empty if the set is dynamic. */
