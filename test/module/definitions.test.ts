@@ -251,7 +251,7 @@ it("refuses a queue's unknown key, although a hook reads an option of that name"
 
 it('has a template for each kind that `module new` offers', () => {
   const offered = Object.entries(KINDS).flatMap(([name, { hasTemplate }]) => (hasTemplate ? name : []))
-  expect(Object.keys(TEMPLATES).sort()).toEqual(['plain', 'state-machine', ...offered].sort())
+  expect(Object.keys(TEMPLATES).sort()).toEqual(['state-machine', ...offered].sort())
 })
 
 describe("a Promise from a plain driver's", () => {

@@ -65,6 +65,7 @@ const USE_TIMER = 'its arguments are valid only until it returns; to act later, 
 const ROWS = {
   plain: {
     noun: 'module',
+    hasTemplate: true,
     code: 'ERR_BAD_CONFIG',
     hooks: {
       open: required(warns, 'open: () => null'),

@@ -2,7 +2,7 @@
 import { spawnSync } from 'node:child_process'
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { basename, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { FEATURES } from '../../../entry/features.ts'
@@ -58,6 +58,17 @@ describe.skipIf(!compiled)(`cli/module${why}`, () => {
     expect(putnext('module', 'check', file).stdout).toMatch(
       /hop.mjs:\d+: the module neither passes on nor frees/,
     )
+  })
+
+  it('new: accepts the kind plain, in both languages', () => {
+    const written = (folder: string, ...words: string[]): string[] => {
+      const { code, stdout, stderr } = putnext('module', 'new', 'hop', folder, ...words)
+      expect(code, stderr).toBe(0)
+      const [file] = stdout.split('\n')
+      return [basename(file!), readFileSync(join(directory, file!), 'utf8'), stderr.replaceAll(folder, '')]
+    }
+    expect(written('dir1', '--kind', 'plain')).toEqual(written('dir2', '--language', 'ts'))
+    expect(written('dir3', '--kind', 'plain', '--language', 'js')).toEqual(written('dir4'))
   })
 
   it("new: warns of a name that is built in for the module's kind", () => {

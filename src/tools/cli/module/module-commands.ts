@@ -13,7 +13,8 @@ const moduleNew: CommandSpec = {
     "Without --kind, the command writes a plain module, which uses Putnext's low-level STREAMS " +
     'interface. By default, the module is in JavaScript and has a test for "node --test". That ' +
     'package depends only on putnext. With --language ts, the module is in TypeScript and has a ' +
-    'Vitest test. It shows how to use a queue, flow control and a timer.\n\n' +
+    'Vitest test. It shows how to use a queue, flow control and a timer. --kind plain writes the ' +
+    'same two modules, and defaults to TypeScript as the other kinds do.\n\n' +
     'Each kind except state-machine also gets lab.yaml, a small lab with traffic through the module. ' +
     '"putnext view" opens it, and restarts it each time you save the module.',
   arguments: [

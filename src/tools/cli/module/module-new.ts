@@ -25,23 +25,21 @@ export const moduleNew: CommandRun = async ({ host, args, out }) => {
       '1 to 32 lower-case letters, digits and dashes, a letter first',
     )
   const directory = resolve(args.optional('DIR') ?? name)
-  const language = args.string('language')
-  const kind = args.string('kind') ?? (language === 'ts' ? 'plain' : undefined)
+  const kind = args.string('kind') ?? 'plain'
+  const language = args.string('language') ?? (args.string('kind') === undefined ? 'js' : 'ts')
+  const usesVitest = kind !== 'plain' || language === 'ts'
   const plain = moduleTemplate(name, packageVersion(), findsPutnext(directory) ? null : PACKAGE_ROOT)
-  const code =
-    kind === undefined
-      ? plain
-      : kindTemplate(name, kind, language !== 'js', JSON.parse(plain['package.json']!))
+  const code = usesVitest
+    ? kindTemplate(name, kind, language === 'ts', JSON.parse(plain['package.json']!))
+    : plain
   const file = Object.keys(code)[0]!
-  const lab = labTemplate(name, kind ?? 'plain', file)
+  const lab = labTemplate(name, kind, file)
   // A folder may have a lab of its own, which does not keep a module from being added.
   const taken = Object.keys(lab).filter(
     one => existsSync(join(directory, one)) && !(args.flag('force') && isUnedited(directory, one)),
   )
   const hasLab = 'lab.yaml' in lab && taken.length === 0
-  const files = hasLab
-    ? { ...code, 'README.md': withLab(code['README.md']!, kind ?? 'plain', file), ...lab }
-    : code
+  const files = hasLab ? { ...code, 'README.md': withLab(code['README.md']!, kind, file), ...lab } : code
   const there = Object.keys(files).filter(file => existsSync(join(directory, file)))
   if (there.length > 0 && !args.flag('force'))
     throw new StackError('ERR_ALREADY', `${directory} has ${there.join(', ')} already`, {
@@ -56,17 +54,17 @@ export const moduleNew: CommandRun = async ({ host, args, out }) => {
       .join('\n'),
   )
   const features = await host.features()
-  if (isBuiltInName(features, name, kind ?? 'plain'))
+  if (isBuiltInName(features, name, kind))
     out.warn(`"${name}" is built in, so a node refuses yours: run "module new" again with another name`)
   const enter = displayPath === '.' ? '' : `cd ${displayPath}; `
-  const test = kind === undefined ? 'node --test' : 'npm install; npm test'
+  const test = usesVitest ? 'npm install; npm test' : 'node --test'
   if (taken.length > 0) {
     const forceNote = args.flag('force') ? '; --force keeps a lab that you wrote or edited' : ''
     out.note(`no lab was written, because ${displayPath} has ${taken.join(' and ')} already${forceNote}`)
   }
   if (hasLab) {
     out.note(`next: putnext view ${join(displayPath, 'lab.yaml')}`)
-    out.note(`then: in ${join(displayPath, file)}, ${labTip(kind ?? 'plain')}`)
+    out.note(`then: in ${join(displayPath, file)}, ${labTip(kind)}`)
   }
   out.note(`${hasLab ? 'test' : 'next'}: ${enter}${test}; putnext module check ${file}`)
 }
