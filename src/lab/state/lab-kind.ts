@@ -32,14 +32,12 @@ export const traitsOf = (topology: Topology | null): KindTraits => TRAITS[labKin
 export interface LabCapabilities {
   /** The lab is a simulation: it has a pace, and plays every event of a lab file. */
   readonly hasVirtualTime: boolean
-  /** The web UI may offer `power-off`. */
-  readonly offersPowerOff: boolean
 }
 
 const CAPABILITIES: Readonly<Record<LabMode, LabCapabilities>> = {
-  netns: { hasVirtualTime: false, offersPowerOff: true },
-  inproc: { hasVirtualTime: false, offersPowerOff: false },
-  sim: { hasVirtualTime: true, offersPowerOff: true },
+  netns: { hasVirtualTime: false },
+  inproc: { hasVirtualTime: false },
+  sim: { hasVirtualTime: true },
 }
 
 export const capabilitiesOf = ({ mode }: Pick<Topology, 'mode'>): LabCapabilities => CAPABILITIES[mode]

@@ -13,7 +13,7 @@ const programActions = (features: Features): string[] =>
   [...labActions(features)].flatMap(([action, { isOnPage }]) => (isOnPage ? action : []))
 
 export const actionsOf = (features: Features, lab: LabCapabilities): readonly string[] => [
-  ...FAULTS.filter(action => action !== 'power-off' || lab.offersPowerOff),
+  ...FAULTS,
   ...(lab.hasVirtualTime ? programActions(features) : []),
 ]
 

@@ -185,6 +185,15 @@ describe.each(['sim', 'inproc'] as const)('a lab in one process, mode %s', mode 
     else await expect(own.controls.happen('ping a b')).rejects.toThrow('needs virtual time')
   })
 
+  it('powers a node off, from its own page and from that of another command', async () => {
+    const { own, directory, topology } = await up(mode)
+    const late = new FollowedFeed(oneProcessFeed(FEATURES, directory, topology))
+    await own.controls.happen('power-off a')
+    await late.controls.happen('power-off c')
+    await eventually(() => own.faults).toEqual(['power-off a', 'power-off c'])
+    for (const { controls } of [own, late]) expect(controls.abilities().actions).toContain('power-off')
+  })
+
   it('marks an impair that is pushed, until it is removed', async () => {
     const { own } = await up(mode)
     const at = { node: 'a', stream: 'eth0', module: 'impair' }
