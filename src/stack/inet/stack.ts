@@ -77,7 +77,7 @@ import type { StackShare } from './share/share.ts'
 import { unacknowledged, unfinished } from './tcp/close/unfinished.ts'
 import { TcpControl, tcpDriver } from './tcp/stream/module.ts'
 import type { ConnectionMirror } from './tcp/tables/demux.ts'
-import { type UdpControl, udpDriver } from './udp/module.ts'
+import { type UdpControl, type UdpLinkOptions, udpDriver } from './udp/module.ts'
 
 const REGISTERED = ['ip', 'loop', 'ether', 'tcp', 'udp', 'icmp']
 
@@ -201,17 +201,28 @@ export class InetStack {
       ports: { first: EPHEMERAL_FIRST, last: EPHEMERAL_LAST },
     })
     const ipStreams: Stream[] = []
-    const plumb = (driver: AnyDriver, name: string, protocol: number, parts: object): Stream => {
+    const plumb = (
+      driver: AnyDriver,
+      name: string,
+      protocol: number,
+      linkOptions?: () => UdpLinkOptions,
+    ): Stream => {
       runtime.registry.register(driver)
       const upper = Stream.open(runtime, driver.name, { name })
       ipStreams.push(below(`ip-${driver.name}`, protocol))
-      upper.link(ipStreams.at(-1)!, { ...parts, straight: new IpFastPath(ip, protocol) })
+      upper.link(ipStreams.at(-1)!, linkOptions?.())
       return upper
     }
-    if (replace.tcp === undefined) this.controls.tcp = plumb(tcpDriver(tcp), 'tcp', IPPROTO_TCP, { paths })
+    if (replace.tcp === undefined) {
+      const driver = tcpDriver(tcp, { paths, makeFastPath: () => new IpFastPath(ip, IPPROTO_TCP) })
+      this.controls.tcp = plumb(driver, 'tcp', IPPROTO_TCP)
+    }
     if (replace.udp === undefined) {
-      const parts = { sources: { ...sources, links }, groups: groupsOf(ip) }
-      this.controls.udp = plumb(udpDriver(), 'udp-control', IPPROTO_UDP, parts)
+      this.controls.udp = plumb(udpDriver(), 'udp-control', IPPROTO_UDP, () => ({
+        sources: { ...sources, links },
+        groups: groupsOf(ip),
+        straight: new IpFastPath(ip, IPPROTO_UDP),
+      }))
     }
     this.icmpControl = Stream.open(runtime, 'icmp', { name: 'icmp-control', options: { control: true } })
     const ipForIcmp = below('ip-icmp', IPPROTO_ICMP, IPPROTO_ICMPV6)

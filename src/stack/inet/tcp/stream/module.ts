@@ -46,14 +46,15 @@ export class TcpControl {
 
 type TcpStream = ConnectionStream | Listening | TcpControl
 
-/** Options of the link below the control stream. */
-export interface TcpLinkOptions {
-  readonly paths?: Paths
-  readonly straight?: IpFastPath
+/** TCP's direct calls to IP. It makes them only while a stream of IP is linked below the control stream. */
+interface IpAccess {
+  readonly paths: Paths
+  /** Called when the stream is linked, since a fast path needs that stream. */
+  makeFastPath(): IpFastPath
 }
 
 /** The driver "tcp" of one stack. */
-export function tcpDriver(settings: Partial<TcpSettings> = {}): DriverInfo<TcpStream> {
+export function tcpDriver(settings: Partial<TcpSettings> = {}, ip?: IpAccess): DriverInfo<TcpStream> {
   let transport: TcpTransport | null = null
   let control: TcpControl | null = null
   const transportFor = (runtime: Runtime): TcpTransport => {
@@ -106,8 +107,8 @@ export function tcpDriver(settings: Partial<TcpSettings> = {}): DriverInfo<TcpSt
         service: q => lowerService(transport!, q),
       },
       write: { put: putnext, service: () => transport!.serveLower() },
-      link(upper, q, options) {
-        linkIp(transport!, upper, q, options as TcpLinkOptions | undefined)
+      link(upper, q) {
+        linkIp(transport!, upper, q, ip)
         return transport!
       },
       unlink: () => unlinkIp(transport!),
@@ -188,20 +189,15 @@ function answerRequest(q: Queue<TcpStream>, mp: Mblk): void {
 
 // ---- the stream of IP below
 
-function linkIp(
-  transport: TcpTransport,
-  upper: AnyQueue,
-  q: AnyQueue,
-  options: TcpLinkOptions | undefined,
-): void {
+function linkIp(transport: TcpTransport, upper: AnyQueue, q: AnyQueue, ip: IpAccess | undefined): void {
   if (!(upper.state instanceof TcpControl))
     throw new StackError('ERR_PLUMBING', 'tcp: link the stream of ip below the control stream')
   if (transport.lower !== null) throw new StackError('ERR_BUSY', 'tcp: a stream of ip is linked already')
   transport.lower = WR(q)
   transport.lowerPut = q.put
-  transport.fastPath = options?.straight ?? null
+  transport.fastPath = ip?.makeFastPath() ?? null
   if (transport.fastPath !== null) transport.fastPath.ip.fastPathReceiver = transport
-  transport.paths = options?.paths ?? NO_PATHS
+  transport.paths = ip?.paths ?? NO_PATHS
 }
 
 /** Resets all connections while the peers can still be reached. */
