@@ -95,6 +95,8 @@ export interface LabParseContext<Input extends LabInput = LabInput> {
   filtersForwardedTcp(node: LabNode): boolean
   /** Name of a node's own folder within a directory that the file names. */
   folderOf(node: LabNode): string
+  /** Absolute path of a node's data in a directory that the file names: on its virtual disk, or in its own folder. */
+  dataPathOf(node: LabNode, directory: string): string
 }
 
 /** Keys that are added to a node file, or that replace those that it has. */

@@ -101,7 +101,7 @@ export const ALLOWED = {
   'distributed/grpc': [...FOR_SERVICES, 'node/services', ...on('distributed', 'protobuf http2')],
   'distributed/serving': [...FOR_SERVICES, ...NODE, ...on('distributed', 'base rpc store cluster')],
 
-  'tools/timeline': ['stack/base', 'stack/packet', ...NODE_WITHOUT_SERVICES],
+  'tools/timeline': ['stack/base', 'stack/packet', ...NODE_WITHOUT_SERVICES, 'lab/topology'],
   'tools/map': NODE_WITHOUT_SERVICES,
   'tools/plot': ['stack/base'],
   'tools/page': ['stack/base', ...NODE_WITHOUT_SERVICES, ...on('tools', 'map plot timeline')],

@@ -8,7 +8,7 @@ import { suggestion } from '../../stack/base/text/did-you-mean.ts'
 import { DEFAULT_CALLERS } from '../../stack/socket/caller-gate.ts'
 import { cidrAddress } from '../topology/addressing.ts'
 import type { LabKeyPath, ReportDiagnostic } from '../topology/diagnostics.ts'
-import { type LabNode, linksOf, type Topology } from '../topology/topology.ts'
+import { capabilitiesOf, type LabNode, linksOf, type Topology } from '../topology/topology.ts'
 import type { CopyInput } from './copies.ts'
 import { placeFeatures } from './feature-settings.ts'
 import { filtersForwardedTcp } from './filters.ts'
@@ -100,13 +100,13 @@ export function placeServices(
     return all.length === 0 ? addressOf(text, path) : [...new Set(all.map(cidrAddress))]
   }
   const folderOf = ({ name }: LabNode): string => (input.isCopy ? `${name}.${input.name}` : name)
+  const { hasVirtualDisks } = capabilitiesOf({ mode })
   const placed = nodes.map((given): LabNode => {
     const node = { ...given }
     node.services = replaceOptions(features, node, 'node', addressOf)
     node.services = replaceOptions(features, node, 'callers', allAddressesOf)
     node.services = replaceOptions(features, node, 'path', path => resolve(base, path))
-    // In virtual time every node has a disk of its own.
-    if (mode !== 'sim')
+    if (!hasVirtualDisks)
       node.services = replaceOptions(features, node, 'own-folder', path =>
         resolve(base, path, folderOf(node)),
       )
@@ -120,6 +120,7 @@ export function placeServices(
     complain: report,
     addressOf,
     folderOf,
+    dataPathOf: (node, path) => (hasVirtualDisks ? resolve('/', path) : resolve(base, path, folderOf(node))),
     filtersForwardedTcp,
   })
 }

@@ -3,7 +3,7 @@
 import type { Features } from '../../node/features.ts'
 import { readSummary } from '../state/journal.ts'
 import { knownLabs, LabDirectory } from '../state/lab-directory.ts'
-import { type LabKind, labKind, traitsOf } from '../state/lab-kind.ts'
+import { endsWithOwner, type LabKind, labKind } from '../state/lab-kind.ts'
 import { isAlive } from '../state/marks.ts'
 import { refuseOldLab } from '../state/old-lab.ts'
 import type { Topology } from '../topology/topology.ts'
@@ -44,7 +44,7 @@ export const labsInUse = (state: string): string[] =>
   knownLabs(state).filter(name => {
     const directory = new LabDirectory(name, state)
     const { id, owner } = readSummary(directory.journal)
-    return id !== null && (!traitsOf(directory.readTopology()).endsWithOwner || isAlive(owner!))
+    return id !== null && (!endsWithOwner(directory.readTopology()) || isAlive(owner!))
   })
 
 const handleOf = async (

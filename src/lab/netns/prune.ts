@@ -8,7 +8,7 @@ import { netnsPath } from '../../stack/host/namespace.ts'
 import type { Shim } from '../../stack/host/shim.ts'
 import { type JournalSummary, readSummary } from '../state/journal.ts'
 import { knownLabs, LabDirectory, removeStaleClaims } from '../state/lab-directory.ts'
-import { traitsOf } from '../state/lab-kind.ts'
+import { endsWithOwner } from '../state/lab-kind.ts'
 import { isAlive } from '../state/marks.ts'
 import { incarnationState } from '../state/node-incarnation.ts'
 import { nodesHere } from '../topology/placement.ts'
@@ -29,8 +29,7 @@ export function classifyLab(directory: LabDirectory, summary: JournalSummary): L
   if (summary.changer !== null && isAlive(summary.changer)) return 'coming up'
   const topology = directory.readTopology()
   if (topology === null) return 'half made'
-  if (traitsOf(topology).endsWithOwner)
-    return summary.owner !== null && isAlive(summary.owner) ? 'whole' : 'damaged'
+  if (endsWithOwner(topology)) return summary.owner !== null && isAlive(summary.owner) ? 'whole' : 'damaged'
   if (summary.holder !== null && !isAlive(summary.holder)) return 'damaged'
   for (const node of nodesHere(topology)) {
     if (node.kind === 'linux' || summary.stopped.has(node.name)) continue

@@ -1,10 +1,9 @@
 /** Refuses a running lab of a release that is too old. Only `lab down` and `lab prune` work on one. */
 import { readLabOrigin } from '../../node/base/lab-origin.ts'
 import { isTooOld, PeerTooOldError, UPGRADE_HINT } from '../../stack/base/too-old.ts'
-import type { Topology } from '../topology/topology.ts'
+import { capabilitiesOf, type Topology } from '../topology/topology.ts'
 import { JOURNAL_VERSION, type JournalSummary, readSummary } from './journal.ts'
 import type { LabDirectory } from './lab-directory.ts'
-import { traitsOf } from './lab-kind.ts'
 
 /** Most nodes that are asked for their version. */
 const QUERIED_MAX = 3
@@ -34,7 +33,7 @@ export async function refuseOldLab(directory: LabDirectory, topology: Topology |
   const peer = `the lab ${directory.lab}`
   const restart = `run "putnext lab down ${directory.lab}", and bring it up again`
   // Up to 0.7.0, the links of a lab in namespaces ended at a kernel beside each stack.
-  if (traitsOf(topology).hasNamespaces && summary.version < JOURNAL_VERSION)
+  if (capabilitiesOf(topology).hasNamespaces && summary.version < JOURNAL_VERSION)
     throw new PeerTooOldError(peer, undefined, restart)
   const version =
     readLabOrigin(directory.path)?.putnext ?? (await reportedVersion(directory, topology, summary))

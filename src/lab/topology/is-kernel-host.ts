@@ -1,6 +1,6 @@
 /** Tells the ends of a workload that are Linux's from those that are stacks. */
 
-import { nodeOf, type Topology } from './topology.ts'
+import { capabilitiesOf, nodeOf, type Topology } from './topology.ts'
 
 export const isKernelHost = (topology: Topology, node: string): boolean =>
-  topology.mode === 'netns' && nodeOf(topology, node).kind === 'linux'
+  capabilitiesOf(topology).hasNamespaces && nodeOf(topology, node).kind === 'linux'

@@ -1,8 +1,7 @@
 /** Lists running nodes and labs, for shell completion and hints. */
 
 import { knownLabs, LabDirectory } from '../../lab/state/lab-directory.ts'
-import { traitsOf } from '../../lab/state/lab-kind.ts'
-import { findLink, type Topology } from '../../lab/topology/topology.ts'
+import { capabilitiesOf, findLink, type Topology } from '../../lab/topology/topology.ts'
 import { knownNodes } from '../../node/base/find-node.ts'
 import { stateDirectory } from '../../node/base/state-dir.ts'
 import type { NamesKind, TypedLine } from './command.ts'
@@ -25,8 +24,9 @@ export const runningNames = (kind: NamesKind, env: Environment): string[] => KIN
 function labNodes(state: string): string[] {
   const all = knownLabs(state).flatMap(lab => {
     const topology = new LabDirectory(lab, state).readTopology()
-    const { hasNamespaces } = traitsOf(topology)
-    return (topology?.nodes ?? []).map(({ name }) => ({ name: `${lab}/${name}`, hasNamespaces }))
+    if (topology === null) return []
+    const { hasNamespaces } = capabilitiesOf(topology)
+    return topology.nodes.map(({ name }) => ({ name: `${lab}/${name}`, hasNamespaces }))
   })
   const offered = all.filter(({ hasNamespaces }) => hasNamespaces).map(({ name }) => name)
   return withBareNames(

@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto'
 import { globSync, readFileSync, statSync } from 'node:fs'
 import { isAbsolute, join, resolve } from 'node:path'
-import type { Topology } from '../../lab/topology/topology.ts'
+import { capabilitiesOf, type Topology } from '../../lab/topology/topology.ts'
 import { PACKAGE_ROOT } from '../../stack/host/package-path.ts'
 import { findProgram } from '../../stack/host/privilege.ts'
 import { type RunInput, readInput } from './input-state.ts'
@@ -40,8 +40,9 @@ export function* namedInputs(lab: Topology, directory: string, hasScripts: boole
     if (kind === 'file') yield readInput('path', path, directory)
     if (kind === 'folder') yield ['unknown', `the lab names the folder ${path}`, '']
   }
-  if (lab.mode !== 'netns') return
-  if (hasScripts) yield ['unknown', 'modules in namespaces can read any file', '']
+  const { hasNamespaces, hasNodeProcesses } = capabilitiesOf(lab)
+  if (hasScripts && hasNodeProcesses) yield ['unknown', 'modules in namespaces can read any file', '']
+  if (!hasNamespaces) return
   for (const { name, exec } of lab.nodes) if (exec.length > 0) yield ['unknown', `${name} runs programs`, '']
   if (!lab.nodes.some(({ kind }) => kind === 'linux')) return
   for (const program of ['iperf3', 'ping']) {

@@ -2,6 +2,7 @@
 
 import type { Outline } from '../../node/watch/entries.ts'
 import { LAB_LANE } from './api-types.ts'
+import { isKernelNode } from './outline-capabilities.ts'
 
 const LOOPBACK = /^(127\.|::1$)/
 
@@ -11,10 +12,9 @@ export class Lanes {
   private readonly byAddress = new Map<string, number>()
   private readonly kernels: ReadonlySet<number>
 
-  constructor({ nodes, mode }: Outline) {
-    this.kernels = new Set(
-      nodes.flatMap(({ kind }, at) => (kind === 'linux' && mode === 'netns' ? at + 1 : [])),
-    )
+  constructor(outline: Outline) {
+    const { nodes } = outline
+    this.kernels = new Set(nodes.flatMap((node, at) => (isKernelNode(outline, node) ? at + 1 : [])))
     this.names = [LAB_LANE, ...nodes.map(({ name }) => name)]
     this.byName = new Map(nodes.map(({ name }, at) => [name, at + 1]))
     for (const [at, { addresses }] of nodes.entries())

@@ -14,6 +14,7 @@ import {
   SENT_REPEATEDLY,
 } from './event-table.ts'
 import type { Lanes } from './lanes.ts'
+import { capabilitiesOfOutline } from './outline-capabilities.ts'
 import { ARP, type PacketHead } from './packet/head.ts'
 import { parseRpcStart } from './packet/rpc.ts'
 import { PacketEnds } from './packet-ends.ts'
@@ -36,7 +37,7 @@ export class PacketLog {
   /** For each pair of lanes, the id of the second's latest sending that the first has received. */
   private readonly arrived: Float64Array
 
-  constructor({ mode }: Outline, table: EventTable, lanes: Lanes, mssOf: MssLookup) {
+  constructor(outline: Outline, table: EventTable, lanes: Lanes, mssOf: MssLookup) {
     this.table = table
     this.ends = new PacketEnds(table, lanes)
     this.transfers = new Transfers(table, lanes, mssOf)
@@ -44,7 +45,7 @@ export class PacketLog {
     this.arrived = new Float64Array(lanes.names.length ** 2)
     this.blind = lanes.names.map(() => new BlindTimes())
     // Nodes that are processes are watched one after the other, and kernel hosts never.
-    if (mode === 'netns')
+    if (capabilitiesOfOutline(outline).hasNodeProcesses)
       for (const lane of lanes.names.keys()) this.noteStart(lane, Number.NEGATIVE_INFINITY)
   }
 

@@ -1,8 +1,10 @@
 /** Turns the samples of connections and queues into tidy CSV. docs/reference/formats.md describes its columns. */
+
 import type { ConnectionEntry, Outline, RateQueueEntry, TimelineEntry } from '../../node/watch/entries.ts'
 import { BoundedMap } from '../../stack/base/bounded-map.ts'
 import { csvLines } from './csv.ts'
 import { Lanes } from './lanes.ts'
+import { capabilitiesOfOutline } from './outline-capabilities.ts'
 
 export const SERIES_HEADER = csvLines([['seconds', 'kind', 'name', 'node', 'metric', 'value', 'flow']])
 /** Most series whose last total is kept. One that was displaced lacks the rate of its next sample. */
@@ -26,7 +28,7 @@ export class TimeSeries {
     this.outline = outline
     this.lanes = new Lanes(outline)
     // A simulation's events have their times on its own clock.
-    this.startUs = outline.mode === 'sim' ? 0 : startUs
+    this.startUs = capabilitiesOfOutline(outline).hasVirtualTime ? 0 : startUs
   }
 
   /** @returns the rows of a sample; '' for any other entry */

@@ -1,7 +1,6 @@
 /** A feed gives the entries of a lab to a timeline or to a recording. */
 
-import { capabilitiesOf } from '../../lab/state/lab-kind.ts'
-import type { Topology } from '../../lab/topology/topology.ts'
+import { capabilitiesOf, type Topology } from '../../lab/topology/topology.ts'
 import type { EntrySink, FindingEntry, Outline } from '../../node/watch/entries.ts'
 import { hostNowUs } from '../../node/watch/host-clock.ts'
 import type { DeviationKind, Verdict } from '../../stack/base/verdict.ts'

@@ -1,8 +1,8 @@
 /** Opens or starts the feed of a lab of any kind. Each kind loads only its own code. */
 
 import type { LabHandle } from '../../lab/kinds/lab-handle.ts'
-import { capabilitiesOf, type LabKind, labKind } from '../../lab/state/lab-kind.ts'
-import type { Topology } from '../../lab/topology/topology.ts'
+import { type LabKind, labKind } from '../../lab/state/lab-kind.ts'
+import { capabilitiesOf, type Topology } from '../../lab/topology/topology.ts'
 import type { Features } from '../../node/features.ts'
 import type { Feed } from './feed.ts'
 import type { SimFeedOptions } from './sim-feed.ts'

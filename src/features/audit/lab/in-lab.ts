@@ -1,6 +1,5 @@
 /** The key `audit` of lab files. */
 
-import { resolve } from 'node:path'
 import * as v from 'valibot'
 import type { LabHooks } from '../../../lab/lab-feature.ts'
 import type { LabInput } from '../../../lab/topology/schema.ts'
@@ -18,7 +17,7 @@ const labAuditSchema = v.pipe(
 
 export const auditInLab: LabHooks<LabWithAudit> = {
   labKeys: { keys: { audit: labAuditSchema }, keysBefore: 'addressing' },
-  placeInLab(nodes, { input: { audit }, mode, directory: base, complain, folderOf }) {
+  placeInLab(nodes, { input: { audit }, complain, dataPathOf }) {
     if (audit === undefined) return nodes
     const signing = nodes.filter(({ kind, trust }: ProductLabNode) => kind === 'stack' && trust !== undefined)
     if (signing.length === 0)
@@ -27,8 +26,7 @@ export const auditInLab: LabHooks<LabWithAudit> = {
         'a log is signed with the certificate of a stack: write "trust: true" into the lab file',
       )
     return nodes.map(node => {
-      const directory =
-        mode === 'sim' ? resolve('/', audit.directory) : resolve(base, audit.directory, folderOf(node))
+      const directory = dataPathOf(node, audit.directory)
       return signing.includes(node) ? { ...node, audit: { ...audit, directory } } : node
     })
   },

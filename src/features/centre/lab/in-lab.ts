@@ -9,6 +9,7 @@ import type { LabHooks, LabParseContext } from '../../../lab/lab-feature.ts'
 import { cidrAddress } from '../../../lab/topology/addressing.ts'
 import type { ReportDiagnostic } from '../../../lab/topology/diagnostics.ts'
 import type { LabInput } from '../../../lab/topology/schema.ts'
+import { capabilitiesOf } from '../../../lab/topology/topology.ts'
 import { joinHostPort } from '../../../stack/base/address/hosts.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { suggestion } from '../../../stack/base/text/did-you-mean.ts'
@@ -58,7 +59,7 @@ export const centreInLab: LabHooks<LabWithCentre> = {
   },
   // Only a node in its own process has a supervisor that watches its heartbeat.
   ignoredInLab: ({ centre }, mode) =>
-    mode !== 'netns' && typeof centre === 'object' && 'hangMs' in centre
+    !capabilitiesOf({ mode }).hasNodeProcesses && typeof centre === 'object' && 'hangMs' in centre
       ? [{ path: ['centre', 'hangMs'], message: `has no effect in mode ${mode}; it needs --mode netns` }]
       : [],
   placeInLab: withCentreKeys,

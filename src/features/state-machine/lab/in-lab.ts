@@ -1,6 +1,6 @@
 /** The key `stateMachines` of lab files, which gives every node its entry of `services.stateMachines`. */
 
-import { isAbsolute, resolve } from 'node:path'
+import { isAbsolute } from 'node:path'
 import * as v from 'valibot'
 import type { LabHooks, LabParseContext } from '../../../lab/lab-feature.ts'
 import type { LabKeyPath } from '../../../lab/topology/diagnostics.ts'
@@ -111,9 +111,7 @@ function withMachine(
   const directoryOf = (node: LabNode): string => {
     // The file of a node in a namespace is in the lab's own directory. For the other modes, see `inHome`.
     if (directory === undefined) return `${node.name}.${name}.data`
-    return file.mode === 'sim'
-      ? resolve('/', directory)
-      : resolve(file.directory, directory, file.folderOf(node))
+    return file.dataPathOf(node, directory)
   }
   return nodes.map(node => {
     if (node.kind !== 'stack') return node

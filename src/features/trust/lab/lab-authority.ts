@@ -21,7 +21,7 @@ import { isCertifiable } from '../../../distributed/trust/certificates/names.ts'
 import { announcedAddresses, type CertifierFiles } from '../../../lab/lab-feature.ts'
 import { knownLabs, LabDirectory } from '../../../lab/state/lab-directory.ts'
 import { cidrAddress } from '../../../lab/topology/addressing.ts'
-import { linksOf } from '../../../lab/topology/topology.ts'
+import { capabilitiesOf, linksOf } from '../../../lab/topology/topology.ts'
 import { NoSuchLab } from '../../../node/base/find-node.ts'
 import { stateDirectory } from '../../../node/base/state-dir.ts'
 import type { Features } from '../../../node/features.ts'
@@ -141,7 +141,7 @@ export function writeLabCertificate(
 export function readLabAuthority(
   lab: string,
   env: Readonly<Record<string, string | undefined>>,
-): StoredAuthority & { readonly isSimulated: boolean } {
+): StoredAuthority & { readonly hasVirtualTime: boolean } {
   const state = stateDirectory(env)
   const directory = new LabDirectory(lab, state)
   if (!directory.exists)
@@ -153,5 +153,7 @@ export function readLabAuthority(
     throw new StackError('ERR_NOT_FOUND', `the lab ${lab} has no CA`, {
       hint: 'write "trust: true" into its file',
     })
-  return { ...readAuthority(directory.trust), isSimulated: directory.readTopology()?.mode === 'sim' }
+  const topology = directory.readTopology()
+  const hasVirtualTime = topology !== null && capabilitiesOf(topology).hasVirtualTime
+  return { ...readAuthority(directory.trust), hasVirtualTime }
 }

@@ -9,7 +9,7 @@ import { isInside, needsUserNamespace, runInNewUserNamespace } from '../../../la
 import { passUplinkSubnet } from '../../../lab/netns/uplink.ts'
 import { parseSeeds } from '../../../lab/sim/seeds.ts'
 import { refuseIgnored, withIgnored } from '../../../lab/topology/ignored.ts'
-import type { LabMode, Topology } from '../../../lab/topology/topology.ts'
+import { capabilitiesOf, type Topology } from '../../../lab/topology/topology.ts'
 import { VERSION } from '../../../node/base/version.ts'
 import type { Features } from '../../../node/features.ts'
 import { counted } from '../../../stack/base/text/quantities.ts'
@@ -33,30 +33,6 @@ import { parseVariables } from './set-option.ts'
 import { checkPlayable, inNamespaces, inThisProcess, realTimeRunner } from './sweep-real-time.ts'
 import { tryLab } from './sweep-trial.ts'
 
-/** The steps of a sweep that depend on the lab's mode. */
-interface ModeSteps {
-  check?(features: Features, topology: Topology): void
-  runners(folder: string, invocation: Invocation, features: Features): LabRunner[]
-}
-
-const STEPS: Readonly<Record<LabMode, ModeSteps>> = {
-  netns: {
-    check: checkPlayable,
-    runners: (folder, { out }, features) => [realTimeRunner(features, inNamespaces, folder, out)],
-  },
-  inproc: {
-    check: checkPlayable,
-    runners: (folder, { out }, features) => [realTimeRunner(features, inThisProcess, folder, out)],
-  },
-  sim: {
-    runners: (_folder, { args }) =>
-      Array.from(
-        { length: args.number('jobs') ?? availableCpus() },
-        () => new SimRunner(args.required('FILE')),
-      ),
-  },
-}
-
 export const labSweep: CommandRun = async invocation => {
   const { args, out, signal } = invocation
   const path = args.string('output')
@@ -74,11 +50,12 @@ export const labSweep: CommandRun = async invocation => {
   const inputs = readInputs(features, invocation)
   const first = await checkAll(plan, inputs, invocation)
   const { mode } = first
-  if (mode !== 'sim' && args.number('jobs') !== undefined)
+  const { hasVirtualTime, hasNodeProcesses } = capabilitiesOf(first)
+  if (!hasVirtualTime && args.number('jobs') !== undefined)
     throw new UsageError('in real time, runs would disturb each other', 'leave --jobs out, or use --mode sim')
-  if (mode === 'inproc' && inputs.hasScripts)
+  if (!hasVirtualTime && !hasNodeProcesses && inputs.hasScripts)
     throw new UsageError(
-      'in mode inproc, the variables of your modules would pass from run to run',
+      `in mode ${mode}, the variables of your modules would pass from run to run`,
       'use --mode sim or --mode netns',
     )
   passUplinkSubnet(first)
@@ -107,7 +84,7 @@ export const labSweep: CommandRun = async invocation => {
       inputs,
       folder,
       saved,
-      runners: STEPS[mode].runners(path, invocation, features),
+      runners: makeRunners(features, first, path, invocation),
       signal,
       onFinished: showProgress(plan, folder, out),
     })
@@ -116,6 +93,19 @@ export const labSweep: CommandRun = async invocation => {
   } finally {
     await folder.close()
   }
+}
+
+function makeRunners(
+  features: Features,
+  lab: Topology,
+  folder: string,
+  { args, out }: Invocation,
+): LabRunner[] {
+  const { hasVirtualTime, hasNamespaces } = capabilitiesOf(lab)
+  if (!hasVirtualTime)
+    return [realTimeRunner(features, hasNamespaces ? inNamespaces : inThisProcess, folder, out)]
+  const length = args.number('jobs') ?? availableCpus()
+  return Array.from({ length }, () => new SimRunner(args.required('FILE')))
 }
 
 function readInputs(features: Features, { args, out }: Invocation): SweepInputs {
@@ -154,7 +144,7 @@ async function checkAll(plan: SweepPlan, inputs: SweepInputs, invocation: Invoca
         if (!warnings.has(text)) out.warn(text)
         warnings.add(text)
       }
-      STEPS[topology.mode].check?.(features, topology)
+      if (!capabilitiesOf(topology).hasVirtualTime) checkPlayable(features, topology)
     } catch (error) {
       // An interruption ends the thread, which is no mistake in the lab.
       await nextTurn(null, { signal })

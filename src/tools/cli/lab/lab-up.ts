@@ -23,7 +23,7 @@ import { tuneForSimulation } from '../../../lab/sim/tune-compiler.ts'
 import { LabDirectory } from '../../../lab/state/lab-directory.ts'
 import { refuseIgnored } from '../../../lab/topology/ignored.ts'
 import { machineOf } from '../../../lab/topology/placement.ts'
-import type { LabMode, Topology } from '../../../lab/topology/topology.ts'
+import { capabilitiesOf, type LabMode, type Topology } from '../../../lab/topology/topology.ts'
 import type { Features } from '../../../node/features.ts'
 import { unlessAborted } from '../../../stack/base/delay.ts'
 import { counted } from '../../../stack/base/text/quantities.ts'
@@ -95,16 +95,16 @@ async function upOnMachines(on: string, lab: Topology, invocation: Invocation): 
 }
 
 /** @throws UsageError for an option that has no effect in the lab's mode */
-function refuseUnusedOptions({ mode }: Topology, { args }: Invocation): void {
-  const needs = (option: string, needed: LabMode, isGiven: boolean): void => {
-    if (isGiven && mode !== needed)
-      throw new UsageError(
-        `--${option} has no effect in mode ${mode}`,
-        `leave it out, or use --mode ${needed}`,
-      )
-  }
-  needs('share-processes', 'netns', args.flag('share-processes'))
-  for (const option of ['seconds', 'pace']) needs(option, 'sim', args.number(option) !== undefined)
+function refuseUnusedOptions(topology: Topology, { args }: Invocation): void {
+  const { hasNodeProcesses, hasVirtualTime } = capabilitiesOf(topology)
+  const unused = (option: string, needed: LabMode): UsageError =>
+    new UsageError(
+      `--${option} has no effect in mode ${topology.mode}`,
+      `leave it out, or use --mode ${needed}`,
+    )
+  if (args.flag('share-processes') && !hasNodeProcesses) throw unused('share-processes', 'netns')
+  for (const option of ['seconds', 'pace'])
+    if (args.number(option) !== undefined && !hasVirtualTime) throw unused(option, 'sim')
 }
 
 export const labUp: CommandRun = async invocation => {
@@ -113,7 +113,9 @@ export const labUp: CommandRun = async invocation => {
   const topology = readTopology(features, invocation)
   refuseUnusedOptions(topology, invocation)
   refuseIgnored(topology)
-  const hasVerdict = !args.flag('dry-run') && (STEPS[topology.mode].endsWithVerdict || args.flag('play'))
+  // A lab without processes of its own lasts only as long as the command, which then reports its verdict.
+  const hasVerdict =
+    !args.flag('dry-run') && (!capabilitiesOf(topology).hasNodeProcesses || args.flag('play'))
   if (verdictRules(invocation).isStrict && !hasVerdict)
     throw new UsageError(
       '--strict has no effect, because this command runs no experiment',
@@ -166,38 +168,22 @@ interface Preview {
   readonly nodes?: object
 }
 
-/** The steps of `lab up` that depend on the lab's mode. */
-interface ModeSteps {
-  /** True if the lab lasts only as long as the command, which then reports its verdict. */
-  readonly endsWithVerdict?: true
-  advise?(topology: Topology, invocation: Invocation): void
-  /** Absent if the lab plays its events by itself. */
-  preparePlay?(topology: Topology, invocation: Invocation): Promise<PlayFile | undefined>
-  /** Lists the changes that `--reconfigure` would make. Absent if a running lab cannot be changed. */
-  preview?(features: Features, topology: Topology): Preview
-  start(topology: Topology, invocation: Invocation, play?: PlayFile): Promise<number | undefined>
-}
-
-const STEPS: Readonly<Record<LabMode, ModeSteps>> = {
-  netns: { advise: adviseOnSharing, preparePlay, preview: previewInNamespaces, start: upInNamespaces },
-  inproc: { endsWithVerdict: true, preparePlay, start: runInProcess },
-  sim: { endsWithVerdict: true, start: simulate },
-}
-
 async function upOrRun(topology: Topology, invocation: Invocation): Promise<number | undefined> {
   const { args, out } = invocation
-  const steps = STEPS[topology.mode]
+  const { hasNamespaces, hasNodeProcesses, hasVirtualTime } = capabilitiesOf(topology)
   if (!isInside()) await warnOfTrials(topology, invocation)
-  if (!isInside()) steps.advise?.(topology, invocation)
+  if (!isInside() && hasNodeProcesses) adviseOnSharing(topology, invocation)
   const note = isInside() ? null : equalPathsNote(topology)
   if (note !== null) out.note(note)
   const on = args.string('on')
   if (on !== undefined) return await upOnMachines(on, topology, invocation)
   const features = await invocation.host.features()
   await checkOwnOptions(features, args.required('FILE'), topology)
-  const play = await steps.preparePlay?.(topology, invocation)
+  // A simulation plays its events by itself.
+  const play = hasVirtualTime ? undefined : await preparePlay(topology, invocation)
   if (args.flag('dry-run')) return await dryRun(topology, invocation)
-  return await steps.start(topology, invocation, play)
+  if (hasVirtualTime) return await simulate(topology, invocation)
+  return await (hasNamespaces ? upInNamespaces : runInProcess)(topology, invocation, play)
 }
 
 async function upInNamespaces(
@@ -308,7 +294,10 @@ async function dryRun(topology: Topology, { args, out, host }: Invocation): Prom
     trialConfigs(features, topology),
   )
   for (const text of warnings) out.warn(text)
-  const change = args.flag('reconfigure') ? STEPS[mode].preview?.(features, topology) : undefined
+  const change =
+    args.flag('reconfigure') && capabilitiesOf(topology).hasNamespaces
+      ? previewInNamespaces(features, topology)
+      : undefined
   const machines = topology.machines?.names
   const machineColumn = (node: string): string[] => (machines ? [machines[machineOf(topology, node)]!] : [])
   const rows = nodes.map(node => [

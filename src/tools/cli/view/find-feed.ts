@@ -5,7 +5,7 @@ import { labsInUse, openLab } from '../../../lab/kinds/open-lab.ts'
 import { notUp } from '../../../lab/netns/running-lab.ts'
 import { LabDirectory } from '../../../lab/state/lab-directory.ts'
 import { refuseIgnored } from '../../../lab/topology/ignored.ts'
-import type { Topology } from '../../../lab/topology/topology.ts'
+import { capabilitiesOf, type Topology } from '../../../lab/topology/topology.ts'
 import { knownNodes } from '../../../node/base/find-node.ts'
 import { stateDirectory } from '../../../node/base/state-dir.ts'
 import type { Features } from '../../../node/features.ts'
@@ -84,21 +84,21 @@ async function readToRun(
       out.note(`${name} is up already, so this command does not restart it after a save`)
     return { name, view: written.view ?? {} }
   }
-  if (written.mode === 'netns')
+  if (capabilitiesOf(written).hasNamespaces)
     out.note(
       `${name} is not up, so it runs in one process; for namespaces, first run: putnext lab up ${file}`,
     )
   const read = (warn: (text: string) => void = () => {}): Topology => {
     const lab = readLab(features, file, {
       ...options,
-      mode: readLab(features, file, options).mode === 'sim' ? 'sim' : 'inproc',
+      mode: capabilitiesOf(readLab(features, file, options)).hasVirtualTime ? 'sim' : 'inproc',
       warn,
     })
     refuseIgnored(lab)
     return lab
   }
   const topology = read(text => out.warn(text))
-  if (topology.mode !== 'sim' && topology.events !== undefined)
+  if (!capabilitiesOf(topology).hasVirtualTime && topology.events !== undefined)
     out.note(`the events of ${name} are not played: they need --mode sim, or "lab up --play"`)
   return { file, topology, read }
 }
@@ -141,7 +141,7 @@ export async function findFeed(invocation: Invocation, hooks: FeedHooks): Promis
   const isLabFile = !up.includes(word) && (isFile(word) || /\.ya?ml$/.test(word))
   const found = isLabFile ? await readToRun(invocation, word, up) : { name: word }
   const pace = args.number('pace')
-  if (pace !== undefined && (!('topology' in found) || found.topology.mode !== 'sim'))
+  if (pace !== undefined && (!('topology' in found) || !capabilitiesOf(found.topology).hasVirtualTime))
     throw new UsageError(
       '--pace is for a simulation that this command starts',
       'name a lab file, with --mode sim',

@@ -1,9 +1,11 @@
 /** The cards of nodes and links: their details, and the faults that the lab can play. */
+
 import type { VNode } from 'preact'
 import { UNHEALTHY_ROLE } from '../../../node/base/failure-words.ts'
 import type { OutlineLink, OutlineNode } from '../../../node/watch/entries.ts'
 import type { Moment } from '../../timeline/api-types.ts'
 import { WHOLE_NODE } from '../../timeline/api-types.ts'
+import { capabilitiesOfOutline, isKernelNode } from '../../timeline/outline-capabilities.ts'
 import { Card, CardForm, type Fact, Facts, perform } from '../canvas/card.tsx'
 import { closeCard } from '../canvas/spots.ts'
 import { captureJoint, isCapturing } from '../plumbing/capture.tsx'
@@ -129,8 +131,8 @@ export function NodeCard({ node, moment }: { readonly node: OutlineNode; readonl
       <PastNote />
       <NodeActions name={name} moment={moment} />
       <div class="actions">
-        {lab.outline.mode === 'netns' && <NodeCapture node={name} />}
-        {(kind !== 'linux' || lab.outline.mode !== 'netns') && (
+        {capabilitiesOfOutline(lab.outline).hasNamespaces && <NodeCapture node={name} />}
+        {!isKernelNode(lab.outline, node) && (
           <button type="button" onClick={() => (plumbed.value = name)}>
             Show plumbing
           </button>

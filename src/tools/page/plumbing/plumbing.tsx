@@ -1,4 +1,5 @@
 /** The plumbing of one node at the page's moment. */
+
 import { computed, signal } from '@preact/signals'
 import type { VNode } from 'preact'
 import { useLayoutEffect, useRef } from 'preact/hooks'
@@ -6,6 +7,7 @@ import { failureName } from '../../../node/base/failed-module.ts'
 import { failureHint, formatFailure } from '../../../node/base/failure-words.ts'
 import { nodeId } from '../../map/layout.ts'
 import type { PlumbingReply } from '../../timeline/api-types.ts'
+import { isKernelNode, isLab } from '../../timeline/outline-capabilities.ts'
 import { Canvas } from '../canvas/canvas.tsx'
 import type { Spot } from '../canvas/geometry.ts'
 import { closeCard, elementOf, focusedSpot, openedSpot } from '../canvas/spots.ts'
@@ -67,7 +69,7 @@ function Drawing({
   const { entry, layout, knobs, spots, meter } = view
   const { failedModules = [] } = entry
   const code = now.value?.code
-  const target = lab.outline.mode === 'node' ? node : `${lab.outline.name}/${node}`
+  const target = isLab(lab.outline) ? `${lab.outline.name}/${node}` : node
   // A change names its place by a label, which may have moved to another module since the selected event.
   const canPlumb = selected.value === null && (now.value?.abilities?.canPlumb ?? false)
   const moves = isMoving.value && now.value?.moment.nodes[node]?.state === 'runs'
@@ -140,7 +142,7 @@ export function Plumbing({ node }: { readonly node: string }): VNode {
     if (focusedSpot.peek() === nodeId(node)) back.current!.focus({ preventScroll: true })
   }, [])
   const isDead = now.value?.moment.nodes[node]?.state === 'dead'
-  const { nodes, mode } = lab.outline
+  const { nodes } = lab.outline
   return (
     <section class="panel plumbing" aria-label={`Plumbing of ${node}`}>
       <div class="bar">
@@ -154,7 +156,7 @@ export function Plumbing({ node }: { readonly node: string }): VNode {
           onChange={event => (plumbed.value = event.currentTarget.value)}
         >
           {nodes
-            .filter(({ kind }) => kind !== 'linux' || mode !== 'netns')
+            .filter(one => !isKernelNode(lab.outline, one))
             .map(({ name }) => (
               <option key={name}>{name}</option>
             ))}

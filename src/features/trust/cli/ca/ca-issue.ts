@@ -132,7 +132,7 @@ async function loadAuthority({
   if (lab === undefined) return { ...readAuthority(args.string('ca') ?? 'ca'), nowMs: Date.now() }
   if (args.string('ca') !== undefined) throw new UsageError('--ca and --lab exclude each other')
   const { readLabAuthority } = await import('../../lab/lab-authority.ts')
-  const { isSimulated, ...stored } = readLabAuthority(lab, host.env)
+  const { hasVirtualTime, ...stored } = readLabAuthority(lab, host.env)
   // Virtual time has its own calendar, which began when the lab's authority was made.
-  return { ...stored, nowMs: isSimulated ? stored.authority.chain[0]!.fromMs + BACKDATE_MS : Date.now() }
+  return { ...stored, nowMs: hasVirtualTime ? stored.authority.chain[0]!.fromMs + BACKDATE_MS : Date.now() }
 }
