@@ -7,7 +7,6 @@ import { NodeWatch } from '../../node/watch/node-watch.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { earlierMark } from '../../stack/base/mark.ts'
 import { callGuarded } from '../../stack/base/rethrow.ts'
-import { roleMarks } from '../../stack/base/roles.ts'
 import { PlumbingSchedule } from '../base/plumbing-schedule.ts'
 import { optionTexts } from '../file/events/events.ts'
 import type { LabEvent, Topology } from '../topology/topology.ts'
@@ -204,4 +203,4 @@ export class LabWatch {
 }
 
 const rolesOf = ({ name, runtime }: Node, us: number): TimelineEntry[] =>
-  [...roleMarks(runtime).values()].map(mark => ({ type: 'mark', node: name, us, ...earlierMark(mark) }))
+  [...runtime.roles.values()].map(mark => ({ type: 'mark', node: name, us, ...earlierMark(mark) }))

@@ -1,7 +1,6 @@
 /** Changes and captures at the joints of a node's plumbing, on all its processors. */
 
 import { IMPAIRED_ROLE } from '../../stack/base/mark.ts'
-import { roleMarks } from '../../stack/base/roles.ts'
 import type { CaptureSink } from '../../stack/module/capture/capture-options.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
 import type { EventLog } from '../base/event-log.ts'
@@ -62,7 +61,7 @@ function markImpairment(
   if ((change.op === 'push' || (change.op === 'insert' && change.fault !== true)) && change.module === IMPAIR)
     runtime.markRole({ kind: 'service', text: `impairs ${name}`, role: [name, IMPAIRED_ROLE] })
   else if (
-    roleMarks(runtime).get(name)?.role?.[1] === IMPAIRED_ROLE &&
+    runtime.roles.get(name)?.role?.[1] === IMPAIRED_ROLE &&
     !instances.some(one => one.module === IMPAIR)
   )
     runtime.markRole({ kind: 'service', text: `no longer impairs ${name}`, role: [name, null] })

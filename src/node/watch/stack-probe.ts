@@ -2,7 +2,6 @@
 import { SELF_LINK } from '../../stack/base/address/hosts.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { earlierMark, type Mark } from '../../stack/base/mark.ts'
-import { roleMarks } from '../../stack/base/roles.ts'
 import type { Mblk } from '../../stack/streams/mblk/mblk.ts'
 import { messageBytes } from '../../stack/streams/mblk/message.ts'
 import type { Runtime, StackWatcher } from '../../stack/streams/runtime.ts'
@@ -79,7 +78,7 @@ export class StackProbe implements StackWatcher {
     const tap = new EventTap(runtime, options)
     this.taps = [...this.taps, tap]
     runtime.watcher = this
-    for (const mark of roleMarks(runtime).values()) tap.mark(earlierMark(mark))
+    for (const mark of runtime.roles.values()) tap.mark(earlierMark(mark))
     return tap
   }
 
@@ -156,9 +155,7 @@ export class StackProbe implements StackWatcher {
     const { runtime } = this.stack
     if (this.failures === runtime.failures.list()) return
     this.failures = runtime.failures.list()
-    const marked = [...roleMarks(runtime)].flatMap(([part, { role }]) =>
-      role?.[1] === FAILED_ROLE ? part : [],
-    )
+    const marked = [...runtime.roles].flatMap(([part, { role }]) => (role?.[1] === FAILED_ROLE ? part : []))
     // All threads have the failures of links.
     const own = failedModulesOf(runtime).filter(one => !(runtime.siblings?.index && isOnLink(one)))
     for (const mark of failureMarks(marked, own)) runtime.markRole(mark)

@@ -98,7 +98,6 @@ export { DEPTH_MAX } from '../streams/putnext.ts'
 export { BAND_MAX, FLUSHALL, FLUSHDATA, QUEUE_MESSAGES_MAX, Queue } from '../streams/queue.ts'
 export { type AutopushSpec, type PushSpec, Registry } from '../streams/registry.ts'
 export type {
-  EventCause,
   Keepalive,
   ProcessorUsage,
   RuntimeOptions,

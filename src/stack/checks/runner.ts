@@ -8,7 +8,8 @@ import { KINDS, type KindName, promiseRule } from './kinds.ts'
 
 interface Log {
   readonly deviations?: Deviations
-  event(level: 'warn', name: string, text: string, cause?: EventCause): void
+  event(level: 'warn', name: string, text: string): void
+  eventWithCause?(level: 'warn', name: string, text: string, cause: EventCause): void
 }
 
 interface Named {
@@ -124,7 +125,9 @@ export class HookRunner<Definition extends Named = Named> {
   private warn(hook: string, text: string): boolean {
     const { name } = this.definition
     if (!isFirstWarning(this.log, name, hook)) return false
-    this.log.event('warn', 'module.async-hook', `${name}: ${text}`, { hook, problem: text })
+    const event = ['warn', 'module.async-hook', `${name}: ${text}`] as const
+    if (this.log.eventWithCause === undefined) this.log.event(...event)
+    else this.log.eventWithCause(...event, { hook, problem: text })
     return true
   }
 }

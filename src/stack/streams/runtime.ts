@@ -11,7 +11,6 @@ import type { Mark } from '../base/mark.ts'
 import type { PayloadCounts } from '../base/payload.ts'
 import type { Random } from '../base/prng.ts'
 import { callGuarded } from '../base/rethrow.ts'
-import { storeRoleMark } from '../base/roles.ts'
 import type { SharedNumber } from '../base/shared-number.ts'
 import type { Clock, Instant } from '../base/time.ts'
 import { Timer, Timers } from '../base/timers.ts'
@@ -191,8 +190,6 @@ export class Runtime {
   readonly failures = new ModuleFailures()
   /** Counts drops for {@link deviations}. Not for modules. @internal */
   readonly drops = new UnintendedDrops(() => this.wallMs())
-  /** `isNeeded` is true if a user's module may hold messages. Only then does the supervisor look for leaks. @internal */
-  readonly leaks = { isNeeded: false }
   /** Checks users' code, and handles faults. @internal */
   readonly supervisor: StreamSupervisor
   /**
@@ -212,6 +209,8 @@ export class Runtime {
   siblings: SiblingStacks | null = null
   /** Null unless the stack is watched. `watcher?.mark({ … })` costs nothing then. */
   watcher: StackWatcher | null = null
+  /** The marks that {@link markRole} keeps, by part. A watcher begins with these. @internal */
+  readonly roles = new Map<string, Mark>()
   /** @internal */
   verifier: StreamVerifier | null = null
   /** Null unless a node's loop runs the stack in real time. @internal */
@@ -317,18 +316,25 @@ export class Runtime {
 
   /** Reports a mark that changes the node's role, and keeps it for a later watcher. */
   markRole(mark: Mark & Required<Pick<Mark, 'role'>>): void {
-    storeRoleMark(this, mark)
+    const [part, role] = mark.role
+    if (role === null) this.roles.delete(part)
+    else this.roles.set(part, mark)
     this.watcher?.mark(mark)
   }
 
-  /** Reports an event to the listener. Not for the data path. @param cause - for an event about a user's code */
-  event(level: StackEvent['level'], name: string, text: string, cause?: EventCause): void {
+  /** Reports an event to the listener. Not for the data path. */
+  event(level: StackEvent['level'], name: string, text: string): void {
     if (!EVENT_LEVELS.includes(level) || typeof name !== 'string' || typeof text !== 'string')
       throw new TypeError(
         `runtime.event needs a level (${EVENT_LEVELS.join(', ')}), a name and a text, as in runtime.event('warn', 'mine.full', 'no room')`,
       )
+    callGuarded(() => this.onEvent({ at: this.clock.now(), level, name, text }))
+  }
+
+  /** As {@link event}, for an event about a user's code. @internal */
+  eventWithCause(level: StackEvent['level'], name: string, text: string, cause: EventCause): void {
     const event = { at: this.clock.now(), level, name, text }
-    if (cause !== undefined) Object.defineProperty(event, 'cause', { value: cause })
+    Object.defineProperty(event, 'cause', { value: cause })
     callGuarded(() => this.onEvent(event))
   }
 }

@@ -4,7 +4,6 @@ import type { Node } from '../../../src/entry/node.ts'
 import { cidrAddress } from '../../../src/lab/topology/addressing.ts'
 import type { Topology } from '../../../src/lab/topology/topology.ts'
 import type { Mark } from '../../../src/stack/base/mark.ts'
-import { roleMarks } from '../../../src/stack/base/roles.ts'
 import { startSimulation } from '../sim/simulation.ts'
 
 export interface SeenMark extends Mark {
@@ -29,7 +28,7 @@ export async function runMarkedLab(topology: Topology, ms: number, isWatched = t
       if (given.name !== undefined) named.set(given.name, seen)
     }
     runtime.watcher = { mark, packet() {}, frame() {}, refused() {}, copied() {} }
-    roleMarks(runtime).forEach(mark)
+    runtime.roles.forEach(mark)
   }
   const simulation = await startSimulation(topology, { say() {}, ...(isWatched && { onStarted }) })
   await simulation.runTo(ms)
