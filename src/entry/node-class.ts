@@ -20,7 +20,7 @@ import type { CertificateProblem } from '../features/trust/own-certificate.ts'
 import type { AuthorityService } from '../features/trust/service/authority/service.ts'
 import type { Features } from '../node/features.ts'
 import { Node as CoreNode } from '../node/node.ts'
-import type { NodeOptions as CoreOptions, StartHooks } from '../node/node-options.ts'
+import type { NodeOptions as CoreOptions, StartHooks } from '../node/steps.ts'
 import { FEATURES } from './features.ts'
 import type { NodeConfig, NodeOptions, NodeStatus } from './node-types.ts'
 

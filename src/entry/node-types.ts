@@ -11,10 +11,10 @@ import type {
 import type { NodeConfig as CoreConfig, NodeConfigInput as CoreInput } from '../node/config/schema.ts'
 import type { ServicesConfig as CoreServices } from '../node/config/services.ts'
 import type { Network as CoreNetwork } from '../node/network/network.ts'
-import type { NodeOptions as CoreOptions } from '../node/node-options.ts'
 import type { ServiceContext as CoreContext } from '../node/services/declaration.ts'
 import type { AddressesAndRoutes, OwnService as CoreService } from '../node/services/own/start.ts'
 import type { NodeStatus as CoreStatus } from '../node/status/node-status.ts'
+import type { NodeOptions as CoreOptions } from '../node/steps.ts'
 import type { Runtime } from '../stack/streams/runtime.ts'
 import type { ViewContext } from '../tools/view/service/service.ts'
 

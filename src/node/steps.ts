@@ -1,15 +1,48 @@
 /**
- * The hooks that `Node` calls, in the order of its life cycle. `Node.setUp` and `Node.end` show them among the
- * core's own steps.
+ * The options of a node's start, and the hooks that `Node` calls, in the order of its life cycle. `Node.setUp` and
+ * `Node.end` show them among the core's own steps.
  */
 
+import type { Shim } from '../stack/host/shim.ts'
 import type { Machine } from '../stack/machine/machine.ts'
+import type { Arena } from '../stack/streams/mblk/arena.ts'
+import type { EventLog } from './base/event-log.ts'
 import type { NodeConfig } from './config/schema.ts'
 import type { HookWork } from './features.ts'
+import type { Wires } from './links/wires.ts'
+import type { NetworkFactory } from './network/network.ts'
 import type { NodeHost } from './node-host.ts'
-import type { NodeOptions } from './node-options.ts'
 import type { ConfiguredParts } from './running/apply-settings.ts'
 import type { MetricFamily } from './status/metrics.ts'
+
+/** Options of `Node.start`: what a configuration file cannot express. */
+export interface NodeOptions {
+  /** The machine the node runs on: time, randomness, devices. This host by default; a simulation has others. */
+  readonly machine?: Machine
+  /** Arena shared by nodes that are joined by wires. Default: a new arena of the configured size. */
+  readonly arena?: Arena
+  /** Wire registry, shared by the nodes to be joined. */
+  readonly wires?: Wires
+  /** Native shim for this host's devices; null to run without devices. Loaded by default. */
+  readonly shim?: Shim | null
+  /** Base directory for the configuration's module paths; the working directory by default. */
+  readonly directory?: string
+  /** Log that receives all events, including those of startup. */
+  readonly events?: EventLog
+  readonly network?: NetworkFactory
+  /** Stops waiting for `services.app` or a service of `services.own` to start: `start` then throws the signal's reason. */
+  readonly signal?: AbortSignal
+}
+
+/** Not for programs. */
+export interface StartHooks<Node> {
+  /** For the thread of a further processor: joins its node to the first. */
+  readonly follows?: (node: Node) => Promise<void>
+  /** Called before the node has links, modules or services, so that a watch sees its whole start. */
+  readonly onCreated?: ((node: Node) => void) | undefined
+  /** For a guest's node: the device of its link, set up already, and a call before the first packet is read. */
+  readonly adopts?: { takeDescriptor(): number; onLinked(node: Node): void }
+}
 
 /** The insides of a node that the hooks of its start may use. */
 export interface StartContext extends ConfiguredParts {
@@ -18,6 +51,8 @@ export interface StartContext extends ConfiguredParts {
   readonly machine: Machine
   /** Starts the services of the current configuration. Call it once. */
   startServices(): Promise<void>
+  /** Keeps Node's inspector, which runs any code, out of the whole process until it ends. */
+  blockInspector(reason: string): void
 }
 
 export interface LifecycleHooks {

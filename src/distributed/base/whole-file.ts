@@ -1,4 +1,4 @@
-/** Reads and replaces whole files on a {@link Disk}. Code that cannot wait uses `host/file/replace-file.ts`. */
+/** Reads and replaces whole files on a {@link Disk}. Code that cannot wait uses `host/file/write-file.ts`. */
 import { dirname } from 'node:path'
 import { StackError } from '../../stack/base/errors.ts'
 import type { Disk, DiskFile } from '../../stack/machine/disk.ts'

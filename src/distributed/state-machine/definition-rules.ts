@@ -1,8 +1,13 @@
 /** Refuses definitions of state machines that cannot work. */
 import { nearest } from '../../stack/base/text/did-you-mean.ts'
 import { shown } from '../../stack/base/user-code.ts'
-import { checkDefinition, type DefinitionMembers, isObject, refusal } from '../../stack/checks/definition.ts'
-import type { DefinitionRules } from '../../stack/checks/kinds.ts'
+import {
+  checkDefinition,
+  type DefinitionMembers,
+  type DefinitionRules,
+  isObject,
+  refusal,
+} from '../../stack/checks/definition.ts'
 import { NAME_LENGTH_MAX, TIME_LIMIT_MS, TIME_LIMIT_MS_MAX } from './limits.ts'
 
 const RULES: DefinitionRules = {

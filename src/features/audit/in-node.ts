@@ -2,7 +2,6 @@
 
 import type { NodeFeature } from '../../node/node-feature.ts'
 import type { StartContext } from '../../node/steps.ts'
-import { blockInspector } from '../../stack/host/process/inspector-block.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
 import type { ProductNode } from '../shared/product-types.ts'
 import { credentialsOf } from '../trust/in-node.ts'
@@ -13,7 +12,10 @@ const audits = new WeakMap<Runtime, NodeAudit>()
 /** Returns null if the node keeps no audit log. */
 export const auditLogOf = ({ runtime }: ProductNode): NodeAudit | null => audits.get(runtime) ?? null
 
-async function openLog(node: ProductNode, { directory, modules }: StartContext): Promise<void> {
+async function openLog(
+  node: ProductNode,
+  { directory, modules, blockInspector }: StartContext,
+): Promise<void> {
   if (node.config.audit!.requireSigned)
     blockInspector(`${node.name} accepts only signed changes (audit.requireSigned)`)
   const { NodeAudit } = await import('./node-audit.ts')

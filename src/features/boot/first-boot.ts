@@ -5,13 +5,10 @@ import { setTimeout } from 'node:timers/promises'
 import { checkNodeConfig } from '../../node/config/config.ts'
 import type { Features } from '../../node/features.ts'
 import { dhcpOf } from '../../node/links/dynamic-addresses.ts'
-import { isReachable } from '../../node/network/live-addresses.ts'
 import { Node } from '../../node/node.ts'
 import { backoff } from '../../stack/base/delay.ts'
 import { StackError } from '../../stack/base/errors.ts'
-import { writeError } from '../../stack/host/file/write-error.ts'
-import { LinkControl } from '../../stack/host/netlink/links.ts'
-import { loadShim } from '../../stack/host/shim.ts'
+import { writeError } from '../../stack/host/file/write-file.ts'
 import type { SocketHost } from '../../stack/socket/host.ts'
 import { LEASE_FILE } from './boot-files.ts'
 import { type Enrolment, type EnrolmentContext, enrol, isTransient, nameOfMac } from './enrol.ts'
@@ -66,15 +63,6 @@ export async function firstBoot(
     }
     await setTimeout(pauseMs, null, { signal }).catch(() => signal.throwIfAborted())
   }
-}
-
-/** @returns the card's own hardware address, unless the kernel uses the card too */
-export function nicMac(device: string | undefined): string | null {
-  if (device === undefined) return null
-  using control = new LinkControl(loadShim())
-  const { hardwareAddress } = control.get(device)
-  if (control.addresses(device).some(isReachable) || hardwareAddress.length !== 6) return null
-  return Buffer.from(hardwareAddress).toString('hex').match(/../g)!.join(':')
 }
 
 async function onMachine(): Promise<BareHost> {

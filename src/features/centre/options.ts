@@ -1,8 +1,7 @@
 /** The key `centre` of node files, and the parts of it that lab files share. */
 import * as v from 'valibot'
 import { labelsSchema } from '../../distributed/serving/label-options.ts'
-import { signedEntries } from '../../node/config/modules.ts'
-import { wholeNumber } from '../../node/services/options.ts'
+import { trustedKeys, wholeNumber } from '../../node/services/options.ts'
 
 const CENTRES_MAX = 16
 const ADDRESS_FORM = 'must be an address or a name, as 10.77.1.1, centre.example or [fd00::1]:7390'
@@ -20,7 +19,7 @@ export const centreAddresses = v.union([address, centreList], `${ADDRESS_FORM}, 
 export const followerEntries = {
   trusted: v.optional(
     v.pipe(
-      signedEntries.trusted,
+      trustedKeys,
       v.description('Public keys that sign packages, or their files; modules.trusted by default'),
     ),
   ),

@@ -2,8 +2,9 @@
  * Lets the supervised nodes of one process start one after the other. A start is followed by several TLS handshakes. If a
  * hundred nodes began theirs together, all would finish last, and on a slow machine all would time out and begin again.
  */
+
+import { Semaphore } from '../../stack/base/delay.ts'
 import { untilIdle } from '../../stack/host/idle.ts'
-import { Semaphore } from '../base/semaphore.ts'
 
 /** Longest time for which one start holds up the next, in ms. A node may hang, and a busy lab is never idle. */
 const TURN_MS_MAX = 1_000

@@ -1,6 +1,6 @@
 /** A node's current addresses. Some come from routers or DHCP, and others may have been dropped as duplicates. */
 import { ControlClient } from '../../node/control/client.ts'
-import { isReachable } from '../../node/network/live-addresses.ts'
+import { isReachable } from '../../stack/base/address/address.ts'
 import { canonicalHost, cidrAddress } from '../topology/addressing.ts'
 import { type LabLink, type LabNode, linksOf, type Topology } from '../topology/topology.ts'
 

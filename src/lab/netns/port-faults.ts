@@ -2,7 +2,7 @@
 import { rmSync } from 'node:fs'
 import { isDeepStrictEqual } from 'node:util'
 import { CLEAR_DIRECTION } from '../../node/process/port-faults.ts'
-import { replaceFile } from '../../stack/host/file/replace-file.ts'
+import { replaceFile } from '../../stack/host/file/write-file.ts'
 import type { FaultState } from '../file/events/differences.ts'
 import { portFaultsOf } from '../file/port-faults.ts'
 import type { RunningLab } from './running-lab.ts'

@@ -2,7 +2,7 @@
 import { existsSync, readFileSync, rmSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
 import { StackError } from '../../stack/base/errors.ts'
-import { replaceFile } from '../../stack/host/file/replace-file.ts'
+import { replaceFile } from '../../stack/host/file/write-file.ts'
 import { compiledFile } from '../../stack/host/package-path.ts'
 import type { ProcessRecord } from '../state/journal.ts'
 import type { LabDirectory } from '../state/lab-directory.ts'

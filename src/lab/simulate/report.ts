@@ -7,7 +7,7 @@ import { constants, gunzipSync, gzipSync } from 'node:zlib'
 import { attempt } from '../../node/base/attempt.ts'
 import { isFrameLine, splitTrace, traceFrames } from '../../stack/base/stack-trace.ts'
 import { quoteIfNeeded } from '../../stack/base/text/shell.ts'
-import { writePrivateFile } from '../../stack/host/file/private-file.ts'
+import { writePrivateFile } from '../../stack/host/file/write-file.ts'
 
 /** The recordings of this process. Tests that a loop makes may have one name. */
 const written = new Set<string>()

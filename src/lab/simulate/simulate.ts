@@ -2,11 +2,11 @@
 
 import type { Features } from '../../node/features.ts'
 import type { TimelineEntry } from '../../node/watch/entries.ts'
+import { Semaphore } from '../../stack/base/delay.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import type { Verdict } from '../../stack/base/verdict.ts'
 import { deviationTexts, judgeVerdict } from '../../stack/base/verdict-rules.ts'
 import { deviationKey } from '../../stack/base/verdict-sum.ts'
-import { Semaphore } from '../base/semaphore.ts'
 import { eventText } from '../file/events/events.ts'
 import { type SeedList, seedsIn, selectShard } from '../sim/seeds.ts'
 import { shrink } from '../sim/shrink.ts'

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs'
 import { attempt } from '../../node/base/attempt.ts'
 import { StackError } from '../../stack/base/errors.ts'
-import { replaceFile } from '../../stack/host/file/replace-file.ts'
+import { replaceFile } from '../../stack/host/file/write-file.ts'
 import type { LabNode, PortOnHost } from '../topology/topology.ts'
 import type { LabDirectory } from './lab-directory.ts'
 

@@ -2,21 +2,12 @@
 
 import * as v from 'valibot'
 import type { SigningConfig } from '../base/code-source.ts'
-
-const TRUSTED_MAX = 64
+import { trustedKeys } from '../services/options.ts'
 
 const text = v.pipe(v.string(), v.nonEmpty())
 
 export const signedEntries = {
-  trusted: v.pipe(
-    v.array(text, 'must be a list of public keys, or of their files'),
-    v.minLength(1, 'needs a key: "putnext module keygen" makes one'),
-    v.maxLength(TRUSTED_MAX, `at most ${TRUSTED_MAX} keys`),
-    v.description(
-      'minisign or signify public keys, or paths of key files. The node runs only code that is signed ' +
-        'with one of these keys',
-    ),
-  ),
+  trusted: trustedKeys,
   files: v.pipe(
     v.optional(v.array(text), []),
     v.description('Files or installed packages to load. Paths are relative to this file'),

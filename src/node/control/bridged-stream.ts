@@ -8,7 +8,7 @@ import type { Socket } from 'node:net'
 import { Duplex } from 'node:stream'
 import { resetSocket } from '../../stack/base/reset-socket.ts'
 import { relay } from '../../stack/socket/relay.ts'
-import type { StreamSocket } from '../../stack/socket/stream-listener.ts'
+import type { StreamSocket } from '../services/declaration.ts'
 
 /** The name in the `Upgrade` header. */
 export const STREAM_PROTOCOL = 'putnext-stream'

@@ -6,11 +6,11 @@
 
 import type { Duplex } from 'node:stream'
 import { StackError } from '../../stack/base/errors.ts'
-import type { StreamSocket } from '../../stack/socket/stream-listener.ts'
 import { trustOf } from '../../stack/transport/trust.ts'
 import { checkRequest } from '../base/check-request.ts'
 import { portInUse } from '../network/port-in-use.ts'
 import type { Node } from '../node.ts'
+import type { StreamSocket } from '../services/declaration.ts'
 import { ServiceLimit } from '../services/service-limit.ts'
 import { BridgedStream, joinStreams, STREAM_PROTOCOL } from './bridged-stream.ts'
 import type { ControlContext } from './context.ts'

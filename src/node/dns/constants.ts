@@ -1,3 +1,5 @@
+/** DNS constants, and the limits of names: RFC 1035, 3596 (AAAA), 2782 (SRV), 6891 (EDNS). */
+
 /** DNS constants: RFC 1035, 3596 (AAAA), 2782 (SRV), 6891 (EDNS). */
 export const DNS_PORT = 53
 /** DNS over TLS: RFC 7858. */
@@ -50,3 +52,10 @@ export const OPT_BYTES = 11
 export const LOWER = Uint8Array.from({ length: 256 }, (_, byte) =>
   byte >= 65 && byte <= 90 ? byte + 32 : byte,
 )
+
+/** Whether text is a name that can be queried. */
+export function isDnsName(name: string): boolean {
+  const labels = name.replace(/\.$/, '').split('.')
+  const isEach = labels.every(label => /^[!-[\]-~]{1,63}$/.test(label))
+  return isEach && name.length < NAME_BYTES_MAX - 1
+}

@@ -52,10 +52,3 @@ function formatLabel(bytes: Uint8Array, at: number, length: number): string {
   }
   return text
 }
-
-/** Whether text is a name that can be queried. */
-export function isDnsName(name: string): boolean {
-  const labels = name.replace(/\.$/, '').split('.')
-  const isEach = labels.every(label => /^[!-[\]-~]{1,63}$/.test(label))
-  return isEach && name.length < NAME_BYTES_MAX - 1
-}

@@ -15,8 +15,7 @@ import { pause } from '../../stack/base/delay.ts'
 import { after, type Instant, milliseconds } from '../../stack/base/time.ts'
 import type { SocketHost } from '../../stack/socket/host.ts'
 import { networkChanges } from '../../stack/transport/network-changes.ts'
-import { TYPE } from './constants.ts'
-import { isDnsName } from './names-text.ts'
+import { isDnsName, TYPE } from './constants.ts'
 import type { AddressAnswer } from './queries.ts'
 
 /** The name servers, and the search domains for short names. */

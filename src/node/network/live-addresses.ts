@@ -1,8 +1,8 @@
 /** The addresses that links have now, whether the configuration, a DHCP server or a router gave them. */
 import {
   formatAddress,
-  isLinkLocal,
   isLoopback,
+  isReachable,
   parseAddress,
   parsePrefix,
 } from '../../stack/base/address/address.ts'
@@ -12,12 +12,6 @@ import type { Network } from './network.ts'
 /** The interfaces as {@link Network.describe} reports them. */
 export interface InterfacesView {
   readonly interfaces: readonly { readonly name: string; readonly addresses: readonly string[] }[]
-}
-
-/** Whether an address can be reached from beyond its link. */
-export function isReachable(prefix: string): boolean {
-  const parsed = parsePrefix(prefix)
-  return parsed !== null && !isLinkLocal(parsed.address)
 }
 
 /** The addresses of one link; link-local ones come last. */

@@ -4,18 +4,18 @@
  */
 
 import type { InetStack } from '../../stack/inet/stack.ts'
-import type { StreamNetwork, StreamSocket } from '../../stack/socket/stream-listener.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
 import type { Stream } from '../../stack/streams/stream.ts'
 import type { AddressLink } from '../base/address-link.ts'
 import type { PacketBalancer } from '../base/packet-balancer.ts'
 import type { NodeConfig, RouteConfig } from '../config/config.ts'
 import type { ServicesConfig } from '../config/services.ts'
+import type { StreamNetwork, StreamSocket } from '../services/declaration.ts'
 
 /** Counters of the parts of the network, by part and name. */
 export type PartCounters = Readonly<Record<string, Readonly<Record<string, number>>>>
 
-export type { ListenOptions, StreamListener } from '../../stack/socket/stream-listener.ts'
+export type { ListenOptions, StreamListener } from '../services/declaration.ts'
 
 /** The name and addresses with which a link is attached below IP. */
 export interface AttachOptions {

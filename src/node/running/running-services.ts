@@ -6,7 +6,6 @@ import { thrownMessage } from '../../stack/base/user-code.ts'
 import { recordCodeDeviation } from '../../stack/checks/code-failure.ts'
 import { locationOfError } from '../../stack/checks/open-error.ts'
 import type { Machine } from '../../stack/machine/machine.ts'
-import type { ListenOptions } from '../../stack/socket/stream-listener.ts'
 import { auditOf } from '../../stack/transport/audit.ts'
 import type { ServiceCalls } from '../../stack/transport/call-tally.ts'
 import { admitsPlainText, gateOf } from '../../stack/transport/trust.ts'
@@ -18,6 +17,7 @@ import { announcedAddresses, currentAddresses, ownAddress } from '../network/liv
 import type { PartCounters } from '../network/network.ts'
 import {
   checkHealth,
+  type ListenOptions,
   type RunningService,
   type ServiceContext,
   type ServiceInfo,

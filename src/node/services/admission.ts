@@ -5,9 +5,9 @@ import type { StackError } from '../../stack/base/errors.ts'
 import type { CallEnds, CallerGate } from '../../stack/socket/caller-gate.ts'
 import { clientsOfRequest, OUTSIDE_FIELD } from '../../stack/socket/forwarded.ts'
 import { admissionOf, Socket } from '../../stack/socket/net/socket.ts'
-import type { StreamSocket } from '../../stack/socket/stream-listener.ts'
 import type { TcpConnection } from '../../stack/socket/tcp/connection.ts'
 import type { Admission } from '../../stack/transport/trust.ts'
+import type { StreamSocket } from './declaration.ts'
 
 /**
  * Time before the end of a client's certificate at which it is asked to reconnect, in ms. Longer than an idle HTTP

@@ -129,6 +129,18 @@ export const nodeName = v.pipe(
   v.description('1 to 32 lower-case letters, digits, and dots or dashes inside'),
 )
 
+const TRUSTED_MAX = 64
+
+export const trustedKeys = v.pipe(
+  v.array(v.pipe(v.string(), v.nonEmpty()), 'must be a list of public keys, or of their files'),
+  v.minLength(1, 'needs a key: "putnext module keygen" makes one'),
+  v.maxLength(TRUSTED_MAX, `at most ${TRUSTED_MAX} keys`),
+  v.description(
+    'minisign or signify public keys, or paths of key files. The node runs only code that is signed ' +
+      'with one of these keys',
+  ),
+)
+
 const CALLERS_MAX = 4_096
 
 export const addressOrPrefix = v.pipe(

@@ -1,6 +1,6 @@
 /**
- * Waits for a time or for a signal, and retries. They use a node's own timers, so that a simulation runs them in virtual
- * time. None leaves a listener behind.
+ * Waits for a time, a signal or a turn, and retries. They use a node's own timers, so that a simulation runs them in
+ * virtual time. None leaves a listener behind.
  */
 import { after, type Clock, milliseconds } from './time.ts'
 import { Timer, type Timers } from './timers.ts'
@@ -96,4 +96,26 @@ export async function anyAborted(...signals: readonly AbortSignal[]): Promise<vo
     }
   })
   done.abort()
+}
+
+/** Limits how many tasks run at once. The others wait in a queue. */
+export class Semaphore {
+  private free: number
+  private readonly queue: (() => void)[] = []
+
+  constructor(count: number) {
+    this.free = count
+  }
+
+  async take<T>(work: () => Promise<T>): Promise<T> {
+    if (this.free > 0) this.free--
+    else await new Promise<void>(resolve => this.queue.push(resolve))
+    try {
+      return await work()
+    } finally {
+      const next = this.queue.shift()
+      if (next === undefined) this.free++
+      else next()
+    }
+  }
 }

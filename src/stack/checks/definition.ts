@@ -7,7 +7,10 @@ import { nearest } from '../base/text/did-you-mean.ts'
 import { synonymsOf } from '../base/text/synonyms.ts'
 import { copySite, resultError, shown } from '../base/user-code.ts'
 import { mustBeName } from '../streams/registry.ts'
-import { type DefinitionRules, type Hooks, KINDS, type Kind } from './kinds.ts'
+import { type Hooks, KINDS, type Kind } from './kinds.ts'
+
+/** What the checker of definitions needs. Code that does not run in a stack, such as a state machine, has only this. */
+export type DefinitionRules = Omit<Kind, 'failure'>
 
 export type DefinitionMembers = Readonly<Record<string, unknown>>
 

@@ -52,9 +52,6 @@ export interface Kind {
   readonly failure: FailureRule
 }
 
-/** What the checker of definitions needs. Code that does not run in a stack, such as a state machine, has only this. */
-export type DefinitionRules = Omit<Kind, 'failure'>
-
 const fails: Hook = { promise: 'fails' }
 const warns: Hook = { promise: 'warns' }
 const holds: Hook = { promise: 'holds' }

@@ -9,7 +9,7 @@ import type { TcpConnection } from '../socket/tcp/connection.ts'
 import { sealCall, setPlainPeers } from '../socket/trusted.ts'
 import type { Runtime } from '../streams/runtime.ts'
 import type { Stream } from '../streams/stream.ts'
-import type { ConnectionEnd } from '../transport/ends.ts'
+import type { ConnectionEnd } from '../transport/primitives.ts'
 import { type Seal, type SealOptions, setTrust } from '../transport/trust.ts'
 
 /** The request of a connection that is answered when the node has completed the handshake. */

@@ -16,10 +16,10 @@ import type { AnyQueue } from '../streams/module.ts'
 import { putnext } from '../streams/putnext.ts'
 import { canputnext, FLUSHALL, flushq, getq, putbq, putq, qenable } from '../streams/queue.ts'
 import type { CloseReason } from '../transport/close-reason.ts'
-import type { ConnectionEnd } from '../transport/ends.ts'
 import type { SocketName } from '../transport/names.ts'
 import {
   CONN_CON,
+  type ConnectionEnd,
   makeDisconnect,
   makePrimitive,
   ORDREL_IND,

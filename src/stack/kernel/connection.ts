@@ -26,10 +26,10 @@ import {
 } from '../streams/queue.ts'
 import { HEAD_HIWAT } from '../streams/stream-head.ts'
 import type { CloseReason } from '../transport/close-reason.ts'
-import type { ConnectionEnd } from '../transport/ends.ts'
 import type { SocketName } from '../transport/names.ts'
 import {
   CONN_CON,
+  type ConnectionEnd,
   makeDisconnect,
   makePrimitive,
   ORDREL_IND,

@@ -5,7 +5,7 @@ import { formatAddress, UNSPECIFIED_V4, UNSPECIFIED_V6 } from '../base/address/a
 import { StackError } from '../base/errors.ts'
 import { onKernel } from '../base/on-kernel.ts'
 import type { AnyQueue, DriverInfo } from '../streams/module.ts'
-import type { ListeningEnd } from '../transport/ends.ts'
+import type { ListeningEnd } from '../transport/primitives.ts'
 import type { TcpConnectOptions } from '../transport/settings.ts'
 import { type DriverEnd, socketDriver } from '../transport/socket-driver.ts'
 import { readConnect, readListen } from '../transport/socket-requests.ts'

@@ -10,8 +10,8 @@ import { M_DATA, M_FLUSH, M_IOCTL, M_PROTO } from '../streams/mblk/types.ts'
 import { type AnyQueue, builtIn, type DriverInfo } from '../streams/module.ts'
 import { putnext } from '../streams/putnext.ts'
 import type { Queue } from '../streams/queue.ts'
-import type { ConnectionEnd, ListeningEnd } from './ends.ts'
 import { formatSocketName } from './names.ts'
+import type { ConnectionEnd, ListeningEnd } from './primitives.ts'
 import type { TcpConnectOptions, TcpListenOptions } from './settings.ts'
 
 type WritingEnd = ConnectionEnd & { write(mp: Mblk): void; serveWrite(): void }

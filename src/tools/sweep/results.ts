@@ -6,7 +6,7 @@ import { type IgnoredSetting, ignoredSetting } from '../../stack/base/ignored-se
 import { counted } from '../../stack/base/text/quantities.ts'
 import type { Verdict } from '../../stack/base/verdict.ts'
 import type { VerdictRules } from '../../stack/base/verdict-rules.ts'
-import { replaceFile } from '../../stack/host/file/replace-file.ts'
+import { replaceFile } from '../../stack/host/file/write-file.ts'
 import { CDF_NAME, CompletionCurves, cdfSvg } from './cdf.ts'
 import { SECTIONS } from './figures.ts'
 import { SweepFindings } from './findings.ts'

@@ -2,8 +2,8 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { StackError } from '../../stack/base/errors.ts'
-import { replaceFile } from '../../stack/host/file/replace-file.ts'
 import { readTextFile } from '../../stack/host/file/text-file.ts'
+import { replaceFile } from '../../stack/host/file/write-file.ts'
 import { refuseFolder, type SweepFolder } from './folder.ts'
 import { type RunInput, readInput } from './input-state.ts'
 

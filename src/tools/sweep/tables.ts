@@ -7,7 +7,7 @@ import { rename } from 'node:fs/promises'
 import { join } from 'node:path'
 import { pipeline } from 'node:stream/promises'
 import { StackError } from '../../stack/base/errors.ts'
-import { writeError } from '../../stack/host/file/write-error.ts'
+import { writeError } from '../../stack/host/file/write-file.ts'
 import { csvLines } from '../timeline/csv.ts'
 import { columnOf, FLOW_FIELDS, type SingleFlows, type SweepRow } from './rows.ts'
 

@@ -1,7 +1,8 @@
 /** Checks a state machine, seed by seed: first alone, where mistakes can be named, and then as a group under faults. */
-import { Semaphore } from '../../../lab/base/semaphore.ts'
+
 import { parseSeeds, type SeedList, seedsIn, selectShard } from '../../../lab/sim/seeds.ts'
 import type { Features } from '../../../node/features.ts'
+import { Semaphore } from '../../../stack/base/delay.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { didYouMean } from '../../../stack/base/text/did-you-mean.ts'
 import { copySite, withLocation } from '../../../stack/base/user-code.ts'

@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { StackError } from '../../../stack/base/errors.ts'
-import { replaceFile, replaceFiles } from '../../../stack/host/file/replace-file.ts'
+import { replaceFile, replaceFiles } from '../../../stack/host/file/write-file.ts'
 import { type Certificate, certificatesPem } from './certificate.ts'
 import { trustedPath } from './chain.ts'
 import { readCertificates, readKeyHolder } from './files.ts'

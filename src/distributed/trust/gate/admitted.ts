@@ -4,7 +4,7 @@ import { declareCounters, plainCounters, REQUESTED, TALLY } from '../../../stack
 import type { StackError } from '../../../stack/base/errors.ts'
 import type { Runtime } from '../../../stack/streams/runtime.ts'
 import type { Stream } from '../../../stack/streams/stream.ts'
-import type { ConnectionEnd } from '../../../stack/transport/ends.ts'
+import type { ConnectionEnd } from '../../../stack/transport/primitives.ts'
 import type { PeerIdentity, Seal } from '../../../stack/transport/trust.ts'
 
 /** Shortest time between two warnings of one kind about one service, in ms. */

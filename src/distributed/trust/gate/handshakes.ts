@@ -6,7 +6,7 @@ import type { StackError } from '../../../stack/base/errors.ts'
 import { Timer } from '../../../stack/base/timers.ts'
 import type { Runtime } from '../../../stack/streams/runtime.ts'
 import type { Stream } from '../../../stack/streams/stream.ts'
-import type { ConnectionEnd } from '../../../stack/transport/ends.ts'
+import type { ConnectionEnd } from '../../../stack/transport/primitives.ts'
 import type { Admission, BacklogSource, Seal, SealedBacklog, Trust } from '../../../stack/transport/trust.ts'
 import type { AdmittedConnections, PortRule } from './admitted.ts'
 

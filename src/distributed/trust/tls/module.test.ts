@@ -7,8 +7,7 @@ import { allocb, freemsg } from '../../../stack/streams/mblk/alloc.ts'
 import type { Mblk } from '../../../stack/streams/mblk/mblk.ts'
 import { messageFrom } from '../../../stack/streams/mblk/pullup.ts'
 import { putnext } from '../../../stack/streams/putnext.ts'
-import type { ConnectionEnd } from '../../../stack/transport/ends.ts'
-import { makePrimitive, ORDREL_REQ } from '../../../stack/transport/primitives.ts'
+import { type ConnectionEnd, makePrimitive, ORDREL_REQ } from '../../../stack/transport/primitives.ts'
 import type { TlsTrust } from './enable.ts'
 
 const authority = new TestAuthority()

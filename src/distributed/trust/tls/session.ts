@@ -19,8 +19,7 @@ import type { AnyQueue } from '../../../stack/streams/module.ts'
 import { putnext } from '../../../stack/streams/putnext.ts'
 import { qenable } from '../../../stack/streams/queue.ts'
 import type { Runtime } from '../../../stack/streams/runtime.ts'
-import type { ConnectionEnd } from '../../../stack/transport/ends.ts'
-import { makePrimitive, ORDREL_REQ } from '../../../stack/transport/primitives.ts'
+import { type ConnectionEnd, makePrimitive, ORDREL_REQ } from '../../../stack/transport/primitives.ts'
 import {
   FORWARDED_PROTOCOL,
   type PeerIdentity,

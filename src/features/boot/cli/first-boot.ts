@@ -3,14 +3,14 @@
 import { readKeyWord } from '../../../distributed/trust/signatures/encoded-key.ts'
 import type { Features } from '../../../node/features.ts'
 import { isHostMac, parseMac } from '../../../stack/base/address/mac.ts'
-import { stableMac } from '../../../stack/host/stable-mac.ts'
+import { nicMac, stableMac } from '../../../stack/host/device-mac.ts'
 import type { Invocation } from '../../../tools/cli/command.ts'
 import { UsageError } from '../../../tools/cli/exit-codes.ts'
 import { rootFingerprint } from '../../shared/cli/remote/root-fingerprint.ts'
 import { readJoinCode } from '../../trust/cli/ca/join-code.ts'
 import { bootServiceUrl } from '../boot-reply.ts'
 import type { Enrolment } from '../enrol.ts'
-import { bootLink, firstBoot, nicMac } from '../first-boot.ts'
+import { bootLink, firstBoot } from '../first-boot.ts'
 
 const TIMEOUT_MS = 120_000
 

@@ -2,18 +2,14 @@
  * Calls a centre through a node of this machine. A user with a ticket calls as that user, since a centre must tell
  * users apart: the node only carries the bytes of their TLS connection. Without a ticket, the node is the caller.
  */
-import { once } from 'node:events'
-import { type AddressInfo, createServer } from 'node:net'
 import { ServerWithoutTls } from '../../../distributed/rpc/channel/tls-refusals.ts'
 import { RpcError } from '../../../distributed/rpc/outcome.ts'
 import type { RpcCaller } from '../../../distributed/rpc/stub-types.ts'
 import type { ControlClient } from '../../../node/control/client.ts'
 import { existingTicketPaths } from '../../../node/control/signing/ticket-paths.ts'
 import { StackError } from '../../../stack/base/errors.ts'
-import { userOfClient } from '../../../stack/host/local-user.ts'
-import { relay } from '../../../stack/socket/relay.ts'
 import type { Invocation } from '../../../tools/cli/command.ts'
-import { dialNode, resolveHost, rpcQuery } from '../../../tools/cli/remote/dial.ts'
+import { dialNode, onLoopback, resolveHost, rpcQuery } from '../../../tools/cli/remote/dial.ts'
 import { CALL_MS, type NodeService, throughNode } from '../../shared/cli/remote/node-calls.ts'
 import { throughKernel } from '../../shared/cli/remote/store-address.ts'
 
@@ -48,20 +44,9 @@ function userCaller({ signal, host }: Invocation, control: ControlClient, servic
         { toPort: service.port, timeoutMs: CALL_MS, ...(await rpcQuery(control)) },
         signal,
       )
-      remote.on('error', () => {})
-      const server = createServer(near => {
-        if (userOfClient(near) !== 'own') return void near.destroy()
-        server.close()
-        void relay(near, remote)
-      })
-      try {
-        await once(server.listen(0, LOOPBACK), 'listening')
-        const endpoint = { ...service, address: LOOPBACK, port: (server.address() as AddressInfo).port }
-        return await throughKernel(endpoint, signal, host.env).call(procedure, value)
-      } finally {
-        server.close()
-        remote.destroy()
-      }
+      return await onLoopback(remote, near =>
+        throughKernel({ ...service, ...near }, signal, host.env).call(procedure, value),
+      )
     },
   }
 }

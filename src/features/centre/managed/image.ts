@@ -4,7 +4,7 @@
  * processes, so they share only the node's folder and a heartbeat.
  */
 
-import type { NodeOptions } from '../../../node/node-options.ts'
+import type { NodeOptions } from '../../../node/steps.ts'
 import type { Assignment, NodeFile, Release } from '../service/protocol/messages.ts'
 
 /** `cut-off`: the node did not reach the centre during the trial, which may also be the centre's fault. */

@@ -8,7 +8,7 @@ import {
   MemberStage,
   type MembersReply,
 } from '../../../distributed/store/protocol/store-types.ts'
-import { isReachable } from '../../../node/network/live-addresses.ts'
+import { isReachable } from '../../../stack/base/address/address.ts'
 import { isPort, joinHostPort, splitHostPort } from '../../../stack/base/address/hosts.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import type { Invocation } from '../../../tools/cli/command.ts'

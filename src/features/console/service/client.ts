@@ -1,8 +1,8 @@
 /** The server's end of one client's connection. */
 import { EventEmitter } from 'node:events'
+import type { StreamSocket } from '../../../node/services/declaration.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { peerOf } from '../../../stack/socket/net/socket.ts'
-import type { StreamSocket } from '../../../stack/socket/stream-listener.ts'
 import { type AuditAsker, networkRequester } from '../../../stack/transport/audit.ts'
 import type { PeerIdentity } from '../../../stack/transport/trust.ts'
 import {

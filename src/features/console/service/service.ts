@@ -1,11 +1,15 @@
 /** The service `console`: admits clients, and passes each to the thing that it asks for. */
 
 import { endsOfSocket } from '../../../node/services/admission.ts'
-import type { RunningService, ServiceContext } from '../../../node/services/declaration.ts'
+import type {
+  RunningService,
+  ServiceContext,
+  StreamListener,
+  StreamSocket,
+} from '../../../node/services/declaration.ts'
 import { declareCounters, plainCounters, REQUESTED, TALLY } from '../../../stack/base/counters.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { CallerGate } from '../../../stack/socket/caller-gate.ts'
-import type { StreamListener, StreamSocket } from '../../../stack/socket/stream-listener.ts'
 import { type PeerIdentity, trustOf } from '../../../stack/transport/trust.ts'
 import { ConsoleClient } from './client.ts'
 import type { ConsoleConfig } from './options.ts'

@@ -1,6 +1,6 @@
 import { Duplex } from 'node:stream'
 import { expect, it, onTestFinished } from 'vitest'
-import type { StreamSocket } from '../../../stack/socket/stream-listener.ts'
+import type { StreamSocket } from '../../../node/services/declaration.ts'
 import { ConsoleClient } from './client.ts'
 import { ConsoleFrames, FRAME_DATA } from './protocol.ts'
 import type { Terminal, TerminalEvents } from './pty.ts'

@@ -6,9 +6,8 @@ import { analyze, type InterfaceText } from '../../../distributed/rpc/idl/analyz
 import { generate } from '../../../distributed/rpc/idl/generate.ts'
 import { formatProblem, locate, MAX_ERRORS, type Problem } from '../../../distributed/rpc/idl/source.ts'
 import { counted } from '../../../stack/base/text/quantities.ts'
-import { replaceFiles } from '../../../stack/host/file/replace-file.ts'
 import { readTextFile } from '../../../stack/host/file/text-file.ts'
-import { writeError } from '../../../stack/host/file/write-error.ts'
+import { replaceFiles, writeError } from '../../../stack/host/file/write-file.ts'
 import type { CommandRun } from '../../../tools/cli/command.ts'
 import { EXIT_CHECK_FAILED, EXIT_DONE, UsageError } from '../../../tools/cli/exit-codes.ts'
 

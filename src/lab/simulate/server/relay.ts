@@ -4,7 +4,7 @@ import type { Socket } from 'node:net'
 import { getSystemErrorName } from 'node:util'
 import type { Shim } from '../../../stack/host/shim.ts'
 import type { SocketCalls } from '../../../stack/host/socket-calls.ts'
-import type { ConnectionEnd } from '../../../stack/transport/ends.ts'
+import type { ConnectionEnd } from '../../../stack/transport/primitives.ts'
 import type { Untyped } from '../patches.ts'
 
 /** Most bytes that wait for a server which does not read. Then the client's window closes. */

@@ -1,6 +1,6 @@
 /** The HTTP file server on a node's own stack. */
 import type { Socket } from 'node:net'
-import type { ListenOptions, StreamNetwork, StreamSocket } from '../../../stack/socket/stream-listener.ts'
+import type { ListenOptions, StreamNetwork, StreamSocket } from '../declaration.ts'
 import { type LimitReporter, ServiceLimit } from '../service-limit.ts'
 import type { RequestCounters } from './file-handler.ts'
 import { createFileServer, type FileServerOptions } from './file-server.ts'

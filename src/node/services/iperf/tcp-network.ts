@@ -13,7 +13,7 @@ import {
   readCongestion,
 } from '../../../stack/transport/congestion/controls.ts'
 import { protocolHosts, requireBuiltIn } from '../../../stack/transport/custom.ts'
-import type { ConnectionEnd } from '../../../stack/transport/ends.ts'
+import type { ConnectionEnd } from '../../../stack/transport/primitives.ts'
 import { type ConnectionSettings, TCP_SETTINGS, type TcpSettings } from '../../../stack/transport/settings.ts'
 import { PREPARED_BYTES_MAX, PreparedBlock } from '../prepared-block.ts'
 import type {

@@ -308,6 +308,12 @@ export function isLinkLocal({ family, words }: IpAddress): boolean {
   return family === 4 ? isLinkLocalV4(words[3]) : isLinkLocalV6(words[0])
 }
 
+/** Whether an address can be reached from beyond its link. */
+export function isReachable(prefix: string): boolean {
+  const parsed = parsePrefix(prefix)
+  return parsed !== null && !isLinkLocal(parsed.address)
+}
+
 /** A prefix whose address is bytes in network order, as in netlink messages and packets. */
 export interface IpPrefix {
   /** 4 or 16 bytes */

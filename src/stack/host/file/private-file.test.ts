@@ -2,7 +2,7 @@ import * as fs from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
-import { chownToSudoUser, openPrivateFile, writePrivateFile } from './private-file.ts'
+import { chownToSudoUser, openPrivateFile, writePrivateFile } from './write-file.ts'
 
 const SECRET = Buffer.from('secret')
 let folder = ''

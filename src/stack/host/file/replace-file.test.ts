@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { afterEach, beforeEach, expect, it } from 'vitest'
 import { bundled } from '../../../../test/support/bundled.ts'
 import { missing, titleWithSkipReason } from '../testing/requirements.ts'
-import { replaceFile, replaceFiles } from './replace-file.ts'
+import { replaceFile, replaceFiles } from './write-file.ts'
 
 let folder: string
 const path = (name: string): string => join(folder, name)
@@ -62,7 +62,7 @@ const noMounts = missing('namespaces')
 it.skipIf(noMounts !== '')(
   titleWithSkipReason('overwrites a mounted file, unless its disk is full', noMounts),
   async () => {
-    const program = `${await bundled(join(import.meta.dirname, 'replace-file.ts'))}
+    const program = `${await bundled(join(import.meta.dirname, 'write-file.ts'))}
     replaceFile('key', 'secret', 0o600)
     replaceFile('closed/file', 'n')
     try { replaceFile('key', 'x'.repeat(1e6)) } catch (error) { console.log(error.code) }`

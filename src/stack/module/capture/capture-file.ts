@@ -2,7 +2,7 @@
 
 import { closeSync, statSync, writeFileSync } from 'node:fs'
 import { StackError } from '../../base/errors.ts'
-import { openPrivateFile } from '../../host/file/private-file.ts'
+import { openPrivateFile } from '../../host/file/write-file.ts'
 import { makeCaptureModule } from './capture.ts'
 import type { CaptureSink } from './capture-options.ts'
 

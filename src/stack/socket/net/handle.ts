@@ -7,7 +7,7 @@
 import { AsyncResource } from 'node:async_hooks'
 import { StackError } from '../../base/errors.ts'
 import type { Runtime } from '../../streams/runtime.ts'
-import type { ConnectionEnd } from '../../transport/ends.ts'
+import type { ConnectionEnd } from '../../transport/primitives.ts'
 import { type HostedProgram, type Keepalive, keepaliveOf, type SocketHost } from '../host.ts'
 import { outsideCallbacks } from '../outside-callbacks.ts'
 import type { TcpConnection } from '../tcp/connection.ts'

@@ -22,10 +22,10 @@ import { canputnext, getq, qenable } from '../../streams/queue.ts'
 import type { Runtime } from '../../streams/runtime.ts'
 import type { Stream } from '../../streams/stream.ts'
 import { type CloseReason, closeError } from '../../transport/close-reason.ts'
-import type { ConnectionEnd } from '../../transport/ends.ts'
 import type { SocketName } from '../../transport/names.ts'
 import {
   CONN_CON,
+  type ConnectionEnd,
   DISCON_IND,
   makePrimitive,
   ORDREL_IND,

@@ -7,10 +7,9 @@ import type { AnyDriver } from '../../streams/module.ts'
 import { getq } from '../../streams/queue.ts'
 import type { Runtime } from '../../streams/runtime.ts'
 import { type OpenOptions, Stream } from '../../streams/stream.ts'
-import type { ListeningEnd } from '../../transport/ends.ts'
 import type { SocketName } from '../../transport/names.ts'
 import { openAs, portClaimsOf } from '../../transport/port-claims.ts'
-import { CONN_CON, CONN_IND, DISCON_IND, primitiveOf } from '../../transport/primitives.ts'
+import { CONN_CON, CONN_IND, DISCON_IND, type ListeningEnd, primitiveOf } from '../../transport/primitives.ts'
 import type { ConnectionSettings, TcpListenOptions } from '../../transport/settings.ts'
 import {
   type GateOptions,

@@ -2,8 +2,8 @@
 
 import { StackError } from '../../../stack/base/errors.ts'
 import { parseJson } from '../../../stack/base/text/json.ts'
-import { replaceFile } from '../../../stack/host/file/replace-file.ts'
 import { readTextFile } from '../../../stack/host/file/text-file.ts'
+import { replaceFile } from '../../../stack/host/file/write-file.ts'
 import type { CopiesResult } from '../../bench/copies/copies-result.ts'
 import type { CommandRun } from '../command.ts'
 import { EXIT_CHECK_FAILED, EXIT_DONE } from '../exit-codes.ts'

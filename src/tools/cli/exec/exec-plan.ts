@@ -3,7 +3,7 @@
 import type { NetworkPlan } from '../../../node/gateway/network/open-network.ts'
 import { readAllowed } from '../../../node/gateway/rules/rules-file.ts'
 import { isPort } from '../../../stack/base/address/hosts.ts'
-import { checkWritable } from '../../../stack/host/file/write-error.ts'
+import { checkWritable } from '../../../stack/host/file/write-file.ts'
 import type { Invocation } from '../command.ts'
 import { UsageError } from '../exit-codes.ts'
 

@@ -12,7 +12,7 @@ import {
 import { openRulesFile } from '../../../node/gateway/rules/rules-file.ts'
 import { counted } from '../../../stack/base/text/quantities.ts'
 import { CLEAN_VERDICT } from '../../../stack/base/verdict-sum.ts'
-import { writeError } from '../../../stack/host/file/write-error.ts'
+import { writeError } from '../../../stack/host/file/write-file.ts'
 import { setIdFailure } from '../../../stack/host/guest/errors.ts'
 import { exitLike, type GuestExit, GuestStartError } from '../../../stack/host/guest/guest.ts'
 import { wasHangupIgnored } from '../../../stack/host/guest/inherited.ts'

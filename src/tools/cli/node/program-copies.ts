@@ -2,7 +2,7 @@
 
 import { writeFileSync } from 'node:fs'
 import { parseBytes } from '../../../stack/base/text/quantities.ts'
-import { writeError } from '../../../stack/host/file/write-error.ts'
+import { writeError } from '../../../stack/host/file/write-file.ts'
 import { GuestStartError } from '../../../stack/host/guest/errors.ts'
 import { runInForeground } from '../../../stack/host/guest/foreground.ts'
 import { wasHangupIgnored } from '../../../stack/host/guest/inherited.ts'

@@ -2,7 +2,7 @@
 
 import { lookup } from 'node:dns/promises'
 import { once } from 'node:events'
-import { connect, isIP } from 'node:net'
+import { type AddressInfo, connect, createServer, isIP } from 'node:net'
 import type { Duplex } from 'node:stream'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { ControlClient } from '../../../node/control/client.ts'
@@ -202,4 +202,30 @@ export async function chooseAddress(
     if (routed !== undefined) return to
   }
   return addresses[0]!
+}
+
+/**
+ * Offers a connection at a port of this machine while `use` runs, to one client of this user. The connection is
+ * destroyed afterwards.
+ */
+export async function onLoopback<T>(
+  remote: Duplex,
+  use: (near: { readonly address: string; readonly port: number }) => Promise<T>,
+): Promise<T> {
+  remote.on('error', () => {})
+  const { userOfClient } = await import('../../../stack/host/local-user.ts')
+  const { relay } = await import('../../../stack/socket/relay.ts')
+  const server = createServer(near => {
+    if (userOfClient(near) !== 'own') return void near.destroy()
+    server.close()
+    void relay(near, remote)
+  })
+  try {
+    await once(server.listen(0, '127.0.0.1'), 'listening')
+    const { address, port } = server.address() as AddressInfo
+    return await use({ address, port })
+  } finally {
+    server.close()
+    remote.destroy()
+  }
 }

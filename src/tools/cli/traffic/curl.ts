@@ -7,7 +7,7 @@ import { unescape as percentDecoded } from 'node:querystring'
 import { Readable, Transform } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import { StackError } from '../../../stack/base/errors.ts'
-import { writeError } from '../../../stack/host/file/write-error.ts'
+import { writeError } from '../../../stack/host/file/write-file.ts'
 import type { CommandRun, Invocation } from '../command.ts'
 import {
   EXIT_BAD_CERTIFICATE,

@@ -1,8 +1,8 @@
 /** `putnext serve`: the files of a directory over HTTP, from a node's own stack. */
 
 import { resolve } from 'node:path'
-import { isReachable } from '../../../node/network/live-addresses.ts'
 import type { RequestEntry } from '../../../node/services/files/file-server.ts'
+import { isReachable } from '../../../stack/base/address/address.ts'
 import { sizeText } from '../../../stack/base/text/quantities.ts'
 import type { CommandRun } from '../command.ts'
 import { EXIT_DONE } from '../exit-codes.ts'

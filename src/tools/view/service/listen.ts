@@ -1,11 +1,11 @@
 /** Puts the page on a port of a node's own stack, and leads a port of the host there. */
 import { once } from 'node:events'
 import { type AddressInfo, createServer, type Socket } from 'node:net'
+import type { ListenOptions, StreamNetwork } from '../../../node/services/declaration.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import type { SocketHost } from '../../../stack/socket/host.ts'
 import { connect } from '../../../stack/socket/net/net.ts'
 import { relay } from '../../../stack/socket/relay.ts'
-import type { ListenOptions, StreamNetwork } from '../../../stack/socket/stream-listener.ts'
 import type { PageAccess } from './access.ts'
 import type { PageSource } from './page-source.ts'
 import { createPageServer } from './server.ts'

@@ -11,7 +11,7 @@ import { controlsOf, importFile, modulesOf } from '../../../../node/modules/modu
 import { findModuleFile, mounted } from '../../../../node/modules/module-path.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
 import { counted, decimalBytesText } from '../../../../stack/base/text/quantities.ts'
-import { replaceFiles } from '../../../../stack/host/file/replace-file.ts'
+import { replaceFiles } from '../../../../stack/host/file/write-file.ts'
 import { PACKAGE_ROOT } from '../../../../stack/host/package-path.ts'
 import type { CommandRun, Invocation } from '../../../../tools/cli/command.ts'
 import { EXIT_CHECK_FAILED, EXIT_DONE, UsageError } from '../../../../tools/cli/exit-codes.ts'

@@ -5,9 +5,8 @@ import { existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'no
 import { join } from 'node:path'
 import { readTextOrEmpty, withImports } from '../../../../node/modules/imported-paths.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
-import { replaceFile } from '../../../../stack/host/file/replace-file.ts'
 import { readTextFile } from '../../../../stack/host/file/text-file.ts'
-import { writeError } from '../../../../stack/host/file/write-error.ts'
+import { replaceFile, writeError } from '../../../../stack/host/file/write-file.ts'
 import { type PartName, partFile } from './parts.ts'
 
 export type PartState = 'not begun' | 'begun' | 'passed' | 'changed since'

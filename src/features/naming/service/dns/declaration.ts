@@ -2,8 +2,7 @@
 
 import * as v from 'valibot'
 import { declareClusterService } from '../../../../distributed/serving/cluster-service.ts'
-import { DNS_PORT, DNS_TLS_PORT, DNS_TLS_PROTOCOLS } from '../../../../node/dns/constants.ts'
-import { isDnsName } from '../../../../node/dns/names-text.ts'
+import { DNS_PORT, DNS_TLS_PORT, DNS_TLS_PROTOCOLS, isDnsName } from '../../../../node/dns/constants.ts'
 import { onUdpAndTcp } from '../../../../node/services/declaration.ts'
 import {
   addressNeedsKernel,

@@ -8,7 +8,7 @@ import {
 } from '../../../../distributed/state-machine/backup/transfer.ts'
 import { MachineV1Client } from '../../../../distributed/state-machine/machine-types.ts'
 import { survivorRisk } from '../../../../distributed/store/journal/survivor.ts'
-import { chownToSudoUser } from '../../../../stack/host/file/private-file.ts'
+import { chownToSudoUser } from '../../../../stack/host/file/write-file.ts'
 import { HostDisk } from '../../../../stack/machine/disk.ts'
 import type { Invocation } from '../../../../tools/cli/command.ts'
 import { UsageError } from '../../../../tools/cli/exit-codes.ts'

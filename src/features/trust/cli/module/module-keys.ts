@@ -15,8 +15,8 @@ import {
   parseSecretKey,
 } from '../../../../distributed/trust/signatures/secret-key.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
-import { replaceFiles } from '../../../../stack/host/file/replace-file.ts'
 import { readTextFile } from '../../../../stack/host/file/text-file.ts'
+import { replaceFiles } from '../../../../stack/host/file/write-file.ts'
 import type { CommandRun, Invocation } from '../../../../tools/cli/command.ts'
 import { readNewPassword, readPassword } from '../users/password.ts'
 

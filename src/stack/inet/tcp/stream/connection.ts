@@ -13,10 +13,10 @@ import { putnext } from '../../../streams/putnext.ts'
 import { FLUSHALL, flushq, getq, holdq, putq, qenable, releaseq } from '../../../streams/queue.ts'
 import type { Stream } from '../../../streams/stream.ts'
 import { type CloseReason, closeError } from '../../../transport/close-reason.ts'
-import type { ConnectionEnd } from '../../../transport/ends.ts'
 import type { SocketName } from '../../../transport/names.ts'
 import {
   CONN_CON,
+  type ConnectionEnd,
   makeDisconnect,
   makePrimitive,
   ORDREL_IND,

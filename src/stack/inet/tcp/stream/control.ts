@@ -6,7 +6,7 @@
 import { resolveDestination } from '../../../base/address/address.ts'
 import { StackError } from '../../../base/errors.ts'
 import { addressArgument, fields, integer } from '../../../transport/arguments.ts'
-import type { ConnectionEnd } from '../../../transport/ends.ts'
+import type { ConnectionEnd } from '../../../transport/primitives.ts'
 import { readTcpSettings } from '../../../transport/setting-ranges.ts'
 import {
   CONNECT_FIELDS,

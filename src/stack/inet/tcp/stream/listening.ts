@@ -2,9 +2,8 @@
 
 import type { AnyQueue } from '../../../streams/module.ts'
 import { putnext } from '../../../streams/putnext.ts'
-import type { ListeningEnd } from '../../../transport/ends.ts'
 import type { SocketName } from '../../../transport/names.ts'
-import { CONN_IND, makePrimitive } from '../../../transport/primitives.ts'
+import { CONN_IND, type ListeningEnd, makePrimitive } from '../../../transport/primitives.ts'
 import type { ConnectionSettings } from '../../../transport/settings.ts'
 import { listenerName } from '../names.ts'
 import { acceptNext, closeListener, listen } from '../open/listen.ts'

@@ -2,7 +2,7 @@
 
 import { readFileSync, statSync } from 'node:fs'
 import { dirname, isAbsolute, resolve } from 'node:path'
-import { importedNames } from '../../../../../stack/base/text/imports.ts'
+import { importedNames } from '../../../../../node/modules/imported-paths.ts'
 import { isExecutable } from '../../../../../stack/host/privilege.ts'
 import { versionOf } from '../host/file-version.ts'
 import { CODE_FILES, type JobCode, type Step, StepKind } from '../mapreduce-types.ts'

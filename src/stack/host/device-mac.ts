@@ -1,10 +1,15 @@
-/** A MAC address that is stable across node restarts, so that neighbours need not relearn it. */
+/** The MAC address that a node uses on a device of this host. */
+
 import { readFileSync, statSync } from 'node:fs'
 import { hostname } from 'node:os'
+import { isReachable } from '../base/address/address.ts'
 import { formatMac, localMac } from '../base/address/mac.ts'
+import { LinkControl } from './netlink/links.ts'
+import { loadShim } from './shim.ts'
 
 /**
- * A unique MAC address, derived from this machine, the network namespace, the device and the node.
+ * A unique MAC address, derived from this machine, the network namespace, the device and the node. It is stable across
+ * the node's restarts, so that neighbours need not relearn it.
  * @param namespace - path of the namespace, or '' for the current one
  */
 export function stableMac(namespace: string, device: string, node: string): string {
@@ -23,4 +28,13 @@ function machineId(): string {
   } catch {
     return ''
   }
+}
+
+/** @returns the card's own hardware address, unless the kernel uses the card too */
+export function nicMac(device: string | undefined): string | null {
+  if (device === undefined) return null
+  using control = new LinkControl(loadShim())
+  const { hardwareAddress } = control.get(device)
+  if (control.addresses(device).some(isReachable) || hardwareAddress.length !== 6) return null
+  return Buffer.from(hardwareAddress).toString('hex').match(/../g)!.join(':')
 }

@@ -1,7 +1,37 @@
-/** Replaces files of this host durably, for code that cannot wait. On a node's `Disk`, use `whole-file.ts`. */
+/**
+ * Writes files of this host, for code that cannot wait: replaced durably, or private to the user who asked for them. Its
+ * errors say why a file could not be written. On a node's `Disk`, use `whole-file.ts`.
+ */
+
 import * as fs from 'node:fs'
-import { dirname, isAbsolute } from 'node:path'
-import { writeError } from './write-error.ts'
+import { dirname, isAbsolute, join } from 'node:path'
+import { StackError } from '../../base/errors.ts'
+
+/** Uses `ERR_ACCESS` only for permission errors, because commands map it to a different exit code. */
+export function writeError(path: string, error: unknown): StackError {
+  const cause = error as NodeJS.ErrnoException
+  const { code = cause.message } = cause
+  if (code === 'ENOENT' || code === 'ENOTDIR')
+    return new StackError('ERR_NOT_FOUND', `cannot write ${path}: there is no folder ${dirname(path)}`, {
+      cause,
+    })
+  if (code === 'EISDIR')
+    return new StackError('ERR_ALREADY', `cannot write ${path}: it is a folder`, { cause })
+  if (code === 'ENOSPC' || code === 'EDQUOT')
+    return new StackError('ERR_DISK_FULL', `cannot write ${path}: the disk is full (${code})`, { cause })
+  const kind = code === 'EACCES' || code === 'EPERM' || code === 'EROFS' ? 'ERR_ACCESS' : 'ERR_HOST'
+  return new StackError(kind, `cannot write ${path} (${code})`, { cause })
+}
+
+/** Checks an output file before long work starts, and creates nothing. @throws StackError */
+export function checkWritable(file: string): void {
+  if (fs.existsSync(`${file}/`)) throw writeError(file, Object.assign(new Error(), { code: 'EISDIR' }))
+  try {
+    fs.accessSync(fs.existsSync(file) ? file : `${dirname(file)}/`, fs.constants.W_OK)
+  } catch (error) {
+    throw writeError(file, error)
+  }
+}
 
 /**
  * @param mode - of the new file, whose folder is then created if necessary. Without it, the path is a user's: a file
@@ -108,5 +138,65 @@ function syncFolder(path: string): void {
     fs.fsyncSync(fd)
   } finally {
     fs.closeSync(fd)
+  }
+}
+
+const PRIVATE = 0o600
+
+/**
+ * Creates or empties a file that can hold payload or secrets, such as a capture. Only the user who asked for it can read
+ * it. A pipe or device is opened as it is.
+ * @param flag - `wx` fails if the file exists
+ * @returns its descriptor
+ */
+export function openPrivateFile(path: string, flag: 'w' | 'wx' = 'w'): number {
+  // Another user may own the old file, or still have it open, so a new mode is not enough.
+  if (flag === 'w') tryRemove(path)
+  const isNew = flag === 'wx' || fs.lstatSync(path, { throwIfNoEntry: false }) === undefined
+  const fd = fs.openSync(path, isNew ? 'wx' : 'w', PRIVATE)
+  try {
+    if (isNew) asSudoUser((uid, gid) => fs.fchownSync(fd, uid, gid))
+    else if (fs.fstatSync(fd).isFile()) fs.fchmodSync(fd, PRIVATE)
+    return fd
+  } catch (error) {
+    fs.closeSync(fd)
+    throw error
+  }
+}
+
+export function writePrivateFile(path: string, content: Uint8Array, flag?: 'w' | 'wx'): void {
+  const fd = openPrivateFile(path, flag)
+  try {
+    fs.writeFileSync(fd, content)
+  } finally {
+    fs.closeSync(fd)
+  }
+}
+
+/** Under sudo, gives a folder that this process has made, with all in it, to the user who typed sudo. */
+export function chownToSudoUser(folder: string): void {
+  asSudoUser((uid, gid) => {
+    // The folder comes last, so that its new owner cannot change what lies in it meanwhile.
+    const inside = fs.readdirSync(folder, { recursive: true, encoding: 'utf8' }).sort().reverse()
+    for (const name of [...inside, '']) fs.lchownSync(join(folder, name), uid, gid)
+  })
+}
+
+function asSudoUser(chown: (uid: number, gid: number) => void): void {
+  const { SUDO_UID: uid = '', SUDO_GID: gid = '' } = process.env
+  if (process.geteuid?.() !== 0 || !/^\d+$/.test(uid)) return
+  try {
+    chown(Number(uid), /^\d+$/.test(gid) ? Number(gid) : -1)
+  } catch {
+    // The file system or the user namespace does not know that user. The file stays private.
+  }
+}
+
+function tryRemove(path: string): void {
+  try {
+    fs.accessSync(path, fs.constants.W_OK)
+    if (fs.lstatSync(path).isFile()) fs.unlinkSync(path)
+  } catch {
+    // It is missing, write-protected or mounted by itself, or its folder is not writable. Opening it decides.
   }
 }
