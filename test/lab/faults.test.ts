@@ -107,7 +107,9 @@ describe.skipIf(reason !== '').each(['netns', 'inproc'])(
       expect(lab('fault heal').text).toContain('no partition, but w is cut')
       expect(lab('fault reset pnfault').text).toContain('--lab pnfault')
       expect(lab('fault impair w --keep --gap 2').text).toContain('gap does nothing without reorder')
-      expect(lab('fault impair w --keep --gap 2 --json').text).toMatch(/"warnings":\["[^"]*gap does nothing/)
+      expect(lab('fault impair w --rate 10mbit --burst 5 --json').text).toContain(
+        '"warnings":["burst counts bytes',
+      )
     })
 
     it('a fault refuses what it would not use', () => {
