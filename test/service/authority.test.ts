@@ -351,6 +351,11 @@ describe('an authority in virtual time', () => {
       await world.start(pair.authorityConfig())
       expect(await pair.join(code).then(() => 'joins', String)).toMatch(outcome)
     }
+    // The hint is not repeated in the message.
+    await expect(pair.join(code)).rejects.toMatchObject({
+      message: expect.not.stringContaining('; '),
+      hint: expect.any(String),
+    })
     await world.end()
   })
 

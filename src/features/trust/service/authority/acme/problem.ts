@@ -29,7 +29,7 @@ const STATUS = {
 
 export interface ProblemExtras {
   readonly status?: number
-  /** The remedy. Other clients show only `detail`, so it is appended there too. */
+  /** The remedy. Other clients show only `detail`, so it is appended there too, and `reason` has the text without it. */
   readonly hint?: string | undefined
   readonly headers?: Readonly<Record<string, string>>
   /** Further members of the document. */
@@ -50,8 +50,9 @@ export class AcmeProblem extends Error {
 
   toJSON(): object {
     const { hint, members } = this.extras
+    const reason = hint === undefined ? undefined : this.message
     const detail = hint === undefined ? this.message : `${this.message}; ${hint}`
-    return { type: PROBLEM_PREFIX + this.type, detail, status: this.status, hint, ...members }
+    return { type: PROBLEM_PREFIX + this.type, detail, status: this.status, hint, reason, ...members }
   }
 }
 

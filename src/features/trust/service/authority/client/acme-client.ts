@@ -31,7 +31,12 @@ const DIRECTORY = v.object({ newNonce: v.string(), newAccount: v.string(), newOr
 const ORDER = v.object({ finalize: v.string(), authorizations: v.array(v.string()) })
 const PROGRESS = v.object({ status: v.string() })
 const FINALIZED = v.object({ certificate: v.string() })
-const PROBLEM = v.object({ type: v.string(), detail: v.string(), hint: v.optional(v.string()) })
+const PROBLEM = v.object({
+  type: v.string(),
+  detail: v.string(),
+  hint: v.optional(v.string()),
+  reason: v.optional(v.string()),
+})
 
 export interface AcmeBinding {
   /** A private key, or the key of a MAC. */
@@ -163,10 +168,10 @@ export class AcmeClient {
     if (response.status < 300) return response
     const problem = parseBody(PROBLEM, response)
     if (problem === null) throw this.notAuthority(`answers with the status ${response.status}`)
-    const { detail, hint } = problem
+    // An authority of 0.7.0 sends no `reason`, and ends its `detail` with the hint.
+    const { detail, hint, reason = detail.replace(`; ${hint}`, '') } = problem
     const code = response.status === 429 || response.status >= 500 ? 'ERR_BUSY' : 'ERR_ACCESS'
-    const message = printable(detail.replace(`; ${hint}`, ''))
-    throw new StackError(code, message, hint === undefined ? {} : { hint: printable(hint) })
+    throw new StackError(code, printable(reason), hint === undefined ? {} : { hint: printable(hint) })
   }
 
   protected read<T>(schema: v.GenericSchema<unknown, T>, response: WebResponse): T {
