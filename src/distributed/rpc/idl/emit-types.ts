@@ -8,7 +8,7 @@ import type { Constant, IdlField, IdlInterface, NamedType, TypeBody, WireType } 
 import { memberName } from './names.ts'
 import type { FileScope } from './scope.ts'
 import { visibleFields } from './typescript-names.ts'
-import { type UnionBody, unionText } from './union-arms.ts'
+import { type TypeChoice, type UnionBody, unionText } from './union-arms.ts'
 
 /** @returns the paragraphs of the file */
 export function emitTypes(from: IdlInterface, scope: FileScope): string[] {
@@ -80,20 +80,29 @@ function unionType(name: string, body: UnionBody, scope: FileScope): string {
   const all = text.rest === null ? text.arms : [...text.arms, text.rest]
   const hidden = text.isNumber ? [...new Set(text.arms.flatMap(({ field }) => field?.name ?? []))] : []
   const arms = all.map(arm => {
-    const properties = [`readonly ${forms.get(body.discriminant.name)}: ${arm.type}`]
+    const properties: Property[] = [{ name: forms.get(body.discriminant.name)!, ...arm.type }]
     if (arm.field !== null)
-      properties.push(`readonly ${forms.get(arm.field.name)}: ${scope.typeText(arm.field.type)}`)
+      properties.push({ name: forms.get(arm.field.name)!, members: [scope.typeText(arm.field.type)] })
     // TypeScript cannot exclude values from `number`, so the default arm declares the fields it lacks.
     if (arm === text.rest)
       for (const other of hidden)
-        if (other !== arm.field?.name) properties.push(`readonly ${forms.get(other)}?: never`)
+        if (other !== arm.field?.name) properties.push({ name: `${forms.get(other)}?`, members: ['never'] })
     return properties
   })
   return layOut(name, arms)
 }
 
-function layOut(name: string, arms: readonly (readonly string[])[]): string {
-  const flat = arms.map(properties => `{ ${properties.join('; ')} }`)
+interface Property extends TypeChoice {
+  readonly name: string
+}
+
+function propertyText({ name, members, excludedFrom }: Property): string {
+  const union = members.join(' | ')
+  return `readonly ${name}: ${excludedFrom === undefined ? union : `Exclude<${excludedFrom}, ${union}>`}`
+}
+
+function layOut(name: string, arms: readonly (readonly Property[])[]): string {
+  const flat = arms.map(properties => `{ ${properties.map(propertyText).join('; ')} }`)
   const line = `export type ${name} = ${flat.join(' | ')}\n`
   if (line.length <= WIDTH + 1) return line
   const indented = `  ${flat.join(' | ')}`
@@ -107,26 +116,15 @@ function layOut(name: string, arms: readonly (readonly string[])[]): string {
 }
 
 /** Wraps a long discriminant property, one value per line. */
-function wrapProperty(property: string, indent = '      '): string {
-  if (indent.length + property.length <= WIDTH) return property
-  const [head = '', type = ''] = property.split(/: (.*)/s)
-  const excludeMatch = /^Exclude<(\w+), (.*)>$/.exec(type)
-  if (excludeMatch === null && indent.length + 2 + type.length <= WIDTH) return `${head}:\n${indent}  ${type}`
-  if (excludeMatch === null)
-    return `${head}:\n${type
-      .split(' | ')
-      .map(one => `${indent}  | ${one}`)
-      .join('\n')}`
-  const [, of, taken] = excludeMatch
-  const line = `${indent}  ${taken}`
-  const rest =
-    line.length <= WIDTH
-      ? line
-      : taken!
-          .split(' | ')
-          .map(one => `${indent}  | ${one}`)
-          .join('\n')
-  return `${head}: Exclude<\n${indent}  ${of},\n${rest}\n${indent}>`
+function wrapProperty(property: Property, indent = '      '): string {
+  const text = propertyText(property)
+  if (indent.length + text.length <= WIDTH) return text
+  const { name, members, excludedFrom } = property
+  const line = `${indent}  ${members.join(' | ')}`
+  const fits = line.length <= WIDTH || members.length === 1
+  const union = fits ? line : members.map(one => `${indent}  | ${one}`).join('\n')
+  if (excludedFrom === undefined) return `readonly ${name}:\n${union}`
+  return `readonly ${name}: Exclude<\n${indent}  ${excludedFrom},\n${union}\n${indent}>`
 }
 
 /** The doc comment of a type, including those of its arms. */

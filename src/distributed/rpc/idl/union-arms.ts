@@ -11,12 +11,18 @@ import { type TypeScriptNames, underlyingEnum } from './typescript-names.ts'
 
 export type UnionBody = Extract<TypeBody, { kind: 'union' }>
 
+/** A union of TypeScript types, or all of another type except that union. */
+export interface TypeChoice {
+  readonly members: readonly string[]
+  readonly excludedFrom?: string
+}
+
 interface ArmText {
   readonly field: IdlField | null
   /** Values of the discriminant, as written after `case`; empty for the default arm. */
   readonly cases: readonly string[]
   /** The type of the discriminant in this arm. */
-  readonly type: string
+  readonly type: TypeChoice
 }
 
 interface UnionText {
@@ -55,7 +61,7 @@ function allValues({ type }: IdlField): number[] | null {
 
 function armText({ cases, field }: ResolvedArm, discriminant: IdlField, names: TypeScriptNames): ArmText {
   const texts = cases.map(({ value, name }) => valueText(value, name, discriminant, names))
-  return { field, cases: texts, type: texts.map(literalType).join(' | ') }
+  return { field, cases: texts, type: { members: texts.map(literalType) } }
 }
 
 function literalType(text: string): string {
@@ -86,11 +92,11 @@ function restType(
   arms: readonly ArmText[],
   left: readonly number[] | null,
   names: TypeScriptNames,
-): string {
-  if (left === null) return 'number'
+): TypeChoice {
+  if (left === null) return { members: ['number'] }
   const of = underlyingEnum(discriminant.type)
-  if (of !== null && arms.length === 0) return names.type(of)
+  if (of !== null && arms.length === 0) return { members: [names.type(of)] }
   if (of === null || left.length <= arms.length)
-    return left.map(value => literalType(valueText(value, null, discriminant, names))).join(' | ')
-  return `Exclude<${names.type(of)}, ${arms.map(({ type }) => type).join(' | ')}>`
+    return { members: left.map(value => literalType(valueText(value, null, discriminant, names))) }
+  return { members: arms.flatMap(({ type }) => type.members), excludedFrom: names.type(of) }
 }
