@@ -140,6 +140,7 @@ export class SeedRun {
 
   fail(thrown: unknown, { name, node }: ProgramIncarnation): void {
     const error = asError(thrown)
+    // The program's own errors may begin with the host's name too.
     const isNamed = node === null || error.message.startsWith(`${name} `)
     this.driver.fail(isNamed ? error : withMessage(error, `host ${name}: ${messageOf(error)}`))
   }

@@ -72,7 +72,10 @@ function waitText({ address, port, transport, program, timeoutMs }: RpcCallsRequ
   return `waiting for ${whom} to answer: ${timeoutMs / 1_000} s at most (--wait)`
 }
 
-/** Adapts hints for the CLI: rewords those meant for API users, and adds the stack option to suggested commands. */
+/**
+ * Adapts hints for the CLI: rewords those meant for API users, and adds the stack option to suggested commands. It goes
+ * by their words, since an error from a node is only an `ErrorSummary`.
+ */
 function withCliHints(stack: string, make: CallMaker): CallMaker {
   const adaptHint = (hint: string | undefined): string | undefined =>
     hint?.includes('atMostOnce')

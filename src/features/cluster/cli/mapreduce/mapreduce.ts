@@ -201,7 +201,7 @@ export async function awaitStore(
 
 /**
  * Hints for problems; the first match is used. Some patterns start with the closing quote of the record, so that text
- * inside the record cannot match.
+ * inside the record cannot match. The job's state has only the text, in XDR that nodes of 0.7.0 read and write too.
  */
 const HINTS: readonly (readonly [problem: RegExp, hint: string])[] = [
   [

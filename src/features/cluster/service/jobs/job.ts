@@ -131,7 +131,10 @@ export function stateOf(job: Job): 'waiting' | 'running' | 'ending' | 'done' | '
   return job.tasks.some(({ state }) => state === TaskState.RUNNING) ? 'running' : 'waiting'
 }
 
-/** The words in a task's `trouble` if its node could not store all of its output. */
+/**
+ * The words in a task's `trouble` if its node could not store all of its output. The stored record has no other place
+ * for this: it is XDR that nodes of 0.7.0 read and write too.
+ */
 export const OUTPUT_LOST = 'the rest of its output is lost'
 
 const PROBLEM_BYTES = 1_000
