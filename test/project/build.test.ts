@@ -8,6 +8,7 @@ import { describe, expect, it } from 'vitest'
 import { sourcesOf } from '../../scripts/measure/lib/loaded-code.mjs'
 import { bindNames, linkedNames, RUN_ONCE } from '../../scripts/project/build/bind.mjs'
 import { planChunks } from '../../scripts/project/build/chunks.mjs'
+import { readGraph } from '../../scripts/project/build/code.mjs'
 import {
   buildInputs,
   CACHED_PROGRAMS,
@@ -259,6 +260,27 @@ describe('the plan of chunks', () => {
     const sketches = { ...USERS, extra: { imports: ['costly'] }, costly: { isCostly: true } }
     expect(plan(sketches)).toEqual(['costly+extra', 'shared'])
   })
+
+  /** Whether a user loads a module of Node that only another user needs. */
+  function isLoadedWithoutNeed(builtin: string): boolean {
+    const imports: Record<string, string[]> = {
+      '/A': ['/shared'],
+      '/B': ['/shared', '/extra'],
+      '/extra': [builtin],
+    }
+    const bundler = { getModuleInfo: (id: string) => ({ code: '', importedIds: imports[id] }) }
+    const inputs = ['/A', '/B']
+    const chunks = planChunks(readGraph(bundler as never, inputs, [], []), inputs, [])
+    return chunks.some(modules => modules.includes('/shared') && modules.includes('/extra'))
+  }
+
+  it.each(['child_process', 'cluster', 'dgram', 'dns', 'dns/promises', 'https', 'test', 'tls'])(
+    'spares every user node:%s, where another module of Node would be joined',
+    name => {
+      expect(isLoadedWithoutNeed('node:zlib')).toBe(true)
+      expect(isLoadedWithoutNeed(`node:${name}`)).toBe(false)
+    },
+  )
 
   it('makes no circle', () => {
     const sketches = {

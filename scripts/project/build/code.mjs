@@ -60,7 +60,7 @@ const LAZILY_IMPORTED = /(?<=import\("[./]+(?:chunks\/)?)[^"/]+(?="\))/g
  * @param {readonly string[]} programs
  * @param {readonly string[]} withEffects
  */
-function readGraph(bundler, inputs, programs, withEffects) {
+export function readGraph(bundler, inputs, programs, withEffects) {
   /** @type {Map<string, SourceModule>} */
   const graph = new Map()
   const ids = new Set(inputs)
@@ -76,7 +76,7 @@ function readGraph(bundler, inputs, programs, withEffects) {
       imports,
       lazyImports,
       isAlone: own === null || isProgram || id.includes(START),
-      isCostly: isProgram || isPackage || withEffects.includes(id),
+      isCostly: isProgram || isPackage || COSTLY_BUILTINS.includes(id) || withEffects.includes(id),
     })
     for (const next of [...imports, ...lazyImports]) ids.add(next)
   }
@@ -153,7 +153,7 @@ export async function buildCode(root) {
   )
   const inputs = Object.values(input)
   const programs = Object.values(PROGRAMS).map(sourceOf)
-  const withEffects = [...COSTLY_BUILTINS, ...WITH_EFFECTS.map(sourceOf)]
+  const withEffects = WITH_EFFECTS.map(sourceOf)
   /** @type {Map<string, string>} */
   let chunkOf = new Map()
   const { output } = await build({
