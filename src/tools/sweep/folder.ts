@@ -66,7 +66,7 @@ const FIELD_NAMES: Readonly<Record<keyof SweepRecord, string>> = {
   labs: 'a trace or another file that the lab names',
 }
 
-function tryParseJson<T>(text: string): T | null {
+export function tryParseJson<T>(text: string): T | null {
   try {
     return JSON.parse(text)
   } catch {

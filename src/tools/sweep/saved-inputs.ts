@@ -4,9 +4,10 @@ import { join } from 'node:path'
 import { StackError } from '../../stack/base/errors.ts'
 import { readTextFile } from '../../stack/host/file/text-file.ts'
 import { replaceFile } from '../../stack/host/file/write-file.ts'
-import { refuseFolder, type SweepFolder } from './folder.ts'
+import { refuseFolder, type SweepFolder, tryParseJson } from './folder.ts'
 import { type RunInput, readInput } from './input-state.ts'
 
+const VERSION = 1
 const INPUTS_MAX = 100_000
 
 const keyOf = ([kind, name]: RunInput): string => `${kind} ${name}`
@@ -45,13 +46,22 @@ export class SavedInputs {
     }
   }
 
+  /** @returns null if the file is damaged @throws StackError `ERR_NOT_SUPPORTED` for a later version */
   private read(): RunInput[] | null {
-    try {
-      const inputs: RunInput[] = existsSync(this.file) ? JSON.parse(readTextFile(this.file)) : []
-      return inputs.every(input => input.length === 3) ? inputs : null
-    } catch {
-      return null
-    }
+    if (!existsSync(this.file)) return []
+    const saved = tryParseJson<{ version?: number; inputs?: unknown }>(readTextFile(this.file)) ?? {}
+    // Before the file had a version, it was only the list.
+    const { version = 0, inputs } = Array.isArray(saved) ? { version: 1, inputs: saved } : saved
+    if (version > VERSION)
+      throw new StackError(
+        'ERR_NOT_SUPPORTED',
+        `${this.file} has format ${version}, newer than this program knows`,
+        {
+          hint: 'use the version of putnext that wrote it, or name another folder with -o',
+        },
+      )
+    const isValid = version === VERSION && Array.isArray(inputs) && inputs.every(input => input?.length === 3)
+    return isValid ? inputs : null
   }
 
   /** Call it before the run that had these inputs is saved. @throws StackError if an earlier run saw another state */
@@ -67,9 +77,7 @@ export class SavedInputs {
     }
     if (this.isSaved && this.inputs.size === before) return
     this.isSaved = true
-    replaceFile(
-      this.file,
-      `[\n${[...this.inputs.values()].map(input => JSON.stringify(input)).join(',\n')}\n]\n`,
-    )
+    const lines = [...this.inputs.values()].map(input => JSON.stringify(input))
+    replaceFile(this.file, `{"version":${VERSION},"inputs":[\n${lines.join(',\n')}\n]}\n`)
   }
 }
