@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import { RpcClient } from '../../src/distributed/rpc/index.ts'
+import { saveStateMachine } from '../../src/distributed/state-machine/index.ts'
 import { MachineV1Client, MemberStage } from '../../src/distributed/state-machine/machine-types.ts'
 import { STATE_MACHINE_PORT } from '../../src/distributed/state-machine/port.ts'
 import { endGroupsAfterEach, ledger, MachineGroup } from './group.ts'
@@ -20,4 +21,17 @@ test('a new member describes itself at any moment, also while it reopens its log
   }
   const stages = new Set(await world.until(Promise.all(replies)))
   expect([...stages]).toEqual([MemberStage.WAITING, MemberStage.LEADING])
+})
+
+test('a backup begins while its member reopens its log after a disk error', async () => {
+  const group = await MachineGroup.of(ledger)
+  const { world, lab } = group
+  const client = await group.connect(ledger)
+  const address = group.leader
+  const { settings } = world.machine(address).disk
+  settings.fault = () => ({ kind: 'error' })
+  await world.until(client.add(1))
+  settings.fault = null
+  expect(group.members.get(address)!.status().role).toBe('closed')
+  await world.until(saveStateMachine(lab.node('desk'), ledger, { address, file: '/backup' }))
 })

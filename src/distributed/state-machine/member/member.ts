@@ -115,7 +115,7 @@ export class MachineMember implements ServedMember {
     try {
       await supervisor.open()
       member.service = new MachineService(host.runtime, machine, supervisor, member)
-      supervisor.rpc.add(machineV1Service(member.service), {
+      supervisor.serve(machineV1Service(member.service), {
         concurrency: REQUESTS_MAX,
         concurrencyPerConnection: REQUESTS_MAX,
       })

@@ -1,7 +1,7 @@
 /** Answers the calls of a state machine's clients, and the questions of its other members. */
 import type { Runtime } from '../../../stack/streams/runtime.ts'
 import { trustOf } from '../../../stack/transport/trust.ts'
-import { GARBAGE_ARGS, RpcStatusError, SYSTEM_ERR } from '../../rpc/index.ts'
+import { GARBAGE_ARGS, RpcStatusError } from '../../rpc/index.ts'
 import { clientAddressOf } from '../../rpc/server/relays.ts'
 import type { RpcContext } from '../../rpc/stub-types.ts'
 import { type RefusalReason, StoreRefusal } from '../../store/protocol/refusal.ts'
@@ -126,8 +126,6 @@ export class MachineService implements MachineV1Service {
 
   async describe(): Promise<DescribeReply> {
     const { machine, member, supervisor } = this
-    // The reply cannot carry the refusal "reopening", and a client's first call often arrives then.
-    if (supervisor.state === null) await supervisor.untilReopened()
     const group = await this.group.members()
     const fault = supervisor.state?.plain.fault
     return {
@@ -244,9 +242,8 @@ export class MachineService implements MachineV1Service {
   }
 
   capabilities(version: number): CapabilitiesReply {
-    const { state, replica } = this.supervisor
-    if (state === null || replica === null) throw RpcStatusError.accepted(SYSTEM_ERR)
-    return describeCapabilities(replica.id, state.plain.applier, version)
+    const { id, state } = this.supervisor.member()
+    return describeCapabilities(id, state.plain.applier, version)
   }
 
   stopping({ cluster, member }: StoppingRequest, context: RpcContext): Promise<number> | number {

@@ -66,7 +66,7 @@ export class ReplicaSupervisor<State extends ReplicatedState> extends MemberSupe
           this.admits(context) ? this.member().send(batch) : batchReply(ReceiveStatus.NOT_A_MEMBER),
         snapshotChunk: (chunk, context) =>
           this.admits(context) ? this.member().snapshotChunk(chunk) : ReceiveStatus.NOT_A_MEMBER,
-        level: () => this.member().level(),
+        level: () => this.retryAfterReopen(() => this.member().level()),
       }),
       // These calls wait for a disk, or are held until there is a reply.
       { concurrency: MEMBER_CALLS, concurrencyPerConnection: MEMBER_CALLS },

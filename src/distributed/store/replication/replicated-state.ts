@@ -7,8 +7,9 @@
  * const kind = plainKind({ words, level, describe, apiOf, identity, restore: async (parts, log) => new Counter() })
  * const supervisor = new ReplicaSupervisor(host, kind, { disk, folder, name, address, port })
  * await supervisor.open()
- * supervisor.rpc.add(counterV1Service({ ...groupService(supervisor.membership), add: n =>
- * supervisor.current().propose(n) })) await supervisor.listen(port)
+ * const add = n => supervisor.current().propose(n)
+ * supervisor.serve(counterV1Service({ ...groupService(supervisor.membership), add }))
+ * await supervisor.listen(port)
  * await supervisor.close()
  * ```
  *

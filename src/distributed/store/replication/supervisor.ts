@@ -8,6 +8,8 @@ import type { RelayConnect } from '../../rpc/channel/relay-call.ts'
 import { RpcServer, type SocketHost } from '../../rpc/index.ts'
 import type { Callers } from '../../rpc/server/gate.ts'
 import { type RelayRoute, RpcRelays } from '../../rpc/server/relays.ts'
+import type { ServiceOptions } from '../../rpc/server/service-queue.ts'
+import type { Awaitable, RpcHandler, RpcService } from '../../rpc/stub-types.ts'
 import { SEGMENT_BYTES } from '../journal/journal.ts'
 import { RAFT_RULE } from '../protocol/port.ts'
 import { StoreRefusal } from '../protocol/refusal.ts'
@@ -42,7 +44,6 @@ export interface MemberSupervisorOptions
 }
 
 export abstract class MemberSupervisor<State extends ReplicatedState> {
-  /** The owner adds its program, and then calls {@link listen}. */
   readonly rpc: RpcServer
   /** Null while it is being reopened. Each reopening makes a new one. */
   state: State | null = null
@@ -58,6 +59,8 @@ export abstract class MemberSupervisor<State extends ReplicatedState> {
   private readonly relays: RpcRelays
   /** Serializes opening and closing, so that one state is closed before the next is opened. */
   private last: Promise<void> = Promise.resolve()
+  /** Resolves when the next attempt to reopen the state has ended, the disk hangs, or this member stops. */
+  private reopening = Promise.withResolvers<void>()
   private isClosed = false
   /** Set if the last disk error was a full disk. */
   private isStillFull: (() => boolean) | null = null
@@ -77,8 +80,10 @@ export abstract class MemberSupervisor<State extends ReplicatedState> {
       folder: options.folder,
       time: host.runtime,
       hungMs: HUNG_TIMEOUTS * (options.electionMs ?? 0),
-      onHung: ms =>
-        this.report('error', 'disk-hangs', `${this.hungDiskMessage}. It has been silent for ${ms} ms`),
+      onHung: ms => {
+        this.report('error', 'disk-hangs', `${this.hungDiskMessage}. It has been silent for ${ms} ms`)
+        this.releaseCalls()
+      },
       onRecovered: () => this.report('info', 'disk-works', `the disk of ${options.folder} works again`),
     })
     this.scrubber = new Scrubber(
@@ -178,6 +183,38 @@ export abstract class MemberSupervisor<State extends ReplicatedState> {
     for (const { id, text } of state.findings)
       if (id !== 'J2' && id !== 'J3') this.report('info', 'found', `${id}: ${text}`)
     this.tick()
+  }
+
+  /** Adds the owner's program, before {@link listen}. Its idempotent procedures run as in {@link retryAfterReopen}. */
+  serve(service: RpcService, options?: ServiceOptions): void {
+    const retrying = (handler: RpcHandler): RpcHandler => ({
+      procedure: handler.procedure,
+      handle: (argument, context) => this.retryAfterReopen(() => handler.handle(argument, context)),
+    })
+    const handlers = service.handlers.map(one => (one.procedure.isIdempotent ? retrying(one) : one))
+    this.rpc.add({ ...service, handlers }, options)
+  }
+
+  /**
+   * Runs a procedure. If it throws while the state is closed, it runs once more after the next attempt to reopen: some
+   * replies have no field for a refusal, so their caller would get SYSTEM_ERR.
+   */
+  protected retryAfterReopen<T>(procedure: () => Awaitable<T>): Awaitable<T> {
+    const retry = (error: unknown): Promise<T> => {
+      if (this.state !== null || this.isClosed || this.disk.isHung) throw error
+      return this.reopening.promise.then(procedure)
+    }
+    try {
+      const reply = procedure()
+      return reply instanceof Promise ? reply.catch(retry) : reply
+    } catch (error) {
+      return retry(error)
+    }
+  }
+
+  private releaseCalls(): void {
+    this.reopening.resolve()
+    this.reopening = Promise.withResolvers()
   }
 
   /** @throws StackError `ERR_ADDR_IN_USE` */
@@ -281,11 +318,6 @@ export abstract class MemberSupervisor<State extends ReplicatedState> {
     this.serialize(() => this.reopen())
   }
 
-  /** Resolves when a reopening that is under way has ended; at once if the disk hangs. The state may still be null. */
-  async untilReopened(): Promise<void> {
-    if (!this.disk.isHung) await this.last
-  }
-
   protected closeState(): void {
     const { opened } = this
     this.state = null
@@ -307,6 +339,7 @@ export abstract class MemberSupervisor<State extends ReplicatedState> {
       this.noteDiskError(error)
       this.arm(this.reopenTimer, REOPEN_MS)
     }
+    this.releaseCalls()
   }
 
   private reportError(event: string, error: unknown): void {
@@ -331,6 +364,7 @@ export abstract class MemberSupervisor<State extends ReplicatedState> {
 
   private stop(): void {
     this.isClosed = true
+    this.releaseCalls()
     this.scrubber.end()
     this.relays.close()
     this.host.runtime.timers.cancel(this.reopenTimer)

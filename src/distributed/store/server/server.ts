@@ -192,7 +192,7 @@ export class StoreServer {
         isBarred: bars,
       })
       if (internalAccess !== null && group !== null) supervisor.rpc.add(internalAccess.service)
-      supervisor.rpc.add(storeV1Service(offered), {
+      supervisor.serve(storeV1Service(offered), {
         concurrency: CALLS_MAX,
         // Set above the client quotas, so that a client hits its quota first and gets a refusal that names it.
         concurrencyPerConnection: Math.min(CALLS_MAX, requests + transactions + OTHER_CALLS),
