@@ -26,6 +26,7 @@ export type {
   LabProgramOptions,
   LabSpawnOptions,
 } from '../lab/kinds/programs/program-options.ts'
+export type { CertifierFiles } from '../lab/lab-feature.ts'
 export type { LabCapture, LabCaptureOptions, LabPacket } from '../lab/owner/lab-capture.ts'
 export type { LabNodeName, NamesOfKeys } from '../lab/owner/node-names.ts'
 export { type StartLabOptions, whyNoLab } from '../lab/owner/start-lab.ts'

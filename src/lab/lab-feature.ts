@@ -121,10 +121,11 @@ export const labCertifier = (features: Features): LabCertifier | undefined =>
 export const announcedAddresses = (features: Features, node: LabNode): string[] =>
   labHooks(features).flatMap(feature => feature.announcedBy?.(node) ?? [])
 
-/** The paths in a lab's directory that the certifier uses. A node's files are removed with the node. */
+/** The paths in a lab's directory that its certificate authority uses. A node's files are removed with the node. */
 export interface CertifierFiles {
   /** Directory of the lab's certificate authority. */
   readonly trust: string
+  /** Paths of a node's root certificate, certificate and key. */
   trustFiles(node: string): { readonly root: string; readonly certificate: string; readonly key: string }
   /** Path of a node's control socket. */
   socket(node: string): string

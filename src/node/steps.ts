@@ -23,7 +23,7 @@ export interface NodeOptions {
   readonly arena?: Arena
   /** Wire registry, shared by the nodes to be joined. */
   readonly wires?: Wires
-  /** Native shim for this host's devices; null to run without devices. Loaded by default. */
+  /** Native addon for this host's devices; null to run without devices. Loaded by default. */
   readonly shim?: Shim | null
   /** Base directory for the configuration's module paths; the working directory by default. */
   readonly directory?: string

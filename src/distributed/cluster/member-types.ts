@@ -45,7 +45,7 @@ export const seatXdr: XdrCodec<Seat> = xdr.struct(() => ({
   incarnation: xdr.hyper,
 }))
 
-/** This member decides instead of the master who does the work of a group. */
+/** The member that assigns the work of a group, in place of the master. */
 export interface Delegate {
   readonly group: Name
   readonly member: bigint

@@ -23,7 +23,7 @@ struct presence {
 /** A member in the view of a cluster. Its incarnation changes each time that it joins. */
 struct seat { name name; string address<64>; hyper incarnation; };
 
-/** This member decides instead of the master who does the work of a group. */
+/** The member that assigns the work of a group, in place of the master. */
 struct delegate { name group; hyper member; };
 
 /** view: one follows the other, and each has the next number. */

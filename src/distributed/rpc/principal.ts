@@ -13,7 +13,7 @@ export interface RpcPrincipal {
   readonly sys: SysCredentials | null
   /** A name assigned by a hook of the server. */
   readonly name?: string
-  /** The node, person or host that TLS has verified; absent without TLS, or if the caller has no certificate. */
+  /** The node, user or host that TLS has verified; absent without TLS, or if the caller has no certificate. */
   readonly identity?: PeerIdentity
 }
 

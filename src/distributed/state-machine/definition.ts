@@ -81,7 +81,7 @@ export interface StateMachineDefinition<State, Commands, Queries, Former> {
   /**
    * Time in ms after which a command counts as endless. Its member then stops it, and serves no more until it is
    * restarted. A query has half of this time, and only fails; `upgrade.migrate` has six times as much. The time in
-   * which the process is paused, or waits for a processor, does not count. Default: 20,000.
+   * which the process is paused, or waits for a CPU, does not count. Default: 20,000.
    */
   readonly timeLimitMs?: number
 }
@@ -109,7 +109,7 @@ export interface StateMachine<
 export interface StateMachineChange<Answer = unknown> {
   /**
    * Resolves the query with the first answer that differs from this one, which may be `undefined`. The order of an
-   * object's keys does not count, unless there is a codec. The leader looks after each batch of commands, so a change
+   * object's keys does not count, unless there is a codec. The leader checks after each batch of commands, so a change
    * that is undone at once may go unseen.
    *
    * The wait lasts through failovers, and has no timeout unless the call has its own `timeoutMs`. One address may have

@@ -118,8 +118,8 @@ export class World<Made extends Node = Node> {
   /**
    * Starts a node on the machine of its name. Nodes whose links name the same wire are joined; a wire stays when a node
    * ends, and packets sent to an unattached end are lost. A feature may give a node a supervisor, which restarts it:
-   * {@link node} returns its current life.
-   * @param onLife - called for each life of such a node
+   * {@link node} returns its current incarnation.
+   * @param onLife - called for each incarnation of such a node
    * @throws StackError as `Node.start`, and `ERR_ALREADY` if it is running
    */
   start(

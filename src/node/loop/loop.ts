@@ -45,7 +45,7 @@ import { PaceWatch } from './pace-watch.ts'
 export interface NodeLoopOptions {
   /** The machine whose time and event loop drive the stack; this host by default. */
   readonly machine?: Machine
-  /** The stack's identity; a new life of the machine by default. */
+  /** The stack's identity; a new incarnation of the machine by default. */
   readonly life?: Incarnation
   /** The native addon, which is loaded by default. Null runs without devices, even if the addon is available. */
   readonly shim?: Shim | null

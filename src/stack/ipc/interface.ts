@@ -30,7 +30,7 @@ export interface AttachOptions {
   readonly share?: string
   /** With `share`: the client only gets a processor, and keeps its ports to itself. Default: false. */
   readonly exclusive?: boolean
-  /** The native shim. Loaded automatically by default. */
+  /** The native addon. Loaded automatically by default. */
   readonly shim?: Shim
 }
 

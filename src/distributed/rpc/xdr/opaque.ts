@@ -21,7 +21,7 @@ export type OpaqueSource = Uint8Array | XdrOpaque
  *
  * All incomplete RPC records together may use a quarter of the stack's packet memory. RPC still copies data in these
  * cases:
- * - The encoder copies a value below 1 KiB, because that is cheaper than a separate block. If the pieces of a larger
+ * - The encoder copies a value below 1 KiB, because that is cheaper than a separate block. If the blocks of a larger
  *   view are below 1 KiB on average, it copies those below 1 KiB.
  * - When memory is short, small packets of a partly received message are copied out of large blocks, and a client
  *   copies the calls that it may have to send again.

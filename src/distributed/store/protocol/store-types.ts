@@ -286,7 +286,7 @@ export const holderXdr: XdrCodec<Holder> = xdr.struct(() => ({
   cookie: xdr.opaqueFixed(16),
 }))
 
-/** A lease lasts as long as somebody renews it; then its keys are removed. */
+/** A lease lasts as long as its holder renews it. When it ends, its keys are removed. */
 export interface Grant {
   readonly lease: bigint
   readonly ttlMs: number
@@ -543,7 +543,7 @@ export const requestXdr: XdrCodec<Request> = xdr.struct(() => ({
 export type TxnId = Uint8Array
 export const txnIdXdr: XdrCodec<TxnId> = xdr.opaqueFixed(16)
 
-/** Where a store is reached. The cluster tells who it is: another store may have this address one day. */
+/** The address of a store. `cluster` identifies the store, since another one may have this address later. */
 export interface StorePlace {
   readonly cluster: bigint
   readonly name: string
@@ -913,11 +913,11 @@ export const changesOfRevisionXdr: XdrCodec<ChangesOfRevision> = xdr.struct(() =
 export interface ChangesRequest {
   readonly key: Key
   readonly end: Key
-  /** the first revision to be told of; 0 for the next */
+  /** the first revision to report; 0 for the next */
   readonly since: bigint
-  /** changes of it that were told before */
+  /** number of that revision's changes that were already reported */
   readonly skip: number
-  /** how long to wait for something to tell */
+  /** longest wait for a change, in ms */
   readonly waitMs: number
 }
 export const changesRequestXdr: XdrCodec<ChangesRequest> = xdr.struct(() => ({

@@ -135,7 +135,7 @@ struct holder {
   opaque cookie[COOKIE_BYTES];
 };
 
-/** A lease lasts as long as somebody renews it; then its keys are removed. */
+/** A lease lasts as long as its holder renews it. When it ends, its keys are removed. */
 struct grant {
   hyper lease;
   unsigned hyper ttl_ms;                      /* @number */
@@ -235,7 +235,7 @@ const TXN_ID_BYTES = 16;
 const PARTICIPANTS = 64;
 typedef opaque txn_id[TXN_ID_BYTES];
 
-/** Where a store is reached. The cluster tells who it is: another store may have this address one day. */
+/** The address of a store. `cluster` identifies the store, since another one may have this address later. */
 struct store_place { hyper cluster; string name<63>; string address<64>; unsigned port; };
 
 /** A participant's yes: it can do its part, and keeps what it needs for that until it hears the decision. */
@@ -381,9 +381,9 @@ struct changes_of_revision {
 struct changes_request {
   key key;
   key end;
-  hyper since;                                /* the first revision to be told of; 0 for the next */
-  unsigned skip;                              /* changes of it that were told before */
-  unsigned wait_ms;                           /* how long to wait for something to tell */
+  hyper since;                                /* the first revision to report; 0 for the next */
+  unsigned skip;                              /* number of that revision's changes that were already reported */
+  unsigned wait_ms;                           /* longest wait for a change, in ms */
 };
 /** The answer to one request of a watch. */
 struct changes_told {

@@ -688,7 +688,7 @@ export class Raft {
   }
 
   /**
-   * Handles a snapshot piece, which also counts as a heartbeat.
+   * Handles a snapshot chunk, which also counts as a heartbeat.
    * @param index - the snapshot's last entry
    * @returns false if the sender is not the leader, or this member already has those entries
    */

@@ -51,9 +51,11 @@ export const witnessXdr: XdrCodec<Witness> = xdr.struct(() => ({
   since: xdr.uhyperNumber,
 }))
 
-/** Who decides. While one group takes over from another, a majority of each is needed. */
+/**
+ * A group's configuration. During joint consensus, a majority of the old voters and of the new ones is needed.
+ */
 export interface Members {
-  /** everybody who gets the log */
+  /** every member that receives the log */
   readonly all: readonly Member[]
   readonly voters: readonly bigint[]
   /** the voters before, while both groups count; else empty */

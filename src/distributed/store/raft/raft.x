@@ -26,9 +26,9 @@ struct witness {
   unsigned hyper since;                       /* @number the entry that says so */
 };
 
-/** Who decides. While one group takes over from another, a majority of each is needed. */
+/** A group's configuration. During joint consensus, a majority of the old voters and of the new ones is needed. */
 struct members {
-  member all<MEMBERS>;                        /* everybody who gets the log */
+  member all<MEMBERS>;                        /* every member that receives the log */
   hyper voters<MEMBERS>;
   hyper leaving<MEMBERS>;                     /* the voters before, while both groups count; else empty */
   hyper removed<MEMBERS>;                     /* of all: gone as soon as only one group counts */

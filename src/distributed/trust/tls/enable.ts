@@ -37,7 +37,7 @@ export interface TrustOptions {
   readonly allow?: AllowRules | undefined
   /** Recognizes the stack's own identity, which every service then admits. */
   readonly isSelf?: ((peer: PeerIdentity) => boolean) | undefined
-  /** The way to OpenSSL: the native shim, or Node's slower `tls`. Default: the shim, if it loads. */
+  /** The binding to OpenSSL: the native addon (`shim`), or Node's slower `tls`. Default: the addon, if it loads. */
   readonly engine?: 'shim' | 'node' | undefined
 }
 

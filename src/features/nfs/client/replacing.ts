@@ -13,7 +13,7 @@ import type { FoundFile, Volume } from './volume.ts'
 import type { FileSlot } from './walk.ts'
 import { FileWriter } from './writing.ts'
 
-/** A file's content: one buffer, or a stream of pieces. */
+/** A file's content: one buffer, or a stream of chunks. */
 export type FileSource = Uint8Array | AsyncIterable<Uint8Array>
 
 /** Name prefix of temporary files. */

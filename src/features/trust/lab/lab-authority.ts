@@ -21,7 +21,7 @@ import { isCertifiable } from '../../../distributed/trust/certificates/names.ts'
 import { announcedAddresses, type CertifierFiles } from '../../../lab/lab-feature.ts'
 import { knownLabs, LabDirectory } from '../../../lab/state/lab-directory.ts'
 import { cidrAddress } from '../../../lab/topology/addressing.ts'
-import { capabilitiesOf, linksOf } from '../../../lab/topology/topology.ts'
+import { capabilitiesOf, type LabNode, linksOf } from '../../../lab/topology/topology.ts'
 import { NoSuchLab } from '../../../node/base/find-node.ts'
 import { stateDirectory } from '../../../node/base/state-dir.ts'
 import type { Features } from '../../../node/features.ts'
@@ -66,15 +66,15 @@ export class LabAuthority {
     return { roots: root.chain, authority: makeAuthority(root, `${name} authority`, this.options()) }
   }
 
-  /** Puts the authority where `putnext ca issue --lab` finds it. */
+  /** Writes the CA to the folder `directory.trust`. A lab does this itself, for `putnext ca issue --lab`. */
   save(directory: CertifierFiles): void {
     writeAuthority(directory.trust, this.stored)
   }
 
   /** Makes a key and a certificate for a node of the lab, valid for the node's names and addresses. */
-  certify(node: ProductLabNode): KeyHolder {
+  certify(node: LabNode): KeyHolder {
     const { topology } = this
-    const { name, addresses, silent = [], ports = [], services, trust } = node
+    const { name, addresses, silent = [], ports = [], services, trust }: ProductLabNode = node
     const onLinks = linksOf(topology, name).flatMap(({ ends }) => ends.filter(end => end.node === name))
     const own = [...addresses, ...silent, ...onLinks.flatMap(end => end.addresses)].map(cidrAddress)
     const isOnHost =

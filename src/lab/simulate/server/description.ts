@@ -123,7 +123,7 @@ export interface ServerDescription {
   checkLine?(line: string): void
   /** Lines that the simulation needs, but that the host's `log` must not show. */
   readonly hiddenLines?: RegExp
-  /** Called with each piece of data that a client sends. It can warn of a request that is not simulated. */
+  /** Called with each chunk of data that a client sends. It can warn of a request that is not simulated. */
   checkInput?(bytes: Uint8Array): void
   /**
    * For a server that may not save its data on `stopSignal`. `prepareServer` first sends it `request`, on which it must

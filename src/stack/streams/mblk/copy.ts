@@ -39,7 +39,7 @@ export function makeCopyCounts(): CopyCounts {
   return { stack: zero(), edge: zero(), kernel: zero(), link: zero(), ipc: zero(), 'ipc-kernel': zero() }
 }
 
-/** Routines that move and checksum bytes. The native shim supplies faster ones for large lengths. */
+/** Routines that move and checksum bytes. The native addon supplies faster ones for large lengths. */
 export interface Memory {
   /** Moves `length` bytes; source and destination may overlap. */
   move(to: Uint8Array, toOffset: number, from: ReadonlyBytes, fromOffset: number, length: number): void

@@ -53,21 +53,21 @@ export interface CongestionFlow<State = unknown> {
   random(): number
 }
 
-/** A piece of data that was lost. A piece is one segment, or several segments that were sent together. @sealed */
+/** A lost packet. Here a packet is one segment, or several segments that were sent together. @sealed */
 export interface LossSample {
-  /** The size of the piece. In an `AckSample`, all bytes that this ACK revealed as lost. */
+  /** The size of the packet. In an `AckSample`, all bytes that this ACK revealed as lost. */
   readonly newlyLost: number
-  /** In flight when the piece was sent, itself included. */
+  /** In flight when the packet was sent, itself included. */
   readonly txInFlight: number
-  /** Lost since the piece was sent. */
+  /** Lost since the packet was sent. */
   readonly lost: number
-  /** The flow's `delivered` when the piece was sent. */
+  /** The flow's `delivered` when the packet was sent. */
   readonly priorDelivered: number
-  /** The piece was sent while the program did not fill the path. The measured rate may then be too low. */
+  /** The packet was sent while the program did not fill the path. The measured rate may then be too low. */
   readonly isAppLimited: boolean
 }
 
-/** The measurements of one ACK. "The piece" is the last sent of those that it delivers. @sealed */
+/** The measurements of one ACK. "The packet" is the most recently sent of those that it acknowledges. @sealed */
 export interface AckSample extends LossSample {
   /** Bytes that this ACK acknowledged or SACKed. During recovery without SACK, this is an estimate. */
   readonly newlyAcked: number
@@ -75,7 +75,7 @@ export interface AckSample extends LossSample {
   readonly newlyMarked: number
   /** `delivered` over `intervalUs`, in bytes per second; 0 if the ACK gives no reliable rate. */
   readonly deliveryRate: number
-  /** Delivered since the piece was sent. */
+  /** Delivered since the packet was sent. */
   readonly delivered: number
   /** The time that the delivery of `delivered` took. */
   readonly intervalUs: number
@@ -157,7 +157,7 @@ export interface CongestionControl<State = unknown, Options = object> {
   ssthresh?(flow: FlowWithOptions<State, Options>, flightBytes: number, cause: CongestionCause): number
   /** Called last for each ACK that delivers data, also in recovery. */
   ack?(flow: FlowWithOptions<State, Options>, sample: AckSample): void
-  /** Called for each piece that TCP marks as lost. */
+  /** Called for each packet that TCP marks as lost. */
   lost?(flow: FlowWithOptions<State, Options>, sample: LossSample): void
   /**
    * Called for each {@link CongestionEvent}. `ssthresh` is called before `ecn`, `recovery`, `timeout` and `tail-loss`,

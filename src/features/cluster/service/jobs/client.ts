@@ -81,14 +81,14 @@ const OPTIONS = [
   'onSending',
 ] as const
 
-/** A piece of a job's output. */
+/** A chunk of a job's output. */
 export interface Printed {
   readonly task: number
-  /** Identifies the start (run) of the task that printed this piece. Later starts have larger numbers. */
+  /** Identifies the start (run) of the task that printed this chunk. Later starts have larger numbers. */
   readonly number: bigint
   readonly stream: 'stdout' | 'stderr'
   readonly bytes: Uint8Array
-  /** Number of bytes before this piece that are no longer kept. */
+  /** Number of bytes before this chunk that are no longer kept. */
   readonly missing: number
 }
 

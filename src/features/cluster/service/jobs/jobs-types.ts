@@ -57,7 +57,7 @@ export interface Variable {
 }
 export const variableXdr: XdrCodec<Variable> = xdr.struct(() => ({ name: xdr.string(255), value: wordXdr }))
 
-/** What somebody wants to be run. */
+/** A job as it is submitted. */
 export interface Order {
   readonly name: Name
   readonly command: readonly Word[]
@@ -139,7 +139,7 @@ export const taskXdr: XdrCodec<Task> = xdr.struct(() => ({
 /** A job with its order and the state of its tasks. @sealed */
 export interface Job {
   readonly order: Order
-  /** address; empty for somebody of the cluster itself */
+  /** the submitter's address; empty for a caller within the cluster */
   readonly submitter: Address
   /** since 1970 */
   readonly submittedMs: number
@@ -147,9 +147,9 @@ export interface Job {
   readonly beganMs: number
   /** 0: not yet */
   readonly endedMs: number
-  /** why nobody wants it any more */
+  /** why the job was cancelled */
   readonly cancelled: Text
-  /** somebody reads its output from the beginning */
+  /** a client reads its output from the beginning */
   readonly isFollowed: boolean
   readonly tasks: readonly Task[]
 }

@@ -25,7 +25,7 @@ struct file { string name<255>; hash hash; unsigned hyper size; /* @number */ bo
 /** An environment variable of a job's programs. */
 struct variable { string name<255>; word value; };
 
-/** What somebody wants to be run. */
+/** A job as it is submitted. */
 struct order {
   name name;
   word command<WORDS>;
@@ -59,12 +59,12 @@ struct task {
 /** A job with its order and the state of its tasks. @sealed */
 struct job {
   order order;
-  address submitter;                       /* address; empty for somebody of the cluster itself */
+  address submitter;                       /* the submitter's address; empty for a caller within the cluster */
   unsigned hyper submitted_ms;                /* @number since 1970 */
   unsigned hyper began_ms;                    /* @number 0: not yet */
   unsigned hyper ended_ms;                    /* @number 0: not yet */
-  text cancelled;                             /* why nobody wants it any more */
-  bool is_followed;                           /* somebody reads its output from the beginning */
+  text cancelled;                             /* why the job was cancelled */
+  bool is_followed;                           /* a client reads its output from the beginning */
   task tasks<TASKS>;
 };
 
