@@ -40,7 +40,9 @@ function declaredClasses(root) {
         member,
       }))
       const namesOf = (/** @type {typeof all} */ some) => new Set(some.map(({ member }) => member))
-      found.push({ name, members: namesOf(all), hidden: namesOf(all.filter(({ isHidden }) => isHidden)) })
+      // The first declaration decides, so a public method may have an internal overload.
+      const first = all.filter((one, at) => all.findIndex(({ member }) => member === one.member) === at)
+      found.push({ name, members: namesOf(all), hidden: namesOf(first.filter(({ isHidden }) => isHidden)) })
     }
   return found.sort((a, b) => a.members.size - b.members.size)
 }

@@ -155,8 +155,7 @@ function membersIn(path: string, nodes: readonly SyntaxNode[], className = ''): 
     const shown = kind === 'constructor' ? `new ${className}` : computed ? `[${name}]` : name
     return [{ name, code: memberCode(text, shown, node), comment: commentBefore(text, node['start']) }]
   })
-  const internal = members.filter(({ comment }) => comment.includes('@internal')).map(({ name }) => name)
-  return members.filter(({ name }) => !internal.includes(name))
+  return members.filter(({ comment }) => !comment.includes('@internal'))
 }
 
 /** A property of an object literal. In a Valibot schema, `v.optional` shows that it is optional, and its default. */

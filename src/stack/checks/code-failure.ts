@@ -14,8 +14,7 @@ interface Recorder {
   readonly deviations: Deviations
   readonly counters: { 'module-faults': number }
   readonly failures: ModuleFailures
-  event(level: 'warn', name: string, text: string): void
-  eventWithCause(level: 'warn' | 'error', name: string, text: string, cause: EventCause): void
+  event(level: 'warn' | 'error', name: string, text: string, cause?: EventCause): void
 }
 
 export interface CodeFailure extends Pick<ModuleFailure, 'module' | 'stream' | 'reason' | 'place'> {
@@ -69,9 +68,7 @@ export function recordFailure(
   recordCodeDeviation(runtime, { ...fault, noun: noun ?? 'module' }, hasSameName)
   listFailure(runtime, fault)
   if (text !== null)
-    runtime.eventWithCause('error', kind === 'queue' ? 'impair.queue-fault' : 'stream.module-fault', text, {
-      error,
-    })
+    runtime.event('error', kind === 'queue' ? 'impair.queue-fault' : 'stream.module-fault', text, { error })
 }
 
 /**
@@ -176,7 +173,5 @@ export function recordInstanceFault(
 /** Reports an exception of an instance that is closing. There is nothing left to stop, or to list. */
 export function reportCloseFault(q: AnyQueue, error: unknown, noun = 'module'): void {
   recordCodeDeviation(q.stream.runtime, { ...describeFailure(q, error), noun })
-  q.stream.runtime.eventWithCause('error', 'stream.close-fault', `${q.holderName}: ${formatTrace(error)}`, {
-    error,
-  })
+  q.stream.runtime.event('error', 'stream.close-fault', `${q.holderName}: ${formatTrace(error)}`, { error })
 }

@@ -86,7 +86,7 @@ class Flow {
     const { keeper, queues, types } = this
     if (keeper === null) return 0
     const missing = this.owedBytes - this.queuedBytes
-    const { arena, leaks } = keeper
+    const { arena, leaks } = keeper.queue.stream.runtime
     if (missing <= 0 && !leaks.isNeeded) return 0
     let [arrived, allocated] = [0, 0]
     for (const mp of arena.keptMessages()) {

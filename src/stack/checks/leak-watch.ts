@@ -10,7 +10,7 @@ import { parentBlock } from '../streams/mblk/mblk.ts'
 import type { AnyQueue } from '../streams/module.ts'
 import { describeFailure, recordCodeDeviation } from './code-failure.ts'
 import { moduleFault } from './faults.ts'
-import type { LeakCheck, ModuleSupervisor } from './module-supervisor.ts'
+import type { ModuleSupervisor } from './module-supervisor.ts'
 
 type Runtime = AnyQueue['stream']['runtime']
 
@@ -53,13 +53,12 @@ class Suspect {
   isReported = false
 }
 
-export class LeakWatch implements LeakCheck {
-  isNeeded = false
+export class LeakWatch {
   private checkAt = 0
   private readonly suspects = new WeakMap<object, Suspect>()
 
   check(runtime: Runtime, now: number): void {
-    if (!this.isNeeded || now < this.checkAt) return
+    if (!runtime.leaks.isNeeded || now < this.checkAt) return
     this.checkAt = now + CHECK_EVERY_US
     const held = new Map<object, Mblk[]>()
     for (const mp of runtime.arena.keptMessages()) {
@@ -69,7 +68,7 @@ export class LeakWatch implements LeakCheck {
       const stale = held.getOrInsertComputed(holder, () => [])
       if (++mp.heldChecks > 1) stale.push(mp)
     }
-    this.isNeeded = held.size > 0
+    runtime.leaks.isNeeded = held.size > 0
     for (const [holder, stale] of held) {
       const suspect = this.suspects.getOrInsertComputed(holder, () => new Suspect())
       checkSuspect(runtime, suspect, stale)

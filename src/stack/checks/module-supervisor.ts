@@ -22,12 +22,6 @@ const PROCEDURES = ['put', 'service', 'timer', 'callback']
 
 const runsModule = (arena: Arena): boolean => arena.running !== null
 
-/** Shared by all instances of a stack. */
-export interface LeakCheck {
-  /** True if a user's module may hold messages. Only then is the arena searched for leaks. */
-  isNeeded: boolean
-}
-
 export class ModuleSupervisor extends InstanceRecord implements InstanceSupervisor {
   /** The instance's read queue. */
   readonly queue: AnyQueue
@@ -46,14 +40,12 @@ export class ModuleSupervisor extends InstanceRecord implements InstanceSupervis
   isAsync = false
   armedTimers = 0
   readonly arena: Arena
-  readonly leaks: LeakCheck
   private readonly up = new Account()
   private readonly down = new Account()
   private readonly name: string
 
-  constructor(queue: AnyQueue, info: AnyModule, leaks: LeakCheck) {
+  constructor(queue: AnyQueue, info: AnyModule) {
     super()
-    this.leaks = leaks
     this.queue = queue
     this.name = info.name
     this.usesCheckedCalls = !hasBuiltInCode(info)
@@ -119,7 +111,7 @@ export class ModuleSupervisor extends InstanceRecord implements InstanceSupervis
       throw supervisor.leaveWithError(error, outer)
     }
     supervisor.leave(outer)
-    if (mp.live === true && mp.keeper === supervisor) supervisor.leaks.isNeeded = true
+    if (mp.live === true && mp.keeper === supervisor) q.stream.runtime.leaks.isNeeded = true
     if (result !== undefined || supervisor.violation !== null) supervisor.checkResult('put', result)
   }
 

@@ -47,17 +47,6 @@ it('takes a failure as the copy of 0.7.0 reports it', () => {
   expect(failures()).toEqual(['mine: a bug'])
 })
 
-it('looks for leaks when the copy of 0.7.0 asks for it', () => {
-  const q = insertBetween(rig, pass)
-  const { runtime } = rig.test
-  const search = vi.spyOn(runtime.arena, 'keptMessages')
-  runtime.supervisor.watch(0)
-  expect(search).not.toHaveBeenCalled()
-  Reflect.get(q.stream.runtime, 'leaks').isNeeded = true
-  runtime.supervisor.watch(0)
-  expect(search).toHaveBeenCalledOnce()
-})
-
 it('accepts a module that is derived from a built-in one of 0.7.0', () => {
   const derived = { ...pass, [Symbol.for('putnext.builtInCode')]: true, version: 2 }
   expect(insertBetween(rig, derived).info).toBe(derived)

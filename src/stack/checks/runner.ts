@@ -8,8 +8,7 @@ import { KINDS, type KindName, promiseRule } from './kinds.ts'
 
 interface Log {
   readonly deviations?: Deviations
-  event(level: 'warn', name: string, text: string): void
-  eventWithCause?(level: 'warn', name: string, text: string, cause: EventCause): void
+  event(level: 'warn', name: string, text: string, cause?: EventCause): void
 }
 
 interface Named {
@@ -125,9 +124,7 @@ export class HookRunner<Definition extends Named = Named> {
   private warn(hook: string, text: string): boolean {
     const { name } = this.definition
     if (!isFirstWarning(this.log, name, hook)) return false
-    const event = ['warn', 'module.async-hook', `${name}: ${text}`] as const
-    if (this.log.eventWithCause === undefined) this.log.event(...event)
-    else this.log.eventWithCause(...event, { hook, problem: text })
+    this.log.event('warn', 'module.async-hook', `${name}: ${text}`, { hook, problem: text })
     return true
   }
 }

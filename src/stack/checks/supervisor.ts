@@ -13,7 +13,7 @@ import { clearFailedInstances, clearFailures, replaceFailed, stopperOf } from '.
 import { closeFault, moduleFault } from './faults.ts'
 import { watchLoss } from './held-data.ts'
 import { recordOptions, recordPolicy } from './instance.ts'
-import type { LeakWatch } from './leak-watch.ts'
+import { LeakWatch } from './leak-watch.ts'
 import { ModuleSupervisor } from './module-supervisor.ts'
 import { locateOpenError } from './open-error.ts'
 
@@ -21,17 +21,16 @@ export class Checks implements StreamSupervisor {
   readonly offered = checkSent
   readonly inserted = replaceFailed
   readonly closeFault = closeFault
-  private readonly leaks: LeakWatch
+  private readonly leaks = new LeakWatch()
   private readonly runtime: Runtime
 
-  constructor(runtime: Runtime, leaks: LeakWatch) {
-    this.leaks = leaks
+  constructor(runtime: Runtime) {
     this.runtime = runtime
   }
 
   attach(read: AnyQueue, info: AnyModule, upper?: AnyQueue): void {
     if (isDriver(info)) admit(info)
-    const supervisor = new ModuleSupervisor(read, info, this.leaks)
+    const supervisor = new ModuleSupervisor(read, info)
     supervisor.onFault = upper?.keeper?.onFault ?? null
     read.keeper = read.other.keeper = supervisor
     read.entry = read.other.entry = ModuleSupervisor.runPut

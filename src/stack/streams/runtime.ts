@@ -190,6 +190,8 @@ export class Runtime {
   readonly failures = new ModuleFailures()
   /** Counts drops for {@link deviations}. Not for modules. @internal */
   readonly drops = new UnintendedDrops(() => this.wallMs())
+  /** `isNeeded` is true if a user's module may hold messages. Only then does the supervisor look for leaks. @internal */
+  readonly leaks = { isNeeded: false }
   /** Checks users' code, and handles faults. @internal */
   readonly supervisor: StreamSupervisor
   /**
@@ -323,18 +325,16 @@ export class Runtime {
   }
 
   /** Reports an event to the listener. Not for the data path. */
-  event(level: StackEvent['level'], name: string, text: string): void {
+  event(level: StackEvent['level'], name: string, text: string): void
+  /** @param cause - for an event about a user's code @internal */
+  event(level: StackEvent['level'], name: string, text: string, cause: EventCause | undefined): void
+  event(level: StackEvent['level'], name: string, text: string, cause?: EventCause): void {
     if (!EVENT_LEVELS.includes(level) || typeof name !== 'string' || typeof text !== 'string')
       throw new TypeError(
         `runtime.event needs a level (${EVENT_LEVELS.join(', ')}), a name and a text, as in runtime.event('warn', 'mine.full', 'no room')`,
       )
-    callGuarded(() => this.onEvent({ at: this.clock.now(), level, name, text }))
-  }
-
-  /** As {@link event}, for an event about a user's code. @internal */
-  eventWithCause(level: StackEvent['level'], name: string, text: string, cause: EventCause): void {
     const event = { at: this.clock.now(), level, name, text }
-    Object.defineProperty(event, 'cause', { value: cause })
+    if (cause !== undefined) Object.defineProperty(event, 'cause', { value: cause })
     callGuarded(() => this.onEvent(event))
   }
 }

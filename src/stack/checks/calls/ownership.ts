@@ -145,7 +145,7 @@ export function acquire<Message extends Mblk | null>(mp: Message): Message {
   for (let bp: Mblk | null = mp; bp !== null; bp = bp.cont) bp.keeper = caller
   if (mp.at === null || mp.at.isProgram) mp.at = caller
   mp.heldChecks = 0
-  caller.leaks.isNeeded = true
+  caller.queue.stream.runtime.leaks.isNeeded = true
   return mp
 }
 

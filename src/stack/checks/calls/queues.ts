@@ -191,7 +191,7 @@ function enqueue(call: Call, insert: (q: AnyQueue, mp: Mblk) => void, q: AnyQueu
     transferOwnership(mp, giver === q.keeper ? null : giver)
     q.keeper?.receive(q, mp)
   }
-  if (q.service === null && q.keeper !== null) (q.keeper as ModuleSupervisor).leaks.isNeeded = true
+  if (q.service === null) q.stream.runtime.leaks.isNeeded = true
   insert(q, mp)
 }
 

@@ -1,11 +1,9 @@
 /** The lower link of a tunnel, which is a path through the node's own IP. It carries ECN across (RFC 6040). */
-
 import { formatAddress } from '../../base/address/address.ts'
 import { StackError } from '../../base/errors.ts'
 import { ECN_CE, ETHERNET_HEADER_SIZE, IPV6_MTU_MIN, MTU_DEFAULT } from '../../base/wire.ts'
 import { acquire } from '../../checks/calls/ownership.ts'
 import { suspend } from '../../checks/calls/queues.ts'
-import type { ModuleSupervisor } from '../../checks/module-supervisor.ts'
 import { type BorrowedMblk, type Mblk, OFFLOAD_CSUM_VALID } from '../../streams/mblk/mblk.ts'
 import { messageBytes } from '../../streams/mblk/message.ts'
 import type { AnyQueue } from '../../streams/module.ts'
@@ -104,7 +102,7 @@ export class TunnelEnd extends LowerEnd implements OuterUser {
 
   input(mp: Mblk, ecn: number): void {
     const { read } = this
-    const supervisor = read.keeper as ModuleSupervisor
+    const supervisor = read.keeper!
     // The device has vouched for the outer packet only.
     mp.offload &= ~OFFLOAD_CSUM_VALID
     this.outerEcn = ecn
@@ -116,7 +114,7 @@ export class TunnelEnd extends LowerEnd implements OuterUser {
       fault(read, mp, error)
     }
     this.outerEcn = NOT_ECT
-    if (mp.live && mp.keeper === supervisor) supervisor.leaks.isNeeded = true
+    if (mp.live && mp.keeper === supervisor) this.owner.runtime.leaks.isNeeded = true
   }
 
   private receive(mp: Mblk): void {
